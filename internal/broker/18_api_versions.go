@@ -14,14 +14,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ApiVersions: versions 0-4 (KIP-35, KIP-511 client software, KIP-584 features, KIP-1022 feature ranges from 0).
+// ApiVersions: versions 0-5 (KIP-35, KIP-511 client software, KIP-584 features, KIP-1022 feature ranges from 0, KIP-1242 the
+// cluster and node that the client wants).
 //
 // The server answers unsupported versions. The response header never has tags.
 func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ApiVersionsRequest)
 	resp := kmsg.NewPtrApiVersionsResponse()
-	if r.Version >= 3 && !(validSoftware(req.ClientSoftwareName) && validSoftware(req.ClientSoftwareVersion)) {
-		resp.ErrorCode = kerr.InvalidRequest.Code
+	if err := n.checkGreeting(req); err != nil {
+		resp.ErrorCode = err.Code
 		r.Reply(resp)
 		return
 	}
@@ -35,12 +36,30 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 	for _, api := range n.table.Public() {
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey, k.MinVersion, k.MaxVersion = int16(api.Key), api.Min, api.Max
+		if api.Key == kmsg.Produce {
+			k.MinVersion = 0 // as in Kafka: librdkafka does not compress unless it sees version 0 (KAFKA-18659)
+		}
 		resp.ApiKeys = append(resp.ApiKeys, k)
 	}
 	if r.Version >= 3 {
 		n.addFeatures(resp, r.Version)
 	}
 	r.Reply(resp)
+}
+
+// checkGreeting checks what the client says about itself, and about the node that it wants to reach.
+func (n *node) checkGreeting(req *kmsg.ApiVersionsRequest) *kerr.Error {
+	switch {
+	case req.Version >= 3 && !(validSoftware(req.ClientSoftwareName) && validSoftware(req.ClientSoftwareVersion)):
+		return kerr.InvalidRequest
+	case req.Version < 5 || req.ClusterID == nil && req.NodeID == -1:
+		return nil
+	case req.ClusterID == nil || req.NodeID == -1:
+		return kerr.InvalidRequest
+	case n.isBroker && (*req.ClusterID != n.clusterID || req.NodeID != n.nodeID):
+		return kerr.RebootstrapRequired
+	}
+	return nil
 }
 
 func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {

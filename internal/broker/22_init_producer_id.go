@@ -11,7 +11,7 @@ import (
 )
 
 // InitProducerId: versions 0-5 (KIP-98, KIP-360 from 3, KIP-588 PRODUCER_FENCED from 4). Without a transactional id
-// every request gets a new producer id with epoch 0. Version 6 (KIP-939) is not stable in Apache Kafka 4.3 either.
+// every request gets a new producer id with epoch 0. Version 6 (KIP-939) is not stable in Apache Kafka 4.4 either.
 func (b *Broker) initProducerID(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.InitProducerIDRequest)
 	reply := func(p txn.Producer, err *kerr.Error) {

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TxnOffsetCommit: versions 0-5 (KIP-98, KIP-320 leader epochs in 2, KIP-447 members and generations in 3). KIP-890:
+// TxnOffsetCommit: versions 0-6 (KIP-98, KIP-320 leader epochs in 2, KIP-447 members and generations in 3). KIP-890:
 // TRANSACTION_ABORTABLE from 4; from 5 the first commit adds the partition that stores the offsets to the transaction.
+// KIP-1319: topic ids from 6.
 //
 // This broker answers for unknown partitions, and the group's coordinator for the others. If all partitions are
 // unknown, the group is not checked, as in Kafka.
@@ -27,18 +28,23 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 	var codes []*int16 // error codes of the partitions that remain in the request
 	for i := range req.Topics {
 		topic, rt := &req.Topics[i], &resp.Topics[i]
-		rt.Topic = topic.Topic
+		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 		rt.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(topic.Partitions))
-		t := image.Topic(topic.Topic)
+		t, unknown := image.Topic(topic.Topic), kerr.UnknownTopicOrPartition
+		if r.Version >= 6 {
+			if t = image.TopicByID(topic.TopicID); t == nil {
+				unknown = kerr.UnknownTopicID
+			}
+		}
 		if t != nil {
-			topic.TopicID = t.ID
+			topic.Topic, topic.TopicID = t.Name, t.ID
 		}
 		known := topic.Partitions[:0]
 		for j, p := range topic.Partitions {
 			rp := &rt.Partitions[j]
 			rp.Partition = p.Partition
 			if t == nil || p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
-				rp.ErrorCode = kerr.UnknownTopicOrPartition.Code
+				rp.ErrorCode = unknown.Code
 				continue
 			}
 			known = append(known, p)

@@ -92,7 +92,7 @@ func TestApiVersions(t *testing.T) {
 	c.Write(b)
 	zero := kmsg.NewPtrApiVersionsRequest()
 	r := c.Receive(zero, c.Corr).(*kmsg.ApiVersionsResponse)
-	if want := []kmsg.ApiVersionsResponseApiKey{{ApiKey: 18, MaxVersion: 4}}; r.ErrorCode != kerr.UnsupportedVersion.Code || !reflect.DeepEqual(r.ApiKeys, want) {
+	if want := []kmsg.ApiVersionsResponseApiKey{{ApiKey: 18, MaxVersion: 5}}; r.ErrorCode != kerr.UnsupportedVersion.Code || !reflect.DeepEqual(r.ApiKeys, want) {
 		t.Errorf("unknown version: %+v", r)
 	}
 	bad := apiVersions(3)

@@ -10,7 +10,7 @@ import (
 
 // The tables of APIs define which requests each kind of listener serves, in which versions, and with which function.
 // ApiVersions and docs/compatibility.md are generated from them, so add a row only when its function works. The
-// versions are those of Apache Kafka 4.3.0. A function is in the file NN_name.go, where NN is the API's key. Rows with
+// versions are those of Apache Kafka 4.4.0. A function is in the file NN_name.go, where NN is the API's key. Rows with
 // forward have no file, because the active controller answers.
 //
 // Each row also says what a client needs for the API: a rule from rules*.go, such as onTopics(toRead): ACLs that allow to
@@ -38,11 +38,11 @@ func (b *Broker) apis() []api {
 		{server.API{Key: kmsg.AddOffsetsToTxn, Min: 0, Max: 4, Serve: b.addOffsetsToTxn}, both(onTransactional, onGroup(toRead))},
 		{server.API{Key: kmsg.EndTxn, Min: 0, Max: 5, Serve: b.endTxn}, onTransactional},
 		{server.API{Key: kmsg.WriteTxnMarkers, Min: 1, Max: 2, Serve: b.writeTxnMarkers}, onMarkers},
-		{server.API{Key: kmsg.TxnOffsetCommit, Min: 0, Max: 5, Serve: b.txnOffsetCommit}, both(onTransactional, onGroup(toRead), onTopics(toRead))},
+		{server.API{Key: kmsg.TxnOffsetCommit, Min: 0, Max: 6, Serve: b.txnOffsetCommit}, both(onTransactional, onGroup(toRead), onTopics(toRead))},
 		{server.API{Key: kmsg.OffsetForLeaderEpoch, Min: 2, Max: 4, Serve: b.offsetForLeaderEpoch}, onTopics(toDescribe)},
 		{server.API{Key: kmsg.AlterReplicaLogDirs, Min: 1, Max: 2, Serve: b.alterReplicaLogDirs}, onCluster(toAlter)},
 		{server.API{Key: kmsg.DescribeLogDirs, Min: 1, Max: 5, Serve: b.describeLogDirs}, onCluster(toDescribe)},
-		{server.API{Key: kmsg.DeleteGroups, Min: 0, Max: 2, Serve: b.deleteGroups}, onGroups(toDelete)},
+		{server.API{Key: kmsg.DeleteGroups, Min: 0, Max: 3, Serve: b.deleteGroups}, onGroups(toDelete)},
 		{server.API{Key: kmsg.OffsetDelete, Min: 0, Max: 0, Serve: b.offsetDelete}, both(onGroup(toDelete), onTopics(toRead))},
 		{server.API{Key: kmsg.DescribeCluster, Min: 0, Max: 2, Serve: b.describeCluster}, everybody},
 		{server.API{Key: kmsg.DescribeProducers, Min: 0, Max: 0, Serve: b.describeProducers}, onTopics(toRead)},
@@ -62,7 +62,7 @@ func (b *Broker) quorumAPIs() []api {
 // apis returns the APIs that both brokers and controllers serve.
 func (n *node) apis() []api {
 	return []api{
-		{server.API{Key: kmsg.ApiVersions, Min: 0, Max: 4, Serve: n.apiVersions, BeforeReady: isNode}, everybody},
+		{server.API{Key: kmsg.ApiVersions, Min: 0, Max: 5, Serve: n.apiVersions, BeforeReady: isNode}, everybody},
 		{server.API{Key: kmsg.CreateTopics, Min: 2, Max: 7, Serve: n.forward, Enveloped: true}, onNewTopics}, // KIP-464, KIP-525, KIP-516
 		{server.API{Key: kmsg.DeleteTopics, Min: 1, Max: 6, Serve: n.deleteTopics, Enveloped: true}, onOldTopics},
 		{server.API{Key: kmsg.DescribeConfigs, Min: 1, Max: 4, Serve: n.describeConfigs}, onConfigs(toDescribeConfigs)},
@@ -95,6 +95,7 @@ func (n *node) quorumAPIs() []api {
 		{server.API{Key: kmsg.DescribeQuorum, Min: 0, Max: 2, Serve: n.forward, Enveloped: true}, onCluster(toDescribe)}, // KIP-595, KIP-836, KIP-853
 		{server.API{Key: kmsg.AddRaftVoter, Min: 0, Max: 1, Serve: n.forward, Enveloped: true}, onCluster(toAlter)},      // KIP-853, KIP-1186
 		{server.API{Key: kmsg.RemoveRaftVoter, Min: 0, Max: 0, Serve: n.forward, Enveloped: true}, onCluster(toAlter)},
+		{server.API{Key: kmsg.UnregisterController, Min: 0, Max: 0, Serve: n.forward, Enveloped: true}, onCluster(toAlter)}, // KIP-1312
 	}
 }
 

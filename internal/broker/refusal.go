@@ -81,7 +81,8 @@ func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 		}
 		return resp
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest, *kmsg.ElectLeadersRequest, *kmsg.AlterPartitionAssignmentsRequest,
-		*kmsg.ListPartitionReassignmentsRequest, *kmsg.AlterUserSCRAMCredentialsRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest:
+		*kmsg.ListPartitionReassignmentsRequest, *kmsg.AlterUserSCRAMCredentialsRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
+		*kmsg.UnregisterControllerRequest:
 		return withCode(controller.RefusalText(req, err, text), err)
 	}
 	return refusal(req, err)

@@ -18,7 +18,7 @@ func onTopics(op kmsg.ACLOperation) rule {
 		case *kmsg.OffsetCommitRequest:
 			return nil, c.offsetCommitOf(req, may)
 		case *kmsg.TxnOffsetCommitRequest:
-			return nil, txnOffsetCommitOf(req, may)
+			return nil, c.txnOffsetCommitOf(req, may)
 		case *kmsg.OffsetDeleteRequest:
 			return nil, offsetDeleteOf(req, may)
 		case *kmsg.DeleteRecordsRequest:
@@ -96,8 +96,12 @@ func offsetCommitError(t *kmsg.OffsetCommitRequestTopic, code int16) kmsg.Offset
 	return out
 }
 
-func txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return may(t.Topic) })
+func (c *caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
+	byID := req.Version >= 6
+	kept, denied := split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
+		name := c.node.topicName(byID, t.Topic, t.TopicID)
+		return byID && name == "" || may(name)
+	})
 	if denied == nil {
 		return nil
 	}
@@ -112,7 +116,7 @@ func txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) 
 
 func txnOffsetCommitError(t *kmsg.TxnOffsetCommitRequestTopic, code int16) kmsg.TxnOffsetCommitResponseTopic {
 	out := kmsg.NewTxnOffsetCommitResponseTopic()
-	out.Topic = t.Topic
+	out.Topic, out.TopicID = t.Topic, t.TopicID
 	out.Partitions = answerAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
 		return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
 	})

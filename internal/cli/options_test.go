@@ -47,7 +47,7 @@ func TestZooKeeperOption(t *testing.T) {
 }
 
 func TestVersion(t *testing.T) {
-	if code, stdout, _ := tooltest.Run(t, topics.Command(), "", "--version"); code != 0 || stdout != "4.3.0\n" {
+	if code, stdout, _ := tooltest.Run(t, topics.Command(), "", "--version"); code != 0 || stdout != "4.4.0\n" {
 		t.Error(code, stdout)
 	}
 }
@@ -107,7 +107,7 @@ func TestOptionRules(t *testing.T) {
 		{configs.Command(), b + "--alter --entity-type brokers --add-config a=b", "An entity-name or default entity must be specified with --alter of users, clients, brokers or ips"},
 		{topics.GetOffsetsCommand(), b + "--time abc", "Error occurred: Malformed time argument abc. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp"},
 		{topics.GetOffsetsCommand(), b + "--topic a --topic-partitions b", "Error occurred: --topic-partitions cannot be used with --topic or --partitions"},
-		{cluster.Command(), "list " + b, "kafka-cluster: error: argument command: invalid choice: 'list' (choose from 'cluster-id', 'unregister', 'list-endpoints')"},
+		{cluster.Command(), "list " + b, "kafka-cluster: error: argument command: invalid choice: 'list' (choose from 'cluster-id', 'unregister', 'unregister-controller', 'list-endpoints', 'api-versions')"},
 		{groups.ListCommand(), "--list", "Missing required option(s) [bootstrap-server]"},
 		{topics.DeleteRecordsCommand(), b, `Missing required argument "[offset-json-file]"`},
 	} {

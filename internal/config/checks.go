@@ -107,12 +107,8 @@ func checkGroup(v *Values) error {
 		for _, what := range []string{"heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"} {
 			key := kind + "." + what
 			low, high := v.parent.Int64("group."+kind+".min."+what), v.parent.Int64("group."+kind+".max."+what)
-			n := v.Int64(key)
-			if n < low {
-				return whole(key, "%s must be greater than or equal to group.%s.min.%s", key, kind, what)
-			}
-			if n > high {
-				return whole(key, "%s must be less than or equal to group.%s.max.%s", key, kind, what)
+			if n := v.Int64(key); n < low || n > high {
+				return whole(key, "%s must be in the range %d to %d inclusive.", key, low, high)
 			}
 		}
 		if beat, session := v.Int64(kind+".heartbeat.interval.ms"), v.Int64(kind+".session.timeout.ms"); beat >= session {

@@ -86,6 +86,8 @@ func failAll(req kmsg.Request, err *apiError) kmsg.Response {
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	case *kmsg.UnregisterBrokerResponse:
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)
+	case *kmsg.UnregisterControllerResponse:
+		err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	case *kmsg.AllocateProducerIDsResponse:
 		resp.ErrorCode = err.number()
 	case *kmsg.BrokerRegistrationResponse:

@@ -27,14 +27,31 @@ func SupportedFeatures() map[string]metadata.VersionRange {
 
 // BootstrapRecords returns the first records of a new cluster: the newest level of each feature (KIP-584).
 func BootstrapRecords() []metadata.Versioned {
-	records := []metadata.Versioned{{Record: &metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: metadata.MaxMetadataVersion}}}
-	supported := SupportedFeatures()
-	for _, name := range slices.Sorted(maps.Keys(supported)) {
-		level := supported[name].Max
-		if name == metadata.MetadataVersionFeature || name == metadata.KRaftVersionFeature || level == 0 {
-			continue
+	return FeatureRecords(DefaultLevels(metadata.MaxMetadataVersion))
+}
+
+// DefaultLevels returns the levels of the features in a new cluster with this metadata.version. kraft.version is not among them: it
+// depends on how the voters are named.
+func DefaultLevels(metadataVersion int16) map[string]int16 {
+	levels, supported := map[string]int16{metadata.MetadataVersionFeature: metadataVersion}, SupportedFeatures()
+	for _, f := range metadata.KafkaFeatures() {
+		if f.Name != metadata.KRaftVersionFeature {
+			levels[f.Name] = min(f.DefaultLevel(metadataVersion), supported[f.Name].Max)
 		}
-		records = append(records, metadata.Versioned{Record: &metadata.FeatureLevelRecord{Name: name, FeatureLevel: level}})
+	}
+	return levels
+}
+
+// FeatureRecords returns the records that give a new cluster these levels, metadata.version first.
+func FeatureRecords(levels map[string]int16) []metadata.Versioned {
+	record := func(name string) metadata.Versioned {
+		return metadata.Versioned{Record: &metadata.FeatureLevelRecord{Name: name, FeatureLevel: levels[name]}}
+	}
+	records := []metadata.Versioned{record(metadata.MetadataVersionFeature)}
+	for _, name := range slices.Sorted(maps.Keys(levels)) {
+		if name != metadata.MetadataVersionFeature && levels[name] > 0 {
+			records = append(records, record(name))
+		}
 	}
 	return records
 }

@@ -92,6 +92,8 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 		return m.brokerHeartbeat(e, r)
 	case *kmsg.ControllerRegistrationRequest:
 		return m.registerController(r)
+	case *kmsg.UnregisterControllerRequest:
+		return m.unregisterController(e, r)
 	case *kmsg.UnregisterBrokerRequest:
 		return m.unregisterBroker(e, r)
 	case *kmsg.AlterPartitionRequest:

@@ -58,6 +58,8 @@ func IsNotController(resp kmsg.Response) bool {
 		code = resp.ErrorCode
 	case *kmsg.UnregisterBrokerResponse:
 		code = resp.ErrorCode
+	case *kmsg.UnregisterControllerResponse:
+		code = resp.ErrorCode
 	case *kmsg.AllocateProducerIDsResponse:
 		code = resp.ErrorCode
 	case *kmsg.BrokerRegistrationResponse:

@@ -377,6 +377,11 @@ func (s *scenario) request(t *testing.T, d *datadriven.TestData) kmsg.Request {
 			req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: name, Partitions: numbers(d, "partitions")}}
 		}
 		return req
+	case "register-controller":
+		return &kmsg.ControllerRegistrationRequest{ControllerID: int32(number(d, "id", 0)), Features: []kmsg.ControllerRegistrationRequestFeature{
+			{Name: metadata.MetadataVersionFeature, MinSupportedVersion: metadata.MinMetadataVersion, MaxSupportedVersion: int16(number(d, "max", 0))}}}
+	case "unregister-controller":
+		return &kmsg.UnregisterControllerRequest{ControllerID: int32(number(d, "id", 0))}
 	case "unregister":
 		req := kmsg.NewPtrUnregisterBrokerRequest()
 		req.BrokerID = int32(number(d, "id", 0))

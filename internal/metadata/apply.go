@@ -33,6 +33,8 @@ func (d *Delta) Apply(record Record) error {
 	case *RegisterControllerRecord:
 		c := &Controller{ID: r.ControllerID, Incarnation: r.IncarnationID, Endpoints: endpointsOf(r.EndPoints), Features: featuresOf(r.Features)}
 		d.next.controllers, _, _ = d.next.controllers.Insert(intKey(c.ID), c)
+	case *UnregisterControllerRecord:
+		d.next.controllers, _, _ = d.next.controllers.Delete(intKey(r.ControllerID))
 	case *ConfigRecord:
 		d.setConfig(r)
 	case *FeatureLevelRecord:

@@ -11,7 +11,7 @@
 //	image.go, broker.go, topic.go, quota.go  the image
 //	delta.go, apply.go, between.go           the changes from one image to the next
 //	snapshot.go                              an image as a list of records
-//	versions.go                              feature levels
+//	versions.go, releases.go                 feature levels, and the releases of Kafka that have them
 //	uuid.go, validname.go                    Kafka's ids, valid topic names
 package metadata
 

@@ -29,8 +29,8 @@ func TestRoundTrip(t *testing.T) {
 			}
 		}
 	}
-	if kinds != 26 {
-		t.Fatalf("%d kinds of records, want 26", kinds)
+	if kinds != 27 {
+		t.Fatalf("%d kinds of records, want 27", kinds)
 	}
 }
 

@@ -59,6 +59,8 @@ func NewRecord(kind int16) Record {
 		return NewRegisterControllerRecord()
 	case 28:
 		return NewClearElrRecord()
+	case 29:
+		return NewUnregisterControllerRecord()
 	}
 	return nil
 }
@@ -1773,6 +1775,52 @@ func (r *ClearElrRecord) appendJSON(w *jsonWriter, version int16) {
 	w.open('{')
 	w.key("topicName")
 	w.string(r.TopicName)
+	w.close('}')
+}
+
+// UnregisterControllerRecord is type 29 of the metadata log, versions 0 to 0.
+type UnregisterControllerRecord struct {
+	ControllerID int32
+}
+
+// NewUnregisterControllerRecord returns a record with default values in all fields.
+func NewUnregisterControllerRecord() *UnregisterControllerRecord {
+	return &UnregisterControllerRecord{}
+}
+
+// Type returns the API key of the record.
+func (*UnregisterControllerRecord) Type() int16 { return 29 }
+
+// TypeName returns the name of the type in Kafka's tools.
+func (*UnregisterControllerRecord) TypeName() string { return "UNREGISTER_CONTROLLER_RECORD" }
+
+// MaxVersion returns the newest version.
+func (*UnregisterControllerRecord) MaxVersion() int16 { return 0 }
+
+// AppendTo appends the body of the record.
+func (r *UnregisterControllerRecord) AppendTo(b []byte, version int16) []byte {
+	e := encoder{b}
+	e.int32(r.ControllerID)
+	e.tags()
+	return e.b
+}
+
+// ReadFrom decodes a body into the record.
+func (r *UnregisterControllerRecord) ReadFrom(b []byte, version int16) error {
+	*r = UnregisterControllerRecord{}
+	d := decoder{b: b}
+	r.ControllerID = d.int32()
+	d.tags(func(int, *decoder) bool { return false })
+	if d.err == nil && len(d.b) > 0 {
+		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
+	}
+	return d.err
+}
+
+func (r *UnregisterControllerRecord) appendJSON(w *jsonWriter, version int16) {
+	w.open('{')
+	w.key("controllerId")
+	w.int(int64(r.ControllerID))
 	w.close('}')
 }
 

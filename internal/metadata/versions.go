@@ -14,15 +14,16 @@ const (
 // Levels of metadata.version in which the format of records changes (KIP-778).
 const (
 	MinMetadataVersion int16 = 7  // 3.3-IV3, the oldest one that Kafka 4 supports
-	MaxMetadataVersion int16 = 30 // 4.3-IV0
+	MaxMetadataVersion int16 = 33 // 4.4-IV2
 
 	levelMigration      int16 = 8  // 3.4-IV0: is_migrating_zk_broker
-	levelScram          int16 = 11 // 3.5-IV2: SCRAM credentials
+	LevelScram          int16 = 11 // 3.5-IV2: SCRAM credentials
 	levelTokens         int16 = 14 // 3.6-IV2: delegation tokens
 	levelDirectories    int16 = 17 // 3.7-IV2: log directories (KIP-858)
 	LevelELR            int16 = 23 // 4.0-IV1: eligible leader replicas (KIP-966)
 	levelCordonedDirs   int16 = 30 // 4.3-IV0: cordoned log directories (KIP-1066)
 	levelAddressRanges  int16 = 32 // 4.4-IV1: address ranges in ACLs (KIP-1276)
+	levelUnregistration int16 = 33 // 4.4-IV2: controllers can be unregistered (KIP-1312)
 	levelNewRegistry    int16 = levelCordonedDirs
 	levelISRShrinkEpoch int16 = 12 // below 3.6-IV0, removing a replica from the ISR increases the leader epoch
 )
@@ -32,7 +33,7 @@ const (
 func LosesRecords(from, to int16) bool {
 	for level := from; level > to; level-- {
 		switch level {
-		case 7, 8, 11, 13, 14, 15, 17, 23, 30:
+		case 7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33:
 			return true
 		}
 	}
@@ -48,7 +49,7 @@ func (i *Image) MetadataVersion() int16 {
 }
 
 // HasScram reports whether SCRAM credentials can be stored.
-func (i *Image) HasScram() bool { return i.MetadataVersion() >= levelScram }
+func (i *Image) HasScram() bool { return i.MetadataVersion() >= LevelScram }
 
 // HasDelegationTokens reports whether delegation tokens can be stored.
 func (i *Image) HasDelegationTokens() bool { return i.MetadataVersion() >= levelTokens }
@@ -58,6 +59,9 @@ func (i *Image) HasDirectories() bool { return i.MetadataVersion() >= levelDirec
 
 // HasAddressRanges reports whether the host of an ACL may be a range of addresses.
 func (i *Image) HasAddressRanges() bool { return i.MetadataVersion() >= levelAddressRanges }
+
+// HasControllerUnregistration reports whether the registration of a controller can be removed.
+func (i *Image) HasControllerUnregistration() bool { return i.MetadataVersion() >= levelUnregistration }
 
 // HasELR reports whether eligible leader replicas are enabled.
 func (i *Image) HasELR() bool {

@@ -1,6 +1,10 @@
 package node
 
 import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,10 +27,10 @@ type InitialVoter struct {
 }
 
 // FormatDirectory makes dir a directory of a node. If the quorum keeps its voters in the metadata log, the metadata
-// directory also gets the list of the first voters, and the directory id that this list has for the node. users can log in
-// from the start.
-func FormatDirectory(v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, users []*metadata.UserScramCredentialRecord) error {
-	if dir != v.MetadataDir() || len(voters) == 0 && len(users) == 0 {
+// directory also gets the list of the first voters, and the directory id that this list has for the node. first are the
+// records of [FirstRecords].
+func FormatDirectory(v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
+	if dir != v.MetadataDir() || len(voters) == 0 && len(first) == 0 {
 		return log.Format(vfs.OS{}, dir, clusterID, nodeID)
 	}
 	var list []journal.Voter
@@ -41,7 +45,7 @@ func FormatDirectory(v *config.Values, dir, clusterID string, nodeID int32, vote
 			own = o.DirectoryID
 		}
 	}
-	if err := raft.Format(vfs.OS{}, dir, list, firstRecords(users), time.Now().UnixMilli()); err != nil {
+	if err := raft.Format(vfs.OS{}, dir, list, first, time.Now().UnixMilli()); err != nil {
 		return err
 	}
 	if len(voters) == 0 {
@@ -50,16 +54,35 @@ func FormatDirectory(v *config.Values, dir, clusterID string, nodeID int32, vote
 	return log.FormatAs(vfs.OS{}, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
 }
 
-// firstRecords are the records that a new cluster begins with, if it has users; else each program writes its own.
-func firstRecords(users []*metadata.UserScramCredentialRecord) (values [][]byte) {
-	if len(users) == 0 {
-		return nil
+// FirstRecords returns the records that a new cluster begins with: the levels of the features in a release, with the given exceptions,
+// and users who can log in from the start. It returns none if a node would write the same by itself.
+func FirstRecords(metadataVersion int16, features map[string]int16, users []*metadata.UserScramCredentialRecord) (values [][]byte, err error) {
+	if metadataVersion == metadata.MaxMetadataVersion && len(features) == 0 && len(users) == 0 {
+		return nil, nil
 	}
-	for _, r := range controller.BootstrapRecords() {
+	levels, supported := controller.DefaultLevels(metadataVersion), controller.SupportedFeatures()
+	for name, level := range features {
+		if _, ok := levels[name]; !ok {
+			return nil, fmt.Errorf("unknown feature %s; the features are %s", name, strings.Join(slices.Sorted(maps.Keys(supported)), ", "))
+		}
+		levels[name] = level
+	}
+	for name, level := range levels {
+		if r := supported[name]; level < r.Min || level > r.Max {
+			return nil, fmt.Errorf("%s=%d is not supported; use a level from %d to %d", name, level, r.Min, r.Max)
+		}
+	}
+	switch {
+	case len(users) > 0 && metadataVersion < metadata.LevelScram:
+		return nil, errors.New("SCRAM is only supported in metadata.version 3.5-IV2 or later")
+	case levels[metadata.ELRVersionFeature] > 0 && metadataVersion < metadata.LevelELR:
+		return nil, errors.New(metadata.ELRVersionFeature + " needs metadata.version 4.0-IV1 or later")
+	}
+	for _, r := range controller.FeatureRecords(levels) {
 		values = append(values, r.Append(nil))
 	}
 	for _, u := range users {
 		values = append(values, metadata.Versioned{Record: u}.Append(nil))
 	}
-	return values
+	return values, nil
 }

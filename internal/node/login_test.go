@@ -301,7 +301,11 @@ func TestUsersOfFormat(t *testing.T) {
 	}
 	users := []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 2, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations}}
 	v := values(t, map[string]string{"log.dirs": dir})
-	if err := FormatDirectory(v, dir, "formatted", 1, nil, users); err != nil {
+	first, err := FirstRecords(metadata.MaxMetadataVersion, nil, users)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := FormatDirectory(v, dir, "formatted", 1, nil, first); err != nil {
 		t.Fatal(err)
 	}
 	props := []string{"node.id=1", "listeners=SASL_PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name=SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512"}

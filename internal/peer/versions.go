@@ -42,7 +42,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 
 func (c *Conn) askVersions(ctx context.Context, version int16) (*kmsg.ApiVersionsResponse, error) {
 	req := versionsRequest{kmsg.NewPtrApiVersionsRequest()}
-	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "4.3.0"
+	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "4.4.0"
 	req.SetVersion(version)
 	resp, err := c.await(ctx, func(done func(kmsg.Response, error)) {
 		c.sendAs(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })

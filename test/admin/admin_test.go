@@ -1,5 +1,5 @@
 // Package admin asks our broker about topics, configurations and the cluster in every version of every request, and
-// compares the answers with those of Apache Kafka 4.3.0, which are in testdata. To write these anew, start Kafka and run
+// compares the answers with those of Apache Kafka 4.4.0, which are in testdata. To write these anew, start Kafka and run
 //
 //	go test ./test/admin -run Same -kafka localhost:9092
 package admin
@@ -15,7 +15,7 @@ import (
 	"gregor/test/server"
 )
 
-var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.3.0 broker with node.id=1; rewrites testdata with its answers")
+var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.4.0 broker with node.id=1; rewrites testdata with its answers")
 
 func TestMain(m *testing.M) { server.Main(m) }
 

@@ -19,9 +19,6 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers about permissions to testdata")
 
-// permissionsVersion is the release whose answers about permissions are in testdata.
-const permissionsVersion = "4.4.0"
-
 // Without users there are still hosts: the administrator comes from 127.0.0.1, and the client whose permissions are tested from
 // 127.0.0.2. Only Linux has all of 127.0.0.0/8.
 const clientHost = "127.0.0.2"
@@ -50,9 +47,9 @@ func TestSamePermissionsAsKafka(t *testing.T) {
 func TestPermissionRecordings(t *testing.T) {
 	t.Parallel() // Java takes its time to start
 	if os.Getenv("GREGOR_INTEROP") == "" {
-		t.Skipf("run make interop to compare with Apache Kafka %s", permissionsVersion)
+		t.Skipf("run make interop to compare with Apache Kafka %s", reference.Version)
 	}
-	k, err := reference.Fetch(t.Context(), permissionsVersion)
+	k, err := reference.Fetch(t.Context(), reference.Version)
 	if err != nil {
 		t.Fatal(err)
 	}

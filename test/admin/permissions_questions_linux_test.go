@@ -122,6 +122,7 @@ func questions(s *script) []question {
 		cp := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 		cp.Offset = 1
 		ct.Partitions = append(ct.Partitions, cp)
+		ct.TopicID = topicIDs[len(txnCommit.Topics)]
 		txnCommit.Topics = append(txnCommit.Topics, ct)
 		offsetDelete.Topics = append(offsetDelete.Topics, kmsg.OffsetDeleteRequestTopic{Topic: name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}})
 	}
@@ -317,7 +318,7 @@ func questions(s *script) []question {
 		{[2]int16{0, 5}, always(leave), onGroup("READ")},
 		{[2]int16{3, 6}, always(describeGroups), append(onGroup("DESCRIBE"), "GROUP * ALL")},
 		{[2]int16{0, 5}, always(kmsg.NewPtrListGroupsRequest()), append(onGroup("DESCRIBE"), "CLUSTER kafka-cluster DESCRIBE")},
-		{[2]int16{0, 2}, always(deleteGroups), []string{"GROUP pm-none READ", "GROUP pm-none DELETE"}},
+		{[2]int16{0, 3}, always(deleteGroups), []string{"GROUP pm-none READ", "GROUP pm-none DELETE"}},
 		{[2]int16{0, 2}, always(deleteRecords), onTopic("DELETE")},
 		{[2]int16{0, 5}, always(initID), []string{"TRANSACTIONAL_ID pm-x DESCRIBE", "TRANSACTIONAL_ID pm-x WRITE"}},
 		{[2]int16{3, 5}, always(noID), []string{"TOPIC pm-t READ", "TOPIC whatever WRITE", "CLUSTER kafka-cluster IDEMPOTENT_WRITE"}},
@@ -326,7 +327,7 @@ func questions(s *script) []question {
 		{[2]int16{0, 4}, always(addOffsets), []string{"TRANSACTIONAL_ID pm-x WRITE", "GROUP pm-g READ", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ"}},
 		{[2]int16{0, 5}, always(endTxn), []string{"TRANSACTIONAL_ID pm-x DESCRIBE", "TRANSACTIONAL_ID pm-x WRITE"}},
 		{[2]int16{1, 1}, always(markers), append(onCluster("CLUSTER_ACTION"), "CLUSTER kafka-cluster ALTER")},
-		{[2]int16{0, 5}, always(txnCommit), []string{"TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ, TOPIC pm-t READ"}},
+		{[2]int16{0, 6}, always(txnCommit), []string{"TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ, TOPIC pm-t READ"}},
 		{[2]int16{0, 0}, always(transactions), []string{"TRANSACTIONAL_ID pm-x WRITE"}},
 		{[2]int16{0, 2}, always(kmsg.NewPtrListTransactionsRequest()), []string{"TRANSACTIONAL_ID pm-x DESCRIBE"}},
 		{[2]int16{0, 0}, always(producers), onTopic("READ")},
@@ -352,6 +353,7 @@ func questions(s *script) []question {
 		{[2]int16{0, 0}, always(users), onCluster("DESCRIBE")},
 		{[2]int16{0, 2}, always(feature), onCluster("ALTER")},
 		{[2]int16{0, 0}, always(unregister), onCluster("ALTER")},
+		{[2]int16{0, 0}, always(&kmsg.UnregisterControllerRequest{ControllerID: 77}), onCluster("ALTER")},
 		{[2]int16{0, 0}, always(resources), onCluster("DESCRIBE_CONFIGS")},
 		{[2]int16{0, 0}, always(kmsg.NewPtrDescribeQuorumRequest()), onCluster("DESCRIBE")},
 	}

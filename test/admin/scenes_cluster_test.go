@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -131,12 +133,12 @@ func features(s *script) {
 		s.say("an older level, not said", v, update(false, "metadata.version", 29, 1))
 		s.say("an older level", v, update(false, "metadata.version", 29, 2))
 		s.say("the future", v, update(false, "metadata.version", 99, 1))
-		s.say("the same", v, update(v > 0, "metadata.version", 30, 1))
+		s.say("the same", v, update(v > 0, "metadata.version", 33, 1))
 		s.say("negative", v, update(false, "metadata.version", -1, 2))
 		s.say("upwards and downwards", v, update(false, "eligible.leader.replicas.version", 2, 2))
 		if v > 0 {
 			s.say("an older level, unsafely", v, update(false, "metadata.version", 29, 3))
-			s.say("a way that is none", v, update(false, "metadata.version", 30, 9))
+			s.say("a way that is none", v, update(false, "metadata.version", 33, 9))
 			s.say("only validated", v, update(true, "eligible.leader.replicas.version", 0, 2))
 		}
 		s.say("nothing", v, kmsg.NewPtrUpdateFeaturesRequest())
@@ -144,6 +146,25 @@ func features(s *script) {
 	unregister := kmsg.NewPtrUnregisterBrokerRequest()
 	unregister.BrokerID = 77
 	s.say("a broker that is not", 0, unregister)
+	s.say("one level down", 2, update(true, "metadata.version", 32, 2))
+	s.say("two levels down", 2, update(true, "metadata.version", 31, 2))
+	s.say("a controller that is not", 0, &kmsg.UnregisterControllerRequest{ControllerID: 77})
+	s.say("the active controller", 0, &kmsg.UnregisterControllerRequest{ControllerID: 1})
+}
+
+// greetings says which cluster and node the client wants to reach.
+func greetings(s *script) {
+	id := s.ask(0, kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse).ClusterID
+	for i, cluster := range []*string{nil, &id, p("another"), p("")} {
+		for _, node := range []int32{-1, 1, 2, -2} {
+			req := &kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1", ClusterID: cluster, NodeID: node}
+			resp := s.ask(5, req).(*kmsg.ApiVersionsResponse)
+			fmt.Fprintf(&s.text, "cluster %s, node %d\n  error %d\n", []string{"null", "right", "wrong", "empty"}[i], node, resp.ErrorCode)
+			if len(resp.ApiKeys) > 0 {
+				fmt.Fprintf(&s.text, "  Produce from version %d\n", resp.ApiKeys[0].MinVersion)
+			}
+		}
+	}
 }
 
 func minISR(s *script) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"encoding/hex"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -26,6 +27,7 @@ var scenes = []scene{
 	{"reassign", reassign},
 	{"quotas", quotas},
 	{"features", features},
+	{"greetings", greetings},
 	{"min-isr", minISR},
 	{"acls", acls},
 	{"tokens", tokens},
@@ -322,6 +324,14 @@ func alterConfigs(s *script) {
 		s.say("group, out of range", v, inc(group, "ac-g", set, "consumer.session.timeout.ms", p("1")))
 		s.say("group, unknown key", v, inc(group, "ac-g", set, "no.such", p("1")))
 		s.say("client metrics", v, inc(metrics, "ac-m", set, "interval.ms", p("1000")))
+		for range 10_000 { // Kafka's broker hears of the change after it has answered
+			configs := s.ask(4, describe(metrics, "ac-m")).(*kmsg.DescribeConfigsResponse).Resources[0].Configs
+			if slices.ContainsFunc(configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+				return c.Source != kmsg.ConfigSourceDefaultConfig
+			}) {
+				break
+			}
+		}
 		s.say("what was set of client metrics", 4, describe(metrics, "ac-m"))
 		s.say("what was set of the group", 4, describe(group, "ac-g", "consumer.session.timeout.ms"))
 		s.say("client metrics, unknown key", v, inc(metrics, "ac-m", set, "no.such", p("1")))

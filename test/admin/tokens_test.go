@@ -62,9 +62,9 @@ func TestSameTokensAsKafka(t *testing.T) {
 func TestTokenRecordings(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("GREGOR_INTEROP") == "" {
-		t.Skipf("run make interop to compare with Apache Kafka %s", permissionsVersion)
+		t.Skipf("run make interop to compare with Apache Kafka %s", reference.Version)
 	}
-	k, err := reference.Fetch(t.Context(), permissionsVersion)
+	k, err := reference.Fetch(t.Context(), reference.Version)
 	if err != nil {
 		t.Fatal(err)
 	}

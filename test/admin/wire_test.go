@@ -60,7 +60,7 @@ func (c *conn) ask(version int16, req kmsg.Request) kmsg.Response {
 	if id := r.Int32(); id != c.next {
 		c.t.Fatalf("correlation id %d, want %d", id, c.next)
 	}
-	if resp.IsFlexible() {
+	if resp.IsFlexible() && req.Key() != kmsg.ApiVersions.Int16() {
 		kmsg.SkipTags(&r)
 	}
 	if err := resp.ReadFrom(r.Src); err != nil {

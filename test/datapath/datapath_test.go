@@ -20,9 +20,6 @@ import (
 	"gregor/test/server"
 )
 
-// kafkaVersion is the release whose answers are in testdata.
-const kafkaVersion = "4.4.0"
-
 var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers to testdata")
 
 // referenceEnv is the address of an Apache Kafka that runs already; else the tests start one.
@@ -83,9 +80,9 @@ func apache(t *testing.T) string {
 func kafka(t *testing.T) *reference.Kafka {
 	t.Helper()
 	if os.Getenv("GREGOR_INTEROP") == "" {
-		t.Skipf("run make interop, or set %s to the address of an Apache Kafka %s broker", referenceEnv, kafkaVersion)
+		t.Skipf("run make interop, or set %s to the address of an Apache Kafka %s broker", referenceEnv, reference.Version)
 	}
-	k, err := reference.Fetch(t.Context(), kafkaVersion)
+	k, err := reference.Fetch(t.Context(), reference.Version)
 	if err != nil {
 		t.Fatal(err)
 	}

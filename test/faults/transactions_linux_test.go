@@ -202,7 +202,11 @@ func (x *transactions) commitPending(ctx context.Context, cl *kgo.Client, id str
 		next[r.Partition] = r.Offset + 1
 	}
 	topic := kmsg.NewTxnOffsetCommitRequestTopic()
-	topic.Topic = inputTopic
+	topics, err := kadm.NewClient(cl).ListTopics(ctx, inputTopic)
+	if err != nil {
+		return
+	}
+	topic.Topic, topic.TopicID = inputTopic, topics[inputTopic].ID
 	for partition, offset := range next {
 		p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset = partition, offset

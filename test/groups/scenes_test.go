@@ -110,7 +110,7 @@ func everyVersion(s *script) {
 		s.do("a", "describe", min(v, 6), s.describe(s.group))
 		s.list(min(v, 5), nil, nil)
 		s.do("a", "leave", min(v, 5), s.leave(who(id, nil)))
-		s.do("a", "delete", min(v, 2), s.deleteGroups(s.group))
+		s.do("a", "delete", min(v, 3), s.deleteGroups(s.group))
 	}
 	s.do("a", "commit", 10, s.commit("", -1, "", s.topicID, map[int32]int64{0: 10, 1: 11}, nil))
 	s.do("a", "fetch", 10, s.fetch(10, "", s.topicID, 0, 1, 2))
@@ -142,6 +142,7 @@ func noSuchGroup(s *script) {
 		s.do("a", "describe", v, s.describe(s.group))
 	}
 	s.do("a", "delete", 2, s.deleteGroups(s.group, s.group))
+	s.do("a", "delete", 3, s.deleteGroups(s.group, s.group))
 }
 
 func badJoins(s *script) {

@@ -18,7 +18,7 @@ import (
 // Version is the release that this project follows, VersionZooKeeper the last one that runs on ZooKeeper: its jars hold
 // ZooKeeper 3.8.
 const (
-	Version          = "4.3.0"
+	Version          = "4.4.0"
 	VersionZooKeeper = "3.9.2"
 )
 
@@ -27,9 +27,10 @@ var ErrMissing = errors.New("not installed")
 
 // tools are the main classes behind the names of Apache Kafka's scripts, without "kafka-".
 var tools = map[string]string{
+	"acls":                "org.apache.kafka.tools.AclCommand",
 	"broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
 	"cluster":             "org.apache.kafka.tools.ClusterTool",
-	"configs":             "kafka.admin.ConfigCommand",
+	"configs":             "org.apache.kafka.tools.ConfigCommand",
 	"console-consumer":    "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"console-producer":    "org.apache.kafka.tools.ConsoleProducer",
 	"consumer-groups":     "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",

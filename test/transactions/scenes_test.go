@@ -190,7 +190,7 @@ func endScene(s *script) {
 func offsetsScene(s *script) {
 	t := s.topic("t", 1)
 	member := func(r *kmsg.TxnOffsetCommitRequest) { r.Generation, r.MemberID = 3, "m" }
-	for v := int16(0); v <= 5; v++ {
+	for v := int16(0); v <= 6; v++ {
 		id, group := fmt.Sprint(v), fmt.Sprintf("%s-g%d", s.name, v)
 		p := s.begin(id)
 		if v < 5 {
@@ -215,7 +215,7 @@ func offsetsScene(s *script) {
 		s.fetchOffset(7, "any", group, t, false)
 		s.fetchOffset(7, "stable", group, t, true)
 		version := int16(3)
-		if v == 5 {
+		if v >= 5 {
 			version = 5
 		}
 		s.end(version, "", id, p, v%2 == 0)

@@ -1,5 +1,5 @@
 // Package transactions asks our broker about transactions in every version of every request, and compares the answers with
-// those of Apache Kafka 4.3.0, which are in testdata. To write these anew, start Kafka and run
+// those of Apache Kafka 4.4.0, which are in testdata. To write these anew, start Kafka and run
 //
 //	go test ./test/transactions -run Same -kafka localhost:9092
 package transactions
@@ -14,7 +14,7 @@ import (
 	"gregor/test/server"
 )
 
-var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.3.0 broker; rewrites testdata with its answers")
+var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.4.0 broker; rewrites testdata with its answers")
 
 func TestMain(m *testing.M) { server.Main(m) }
 

@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -261,18 +262,28 @@ func (s *script) commitOffset(version int16, what, id string, p producer, group,
 	rt := kmsg.NewTxnOffsetCommitRequestTopic()
 	rp := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 	rp.Partition, rp.Offset = partition, 7
-	rt.Topic, rt.Partitions = topic, append(rt.Partitions, rp)
+	rt.Topic, rt.TopicID, rt.Partitions = topic, s.topicID(topic), append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	for _, f := range more {
 		f(req)
 	}
 	var b strings.Builder
 	for _, t := range s.ask(version, req).(*kmsg.TxnOffsetCommitResponse).Topics {
+		if t.TopicID == rt.TopicID {
+			t.Topic = "id of " + topic
+		}
 		for _, p := range t.Partitions {
 			fmt.Fprintf(&b, " %s-%d %s", t.Topic, p.Partition, code(p.ErrorCode))
 		}
 	}
 	s.step(version, req, what, strings.TrimSpace(b.String()))
+}
+
+// topicID returns the id of a topic. One that does not exist gets an id that nobody has.
+func (s *script) topicID(name string) [16]byte {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
+	return cmp.Or(s.ask(12, req).(*kmsg.MetadataResponse).Topics[0].TopicID, [16]byte{7})
 }
 
 func (s *script) fetchOffset(version int16, what, group, topic string, stable bool) {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/tool"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,6 +81,36 @@ func (c *Cluster) Describe(ctx context.Context, fenced bool) (*kmsg.DescribeClus
 		return nil, err
 	}
 	return resp, tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// Nodes returns the brokers, or the controllers with --bootstrap-controller. Unlike Describe it works with brokers of any age.
+func (c *Cluster) Nodes(ctx context.Context) (nodes []kgo.BrokerMetadata, err error) {
+	if !c.Direct {
+		m, err := kadm.NewClient(c.Seeds).BrokerMetadata(ctx)
+		return m.Brokers, err
+	}
+	cluster, err := describeControllers(ctx, c.Seeds)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range cluster.Brokers {
+		nodes = append(nodes, kgo.BrokerMetadata{NodeID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack})
+	}
+	return nodes, nil
+}
+
+// AskNode sends a request to one of Nodes.
+func (c *Cluster) AskNode(ctx context.Context, node kgo.BrokerMetadata, req kmsg.Request) (kmsg.Response, error) {
+	active, direct := c.Requestor.(*activeController)
+	if !direct {
+		return c.Seeds.Broker(int(node.NodeID)).RetriableRequest(ctx, req)
+	}
+	client, err := newFor(c.IO, bootstrapController, net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port))), active.props)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return client.SeedBrokers()[0].Request(ctx, req)
 }
 
 // What DescribeCluster asks for (KIP-919).
@@ -211,6 +242,8 @@ func movedController(resp kmsg.Response) bool {
 	case *kmsg.RemoveRaftVoterResponse:
 		code = r.ErrorCode
 	case *kmsg.UnregisterBrokerResponse:
+		code = r.ErrorCode
+	case *kmsg.UnregisterControllerResponse:
 		code = r.ErrorCode
 	case *kmsg.ListPartitionReassignmentsResponse:
 		code = r.ErrorCode

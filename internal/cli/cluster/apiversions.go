@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
@@ -31,23 +32,27 @@ func buildAPIVersions(f *tool.Flags) tool.Action {
 		if err := tool.Require(connection.Bootstrap); err != nil {
 			return err
 		}
-		ctx, client, done, err := connection.Dial(ctx, io)
+		ctx, cluster, done, err := connection.DialCluster(ctx, io)
 		if err != nil {
 			return err
 		}
 		defer done()
-		brokers, err := brokerVersions(ctx, client)
-		if err != nil {
-			return err
-		}
-		if f.JSON() {
-			return tool.PrintJSON(io.Out, brokers)
-		}
-		for _, b := range brokers {
-			b.print(io)
-		}
-		return nil
+		return printVersions(ctx, cluster, f.JSON())
 	}
+}
+
+func printVersions(ctx context.Context, c *client.Cluster, asJSON bool) error {
+	brokers, err := brokerVersions(ctx, c)
+	if err != nil {
+		return err
+	}
+	if asJSON {
+		return tool.PrintJSON(c.IO.Out, brokers)
+	}
+	for _, b := range brokers {
+		b.print(c.IO)
+	}
+	return nil
 }
 
 // brokerAPIs are the requests that one broker supports, and their form with --output json.
@@ -68,17 +73,15 @@ type apiVersion struct {
 	Max  int16  `json:"max"`
 }
 
-func brokerVersions(ctx context.Context, client *kgo.Client) ([]brokerAPIs, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	resp, err := req.RequestWith(ctx, client)
+func brokerVersions(ctx context.Context, c *client.Cluster) ([]brokerAPIs, error) {
+	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	brokers := []brokerAPIs{}
-	for _, m := range resp.Brokers {
+	for _, m := range nodes {
 		b := brokerAPIs{ID: m.NodeID, Host: m.Host, Port: m.Port, Rack: m.Rack, APIs: []apiVersion{}}
-		versions, err := askVersions(ctx, client, m.NodeID)
+		versions, err := askVersions(ctx, c, m)
 		if err != nil {
 			b.Error = tool.Explain(err)
 		}
@@ -89,10 +92,10 @@ func brokerVersions(ctx context.Context, client *kgo.Client) ([]brokerAPIs, erro
 	return brokers, nil
 }
 
-func askVersions(ctx context.Context, client *kgo.Client, id int32) ([]apiVersion, error) {
+func askVersions(ctx context.Context, c *client.Cluster, node kgo.BrokerMetadata) ([]apiVersion, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", tool.KafkaVersion
-	raw, err := client.Broker(int(id)).RetriableRequest(ctx, req)
+	raw, err := c.AskNode(ctx, node, req)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +105,7 @@ func askVersions(ctx context.Context, client *kgo.Client, id int32) ([]apiVersio
 	}
 	var versions []apiVersion
 	for _, k := range resp.ApiKeys {
-		name := kmsg.NameForKey(k.ApiKey)
+		name := strings.Replace(kmsg.NameForKey(k.ApiKey), "IDs", "Ids", 1)
 		if name == "Unknown" || name == "" {
 			name = "UNKNOWN"
 		}
@@ -120,7 +123,7 @@ func askVersions(ctx context.Context, client *kgo.Client, id int32) ([]apiVersio
 	return versions, nil
 }
 
-// clientAPIs are the requests that Kafka 4.3.0's clients know, by their names in Kafka; what a broker does not have of
+// clientAPIs are the requests that Kafka 4.4.0's clients know, by their names in Kafka; what a broker does not have of
 // them is printed as UNSUPPORTED.
 var clientAPIs = map[int16]string{
 	0: "Produce", 1: "Fetch", 2: "ListOffsets", 3: "Metadata", 8: "OffsetCommit", 9: "OffsetFetch",
@@ -141,7 +144,8 @@ var clientAPIs = map[int16]string{
 	80: "AddRaftVoter", 81: "RemoveRaftVoter", 83: "InitializeShareGroupState", 84: "ReadShareGroupState",
 	85: "WriteShareGroupState", 86: "DeleteShareGroupState", 87: "ReadShareGroupStateSummary",
 	88: "StreamsGroupHeartbeat", 89: "StreamsGroupDescribe", 90: "DescribeShareGroupOffsets",
-	91: "AlterShareGroupOffsets", 92: "DeleteShareGroupOffsets",
+	91: "AlterShareGroupOffsets", 92: "DeleteShareGroupOffsets", 93: "StreamsGroupTopologyDescriptionUpdate",
+	94: "UnregisterController",
 }
 
 func (b brokerAPIs) print(io tool.IO) {

@@ -16,30 +16,30 @@ import (
 )
 
 func Command() tool.Command {
-	return tool.Command{Name: "cluster", Script: "kafka-cluster", Summary: "Show the cluster's id and endpoints; unregister a broker.", Build: buildCluster}
+	return tool.Command{Name: "cluster", Script: "kafka-cluster", Summary: "Show the cluster's id and endpoints; unregister a node.", Build: buildCluster}
 }
 
 func buildCluster(f *tool.Flags) tool.Action {
-	f.About = "The Kafka cluster tool.\nUsage: kafka-cluster.sh {cluster-id | list-endpoints | unregister} [options]"
+	f.About = "The Kafka cluster tool.\nUsage: kafka-cluster.sh {cluster-id | list-endpoints | api-versions | unregister | unregister-controller} [options]"
 	f.Examples = []string{
 		"kafka-cluster.sh cluster-id --bootstrap-server localhost:9092",
 		"kafka-cluster.sh list-endpoints --bootstrap-server localhost:9092 --include-fenced-brokers",
 		"kafka-cluster.sh list-endpoints --bootstrap-controller localhost:9093 --output json",
 		"kafka-cluster.sh unregister --bootstrap-server localhost:9092 --id 3",
 	}
-	f.Words = []string{"cluster-id", "list-endpoints", "unregister"}
+	f.Words = []string{"cluster-id", "unregister", "unregister-controller", "list-endpoints", "api-versions"}
 	f.TakesWords()
 	f.LastWins()
 	connection := client.NewConnection(f, "c", "config").WithControllers()
 	f.Alias(connection.Bootstrap, "b")
 	f.Alias(connection.Controllers, "C")
-	id := f.Int("id", "broker id", "With unregister: the broker to forget.")
+	id := f.Int("id", "node id", "With unregister, unregister-controller: the node to forget.")
 	f.Alias(id, "i")
 	fenced := f.Switch("include-fenced-brokers", "With list-endpoints: fenced brokers too.")
 	f.Output()
 	return func(ctx context.Context, io tool.IO) error {
 		if len(f.Rest) != 1 {
-			return tool.Usagef("kafka-cluster: error: give one of cluster-id, list-endpoints, unregister")
+			return tool.Usagef("kafka-cluster: error: give one of %s", strings.Join(f.Words, ", "))
 		}
 		run, ok := map[string]func(context.Context, *client.Cluster) error{
 			"cluster-id": func(ctx context.Context, c *client.Cluster) error { return printClusterID(ctx, c, f.JSON()) },
@@ -47,15 +47,19 @@ func buildCluster(f *tool.Flags) tool.Action {
 				return listEndpoints(ctx, c, fenced.Seen(), f.JSON())
 			},
 			"unregister": func(ctx context.Context, c *client.Cluster) error { return unregister(ctx, c, int32(id.Int())) },
+			"unregister-controller": func(ctx context.Context, c *client.Cluster) error {
+				return unregisterController(ctx, c, int32(id.Int()))
+			},
+			"api-versions": func(ctx context.Context, c *client.Cluster) error { return printVersions(ctx, c, f.JSON()) },
 		}[f.Rest[0]]
 		switch {
 		case !ok:
-			return tool.Usagef("kafka-cluster: error: argument command: invalid choice: '%s' (choose from 'cluster-id', 'unregister', 'list-endpoints')", f.Rest[0])
+			return tool.Usagef("kafka-cluster: error: argument command: invalid choice: '%s' (choose from '%s')", f.Rest[0], strings.Join(f.Words, "', '"))
 		case connection.Bootstrap.Seen() && connection.Controllers.Seen():
 			return tool.Usagef("kafka-cluster: error: argument --bootstrap-controller/-C: not allowed with argument --bootstrap-server/-b")
 		case !connection.Bootstrap.Seen() && !connection.Controllers.Seen():
 			return tool.Usagef("kafka-cluster: error: one of the arguments --bootstrap-server/-b --bootstrap-controller/-C is required")
-		case f.Rest[0] == "unregister" && !id.Seen():
+		case strings.HasPrefix(f.Rest[0], "unregister") && !id.Seen():
 			return tool.Usagef("kafka-cluster: error: argument --id/-i is required")
 		case fenced.Seen() && connection.Direct():
 			return errors.New("The option --include-fenced-brokers is only supported with --bootstrap-server option")
@@ -162,6 +166,24 @@ func unregister(ctx context.Context, c *client.Cluster, id int32) error {
 		fmt.Fprintln(c.IO.Out, "The target cluster does not support the broker unregistration API.")
 	case errors.Is(err, kerr.BrokerIDNotRegistered):
 		return fmt.Errorf("Broker %d is not registered: %s", id, strings.TrimSpace(err.Error()))
+	default:
+		return err
+	}
+	return nil
+}
+
+func unregisterController(ctx context.Context, c *client.Cluster, id int32) error {
+	req := kmsg.NewPtrUnregisterControllerRequest()
+	req.ControllerID = id
+	resp, err := req.RequestWith(ctx, c)
+	if err == nil {
+		err = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+	}
+	switch {
+	case err == nil:
+		fmt.Fprintf(c.IO.Out, "Controller %d is no longer registered.\n", id)
+	case tool.TooOld(err):
+		fmt.Fprintln(c.IO.Out, "The target cluster does not support the controller unregistration API.")
 	default:
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -60,7 +61,7 @@ func (f *featuresFlags) run(ctx context.Context, io tool.IO) error {
 }
 
 func (f *featuresFlags) printMapping(io tool.IO) error {
-	text := latestProduction
+	text := metadata.LatestRelease
 	if f.release.Seen() {
 		text = f.release.Value()
 	}
@@ -178,7 +179,7 @@ func (f *featuresFlags) updates(io tool.IO) (map[string]kmsg.UpdateFeaturesReque
 	}
 	if f.metadata.Seen() {
 		fmt.Fprintln(io.Out, " `metadata` flag is deprecated and may be removed in a future release.")
-		level, _, err := lookupRelease(f.metadata.Value())
+		level, err := metadata.ParseRelease(f.metadata.Value())
 		if err != nil {
 			return nil, err
 		}
@@ -234,7 +235,7 @@ func printFeatures(ctx context.Context, c *client.Cluster, asJSON bool) error {
 			}
 		}
 		if s.Name == metadataVersion {
-			state.Release, _ = releaseName(state.FinalizedVersionLevel)
+			state.Release, _ = metadata.ReleaseName(state.FinalizedVersionLevel)
 		}
 		if resp.FinalizedFeaturesEpoch >= 0 {
 			state.Epoch = &resp.FinalizedFeaturesEpoch

@@ -8,11 +8,11 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// The answers that need no cluster, against those of Apache Kafka 4.3.0's tool.
+// The answers that need no cluster, against those of Apache Kafka 4.4.0's tool.
 func TestFeaturesOffline(t *testing.T) {
 	for line, want := range map[string]string{
-		"version-mapping": "metadata.version=30 (4.3-IV0)\nkraft.version=1\ntransaction.version=2\ngroup.version=1\n" +
-			"eligible.leader.replicas.version=1\nshare.version=1\nstreams.version=1\n",
+		"version-mapping": "metadata.version=33 (4.4-IV2)\nkraft.version=1\ntransaction.version=2\ngroup.version=1\n" +
+			"eligible.leader.replicas.version=1\nshare.version=2\nstreams.version=1\n",
 		"version-mapping --release-version 4.0": "metadata.version=25 (4.0)\nkraft.version=1\ntransaction.version=2\ngroup.version=1\n" +
 			"eligible.leader.replicas.version=0\nshare.version=0\nstreams.version=0\n",
 		"version-mapping --release-version 3.9-IV0": "metadata.version=21 (3.9-IV0)\nkraft.version=1\ntransaction.version=0\ngroup.version=0\n" +
@@ -34,8 +34,8 @@ func TestFeaturesOffline(t *testing.T) {
 		"--bootstrap-server a:1 --bootstrap-controller b:1 describe":                   "!Command line error: argument --bootstrap-controller: not allowed with argument --bootstrap-server. Type --help for help.",
 		"describe": "!Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. Type --help for help.",
 		"nosuch":   "!Command line error: invalid choice: 'nosuch' (choose from 'describe', 'upgrade', 'downgrade', 'disable', 'version-mapping', 'feature-dependencies'). Type --help for help.",
-		"version-mapping --release-version 4.4": "!Unknown metadata.version '4.4'. Supported metadata.version are: 3.3-IV3, 3.4-IV0, 3.5-IV0, 3.5-IV1, 3.5-IV2, 3.6-IV0, 3.6-IV1, 3.6-IV2, " +
-			"3.7-IV0, 3.7-IV1, 3.7-IV2, 3.7-IV3, 3.7-IV4, 3.8-IV0, 3.9-IV0, 4.0-IV0, 4.0-IV1, 4.0-IV2, 4.0-IV3, 4.1-IV0, 4.1-IV1, 4.2-IV0, 4.2-IV1, 4.3-IV0, 4.4-IV0",
+		"version-mapping --release-version 4.5": "!Unknown metadata.version '4.5'. Supported metadata.version are: 3.3-IV3, 3.4-IV0, 3.5-IV0, 3.5-IV1, 3.5-IV2, 3.6-IV0, 3.6-IV1, 3.6-IV2, " +
+			"3.7-IV0, 3.7-IV1, 3.7-IV2, 3.7-IV3, 3.7-IV4, 3.8-IV0, 3.9-IV0, 4.0-IV0, 4.0-IV1, 4.0-IV2, 4.0-IV3, 4.1-IV0, 4.1-IV1, 4.2-IV0, 4.2-IV1, 4.3-IV0, 4.4-IV0, 4.4-IV1, 4.4-IV2, 4.5-IV0",
 	} {
 		var out, errs bytes.Buffer
 		code := FeaturesCommand().Exec(t.Context(), strings.Fields(line), tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs})

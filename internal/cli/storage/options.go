@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
 )
 
 // Command is kafka-storage. Its flags follow a subcommand, as Kafka's do (argparse4j, not joptsimple).
@@ -43,7 +44,7 @@ not be on the command line, where other users of the machine can read them.
 
 const storageFormatUsage = `usage: kafka-storage format [-h] --config CONFIG --cluster-id CLUSTER_ID
                      [--add-scram ADD_SCRAM] [--ignore-formatted]
-                     [--release-version RELEASE_VERSION]
+                     [--release-version RELEASE_VERSION] [--feature FEATURE]
                      [--standalone | --no-initial-controllers | --initial-controllers INITIAL_CONTROLLERS]
 
 optional arguments:
@@ -61,8 +62,11 @@ optional arguments:
                          When this option is passed, the format command will skip over already
                          formatted directories rather than failing.
   --release-version RELEASE_VERSION, -r RELEASE_VERSION
-                         The release version to use for the initial feature settings. The only one
-                         is ` + releaseVersion + `.
+                         The release version to use for the initial feature settings. The minimum
+                         is 3.3-IV3; the default is ` + metadata.LatestRelease + `.
+  --feature FEATURE, -f FEATURE
+                         The level of one feature, such as transaction.version=1. May be given
+                         several times.
   --standalone, -s       Used to initialize a controller as a single-node dynamic quorum.
   --no-initial-controllers, -N
                          Used to initialize a server without a dynamic quorum topology.
@@ -95,7 +99,7 @@ type options struct {
 	ignoreFormatted, help              bool
 	standalone, noInitialControllers   bool
 	addScram                           []string
-	later                              string // an option that this version cannot do
+	features                           []string
 }
 
 // withFiles puts the lines of files in the place of arguments such as @FILE.
@@ -119,8 +123,8 @@ func withFiles(args []string) ([]string, error) {
 }
 
 func parseStorage(command string, args []string) (options, error) {
-	f := options{release: releaseVersion, output: "text"}
-	text, scram := map[string]*string{}, ""
+	f := options{output: "text"}
+	text, scram, feature := map[string]*string{}, "", ""
 	if command != "random-uuid" {
 		text = map[string]*string{"--config": &f.config, "-c": &f.config}
 	}
@@ -132,7 +136,7 @@ func parseStorage(command string, args []string) (options, error) {
 		text["--cluster-id"], text["-t"] = &f.clusterID, &f.clusterID
 		text["--release-version"], text["-r"] = &f.release, &f.release
 		text["--initial-controllers"], text["-I"] = &f.initialControllers, &f.initialControllers
-		text["--feature"], text["-f"] = &f.later, &f.later
+		text["--feature"], text["-f"] = &feature, &feature
 		text["--add-scram"], text["-S"] = &scram, &scram
 		switches["--ignore-formatted"], switches["-g"] = &f.ignoreFormatted, &f.ignoreFormatted
 		switches["--standalone"], switches["-s"] = &f.standalone, &f.standalone
@@ -154,8 +158,8 @@ func parseStorage(command string, args []string) (options, error) {
 			*text[name], args = args[0], args[1:]
 		}
 		switch text[name] {
-		case &f.later:
-			f.later = name
+		case &feature:
+			f.features = append(f.features, feature)
 		case &scram:
 			f.addScram = append(f.addScram, scram)
 		}
@@ -174,8 +178,6 @@ func parseStorage(command string, args []string) (options, error) {
 		return f, errors.New("argument --initial-controllers/-I: not allowed with argument --no-initial-controllers/-N")
 	case f.output != "text" && f.output != "json":
 		return f, fmt.Errorf("argument --output: invalid choice: '%s' (choose from 'text', 'json')", f.output)
-	case f.release != releaseVersion:
-		return f, fmt.Errorf("argument --release-version/-r: '%s': the only release version is %s", f.release, releaseVersion)
 	}
 	return f, nil
 }

@@ -19,9 +19,6 @@ import (
 	"gregor/internal/node"
 )
 
-// releaseVersion is the release whose features a new cluster has.
-const releaseVersion = "4.3-IV0"
-
 func run(_ context.Context, args []string, io tool.IO) int {
 	args, err := withFiles(args)
 	if err != nil {
@@ -56,9 +53,6 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	case args[0] == "random-uuid":
 		fmt.Fprintln(io.Out, metadata.NewUUID())
 		return 0
-	case f.later != "":
-		fmt.Fprintf(io.Err, "%s is not supported yet\n", f.later)
-		return 1
 	}
 	props, err := config.ReadProperties(f.config)
 	var values *config.Values
@@ -97,6 +91,15 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	if err != nil {
 		return err
 	}
+	level, features, err := firstLevels(f)
+	if err != nil {
+		return err
+	}
+	first, err := node.FirstRecords(level, features, users)
+	if err != nil {
+		return err
+	}
+	release, _ := metadata.ReleaseName(level)
 	var empty []string
 	for _, dir := range node.Directories(v) {
 		m, err := log.ReadMetaProperties(vfs.OS{}, dir)
@@ -127,8 +130,8 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 		default:
 			kind = "dynamic metadata directory"
 		}
-		fmt.Fprintf(io.Out, "Formatting %s %s with metadata.version %s.\n", kind, dir, f.release)
-		if err := node.FormatDirectory(v, dir, f.clusterID, nodeID, voters, users); err != nil {
+		fmt.Fprintf(io.Out, "Formatting %s %s with metadata.version %s.\n", kind, dir, release)
+		if err := node.FormatDirectory(v, dir, f.clusterID, nodeID, voters, first); err != nil {
 			return fmt.Errorf("Error while writing meta.properties file %s: %w", dir, err)
 		}
 	}

@@ -50,7 +50,15 @@ func TestStorage(t *testing.T) {
 		}
 	}
 	step("info -c "+file, 1, "Found problem:\n  "+a+" does not exist\n\n", "")
-	step("format -c "+file+" -t "+id, 0, "Formatting metadata directory "+a+" with metadata.version 4.3-IV0.\n", "")
+	for flags, want := range map[string]string{
+		"-f z": "Can't parse feature=level string z", "-f z=1": "unknown feature z", "-f transaction.version=3": "use a level from 0 to 2",
+		"-r 2.8": "Unknown metadata.version '2.8'", "-r 4.5-IV0": "metadata.version=34 is not supported", "-r 4.3 -f metadata.version=30": "ambiguity",
+		"-f kraft.version=1": "Cannot set kraft.version to 1", "-r 3.9 -f eligible.leader.replicas.version=1": "needs metadata.version 4.0-IV1",
+		"-r 3.4 -S SCRAM-SHA-256=[name=a,password=b]": "SCRAM is only supported",
+	} {
+		step("format -c "+file+" -t "+id+" "+flags, 1, "", want)
+	}
+	step("format -c "+file+" -t "+id, 0, "Formatting metadata directory "+a+" with metadata.version 4.4-IV2.\n", "")
 	step("format -c "+file+" -t "+id, 1, "", "Log directory "+a+" is already formatted. Use --ignore-formatted to ignore this directory and format the others.")
 	step("format --config="+file+" --cluster-id="+id+" --ignore-formatted --standalone", 0, "All of the log directories are already formatted.\n", "")
 	step("format -c "+file+" -t other -g", 1, "", "Expected other, but read "+id)
@@ -58,7 +66,7 @@ func TestStorage(t *testing.T) {
 	if err := os.WriteFile(file, []byte("node.id=1\nlog.dirs="+a+","+b+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	step("format -c "+file+" -t "+id+" -g", 0, "Formatting data directory "+b+" with metadata.version 4.3-IV0.\n", "")
+	step("format -c "+file+" -t "+id+" -g", 0, "Formatting data directory "+b+" with metadata.version 4.4-IV2.\n", "")
 	step("info -c "+file, 0, "Found log directories:\n  "+a+"\n  "+b+"\n\nFound metadata: .*\n\n", "")
 	step("info -c "+file+" --output json", 0, `\{.*"directories".*\}\s*`, "")
 	if err := os.WriteFile(file, []byte("node.id=2\nlog.dirs="+a+"\n"), 0o600); err != nil {
@@ -75,9 +83,7 @@ func TestStorageUsage(t *testing.T) {
 		{"format -c x", "argument --cluster-id/-t is required"},
 		{"format -c x -t", "expected one argument"},
 		{"info -c x --nothing", "unrecognized arguments: '--nothing'"},
-		{"format -c x -t y --feature z", "is not supported yet"},
 		{"format @/nowhere/x", "Could not read arguments from file '/nowhere/x'"},
-		{"format -c x -t y -r 3.3-IV3", "the only release version"},
 		{"info -c /nowhere/x", "no such file"},
 	} {
 		if code, _, err := storage(t, strings.Fields(c.args)...); code != 1 || !strings.Contains(err, c.want) {

@@ -11,7 +11,7 @@ import (
 )
 
 // KafkaVersion is the release of Apache Kafka whose tools these are: `--version` prints it.
-const KafkaVersion = "4.3.0"
+const KafkaVersion = "4.4.0"
 
 // IO is where a tool reads and writes.
 type IO struct {

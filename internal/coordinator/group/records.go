@@ -18,7 +18,7 @@ const (
 	keyGroup        = 2
 )
 
-// The versions that are written, the same as in Apache Kafka 4.3.
+// The versions that are written, the same as in Apache Kafka 4.4.
 const (
 	offsetValueVersion           = 4 // the first version with the topic id
 	offsetValueVersionWithExpiry = 1 // the only version with the expiry time that OffsetCommit v2-v4 can set

@@ -59,6 +59,8 @@ func (m *Machine) mayCommitInTransaction(req *kmsg.TxnOffsetCommitRequest) *kerr
 		return kerr.UnknownMemberID
 	case isUnmanaged(req.Generation, g):
 		return nil
+	case g == nil && req.Version >= 6:
+		return kerr.GroupIDNotFound
 	case g == nil:
 		return kerr.IllegalGeneration
 	}

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// The versions of records in __transaction_state, as in Apache Kafka 4.3. Values of version 1 have tagged fields
+// The versions of records in __transaction_state, as in Apache Kafka 4.4. Values of version 1 have tagged fields
 // (KIP-915). They are written if transaction.version is at least 1.
 const (
 	keyVersion      = 0
