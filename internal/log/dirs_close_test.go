@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -112,10 +113,11 @@ func TestCloseDoesNotWaitForRemovals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const logs = 30
 		mem := vfs.NewMem(nil)
-		removed, gate := 0, make(chan struct{})
+		var removed atomic.Int32
+		gate := make(chan struct{})
 		fsys := &vfs.Fault{FS: mem, Hook: func(op vfs.Op, name string) error {
 			if op == vfs.OpRemove && strings.HasSuffix(name, deleteDirSuffix) {
-				removed++
+				removed.Add(1)
 				<-gate
 			}
 			return nil
@@ -136,23 +138,23 @@ func TestCloseDoesNotWaitForRemovals(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Hour) // fake time
-		if removed != 1 {
-			t.Fatalf("%d removals are under way", removed)
+		if removed.Load() != 1 {
+			t.Fatalf("%d removals are under way", removed.Load())
 		}
 		closed := make(chan error)
 		go func() { closed <- d.Close() }()
 		synctest.Wait()
 		close(gate)
-		if err := <-closed; err != nil || removed != 1 {
-			t.Errorf("the end waited for %d removals: %v", removed, err)
+		if err := <-closed; err != nil || removed.Load() != 1 {
+			t.Errorf("the end waited for %d removals: %v", removed.Load(), err)
 		}
 		if d, err = OpenDirs(o); err != nil {
 			t.Fatal(err)
 		}
 		defer d.Close()
 		time.Sleep(time.Minute)
-		if removed != logs {
-			t.Errorf("%d of %d deleted logs are removed after a restart", removed, logs)
+		if removed.Load() != logs {
+			t.Errorf("%d of %d deleted logs are removed after a restart", removed.Load(), logs)
 		}
 	})
 }

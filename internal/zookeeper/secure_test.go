@@ -181,7 +181,7 @@ func (ts *testServer) awaitLog(want string) {
 // TestPortUnification: one port serves clients with TLS and without, and four-letter words.
 func TestPortUnification(t *testing.T) {
 	ca := tlstest.NewAuthority(t)
-	ts := secureServer(t, ca, func(c *Config) { c.Secure.Listen, c.Secure.Unified = false, true })
+	ts := secureServer(t, ca, func(c *Config) { c.Secure.Listen, c.Secure.Address, c.Secure.Unified = false, "", true })
 	if ts.SecureAddr() != nil {
 		t.Error("there is another port")
 	}

@@ -76,8 +76,8 @@ func TestUpRefuses(t *testing.T) {
 		{"--brokers 0", "must be from 1 to 50"},
 		{"--brokers 51", "must be from 1 to 50"},
 		{"--brokers 3 --port 60000", "must be at most 55533"},
-		{"--brokers 3 --data " + single, "holds the data of a single broker"},
-		{"--brokers 2 --data " + cluster, "of more than 2 brokers"},
+		{"--brokers 3 --port 0 --data " + single, "holds the data of a single broker"},
+		{"--brokers 2 --port 0 --data " + cluster, "of more than 2 brokers"},
 		{"--data " + cluster, "holds the data of a cluster"},
 	} {
 		var out, errs bytes.Buffer
