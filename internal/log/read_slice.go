@@ -3,7 +3,6 @@ package log
 import (
 	"errors"
 	"io"
-	"sync"
 	"syscall"
 )
 
@@ -93,26 +92,11 @@ func (s Slice) WriteTo(w io.Writer) (int64, error) {
 	return s.copyTo(w)
 }
 
-var copyBuffers = sync.Pool{New: func() any { b := make([]byte, 64<<10); return &b }}
-
-// copyTo copies through a buffer: to a TLS connection, or on a system without sendfile.
+// copyTo copies the range: to a TLS connection, or on a system without sendfile. A bufio.Writer reads it straight into its buffer.
 func (s Slice) copyTo(w io.Writer) (int64, error) {
-	buf := copyBuffers.Get().(*[]byte)
-	defer copyBuffers.Put(buf)
-	var done int64
-	for done < int64(s.n) {
-		n, err := s.ReadAt(*buf, done)
-		if n == 0 {
-			if err == nil || errors.Is(err, io.EOF) {
-				err = io.ErrUnexpectedEOF
-			}
-			return done, err
-		}
-		m, err := w.Write((*buf)[:n])
-		done += int64(m)
-		if err != nil {
-			return done, err
-		}
+	n, err := io.Copy(w, io.NewSectionReader(s, 0, int64(s.n)))
+	if err == nil && n < int64(s.n) {
+		err = io.ErrUnexpectedEOF
 	}
-	return done, nil
+	return n, err
 }

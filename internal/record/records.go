@@ -107,7 +107,7 @@ func walkOutline(s *source) (outline, error) {
 	if length < 1 {
 		return outline{}, invalidf("record of %d bytes", length)
 	}
-	w := walker{s: s, left: length}
+	w := walker{s: *s, left: length}
 	w.skip(1)
 	o := outline{timestampDelta: w.number(maxVarlong), offsetDelta: w.number(maxVarint)}
 	o.hasKey = w.bytes()
@@ -128,12 +128,13 @@ func walkOutline(s *source) (outline, error) {
 	if w.left != 0 {
 		w.fail(invalidf("record of %d bytes has invalid field lengths", length))
 	}
+	*s = w.s
 	return o, w.err
 }
 
 // walker skips the fields of one record that has left bytes remaining. After the first error it does nothing.
 type walker struct {
-	s    *source
+	s    source // a copy: with a pointer the source of each batch would be on the heap
 	left int64
 	err  error
 }

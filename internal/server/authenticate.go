@@ -19,7 +19,7 @@ type Authenticator interface {
 	Authenticate(ctx context.Context) (principal string, err error)
 }
 
-// handshakeTimeout limits the time for the handshake.
+// handshakeTimeout limits the time for the handshake, and for the first login.
 const handshakeTimeout = 30 * time.Second
 
 // authenticate does the handshake if the connection needs one.

@@ -52,9 +52,6 @@ func (s *Server) janitor() {
 		s.mu.Lock()
 		s.quotas.removeExpired(time.Now())
 		s.mu.Unlock()
-		if idle <= 0 {
-			continue
-		}
 		before := time.Now().Add(-idle).UnixNano()
 		s.mu.Lock()
 		var expired []*Conn

@@ -95,6 +95,10 @@ var errConnClosing = errors.New("connection is closing")
 // read is the reader goroutine. It reads frames, calls their handlers in order, and writes the finished responses
 // before it waits for more frames. It returns when the connection is closed and no other goroutine writes to it.
 func (c *Conn) read() {
+	if c.login != nil {
+		c.login.timeout = time.AfterFunc(handshakeTimeout, func() { c.Refuse(errSlowLogin) })
+		defer c.login.timeout.Stop()
+	}
 	err := c.authenticate()
 	if err == nil {
 		err = c.requests()
@@ -111,6 +115,7 @@ func (c *Conn) read() {
 // requests serves requests until an error occurs. It returns nil when the server shuts down.
 func (c *Conn) requests() error {
 	frames := wire.NewFrameReader(frameSource(c.net), &c.server.pool, &connBudget{conn: c})
+	var frame wire.Frame // outside the loop, because it is on the heap
 	for {
 		if !frames.Whole() {
 			if full := c.flush(); full && !c.replies.waitForRoom() {
@@ -136,7 +141,6 @@ func (c *Conn) requests() error {
 		if c.draining.Load() {
 			return nil
 		}
-		var frame wire.Frame
 		if err := c.nextFrame(frames, &frame, l.requestMaxBytes); err != nil {
 			return c.unlessDraining(err)
 		}
@@ -147,6 +151,7 @@ func (c *Conn) requests() error {
 		if err := c.dispatch(&frame); err != nil {
 			return err
 		}
+		frame = wire.Frame{} // the request has it now
 	}
 }
 

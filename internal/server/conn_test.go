@@ -12,6 +12,8 @@ import (
 
 	"gregor/internal/server/servertest"
 	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A bad request closes only its own connection. The log says why.
@@ -206,4 +208,10 @@ func TestRandomBytes(t *testing.T) {
 	}
 	ts.alive()
 	servertest.Eventually(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
+}
+
+// With connections.max.idle.ms=-1 a request may take any time to arrive.
+func TestNoIdleTimeout(t *testing.T) {
+	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
+	servertest.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
 }

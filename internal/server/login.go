@@ -33,6 +33,7 @@ var (
 
 	errNotLoggedIn = errors.New("the client must log in before it sends this request")
 	errExpired     = errors.New("the client did not log in again in time (connections.max.reauth.ms)")
+	errSlowLogin   = fmt.Errorf("the client did not log in within %v", handshakeTimeout)
 	errLoginFailed = errors.New("login failed")
 )
 
@@ -48,6 +49,7 @@ type loginState struct {
 	began     time.Time   // the login that is going on, or the last one
 	done      bool        // a login has succeeded
 	token     bool        // with a delegation token
+	timeout   *time.Timer // closes the connection unless the first login ends in time
 	expires   time.Time   // of the session; zero: never
 }
 
@@ -75,6 +77,9 @@ func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err 
 	now := time.Now()
 	if l == nil || l.exchange != nil || l.done && now.Sub(l.began) < againAfter {
 		return nil, ErrNoLogin
+	}
+	if rules := c.server.login(c.listener); rules != nil { // a password may have been changed since the last login
+		l.rules = rules
 	}
 	mechanisms = l.rules.Mechanisms()
 	if !slices.Contains(mechanisms, mechanism) {
@@ -115,6 +120,7 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 	}
 	if !l.done { // later the principal stays the same, and others may read it
 		c.principal = "User:" + user
+		l.timeout.Stop()
 	}
 	terms := l.exchange.Terms()
 	l.done, l.exchange, l.raw, l.token, l.expires = true, nil, false, terms.Token, time.Time{}

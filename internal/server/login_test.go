@@ -2,10 +2,13 @@ package server
 
 import (
 	"errors"
+	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
 )
 
 // onlyAlice lets alice in with PLAIN.
@@ -20,7 +23,8 @@ func (onlyAlice) Begin(string) sasl.Server {
 
 // A client may log in again after a second, with the same mechanism.
 func TestLoginAgainAfter(t *testing.T) {
-	c := &Conn{principal: Anonymous, login: &loginState{rules: onlyAlice{}}}
+	var rules Login = onlyAlice{}
+	c := &Conn{server: &Server{login: func(string) Login { return rules }}, principal: Anonymous, login: &loginState{rules: rules, timeout: time.NewTimer(time.Hour)}}
 	login := func() error {
 		if _, err := c.BeginLogin(sasl.Plain, false); err != nil {
 			return err
@@ -42,4 +46,46 @@ func TestLoginAgainAfter(t *testing.T) {
 	if err := login(); err != nil {
 		t.Error(err)
 	}
+	rules, c.login.began = nobody{}, time.Now().Add(-againAfter)
+	if err := login(); !errors.Is(err, ErrMechanism) {
+		t.Errorf("a login with a mechanism that has been switched off: %v", err)
+	}
+}
+
+// nobody has no mechanism.
+type nobody struct{ onlyAlice }
+
+func (nobody) Mechanisms() []string { return nil }
+
+// pipes is a listener without a network.
+type pipes chan net.Conn
+
+func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p pipes) Close() error   { return nil }
+func (p pipes) Accept() (net.Conn, error) {
+	if c, ok := <-p; ok {
+		return c, nil
+	}
+	return nil, net.ErrClosed
+}
+
+// A client that never logs in cannot keep its connection.
+func TestStalledLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := New(Options{Config: config.NewLive(values), APIs: NewTable(), Login: func(string) Login { return onlyAlice{} }})
+		defer s.Close(t.Context())
+		l := make(pipes)
+		defer close(l)
+		go s.Serve("PLAINTEXT", l)
+		near, far := net.Pipe()
+		l <- far
+		began := time.Now()
+		if _, err := near.Read(make([]byte, 1)); err == nil || time.Since(began) != handshakeTimeout {
+			t.Errorf("%v after %v, want the end of the connection after %v", err, time.Since(began), handshakeTimeout)
+		}
+	})
 }

@@ -83,6 +83,9 @@ type limits struct {
 	failedLoginDelay time.Duration // connection.failed.authentication.delay.ms
 }
 
+// forever stands for a timeout that is switched off.
+const forever = 100 * 365 * 24 * time.Hour
+
 // New returns a server without listeners.
 func New(o Options) *Server {
 	s := &Server{
@@ -110,6 +113,9 @@ func (s *Server) configure(v *config.Values) {
 		receiveBuffer:   receiveBuffer(v),
 
 		failedLoginDelay: v.Millis("connection.failed.authentication.delay.ms"),
+	}
+	if l.idle <= 0 {
+		l.idle = forever
 	}
 	s.limits.Store(l)
 	s.budget.resize(l.queuedMaxBytes)

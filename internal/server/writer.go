@@ -97,6 +97,9 @@ func (w *progressConn) replies(batch []outgoing) error {
 	if len(batch) == 0 {
 		return nil
 	}
+	if w.raw == nil {
+		return w.copyReplies(batch)
+	}
 	last := &batch[len(batch)-1]
 	if len(last.parts) > 0 {
 		if err := w.heads(batch[:len(batch)-1]); err != nil {
@@ -114,7 +117,7 @@ func (w *progressConn) replies(batch []outgoing) error {
 		return err
 	}
 	for i := range last.parts {
-		if err := w.part(&last.parts[i]); err != nil {
+		if err := writePart(w, &last.parts[i]); err != nil {
 			return err
 		}
 	}
@@ -148,8 +151,8 @@ func (w *progressConn) heads(batch []outgoing) error {
 	return nil
 }
 
-// part writes a range of a file and the bytes after it.
-func (w *progressConn) part(p *wire.Part) error {
+// writePart writes a range of a file and the bytes after it.
+func writePart(w io.Writer, p *wire.Part) error {
 	n, err := p.Range.WriteTo(w)
 	if err == nil && n != int64(p.Range.Len()) {
 		err = fmt.Errorf("range of a file gave %d of %d bytes: %w", n, p.Range.Len(), io.ErrUnexpectedEOF)
