@@ -62,6 +62,7 @@ type Options struct {
 type Conn struct {
 	o        Options
 	net      net.Conn
+	session  Session
 	format   *kmsg.RequestFormatter
 	pool     wire.Pool
 	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
@@ -79,6 +80,8 @@ type Conn struct {
 	outSize int      // bytes of out and of the requests that the writer is writing
 	writing bool     // a goroutine is writing to the socket: the writer or a caller of Send
 	pending []pending
+	renewAt time.Time     // from when requests wait for a new login; zero: never
+	held    []heldRequest // wait for a login
 }
 
 // pending is a request without a response.
@@ -107,7 +110,12 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to %s: %w", o.Addr, err)
 	}
+	session, expires := nc.(Session)
+	if expires {
+		nc = session.Conn
+	}
 	c := &Conn{
+		session: session, renewAt: renewalTime(session.Lifetime),
 		o: o, net: nc, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(o.ClientID)),
 		direct: newDirect(nc), wake: make(chan struct{}, 1), done: make(chan struct{}),
 	}
@@ -147,6 +155,13 @@ func (c *Conn) Abort() { c.fail(ErrClosed) }
 // If ctx ends first, a later response is dropped.
 func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return c.await(ctx, func(done func(kmsg.Response, error)) { c.Send(req, done) })
+}
+
+// doAs is Do in the current version of the request.
+func (c *Conn) doAs(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.await(ctx, func(done func(kmsg.Response, error)) {
+		c.sendAs(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
+	})
 }
 
 func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, error))) (kmsg.Response, error) {
@@ -225,14 +240,12 @@ func (c *Conn) queue(b []byte, p pending) error {
 		defer c.mu.Unlock()
 		return fmt.Errorf("%w: %s, %d bytes are waiting", ErrBusy, c.o.Addr, c.outSize)
 	}
-	p.id = c.nextID
-	c.nextID++
-	binary.BigEndian.PutUint32(b[8:], uint32(p.id)) // after length, key and version
 	c.outSize += len(b)
-	c.pending = append(c.pending, p)
-	if len(c.pending) == 1 {
-		_ = c.net.SetReadDeadline(time.Now().Add(c.o.Timeout))
+	if c.hold(b, p) {
+		c.mu.Unlock()
+		return nil
 	}
+	c.expect(b, p)
 	if c.direct == nil || c.writing || len(c.out) > 0 {
 		c.out = append(c.out, b)
 		c.mu.Unlock()
@@ -257,6 +270,17 @@ func (c *Conn) queue(b []byte, p pending) error {
 		c.wakeWriter()
 	}
 	return nil
+}
+
+// expect gives a request its correlation id, and waits for its response from now on. The caller holds mu.
+func (c *Conn) expect(b []byte, p pending) {
+	p.id = c.nextID
+	c.nextID++
+	binary.BigEndian.PutUint32(b[8:], uint32(p.id)) // after length, key and version
+	c.pending = append(c.pending, p)
+	if len(c.pending) == 1 {
+		_ = c.net.SetReadDeadline(time.Now().Add(c.o.Timeout))
+	}
 }
 
 func (c *Conn) wakeWriter() {

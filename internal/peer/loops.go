@@ -82,7 +82,10 @@ func (c *Conn) read() {
 	}
 	c.mu.Lock()
 	rest, err := c.pending, c.err
-	c.pending = nil
+	for _, r := range c.held {
+		rest = append(rest, r.pending)
+	}
+	c.pending, c.held = nil, nil
 	c.mu.Unlock()
 	for _, p := range rest {
 		p.done(nil, nil, err)

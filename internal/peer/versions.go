@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"gregor/internal/wire"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -44,9 +42,7 @@ func (c *Conn) askVersions(ctx context.Context, version int16) (*kmsg.ApiVersion
 	req := versionsRequest{kmsg.NewPtrApiVersionsRequest()}
 	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "4.4.0"
 	req.SetVersion(version)
-	resp, err := c.await(ctx, func(done func(kmsg.Response, error)) {
-		c.sendAs(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
-	})
+	resp, err := c.doAs(ctx, req)
 	if err != nil {
 		return nil, err
 	}

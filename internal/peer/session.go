@@ -1,0 +1,68 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Session is what a Dialer returns for a connection whose login expires (KIP-368). The connection logs in again before the first request
+// that is sent near the end of the session or after it. Requests wait meanwhile.
+type Session struct {
+	net.Conn
+	Lifetime time.Duration // 0: for ever
+	// Login logs in again. ask sends a request in its current version, and waits for the response.
+	Login func(ctx context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (lifetime time.Duration, err error)
+}
+
+// heldRequest is an encoded request that waits for the end of a login.
+type heldRequest struct {
+	bytes []byte
+	pending
+}
+
+// renewalTime returns when a session that begins now is renewed; zero: never. Servers refuse two logins within a second.
+func renewalTime(lifetime time.Duration) time.Time {
+	if lifetime <= 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(max(lifetime/100*85, time.Second))
+}
+
+// hold keeps a request back if the connection must log in first. The caller holds mu.
+func (c *Conn) hold(b []byte, p pending) bool {
+	if c.renewAt.IsZero() || time.Now().Before(c.renewAt) {
+		return false
+	}
+	if key := kmsg.Key(p.resp.Key()); key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate {
+		return false
+	}
+	if c.held = append(c.held, heldRequest{b, p}); len(c.held) == 1 {
+		c.wg.Go(c.renew)
+	}
+	return true
+}
+
+// renew logs in again, and sends the requests that have waited for it.
+func (c *Conn) renew() {
+	ctx, cancel := context.WithTimeout(context.Background(), c.o.Timeout)
+	defer cancel()
+	lifetime, err := c.session.Login(ctx, func(req kmsg.Request) (kmsg.Response, error) {
+		return c.doAs(ctx, req)
+	})
+	if err != nil {
+		c.fail(fmt.Errorf("cannot log in again at %s: %w", c.o.Addr, err))
+		return
+	}
+	c.mu.Lock()
+	for _, r := range c.held {
+		c.expect(r.bytes, r.pending)
+		c.out = append(c.out, r.bytes)
+	}
+	c.held, c.renewAt = nil, renewalTime(lifetime)
+	c.mu.Unlock()
+	c.wakeWriter()
+}
