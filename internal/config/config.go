@@ -130,11 +130,9 @@ var statusNames = map[string]Status{"used": Used, "refused": Refused, "irrelevan
 
 // laterBrings names the features that keys with the status Later belong to, by the word in the table.
 var laterBrings = map[string]string{
-	"security": "access control",
-	"kerberos": "logins with Kerberos (GSSAPI)",
-	"groups":   "consumer, share and streams groups",
-	"metrics":  "metrics",
-	"limits":   "limits for decompressed records",
+	"groups":  "consumer, share and streams groups",
+	"metrics": "metrics",
+	"limits":  "limits for decompressed records",
 }
 
 // Inherit names a broker key. Its value, multiplied by Factor, is the default of a topic or group key.

@@ -28,7 +28,7 @@ func checkRefused(v *Values) error {
 		if k == nil {
 			k = listenerOverride(name)
 		}
-		if k == nil || k.Status != Refused || strings.HasPrefix(k.Name, "sasl.") && !usesSASL {
+		if k == nil || k.Status != Refused || strings.HasPrefix(k.Name, "sasl.") && !usesSASL || k.Name == "password.encoder.secret" && !v.OnZooKeeper() {
 			continue
 		}
 		text, _ := v.Text(name)

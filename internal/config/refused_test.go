@@ -12,6 +12,7 @@ var asking = map[string]string{
 	"controller.quorum.auto.join.enable":   "true",
 	"create.topic.policy.class.name":       "com.example.Policy",
 	"delegation.token.master.key":          "opensesame",
+	"password.encoder.secret":              "opensesame",
 	"principal.builder.class":              "com.example.Principals",
 	"remote.log.storage.system.enable":     "true",
 	"sasl.client.callback.handler.class":   "com.example.Handler",
@@ -38,7 +39,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("the test has no value for %s", k.Name)
 			continue
 		}
-		_, _, err := ParseBroker(map[string]string{"listeners": sasl, k.Name: value})
+		_, _, err := ParseBroker(map[string]string{"listeners": sasl, "zookeeper.connect": "localhost:2181", "security.inter.broker.protocol": "SASL_PLAINTEXT", k.Name: value})
 		if err == nil || !strings.Contains(err.Error(), k.Name) || !strings.Contains(err.Error(), k.Why) || strings.Contains(err.Error(), "opensesame") {
 			t.Errorf("%s=%s: %v", k.Name, value, err)
 		}

@@ -29,7 +29,16 @@ func NewRewriter(text string) (*Rewriter, error) {
 // Replace puts template in the place of each match. $1 in it is the first group, and a backslash takes the next character as it is. A
 // dollar sign before anything but the number of a group is itself.
 func (w *Rewriter) Replace(text, template string) (string, error) {
-	result, err := w.re.ReplaceFunc(text, func(m regexp2.Match) string { return expand(template, &m) }, -1, -1)
+	return w.replace(text, template, -1)
+}
+
+// ReplaceFirst is Replace for the first match only.
+func (w *Rewriter) ReplaceFirst(text, template string) (string, error) {
+	return w.replace(text, template, 1)
+}
+
+func (w *Rewriter) replace(text, template string, count int) (string, error) {
+	result, err := w.re.ReplaceFunc(text, func(m regexp2.Match) string { return expand(template, &m) }, -1, count)
 	return result, tooLong(w.text, text, err)
 }
 

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"gregor/internal/auth/login"
 	"gregor/internal/config"
 	"gregor/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // usesSASL reports whether the clients of a listener log in with SASL.
@@ -83,21 +86,36 @@ func (n *Node) loggedIn(dial peer.Dialer, l config.Listener) peer.Dialer {
 		dial = peer.DialTCP
 	}
 	var last atomic.Pointer[login.Client]
-	return func(ctx context.Context, addr string) (net.Conn, error) {
+	current := func() (*login.Client, error) {
 		client, err := nodeLogin(n.live.Load(), l)
+		if err == nil {
+			client.Keep(last.Load())
+			last.Store(client)
+		}
+		return client, err
+	}
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		client, err := current()
 		if err != nil {
 			return nil, err
 		}
-		client.Keep(last.Load())
-		last.Store(client)
 		conn, err := dial(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		if err := client.Login(ctx, conn); err != nil {
+		host, _, _ := net.SplitHostPort(addr)
+		lifetime, err := client.Login(ctx, conn, host)
+		if err != nil {
 			_ = conn.Close()
 			return nil, err
 		}
-		return conn, nil
+		again := func(ctx context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (time.Duration, error) {
+			client, err := current()
+			if err != nil {
+				return 0, err
+			}
+			return client.Exchange(ctx, host, ask)
+		}
+		return peer.Session{Conn: conn, Lifetime: lifetime, Login: again}, nil
 	}
 }

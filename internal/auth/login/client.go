@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
@@ -29,7 +30,8 @@ var ErrLogin = errors.New("login failed")
 type Client struct {
 	mechanism   string
 	credentials sasl.Credentials
-	tokens      *oauth.Source // of OAUTHBEARER
+	tokens      *oauth.Source       // of OAUTHBEARER
+	tickets     *kerberos.Initiator // of GSSAPI
 }
 
 // NewClient finds the user and password of this node for connections to a listener: those of the login configuration that the listener has
@@ -45,7 +47,7 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		tokens, err := oauth.NewSource(s.oauth(), options)
+		tokens, err := oauth.NewSource(s.value, options)
 		if err != nil {
 			return nil, fmt.Errorf("listener %s: %w", listener, err)
 		}
@@ -54,6 +56,13 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if mechanism == sasl.GSSAPI {
+		tickets, err := kerberos.NewInitiator(s.value, modules)
+		if err != nil {
+			return nil, fmt.Errorf("listener %s: %w", listener, err)
+		}
+		return &Client{mechanism: mechanism, tickets: tickets}, nil
+	}
 	c, err := sasl.CredentialsOf(modules...)
 	if err != nil {
 		return nil, fmt.Errorf("%ssasl.jaas.config: %w", s.prefix(), err)
@@ -61,15 +70,21 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 	return &Client{mechanism: mechanism, credentials: c}, nil
 }
 
-// Keep takes over the token of an older client, if it is still good.
+// Keep takes over the token or tickets of an older client, if they are still good.
 func (c *Client) Keep(old *Client) {
 	if c.tokens != nil && old != nil {
 		c.tokens.Keep(old.tokens)
 	}
+	if c.tickets != nil && old != nil {
+		c.tickets.Keep(old.tickets)
+	}
 }
 
 // begin begins a login.
-func (c *Client) begin(ctx context.Context) (sasl.Client, error) {
+func (c *Client) begin(ctx context.Context, host string) (sasl.Client, error) {
+	if c.tickets != nil {
+		return c.tickets.Begin(host)
+	}
 	if c.tokens == nil {
 		return sasl.NewClient(c.mechanism, c.credentials, rand.Text())
 	}
@@ -83,44 +98,47 @@ func (c *Client) begin(ctx context.Context) (sasl.Client, error) {
 // timeout is for a login that ctx does not limit.
 const timeout = 30 * time.Second
 
-// Login logs in over a new connection. The caller closes it after an error. The error is an [ErrLogin] if the other node refused.
-func (c *Client) Login(ctx context.Context, conn net.Conn) error {
+// Login logs in over a new connection to a host, and returns how long the session lasts; 0: for ever. The caller closes the connection
+// after an error. The error is an [ErrLogin] if the other node refused.
+func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session time.Duration, err error) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		deadline = time.Now().Add(timeout)
 	}
 	_ = conn.SetDeadline(deadline)
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
-	err := c.login(ctx, &requests{conn: conn, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("login"))})
+	r := &requests{conn: conn, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("login"))}
+	session, err = c.Exchange(ctx, host, r.ask)
 	if !stop() {
-		return errors.Join(ctx.Err(), err)
+		return 0, errors.Join(ctx.Err(), err)
 	}
 	_ = conn.SetDeadline(time.Time{})
-	return err
+	return session, err
 }
 
-func (c *Client) login(ctx context.Context, r *requests) error {
+// Exchange is Login on a connection that the caller owns. ask sends a request and waits for its response.
+func (c *Client) Exchange(ctx context.Context, host string, ask func(kmsg.Request) (kmsg.Response, error)) (session time.Duration, err error) {
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, c.mechanism
-	resp, err := r.ask(hello)
+	resp, err := ask(hello)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if h := resp.(*kmsg.SASLHandshakeResponse); h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
-		return fmt.Errorf("%w: the other node does not have the mechanism %s, but %s", ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
+		return 0, fmt.Errorf("%w: the other node does not have the mechanism %s, but %s", ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
 	} else if h.ErrorCode != 0 {
-		return fmt.Errorf("%w: %w", ErrLogin, kerr.ErrorForCode(h.ErrorCode))
+		return 0, fmt.Errorf("%w: %w", ErrLogin, kerr.ErrorForCode(h.ErrorCode))
 	}
-	exchange, err := c.begin(ctx)
+	exchange, err := c.begin(ctx, host)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	message, done, err := exchange.Next(nil)
 	for err == nil && message != nil {
 		step := kmsg.NewPtrSASLAuthenticateRequest()
 		step.Version, step.SASLAuthBytes = 2, message
-		if resp, err = r.ask(step); err != nil {
-			return err
+		if resp, err = ask(step); err != nil {
+			return 0, err
 		}
 		a := resp.(*kmsg.SASLAuthenticateResponse)
 		if a.ErrorCode != 0 {
@@ -128,20 +146,21 @@ func (c *Client) login(ctx context.Context, r *requests) error {
 			if a.ErrorMessage != nil {
 				reason = *a.ErrorMessage
 			}
-			return fmt.Errorf("%w%s with %s: %s", ErrLogin, c.user(), c.mechanism, reason)
+			return 0, fmt.Errorf("%w%s with %s: %s", ErrLogin, c.user(), c.mechanism, reason)
 		}
+		session = time.Duration(a.SessionLifetimeMillis) * time.Millisecond
 		if done {
-			return nil
+			return session, nil
 		}
 		message, done, err = exchange.Next(a.SASLAuthBytes)
 	}
-	return err
+	return session, err
 }
 
 // user names the user of this node in an error.
 func (c *Client) user() string {
-	if c.tokens != nil {
-		return "" // the token knows
+	if c.credentials.User == "" {
+		return "" // it is in the token or ticket
 	}
 	return " for user " + c.credentials.User
 }

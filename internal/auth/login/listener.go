@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/token"
@@ -22,7 +23,8 @@ type Listener struct {
 	passwords  map[string]string // of PLAIN
 	sessions   map[string]time.Duration
 	scram      map[string]*scramUsers
-	oauth      *oauth.Checker // nil: the listener does not have OAUTHBEARER
+	oauth      *oauth.Checker     // nil: the listener does not have OAUTHBEARER
+	kerberos   *kerberos.Acceptor // nil: the listener does not have GSSAPI
 	maxMessage int
 }
 
@@ -60,13 +62,22 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 			if err != nil {
 				return l, err
 			}
-			if l.oauth, err = oauth.NewChecker(s.oauth(), options); err != nil {
+			if l.oauth, err = oauth.NewChecker(s.value, options); err != nil {
 				return l, fmt.Errorf("listener %s: %w", name, err)
 			}
 			continue
 		}
 		if err := s.refuseHandlers(); err != nil {
 			return l, err
+		}
+		if mechanism == sasl.GSSAPI {
+			if err == nil {
+				l.kerberos, err = kerberos.NewAcceptor(s.value, modules)
+			}
+			if err != nil {
+				return l, fmt.Errorf("listener %s: sasl.enabled.mechanisms has GSSAPI (Kerberos, the default), but %w", name, err)
+			}
+			continue
 		}
 		if mechanism == sasl.Plain {
 			if err != nil {
@@ -94,10 +105,14 @@ func (l *Listener) Has(mechanism string) bool { return slices.Contains(l.mechani
 // Unsecured reports whether clients may log in with tokens of OAUTHBEARER that have no signature, and so as everybody.
 func (l *Listener) Unsecured() bool { return l.oauth != nil && l.oauth.Unsecured() }
 
-// Keep takes over what the same listener knew before its settings were read again: the keys of the identity provider.
+// Keep takes over what the same listener knew before its settings were read again: the keys of the identity provider, and the
+// Kerberos logins that must not be replayed.
 func (l *Listener) Keep(old *Listener) {
 	if l.oauth != nil && old != nil {
 		l.oauth.Keep(old.oauth)
+	}
+	if l.kerberos != nil && old != nil {
+		l.kerberos.Keep(old.kerberos)
 	}
 }
 
@@ -109,6 +124,9 @@ func (l *Listener) MaxRequestBytes() int { return l.maxMessage }
 
 // Begin begins a login. The mechanism must be one of Mechanisms.
 func (l *Listener) Begin(mechanism string) sasl.Server {
+	if mechanism == sasl.GSSAPI {
+		return l.kerberos.Begin()
+	}
 	if mechanism == sasl.OAuthBearer {
 		return sasl.NewOAuthServer(l.oauth.Check)
 	}
@@ -121,6 +139,7 @@ func (l *Listener) Begin(mechanism string) sasl.Server {
 	return sasl.NewScramServer(mechanism, rand.Text(), l.scram[mechanism].find)
 }
 
+// IsController reports whether a listener is one of controller.listener.names.
 func IsController(v *config.Values, listener string) bool {
 	return slices.ContainsFunc(v.List("controller.listener.names"), func(name string) bool { return strings.EqualFold(name, listener) })
 }
@@ -149,6 +168,11 @@ func (s settings) text(key string) (name, text string) {
 		}
 	}
 	return key, ""
+}
+
+func (s settings) value(key string) string {
+	_, text := s.text(key)
+	return text
 }
 
 func (s settings) parse(key string) (any, error) {

@@ -8,14 +8,6 @@ import (
 	"gregor/internal/auth/sasl"
 )
 
-// oauth returns the settings of OAUTHBEARER.
-func (s settings) oauth() oauth.Settings {
-	return func(name string) string {
-		_, text := s.text(name)
-		return text
-	}
-}
-
 // oauthOptions are the options of the first login module for OAUTHBEARER. There may be none: the settings are enough.
 func oauthOptions(modules []sasl.LoginModule, err error) (map[string]string, error) {
 	if err != nil && !errors.Is(err, errNoModules) {

@@ -10,10 +10,11 @@ const (
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
+	GSSAPI      = "GSSAPI" // in package kerberos
 )
 
-// Mechanisms are all that this package has.
-var Mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuthBearer}
+// Mechanisms are all that a listener can have.
+var Mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuthBearer, GSSAPI}
 
 // Server is a server's side of one login.
 type Server interface {

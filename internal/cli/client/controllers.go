@@ -221,7 +221,7 @@ func (a *activeController) forget() {
 func permanent(err error) bool {
 	var code *kerr.Error
 	var handshake *tlsError
-	return errors.As(err, &handshake) || tool.TooOld(err) || errors.Is(err, kerr.MismatchedEndpointType) || errors.As(err, &code) && !code.Retriable
+	return errors.As(err, &handshake) || errors.As(err, new(credentialError)) || tool.TooOld(err) || errors.Is(err, kerr.MismatchedEndpointType) || errors.As(err, &code) && !code.Retriable
 }
 
 // movedController tells whether the answer says that another controller is active.

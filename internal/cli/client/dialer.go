@@ -121,12 +121,12 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 	}
 }
 
-// IsFinal reports whether a connection failed in a way that a retry does not change: no broker was reached for a long time, or the TLS
-// settings do not fit.
+// IsFinal reports whether a connection failed in a way that a retry does not change: no broker was reached for a long time, the TLS
+// settings do not fit, or there is nothing to log in with.
 func IsFinal(err error) bool {
 	var unreachable *UnreachableError
 	var handshake *tlsError
-	return errors.As(err, &unreachable) || errors.As(err, &handshake)
+	return errors.As(err, &unreachable) || errors.As(err, &handshake) || errors.As(err, new(credentialError))
 }
 
 // tlsError is a failed handshake. The broker is running, so a retry is useless.

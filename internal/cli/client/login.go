@@ -1,8 +1,8 @@
 package client
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 
@@ -24,6 +24,9 @@ func saslMechanism(props map[string]string) (kgosasl.Mechanism, error) {
 	if props["sasl.mechanism"] == sasl.OAuthBearer {
 		return bearer(props)
 	}
+	if cmp.Or(props["sasl.mechanism"], sasl.GSSAPI) == sasl.GSSAPI {
+		return withKerberos(props)
+	}
 	c, err := credentials(props)
 	if err != nil {
 		return nil, err
@@ -36,12 +39,13 @@ func saslMechanism(props map[string]string) (kgosasl.Mechanism, error) {
 		return withScram.AsSha256Mechanism(), nil
 	case sasl.ScramSHA512:
 		return withScram.AsSha512Mechanism(), nil
-	case "", "GSSAPI":
-		return nil, errors.New("sasl.mechanism is GSSAPI (its default), which these tools do not support: set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
 	default:
-		return nil, fmt.Errorf("sasl.mechanism is %q, which these tools do not support: set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", name)
+		return nil, fmt.Errorf("sasl.mechanism is %q, which these tools do not support: set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", name)
 	}
 }
+
+// credentialError says that the identity provider gives no token, or Kerberos no ticket.
+type credentialError struct{ error }
 
 // bearer logs in with a token of an identity provider. It gets a new one before the session ends.
 func bearer(props map[string]string) (kgosasl.Mechanism, error) {
@@ -55,19 +59,27 @@ func bearer(props map[string]string) (kgosasl.Mechanism, error) {
 			options = m.Options
 		}
 	}
-	tokens, err := oauth.NewSource(func(name string) string {
-		if name == oauth.AllowedURLs && props[name] == "" {
-			return sasl.PropertyOf(os.Getenv("KAFKA_OPTS"), name)
-		}
-		return props[name]
-	}, options)
+	tokens, err := oauth.NewSource(settings(props, oauth.AllowedURLs), options)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", where, err)
 	}
 	return kgooauth.Oauth(func(ctx context.Context) (kgooauth.Auth, error) {
 		token, err := tokens.Token(ctx)
-		return kgooauth.Auth{Token: token, Extensions: tokens.Extensions}, err
+		if err != nil {
+			return kgooauth.Auth{}, credentialError{err}
+		}
+		return kgooauth.Auth{Token: token, Extensions: tokens.Extensions}, nil
 	}), nil
+}
+
+// settings looks keys up in the properties. One of them is a system property of Java, which may be in KAFKA_OPTS.
+func settings(props map[string]string, systemProperty string) func(string) string {
+	return func(name string) string {
+		if name == systemProperty && props[name] == "" {
+			return sasl.PropertyOf(os.Getenv("KAFKA_OPTS"), name)
+		}
+		return props[name]
+	}
 }
 
 // credentials are those of the first login module that has them.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/cli/process"
@@ -115,8 +116,10 @@ func serverProperties(f serverFlags) (map[string]string, error) {
 		props[sasl.LoginConfigKey] = path
 	}
 	addZooKeeperLogin(props, os.Getenv("KAFKA_OPTS"))
-	if urls := sasl.PropertyOf(os.Getenv("KAFKA_OPTS"), oauth.AllowedURLs); urls != "" {
-		props[oauth.AllowedURLs] = urls
+	for _, name := range []string{oauth.AllowedURLs, kerberos.ConfigKey} {
+		if value := sasl.PropertyOf(os.Getenv("KAFKA_OPTS"), name); value != "" {
+			props[name] = value
+		}
 	}
 	return props, config.Override(props, f.overrides)
 }

@@ -1,0 +1,145 @@
+package kerberos
+
+import (
+	"encoding/asn1"
+	"fmt"
+	"gregor/internal/auth/sasl"
+	"time"
+
+	"github.com/jcmturner/gokrb5/v8/asn1tools"
+	"github.com/jcmturner/gokrb5/v8/crypto"
+	"github.com/jcmturner/gokrb5/v8/iana"
+	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
+	"github.com/jcmturner/gokrb5/v8/iana/flags"
+	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
+	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
+	"github.com/jcmturner/gokrb5/v8/messages"
+	"github.com/jcmturner/gokrb5/v8/types"
+)
+
+// Acceptor checks the tickets of clients. It never asks the key distribution center (KDC).
+type Acceptor struct {
+	id      identity
+	rules   []rule
+	replays *replays
+}
+
+// NewAcceptor reads the settings and the login modules of a listener.
+func NewAcceptor(s Settings, modules []sasl.LoginModule) (*Acceptor, error) {
+	id, err := readIdentity(s, modules)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := id.keys(); err != nil {
+		return nil, err
+	}
+	rules, err := parseRules(s(rulesKey))
+	if err != nil {
+		return nil, err
+	}
+	return &Acceptor{id, rules, &replays{}}, nil
+}
+
+// Keep takes over the logins that an older acceptor has seen. old may be nil.
+func (a *Acceptor) Keep(old *Acceptor) {
+	if old != nil {
+		a.replays = old.replays
+	}
+}
+
+// Begin begins a login.
+func (a *Acceptor) Begin() sasl.Server {
+	s := &serverLogin{Acceptor: a}
+	s.step = s.checkTicket
+	return s
+}
+
+type serverLogin struct {
+	*Acceptor
+	session
+	step      func(message []byte) (answer []byte, err error) // nil: the login is over
+	principal string
+	user      string
+}
+
+func (s *serverLogin) Claimed() string   { return s.principal }
+func (s *serverLogin) Terms() sasl.Terms { return sasl.Terms{} }
+
+func (s *serverLogin) Next(message []byte) (answer []byte, user string, err error) {
+	if s.step == nil {
+		return nil, "", fmt.Errorf("%w: the login is over", sasl.ErrRefused)
+	}
+	err = guarded(func() (err error) {
+		answer, err = s.step(message)
+		return err
+	})
+	if err != nil {
+		s.step = nil
+		return nil, "", fmt.Errorf("%w: %w", sasl.ErrRefused, err)
+	}
+	if s.step == nil {
+		user = s.user
+	}
+	return answer, user, nil
+}
+
+func (s *serverLogin) checkTicket(message []byte) ([]byte, error) {
+	var req messages.APReq
+	if body, err := unframe(requestKind, message); err != nil || req.Unmarshal(body) != nil {
+		return nil, errMalformed
+	}
+	keys, err := s.id.keys()
+	if err != nil {
+		return nil, err
+	}
+	defaults := s.id.config.LibDefaults
+	if ok, err := req.Verify(keys, defaults.Clockskew, types.HostAddress{}, &s.id.name); !ok {
+		return nil, fmt.Errorf("the ticket is not valid for %s: %w", s.id, err)
+	}
+	ticket := &req.Ticket.DecryptedEncPart // only the ticket says who the client is: the client itself writes the authenticator
+	s.principal = ticket.CName.PrincipalNameString() + "@" + ticket.CRealm
+	if err := s.replays.add(req.EncryptedAuthenticator.Cipher, time.Now(), defaults.Clockskew); err != nil {
+		return nil, err
+	}
+	if s.user, err = userName(s.rules, ticket.CName.NameString, ticket.CRealm, defaults.DefaultRealm); err != nil {
+		return nil, err
+	}
+	s.session = session{ticket.Key, uint32(req.Authenticator.SeqNumber)}
+	if own := req.Authenticator.SubKey; len(own.KeyValue) > 0 {
+		s.key = own
+	}
+	if !types.IsFlagSet(&req.APOptions, flags.APOptionMutualRequired) {
+		return s.offer(nil)
+	}
+	s.step = s.offer
+	return mutualReply(&req)
+}
+
+// mutualReply proves to the client that this server could read its ticket.
+func mutualReply(req *messages.APReq) ([]byte, error) {
+	a := &req.Authenticator
+	proof, err := asn1.Marshal(messages.EncAPRepPart{CTime: a.CTime, Cusec: a.Cusec, SequenceNumber: a.SeqNumber})
+	if err != nil {
+		return nil, err
+	}
+	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(proof, asnAppTag.EncAPRepPart), req.Ticket.DecryptedEncPart.Key, keyusage.AP_REP_ENCPART, 0)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := asn1.Marshal(messages.APRep{PVNO: iana.PVNO, MsgType: msgtype.KRB_AP_REP, EncPart: sealed})
+	if err != nil {
+		return nil, err
+	}
+	return frame(replyKind, asn1tools.AddASNAppTag(reply, asnAppTag.APREP))
+}
+
+func (s *serverLogin) offer([]byte) ([]byte, error) {
+	s.step = s.finish
+	return s.sign(serverSide)
+}
+
+// finish ignores the authorization id in the message, as Kafka does.
+func (s *serverLogin) finish(message []byte) ([]byte, error) {
+	s.step = nil
+	return []byte{}, s.verify(clientSide, message)
+}

@@ -1,0 +1,91 @@
+package kerberos
+
+import (
+	"bytes"
+	"encoding/asn1"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jcmturner/gokrb5/v8/gssapi"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
+	"github.com/jcmturner/gokrb5/v8/types"
+)
+
+var errMalformed = errors.New("invalid Kerberos data")
+
+// The first message of each side begins with the object identifier of Kerberos 5, and the kind of what follows (RFC 4121, 4.1).
+const (
+	mechanismID = "\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02"
+	requestKind = mechanismID + "\x01\x00"
+	replyKind   = mechanismID + "\x02\x00"
+)
+
+func frame(kind string, body []byte) ([]byte, error) {
+	return asn1.Marshal(asn1.RawValue{Class: asn1.ClassApplication, IsCompound: true, Bytes: append([]byte(kind), body...)})
+}
+
+func unframe(kind string, message []byte) ([]byte, error) {
+	var outer asn1.RawValue
+	_, err := asn1.Unmarshal(message, &outer)
+	body, ok := bytes.CutPrefix(outer.Bytes, []byte(kind))
+	if err != nil || !ok {
+		return nil, errMalformed
+	}
+	return body, nil
+}
+
+// session is what both sides know after the first message. With it each side signs that it wants no security layer. That ends the login,
+// and proves that the side has the key.
+type session struct {
+	key      types.EncryptionKey
+	sequence uint32
+}
+
+// side is the client or the server, as a signed message names it.
+type side struct {
+	flags byte
+	usage uint32
+}
+
+var (
+	clientSide = side{0, keyusage.GSSAPI_INITIATOR_SEAL}
+	serverSide = side{1, keyusage.GSSAPI_ACCEPTOR_SEAL}
+)
+
+// noLayer is the bit for "no security layer".
+const noLayer = 1
+
+func (s session) sign(by side) ([]byte, error) {
+	if t := s.key.KeyType; t < etypeID.AES128_CTS_HMAC_SHA1_96 || t > etypeID.AES256_CTS_HMAC_SHA384_192 {
+		return nil, fmt.Errorf("the session key has encryption type %d; only AES is supported", t)
+	}
+	token := gssapi.WrapToken{Flags: by.flags, SndSeqNum: uint64(s.sequence), Payload: []byte{noLayer, 0, 0, 0}}
+	if err := token.SetCheckSum(s.key, by.usage); err != nil {
+		return nil, err
+	}
+	token.EC = uint16(len(token.CheckSum))
+	return token.Marshal()
+}
+
+func (s session) verify(by side, message []byte) error {
+	if len(message) <= gssapi.HdrLen {
+		return errMalformed
+	}
+	// Windows rotates what follows the header (RFC 4121, 4.2.5).
+	head, body := message[:gssapi.HdrLen], message[gssapi.HdrLen:]
+	rotated := int(binary.BigEndian.Uint16(head[6:])) % len(body)
+	var token gssapi.WrapToken
+	if err := token.Unmarshal(slices.Concat(head, body[rotated:], body[:rotated]), by == serverSide); err != nil {
+		return errMalformed
+	}
+	if ok, _ := token.Verify(s.key, by.usage); !ok { // the error would show the right signature
+		return errors.New("the other side does not have the session key")
+	}
+	if len(token.Payload) < 4 || token.Payload[0]&noLayer == 0 {
+		return errors.New("the other side wants a security layer of SASL; use TLS instead")
+	}
+	return nil
+}

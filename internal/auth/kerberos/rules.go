@@ -1,0 +1,88 @@
+package kerberos
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"gregor/internal/javaregex"
+	"regexp"
+	"strings"
+)
+
+const rulesKey = "sasl.kerberos.principal.to.local.rules"
+
+// rule is RULE:[parts:format](pattern)s/from/to/g/L, where all after the brackets is optional. The zero value is DEFAULT.
+type rule struct {
+	parts   int    // of the principals that it is for: 1 for ann@REALM, 2 for kafka/host@REALM
+	format  string // $0 is the realm, $1 the first part
+	pattern *javaregex.Pattern
+	replace func(text, to string) (string, error)
+	to      string
+	letters string // L: lower case, U: upper case
+}
+
+var ruleSyntax = regexp.MustCompile(`^RULE:\[([12]):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?/?([LU])?$`)
+
+func parseRules(list string) (rules []rule, err error) {
+	for text := range strings.SplitSeq(cmp.Or(list, "DEFAULT"), ",") {
+		if text = strings.TrimSpace(text); text == "DEFAULT" {
+			rules = append(rules, rule{})
+			continue
+		}
+		m := ruleSyntax.FindStringSubmatch(text)
+		if m == nil {
+			return nil, fmt.Errorf("%s has the invalid rule %q; write DEFAULT, or a rule such as RULE:[1:$1@$0](.*@EXAMPLE.COM)s/@.*//", rulesKey, text)
+		}
+		r := rule{parts: int(m[1][0] - '0'), format: m[2], to: m[5], letters: m[7]}
+		if r.pattern, err = javaregex.Compile(cmp.Or(m[3], ".*")); err != nil {
+			return nil, fmt.Errorf("%s: %w", rulesKey, err)
+		}
+		from, err := javaregex.NewRewriter(m[4])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", rulesKey, err)
+		}
+		if r.replace = from.ReplaceFirst; m[6] != "" {
+			r.replace = from.Replace
+		}
+		rules = append(rules, r)
+	}
+	return rules, nil
+}
+
+// userName applies the first rule that fits a principal.
+func userName(rules []rule, parts []string, realm, defaultRealm string) (string, error) {
+	if len(parts) != 1 && len(parts) != 2 {
+		return "", errors.New("the principal must be NAME@REALM or NAME/HOST@REALM")
+	}
+	for _, r := range rules {
+		name, fits, err := r.apply(parts, realm, defaultRealm)
+		switch {
+		case err != nil:
+			return "", err
+		case !fits:
+		case name == "" || strings.ContainsAny(name, "/@"):
+			return "", fmt.Errorf("%s makes the name %q, which must not be empty or have a / or @", rulesKey, name)
+		default:
+			return name, nil
+		}
+	}
+	return "", fmt.Errorf("no rule of %s fits the principal", rulesKey)
+}
+
+func (r rule) apply(parts []string, realm, defaultRealm string) (name string, fits bool, err error) {
+	if r.parts != len(parts) {
+		return parts[0], r.parts == 0 && realm == defaultRealm, nil
+	}
+	name = strings.NewReplacer("$0", realm, "$1", parts[0], "$2", parts[len(parts)-1]).Replace(r.format)
+	if fits, err = r.pattern.Matches(name); !fits {
+		return "", false, err
+	}
+	name, err = r.replace(name, r.to)
+	switch r.letters {
+	case "L":
+		name = strings.ToLower(name)
+	case "U":
+		name = strings.ToUpper(name)
+	}
+	return name, true, err
+}
