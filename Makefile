@@ -1,4 +1,4 @@
-# The commands of this project. `make test` needs nothing but Go; `make interop` also needs Java, Maven and kcat.
+# The commands of this project. `make test` needs nothing but Go; `make interop` also needs Java, Maven, kcat and MIT Kerberos.
 
 GO          ?= go
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -8,6 +8,7 @@ CRASHES     ?= 10
 ROUNDS      ?= 13
 ZKROUNDS    ?= 17
 TXNROUNDS   ?= 6
+TLSROUNDS   ?= 13
 
 # Packages whose goroutines meet: they are tested with the race detector, the others without.
 RACE := internal/(cli|log|replica|broker|server|coordinator|controller|journal|node|config|zookeeper)(/|$$)
@@ -16,7 +17,7 @@ BOTH := internal/(log|journal/raft)$$
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin test .ci 2>/dev/null)
 
-.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop clean
+.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop clean
 
 all: build
 
@@ -30,7 +31,7 @@ build/gregor: FORCE
 FORCE:
 
 # Tests that start a broker as a process start the one that was just built.
-test crash faults-quorum faults-zookeeper interop: export GREGOR_BINARY = build/gregor
+test crash faults-quorum faults-zookeeper faults-secure interop: export GREGOR_BINARY = build/gregor
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
@@ -44,15 +45,16 @@ crash: build
 	$(GO) test ./test/crash -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
 
 # Faults of a cluster of processes under load, ROUNDS of them: kill, pause, cut off, slow, restart; and ZKROUNDS of one that
-# has its metadata in ZooKeeper, and loses that too; and TXNROUNDS of those under transactions, half on each. Needs Linux and root.
-# Clusters with a quorum and those on ZooKeeper go side by side, each on a network of its own: most of a round is waiting.
+# has its metadata in ZooKeeper, and loses that too; and TXNROUNDS of those under transactions, half on each; and TLSROUNDS of a
+# secured one. Needs Linux and root. The clusters go side by side, each on a network of its own: most of a round is waiting.
 faults:
-	@$(MAKE) --no-print-directory -j2 --output-sync=target faults-quorum faults-zookeeper
+	@$(MAKE) --no-print-directory -j3 --output-sync=target faults-quorum faults-zookeeper faults-secure
 
-faults-quorum: play = -skip OnZooKeeper
+faults-quorum: play = -skip 'OnZooKeeper|WhenSecured'
+faults-secure: play = -run WhenSecured
 faults-zookeeper: play = -run OnZooKeeper
-faults-quorum faults-zookeeper: build
-	$(GO) test ./test/faults $(play) -count=1 -v -timeout 60m -rounds $(ROUNDS) -zookeeper-rounds $(ZKROUNDS) -transaction-rounds $(TXNROUNDS) $(TESTFLAGS)
+faults-quorum faults-zookeeper faults-secure: build
+	$(GO) test ./test/faults $(play) -count=1 -v -timeout 60m -rounds $(ROUNDS) -zookeeper-rounds $(ZKROUNDS) -transaction-rounds $(TXNROUNDS) -secure-rounds $(TLSROUNDS) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on. `make sim-mutants` makes mistakes in the program, and looks whether the
 # simulation finds each within MUTANTS worlds.
@@ -154,6 +156,7 @@ interop: build
 	GREGOR_INTEROP=1 $(GO) test ./test/interop -count=1 -v -timeout 15m $(TESTFLAGS)
 	GREGOR_INTEROP=1 $(GO) test ./test/groups -run TestSameAnswersAsKafka -parallel 8 -count=1 -timeout 5m $(TESTFLAGS)
 	GREGOR_INTEROP=1 $(GO) test ./test/datapath -run 'TestRecordings|TestRandom' -count=1 -timeout 5m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 5m $(TESTFLAGS)
 	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper' -count=1 -timeout 5m $(TESTFLAGS)
 
 clean:

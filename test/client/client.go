@@ -196,3 +196,16 @@ func Whole(ctx context.Context, admin *kadm.Client, brokers int) error {
 	}
 	return nil
 }
+
+// Eventually repeats f until it succeeds, while the test has patience.
+func Eventually(t testing.TB, f func() error) {
+	t.Helper()
+	ctx := Context(t)
+	for err := f(); err != nil; err = f() {
+		select {
+		case <-ctx.Done():
+			t.Fatal(err)
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}

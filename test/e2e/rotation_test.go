@@ -2,7 +2,7 @@ package e2e
 
 import (
 	"crypto/tls"
-	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/test/client"
@@ -42,33 +43,27 @@ func TestRotation(t *testing.T) {
 	out.await(t, 0, `brokers 1 2 of 2 \| topics \d`)
 	seed := regexp.MustCompile(`listens at (localhost:\d+)`).FindStringSubmatch(out.String())[1]
 	dir := filepath.Join(data, "secure")
-	settings, err := os.ReadFile(filepath.Join(dir, "clients", "admin.properties"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
 
 	var serial atomic.Value // of the certificate that the last new connection was shown
-	config := &tls.Config{RootCAs: roots, ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
+	config := &tls.Config{RootCAs: client.Trusting(t, filepath.Join(dir, "ca.pem")).RootCAs, ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
 		serial.Store(s.PeerCertificates[0].SerialNumber.String())
 		return nil
 	}}
 	connect := func(password string) *kgo.Client {
 		return client.New(t, seed, kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
-			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordRetries(0), kgo.RequestRetries(0))
+			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0))
 	}
 	var mu sync.RWMutex // held for reading while a client logs in
-	password := regexp.MustCompile(`password="(\w+)"`).FindStringSubmatch(string(settings))[1]
+	password := client.AdminPassword(t, dir)
 	stays := connect(password)
 	admin := kadm.NewClient(stays)
 	if _, err := admin.CreateTopic(client.Context(t), 2, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
+	client.Eventually(t, func() error { // both leaders know the topic
+		ends, err := admin.ListEndOffsets(client.Context(t), "t")
+		return errors.Join(err, ends.Error())
+	})
 	var sent atomic.Int64
 	produce := func(c *kgo.Client) {
 		if err := c.ProduceSync(client.Context(t), kgo.StringRecord("x")).FirstErr(); err != nil {
@@ -122,6 +117,14 @@ func TestRotation(t *testing.T) {
 	mu.Lock()
 	password = fmt.Sprint("new-", password)
 	results, err := admin.AlterUserSCRAMs(client.Context(t), nil, []kadm.UpsertSCRAM{{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}})
+	for id := 1; id <= 2 && err == nil; id++ { // each broker hears of it in its own time
+		client.Eventually(t, func() error {
+			c := connect(password)
+			defer c.Close()
+			_, err := c.Broker(id).Request(client.Context(t), kmsg.NewPtrMetadataRequest())
+			return err
+		})
+	}
 	mu.Unlock()
 	if err != nil || results.Error() != nil {
 		t.Fatal(err, results.Error())

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -43,6 +44,7 @@ type cluster struct {
 	nodes     [brokers + 1]*node // by id; 0 is unused
 	zooKeeper *node              // nil: the brokers are controllers, and keep the metadata
 
+	login  []kgo.Opt // of new clients
 	client *kgo.Client
 	admin  *kadm.Client
 }
@@ -150,13 +152,18 @@ func (c *cluster) start() {
 	for _, n := range c.nodes[1:] {
 		n.start(t)
 	}
-	c.client = client.New(t, "", kgo.SeedBrokers(c.seeds()...))
+	c.client = client.New(t, "", c.options()...)
 	c.admin = kadm.NewClient(c.client)
 	within(t, time.Minute, "the topic is created", func() bool {
 		_, err := c.admin.CreateTopic(client.Context(t), partitions, 3, nil, topic)
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	})
 	c.awaitWhole(time.Minute)
+}
+
+// options are those that a client needs for this cluster, and more.
+func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
+	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, c.login, more)
 }
 
 func (c *cluster) seeds() []string {

@@ -61,16 +61,16 @@ func startLoad(t testing.TB, c *cluster) *load {
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	t.Cleanup(l.stop)
 	for id := range writersCount {
-		w := &writer{id: id, client: client.New(t, "", kgo.SeedBrokers(c.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		w := &writer{id: id, client: client.New(t, "", c.options(kgo.RecordPartitioner(kgo.ManualPartitioner()),
 			kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0), kgo.RetryTimeout(10*time.Minute), kgo.RequestTimeoutOverhead(3*time.Second),
-			kgo.ConnIdleTimeout(time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF())}
+			kgo.ConnIdleTimeout(time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF())...)}
 		l.writers = append(l.writers, w)
 		l.work.Go(func() { l.write(w) })
 	}
 	for range membersCount {
-		m := &member{seen: map[string]int{}, client: client.New(t, "", kgo.SeedBrokers(c.seeds()...), kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topic),
+		m := &member{seen: map[string]int{}, client: client.New(t, "", c.options(kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topic),
 			kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second),
-			kgo.FetchMaxWait(500*time.Millisecond), kgo.RequestTimeoutOverhead(3*time.Second))}
+			kgo.FetchMaxWait(500*time.Millisecond), kgo.RequestTimeoutOverhead(3*time.Second))...)}
 		l.members = append(l.members, m)
 		l.work.Go(func() { l.read(m) })
 	}
@@ -166,7 +166,7 @@ func (l *load) readBack() (acknowledged []string) {
 			w.mu.Unlock()
 		}
 		there, last := map[ack]int64{}, map[int]int64{}
-		for _, r := range client.ReadPartition(t, "", topic, p, -1, kgo.SeedBrokers(l.c.seeds()...)) {
+		for _, r := range client.ReadPartition(t, "", topic, p, -1, l.c.options()...) {
 			id, n := parse(t, r.Value)
 			if before, twice := there[ack{id, n}]; twice {
 				t.Errorf("partition %d has %s twice, at offsets %d and %d", p, r.Value, before, r.Offset)

@@ -103,8 +103,8 @@ func startTransactions(t testing.TB, c *cluster) *transactions {
 }
 
 func (x *transactions) options(more ...kgo.Opt) []kgo.Opt {
-	return append([]kgo.Opt{kgo.SeedBrokers(x.c.seeds()...), kgo.RetryTimeout(10 * time.Minute), kgo.RequestTimeoutOverhead(3 * time.Second),
-		kgo.ConnIdleTimeout(time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.TransactionTimeout(transactTime)}, more...)
+	return append(x.c.options(kgo.RetryTimeout(10*time.Minute), kgo.RequestTimeoutOverhead(3*time.Second),
+		kgo.ConnIdleTimeout(time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.TransactionTimeout(transactTime)), more...)
 }
 
 // write writes 0, 1, 2, ... to every partition of the input.
@@ -363,7 +363,7 @@ func (x *transactions) finish() {
 	visible, data := 0, 0
 	for _, topic := range []string{outputTopic, accountsTopic} {
 		for p := range int32(partitions) {
-			for _, r := range client.ReadPartition(t, "", topic, p, -1, kgo.SeedBrokers(x.c.seeds()...), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
+			for _, r := range client.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
 				if r.Attrs.IsControl() {
 					continue
 				}
@@ -372,7 +372,7 @@ func (x *transactions) finish() {
 					t.Errorf("at the end: %v", err)
 				}
 			}
-			for _, r := range client.ReadPartition(t, "", topic, p, -1, kgo.SeedBrokers(x.c.seeds()...), kgo.KeepControlRecords()) {
+			for _, r := range client.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords())...) {
 				if !r.Attrs.IsControl() {
 					data++
 				}

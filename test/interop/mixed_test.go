@@ -104,8 +104,8 @@ func writeLines(t *testing.T, file string, lines ...string) {
 }
 
 // mixed plays with a cluster of node 1 at an address, which has the controller, and node 2.
-func mixed(t *testing.T, addr string, kill, restart func()) {
-	cl := client.New(t, addr, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
+	cl := client.New(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
 	admin := kadm.NewClient(cl)
 	await := func(what string, holds func(kadm.TopicDetail) bool) {
 		t.Helper()

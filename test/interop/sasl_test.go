@@ -1,77 +1,100 @@
 package interop
 
 import (
-	"context"
 	"fmt"
-	"os"
+	"gregor/internal/auth/tls/tlstest"
+	"gregor/test/client"
+	"gregor/test/reference"
+	"gregor/test/server"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"gregor/test/client"
-	"gregor/test/server"
 )
 
-// TestLogins has Apache Kafka's console tools and kcat log in with each mechanism, with the right password and with a wrong one.
+// TestLogins has Java, librdkafka and franz-go (in our tools) log in with each mechanism, with and without TLS. Only alice may use the topic.
 func TestLogins(t *testing.T) {
 	t.Parallel()
-	k := kafka(t)
-	port, secured := server.FreePort(t), server.FreePort(t)
-	s := server.Start(t, server.Options{Port: port, Extra: []string{
-		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", port, secured),
-		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice=, secret";`,
-	}})
-	client.Create(t, s.Addr, "secured", 1)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} { // one request may name a user once
-		configs, err := k.Tool(ctx, "configs", "--bootstrap-server", s.Addr, "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", mechanism+"=[iterations=8192,password=alice=, secret]")
+	realm, ca := startRealm(t), tlstest.NewAuthority(t)
+	runner, err := kafka(t).StartRunner(t.Context(), "-D"+realm.config())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer runner.Close()
+	java := func(stdin, tool string, args ...string) reference.Result {
+		r, err := runner.Run(time.Minute, stdin, tool, args...)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%s %q: %v\n%s", tool, args, err, r.Stderr)
 		}
-		if out, err := configs.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+		return r
+	}
+	const password, modules = "alice=, secret", "sasl.jaas.config=org.apache.kafka.common.security."
+	port := server.FreePort(t)
+	listeners, addrs := fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", port), map[string]string{}
+	settings := []string{"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER,GSSAPI", realm.config(),
+		"ssl.keystore.type=PEM", "ssl.keystore.location=" + ca.Issue("broker", time.Now().Add(time.Hour)),
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"}
+	for _, protocol := range []string{"SASL_PLAINTEXT", "SASL_SSL"} {
+		addrs[protocol] = fmt.Sprintf("localhost:%d", server.FreePort(t))
+		listeners += "," + protocol + "://" + addrs[protocol]
+		prefix := "listener.name." + strings.ToLower(protocol)
+		settings = append(settings, prefix+".plain."+modules+`plain.PlainLoginModule required user_alice="`+password+`";`, prefix+".gssapi."+realm.login("kafka/localhost"))
+	}
+	s := server.Start(t, server.Options{Ours: true, Port: port, Extra: append(settings, listeners)})
+	java("", "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:alice", "--producer", "--consumer", "--topic", "*", "--group", "*")
+	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} { // one request may name a user once
+		java("", "configs", "--bootstrap-server", s.Addr, "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", mechanism+"=[iterations=8192,password="+password+"]")
+	}
+	type login struct {
+		mechanism, jaas, librdkafka string
+		refused                     string // part of our tool's error; "": the login works
+	}
+	logins := []login{
+		{"OAUTHBEARER", oauthLogin + ` unsecuredLoginStringClaim_sub="alice";`, "sasl.oauthbearer.config=principal=alice", ""},
+		{"GSSAPI", realm.login("alice"), "sasl.kerberos.principal=alice", ""},
+		{"GSSAPI", kerberosLogin + `useTicketCache=true ticketCache="` + realm.file("tickets") + `";`, "sasl.kerberos.principal=alice", ""},
+		{"GSSAPI", realm.login("mallory"), "sasl.kerberos.service.name=other", "cannot get a Kerberos ticket"},
+	}
+	for mechanism, module := range map[string]string{"PLAIN": "plain.Plain", "SCRAM-SHA-256": "scram.Scram", "SCRAM-SHA-512": "scram.Scram"} {
+		for password, refused := range map[string]string{password: "", "wrong": "Authentication failed"} {
+			logins = append(logins, login{mechanism, modules + module + `LoginModule required username="alice" password="` + password + `";`, "sasl.password=" + password, refused})
 		}
 	}
-	addr := fmt.Sprintf("localhost:%d", secured)
-	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
-		for password, ok := range map[string]bool{"alice=, secret": true, "wrong": false} {
-			module := "scram.ScramLoginModule"
-			if mechanism == "PLAIN" {
-				module = "plain.PlainLoginModule"
+	for protocol, addr := range addrs {
+		for i, l := range logins {
+			topic, file := fmt.Sprintf("%s-%s-%d", protocol, l.mechanism, i), filepath.Join(t.TempDir(), "client.properties")
+			client.Create(t, s.Addr, topic, 1)
+			writeLines(t, file, "security.protocol="+protocol, "sasl.mechanism="+l.mechanism, l.jaas, "ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File, realm.config())
+			at := []string{"--bootstrap-server", addr, "--command-config", file, "--topic", topic}
+			librdkafka := func(stdin string, args ...string) (string, error) {
+				for _, setting := range []string{"security.protocol=" + protocol, "sasl.mechanism=" + l.mechanism, "sasl.username=alice", l.librdkafka, "ssl.ca.location=" + ca.File,
+					"enable.sasl.oauthbearer.unsecure.jwt=true", "sasl.kerberos.min.time.before.relogin=0", "fetch.wait.max.ms=10"} {
+					args = append(args, "-X", setting)
+				}
+				cmd := exec.CommandContext(client.Context(t), "kcat", append(args, "-b", addr, "-q", "-t", topic)...)
+				cmd.Stdin, cmd.Env = strings.NewReader(stdin), append(cmd.Environ(), realm.env...)
+				out, err := cmd.Output()
+				return string(out), err
 			}
-			config := filepath.Join(t.TempDir(), "client.properties")
-			if err := os.WriteFile(config, fmt.Appendf(nil, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=%s\nsasl.jaas.config=org.apache.kafka.common.security.%s required username=\"alice\" password=\"%s\";\n", mechanism, module, password), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			record := mechanism + " from Java"
-			producer, err := k.Tool(ctx, "console-producer", "--bootstrap-server", addr, "--topic", "secured", "--command-config", config)
-			if err != nil {
-				t.Fatal(err)
-			}
-			producer.Stdin = strings.NewReader(record + "\n")
-			out, err := producer.CombinedOutput()
-			if refused := strings.Contains(string(out), "SaslAuthenticationException"); err != nil || refused == ok {
-				t.Errorf("Java with %s and password %q: %v\n%s", mechanism, password, err, out)
-			}
-			kcat := exec.CommandContext(ctx, "kcat", "-b", addr, "-q", "-P", "-t", "secured", "-X", "security.protocol=SASL_PLAINTEXT",
-				"-X", "sasl.mechanism="+mechanism, "-X", "sasl.username=alice", "-X", "sasl.password="+password)
-			kcat.Stdin = strings.NewReader(mechanism + " from kcat\n")
-			if out, err := kcat.CombinedOutput(); (err == nil) != ok {
-				t.Errorf("kcat with %s and password %q: %v\n%s", mechanism, password, err, out)
-			}
-			if !ok {
+			ours := server.Tool(client.Context(t), t, "franz-go\n", "console-producer", at...)
+			_, err := librdkafka("librdkafka\n", "-P")
+			if l.refused != "" {
+				theirs := java("", "topics", append(at, "--list")...)
+				if ours.Code != 1 || !strings.Contains(ours.Stderr, l.refused) || err == nil || theirs.Code == 0 {
+					t.Errorf("%s must be refused\nours: %+v\nlibrdkafka: %v\nJava: %+v", topic, ours, err, theirs)
+				}
 				continue
 			}
-			consumer, err := k.Tool(ctx, "console-consumer", "--bootstrap-server", addr, "--topic", "secured", "--from-beginning", "--max-messages", "2", "--timeout-ms", "60000", "--command-config", config)
-			if err != nil {
-				t.Fatal(err)
+			theirs := java("Java\n", "console-producer", at...)
+			const want = "franz-go\nlibrdkafka\nJava\n"
+			if got, readErr := librdkafka("", "-C", "-e"); got != want {
+				t.Errorf("%s: librdkafka reads %q, %v\nours: %+v\nlibrdkafka: %v\nJava: %+v", topic, got, readErr, ours, err, theirs)
+				continue
 			}
-			if out, err := consumer.CombinedOutput(); err != nil || !strings.Contains(string(out), "PLAIN from ") && !strings.Contains(string(out), "SCRAM") {
-				t.Errorf("Java's consumer with %s: %v\n%s", mechanism, err, out)
+			read := append(at, "--from-beginning", "--max-messages", "3", "--consumer-property", "fetch.max.wait.ms=10")
+			if ours, theirs := server.MustTool(t, "console-consumer", read...), java("", "console-consumer", read...); ours != want || !strings.HasSuffix(theirs.Stdout, want) {
+				t.Errorf("%s: franz-go reads %q, Java %+v", topic, ours, theirs)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -19,6 +20,7 @@ type Runner struct {
 	kafka   *Kafka
 	ctx     context.Context // of the JVM's life
 	classes string
+	options []string
 	cmd     *exec.Cmd
 	in      io.WriteCloser
 	out     io.Reader
@@ -40,19 +42,20 @@ const (
 // ErrTimeout is returned with what was printed until then.
 var ErrTimeout = errors.New("the tool did not end in time")
 
-// StartRunner starts the JVM.
-func (k *Kafka) StartRunner(ctx context.Context) (*Runner, error) {
+// StartRunner starts the JVM, with options such as system properties.
+func (k *Kafka) StartRunner(ctx context.Context, options ...string) (*Runner, error) {
 	classes, err := k.Compile(ctx, filepath.Join(Root(), "test/reference/java/Runner.java"))
 	if err != nil {
 		return nil, err
 	}
-	r := &Runner{kafka: k, ctx: ctx, classes: classes}
+	r := &Runner{kafka: k, ctx: ctx, classes: classes, options: options}
 	return r, r.start()
 }
 
 func (r *Runner) start() (err error) {
 	r.stderr.Reset()
 	r.cmd = r.kafka.Java(r.ctx, r.classes, "Runner")
+	r.cmd.Args = slices.Insert(r.cmd.Args, 1, r.options...)
 	r.cmd.Stderr = &r.stderr
 	if r.in, err = r.cmd.StdinPipe(); err != nil {
 		return err

@@ -5,6 +5,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -25,13 +26,14 @@ import (
 
 // Options says how a broker runs.
 type Options struct {
-	Dir    string   // its data; empty: a new temporary directory
-	Port   int      // empty: a free one
-	Extra  []string // key=value lines of its configuration
-	Apache bool     // Apache Kafka, whatever GREGOR_TARGET says
-	Ours   bool     // ours, whatever GREGOR_TARGET says
-	Fast   bool     // Apache Kafka has the options of Java of its own scripts, for measuring
-	Env    []string // added to the environment
+	Dir    string      // its data; empty: a new temporary directory
+	Port   int         // empty: a free one
+	Extra  []string    // key=value lines of its configuration
+	Apache bool        // Apache Kafka, whatever GREGOR_TARGET says
+	Ours   bool        // ours, whatever GREGOR_TARGET says
+	Fast   bool        // Apache Kafka has the options of Java of its own scripts, for measuring
+	TLS    *tls.Config // how to connect to Port; nil: without TLS
+	Env    []string    // added to the environment
 }
 
 // Server is a running broker.
@@ -159,6 +161,10 @@ func (s *Server) ask(deadline time.Time) error {
 		return err
 	}
 	defer c.Close()
+	if config := s.options.TLS.Clone(); config != nil {
+		config.ServerName = "localhost"
+		c = tls.Client(c, config)
+	}
 	if err := c.SetDeadline(deadline); err != nil {
 		return err
 	}
@@ -318,4 +324,14 @@ func (b *buffer) String() string {
 func tail(text string, lines int) string {
 	all := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.Contains(line, "coordinator loaded") })
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
+}
+
+// MustTool is Tool for a call that must succeed. It returns the output.
+func MustTool(t testing.TB, name string, args ...string) string {
+	t.Helper()
+	r := Tool(t.Context(), t, "", name, args...)
+	if r.Code != 0 {
+		t.Fatalf("%s %q: exit code %d\n%s%s", name, args, r.Code, r.Stdout, r.Stderr)
+	}
+	return r.Stdout
 }

@@ -1,0 +1,39 @@
+package client
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+)
+
+// Trusting returns TLS settings that trust the authority in a PEM file.
+func Trusting(t testing.TB, file string) *tls.Config {
+	t.Helper()
+	roots := x509.NewCertPool()
+	if ca, err := os.ReadFile(file); err != nil || !roots.AppendCertsFromPEM(ca) {
+		t.Fatalf("%s has no certificate: %v", file, err)
+	}
+	return &tls.Config{RootCAs: roots}
+}
+
+// AdminPassword returns the password of the user admin in a directory that gregor secure has made.
+func AdminPassword(t testing.TB, dir string) string {
+	t.Helper()
+	settings, err := os.ReadFile(filepath.Join(dir, "clients", "admin.properties"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(`password="(\w+)"`).FindStringSubmatch(string(settings))[1]
+}
+
+// Secured returns the options for a user of a cluster whose files gregor secure has made in dir.
+func Secured(t testing.TB, dir, user, password string) []kgo.Opt {
+	t.Helper()
+	return []kgo.Opt{kgo.DialTLSConfig(Trusting(t, filepath.Join(dir, "ca.pem"))), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}
+}
