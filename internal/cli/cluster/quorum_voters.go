@@ -147,7 +147,7 @@ func addVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun boo
 }
 
 func removeVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun bool) error {
-	done := "DRY RUN of removing " // Kafka prints both blanks
+	done := "DRY RUN of removing " // two blanks, as in Kafka up to 4.3
 	if !dryRun {
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = v.id, v.directoryID
