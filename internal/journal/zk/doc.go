@@ -17,6 +17,7 @@
 //
 //	layout.go                                      the znodes of the log
 //	client.go, session.go, hosts.go, ops.go        the connection and its sessions
+//	rewatch.go                                     watches after a reconnect
 //	acl.go                                         who may read and change znodes
 //	contact.go                                     how long the client has been connected
 //	engine.go, loop.go, elect.go                   a member of the log, and elections

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -24,6 +25,8 @@ type session struct {
 	fresh     bool      // see refresh
 	since     time.Time // last change of connected
 	isOver    bool
+
+	anchored atomic.Bool // it watches anchorPath
 }
 
 // run creates one session after the other.
@@ -55,7 +58,7 @@ func (c *Client) open() (s *session, ended chan struct{}, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	conn, events, err := gozk.Connect(c.hosts, c.o.SessionTimeout,
-		gozk.WithDialer(s.dialer.Dial),
+		gozk.WithDialer(s.dial),
 		gozk.WithHostProvider(&hosts{}),
 		gozk.WithLogger(libraryLog{c.log}),
 		gozk.WithEventCallback(s.event),
@@ -221,7 +224,13 @@ func (s *session) refresh(ctx context.Context) error {
 	if fresh {
 		return nil
 	}
-	_, err := ask(ctx, s, func() (string, error) { return s.conn.Sync("/") })
+	_, err := ask(ctx, s, func() (string, error) {
+		if _, _, _, err := s.conn.ExistsW(s.c.path(anchorPath)); err != nil {
+			return "", err
+		}
+		s.anchored.Store(true)
+		return s.conn.Sync("/")
+	})
 	if err == nil {
 		s.c.mu.Lock()
 		s.fresh = true
