@@ -15,6 +15,8 @@ import (
 	"gregor/test/server"
 )
 
+var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers about permissions and tokens to testdata")
+
 var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.4.0 broker with node.id=1; rewrites testdata with its answers")
 
 func TestMain(m *testing.M) { server.Main(m) }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"flag"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,8 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers about permissions to testdata")
 
 // Without users there are still hosts: the administrator comes from 127.0.0.1, and the client whose permissions are tested from
 // 127.0.0.2. Only Linux has all of 127.0.0.0/8.

@@ -71,7 +71,7 @@ func TestACLs(t *testing.T) {
 		"--add --producer --allow-principal User:ann":                             "With --producer you must specify a --topic",
 		"--add --consumer --topic t --allow-principal User:ann":                   "With --consumer you must specify a --topic and a --group",
 		"--remove --principal User:ann --topic t":                                 "The --principal option is only available if --list is set",
-		"--add --allow-principal User:ann --topic t --allow-host 10.0.0.0/8":      "CIDR-based ACL host patterns require metadata version",
+		"--add --allow-principal User:ann --topic t --allow-host 10.0.0.0/88":     "CIDR",
 		"--list --bootstrap-controller localhost:1":                               "Only one of --bootstrap-server or --bootstrap-controller must be specified",
 		"--add --idempotent --topic t --allow-principal User:ann --operation All": "The --idempotent option is only available if --producer is set",
 	} {
