@@ -6,7 +6,7 @@
 //
 // Files:
 //
-//	record.go, codec.go, json.go             encoding of records
+//	record.go, json.go                       encoding of records
 //	records.txt, records_gen.go, gen/        the record types, and the program that generates them
 //	image.go, broker.go, topic.go, quota.go  the image
 //	delta.go, apply.go, between.go           the changes from one image to the next

@@ -3,6 +3,8 @@ package metadata
 import (
 	"cmp"
 	"slices"
+
+	"gregor/internal/metadata/codec"
 )
 
 // Quota has the quotas of one client entity. It is immutable.
@@ -13,12 +15,12 @@ type Quota struct {
 
 // quotaKey returns the key for an entity. It does not depend on the order of its parts.
 func quotaKey(entity []QuotaEntity) []byte {
-	var e encoder
+	var e codec.Encoder
 	for _, part := range sortedEntity(entity) {
-		e.string(part.EntityType)
-		e.nullString(part.EntityName)
+		e.String(part.EntityType)
+		e.NullString(part.EntityName)
 	}
-	return e.b
+	return e.B
 }
 
 func sortedEntity(entity []QuotaEntity) []QuotaEntity {

@@ -3,6 +3,8 @@ package metadata
 import (
 	"encoding/binary"
 	"fmt"
+
+	"gregor/internal/metadata/codec"
 )
 
 // Record is a record of the metadata log.
@@ -27,6 +29,9 @@ type Versioned struct {
 	Version int16
 }
 
+// ErrBadRecord is wrapped by all decoding errors.
+var ErrBadRecord = codec.ErrBadRecord
+
 // frameVersion is the only version of the frame around a record (KIP-631).
 const frameVersion = 1
 
@@ -42,10 +47,10 @@ func (v Versioned) Append(b []byte) []byte {
 // Parse decodes the result of Append. An unknown type or version is an error: if this node skipped a record, its
 // state would differ from that of the others.
 func Parse(value []byte) (Versioned, error) {
-	d := decoder{b: value}
-	frame, kind, version := d.uvarint(), d.uvarint(), d.uvarint()
-	if d.err != nil {
-		return Versioned{}, fmt.Errorf("cannot decode the frame: %w", d.err)
+	d := codec.Decoder{B: value}
+	frame, kind, version := d.Uvarint(), d.Uvarint(), d.Uvarint()
+	if d.Err != nil {
+		return Versioned{}, fmt.Errorf("cannot decode the frame: %w", d.Err)
 	}
 	if frame != frameVersion {
 		return Versioned{}, fmt.Errorf("%w: unsupported frame version %d, want %d", ErrBadRecord, frame, frameVersion)
@@ -60,7 +65,7 @@ func Parse(value []byte) (Versioned, error) {
 	if version > int(r.MaxVersion()) {
 		return Versioned{}, fmt.Errorf("%w: unsupported %s version %d, the newest supported one is %d", ErrBadRecord, r.TypeName(), version, r.MaxVersion())
 	}
-	if err := r.ReadFrom(d.b, int16(version)); err != nil {
+	if err := r.ReadFrom(d.B, int16(version)); err != nil {
 		return Versioned{}, fmt.Errorf("cannot decode %s version %d: %w", r.TypeName(), version, err)
 	}
 	return Versioned{r, int16(version)}, nil

@@ -2,7 +2,7 @@
 
 package metadata
 
-import "fmt"
+import "gregor/internal/metadata/codec"
 
 // NewRecord returns an empty record of a kind with default values in all fields, or nil for an unknown kind.
 func NewRecord(kind int16) Record {
@@ -96,63 +96,60 @@ func (*RegisterBrokerRecord) MaxVersion() int16 { return 4 }
 
 // AppendTo appends the body of the record.
 func (r *RegisterBrokerRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.BrokerID)
+	e := &codec.Encoder{B: b}
+	e.Int32(r.BrokerID)
 	if version >= 2 {
-		e.bool(r.IsMigratingZKBroker)
+		e.Bool(r.IsMigratingZKBroker)
 	}
-	e.uuid(r.IncarnationID)
-	e.int64(r.BrokerEpoch)
-	array(&e, r.EndPoints, (*encoder).recordEndpoint)
-	array(&e, r.Features, (*encoder).recordFeature)
-	e.nullString(r.Rack)
-	e.bool(r.Fenced)
+	e.UUID(r.IncarnationID)
+	e.Int64(r.BrokerEpoch)
+	codec.Array(e, r.EndPoints, writeRecordEndpoint)
+	codec.Array(e, r.Features, writeRecordFeature)
+	e.NullString(r.Rack)
+	e.Bool(r.Fenced)
 	if version >= 1 {
-		e.bool(r.InControlledShutdown)
+		e.Bool(r.InControlledShutdown)
 	}
-	var tags []tagged
+	var tags []codec.Tagged
 	if version >= 3 && len(r.LogDirs) > 0 {
-		tags = append(tags, tag(0, func(e *encoder) { array(e, r.LogDirs, (*encoder).uuid) }))
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { codec.Array(e, r.LogDirs, codec.UUID[UUID]) }))
 	}
 	if version >= 4 && r.CordonedLogDirs != nil {
-		tags = append(tags, tag(1, func(e *encoder) { nullArray(e, r.CordonedLogDirs, (*encoder).uuid) }))
+		tags = append(tags, codec.Tag(1, func(e *codec.Encoder) { codec.NullArray(e, r.CordonedLogDirs, codec.UUID[UUID]) }))
 	}
-	e.tags(tags...)
-	return e.b
+	e.Tags(tags...)
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *RegisterBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = RegisterBrokerRecord{Fenced: true}
-	d := decoder{b: b}
-	r.BrokerID = d.int32()
+	d := &codec.Decoder{B: b}
+	r.BrokerID = d.Int32()
 	if version >= 2 {
-		r.IsMigratingZKBroker = d.bool()
+		r.IsMigratingZKBroker = d.Bool()
 	}
-	r.IncarnationID = d.uuid()
-	r.BrokerEpoch = d.int64()
-	r.EndPoints = readArray(&d, (*decoder).recordEndpoint)
-	r.Features = readArray(&d, (*decoder).recordFeature)
-	r.Rack = d.nullString()
-	r.Fenced = d.bool()
+	r.IncarnationID = d.UUID()
+	r.BrokerEpoch = d.Int64()
+	r.EndPoints = codec.ReadArray(d, readRecordEndpoint)
+	r.Features = codec.ReadArray(d, readRecordFeature)
+	r.Rack = d.NullString()
+	r.Fenced = d.Bool()
 	if version >= 1 {
-		r.InControlledShutdown = d.bool()
+		r.InControlledShutdown = d.Bool()
 	}
-	d.tags(func(tag int, d *decoder) bool {
+	d.Tags(func(tag int, d *codec.Decoder) bool {
 		switch {
 		case tag == 0 && version >= 3:
-			r.LogDirs = readArray(d, (*decoder).uuid)
+			r.LogDirs = codec.ReadArray(d, codec.ReadUUID[UUID])
 		case tag == 1 && version >= 4:
-			r.CordonedLogDirs = readNullArray(d, (*decoder).uuid)
+			r.CordonedLogDirs = codec.ReadNullArray(d, codec.ReadUUID[UUID])
 		default:
 			return false
 		}
 		return true
 	})
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	return d.End()
 }
 
 func (r *RegisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
@@ -212,24 +209,21 @@ func (*UnregisterBrokerRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *UnregisterBrokerRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.BrokerID)
-	e.int64(r.BrokerEpoch)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int32(r.BrokerID)
+	e.Int64(r.BrokerEpoch)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *UnregisterBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = UnregisterBrokerRecord{}
-	d := decoder{b: b}
-	r.BrokerID = d.int32()
-	r.BrokerEpoch = d.int64()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.BrokerID = d.Int32()
+	r.BrokerEpoch = d.Int64()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *UnregisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
@@ -263,24 +257,21 @@ func (*TopicRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.Name)
-	e.uuid(r.TopicID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.Name)
+	e.UUID(r.TopicID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *TopicRecord) ReadFrom(b []byte, version int16) error {
 	*r = TopicRecord{}
-	d := decoder{b: b}
-	r.Name = d.string()
-	r.TopicID = d.uuid()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.Name = d.String()
+	r.TopicID = d.UUID()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *TopicRecord) appendJSON(w *jsonWriter, version int16) {
@@ -325,66 +316,63 @@ func (*PartitionRecord) MaxVersion() int16 { return 2 }
 
 // AppendTo appends the body of the record.
 func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.PartitionID)
-	e.uuid(r.TopicID)
-	array(&e, r.Replicas, (*encoder).int32)
-	array(&e, r.ISR, (*encoder).int32)
-	array(&e, r.RemovingReplicas, (*encoder).int32)
-	array(&e, r.AddingReplicas, (*encoder).int32)
-	e.int32(r.Leader)
-	e.int32(r.LeaderEpoch)
-	e.int32(r.PartitionEpoch)
+	e := &codec.Encoder{B: b}
+	e.Int32(r.PartitionID)
+	e.UUID(r.TopicID)
+	codec.Array(e, r.Replicas, (*codec.Encoder).Int32)
+	codec.Array(e, r.ISR, (*codec.Encoder).Int32)
+	codec.Array(e, r.RemovingReplicas, (*codec.Encoder).Int32)
+	codec.Array(e, r.AddingReplicas, (*codec.Encoder).Int32)
+	e.Int32(r.Leader)
+	e.Int32(r.LeaderEpoch)
+	e.Int32(r.PartitionEpoch)
 	if version >= 1 {
-		array(&e, r.Directories, (*encoder).uuid)
+		codec.Array(e, r.Directories, codec.UUID[UUID])
 	}
-	var tags []tagged
+	var tags []codec.Tagged
 	if r.LeaderRecoveryState != 0 {
-		tags = append(tags, tag(0, func(e *encoder) { e.int8(r.LeaderRecoveryState) }))
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { e.Int8(r.LeaderRecoveryState) }))
 	}
 	if version >= 2 && r.EligibleLeaderReplicas != nil {
-		tags = append(tags, tag(1, func(e *encoder) { nullArray(e, r.EligibleLeaderReplicas, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(1, func(e *codec.Encoder) { codec.NullArray(e, r.EligibleLeaderReplicas, (*codec.Encoder).Int32) }))
 	}
 	if version >= 2 && r.LastKnownELR != nil {
-		tags = append(tags, tag(2, func(e *encoder) { nullArray(e, r.LastKnownELR, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(2, func(e *codec.Encoder) { codec.NullArray(e, r.LastKnownELR, (*codec.Encoder).Int32) }))
 	}
-	e.tags(tags...)
-	return e.b
+	e.Tags(tags...)
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 	*r = PartitionRecord{PartitionID: -1, Leader: -1, LeaderEpoch: -1, PartitionEpoch: -1}
-	d := decoder{b: b}
-	r.PartitionID = d.int32()
-	r.TopicID = d.uuid()
-	r.Replicas = readArray(&d, (*decoder).int32)
-	r.ISR = readArray(&d, (*decoder).int32)
-	r.RemovingReplicas = readArray(&d, (*decoder).int32)
-	r.AddingReplicas = readArray(&d, (*decoder).int32)
-	r.Leader = d.int32()
-	r.LeaderEpoch = d.int32()
-	r.PartitionEpoch = d.int32()
+	d := &codec.Decoder{B: b}
+	r.PartitionID = d.Int32()
+	r.TopicID = d.UUID()
+	r.Replicas = codec.ReadArray(d, (*codec.Decoder).Int32)
+	r.ISR = codec.ReadArray(d, (*codec.Decoder).Int32)
+	r.RemovingReplicas = codec.ReadArray(d, (*codec.Decoder).Int32)
+	r.AddingReplicas = codec.ReadArray(d, (*codec.Decoder).Int32)
+	r.Leader = d.Int32()
+	r.LeaderEpoch = d.Int32()
+	r.PartitionEpoch = d.Int32()
 	if version >= 1 {
-		r.Directories = readArray(&d, (*decoder).uuid)
+		r.Directories = codec.ReadArray(d, codec.ReadUUID[UUID])
 	}
-	d.tags(func(tag int, d *decoder) bool {
+	d.Tags(func(tag int, d *codec.Decoder) bool {
 		switch {
 		case tag == 0:
-			r.LeaderRecoveryState = d.int8()
+			r.LeaderRecoveryState = d.Int8()
 		case tag == 1 && version >= 2:
-			r.EligibleLeaderReplicas = readNullArray(d, (*decoder).int32)
+			r.EligibleLeaderReplicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 2 && version >= 2:
-			r.LastKnownELR = readNullArray(d, (*decoder).int32)
+			r.LastKnownELR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		default:
 			return false
 		}
 		return true
 	})
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	return d.End()
 }
 
 func (r *PartitionRecord) appendJSON(w *jsonWriter, version int16) {
@@ -450,28 +438,25 @@ func (*ConfigRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *ConfigRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int8(r.ResourceType)
-	e.string(r.ResourceName)
-	e.string(r.Name)
-	e.nullString(r.Value)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int8(r.ResourceType)
+	e.String(r.ResourceName)
+	e.String(r.Name)
+	e.NullString(r.Value)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *ConfigRecord) ReadFrom(b []byte, version int16) error {
 	*r = ConfigRecord{}
-	d := decoder{b: b}
-	r.ResourceType = d.int8()
-	r.ResourceName = d.string()
-	r.Name = d.string()
-	r.Value = d.nullString()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ResourceType = d.Int8()
+	r.ResourceName = d.String()
+	r.Name = d.String()
+	r.Value = d.NullString()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *ConfigRecord) appendJSON(w *jsonWriter, version int16) {
@@ -518,76 +503,73 @@ func (*PartitionChangeRecord) MaxVersion() int16 { return 2 }
 
 // AppendTo appends the body of the record.
 func (r *PartitionChangeRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.PartitionID)
-	e.uuid(r.TopicID)
-	var tags []tagged
+	e := &codec.Encoder{B: b}
+	e.Int32(r.PartitionID)
+	e.UUID(r.TopicID)
+	var tags []codec.Tagged
 	if r.ISR != nil {
-		tags = append(tags, tag(0, func(e *encoder) { nullArray(e, r.ISR, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { codec.NullArray(e, r.ISR, (*codec.Encoder).Int32) }))
 	}
 	if r.Leader != -2 {
-		tags = append(tags, tag(1, func(e *encoder) { e.int32(r.Leader) }))
+		tags = append(tags, codec.Tag(1, func(e *codec.Encoder) { e.Int32(r.Leader) }))
 	}
 	if r.Replicas != nil {
-		tags = append(tags, tag(2, func(e *encoder) { nullArray(e, r.Replicas, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(2, func(e *codec.Encoder) { codec.NullArray(e, r.Replicas, (*codec.Encoder).Int32) }))
 	}
 	if r.RemovingReplicas != nil {
-		tags = append(tags, tag(3, func(e *encoder) { nullArray(e, r.RemovingReplicas, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(3, func(e *codec.Encoder) { codec.NullArray(e, r.RemovingReplicas, (*codec.Encoder).Int32) }))
 	}
 	if r.AddingReplicas != nil {
-		tags = append(tags, tag(4, func(e *encoder) { nullArray(e, r.AddingReplicas, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(4, func(e *codec.Encoder) { codec.NullArray(e, r.AddingReplicas, (*codec.Encoder).Int32) }))
 	}
 	if r.LeaderRecoveryState != -1 {
-		tags = append(tags, tag(5, func(e *encoder) { e.int8(r.LeaderRecoveryState) }))
+		tags = append(tags, codec.Tag(5, func(e *codec.Encoder) { e.Int8(r.LeaderRecoveryState) }))
 	}
 	if version >= 2 && r.EligibleLeaderReplicas != nil {
-		tags = append(tags, tag(6, func(e *encoder) { nullArray(e, r.EligibleLeaderReplicas, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(6, func(e *codec.Encoder) { codec.NullArray(e, r.EligibleLeaderReplicas, (*codec.Encoder).Int32) }))
 	}
 	if version >= 2 && r.LastKnownELR != nil {
-		tags = append(tags, tag(7, func(e *encoder) { nullArray(e, r.LastKnownELR, (*encoder).int32) }))
+		tags = append(tags, codec.Tag(7, func(e *codec.Encoder) { codec.NullArray(e, r.LastKnownELR, (*codec.Encoder).Int32) }))
 	}
 	if version >= 1 && r.Directories != nil {
-		tags = append(tags, tag(8, func(e *encoder) { nullArray(e, r.Directories, (*encoder).uuid) }))
+		tags = append(tags, codec.Tag(8, func(e *codec.Encoder) { codec.NullArray(e, r.Directories, codec.UUID[UUID]) }))
 	}
-	e.tags(tags...)
-	return e.b
+	e.Tags(tags...)
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *PartitionChangeRecord) ReadFrom(b []byte, version int16) error {
 	*r = PartitionChangeRecord{PartitionID: -1, Leader: -2, LeaderRecoveryState: -1}
-	d := decoder{b: b}
-	r.PartitionID = d.int32()
-	r.TopicID = d.uuid()
-	d.tags(func(tag int, d *decoder) bool {
+	d := &codec.Decoder{B: b}
+	r.PartitionID = d.Int32()
+	r.TopicID = d.UUID()
+	d.Tags(func(tag int, d *codec.Decoder) bool {
 		switch {
 		case tag == 0:
-			r.ISR = readNullArray(d, (*decoder).int32)
+			r.ISR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 1:
-			r.Leader = d.int32()
+			r.Leader = d.Int32()
 		case tag == 2:
-			r.Replicas = readNullArray(d, (*decoder).int32)
+			r.Replicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 3:
-			r.RemovingReplicas = readNullArray(d, (*decoder).int32)
+			r.RemovingReplicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 4:
-			r.AddingReplicas = readNullArray(d, (*decoder).int32)
+			r.AddingReplicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 5:
-			r.LeaderRecoveryState = d.int8()
+			r.LeaderRecoveryState = d.Int8()
 		case tag == 6 && version >= 2:
-			r.EligibleLeaderReplicas = readNullArray(d, (*decoder).int32)
+			r.EligibleLeaderReplicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 7 && version >= 2:
-			r.LastKnownELR = readNullArray(d, (*decoder).int32)
+			r.LastKnownELR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 8 && version >= 1:
-			r.Directories = readNullArray(d, (*decoder).uuid)
+			r.Directories = codec.ReadNullArray(d, codec.ReadUUID[UUID])
 		default:
 			return false
 		}
 		return true
 	})
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	return d.End()
 }
 
 func (r *PartitionChangeRecord) appendJSON(w *jsonWriter, version int16) {
@@ -657,24 +639,21 @@ func (*FenceBrokerRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *FenceBrokerRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.ID)
-	e.int64(r.Epoch)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int32(r.ID)
+	e.Int64(r.Epoch)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *FenceBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = FenceBrokerRecord{}
-	d := decoder{b: b}
-	r.ID = d.int32()
-	r.Epoch = d.int64()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ID = d.Int32()
+	r.Epoch = d.Int64()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *FenceBrokerRecord) appendJSON(w *jsonWriter, version int16) {
@@ -708,24 +687,21 @@ func (*UnfenceBrokerRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *UnfenceBrokerRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.ID)
-	e.int64(r.Epoch)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int32(r.ID)
+	e.Int64(r.Epoch)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *UnfenceBrokerRecord) ReadFrom(b []byte, version int16) error {
 	*r = UnfenceBrokerRecord{}
-	d := decoder{b: b}
-	r.ID = d.int32()
-	r.Epoch = d.int64()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ID = d.Int32()
+	r.Epoch = d.Int64()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *UnfenceBrokerRecord) appendJSON(w *jsonWriter, version int16) {
@@ -758,22 +734,19 @@ func (*RemoveTopicRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *RemoveTopicRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.uuid(r.TopicID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.UUID(r.TopicID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *RemoveTopicRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveTopicRecord{}
-	d := decoder{b: b}
-	r.TopicID = d.uuid()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.TopicID = d.UUID()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *RemoveTopicRecord) appendJSON(w *jsonWriter, version int16) {
@@ -810,34 +783,31 @@ func (*DelegationTokenRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *DelegationTokenRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.Owner)
-	e.string(r.Requester)
-	array(&e, r.Renewers, (*encoder).string)
-	e.int64(r.IssueTimestamp)
-	e.int64(r.MaxTimestamp)
-	e.int64(r.ExpirationTimestamp)
-	e.string(r.TokenID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.Owner)
+	e.String(r.Requester)
+	codec.Array(e, r.Renewers, (*codec.Encoder).String)
+	e.Int64(r.IssueTimestamp)
+	e.Int64(r.MaxTimestamp)
+	e.Int64(r.ExpirationTimestamp)
+	e.String(r.TokenID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *DelegationTokenRecord) ReadFrom(b []byte, version int16) error {
 	*r = DelegationTokenRecord{}
-	d := decoder{b: b}
-	r.Owner = d.string()
-	r.Requester = d.string()
-	r.Renewers = readArray(&d, (*decoder).string)
-	r.IssueTimestamp = d.int64()
-	r.MaxTimestamp = d.int64()
-	r.ExpirationTimestamp = d.int64()
-	r.TokenID = d.string()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.Owner = d.String()
+	r.Requester = d.String()
+	r.Renewers = codec.ReadArray(d, (*codec.Decoder).String)
+	r.IssueTimestamp = d.Int64()
+	r.MaxTimestamp = d.Int64()
+	r.ExpirationTimestamp = d.Int64()
+	r.TokenID = d.String()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *DelegationTokenRecord) appendJSON(w *jsonWriter, version int16) {
@@ -885,32 +855,29 @@ func (*UserScramCredentialRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *UserScramCredentialRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.Name)
-	e.int8(r.Mechanism)
-	e.bytes(r.Salt)
-	e.bytes(r.StoredKey)
-	e.bytes(r.ServerKey)
-	e.int32(r.Iterations)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.Name)
+	e.Int8(r.Mechanism)
+	e.Bytes(r.Salt)
+	e.Bytes(r.StoredKey)
+	e.Bytes(r.ServerKey)
+	e.Int32(r.Iterations)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *UserScramCredentialRecord) ReadFrom(b []byte, version int16) error {
 	*r = UserScramCredentialRecord{}
-	d := decoder{b: b}
-	r.Name = d.string()
-	r.Mechanism = d.int8()
-	r.Salt = d.bytes()
-	r.StoredKey = d.bytes()
-	r.ServerKey = d.bytes()
-	r.Iterations = d.int32()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.Name = d.String()
+	r.Mechanism = d.Int8()
+	r.Salt = d.Bytes()
+	r.StoredKey = d.Bytes()
+	r.ServerKey = d.Bytes()
+	r.Iterations = d.Int32()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *UserScramCredentialRecord) appendJSON(w *jsonWriter, version int16) {
@@ -952,24 +919,21 @@ func (*FeatureLevelRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *FeatureLevelRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.Name)
-	e.int16(r.FeatureLevel)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.Name)
+	e.Int16(r.FeatureLevel)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *FeatureLevelRecord) ReadFrom(b []byte, version int16) error {
 	*r = FeatureLevelRecord{}
-	d := decoder{b: b}
-	r.Name = d.string()
-	r.FeatureLevel = d.int16()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.Name = d.String()
+	r.FeatureLevel = d.Int16()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *FeatureLevelRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1005,28 +969,25 @@ func (*ClientQuotaRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *ClientQuotaRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	array(&e, r.Entity, (*encoder).quotaEntity)
-	e.string(r.Key)
-	e.float64(r.Value)
-	e.bool(r.Remove)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	codec.Array(e, r.Entity, writeQuotaEntity)
+	e.String(r.Key)
+	e.Float64(r.Value)
+	e.Bool(r.Remove)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *ClientQuotaRecord) ReadFrom(b []byte, version int16) error {
 	*r = ClientQuotaRecord{}
-	d := decoder{b: b}
-	r.Entity = readArray(&d, (*decoder).quotaEntity)
-	r.Key = d.string()
-	r.Value = d.float64()
-	r.Remove = d.bool()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.Entity = codec.ReadArray(d, readQuotaEntity)
+	r.Key = d.String()
+	r.Value = d.Float64()
+	r.Remove = d.Bool()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *ClientQuotaRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1065,26 +1026,23 @@ func (*ProducerIdsRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *ProducerIdsRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.BrokerID)
-	e.int64(r.BrokerEpoch)
-	e.int64(r.NextProducerID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int32(r.BrokerID)
+	e.Int64(r.BrokerEpoch)
+	e.Int64(r.NextProducerID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *ProducerIdsRecord) ReadFrom(b []byte, version int16) error {
 	*r = ProducerIdsRecord{BrokerEpoch: -1}
-	d := decoder{b: b}
-	r.BrokerID = d.int32()
-	r.BrokerEpoch = d.int64()
-	r.NextProducerID = d.int64()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.BrokerID = d.Int32()
+	r.BrokerEpoch = d.Int64()
+	r.NextProducerID = d.Int64()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *ProducerIdsRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1124,51 +1082,48 @@ func (*BrokerRegistrationChangeRecord) MaxVersion() int16 { return 3 }
 
 // AppendTo appends the body of the record.
 func (r *BrokerRegistrationChangeRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.BrokerID)
-	e.int64(r.BrokerEpoch)
-	var tags []tagged
+	e := &codec.Encoder{B: b}
+	e.Int32(r.BrokerID)
+	e.Int64(r.BrokerEpoch)
+	var tags []codec.Tagged
 	if r.Fenced != 0 {
-		tags = append(tags, tag(0, func(e *encoder) { e.int8(r.Fenced) }))
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { e.Int8(r.Fenced) }))
 	}
 	if version >= 1 && r.InControlledShutdown != 0 {
-		tags = append(tags, tag(1, func(e *encoder) { e.int8(r.InControlledShutdown) }))
+		tags = append(tags, codec.Tag(1, func(e *codec.Encoder) { e.Int8(r.InControlledShutdown) }))
 	}
 	if version >= 2 && len(r.LogDirs) > 0 {
-		tags = append(tags, tag(2, func(e *encoder) { array(e, r.LogDirs, (*encoder).uuid) }))
+		tags = append(tags, codec.Tag(2, func(e *codec.Encoder) { codec.Array(e, r.LogDirs, codec.UUID[UUID]) }))
 	}
 	if version >= 3 && r.CordonedLogDirs != nil {
-		tags = append(tags, tag(3, func(e *encoder) { nullArray(e, r.CordonedLogDirs, (*encoder).uuid) }))
+		tags = append(tags, codec.Tag(3, func(e *codec.Encoder) { codec.NullArray(e, r.CordonedLogDirs, codec.UUID[UUID]) }))
 	}
-	e.tags(tags...)
-	return e.b
+	e.Tags(tags...)
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *BrokerRegistrationChangeRecord) ReadFrom(b []byte, version int16) error {
 	*r = BrokerRegistrationChangeRecord{}
-	d := decoder{b: b}
-	r.BrokerID = d.int32()
-	r.BrokerEpoch = d.int64()
-	d.tags(func(tag int, d *decoder) bool {
+	d := &codec.Decoder{B: b}
+	r.BrokerID = d.Int32()
+	r.BrokerEpoch = d.Int64()
+	d.Tags(func(tag int, d *codec.Decoder) bool {
 		switch {
 		case tag == 0:
-			r.Fenced = d.int8()
+			r.Fenced = d.Int8()
 		case tag == 1 && version >= 1:
-			r.InControlledShutdown = d.int8()
+			r.InControlledShutdown = d.Int8()
 		case tag == 2 && version >= 2:
-			r.LogDirs = readArray(d, (*decoder).uuid)
+			r.LogDirs = codec.ReadArray(d, codec.ReadUUID[UUID])
 		case tag == 3 && version >= 3:
-			r.CordonedLogDirs = readNullArray(d, (*decoder).uuid)
+			r.CordonedLogDirs = codec.ReadNullArray(d, codec.ReadUUID[UUID])
 		default:
 			return false
 		}
 		return true
 	})
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	return d.End()
 }
 
 func (r *BrokerRegistrationChangeRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1224,36 +1179,33 @@ func (*AccessControlEntryRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *AccessControlEntryRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.uuid(r.ID)
-	e.int8(r.ResourceType)
-	e.string(r.ResourceName)
-	e.int8(r.PatternType)
-	e.string(r.Principal)
-	e.string(r.Host)
-	e.int8(r.Operation)
-	e.int8(r.PermissionType)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.UUID(r.ID)
+	e.Int8(r.ResourceType)
+	e.String(r.ResourceName)
+	e.Int8(r.PatternType)
+	e.String(r.Principal)
+	e.String(r.Host)
+	e.Int8(r.Operation)
+	e.Int8(r.PermissionType)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *AccessControlEntryRecord) ReadFrom(b []byte, version int16) error {
 	*r = AccessControlEntryRecord{}
-	d := decoder{b: b}
-	r.ID = d.uuid()
-	r.ResourceType = d.int8()
-	r.ResourceName = d.string()
-	r.PatternType = d.int8()
-	r.Principal = d.string()
-	r.Host = d.string()
-	r.Operation = d.int8()
-	r.PermissionType = d.int8()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ID = d.UUID()
+	r.ResourceType = d.Int8()
+	r.ResourceName = d.String()
+	r.PatternType = d.Int8()
+	r.Principal = d.String()
+	r.Host = d.String()
+	r.Operation = d.Int8()
+	r.PermissionType = d.Int8()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *AccessControlEntryRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1298,22 +1250,19 @@ func (*RemoveAccessControlEntryRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *RemoveAccessControlEntryRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.uuid(r.ID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.UUID(r.ID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *RemoveAccessControlEntryRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveAccessControlEntryRecord{}
-	d := decoder{b: b}
-	r.ID = d.uuid()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ID = d.UUID()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *RemoveAccessControlEntryRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1343,20 +1292,17 @@ func (*NoOpRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 	*r = NoOpRecord{}
-	d := decoder{b: b}
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *NoOpRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1385,22 +1331,19 @@ func (*ZkMigrationStateRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *ZkMigrationStateRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int8(r.ZKMigrationState)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int8(r.ZKMigrationState)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *ZkMigrationStateRecord) ReadFrom(b []byte, version int16) error {
 	*r = ZkMigrationStateRecord{}
-	d := decoder{b: b}
-	r.ZKMigrationState = d.int8()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ZKMigrationState = d.Int8()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *ZkMigrationStateRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1434,24 +1377,21 @@ func (*RemoveUserScramCredentialRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *RemoveUserScramCredentialRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.Name)
-	e.int8(r.Mechanism)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.Name)
+	e.Int8(r.Mechanism)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *RemoveUserScramCredentialRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveUserScramCredentialRecord{}
-	d := decoder{b: b}
-	r.Name = d.string()
-	r.Mechanism = d.int8()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.Name = d.String()
+	r.Mechanism = d.Int8()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *RemoveUserScramCredentialRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1484,32 +1424,29 @@ func (*BeginTransactionRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *BeginTransactionRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	var tags []tagged
+	e := &codec.Encoder{B: b}
+	var tags []codec.Tagged
 	if r.Name != nil {
-		tags = append(tags, tag(0, func(e *encoder) { e.nullString(r.Name) }))
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { e.NullString(r.Name) }))
 	}
-	e.tags(tags...)
-	return e.b
+	e.Tags(tags...)
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *BeginTransactionRecord) ReadFrom(b []byte, version int16) error {
 	*r = BeginTransactionRecord{}
-	d := decoder{b: b}
-	d.tags(func(tag int, d *decoder) bool {
+	d := &codec.Decoder{B: b}
+	d.Tags(func(tag int, d *codec.Decoder) bool {
 		switch {
 		case tag == 0:
-			r.Name = d.nullString()
+			r.Name = d.NullString()
 		default:
 			return false
 		}
 		return true
 	})
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	return d.End()
 }
 
 func (r *BeginTransactionRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1541,20 +1478,17 @@ func (*EndTransactionRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *EndTransactionRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *EndTransactionRecord) ReadFrom(b []byte, version int16) error {
 	*r = EndTransactionRecord{}
-	d := decoder{b: b}
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *EndTransactionRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1583,32 +1517,29 @@ func (*AbortTransactionRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *AbortTransactionRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	var tags []tagged
+	e := &codec.Encoder{B: b}
+	var tags []codec.Tagged
 	if r.Reason != nil {
-		tags = append(tags, tag(0, func(e *encoder) { e.nullString(r.Reason) }))
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { e.NullString(r.Reason) }))
 	}
-	e.tags(tags...)
-	return e.b
+	e.Tags(tags...)
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *AbortTransactionRecord) ReadFrom(b []byte, version int16) error {
 	*r = AbortTransactionRecord{}
-	d := decoder{b: b}
-	d.tags(func(tag int, d *decoder) bool {
+	d := &codec.Decoder{B: b}
+	d.Tags(func(tag int, d *codec.Decoder) bool {
 		switch {
 		case tag == 0:
-			r.Reason = d.nullString()
+			r.Reason = d.NullString()
 		default:
 			return false
 		}
 		return true
 	})
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	return d.End()
 }
 
 func (r *AbortTransactionRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1641,22 +1572,19 @@ func (*RemoveDelegationTokenRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *RemoveDelegationTokenRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.TokenID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.TokenID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *RemoveDelegationTokenRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveDelegationTokenRecord{}
-	d := decoder{b: b}
-	r.TokenID = d.string()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.TokenID = d.String()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *RemoveDelegationTokenRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1691,30 +1619,27 @@ func (*RegisterControllerRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *RegisterControllerRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.ControllerID)
-	e.uuid(r.IncarnationID)
-	e.bool(r.ZKMigrationReady)
-	array(&e, r.EndPoints, (*encoder).recordEndpoint)
-	array(&e, r.Features, (*encoder).recordFeature)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int32(r.ControllerID)
+	e.UUID(r.IncarnationID)
+	e.Bool(r.ZKMigrationReady)
+	codec.Array(e, r.EndPoints, writeRecordEndpoint)
+	codec.Array(e, r.Features, writeRecordFeature)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *RegisterControllerRecord) ReadFrom(b []byte, version int16) error {
 	*r = RegisterControllerRecord{}
-	d := decoder{b: b}
-	r.ControllerID = d.int32()
-	r.IncarnationID = d.uuid()
-	r.ZKMigrationReady = d.bool()
-	r.EndPoints = readArray(&d, (*decoder).recordEndpoint)
-	r.Features = readArray(&d, (*decoder).recordFeature)
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ControllerID = d.Int32()
+	r.IncarnationID = d.UUID()
+	r.ZKMigrationReady = d.Bool()
+	r.EndPoints = codec.ReadArray(d, readRecordEndpoint)
+	r.Features = codec.ReadArray(d, readRecordFeature)
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *RegisterControllerRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1753,22 +1678,19 @@ func (*ClearElrRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *ClearElrRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.string(r.TopicName)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.String(r.TopicName)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *ClearElrRecord) ReadFrom(b []byte, version int16) error {
 	*r = ClearElrRecord{}
-	d := decoder{b: b}
-	r.TopicName = d.string()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.TopicName = d.String()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *ClearElrRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1799,22 +1721,19 @@ func (*UnregisterControllerRecord) MaxVersion() int16 { return 0 }
 
 // AppendTo appends the body of the record.
 func (r *UnregisterControllerRecord) AppendTo(b []byte, version int16) []byte {
-	e := encoder{b}
-	e.int32(r.ControllerID)
-	e.tags()
-	return e.b
+	e := &codec.Encoder{B: b}
+	e.Int32(r.ControllerID)
+	e.Tags()
+	return e.B
 }
 
 // ReadFrom decodes a body into the record.
 func (r *UnregisterControllerRecord) ReadFrom(b []byte, version int16) error {
 	*r = UnregisterControllerRecord{}
-	d := decoder{b: b}
-	r.ControllerID = d.int32()
-	d.tags(func(int, *decoder) bool { return false })
-	if d.err == nil && len(d.b) > 0 {
-		return fmt.Errorf("%w: %d extra bytes", ErrBadRecord, len(d.b))
-	}
-	return d.err
+	d := &codec.Decoder{B: b}
+	r.ControllerID = d.Int32()
+	d.Tags(codec.NoTags)
+	return d.End()
 }
 
 func (r *UnregisterControllerRecord) appendJSON(w *jsonWriter, version int16) {
@@ -1832,20 +1751,20 @@ type RecordEndpoint struct {
 	SecurityProtocol int16
 }
 
-func (e *encoder) recordEndpoint(r RecordEndpoint) {
-	e.string(r.Name)
-	e.string(r.Host)
-	e.uint16(r.Port)
-	e.int16(r.SecurityProtocol)
-	e.tags()
+func writeRecordEndpoint(e *codec.Encoder, r RecordEndpoint) {
+	e.String(r.Name)
+	e.String(r.Host)
+	e.Uint16(r.Port)
+	e.Int16(r.SecurityProtocol)
+	e.Tags()
 }
 
-func (d *decoder) recordEndpoint() (r RecordEndpoint) {
-	r.Name = d.string()
-	r.Host = d.string()
-	r.Port = d.uint16()
-	r.SecurityProtocol = d.int16()
-	d.tags(func(int, *decoder) bool { return false })
+func readRecordEndpoint(d *codec.Decoder) (r RecordEndpoint) {
+	r.Name = d.String()
+	r.Host = d.String()
+	r.Port = d.Uint16()
+	r.SecurityProtocol = d.Int16()
+	d.Tags(codec.NoTags)
 	return r
 }
 
@@ -1869,18 +1788,18 @@ type RecordFeature struct {
 	MaxSupportedVersion int16
 }
 
-func (e *encoder) recordFeature(r RecordFeature) {
-	e.string(r.Name)
-	e.int16(r.MinSupportedVersion)
-	e.int16(r.MaxSupportedVersion)
-	e.tags()
+func writeRecordFeature(e *codec.Encoder, r RecordFeature) {
+	e.String(r.Name)
+	e.Int16(r.MinSupportedVersion)
+	e.Int16(r.MaxSupportedVersion)
+	e.Tags()
 }
 
-func (d *decoder) recordFeature() (r RecordFeature) {
-	r.Name = d.string()
-	r.MinSupportedVersion = d.int16()
-	r.MaxSupportedVersion = d.int16()
-	d.tags(func(int, *decoder) bool { return false })
+func readRecordFeature(d *codec.Decoder) (r RecordFeature) {
+	r.Name = d.String()
+	r.MinSupportedVersion = d.Int16()
+	r.MaxSupportedVersion = d.Int16()
+	d.Tags(codec.NoTags)
 	return r
 }
 
@@ -1901,16 +1820,16 @@ type QuotaEntity struct {
 	EntityName *string // nil means null
 }
 
-func (e *encoder) quotaEntity(r QuotaEntity) {
-	e.string(r.EntityType)
-	e.nullString(r.EntityName)
-	e.tags()
+func writeQuotaEntity(e *codec.Encoder, r QuotaEntity) {
+	e.String(r.EntityType)
+	e.NullString(r.EntityName)
+	e.Tags()
 }
 
-func (d *decoder) quotaEntity() (r QuotaEntity) {
-	r.EntityType = d.string()
-	r.EntityName = d.nullString()
-	d.tags(func(int, *decoder) bool { return false })
+func readQuotaEntity(d *codec.Decoder) (r QuotaEntity) {
+	r.EntityType = d.String()
+	r.EntityName = d.NullString()
+	d.Tags(codec.NoTags)
 	return r
 }
 

@@ -10,7 +10,12 @@ import (
 
 // What is committed is what the facts give; go generate brings it up to date.
 func TestGeneratedIsCurrent(t *testing.T) {
-	facts, err := os.ReadFile("../records.txt")
+	checkGenerated(t, "..")
+	checkGenerated(t, "../../coordinator/records")
+}
+
+func checkGenerated(t *testing.T, dir string) {
+	facts, err := os.ReadFile(dir + "/records.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,12 +27,12 @@ func TestGeneratedIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile("../records_gen.go")
+	got, err := os.ReadFile(dir + "/records_gen.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("records_gen.go is not what records.txt gives: run go generate ./internal/metadata")
+		t.Error(dir + "/records_gen.go is not what records.txt gives: run go generate ./...")
 	}
 }
 

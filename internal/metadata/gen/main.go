@@ -1,4 +1,4 @@
-// Command gen generates Go code for the metadata records in records.txt.
+// Command gen generates Go code for the records in a file records.txt: those of the metadata log, or those of the coordinators.
 package main
 
 import (
@@ -26,6 +26,7 @@ type field struct {
 	since     int
 	tag       int // -1: not tagged
 	null      bool
+	key       bool   // belongs to the key of a coordinator's record
 	def       string // Go expression; "": zero value
 }
 
@@ -118,6 +119,8 @@ func parseField(words []string) (field, error) {
 			f.since, err = strconv.Atoi(value)
 		case "tag":
 			f.tag, err = strconv.Atoi(value)
+		case "key":
+			f.key = true
 		case "null":
 			f.null = true
 		case "default":
