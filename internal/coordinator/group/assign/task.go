@@ -1,0 +1,130 @@
+package assign
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+)
+
+// Role says what a member does with a task.
+type Role int8
+
+// The roles. Consumer and share groups only have Active.
+const (
+	Active  Role = iota // processes the records
+	Standby             // keeps a copy of the state
+	Warmup              // copies the state, to become Active when it has caught up
+)
+
+// Task is a partition of a topic, or of a subtopology in a streams group.
+type Task struct {
+	Set       string // the 16 bytes of the topic id, or the id of the subtopology
+	Partition int32
+	Role      Role
+}
+
+// As returns the same task in another role.
+func (t Task) As(role Role) Task { return Task{t.Set, t.Partition, role} }
+
+func (t Task) compare(u Task) int {
+	return cmp.Or(cmp.Compare(t.Role, u.Role), strings.Compare(t.Set, u.Set), cmp.Compare(t.Partition, u.Partition))
+}
+
+// Tasks is a list of tasks. Has and Sets need it sorted.
+type Tasks []Task
+
+// Add appends partitions of one set.
+func (ts Tasks) Add(set string, role Role, partitions []int32) Tasks {
+	for _, p := range partitions {
+		ts = append(ts, Task{set, p, role})
+	}
+	return ts
+}
+
+// Sorted sorts in place and removes duplicates.
+func (ts Tasks) Sorted() Tasks {
+	slices.SortFunc(ts, Task.compare)
+	return slices.Compact(ts)
+}
+
+// Has reports whether t is in the list.
+func (ts Tasks) Has(t Task) bool {
+	_, found := slices.BinarySearchFunc(ts, t, Task.compare)
+	return found
+}
+
+// Split returns the tasks for which f is true, and the others.
+func (ts Tasks) Split(f func(Task) bool) (yes, no Tasks) {
+	for _, t := range ts {
+		if f(t) {
+			yes = append(yes, t)
+		} else {
+			no = append(no, t)
+		}
+	}
+	return yes, no
+}
+
+// Sets yields each set with its partitions in one role.
+func (ts Tasks) Sets(role Role) iter.Seq2[string, []int32] {
+	return func(yield func(string, []int32) bool) {
+		var partitions []int32
+		for i, t := range ts {
+			if t.Role != role {
+				continue
+			}
+			partitions = append(partitions, t.Partition)
+			if i+1 == len(ts) || ts[i+1].Set != t.Set || ts[i+1].Role != role {
+				if !yield(t.Set, partitions) {
+					return
+				}
+				partitions = nil
+			}
+		}
+	}
+}
+
+// Sizes has the number of partitions of each set.
+type Sizes map[string]int32
+
+// tasks returns all tasks of the sets.
+func (s Sizes) tasks(sets ...string) (all Tasks) {
+	for _, set := range sets {
+		for p := range s[set] {
+			all = append(all, Task{Set: set, Partition: p})
+		}
+	}
+	return all
+}
+
+// Member is a member of a consumer or share group. An assignor returns one sorted list for each. Among members with the same load it
+// gives a free partition to the first.
+type Member struct {
+	ID       string
+	Instance string   // "" unless the member is static
+	Topics   []string // its subscription: sets, sorted
+	Had      Tasks    // in the previous assignment
+}
+
+func sameTopics(members []Member) bool {
+	return len(members) > 0 && !slices.ContainsFunc(members, func(m Member) bool { return !slices.Equal(m.Topics, members[0].Topics) })
+}
+
+// subscribers returns the indexes of the members of each topic.
+func subscribers(members []Member) map[string][]int {
+	of := map[string][]int{}
+	for i, m := range members {
+		for _, topic := range m.Topics {
+			of[topic] = append(of[topic], i)
+		}
+	}
+	return of
+}
+
+func sortAll(result []Tasks) []Tasks {
+	for i := range result {
+		result[i] = result[i].Sorted()
+	}
+	return result
+}
