@@ -1,0 +1,202 @@
+package sharestate
+
+import (
+	"bytes"
+	"cmp"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/records"
+)
+
+// Op is what an event asks for.
+type Op int8
+
+// The operations. The first five are Kafka's APIs 83 to 87.
+const (
+	Initialize Op = iota
+	Read          // also fences leaders with an older epoch
+	Write
+	Delete
+	Summarize
+	snapshotAll
+)
+
+// Event is a request about one share partition.
+type Event struct {
+	Op Op
+	Key
+	State
+}
+
+// Result is the answer to an event.
+type Result struct {
+	Err  *kerr.Error
+	Text string // of the error; Kafka's
+	State
+}
+
+// Config has the settings of the coordinator.
+type Config struct {
+	UpdatesPerSnapshot int           // share.coordinator.snapshot.update.records.per.snapshot
+	WriteTimeoutMs     int64         // share.coordinator.write.timeout.ms
+	PruneInterval      time.Duration // share.coordinator.state.topic.prune.interval.ms
+	MaxBatchBytes      int           // max.message.bytes of the topic
+
+	// Exists reports whether the cluster has a partition.
+	Exists func(topicID [16]byte, partition int32) bool
+}
+
+// Machine is the coordinator of one partition of __share_group_state. It has no soft state and no timers.
+type Machine struct {
+	config  func() Config
+	logger  *slog.Logger
+	entries map[Key]*entry
+}
+
+// entry is a snapshot with the updates since.
+type entry struct {
+	State
+	snapshotEpoch int32
+	updates       int
+}
+
+type effects = coordinator.Effects[Result]
+
+// NewMachine returns the state machine of an empty partition.
+func NewMachine(config func() Config, logger *slog.Logger) *Machine {
+	return &Machine{config, logger, map[Key]*entry{}}
+}
+
+// Apply implements [coordinator.Machine].
+func (m *Machine) Apply(_ int64, stored coordinator.Record) {
+	decoded, err := records.Decode(stored.Key, stored.Value)
+	if err != nil {
+		m.logger.Error("skipping an unreadable record of "+Topic+"; its share group may get records again", "error", err)
+	}
+	switch r := decoded.(type) {
+	case *records.ShareSnapshot:
+		k := Key{r.Group, r.TopicID, r.Partition}
+		m.entries[k] = &entry{State: State{r.StateEpoch, r.LeaderEpoch, r.StartOffset, r.Completed, combine(r.Batches, r.StartOffset)}, snapshotEpoch: r.SnapshotEpoch}
+		if stored.Value == nil {
+			delete(m.entries, k)
+		}
+	case *records.ShareUpdate:
+		// Without an entry the snapshot was pruned, and a newer one follows.
+		if e := m.entries[Key{r.Group, r.TopicID, r.Partition}]; e != nil && stored.Value != nil {
+			e.State = e.merged(State{Unknown, r.LeaderEpoch, r.StartOffset, r.Completed, r.Batches})
+			e.updates++
+		}
+	}
+}
+
+// Decide implements [coordinator.Machine].
+func (m *Machine) Decide(t coordinator.Token, ev Event, now int64, out *effects) {
+	e := m.entries[ev.Key]
+	r := m.check(&ev, e)
+	switch {
+	case r.Err != nil:
+	case ev.Op == snapshotAll:
+		m.snapshotAll(now, out)
+	case ev.Op == Initialize:
+		// A repeated request must not reset a partition that is in use.
+		if e == nil || ev.StateEpoch != e.StateEpoch || ev.StartOffset != Unknown {
+			s := State{StateEpoch: ev.StateEpoch, StartOffset: ev.StartOffset, Completed: int32(min(ev.StartOffset, 0))}
+			out.Append(e.snapshot(ev.Key, s, now))
+		}
+	case e == nil:
+		r.State = State{StartOffset: Unknown, Completed: Unknown}
+	case ev.Op == Delete:
+		out.Append(tombstone(ev.Key))
+	case ev.Op == Write:
+		out.Append(m.update(ev.Key, e, ev.State, now))
+	default:
+		if r.State = e.State; ev.Op == Read && ev.LeaderEpoch > e.LeaderEpoch {
+			out.Append(m.update(ev.Key, e, State{Unknown, ev.LeaderEpoch, e.StartOffset, e.Completed, nil}, now))
+		}
+	}
+	out.Reply(t, r)
+}
+
+// storedBatchBytes is the size of a Batch in a record.
+const storedBatchBytes = 20
+
+func (m *Machine) check(ev *Event, e *entry) Result {
+	refuse := func(err *kerr.Error, text string) Result { return Result{Err: err, Text: text} }
+	switch byLeader := ev.Op == Read || ev.Op == Write; {
+	case ev.Op == snapshotAll:
+	case ev.Partition < 0:
+		return refuse(kerr.InvalidRequest, "The partition id cannot be a negative number.")
+	case byLeader && ev.LeaderEpoch < 0:
+		return refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
+	case ev.StateEpoch < 0:
+		return refuse(kerr.InvalidRequest, "The state epoch cannot be a negative number.")
+	case e == nil && ev.Op == Read:
+		return refuse(kerr.InvalidRequest, "Read operation on uninitialized share partition not allowed.")
+	case e == nil && ev.Op == Write:
+		return refuse(kerr.InvalidRequest, "Write operation on uninitialized share partition not allowed.")
+	case byLeader && ev.LeaderEpoch < e.LeaderEpoch:
+		return refuse(kerr.FencedLeaderEpoch, "The leader epoch in the request is older than the epoch on the broker.")
+	case e != nil && (ev.Op == Write || ev.Op == Initialize) && ev.StateEpoch < e.StateEpoch:
+		return refuse(kerr.FencedStateEpoch, "The coordinator rejected the request because the state epoch did not match.")
+	case !m.config().Exists(ev.TopicID, ev.Partition):
+		return refuse(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
+	case ev.Op == Write && (len(e.Batches)+2*len(ev.Batches))*storedBatchBytes+len(ev.Group)+1024 > m.config().MaxBatchBytes:
+		return refuse(kerr.MessageTooLarge, "The state may not fit into a record. Raise max.message.bytes of "+Topic+".")
+	}
+	return Result{}
+}
+
+// update returns the record of a write: the change, or from time to time the whole state.
+func (m *Machine) update(k Key, e *entry, w State, now int64) coordinator.Record {
+	if e.updates >= m.config().UpdatesPerSnapshot || w.StateEpoch > e.StateEpoch || w.StartOffset < e.StartOffset {
+		return e.snapshot(k, e.merged(w), now)
+	}
+	return records.Encode(&records.ShareUpdate{
+		Group: k.Group, TopicID: k.TopicID, Partition: k.Partition, SnapshotEpoch: e.snapshotEpoch,
+		LeaderEpoch: w.LeaderEpoch, StartOffset: w.StartOffset, Batches: w.Batches, Completed: w.Completed,
+	})
+}
+
+// snapshot returns the record that replaces e, which may be nil.
+func (e *entry) snapshot(k Key, s State, now int64) coordinator.Record {
+	r := &records.ShareSnapshot{
+		Group: k.Group, TopicID: k.TopicID, Partition: k.Partition, StateEpoch: s.StateEpoch, LeaderEpoch: s.LeaderEpoch,
+		StartOffset: s.StartOffset, CreatedMs: now, WrittenMs: now, Batches: s.Batches, Completed: s.Completed,
+	}
+	if e != nil {
+		r.SnapshotEpoch = e.snapshotEpoch + 1
+	}
+	return records.Encode(r)
+}
+
+func tombstone(k Key) coordinator.Record {
+	return records.Tombstone(&records.ShareSnapshot{Group: k.Group, TopicID: k.TopicID, Partition: k.Partition})
+}
+
+// snapshotAll makes all earlier records unnecessary. It also deletes the state of deleted topics.
+func (m *Machine) snapshotAll(now int64, out *effects) {
+	out.Divisible = true
+	for _, k := range slices.SortedFunc(maps.Keys(m.entries), func(a, b Key) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
+	}) {
+		if e := m.entries[k]; m.config().Exists(k.TopicID, k.Partition) {
+			out.Append(e.snapshot(k, e.State, now))
+		} else {
+			out.Append(tombstone(k))
+		}
+	}
+}
+
+// The rest of [coordinator.Machine] has nothing to do.
+
+func (*Machine) Mark(int64, coordinator.Marker) {}
+func (*Machine) Committed(int64)                {}
+func (*Machine) Elected(int64, *effects)        {}
+func (*Machine) Deadline() (int64, bool)        { return 0, false }
+func (*Machine) Tick(int64, *effects)           {}

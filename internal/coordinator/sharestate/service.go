@@ -1,0 +1,110 @@
+package sharestate
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"gregor/internal/coordinator"
+)
+
+// Topic is the internal topic that stores the state.
+const Topic = "__share_group_state"
+
+// Service coordinates the share partitions in the partitions of Topic that this broker leads. All methods can be called from any
+// goroutine. Only Close blocks.
+type Service struct {
+	runtime *coordinator.Runtime[Event, Result]
+	stop    context.CancelFunc
+	pruning sync.WaitGroup
+
+	mu  sync.Mutex
+	led map[int32]*prunedLog
+}
+
+// prunedLog is a partition of Topic in one leader epoch.
+type prunedLog struct {
+	log          coordinator.Log
+	epoch        int32
+	deleteBefore func(offset int64)
+	from, to     int64 // the last round of snapshots lies between these offsets
+}
+
+// NewService starts a coordinator without partitions. The caller must call Close.
+func NewService(config func() Config, logger *slog.Logger) *Service {
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Service{stop: stop, led: map[int32]*prunedLog{}}
+	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, Result]{
+		New:            func(int32) coordinator.Machine[Event, Result] { return NewMachine(config, logger) },
+		MaxBatchBytes:  func() int { return config().MaxBatchBytes },
+		WriteTimeoutMs: func() int64 { return config().WriteTimeoutMs },
+		Logger:         logger,
+	})
+	s.pruning.Go(func() {
+		for {
+			select {
+			case <-time.After(config().PruneInterval):
+				s.prune()
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return s
+}
+
+// Close drops all partitions, and waits for all goroutines.
+func (s *Service) Close() {
+	s.stop()
+	s.runtime.Close()
+	s.pruning.Wait()
+}
+
+// Elected must be called when this broker becomes leader of a partition of Topic.
+func (s *Service) Elected(partition, epoch int32, log coordinator.Log, deleteBefore func(offset int64)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.led[partition] = &prunedLog{log: log, epoch: epoch, deleteBefore: deleteBefore}
+	s.runtime.Elected(partition, epoch, log)
+}
+
+// Resigned must be called when it no longer is.
+func (s *Service) Resigned(partition, epoch int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.led[partition]; l != nil && l.epoch <= epoch {
+		delete(s.led, partition)
+	}
+	s.runtime.Resigned(partition, epoch)
+}
+
+// Submit passes an event to a partition of Topic. The channel gets one result.
+func (s *Service) Submit(partition int32, e Event) <-chan Result {
+	result := make(chan Result, 1)
+	s.runtime.Submit(partition, e, func(r Result, err error) {
+		if err != nil {
+			r.Err = coordinator.Code(err)
+			r.Text = r.Err.Description
+		}
+		result <- r
+	})
+	return result
+}
+
+// prune keeps the logs short. They cannot be compacted, because an update needs the updates before it. So each round writes a snapshot of
+// everything, and the next round deletes the records before them. By then the snapshots have reached the disk.
+func (s *Service) prune() {
+	s.mu.Lock()
+	led := maps.Clone(s.led)
+	s.mu.Unlock()
+	for partition, l := range led {
+		if l.from > l.log.StartOffset() {
+			l.deleteBefore(l.from)
+		}
+		if end := l.log.EndOffset(); end > l.to && (<-s.Submit(partition, Event{Op: snapshotAll})).Err == nil {
+			l.from, l.to = end, l.log.EndOffset()
+		}
+	}
+}

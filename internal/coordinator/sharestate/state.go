@@ -1,0 +1,104 @@
+package sharestate
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/coordinator/records"
+	"gregor/internal/metadata"
+)
+
+// Key names a share partition.
+type Key struct {
+	Group     string
+	TopicID   [16]byte
+	Partition int32
+}
+
+// String returns the key of FindCoordinator. Its hash chooses the partition of __share_group_state.
+func (k Key) String() string {
+	return k.Group + ":" + metadata.UUID(k.TopicID).String() + ":" + strconv.Itoa(int(k.Partition))
+}
+
+// ParseKey is the reverse of String. A group id may contain colons.
+func ParseKey(text string) (k Key, ok bool) {
+	parts := strings.Split(text, ":")
+	n := len(parts)
+	if n < 3 {
+		return k, false
+	}
+	id, idErr := metadata.ParseUUID(parts[n-2])
+	partition, err := strconv.ParseInt(parts[n-1], 10, 32)
+	k = Key{strings.Join(parts[:n-2], ":"), id, int32(partition)}
+	return k, idErr == nil && err == nil && strings.TrimSpace(k.Group) != ""
+}
+
+// The delivery states of a record.
+const (
+	Available    int8 = iota
+	Acquired          // locked for one consumer; never stored
+	Acknowledged      // accepted
+	Archiving         // on its way to the dead-letter queue
+	Archived          // given up
+)
+
+// Batch is a range of offsets with the same delivery state and count.
+type Batch = records.StateBatch
+
+// Unknown stands for an epoch, offset or count that is not known or not given.
+const Unknown = -1
+
+// State is the state of a share partition.
+type State struct {
+	StateEpoch  int32 // the group epoch at which it was initialized
+	LeaderEpoch int32
+	StartOffset int64   // all records before it are done
+	Completed   int32   // how many records after StartOffset are done
+	Batches     []Batch // sorted; offsets between them were never delivered
+}
+
+// merged returns the state after a write. Records only move forward, so a write that arrives late or twice takes nothing back.
+func (s State) merged(w State) State {
+	if w.StartOffset >= s.StartOffset || w.StartOffset == Unknown {
+		s.Completed = w.Completed
+	}
+	s.StateEpoch, s.LeaderEpoch, s.StartOffset = max(s.StateEpoch, w.StateEpoch), max(s.LeaderEpoch, w.LeaderEpoch), max(s.StartOffset, w.StartOffset)
+	s.Batches = combine(slices.Concat(s.Batches, w.Batches), s.StartOffset)
+	return s
+}
+
+// combine returns sorted batches from start on that do not overlap.
+func combine(batches []Batch, start int64) (out []Batch) {
+	slices.SortFunc(batches, func(a, b Batch) int { return cmp.Compare(a.First, b.First) })
+	var open []Batch // those that contain the offset at
+	for at := start; ; {
+		for ; len(batches) > 0 && batches[0].First <= at; batches = batches[1:] {
+			open = append(open, batches[0])
+		}
+		if open = slices.DeleteFunc(open, func(b Batch) bool { return b.Last < at || b.Last == math.MaxInt64 }); len(open) == 0 {
+			if len(batches) == 0 {
+				return out
+			}
+			at = batches[0].First
+			continue
+		}
+		b := slices.MaxFunc(open, compareProgress)
+		if b.First = at; len(batches) > 0 {
+			b.Last = min(b.Last, batches[0].First-1)
+		}
+		if n := len(out) - 1; n >= 0 && out[n].Last+1 == at && compareProgress(out[n], b) == 0 {
+			out[n].Last = b.Last
+		} else {
+			out = append(out, b)
+		}
+		at = b.Last + 1
+	}
+}
+
+// compareProgress orders two states of one record. Kafka merges by the same rule.
+func compareProgress(a, b Batch) int {
+	return cmp.Or(cmp.Compare(a.Deliveries, b.Deliveries), cmp.Compare(a.State, b.State))
+}

@@ -1,0 +1,17 @@
+// Package share delivers the records of share groups (KIP-932) from the partitions that this broker leads.
+//
+// A consumer acquires records for a time, and acknowledges each. Package flight decides what becomes of them. This package reads the log
+// for it, and stores its changes at the share coordinator. An acknowledgement is confirmed when it is stored.
+//
+// Lock order: Manager.mu, Session.mu and partition.mu are never held together. partition.mu is held while the log is read.
+//
+// Files:
+//
+//	manager.go     the share partitions and sessions of this broker
+//	session.go     a consumer's session, and its acknowledgements
+//	fetch.go       its long poll
+//	partition.go   a share partition: loading, storing, timers
+//	read.go        from the log to the consumer
+//	deadletter.go  the dead-letter queue (KIP-1191)
+//	remote.go      requests to share coordinators and partition leaders, here or on other brokers
+package share

@@ -1,0 +1,104 @@
+package flight
+
+import (
+	"gregor/internal/coordinator/sharestate"
+)
+
+// Grant collects what one fetch acquires.
+type Grant struct {
+	Owner     string
+	NowMs     int64
+	Wanted    int64 // records that it still wants; the fetch ends at 0 or below
+	Exact     bool  // no more than Wanted; otherwise a batch of the log is acquired to its end
+	RangeSize int64 // a range with this many records is not continued with the next batch
+
+	Ranges []Range
+}
+
+// Range is a range of records that have been delivered equally often.
+type Range struct {
+	First, Last int64
+	Deliveries  int16
+}
+
+// Next returns the first offset that can be acquired, if the log has it. ok is false while the window is full.
+func (w *Window) Next() (offset int64, ok bool) {
+	w.tidy()
+	for i := range w.spans {
+		if w.spans[i].state == sharestate.Available {
+			return w.spans[i].first, true
+		}
+	}
+	return w.end, w.end-w.start < w.MaxLocks
+}
+
+// Skip gives up available records that nobody can get: they are deleted, compacted away, or aborted.
+func (w *Window) Skip(first, last int64) {
+	for s := range w.within(first, last) {
+		if s.state == sharestate.Available {
+			w.set(s, sharestate.Archived)
+		}
+	}
+	if len(w.spans) > 0 && w.spans[0].isDone() {
+		w.tidy()
+	}
+}
+
+// Acquire locks the available records of one batch of the log. It reports whether there were any, and whether the fetch can go on with
+// the next batch.
+func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
+	for at := max(first, w.start); at <= last; {
+		s := span{last: last}
+		if at < w.end {
+			s = w.spans[w.find(at)]
+		} else if at-w.start >= w.MaxLocks {
+			return acquired, false
+		} else if g.Exact {
+			s.last = w.start + w.MaxLocks - 1
+		}
+		n := min(s.last, last) - at + 1
+		if s.state != sharestate.Available {
+			at += n
+			continue
+		}
+		if g.Exact {
+			n = min(n, g.Wanted)
+		}
+		most, suspect := w.suspect(s.deliveries, last-first+1)
+		if n <= 0 || suspect && len(g.Ranges) > 0 {
+			return acquired, false
+		}
+		w.lock(g, Range{at, at + min(n, most) - 1, s.deliveries + 1})
+		if at, acquired = at+n, true; suspect {
+			return true, false
+		}
+	}
+	return acquired, g.Wanted > 0
+}
+
+// suspect reports whether records have failed often, and how many of their batch are delivered together then. One record that crashes
+// its consumers would use up the deliveries of its neighbours. So the portions are halved, and the last delivery is of one record.
+func (w *Window) suspect(deliveries int16, batchSize int64) (most int64, is bool) {
+	switch from := max(2, (w.MaxDeliveries+1)/2); {
+	case deliveries < from:
+		return batchSize, false
+	case deliveries >= w.MaxDeliveries-1:
+		return 1, true
+	default:
+		return max(1, batchSize>>(deliveries-from+1)), true
+	}
+}
+
+func (w *Window) lock(g *Grant, r Range) {
+	for s := range w.within(r.First, r.Last) {
+		s.state, s.deliveries, s.owner, s.untilMs = sharestate.Acquired, r.Deliveries, g.Owner, g.NowMs+w.LockMs
+	}
+	g.Wanted -= r.Last - r.First + 1
+	if n := len(g.Ranges) - 1; n >= 0 {
+		if p := &g.Ranges[n]; p.Last+1 == r.First && p.Deliveries == r.Deliveries && (g.Exact || r.First-p.First < g.RangeSize) {
+			p.Last = r.Last
+			return
+		}
+	}
+	g.Ranges = append(g.Ranges, r)
+}

@@ -1,0 +1,119 @@
+package share
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/config"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/replica"
+	"gregor/internal/share/flight"
+)
+
+// Settings are the settings of one share group.
+type Settings struct {
+	flight.Rules
+	ReadCommitted bool          // share.isolation.level
+	Earliest      bool          // share.auto.offset.reset=earliest
+	Back          time.Duration // share.auto.offset.reset=by_duration; without both: latest
+
+	DeadLetterTopic  string // errors.deadletterqueue.topic.name
+	DeadLetterCopy   bool   // errors.deadletterqueue.copy.record.enable
+	DeadLetterPrefix string // errors.deadletterqueue.topic.name.prefix
+	DeadLetterCreate bool   // errors.deadletterqueue.auto.create.topics.enable
+}
+
+// Options are the arguments of NewManager. All are required.
+type Options struct {
+	NodeID      int32
+	MaxSessions int // group.share.max.share.sessions
+	Settings    func(group string) *Settings
+	Image       func() *metadata.Image
+	Replicas    *replica.Manager
+	Coordinator *sharestate.Service
+	// Send sends a request to another broker. done must not block.
+	Send func(broker int32, req kmsg.Request, done func(kmsg.Response, error))
+	// Create creates a topic with the broker's defaults and these settings. A topic that exists is no error.
+	Create func(ctx context.Context, topic string, configs map[string]string) error
+	// TopicConfig returns the settings of a topic.
+	TopicConfig func(topic string) (*config.Values, error)
+	Logger      *slog.Logger
+}
+
+// Manager has the share partitions and share sessions of a broker.
+type Manager struct {
+	o       Options
+	ctx     context.Context
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu         sync.Mutex
+	sessions   map[[2]string]*Session                   // by group and member
+	partitions map[string]map[TopicPartition]*partition // by group
+}
+
+// TopicPartition names a partition.
+type TopicPartition struct {
+	TopicID   [16]byte
+	Partition int32
+}
+
+// NewManager returns a manager without sessions. The caller must call Close.
+func NewManager(o Options) *Manager {
+	m := &Manager{o: o, sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
+	m.ctx, m.stop = context.WithCancel(context.Background())
+	return m
+}
+
+// Close drops all share partitions, and waits for their goroutines.
+func (m *Manager) Close() {
+	m.mu.Lock()
+	m.stop()
+	m.mu.Unlock()
+	m.running.Wait()
+}
+
+// LockMs returns how long the consumers of a group have for their records.
+func (m *Manager) LockMs(group string) int32 { return int32(m.o.Settings(group).LockMs) }
+
+// partition returns a share partition in the current leader epoch. It starts to load one that is not in memory.
+func (m *Manager) partition(group string, tp TopicPartition) (*partition, error) {
+	r, err := m.o.Replicas.PartitionByID(tp.TopicID, tp.Partition)
+	if err != nil {
+		return nil, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	leader, epoch := r.Leader()
+	old := m.partitions[group][tp]
+	if old != nil && (old.replica != r || old.leaderEpoch != epoch) {
+		old.drop(errStale)
+	}
+	switch {
+	case leader != m.o.NodeID || m.ctx.Err() != nil:
+		return nil, replica.ErrNotLeader
+	case old != nil && old.ctx.Err() == nil:
+		return old, nil
+	case m.partitions[group] == nil:
+		m.partitions[group] = map[TopicPartition]*partition{}
+	}
+	p := newPartition(m, sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}, r, epoch)
+	m.partitions[group][tp] = p
+	m.running.Go(func() {
+		p.end(p.run())
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.partitions[group][tp] == p {
+			delete(m.partitions[group], tp)
+		}
+		if len(m.partitions[group]) == 0 {
+			delete(m.partitions, group)
+		}
+	})
+	return p, nil
+}

@@ -1,0 +1,120 @@
+package share
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/record"
+	"gregor/internal/replica"
+	"gregor/internal/share/flight"
+)
+
+// extent is a range of bytes in a slice of the log.
+type extent struct{ at, size int64 }
+
+// headerChunk is how much is read at once to find the headers of batches.
+const headerChunk = 4 << 10
+
+func (p *partition) readOptions(offset int64, maxBytes int, atLeastOne bool) replica.ReadOptions {
+	return replica.ReadOptions{
+		Offset: offset, MaxBytes: maxBytes, AtLeastOne: atLeastOne,
+		LeaderEpoch: p.leaderEpoch, LastFetchedEpoch: replica.NoEpoch, Committed: p.settings().ReadCommitted,
+	}
+}
+
+// available estimates how many bytes could be acquired.
+func (p *partition) available() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	offset, ok := p.window.Next()
+	if !ok {
+		return 0
+	}
+	return p.replica.Available(new(p.readOptions(offset, 0, false)))
+}
+
+// read acquires records, and returns the batches that contain them. If it fails after it has acquired some, their locks expire.
+func (p *partition) read(g *flight.Grant, maxBytes int, atLeastOne bool) ([]byte, error) {
+	slice, extents, err := p.acquire(g, maxBytes, atLeastOne)
+	if slice.Len() == 0 {
+		return nil, err
+	}
+	defer slice.Close()
+	var batches []byte
+	for _, e := range extents {
+		n := len(batches)
+		batches = append(batches, make([]byte, e.size)...)
+		if got, err := slice.ReadAt(batches[n:], e.at); int64(got) < e.size {
+			return nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
+		}
+	}
+	return batches, nil
+}
+
+// acquire reads the log from the first available record on, until it has acquired something or makes no progress.
+func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log.Slice, []extent, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer func() {
+		if p.window.Changed() || g.Ranges != nil && g.NowMs+p.window.LockMs < p.alarmMs {
+			p.work.Wake(nil)
+		}
+	}()
+	p.refresh()
+	p.window.Skip(0, p.replica.StartOffset()-1)
+	for previous := int64(-1); ; {
+		offset, ok := p.window.Next()
+		if !ok || offset == previous || p.ctx.Err() != nil {
+			return log.Slice{}, nil, nil
+		}
+		res, err := p.replica.Read(p.readOptions(offset, maxBytes, atLeastOne))
+		if errors.Is(err, log.ErrOffsetOutOfRange) { // the start has just moved, or the group was reset to an offset that is yet to come
+			err = nil
+		}
+		if err != nil || res.Slice.Len() == 0 {
+			return log.Slice{}, nil, err
+		}
+		extents, err := p.scan(g, &res, offset)
+		if extents != nil {
+			return res.Slice, extents, nil
+		}
+		if res.Slice.Close(); err != nil {
+			return log.Slice{}, nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
+		}
+		previous = offset
+	}
+}
+
+// scan offers the batches of a read to the window. It looks at their headers only.
+func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64) (extents []extent, err error) {
+	scanner := record.NewScanner(res.Slice, headerChunk)
+	defer scanner.Close()
+	for at, end, more := int64(0), int64(res.Slice.Len()), true; at < end && more; {
+		b, size, err := scanner.Header(at, end)
+		if err != nil {
+			return extents, err
+		}
+		acquired := false
+		if b.NumRecords() == 0 || isAborted(b, res.Aborted) {
+			p.window.Skip(offset, b.LastOffset())
+		} else {
+			p.window.Skip(offset, b.BaseOffset()-1)
+			acquired, more = p.window.Acquire(g, b.BaseOffset(), b.LastOffset())
+		}
+		if n := len(extents) - 1; acquired && n >= 0 && extents[n].at+extents[n].size == at {
+			extents[n].size += size
+		} else if acquired {
+			extents = append(extents, extent{at, size})
+		}
+		at, offset = at+size, b.NextOffset()
+	}
+	return extents, nil
+}
+
+func isAborted(b record.Batch, aborted []log.AbortedTxn) bool {
+	return b.IsTransactional() && slices.ContainsFunc(aborted, func(t log.AbortedTxn) bool {
+		return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() < t.LastOffset
+	})
+}
