@@ -12,7 +12,7 @@ import (
 func (l *Log) prepare(records []byte, cfg *Config, origin Origin, nowMs int64) ([]byte, error) {
 	rules := record.Rules{Compacted: cfg.CleanupCompact, LogAppendTime: cfg.LogAppendTime, NowMs: nowMs,
 		BeforeMaxMs: cfg.TimestampBeforeMaxMs, AfterMaxMs: cfg.TimestampAfterMaxMs, MaxBytes: cfg.MaxMessageBytes,
-		Topic: l.o.Topic, Partition: l.o.Partition}
+		MaxRecordBytes: cfg.MaxDecompressedBytes, Topic: l.o.Topic, Partition: l.o.Partition}
 	again := false
 	n := 0
 	for rest := records; len(rest) > 0; n++ {

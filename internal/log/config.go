@@ -23,6 +23,7 @@ type Config struct {
 	DeleteRetentionMs  int64   // delete.retention.ms: how long compaction keeps a tombstone
 
 	MaxMessageBytes      int    // max.message.bytes: limit of one batch
+	MaxDecompressedBytes int    // max.decompressed.message.bytes: limit of one record in a compressed batch; 0: none
 	CompressionType      string // compression.type: "producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"
 	CompressionLevel     int    // compression.{gzip,lz4,zstd}.level of that type; 0 is its default
 	LogAppendTime        bool   // message.timestamp.type is LogAppendTime

@@ -1,6 +1,9 @@
 package record
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -144,4 +147,24 @@ func (s *source) varlong(limit int) (v int64, size int, err error) {
 func (s *source) ended() (bool, error) {
 	have, err := s.fill(1)
 	return have == 0, err
+}
+
+// Decompress returns a copy of what a payload contains, or ErrTooLarge if that is more than maxBytes.
+func Decompress(c Codec, payload []byte, maxBytes int) ([]byte, error) {
+	s, err := openSource(c, payload, MaxDecompressedBytes)
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	if n, err := s.fill(maxBytes + 1); err != nil || n > maxBytes {
+		return nil, cmp.Or(err, ErrTooLarge)
+	}
+	return bytes.Clone(s.buf), nil
+}
+
+// nextLength returns the length that the next record claims to have, without reading on.
+func (s *source) nextLength() (int64, error) {
+	_, err := s.fill(maxVarint)
+	length, _ := binary.Varint(s.buf[s.pos:])
+	return length, err
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -8,13 +9,14 @@ import (
 
 // Rules are the requirements of a topic for new batches.
 type Rules struct {
-	Compacted     bool  // cleanup.policy includes compact: all records need a key
-	LogAppendTime bool  // message.timestamp.type: timestamps of producers are ignored
-	NowMs         int64 // current time for the two following limits
-	BeforeMaxMs   int64 // message.timestamp.before.max.ms
-	AfterMaxMs    int64 // message.timestamp.after.max.ms
-	MaxBytes      int   // max.message.bytes; 0: no limit
-	Trusted       bool  // created by this broker: control records and offset gaps are allowed
+	Compacted      bool  // cleanup.policy includes compact: all records need a key
+	LogAppendTime  bool  // message.timestamp.type: timestamps of producers are ignored
+	NowMs          int64 // current time for the two following limits
+	BeforeMaxMs    int64 // message.timestamp.before.max.ms
+	AfterMaxMs     int64 // message.timestamp.after.max.ms
+	MaxBytes       int   // max.message.bytes; 0: no limit
+	MaxRecordBytes int   // max.decompressed.message.bytes: of one record in a compressed batch; 0: no limit
+	Trusted        bool  // created by this broker: control records and offset gaps are allowed
 
 	Topic     string // for error messages to clients
 	Partition int32
@@ -142,8 +144,14 @@ func (b Batch) validateRecords(rules Rules) (int64, error) {
 		n            = b.NumRecords()
 		base         = b.BaseTimestamp()
 		maxTimestamp = NoTimestamp
+		limited      = b.Codec() != None && rules.MaxRecordBytes > 0 && rules.MaxRecordBytes < MaxDecompressedBytes
 	)
 	for i := int32(0); i < n; i++ {
+		if limited {
+			if length, err := s.nextLength(); err != nil || length > int64(rules.MaxRecordBytes) {
+				return 0, cmp.Or(err, invalidf("Invalid record size: %d exceeds the configured maximum record size of %d.", length, rules.MaxRecordBytes))
+			}
+		}
 		o, err := nextOutline(&s)
 		if err != nil {
 			return 0, b.at(fmt.Errorf("record %d of %d: %w", i, n, err))

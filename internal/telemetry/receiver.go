@@ -1,0 +1,155 @@
+package telemetry
+
+import (
+	"container/list"
+	"errors"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+)
+
+// maxKeptBytes limits the memory of all clients together. Beyond it those that have been silent longest are forgotten.
+const maxKeptBytes = 64 << 20
+
+// Receiver has the clients of one broker. Its zero value has no subscriptions. All methods can be called from any goroutine.
+type Receiver struct {
+	mu            sync.Mutex
+	subscriptions []Subscription
+	instances     map[metadata.UUID]*list.Element
+	byAge         list.List // of *instance, the longest silent first
+	bytes         int
+}
+
+// Push is the latest push of a client.
+type Push struct {
+	Client
+	TimeMs  int64
+	Metrics []byte // OpenTelemetry's MetricsData, not compressed; sums are cumulative
+}
+
+type instance struct {
+	Push
+	order
+	askedMs     int64 // its last accepted GetTelemetrySubscriptions
+	heardMs     int64
+	mayPush     bool // the first push after asking comes at a random time
+	mustAsk     bool // it was told to ask again
+	terminating bool
+}
+
+func (in *instance) size() int {
+	return 1024 + len(in.ID) + len(in.Software) + len(in.Version) + len(in.Principal) + cap(in.Metrics)
+}
+
+func (in *instance) isGone(nowMs int64) bool {
+	return nowMs-in.heardMs > max(60_000, 3*int64(in.intervalMs))
+}
+
+// Subscribe replaces the subscriptions. A client learns of it with its next request.
+func (r *Receiver) Subscribe(all []Subscription) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.subscriptions = all
+}
+
+// instance returns a client with its current order. One that this broker does not know may have asked another.
+func (r *Receiver) instance(c Client, nowMs int64) *instance {
+	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isGone(nowMs)); e = r.byAge.Front() {
+		old := r.byAge.Remove(e).(*instance)
+		r.bytes -= old.size()
+		delete(r.instances, old.Instance)
+	}
+	if r.instances == nil {
+		r.instances = map[metadata.UUID]*list.Element{}
+	}
+	if r.instances[c.Instance] == nil {
+		in := &instance{Push: Push{Client: c}}
+		r.instances[c.Instance] = r.byAge.PushBack(in)
+		r.bytes += in.size()
+	}
+	e := r.instances[c.Instance]
+	r.byAge.MoveToBack(e)
+	in := e.Value.(*instance)
+	if o := orderFor(&in.Client, r.subscriptions); o.id != in.id {
+		in.order, in.mayPush, in.mustAsk = o, true, true
+	}
+	in.heardMs = nowMs
+	return in
+}
+
+// Subscriptions answers GetTelemetrySubscriptions.
+func (r *Receiver) Subscriptions(c Client, maxBytes int32, nowMs int64) *kmsg.GetTelemetrySubscriptionsResponse {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	in := r.instance(c, nowMs)
+	if !in.mustAsk && nowMs-max(in.askedMs, in.TimeMs) < int64(in.intervalMs) {
+		return &kmsg.GetTelemetrySubscriptionsResponse{ErrorCode: kerr.ThrottlingQuotaExceeded.Code}
+	}
+	in.askedMs, in.mayPush, in.mustAsk = nowMs, true, false
+	// Kafka asks for deltas. Only the latest push is kept here, so its sums must be cumulative.
+	return &kmsg.GetTelemetrySubscriptionsResponse{
+		ClientInstanceID: c.Instance, SubscriptionID: in.id, PushIntervalMillis: in.intervalMs, TelemetryMaxBytes: maxBytes, RequestedMetrics: in.metrics,
+		AcceptedCompressionTypes: []int8{int8(record.Zstd), int8(record.LZ4), int8(record.Gzip), int8(record.Snappy)},
+	}
+}
+
+// Receive handles PushTelemetry.
+func (r *Receiver) Receive(c Client, req *kmsg.PushTelemetryRequest, maxBytes int32, nowMs int64) *kerr.Error {
+	if c.Instance.IsReserved() {
+		return kerr.InvalidRequest
+	}
+	metrics, err := decompress(req, int(maxBytes))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	in := r.instance(c, nowMs)
+	switch {
+	case in.terminating:
+		return kerr.InvalidRequest
+	case !in.mayPush && !req.Terminating && nowMs-in.TimeMs < int64(in.intervalMs):
+		return kerr.ThrottlingQuotaExceeded
+	case req.SubscriptionID != in.id:
+		err = kerr.UnknownSubscriptionID
+	}
+	in.TimeMs, in.mayPush, in.terminating = nowMs, false, req.Terminating && err == nil
+	if in.mustAsk = err == kerr.UnknownSubscriptionID || err == kerr.UnsupportedCompressionType; err == nil && len(in.metrics) > 0 {
+		r.bytes += cap(metrics) - cap(in.Metrics)
+		in.Metrics = metrics
+	}
+	return err
+}
+
+func decompress(req *kmsg.PushTelemetryRequest, maxBytes int) ([]byte, *kerr.Error) {
+	codec := record.Codec(req.CompressionType)
+	switch {
+	case !codec.Valid():
+		return nil, kerr.UnsupportedCompressionType
+	case len(req.Metrics) > maxBytes:
+		return nil, kerr.TelemetryTooLarge
+	case len(req.Metrics) == 0:
+		return nil, nil
+	}
+	switch metrics, err := record.Decompress(codec, req.Metrics, maxBytes); {
+	case errors.Is(err, record.ErrTooLarge):
+		return nil, kerr.TelemetryTooLarge
+	case err != nil:
+		return nil, kerr.InvalidRecord
+	default:
+		return metrics, nil
+	}
+}
+
+// Latest returns the latest push of each client that is still there. The caller must not change the metrics.
+func (r *Receiver) Latest(nowMs int64) (all []Push) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for e := r.byAge.Front(); e != nil; e = e.Next() {
+		if in := e.Value.(*instance); len(in.Metrics) > 0 && !in.isGone(nowMs) {
+			all = append(all, in.Push)
+		}
+	}
+	return all
+}
