@@ -101,6 +101,8 @@ func common(port int, dir string, extra []string) []string {
 		"offsets.topic.replication.factor=1",
 		"transaction.state.log.replication.factor=1",
 		"transaction.state.log.min.isr=1",
+		"share.coordinator.state.topic.replication.factor=1",
+		"share.coordinator.state.topic.min.isr=1",
 		"group.initial.rebalance.delay.ms=0",
 		"log.retention.check.interval.ms=100",
 		"log.segment.delete.delay.ms=100",

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
@@ -26,8 +27,7 @@ const (
 // the leader of a partition of __transaction_state. If the topic does not exist, this request creates it, and the
 // response waits until it exists. Kafka answers COORDINATOR_NOT_AVAILABLE, and the client must retry.
 //
-// Share groups are not supported yet. The response is INVALID_REQUEST with a message: after a retriable error the
-// client would retry until it times out, without learning the reason.
+// The key of a share coordinator is group:topic id:partition, and its topic is __share_group_state.
 func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.FindCoordinatorRequest)
 	topic := coordinatorTopics[req.CoordinatorType]
@@ -50,6 +50,7 @@ var coordinatorTopics = map[int8]struct{ name, settings string }{
 	groupCoordinator: {group.Topic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
 	txnCoordinator: {txn.Topic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
 		"transaction.state.log.num.partitions, transaction.state.log.segment.bytes"},
+	shareCoordinator: {sharestate.Topic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
 }
 
 // coordinators answers with the current metadata.
@@ -81,7 +82,9 @@ func (b *Broker) coordinator(r *server.Request, kind int8, key string) kmsg.Find
 	switch kind {
 	case groupCoordinator, txnCoordinator:
 	case shareCoordinator:
-		return fail(kerr.InvalidRequest, "share groups are not supported by this broker yet")
+		if _, ok := sharestate.ParseKey(key); !ok || r.Version < 6 {
+			return fail(kerr.InvalidRequest, "a share coordinator needs version 6, and a key of the form group:topic id:partition")
+		}
 	default:
 		return fail(kerr.InvalidRequest, "unknown kind of coordinator")
 	}

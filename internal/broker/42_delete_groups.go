@@ -2,13 +2,38 @@ package broker
 
 import (
 	"context"
-
-	"gregor/internal/server"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/server"
 )
 
 // DeleteGroups: versions 0-3 (KIP-229, KIP-1331 error messages in 3).
 func (b *Broker) deleteGroups(_ context.Context, r *server.Request) {
-	b.groups.DeleteGroups(groupCaller(r), r.Body.(*kmsg.DeleteGroupsRequest), func(resp *kmsg.DeleteGroupsResponse) { r.Reply(resp) })
+	b.groups.DeleteGroups(groupCaller(r), r.Body.(*kmsg.DeleteGroupsRequest), func(resp *kmsg.DeleteGroupsResponse, work []group.Work) {
+		if work == nil {
+			r.Reply(resp)
+			return
+		}
+		b.later(r, func() kmsg.Response {
+			for _, w := range work {
+				i := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == w.Group })
+				resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage = b.deleteShareGroup(groupCaller(r), w)
+			}
+			return resp
+		})
+	})
+}
+
+// deleteShareGroup deletes the state of a share group, and then the group. It blocks.
+func (b *Broker) deleteShareGroup(c group.Caller, w group.Work) (code int16, text *string) {
+	if failed := b.changeShareState(w); failed.Err != nil {
+		return failed.Fields()
+	}
+	resp, _ := wait(func(done func(*kmsg.DeleteGroupsResponse, []group.Work)) {
+		b.groups.DeleteGroups(c, &kmsg.DeleteGroupsRequest{Groups: []string{w.Group}}, done)
+	})
+	return resp.Groups[0].ErrorCode, nil
 }

@@ -1,10 +1,13 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"strconv"
 
 	"gregor/internal/config"
+	"gregor/internal/coordinator/sharestate"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,6 +71,14 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 		set("min.insync.replicas", strconv.Itoa(v.Int("transaction.state.log.min.isr")))
 		set("segment.bytes", strconv.Itoa(v.Int("transaction.state.log.segment.bytes")))
 		set("unclean.leader.election.enable", "false")
+	case sharestate.Topic:
+		t.NumPartitions, t.ReplicationFactor = v.Int32("share.coordinator.state.topic.num.partitions"), int16(v.Int("share.coordinator.state.topic.replication.factor"))
+		set("compression.type", "producer")
+		set("cleanup.policy", "delete")
+		set("retention.ms", "-1") // only the coordinator knows what can be deleted
+		set("retention.bytes", "-1")
+		set("min.insync.replicas", strconv.Itoa(v.Int("share.coordinator.state.topic.min.isr")))
+		set("segment.bytes", strconv.Itoa(v.Int("share.coordinator.state.topic.segment.bytes")))
 	default:
 		// The controller uses its own values for what this broker does not configure.
 		t.NumPartitions, t.ReplicationFactor = -1, -1
@@ -79,4 +90,31 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 		}
 	}
 	return t
+}
+
+// CreateTopic creates a topic that the broker itself needs. It blocks.
+func (b *Broker) CreateTopic(ctx context.Context, name string, configs map[string]string) error {
+	t := b.onDemandTopic(name)
+	for key, value := range configs {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
+	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(stateTimeout.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{t}}
+	return b.createTopics(ctx, Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: b.authorizer != nil}, req)
+}
+
+// createTopics blocks, and returns the first error. A topic that exists is none.
+func (b *Broker) createTopics(ctx context.Context, from Caller, req *kmsg.CreateTopicsRequest) error {
+	answered := make(chan kmsg.Response, 1)
+	b.controller.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case resp := <-answered:
+		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
+			if err := kerr.TypedErrorForCode(t.ErrorCode); err != nil && err != kerr.TopicAlreadyExists {
+				return fmt.Errorf("%s (%s)", t.Topic, *cmp.Or(t.ErrorMessage, &err.Message))
+			}
+		}
+		return nil
+	}
 }

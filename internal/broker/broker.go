@@ -15,9 +15,11 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 	"gregor/internal/server"
+	"gregor/internal/share"
+	"gregor/internal/telemetry"
 )
 
-// Options configures a Broker. All fields but Loggers, Groups, Txns, Private, KRaftVersion, CheckSecurity, ControlPlane,
+// Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion, CheckSecurity, ControlPlane,
 // Ready, Authorizer, Audit, Logger and Now are required.
 type Options struct {
 	NodeID    int32
@@ -31,6 +33,7 @@ type Options struct {
 	Loggers    Loggers // nil: log levels cannot be changed while the broker runs
 	Groups     *group.Service
 	Txns       *txn.Service
+	Shares     *share.Manager
 	Private    []PrivateAPI
 	// KRaftVersion returns the level of the feature kraft.version; nil: 0.
 	KRaftVersion func() int16
@@ -56,9 +59,11 @@ type Broker struct {
 	dirs     *log.Dirs
 	groups   *group.Service
 	txns     *txn.Service
+	shares   *share.Manager
 
 	sessions    *sessionCache
 	producerIDs producerIDs
+	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
 	control     *zooKeeperControl // nil unless the metadata is in ZooKeeper
 
@@ -73,7 +78,7 @@ func New(o Options) *Broker {
 			nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, controller: o.Controller, loggers: o.Loggers,
 			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity, authorizer: o.Authorizer, audit: o.Audit, log: o.Logger, now: o.Now,
 		},
-		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns,
+		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares,
 	}
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())

@@ -1,6 +1,11 @@
 package broker
 
 import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
 )
@@ -9,3 +14,59 @@ import (
 func groupCaller(r *server.Request) group.Caller {
 	return group.Caller{ClientID: r.ClientID, ClientHost: r.Conn.ClientHost(), Version: r.Version}
 }
+
+// askGroup passes a request about one consumer, share or streams group to its coordinator. The answer does not wait for the work that
+// follows from it: the member sees the outcome in a later heartbeat.
+func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
+	from, c, who := groupCaller(r), b.caller(r), callerOf(r)
+	from.Sees = func(topic string) bool { return c.sees(toDescribe, topics, topic) }
+	b.groups.Ask(from, kind, groupOf(r.Body), r.Body, func(resp kmsg.Response, w group.Work) {
+		r.Reply(resp)
+		if len(w.Create) > 0 {
+			b.server.Start(func() { b.createInternalTopics(c, who, w) })
+		} else if !w.IsEmpty() {
+			b.server.Start(func() { b.changeShareState(w) })
+		}
+	})
+}
+
+// later answers a request on a worker, where answer may wait for other parts of the cluster.
+func (b *Broker) later(r *server.Request, answer func() kmsg.Response) {
+	if !b.server.Start(func() { r.Reply(answer()) }) {
+		r.Drop()
+	}
+}
+
+// wait starts something and blocks until its callback.
+func wait[A, B any](start func(done func(A, B))) (a A, b B) {
+	called := make(chan struct{})
+	start(func(gotA A, gotB B) {
+		a, b = gotA, gotB
+		close(called)
+	})
+	<-called
+	return a, b
+}
+
+// describeGroup returns the coordinator's answer to a request about one group, if the client may describe the group. It blocks.
+func describeGroup[R kmsg.Response](b *Broker, c caller, kind group.Kind, id string, req kmsg.Request) (resp R, err *kerr.Error) {
+	if b.groups.Enabled(kind) && !c.may(toDescribe, groups, id) {
+		return resp, kerr.GroupAuthorizationFailed
+	}
+	answer, err := wait(func(done func(kmsg.Response, *kerr.Error)) { b.groups.Describe(kind, id, req, done) })
+	resp, _ = answer.(R)
+	return resp, err
+}
+
+// distinct removes repeated names: the description of a group can be a million times as long as its name.
+func distinct(names []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(names, func(name string) bool {
+		repeated := seen[name]
+		seen[name] = true
+		return repeated
+	})
+}
+
+// hiddenTopicsText is Kafka's message for a group that has topics which the client may not describe.
+const hiddenTopicsText = "The group has described topic(s) that the client is not authorized to describe."

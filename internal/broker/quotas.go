@@ -8,6 +8,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/quota"
 	"gregor/internal/server"
+	"gregor/internal/share"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -67,6 +68,22 @@ func (b *Broker) countProduced(r *server.Request) (throttleMs int32) {
 	return int32(wait.Milliseconds())
 }
 
+// countShared counts the records for a share consumer. They are acquired, so it gets them, and waits afterwards.
+func (b *Broker) countShared(r *server.Request, fetched []share.Fetched) (throttleMs int32) {
+	if !b.quotas.fetched.IsOn() {
+		return 0
+	}
+	size := 0
+	for _, f := range fetched {
+		size += len(f.Records)
+	}
+	wait := b.quotas.fetched.Count(quotaClient(r), float64(size), b.now())
+	if wait > 0 {
+		r.Conn.Mute(wait)
+	}
+	return int32(wait.Milliseconds())
+}
+
 // limitBytes fetches no more than what the consumer may have at once: it would get nothing instead.
 func (f *fetchState) limitBytes() {
 	if f.follower != nil || !f.b.quotas.fetched.IsOn() {
@@ -112,7 +129,8 @@ func (q workQuota) Count(r *server.Request, took time.Duration) time.Duration {
 func isInternode(key kmsg.Key) bool {
 	switch key {
 	case kmsg.WriteTxnMarkers, kmsg.AlterPartition, kmsg.Envelope, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs,
-		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration, kmsg.UpdateRaftVoter, kmsg.FetchSnapshot:
+		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration, kmsg.UpdateRaftVoter, kmsg.FetchSnapshot,
+		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
 		return true
 	}
 	return false

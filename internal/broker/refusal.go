@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/controller"
+	"gregor/internal/coordinator/group"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,6 +49,12 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		resp := kmsg.NewPtrInitProducerIDResponse()
 		resp.ErrorCode, resp.ProducerID, resp.ProducerEpoch = err.Code, -1, -1
 		return resp
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return group.Response(req, err)
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: err.Code, ErrorMessage: new(denial(err))}
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		return &kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: err.Code, ErrorMessage: new(denial(err))}
 	case *kmsg.JoinGroupRequest:
 		resp := kmsg.NewPtrJoinGroupResponse()
 		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, ""

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -69,6 +71,22 @@ func groupOf(req kmsg.Request) string {
 		return req.Group
 	case *kmsg.AddOffsetsToTxnRequest:
 		return req.Group
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return req.Group
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return req.Group
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
+		return req.Group
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return req.GroupID
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		return req.GroupID
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		return req.GroupID
+	case *kmsg.ShareFetchRequest:
+		return *cmp.Or(req.GroupID, new(""))
+	case *kmsg.ShareAcknowledgeRequest:
+		return *cmp.Or(req.GroupID, new(""))
 	}
 	panic("no group in " + kmsg.NameForKey(req.Key()))
 }

@@ -194,7 +194,7 @@ func warnings(v *Values, props map[string]string) []Warning {
 
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
-	var list []Warning
+	list := groupWarnings(v)
 	for _, name := range sortedKeys(v.layers[len(v.layers)-1].props) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {

@@ -13,7 +13,6 @@ import (
 // notInForce are keys that the sources mention but do not use.
 var notInForce = []string{
 	"log.local.retention.ms", "log.local.retention.bytes", "local.retention.ms", "local.retention.bytes",
-	"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr", // set for a single node
 }
 
 // TestStatusIsTrue: the sources mention a key if and only if the table calls it used, so that warnings about settings
@@ -48,14 +47,14 @@ func TestStatusIsTrue(t *testing.T) {
 	for _, name := range notInForce {
 		delete(named, name)
 	}
-	for _, k := range Keys(ScopeTopic) {
+	for _, k := range slices.Concat(Keys(ScopeTopic), Keys(ScopeGroup)) {
 		for _, in := range k.Inherits {
 			if named[k.Name] {
 				named[in.Name] = true
 			}
 		}
 	}
-	for _, scope := range []Scope{ScopeBroker, ScopeTopic} {
+	for _, scope := range []Scope{ScopeBroker, ScopeTopic, ScopeGroup, ScopeClientMetrics} {
 		for _, k := range Keys(scope) {
 			switch {
 			case k.Status == Used && !named[k.Name]:

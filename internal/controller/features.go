@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SupportedFeatures returns the range of levels that this program supports, for each feature. Unfinished features are
-// not listed, because clients would use them: with transaction.version 2, for example, they send the requests of
-// KIP-890.
+// SupportedFeatures returns the range of levels that this program supports, for each feature.
 func SupportedFeatures() map[string]metadata.VersionRange {
 	return map[string]metadata.VersionRange{
 		metadata.MetadataVersionFeature: {Min: metadata.MinMetadataVersion, Max: metadata.MaxMetadataVersion},
 		metadata.KRaftVersionFeature:    {Min: 0, Max: 1},
-		metadata.GroupVersionFeature:    {Min: 0, Max: 0},
+		metadata.GroupVersionFeature:    {Min: 0, Max: 1},
+		metadata.ShareVersionFeature:    {Min: 0, Max: 2},
+		metadata.StreamsVersionFeature:  {Min: 0, Max: 1},
 		metadata.TransactionVersion:     {Min: 0, Max: 2},
 		metadata.ELRVersionFeature:      {Min: 0, Max: 1},
 	}

@@ -59,7 +59,7 @@ func startShard[E, R any](o *Options[E, R], partition, leaderEpoch int32, log Lo
 		partition:   partition,
 		leaderEpoch: leaderEpoch,
 		log:         log,
-		logger:      o.Logger.With("partition", partition, "leaderEpoch", leaderEpoch),
+		logger:      o.Logger.With("partition", partition, "leader_epoch", leaderEpoch),
 		wake:        make(chan struct{}, 1),
 		stopped:     make(chan struct{}),
 		loaded:      make(chan struct{}),

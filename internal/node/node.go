@@ -15,6 +15,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/forward"
 	"gregor/internal/journal"
@@ -71,6 +72,8 @@ type Node struct {
 	fwd           *forward.Forwarder
 	repl          *replica.Manager
 	group         *group.Service
+	groupConfig   *groupConfig
+	shares        *shares
 	txns          *transactions
 	brk           *broker.Broker
 	ready         chan struct{} // closed when brk may serve clients
@@ -225,6 +228,7 @@ func (n *Node) startBroker(ctx context.Context, values *config.Values) error {
 	n.openGroups()
 	n.openTransactions()
 	n.newReplicas()
+	n.openShares()
 	n.newBroker()
 	if n.zoo != nil {
 		// The other brokers may need this one as the active controller before it can serve clients.
@@ -269,6 +273,7 @@ func (n *Node) newBroker() {
 		Dirs:       n.dirs,
 		Groups:     n.group,
 		Txns:       n.txns.Service,
+		Shares:     n.shares.manager,
 		Private:    []broker.PrivateAPI{n.helloAPI()},
 
 		KRaftVersion:  n.ctrl.KRaftVersion,
@@ -320,6 +325,8 @@ func (n *Node) newReplicas() {
 			switch topic {
 			case group.Topic:
 				n.group.Elected(partition, epoch, broker.CoordinatorLog(p))
+			case sharestate.Topic:
+				n.shares.elected(partition, epoch, p)
 			case txn.Topic:
 				n.txns.Elected(partition, epoch, broker.CoordinatorLog(p))
 			}
@@ -328,6 +335,8 @@ func (n *Node) newReplicas() {
 			switch topic {
 			case group.Topic:
 				n.group.Resigned(partition, epoch)
+			case sharestate.Topic:
+				n.shares.coordinator.Resigned(partition, epoch)
 			case txn.Topic:
 				n.txns.Resigned(partition, epoch)
 			}
@@ -350,11 +359,13 @@ func (n *Node) newReplicas() {
 // of the same metadata image, and the coordinators are told about partitions that exist.
 func (n *Node) openReplicas(ctx context.Context) error {
 	for _, p := range []metadata.Publisher{
+		n.groupConfig,
 		n.txns,
 		n.repl,
 		&groupPublisher{groups: n.group},
 		markersPublisher{n.txns},
 		quotaPublisher{n.brk},
+		telemetryPublisher{n.brk.Telemetry(), n.log},
 		n.reg,
 	} {
 		if err := n.ctrl.AddPublisher(ctx, p); err != nil {
@@ -400,6 +411,9 @@ func (n *Node) close(ctx context.Context) error {
 	closeAll(n.bound)
 	if n.reg != nil && n.alone {
 		n.reg.close(ctx)
+	}
+	if n.shares != nil {
+		n.shares.close()
 	}
 	if n.repl != nil {
 		n.repl.Close()

@@ -7,6 +7,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
+	"gregor/internal/telemetry"
 )
 
 // configPublisher applies settings that were changed at run time.
@@ -39,6 +40,30 @@ func (p quotaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if delta.QuotasChanged() {
 		p.server.SetQuotas(image)
 	}
+}
+
+// telemetryPublisher passes on the subscriptions to the metrics of clients.
+type telemetryPublisher struct {
+	receiver *telemetry.Receiver
+	log      *slog.Logger
+}
+
+func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
+	if !changesConfigs(delta, metadata.ClientMetricsConfig) {
+		return
+	}
+	var all []telemetry.Subscription
+	for resource, props := range image.Configs() {
+		if resource.Kind != metadata.ClientMetricsConfig {
+			continue
+		}
+		if s, err := telemetry.ParseSubscription(props); err != nil {
+			p.log.Error("ignoring an invalid subscription to client metrics; correct it with kafka-client-metrics", "name", resource.Name, "error", err.Error())
+		} else {
+			all = append(all, s)
+		}
+	}
+	p.receiver.Subscribe(all)
 }
 
 // groupPublisher tells the group coordinator the number of partitions of __consumer_offsets, and which topics were
@@ -87,8 +112,13 @@ func (n *Node) openGroups() {
 			CommitTimeoutMs:          v.Int64("offsets.commit.timeout.ms"),
 		}
 	})
+	n.groupConfig = newGroupConfig(n.live, n.ctrl.Image(), n.logs.Part("group"))
 	n.group = group.NewService(group.Options{
-		Config: current,
+		Config: func() group.Config {
+			c := current()
+			c.Cluster = &n.groupConfig.now.Load().Cluster
+			return c
+		},
 		Logger: n.logs.Part("group"),
 	})
 }

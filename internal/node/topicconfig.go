@@ -30,6 +30,7 @@ func topicConfig(broker *config.Values, overrides map[string]string) (replica.To
 		MaxCompactionLagMs:   v.Int64("max.compaction.lag.ms"),
 		DeleteRetentionMs:    v.Int64("delete.retention.ms"),
 		MaxMessageBytes:      v.Int("max.message.bytes"),
+		MaxDecompressedBytes: v.Int("max.decompressed.message.bytes"),
 		CompressionType:      v.String("compression.type"),
 		LogAppendTime:        v.String("message.timestamp.type") == "LogAppendTime",
 		TimestampBeforeMaxMs: v.Int64("message.timestamp.before.max.ms"),

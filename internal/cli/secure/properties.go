@@ -63,10 +63,10 @@ func (c *Cluster) nodeProperties(n Node) []byte {
 
 	replicas := min(3, len(c.Nodes))
 	p.WriteString("\n# Every record is on this many brokers.\n")
-	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor"} {
+	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor"} {
 		p.set(key, strconv.Itoa(replicas))
 	}
-	for _, key := range []string{"min.insync.replicas", "transaction.state.log.min.isr"} {
+	for _, key := range []string{"min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"} {
 		p.set(key, strconv.Itoa(max(1, replicas-1)))
 	}
 	return p.Bytes()

@@ -143,6 +143,8 @@ func (l layout) properties(id int) []byte {
 	set("offsets.topic.replication.factor", strconv.Itoa(replicas))
 	set("transaction.state.log.replication.factor", strconv.Itoa(replicas))
 	set("transaction.state.log.min.isr", strconv.Itoa(inSync))
+	set("share.coordinator.state.topic.replication.factor", strconv.Itoa(replicas))
+	set("share.coordinator.state.topic.min.isr", strconv.Itoa(inSync))
 	set("group.initial.rebalance.delay.ms", "0")
 	return b.Bytes()
 }

@@ -82,11 +82,11 @@ func longerThan(s string, limit int) bool {
 // mayCommit checks whether the sender may commit offsets of the group. A valid commit also renews the session of the
 // member.
 func (m *Machine) mayCommit(c Caller, req *kmsg.OffsetCommitRequest) *kerr.Error {
-	_, foreign := m.occupied(req.Group)
+	if g := m.epochGroups[req.Group]; g != nil {
+		return m.mayCommitIn(g, commitOf(c, req))
+	}
 	g := m.groups[req.Group]
 	switch {
-	case foreign:
-		return kerr.UnknownMemberID
 	case isUnmanaged(req.Generation, g):
 		return nil
 	case g == nil && c.Version >= groupNotFoundFrom:

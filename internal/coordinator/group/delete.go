@@ -8,39 +8,68 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/group/assign"
 )
+
+// deletion is the reply to DeleteGroups, with work for each share group that still has state. That must be deleted first.
+type deletion struct {
+	*kmsg.DeleteGroupsResponse
+	work []Work
+}
 
 // deleteGroups deletes empty groups and all their offsets.
 func (m *Machine) deleteGroups(t coordinator.Token, req *kmsg.DeleteGroupsRequest) {
-	r := kmsg.NewPtrDeleteGroupsResponse()
+	r := deletion{DeleteGroupsResponse: kmsg.NewPtrDeleteGroupsResponse()}
 	m.out.Divisible = true
 	for _, id := range req.Groups {
 		rg := kmsg.NewDeleteGroupsResponseGroup()
 		rg.Group = id
-		f, occupied := m.occupied(id)
-		switch g := m.groups[id]; {
-		case occupied:
-			rg.ErrorCode = kerr.NonEmptyGroup.Code
-		case g == nil && f == nil, f != nil && f.kind != consumerKind:
-			rg.ErrorCode = kerr.GroupIDNotFound.Code
-		case g == nil:
-			m.retire(id)
-		case g.live.state != Empty:
-			rg.ErrorCode = kerr.NonEmptyGroup.Code
-		default:
-			for invited := range g.live.invited {
-				m.uninvite(g, invited)
-			}
-			for _, p := range m.places(g, nil) {
-				m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
-			}
-			m.retire(id)
-			m.out.Append(groupTombstone(id))
-			m.logger.Info("group deleted", "group", id)
+		if err := m.deleteGroup(id, &r.work); err != nil {
+			rg.ErrorCode = err.Code
 		}
 		r.Groups = append(r.Groups, rg)
 	}
 	m.out.Reply(t, r)
+}
+
+func (m *Machine) deleteGroup(id string, work *[]Work) *kerr.Error {
+	g := m.offsetsOf(id)
+	switch e := m.epochGroups[id]; {
+	case g == nil:
+		return kerr.GroupIDNotFound
+	case !m.isEmpty(g):
+		return kerr.NonEmptyGroup
+	case e != nil && e.kind == Share:
+		if w := m.deleteState(e, func(assign.Task) bool { return true }); !w.IsEmpty() {
+			*work = append(*work, w)
+			return kerr.CoordinatorNotAvailable
+		}
+	}
+	for invited := range g.live.invited {
+		m.uninvite(g, invited)
+	}
+	for _, p := range m.places(g, nil) {
+		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
+	}
+	m.forget(id)
+	m.logger.Info("group deleted", "group", id)
+	return nil
+}
+
+// isEmpty reports whether a group has no members of any protocol.
+func (m *Machine) isEmpty(g *group) bool {
+	e := m.epochGroups[g.id]
+	return g.live.state == Empty && (e == nil || len(e.members) == 0)
+}
+
+// forget deletes the records of a group without members and offsets.
+func (m *Machine) forget(id string) {
+	if e := m.epochGroups[id]; e != nil {
+		m.eraseGroup(e)
+	}
+	if m.groups[id] != nil {
+		m.out.Append(groupTombstone(id))
+	}
 }
 
 // places returns the partitions for which the group has offsets, committed or in an open transaction. If topics is
@@ -74,8 +103,8 @@ func (m *Machine) places(g *group, topics []string) []place {
 // deleteOffsets deletes offsets of topics that no member reads.
 func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteRequest) {
 	r := kmsg.NewPtrOffsetDeleteResponse()
-	g := m.groups[req.Group]
-	if g == nil {
+	g := m.offsetsOf(req.Group)
+	if e := m.epochGroups[req.Group]; g == nil || e != nil && e.kind == Share {
 		r.ErrorCode = kerr.GroupIDNotFound.Code
 	} else if g.live.state != Empty && !g.live.usesConsumerProtocol() {
 		r.ErrorCode = kerr.NonEmptyGroup.Code
@@ -85,11 +114,12 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 		return
 	}
 	m.out.Divisible = true
+	reads := m.reads(g)
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		rt := kmsg.NewOffsetDeleteResponseTopic()
 		rt.Topic = topic.Topic
-		read := g.live.subscribes(topic.Topic)
+		read := reads(topic.Topic)
 		for j := range topic.Partitions {
 			rp := kmsg.NewOffsetDeleteResponseTopicPartition()
 			rp.Partition = topic.Partitions[j].Partition

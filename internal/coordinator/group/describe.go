@@ -11,7 +11,7 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// typeName is the type of this coordinator's groups in ListGroups (KIP-848).
+// typeName is the type of classic groups in ListGroups (KIP-848).
 const typeName = "classic"
 
 // describeNotFoundFrom is the first version of DescribeGroups that reports a missing group as an error (KIP-1043),
@@ -30,10 +30,13 @@ func (m *Machine) describe(id string, version int16) kmsg.DescribeGroupsResponse
 	r := kmsg.NewDescribeGroupsResponseGroup()
 	r.Group = id
 	g := m.groups[id]
-	if m.foreign[id] != nil || g == nil {
+	if m.epochGroups[id] != nil || g == nil {
 		r.State = Dead.String()
 		if version >= describeNotFoundFrom {
 			text := "Group " + id + " not found."
+			if m.epochGroups[id] != nil {
+				text = "Group " + id + " is not a classic group."
+			}
 			r.ErrorCode, r.ErrorMessage = kerr.GroupIDNotFound.Code, &text
 		}
 		return r
@@ -63,7 +66,7 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 	r := kmsg.NewPtrListGroupsResponse()
 	states, types := map[string]bool{}, map[string]bool{}
 	for _, s := range req.StatesFilter {
-		states[strings.ToLower(strings.TrimSpace(s))] = true // Kafka trims states but not types
+		states[strings.ToLower(strings.ReplaceAll(strings.TrimSpace(s), "_", ""))] = true // Kafka trims states but not types
 	}
 	for _, s := range req.TypesFilter {
 		types[strings.ToLower(s)] = true
@@ -77,17 +80,13 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 		r.Groups = append(r.Groups, rg)
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.groups)) {
-		if m.foreign[id] == nil {
+		if m.epochGroups[id] == nil {
 			add(id, typeName, m.groups[id].live.protocolType, m.groups[id].live.state.String())
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(m.foreign)) {
-		f, occupied := m.occupied(id)
-		state := Empty.String()
-		if occupied {
-			state = "Unknown"
-		}
-		add(id, f.kind, f.kind, state)
+	for _, id := range slices.Sorted(maps.Keys(m.epochGroups)) {
+		g := m.epochGroups[id]
+		add(id, g.kind.String(), g.kind.String(), m.state(g))
 	}
 	m.out.ReplyNow(t, r)
 }

@@ -1,5 +1,7 @@
-// Package group coordinates consumer groups that use the classic protocol. It forms their generations, and stores
-// groups and committed offsets in __consumer_offsets in Kafka's record format.
+// Package group coordinates groups, and stores them and their committed offsets in __consumer_offsets in Kafka's record format.
+//
+// In a classic group all members form a generation together, and one of them assigns the partitions. In consumer, share and streams
+// groups the coordinator assigns, and each member follows at its own pace. These three are called epoch groups here.
 //
 // [Machine] is the state machine of one partition. [Service] runs one for each partition that this broker leads,
 // finds the partition of a group, and returns Kafka's error codes. See [Service] for what the caller must do.
@@ -8,10 +10,13 @@
 //
 //	service.go, api.go, spread.go                             the methods for request handlers
 //	machine.go, event.go, timers.go                           the state machine
-//	group.go, member.go, state.go                             a group, its members, its valid states
+//	group.go, member.go, state.go                             a classic group, its members, its valid states
 //	join.go, sync.go, heartbeat.go, leave.go                  requests of members
 //	rebalance.go, protocol.go, static.go                      rebalances, the choice of an assignor, static members
 //	commit.go, txncommit.go, fetch.go, offsets.go, expire.go  committed offsets
 //	describe.go, delete.go                                    requests of administrators
-//	records.go, foreign.go                                    stored records; groups of newer protocols
+//	records.go                                                stored offsets and classic groups
+//	epoch_*.go, settings.go, work.go, failure.go              what epoch groups have in common; start with epoch_group.go
+//	consumer_*.go, share_*.go, streams_*.go                   what each kind adds
+//	migrate_*.go                                              between the classic and the consumer protocol
 package group

@@ -12,4 +12,6 @@ type Event struct {
 	Guard uint64
 	// DeletedTopics are topics whose offsets must be deleted. Request is nil then.
 	DeletedTopics []string
+	// Finished is work that has been done. Request is nil then.
+	Finished *Work
 }

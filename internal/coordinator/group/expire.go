@@ -14,20 +14,14 @@ func (m *Machine) scheduleExpiry(at int64) { m.timers.schedule(&m.expiry, at, m.
 // expire deletes expired offsets, and empty groups without offsets. A round may take several decisions.
 func (m *Machine) expire() {
 	if len(m.expiring) == 0 {
-		m.expiring = slices.AppendSeq(slices.Sorted(maps.Keys(m.groups)), maps.Keys(m.foreign))
+		m.expiring = sortedSet(slices.AppendSeq(slices.Collect(maps.Keys(m.groups)), maps.Keys(m.epochGroups)))
 	}
 	m.out.Divisible = true
 	for len(m.expiring) > 0 && len(m.out.Records) < maxTombstones {
 		id := m.expiring[0]
 		m.expiring = m.expiring[1:]
-		f, occupied := m.occupied(id)
-		if f != nil && (occupied || f.kind != consumerKind) {
-			continue // the subscriptions of its members are unknown here
-		}
-		if g := m.groups[id]; g != nil {
+		if g, e := m.offsetsOf(id), m.epochGroups[id]; g != nil && (e == nil || e.kind != Share) { // share groups do not expire
 			m.expireGroup(g)
-		} else {
-			m.retire(id)
 		}
 	}
 	if len(m.expiring) > 0 {
@@ -43,22 +37,21 @@ func (m *Machine) expireGroup(g *group) {
 		return
 	}
 	retentionMs := m.config().OffsetsRetentionMs
-	kept := false
+	kept, reads := false, m.reads(g)
 	for topic, partitions := range m.offsets[g.id] {
 		for p, s := range partitions {
 			if s.latest == nil {
 				continue
 			}
-			if !s.latest.expired(m.now, retentionMs, since) || g.live.subscribes(topic) || m.inOpenTxn(g, topic, p) {
+			if !s.latest.expired(m.now, retentionMs, since) || reads(topic) || m.inOpenTxn(g, topic, p) {
 				kept = true
 				continue
 			}
 			m.out.Append(offsetTombstone(g.id, topic, p))
 		}
 	}
-	if !kept && g.live.state == Empty && len(g.openTxn) == 0 && len(g.live.invited) == 0 {
-		m.retire(g.id)
-		m.out.Append(groupTombstone(g.id))
+	if !kept && m.isEmpty(g) && len(g.openTxn) == 0 && len(g.live.invited) == 0 {
+		m.forget(g.id)
 	}
 }
 

@@ -43,6 +43,10 @@ type fetchingOffsets struct {
 func (m *fetchingOffsets) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
 	r := kmsg.NewOffsetFetchResponseGroup()
 	r.Group = req.Group
+	if err := m.mayFetch(req); err != nil {
+		r.ErrorCode = err.Code
+		return r
+	}
 	if req.Topics == nil {
 		if !m.all[req.Group] {
 			r.Topics = m.fetchAll(req.Group)

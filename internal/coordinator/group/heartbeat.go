@@ -16,6 +16,9 @@ func (m *Machine) heartbeat(t coordinator.Token, req *kmsg.HeartbeatRequest) {
 }
 
 func (m *Machine) checkHeartbeat(req *kmsg.HeartbeatRequest) *kerr.Error {
+	if g := m.epochGroups[req.Group]; g != nil {
+		return m.heartbeatAsClassic(g, req)
+	}
 	g := m.groups[req.Group]
 	if g == nil {
 		return kerr.UnknownMemberID

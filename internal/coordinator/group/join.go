@@ -79,12 +79,17 @@ type joining struct {
 }
 
 func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRequest, newID string) {
-	if f, occupied := m.occupied(req.Group); f != nil {
-		if occupied || f.kind != consumerKind {
-			m.refuseJoin(t, "", kerr.InconsistentGroupProtocol)
-			return
-		}
-		m.retire(req.Group) // members of an abandoned consumer group rejoin with the classic protocol
+	j := &joining{token: t, caller: c, req: req, protocols: readProtocols(req.Protocols), newID: newID}
+	switch e := m.epochGroups[req.Group]; {
+	case e == nil:
+	case e.kind != Share && len(e.members) == 0:
+		m.eraseGroup(e) // it goes on as a classic group, with its offsets
+	case e.kind == Consumer:
+		m.joinAsClassic(e, j)
+		return
+	default:
+		m.refuseJoin(t, "", kerr.InconsistentGroupProtocol)
+		return
 	}
 	g := m.groups[req.Group]
 	isNew := g == nil
@@ -96,7 +101,6 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		}
 		g = m.create(req.Group)
 	}
-	j := &joining{token: t, caller: c, req: req, protocols: readProtocols(req.Protocols), newID: newID}
 	switch {
 	case !g.live.accepts(req.MemberID, m.config().MaxSize):
 		m.refuseJoin(t, "", kerr.GroupMaxSizeReached)

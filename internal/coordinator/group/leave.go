@@ -10,6 +10,10 @@ import (
 // leaveGroup removes members, with a result for each. For versions before 3 the service has made a list of the single
 // member.
 func (m *Machine) leaveGroup(t coordinator.Token, req *kmsg.LeaveGroupRequest) {
+	if g := m.epochGroups[req.Group]; g != nil && g.kind != Share {
+		m.out.Reply(t, m.leaveAsClassic(g, req))
+		return
+	}
 	r := kmsg.NewPtrLeaveGroupResponse()
 	g := m.groups[req.Group]
 	left := false

@@ -18,10 +18,10 @@ type Machine struct {
 	logger *slog.Logger
 
 	groups       map[string]*group
-	offsets      map[string]offsets    // by group; offsets of a deleted group stay until the deletion is committed
-	foreign      map[string]*foreign   // groups of protocols that this coordinator does not support
-	transactions map[int64]transaction // by producer id
-	uncommitted  []change              // ordered by position
+	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
+	epochGroups  map[string]*epochGroup // such a group hides the entry in groups, which then only stands for its offsets
+	transactions map[int64]transaction  // by producer id
+	uncommitted  []change               // ordered by position
 
 	elected   bool
 	electedMs int64
@@ -30,8 +30,9 @@ type Machine struct {
 	expiring  []string // groups that the current expiry round has not looked at yet
 
 	// Only set during a decision.
-	now int64
-	out *coordinator.Effects[kmsg.Response]
+	now     int64
+	cluster *Cluster
+	out     *coordinator.Effects[kmsg.Response]
 }
 
 // NewMachine returns the state machine of an empty partition. config returns the current configuration. logger may be
@@ -42,7 +43,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	}
 	return &Machine{
 		config: config, logger: logger,
-		groups: map[string]*group{}, offsets: map[string]offsets{}, foreign: map[string]*foreign{}, transactions: map[int64]transaction{},
+		groups: map[string]*group{}, offsets: map[string]offsets{}, epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
 	}
 }
 
@@ -59,6 +60,9 @@ func (m *Machine) create(id string) *group {
 // Apply applies a record of the log. It skips unreadable records: refusing to load the partition would make all its
 // groups unavailable because of one.
 func (m *Machine) Apply(position int64, r coordinator.Record) {
+	if m.elected && isOfEpochGroup(r.Key) {
+		return // see write
+	}
 	e, err := decode(r.Key, r.Value)
 	if err != nil {
 		m.logger.Error("skipping an unreadable record of "+Topic+"; its group or offset is lost", "error", err)
@@ -70,8 +74,8 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 	case keyGroup:
 		m.applyGroup(e.group, e.stored)
 	default:
-		if foreignKinds[e.keyType] != "" {
-			m.applyForeign(&e, r.Key)
+		if e.record != nil {
+			m.applyEpoch(e.record, r.Value == nil)
 		}
 	}
 }
@@ -106,11 +110,14 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 }
 
 func (m *Machine) applyGroup(id string, s *stored) {
+	g := m.groups[id]
 	if s == nil {
 		delete(m.groups, id)
+		if g != nil && len(m.places(g, nil)) > 0 { // it has become an epoch group, which keeps the offsets
+			m.create(id).openTxn = g.openTxn
+		}
 		return
 	}
-	g := m.groups[id]
 	if g == nil {
 		g = m.create(id)
 	}
@@ -119,7 +126,7 @@ func (m *Machine) applyGroup(id string, s *stored) {
 
 // Elected starts the stored groups. Their members have one session timeout for the next heartbeat.
 func (m *Machine) Elected(now int64, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.out = now, out
+	m.now, m.out, m.cluster = now, out, m.config().Cluster
 	m.elected, m.electedMs = true, now
 	maxSize := m.config().MaxSize
 	for _, g := range m.groups {
@@ -131,7 +138,14 @@ func (m *Machine) Elected(now int64, out *coordinator.Effects[kmsg.Response]) {
 			m.prepareRebalance(g, "the group is larger than group.max.size")
 		}
 	}
+	for _, g := range m.epochGroups {
+		for _, mb := range g.sorted() {
+			m.renewSession(g, mb)
+			m.expectRevocation(g, mb)
+		}
+	}
 	m.scheduleExpiry(now + m.config().OffsetsRetentionCheckMs)
+	m.divideIfLarge()
 	m.out = nil
 }
 
@@ -140,16 +154,17 @@ func (m *Machine) Deadline() (int64, bool) { return m.timers.next() }
 
 // Tick runs the earliest timer that is due.
 func (m *Machine) Tick(now int64, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.out = now, out
+	m.now, m.out, m.cluster = now, out, m.config().Cluster
 	if t := m.timers.due(now); t != nil {
 		t.fire()
 	}
+	m.divideIfLarge()
 	m.out = nil
 }
 
 // Decide handles a request. The reply may follow in a later decision.
 func (m *Machine) Decide(t coordinator.Token, e Event, now int64, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.out = now, out
+	m.now, m.out, m.cluster = now, out, m.config().Cluster
 	switch req := e.Request.(type) {
 	case *kmsg.JoinGroupRequest:
 		m.joinGroup(t, e.Caller, req, e.NewMemberID)
@@ -174,10 +189,15 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now int64, out *coordinat
 	case *kmsg.DeleteGroupsRequest:
 		m.deleteGroups(t, req)
 	case nil:
-		m.topicsDeleted(e.DeletedTopics)
+		if e.Finished != nil {
+			m.finished(e.Finished)
+		} else {
+			m.topicsDeleted(e.DeletedTopics)
+		}
 		m.out.Reply(t, nil)
 	default:
-		panic("group: unexpected request")
+		m.decideEpoch(t, e.Caller, req)
 	}
+	m.divideIfLarge()
 	m.out = nil
 }

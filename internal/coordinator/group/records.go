@@ -8,10 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/records"
 )
 
 // The types of keys in __consumer_offsets, an int16 at the start of the key. For those of newer group protocols see
-// foreign.
+// package records.
 const (
 	keyLegacyOffset = 0
 	keyOffset       = 1
@@ -38,8 +39,8 @@ type entry struct {
 	offset    *offset // nil: tombstone
 	// For groups.
 	stored *stored // nil: tombstone
-	// For groups of other protocols: the record is not a tombstone.
-	exists bool
+	// For epoch groups.
+	record records.Record
 }
 
 // decode decodes a record. For an unknown type it returns an entry with only keyType.
@@ -54,17 +55,14 @@ func decode(key, value []byte) (entry, error) {
 	case keyGroup:
 		return e, e.decodeGroup(key, value)
 	}
-	if foreignKinds[e.keyType] == "" {
-		return e, nil
+	var err error
+	if e.record, err = records.Decode(key, value); err != nil {
+		return e, fmt.Errorf("%w: %w", ErrBadRecord, err)
 	}
-	// The key of another protocol's group starts like that of a classic group.
-	k := kmsg.NewGroupMetadataKey()
-	if err := k.ReadFrom(key); err != nil {
-		return e, fmt.Errorf("%w: key type %d: %w", ErrBadRecord, e.keyType, err)
-	}
-	e.group, e.exists = k.Group, value != nil
 	return e, nil
 }
+
+func isOfEpochGroup(key []byte) bool { return len(key) >= 2 && key[1] > keyGroup }
 
 func (e *entry) decodeOffset(key, value []byte) error {
 	k := kmsg.NewOffsetCommitKey()

@@ -18,6 +18,8 @@ type Caller struct {
 	ClientID   string
 	ClientHost string // as "/127.0.0.1"
 	Version    int16  // of the request
+	// Sees reports whether the client may describe a topic; nil: all. Only regular expressions need it.
+	Sees func(topic string) bool
 }
 
 // Config has the settings that the coordinator uses. Comments give their names.
@@ -32,6 +34,8 @@ type Config struct {
 	OffsetsTopicPartitions   int32 // offsets.topic.num.partitions: used until the topic exists
 	OffsetsTopicMaxBatchSize int   // max.message.bytes of __consumer_offsets
 	CommitTimeoutMs          int64 // offsets.commit.timeout.ms
+
+	Cluster *Cluster // nil only if there are no consumer, share or streams groups
 }
 
 // DefaultConfig returns Kafka's defaults.

@@ -119,8 +119,10 @@ func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done
 	}, func() { done(r) })
 }
 
-// DeleteGroups deletes empty groups and their offsets.
-func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse)) {
+// DeleteGroups deletes empty groups and their offsets. A share group that has state fails and returns work. Ask again when that is
+// finished.
+func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse, []Work)) {
+	var work []Work
 	r := kmsg.NewPtrDeleteGroupsResponse()
 	wanted := once(req.Groups)
 	r.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(wanted))
@@ -132,15 +134,17 @@ func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done fun
 		}
 		return Event{Caller: c, Request: q}
 	}, func(p part, reply kmsg.Response, err error) {
+		deleted, _ := reply.(deletion)
+		work = append(work, deleted.work...)
 		for k, i := range p.at {
 			if err == nil {
-				r.Groups[i] = reply.(*kmsg.DeleteGroupsResponse).Groups[k]
+				r.Groups[i] = deleted.Groups[k]
 				continue
 			}
 			r.Groups[i] = kmsg.NewDeleteGroupsResponseGroup()
 			r.Groups[i].Group, r.Groups[i].ErrorCode = wanted[i], coordinator.Code(err).Code
 		}
-	}, func() { done(r) })
+	}, func() { done(r, work) })
 }
 
 // ListGroups lists the groups of the partitions that this broker leads. If one partition is still loading, the whole

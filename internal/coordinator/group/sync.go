@@ -34,6 +34,10 @@ func (m *Machine) answerSync(g *group, t coordinator.Token, mb *member) {
 }
 
 func (m *Machine) syncGroup(t coordinator.Token, req *kmsg.SyncGroupRequest) {
+	if g := m.epochGroups[req.Group]; g != nil {
+		m.syncAsClassic(g, t, req)
+		return
+	}
 	g := m.groups[req.Group]
 	if g == nil || g.live.state == Empty {
 		m.refuseSync(t, kerr.UnknownMemberID)

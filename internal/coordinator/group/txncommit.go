@@ -48,15 +48,14 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 // mayCommitInTransaction checks whether the sender may commit offsets of the group (KIP-447). Older producers do not
 // name a member. They are fenced only by their transactional id.
 func (m *Machine) mayCommitInTransaction(req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
-	_, foreign := m.occupied(req.Group)
-	g := m.groups[req.Group]
+	g, epochGroup := m.groups[req.Group], m.epochGroups[req.Group]
 	switch anonymous := req.MemberID == "" && req.InstanceID == nil && req.Generation < 0; {
 	case req.ProducerID < 0 || req.ProducerEpoch < 0:
 		return kerr.InvalidProducerIDMapping
+	case epochGroup != nil && (!anonymous || epochGroup.kind == Share):
+		return m.mayCommitTransactionIn(epochGroup, req)
 	case anonymous:
 		return nil
-	case foreign:
-		return kerr.UnknownMemberID
 	case isUnmanaged(req.Generation, g):
 		return nil
 	case g == nil && req.Version >= 6:

@@ -1,0 +1,44 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/server"
+)
+
+// ConsumerGroupDescribe: versions 0-1 (KIP-848; KIP-1099 member types in 1).
+func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
+	req, c := r.Body.(*kmsg.ConsumerGroupDescribeRequest), b.caller(r)
+	describe := func(id *string) kmsg.ConsumerGroupDescribeResponseGroup {
+		g := kmsg.ConsumerGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: notRequested}
+		one := &kmsg.ConsumerGroupDescribeRequest{Groups: []string{*id}}
+		switch resp, err := describeGroup[*kmsg.ConsumerGroupDescribeResponse](b, c, group.Consumer, *id, one); {
+		case err != nil:
+			g.ErrorCode = err.Code
+		case !c.mayDescribeAll(topicsOfConsumerGroup(&resp.Groups[0])):
+			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new(hiddenTopicsText)
+		default:
+			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+				g.AuthorizedOperations = c.operations(groupOperations, groups, *id)
+			}
+		}
+		return g
+	}
+	b.later(r, func() kmsg.Response {
+		return &kmsg.ConsumerGroupDescribeResponse{Groups: answerAll(distinct(req.Groups), describe)}
+	})
+}
+
+func topicsOfConsumerGroup(g *kmsg.ConsumerGroupDescribeResponseGroup) (names []string) {
+	for _, m := range g.Members {
+		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
+			names = append(names, t.Topic)
+		}
+	}
+	return names
+}

@@ -1,0 +1,13 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/server"
+)
+
+// ShareGroupHeartbeat: version 1 (KIP-932).
+func (b *Broker) shareGroupHeartbeat(_ context.Context, r *server.Request) {
+	b.askGroup(r, group.Share)
+}

@@ -1,0 +1,43 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/server"
+)
+
+// ShareGroupDescribe: version 1 (KIP-932).
+func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
+	req, c := r.Body.(*kmsg.ShareGroupDescribeRequest), b.caller(r)
+	describe := func(id *string) kmsg.ShareGroupDescribeResponseGroup {
+		g := kmsg.ShareGroupDescribeResponseGroup{GroupID: *id, AuthorizedOperations: notRequested}
+		one := &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{*id}}
+		switch resp, err := describeGroup[*kmsg.ShareGroupDescribeResponse](b, c, group.Share, *id, one); {
+		case err != nil:
+			g.ErrorCode = err.Code
+		case !c.mayDescribeAll(topicsOfShareGroup(&resp.Groups[0])):
+			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new(hiddenTopicsText)
+		default:
+			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+				g.AuthorizedOperations = c.operations(groupOperations, groups, *id)
+			}
+		}
+		return g
+	}
+	b.later(r, func() kmsg.Response {
+		return &kmsg.ShareGroupDescribeResponse{Groups: answerAll(distinct(req.GroupIDs), describe)}
+	})
+}
+
+func topicsOfShareGroup(g *kmsg.ShareGroupDescribeResponseGroup) (names []string) {
+	for _, m := range g.Members {
+		for _, t := range m.Assignment.TopicPartitions {
+			names = append(names, t.Topic)
+		}
+	}
+	return names
+}

@@ -1,0 +1,126 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/server"
+	"gregor/internal/share"
+	"gregor/internal/share/flight"
+)
+
+// ShareFetch: versions 1-2 (KIP-932; KIP-1206 a strict limit of records and KIP-1222 renewal of locks in 2).
+//
+// It acknowledges the records of the last fetch and acquires the next ones. The acknowledgements are stored while the log is read.
+func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
+	req := r.Body.(*kmsg.ShareFetchRequest)
+	if !validShareFetch(req) {
+		r.Reply(withCode(req.ResponseKind(), kerr.InvalidRequest))
+		return
+	}
+	s, err := b.beginShareCall(r, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
+	if err != nil {
+		r.Reply(withCode(req.ResponseKind(), err))
+		return
+	}
+	named := s.update(req)
+	if req.ShareSessionEpoch != share.OpenEpoch {
+		named = nil // only the first response has the partitions without news
+	}
+	fetch := share.Fetch{
+		MinBytes: int(min(req.MinBytes, req.MaxBytes)), MaxBytes: int(min(req.MaxBytes, b.fetchMaxBytes.Load())),
+		MaxRecords: int64(req.MaxRecords), BatchSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == 1, Check: s.check,
+	}
+	lockMs := b.shares.LockMs(*req.GroupID)
+	polling, stop := context.WithTimeout(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
+	r.Park()
+	r.OnEnd(nil, stop)
+	b.later(r, func() kmsg.Response {
+		defer stop()
+		var fetched []share.Fetched
+		if fetch.MaxRecords > 0 && fetch.MaxBytes > 0 {
+			fetched = s.session.Fetch(polling, fetch)
+		}
+		s.confirm(ctx)
+		resp := s.fetchResponse(named, fetched)
+		resp.AcquisitionLockTimeoutMillis, resp.ThrottleMillis, r.MayBlock = lockMs, b.countShared(r, fetched), true
+		return resp
+	})
+}
+
+// validShareFetch refuses acknowledgements in a session that is just being opened, and a renewal that also fetches.
+func validShareFetch(req *kmsg.ShareFetchRequest) bool {
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			if req.ShareSessionEpoch == share.OpenEpoch && len(p.AcknowledgementBatches) > 0 {
+				return false
+			}
+		}
+	}
+	return !req.IsRenewAck || req.MaxBytes|req.MinBytes|req.MaxRecords|req.MaxWaitMillis == 0
+}
+
+// update applies the acknowledgements of a request and its changes to the session. It returns the partitions that the request names.
+func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []share.TopicPartition) {
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			tp := share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition}
+			if named = append(named, tp); len(p.AcknowledgementBatches) > 0 {
+				s.acknowledge(tp, answerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
+				}))
+			}
+		}
+	}
+	var forgotten []share.TopicPartition
+	for _, t := range req.ForgottenTopicsData {
+		for _, p := range t.Partitions {
+			forgotten = append(forgotten, share.TopicPartition{TopicID: t.TopicID, Partition: p})
+		}
+	}
+	s.session.Update(named, forgotten)
+	if req.ShareSessionEpoch == share.CloseEpoch {
+		s.session.Close()
+	}
+	return named
+}
+
+func (s *shareCall) fetchResponse(named []share.TopicPartition, fetched []share.Fetched) *kmsg.ShareFetchResponse {
+	resp := kmsg.NewPtrShareFetchResponse()
+	topicAt, partitionAt := map[[16]byte]int{}, map[share.TopicPartition]int{}
+	entry := func(tp share.TopicPartition) *kmsg.ShareFetchResponseTopicPartition {
+		if _, ok := topicAt[tp.TopicID]; !ok {
+			topicAt[tp.TopicID], resp.Topics = len(resp.Topics), append(resp.Topics, kmsg.ShareFetchResponseTopic{TopicID: tp.TopicID})
+		}
+		t := &resp.Topics[topicAt[tp.TopicID]]
+		if _, ok := partitionAt[tp]; !ok {
+			partitionAt[tp], t.Partitions = len(t.Partitions), append(t.Partitions, kmsg.ShareFetchResponseTopicPartition{Partition: tp.Partition, Records: []byte{}})
+		}
+		return &t.Partitions[partitionAt[tp]]
+	}
+	for _, tp := range named {
+		entry(tp)
+	}
+	for _, receipt := range s.receipts {
+		p := entry(receipt.TopicPartition)
+		p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = errorOf(receipt.Err)
+		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.AcknowledgeErrorCode, receipt.TopicPartition)
+	}
+	for _, f := range fetched {
+		p := entry(f.TopicPartition)
+		if p.ErrorCode, p.ErrorMessage = errorOf(f.Err); f.Err != nil {
+			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicPartition)
+			continue
+		}
+		p.Records, p.AcquiredRecords = f.Records, answerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
+			return kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: r.First, LastOffset: r.Last, DeliveryCount: r.Deliveries}
+		})
+	}
+	for _, n := range s.leaders.nodes {
+		resp.NodeEndpoints = append(resp.NodeEndpoints, kmsg.ShareFetchResponseNodeEndpoint{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack})
+	}
+	return resp
+}

@@ -1,0 +1,48 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/server"
+)
+
+// StreamsGroupDescribe: versions 0-1 (KIP-1071; KIP-1331 topology descriptions and KIP-1357 the assignor in 1).
+func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
+	req, c := r.Body.(*kmsg.StreamsGroupDescribeRequest), b.caller(r)
+	describe := func(id *string) kmsg.StreamsGroupDescribeResponseGroup {
+		g := kmsg.StreamsGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: notRequested}
+		one := &kmsg.StreamsGroupDescribeRequest{Groups: []string{*id}, IncludeTopologyDescription: req.IncludeTopologyDescription}
+		switch resp, err := describeGroup[*kmsg.StreamsGroupDescribeResponse](b, c, group.Streams, *id, one); {
+		case err != nil:
+			g.ErrorCode = err.Code
+		case !c.mayDescribeAll(topicsOfStreamsGroup(&resp.Groups[0])):
+			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new("The described group uses topics that the client is not authorized to describe.")
+		default:
+			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+				g.AuthorizedOperations = c.operations(groupOperations, groups, *id)
+			}
+		}
+		return g
+	}
+	b.later(r, func() kmsg.Response {
+		return &kmsg.StreamsGroupDescribeResponse{Groups: answerAll(distinct(req.Groups), describe)}
+	})
+}
+
+func topicsOfStreamsGroup(g *kmsg.StreamsGroupDescribeResponseGroup) (names []string) {
+	if g.Topology == nil {
+		return nil
+	}
+	for _, s := range g.Topology.Subtopologies {
+		names = append(append(names, s.SourceTopics...), s.RepartitionSinkTopics...)
+		for _, t := range slices.Concat(s.StateChangelogTopics, s.RepartitionSourceTopics) {
+			names = append(names, t.Topic)
+		}
+	}
+	return names
+}

@@ -1,0 +1,35 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/server"
+)
+
+// AlterShareGroupOffsets: version 0 (KIP-932).
+func (b *Broker) alterShareGroupOffsets(_ context.Context, r *server.Request) {
+	b.later(r, func() kmsg.Response {
+		resp, failed := b.changeShareOffsets(r)
+		if code, text := failed.Fields(); code != 0 {
+			return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: text}
+		}
+		return resp
+	})
+}
+
+// changeShareOffsets asks the group, and then the share coordinators. It blocks. A request that has failed can be repeated.
+func (b *Broker) changeShareOffsets(r *server.Request) (kmsg.Response, sharestate.Result) {
+	id := groupOf(r.Body)
+	if id == "" {
+		return nil, sharestate.Result{Err: kerr.InvalidGroupID, Text: "The group id is invalid."}
+	}
+	resp, work := wait(func(done func(kmsg.Response, group.Work)) {
+		b.groups.Ask(groupCaller(r), group.Share, id, r.Body, done)
+	})
+	return resp, b.changeShareState(work)
+}

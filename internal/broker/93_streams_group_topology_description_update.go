@@ -1,0 +1,13 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/server"
+)
+
+// StreamsGroupTopologyDescriptionUpdate: version 0 (KIP-1331).
+func (b *Broker) updateTopologyDescription(_ context.Context, r *server.Request) {
+	b.askGroup(r, group.Streams)
+}

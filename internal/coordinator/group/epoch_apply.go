@@ -1,0 +1,183 @@
+package group
+
+import (
+	"slices"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+// write appends a record of an epoch group, and applies it at once: one heartbeat takes several steps, and each builds on the last.
+func (m *Machine) write(r records.Record) {
+	m.out.Append(records.Encode(r))
+	m.applyEpoch(r, false)
+}
+
+// erase is write for a tombstone.
+func (m *Machine) erase(r records.Record) {
+	m.out.Append(records.Tombstone(r))
+	m.applyEpoch(r, true)
+}
+
+func kindOf(r records.Record) Kind {
+	switch t := r.Type(); {
+	case t >= 17:
+		return Streams
+	case t >= 10 && t <= 15:
+		return Share
+	}
+	return Consumer
+}
+
+// applyEpoch applies a record. Compaction leaves the records of a group in any order, so none may need an earlier one.
+func (m *Machine) applyEpoch(r records.Record, deleted bool) {
+	g := m.epochGroups[r.GroupID()]
+	if g == nil || g.kind != kindOf(r) {
+		if deleted {
+			return
+		}
+		g = newEpochGroup(r.GroupID(), kindOf(r))
+		m.epochGroups[g.id] = g
+	}
+	switch r.(type) {
+	case *records.ConsumerGroup, *records.ShareGroup, *records.StreamsGroup:
+		if deleted {
+			delete(m.epochGroups, g.id)
+		}
+	}
+	switch g.kind {
+	case Consumer:
+		g.applyConsumer(r, deleted)
+	case Share:
+		g.applyShare(r, deleted)
+	case Streams:
+		g.applyStreams(r, deleted)
+	}
+}
+
+func (g *epochGroup) applyConsumer(r records.Record, deleted bool) {
+	switch r := r.(type) {
+	case *records.ConsumerGroup:
+		g.epoch, g.topicsHash = r.Epoch, r.TopicsHash
+	case *records.ConsumerMember:
+		g.setProfile(r.Member, deleted, profile{
+			instance: r.InstanceID, rack: r.Rack, clientID: r.ClientID, clientHost: r.ClientHost, rebalanceTimeoutMs: r.RebalanceTimeoutMs,
+			topics: sortedSet(r.Topics), regex: orEmpty(r.Regex), assignor: r.Assignor, classic: r.Classic,
+		})
+	case *records.ConsumerTargetEpoch:
+		g.targetEpoch, g.targetMs = r.Epoch, r.TimestampMs
+	case *records.ConsumerTarget:
+		put(g.target, r.Member, new(current).readPartitions(r.Topics), deleted)
+	case *records.ConsumerCurrent:
+		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, state: memberState(r.State), since: map[assign.Task]int32{}}
+		c.assigned, c.revoking = c.readPartitions(r.Assigned), c.readPartitions(r.Revoking)
+		g.setCurrent(r.Member, deleted, c)
+	case *records.ConsumerRegex:
+		put(g.regexes, r.Regex, r, deleted)
+		g.soft.checked = 0
+	}
+}
+
+func (g *epochGroup) applyShare(r records.Record, deleted bool) {
+	switch r := r.(type) {
+	case *records.ShareGroup:
+		g.epoch, g.topicsHash = r.Epoch, r.TopicsHash
+	case *records.ShareMember:
+		g.setProfile(r.Member, deleted, profile{rack: r.Rack, clientID: r.ClientID, clientHost: r.ClientHost, topics: sortedSet(r.Topics)})
+	case *records.ShareTargetEpoch:
+		g.targetEpoch, g.targetMs = r.Epoch, r.TimestampMs
+	case *records.ShareTarget:
+		put(g.target, r.Member, new(current).readPartitions(r.Topics), deleted)
+	case *records.ShareCurrent:
+		g.setCurrent(r.Member, deleted, current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, assigned: new(current).readPartitions(r.Assigned)})
+	case *records.ShareTopics:
+		g.shared, g.soft.checked = *r, 0
+	}
+}
+
+func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
+	switch r := r.(type) {
+	case *records.StreamsGroup:
+		g.epoch, g.topicsHash, g.configs = r.Epoch, r.TopicsHash, r.AssignmentConfigs
+	case *records.StreamsMember:
+		g.setProfile(r.Member, deleted, profile{
+			instance: r.InstanceID, rack: r.Rack, clientID: r.ClientID, clientHost: r.ClientHost, rebalanceTimeoutMs: r.RebalanceTimeoutMs,
+			topologyEpoch: r.TopologyEpoch, process: r.ProcessID, endpoint: r.Endpoint, tags: sortedPairs(r.Tags),
+		})
+	case *records.StreamsTargetEpoch:
+		g.targetEpoch, g.targetMs = r.Epoch, r.TimestampMs
+	case *records.StreamsTarget:
+		put(g.target, r.Member, new(current).readTasks(r.Active, r.Standby, r.Warmup), deleted)
+	case *records.StreamsCurrent:
+		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, state: memberState(r.State - firstStreamsState), since: map[assign.Task]int32{}}
+		c.assigned, c.revoking = c.readTasks(r.Active, r.Standby, r.Warmup), c.readTasks(r.RevokingActive, r.RevokingStandby, r.RevokingWarmup)
+		g.setCurrent(r.Member, deleted, c)
+	case *records.StreamsTopology:
+		if g.topology = r; deleted {
+			g.topology = nil
+		}
+		g.soft.checked, g.soft.plan, g.soft.description, g.soft.describeMs = 0, nil, nil, 0
+	}
+}
+
+func put[V any](in map[string]V, key string, value V, deleted bool) {
+	if in[key] = value; deleted {
+		delete(in, key)
+	}
+}
+
+func (g *epochGroup) memberOrNew(id string) *epochMember {
+	if g.members[id] == nil {
+		g.members[id] = &epochMember{id: id}
+	}
+	return g.members[id]
+}
+
+func (g *epochGroup) setProfile(id string, deleted bool, p profile) {
+	mb := g.memberOrNew(id)
+	g.names.add(-1, mb.topics...)
+	g.patterns.add(-1, mb.regex)
+	if mb.instance != nil && g.static[*mb.instance] == mb {
+		delete(g.static, *mb.instance)
+	}
+	g.soft.checked = 0
+	if deleted {
+		g.setCurrent(id, true, current{})
+		delete(g.members, id)
+		return
+	}
+	mb.profile = p
+	g.names.add(1, p.topics...)
+	g.patterns.add(1, p.regex)
+	if p.instance != nil {
+		g.static[*p.instance] = mb
+	}
+}
+
+func (g *epochGroup) setCurrent(id string, deleted bool, c current) {
+	if deleted && g.members[id] == nil {
+		return
+	}
+	mb := g.memberOrNew(id)
+	old := mb.current
+	if mb.current = c; g.kind == Share {
+		return // its partitions have no owner
+	}
+	for _, t := range slices.Concat(old.assigned, old.revoking) {
+		t = t.As(assign.Active)
+		if g.owners[t] = slices.DeleteFunc(g.owners[t], func(o *epochMember) bool { return o == mb }); len(g.owners[t]) == 0 {
+			delete(g.owners, t)
+		}
+	}
+	for _, t := range slices.Concat(c.assigned, c.revoking) {
+		t = t.As(assign.Active)
+		g.owners[t] = append(g.owners[t], mb)
+	}
+}
+
+func orEmpty(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}

@@ -1,0 +1,209 @@
+package group
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/group/topology"
+	"gregor/internal/coordinator/records"
+)
+
+// epochGroup is a consumer, share or streams group. Three epochs drive it (KIP-848):
+//
+//  1. The group epoch rises when members, subscriptions or topics change.
+//  2. An assignor computes the target assignment for that epoch.
+//  3. Each member moves to its target with its own heartbeats, and takes the epoch when it has given up what it must.
+//
+// Only records change the fields above soft.
+type epochGroup struct {
+	id   string
+	kind Kind
+
+	epoch       int32
+	topicsHash  int64 // of the topics that the epoch was made for
+	targetEpoch int32
+	targetMs    int64
+	target      map[string]assign.Tasks
+	members     map[string]*epochMember
+
+	regexes  map[string]*records.ConsumerRegex // consumer groups
+	shared   records.ShareTopics               // share groups
+	topology *records.StreamsTopology          // streams groups
+	configs  []records.KeyValue                // streams groups: the settings that the epoch was made for
+
+	// Indexes of members.
+	static   map[string]*epochMember
+	owners   map[assign.Task][]*epochMember // who has or still revokes a task, in any role; the key has the role Active
+	names    counts                         // subscribed topics
+	patterns counts                         // subscribed regular expressions
+
+	soft groupSoft
+}
+
+// groupSoft is lost in a failover. The next heartbeats rebuild it, except for a request to shut down.
+type groupSoft struct {
+	checked int64 // the TopicsVersion that topicsHash was compared with; 0: compare again
+	movedMs int64 // when the epoch or the target last changed
+	retryMs int64 // topics are being created, or share state is being changed; do not ask again before this time
+
+	resolved map[string]resolution // by regular expression
+
+	plan           *topology.Plan
+	delayUntilMs   int64  // no assignment before this time
+	shutdownBy     string // the member that asked all to shut down
+	creationError  string // why internal topics could not be created
+	endpointsEpoch int32
+	description    *kmsg.TopologyDescription
+	describeMs     int64 // a member was asked for the description; ask no other before this time
+}
+
+// firstEpoch is the epoch of a group before its first member joins.
+const firstEpoch = 1
+
+func newEpochGroup(id string, kind Kind) *epochGroup {
+	return &epochGroup{
+		id: id, kind: kind, epoch: firstEpoch, targetEpoch: firstEpoch,
+		target: map[string]assign.Tasks{}, members: map[string]*epochMember{}, regexes: map[string]*records.ConsumerRegex{},
+		static: map[string]*epochMember{}, owners: map[assign.Task][]*epochMember{}, names: counts{}, patterns: counts{},
+	}
+}
+
+// epochMember is a member of an epochGroup.
+type epochMember struct {
+	id string
+	profile
+	current
+
+	// The rest is lost in a failover. Then all deadlines start again.
+	session  timer
+	deadline timer // to revoke; for a classic member to join or sync
+	dueMs    int64 // when its next heartbeat is expected
+	progress *progress
+}
+
+// profile is what a member has said about itself.
+type profile struct {
+	instance, rack       *string
+	clientID, clientHost string
+	rebalanceTimeoutMs   int32
+
+	topics   []string // sorted
+	regex    string
+	assignor *string
+	classic  *records.ClassicMember // nil unless it uses the classic protocol
+
+	topologyEpoch int32
+	process       string
+	endpoint      *records.Endpoint
+	tags          []records.KeyValue // sorted
+}
+
+// current is how far a member has come towards its target.
+type current struct {
+	epoch, previousEpoch int32
+	state                memberState
+	assigned, revoking   assign.Tasks
+	since                map[assign.Task]int32 // the epoch in which it got each active task
+}
+
+type memberState int8
+
+const (
+	settled    memberState = iota
+	unrevoked              // it must give up tasks before it gets the next epoch
+	unreleased             // it waits for tasks that others still have
+)
+
+// The epochs with which a member joins and leaves.
+const (
+	joinEpoch  = 0
+	leaveEpoch = -1
+	awayEpoch  = -2 // a static member will come back, and keeps its tasks for a session timeout
+)
+
+func (c *current) holds(t assign.Task) bool { return c.assigned.Has(t) || c.revoking.Has(t) }
+
+// counts says how many members have each key.
+type counts map[string]int
+
+func (c counts) add(by int, keys ...string) {
+	for _, key := range keys {
+		if c[key] += by; c[key] == 0 || key == "" {
+			delete(c, key)
+		}
+	}
+}
+
+// sorted returns the members by id.
+func (g *epochGroup) sorted() []*epochMember {
+	return slices.SortedFunc(maps.Values(g.members), func(a, b *epochMember) int { return cmp.Compare(a.id, b.id) })
+}
+
+// state returns the name of the group's state.
+func (m *Machine) state(g *epochGroup) string {
+	switch {
+	case len(g.members) == 0:
+		return "Empty"
+	case g.kind == Share:
+		return "Stable"
+	case g.kind == Streams && !isReady(m.planOf(g)):
+		return "NotReady"
+	case g.epoch > g.targetEpoch:
+		return "Assigning"
+	}
+	for _, mb := range g.members {
+		if mb.state != settled || mb.epoch != g.targetEpoch {
+			return "Reconciling"
+		}
+	}
+	return "Stable"
+}
+
+// topicsOf returns the names of the topics that a member subscribes to, some perhaps twice.
+func (g *epochGroup) topicsOf(mb *epochMember) []string {
+	if r := g.regexes[mb.regex]; r != nil {
+		return slices.Concat(mb.topics, r.Topics)
+	}
+	return mb.topics
+}
+
+// consumed returns the sorted names of the topics that any member reads.
+func (g *epochGroup) consumed() []string {
+	names := slices.Collect(maps.Keys(g.names))
+	for _, r := range g.regexes {
+		names = append(names, r.Topics...)
+	}
+	if g.topology != nil && len(g.members) > 0 {
+		for i := range g.topology.Subtopologies {
+			names = append(names, topology.Inputs(&g.topology.Subtopologies[i])...)
+		}
+	}
+	return sortedSet(names)
+}
+
+// sortedSet sorts in place and removes duplicates. It returns nil for an empty list.
+func sortedSet[T cmp.Ordered](list []T) []T {
+	if len(list) == 0 {
+		return nil
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// setOf returns a topic id as the set of a task, and topicID the reverse.
+func setOf(id [16]byte) string { return string(id[:]) }
+
+func topicID(set string) [16]byte { return [16]byte([]byte(set)) }
+
+// convert returns a list of f's results, which is not nil.
+func convert[A, B any](list []A, f func(A) B) []B {
+	out := make([]B, len(list))
+	for i := range list {
+		out[i] = f(list[i])
+	}
+	return out
+}

@@ -1,0 +1,214 @@
+package group
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+// beat is what the heartbeats of all kinds have in common. The JoinGroup of a classic member of a consumer group is one too.
+type beat struct {
+	kind          Kind
+	caller        Caller
+	group, member string
+	epoch         int32
+	instance      *string
+	rack          *string
+	owned         assign.Tasks   // what the member says it has; nil: it does not say
+	update        func(*profile) // applies the rest of the request
+	classic       bool
+}
+
+// check refuses what no group accepts.
+func (b *beat) check() *failure {
+	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
+	switch {
+	case blank(&b.member):
+		return invalid("MemberId can't be empty.")
+	case blank(&b.group):
+		return invalid("GroupId can't be empty.")
+	case blank(b.instance):
+		return invalid("InstanceId can't be empty.")
+	case blank(b.rack):
+		return invalid("RackId can't be empty.")
+	case b.epoch < awayEpoch && b.kind == Streams:
+		return fail(kerr.InvalidRequest, "MemberEpoch is %d, but must be greater than or equal to -2.", b.epoch)
+	case b.epoch < awayEpoch, b.epoch == awayEpoch && b.kind == Share:
+		return invalid("MemberEpoch is invalid.")
+	case b.epoch == awayEpoch && b.instance == nil:
+		return invalid("InstanceId can't be null.")
+	}
+	return nil
+}
+
+// find returns a group of a kind.
+func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
+	switch g := m.epochGroups[id]; {
+	case g != nil && g.kind == kind:
+		return g, nil
+	case g != nil || m.groups[id] != nil:
+		return nil, fail(kerr.GroupIDNotFound, "Group %s is not a %s group.", id, kind)
+	}
+	return nil, fail(kerr.GroupIDNotFound, "Group %s not found.", id)
+}
+
+// groupFor returns the group of a heartbeat. A member that joins creates it, or converts a classic group. A new group is stored with its
+// first record.
+func (m *Machine) groupFor(b *beat) (*epochGroup, *failure) {
+	g, f := m.find(b.group, b.kind)
+	classic := m.groups[b.group]
+	switch {
+	case m.epochGroups[b.group] != nil || b.epoch < 0:
+		return g, f
+	case classic == nil && b.epoch != joinEpoch:
+		return nil, fail(kerr.GroupIDNotFound, "%s group %s not found.", [...]string{"Consumer", "Share", "Streams"}[b.kind], b.group)
+	case classic == nil:
+	case b.epoch != joinEpoch || b.kind == Share:
+		return nil, f
+	case classic.live.state == Empty:
+		m.dissolve(classic)
+	case b.kind == Consumer:
+		return m.upgrade(classic)
+	default:
+		return nil, f
+	}
+	return newEpochGroup(b.group, b.kind), nil
+}
+
+// identify returns the member that sent a request.
+func (g *epochGroup) identify(id string, instance *string) (*epochMember, *failure) {
+	if instance == nil {
+		if g.members[id] == nil {
+			return nil, fail(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, g.id)
+		}
+		return g.members[id], nil
+	}
+	switch mb := g.static[*instance]; {
+	case mb == nil:
+		return nil, fail(kerr.UnknownMemberID, "Instance id %s is unknown.", *instance)
+	case mb.id != id:
+		return nil, fail(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, *instance, mb.id)
+	default:
+		return mb, nil
+	}
+}
+
+// checkEpoch fences a member that is behind. The previous epoch is accepted, because a response may be lost, if the member has nothing
+// that it should have given up.
+func (mb *epochMember) checkEpoch(b *beat) *failure {
+	const format = "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d)%s. The member must abandon all its partitions and rejoin."
+	_, foreign := b.owned.Split(mb.assigned.Has)
+	switch {
+	case b.epoch == mb.epoch:
+		return nil
+	case b.epoch > mb.epoch:
+		return fail(kerr.FencedMemberEpoch, format, b.kind, "greater", b.epoch, mb.epoch, "")
+	case b.epoch == mb.previousEpoch && (b.kind == Share || b.owned != nil && foreign == nil):
+		return nil
+	case b.kind == Share:
+		return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch, fmt.Sprintf(", and it does not match the previous member epoch (%d)", mb.previousEpoch))
+	}
+	return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch, "")
+}
+
+// sender returns the member of a heartbeat, or the static member that it replaces, or nil for a new member.
+func (m *Machine) sender(g *epochGroup, b *beat) (*epochMember, *failure) {
+	if b.epoch != joinEpoch {
+		mb, f := g.identify(b.member, b.instance)
+		if f == nil {
+			f = mb.checkEpoch(b)
+		}
+		return mb, f
+	}
+	mb := g.members[b.member]
+	if old := g.static[orEmpty(b.instance)]; b.instance != nil && old != nil && old != mb {
+		if mb != nil || old.epoch != awayEpoch && old.classic == nil && !b.classic {
+			return nil, fail(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", b.member, *b.instance, old.id)
+		}
+		return old, nil
+	}
+	if most := m.limits(g).MaxSize; mb == nil && len(g.members) >= most {
+		return nil, fail(kerr.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.", g.kind, most)
+	}
+	return mb, nil
+}
+
+// enter stores what a member says about itself, and adds a new one. changed says that the group needs a new assignment. After enter has
+// succeeded, a heartbeat does not fail.
+func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, f *failure) {
+	if mb, f = m.sender(g, b); f != nil {
+		return nil, false, f
+	}
+	var old profile
+	if mb != nil {
+		old = mb.profile
+	}
+	p := old
+	p.instance, p.rack, p.clientID, p.clientHost = cmp.Or(b.instance, p.instance), cmp.Or(b.rack, p.rack), b.caller.ClientID, b.caller.ClientHost
+	b.update(&p)
+	if mb != nil && mb.id == b.member && reflect.DeepEqual(p, old) {
+		return mb, false, nil
+	}
+	record := g.profileRecord(b.member, p)
+	if !m.fits(record) {
+		return nil, false, tooLarge("subscription of the member")
+	}
+	m.epochGroups[g.id] = g
+	if mb != nil && mb.id != b.member {
+		m.handOver(g, mb, b.member, record)
+	} else {
+		m.write(record)
+	}
+	if mb == nil {
+		m.logger.Info("member joined the group", "group", g.id, "type", g.kind.String(), "member", b.member, "client_id", p.clientID, "members", len(g.members))
+	}
+	return g.members[b.member], mb == nil || p.assignsUnlike(&old), nil
+}
+
+// assignsUnlike reports whether two profiles differ in what assignors look at.
+func (p *profile) assignsUnlike(q *profile) bool {
+	return !slices.Equal(p.topics, q.topics) || p.regex != q.regex || orEmpty(p.assignor) != orEmpty(q.assignor) ||
+		p.process != q.process || !slices.Equal(p.tags, q.tags)
+}
+
+// handOver gives the tasks of a static member to its successor.
+func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile records.Record) {
+	target, c := g.target[old.id], current{assigned: old.assigned}
+	m.eraseMember(g, old)
+	m.write(profile)
+	m.write(g.targetRecord(id, target))
+	m.write(g.currentRecord(id, c))
+}
+
+// advance takes the three steps of epochGroup as far as it can for one member. It reports whether the member's tasks have changed.
+func (m *Machine) advance(g *epochGroup, mb *epochMember, b *beat, changed bool) bool {
+	m.updateEpoch(g, changed)
+	m.updateTarget(g, mb)
+	before := mb.assigned
+	m.reconcile(g, mb, b.owned, changed)
+	m.renewSession(g, mb)
+	return !slices.Equal(before, mb.assigned)
+}
+
+// nextHeartbeat returns the interval until a member's next heartbeat. A partition moves in up to three heartbeats, so the interval is
+// short while the group changes. Each member returns to the long one at another time. So their heartbeats are spread evenly, and one of
+// them is always due soon when a partition becomes free.
+func (m *Machine) nextHeartbeat(g *epochGroup, mb *epochMember) int32 {
+	interval := m.limits(g).HeartbeatIntervalMs
+	if short := m.cluster.RebalanceHeartbeatMs; short > 0 && short < interval {
+		calmMs := g.soft.movedMs + 2*int64(short) + int64(crc32.ChecksumIEEE([]byte(mb.id))%uint32(interval))
+		if mb.state != settled || mb.epoch != g.epoch || m.now < calmMs {
+			interval = short
+		}
+	}
+	mb.dueMs = m.now + int64(interval)
+	return interval
+}

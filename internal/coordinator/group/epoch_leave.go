@@ -1,0 +1,91 @@
+package group
+
+import (
+	"gregor/internal/coordinator/records"
+)
+
+// renewSession removes a member unless it is heard of within its session timeout.
+func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
+	timeoutMs := m.limits(g).SessionTimeoutMs
+	if mb.classic != nil {
+		timeoutMs = mb.classic.SessionTimeoutMs
+	}
+	if mb.session.fire == nil {
+		mb.session.fire = func() { m.remove(g, "it sent no heartbeat within its session timeout", mb) }
+	}
+	m.timers.schedule(&mb.session, m.now+int64(timeoutMs), nil)
+}
+
+// expectRevocation removes a member that does not give up its tasks within its rebalance timeout.
+func (m *Machine) expectRevocation(g *epochGroup, mb *epochMember) {
+	m.timers.cancel(&mb.deadline)
+	if mb.state == unrevoked {
+		m.setDeadline(g, mb, "it did not give up its partitions within its rebalance timeout")
+	}
+}
+
+func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
+	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.remove(g, reason, mb) })
+}
+
+// depart handles a heartbeat with a negative epoch.
+func (m *Machine) depart(g *epochGroup, b *beat) *failure {
+	mb, f := g.identify(b.member, b.instance)
+	switch {
+	case f != nil:
+		return f
+	case b.epoch == awayEpoch:
+		m.write(g.currentRecord(mb.id, current{epoch: awayEpoch, previousEpoch: mb.previousEpoch, assigned: mb.assigned}))
+		m.expectRevocation(g, mb)
+	default:
+		m.remove(g, "it asked to", mb)
+	}
+	return nil
+}
+
+// remove takes members out of their group. The others get the tasks with their next heartbeats.
+func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) {
+	for _, mb := range members {
+		m.eraseMember(g, mb)
+		m.logger.Info("member left the group", "group", g.id, "member", mb.id, "reason", reason)
+	}
+	if m.downgrade(g) {
+		return
+	}
+	m.dropUnusedRegexes(g)
+	m.updateEpoch(g, true)
+	if len(g.members) == 0 {
+		m.write(g.targetEpochRecord(g.epoch, 0))
+		g.soft.shutdownBy = ""
+	}
+}
+
+// eraseMember deletes the records of a member. Kafka does not load them in another order.
+func (m *Machine) eraseMember(g *epochGroup, mb *epochMember) {
+	m.timers.cancel(&mb.session)
+	m.timers.cancel(&mb.deadline)
+	if mb.endpoint != nil {
+		g.soft.endpointsEpoch++
+	}
+	m.erase(g.currentRecord(mb.id, current{}))
+	m.erase(g.targetRecord(mb.id, nil))
+	m.erase(g.profileRecord(mb.id, profile{}))
+}
+
+// eraseGroup deletes all records of a group but its offsets.
+func (m *Machine) eraseGroup(g *epochGroup) {
+	for _, mb := range g.sorted() {
+		m.eraseMember(g, mb)
+	}
+	m.erase(g.targetEpochRecord(0, 0))
+	switch g.kind {
+	case Consumer:
+		m.dropUnusedRegexes(g)
+		m.erase(&records.ConsumerOldTopics{Group: g.id})
+	case Share:
+		m.erase(&records.ShareTopics{Group: g.id})
+	case Streams:
+		m.erase(&records.StreamsTopology{Group: g.id})
+	}
+	m.erase(g.epochRecord(0, 0, nil))
+}

@@ -1,0 +1,155 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+// Each kind of group has its own record types for the same five things. These functions choose among them.
+
+// firstStreamsState is the stored number of the state settled in streams groups. The others count from 0.
+const firstStreamsState = 1
+
+func (g *epochGroup) epochRecord(epoch int32, hash int64, configs []records.KeyValue) records.Record {
+	switch g.kind {
+	case Consumer:
+		return &records.ConsumerGroup{Group: g.id, Epoch: epoch, TopicsHash: hash}
+	case Share:
+		return &records.ShareGroup{Group: g.id, Epoch: epoch, TopicsHash: hash}
+	}
+	r := &records.StreamsGroup{
+		Group: g.id, Epoch: epoch, TopicsHash: hash, AssignmentConfigs: configs,
+		ValidatedTopologyEpoch: -1, StoredDescriptionEpoch: -1, FailedDescriptionEpoch: -1,
+	}
+	if isReady(g.soft.plan) {
+		r.ValidatedTopologyEpoch = g.topology.Epoch
+	}
+	return r
+}
+
+func (g *epochGroup) profileRecord(member string, p profile) records.Record {
+	switch g.kind {
+	case Consumer:
+		return &records.ConsumerMember{
+			Group: g.id, Member: member, InstanceID: p.instance, Rack: p.rack, ClientID: p.clientID, ClientHost: p.clientHost,
+			Topics: p.topics, Regex: &p.regex, RebalanceTimeoutMs: p.rebalanceTimeoutMs, Assignor: p.assignor, Classic: p.classic,
+		}
+	case Share:
+		return &records.ShareMember{Group: g.id, Member: member, Rack: p.rack, ClientID: p.clientID, ClientHost: p.clientHost, Topics: p.topics}
+	}
+	return &records.StreamsMember{
+		Group: g.id, Member: member, InstanceID: p.instance, Rack: p.rack, ClientID: p.clientID, ClientHost: p.clientHost,
+		RebalanceTimeoutMs: p.rebalanceTimeoutMs, TopologyEpoch: p.topologyEpoch, ProcessID: p.process, Endpoint: p.endpoint, Tags: p.tags,
+	}
+}
+
+func (g *epochGroup) targetEpochRecord(epoch int32, now int64) records.Record {
+	switch g.kind {
+	case Consumer:
+		return &records.ConsumerTargetEpoch{Group: g.id, Epoch: epoch, TimestampMs: now}
+	case Share:
+		return &records.ShareTargetEpoch{Group: g.id, Epoch: epoch, TimestampMs: now}
+	}
+	return &records.StreamsTargetEpoch{Group: g.id, Epoch: epoch, TimestampMs: now}
+}
+
+func (g *epochGroup) targetRecord(member string, ts assign.Tasks) records.Record {
+	var c current
+	switch g.kind {
+	case Consumer:
+		return &records.ConsumerTarget{Group: g.id, Member: member, Topics: c.partitions(ts)}
+	case Share:
+		return &records.ShareTarget{Group: g.id, Member: member, Topics: c.partitions(ts)}
+	}
+	return &records.StreamsTarget{Group: g.id, Member: member, Active: c.tasks(ts, assign.Active), Standby: c.tasks(ts, assign.Standby), Warmup: c.tasks(ts, assign.Warmup)}
+}
+
+func (g *epochGroup) currentRecord(member string, c current) records.Record {
+	switch g.kind {
+	case Consumer:
+		return &records.ConsumerCurrent{
+			Group: g.id, Member: member, Epoch: c.epoch, PreviousEpoch: c.previousEpoch, State: int8(c.state),
+			Assigned: c.partitions(c.assigned), Revoking: c.partitions(c.revoking),
+		}
+	case Share:
+		return &records.ShareCurrent{Group: g.id, Member: member, Epoch: c.epoch, PreviousEpoch: c.previousEpoch, Assigned: c.partitions(c.assigned)}
+	}
+	return &records.StreamsCurrent{
+		Group: g.id, Member: member, Epoch: c.epoch, PreviousEpoch: c.previousEpoch, State: int8(c.state) + firstStreamsState,
+		Active: c.tasks(c.assigned, assign.Active), RevokingActive: c.tasks(c.revoking, assign.Active),
+		Standby: c.tasks(c.assigned, assign.Standby), RevokingStandby: c.tasks(c.revoking, assign.Standby),
+		Warmup: c.tasks(c.assigned, assign.Warmup), RevokingWarmup: c.tasks(c.revoking, assign.Warmup),
+	}
+}
+
+// tasks returns the tasks of one role for a record. If c has epochs of tasks, a task without one is new: it gets c's epoch.
+func (c *current) tasks(ts assign.Tasks, role assign.Role) (out []records.Tasks) {
+	for set, partitions := range ts.Sets(role) {
+		r := records.Tasks{Subtopology: set, Partitions: partitions}
+		if c.since != nil && role == assign.Active {
+			r.Epochs = convert(partitions, func(p int32) int32 {
+				if epoch, known := c.since[assign.Task{Set: set, Partition: p}]; known {
+					return epoch
+				}
+				return max(c.epoch, 0)
+			})
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+func (c *current) partitions(ts assign.Tasks) []records.Partitions {
+	return convert(c.tasks(ts, assign.Active), func(r records.Tasks) records.Partitions {
+		return records.Partitions{TopicID: topicID(r.Subtopology), Partitions: r.Partitions, Epochs: r.Epochs}
+	})
+}
+
+// readTasks is the reverse of tasks, with one list for each role. It fills c.since, unless that is nil.
+func (c *current) readTasks(byRole ...[]records.Tasks) (ts assign.Tasks) {
+	for role, list := range byRole {
+		for _, r := range list {
+			ts = ts.Add(r.Subtopology, assign.Role(role), r.Partitions)
+			if c.since == nil || assign.Role(role) != assign.Active {
+				continue
+			}
+			for i, p := range r.Partitions {
+				epoch := max(c.epoch, 0) // Kafka before 4.2 stored no epochs
+				if i < len(r.Epochs) {
+					epoch = r.Epochs[i]
+				}
+				c.since[assign.Task{Set: r.Subtopology, Partition: p}] = epoch
+			}
+		}
+	}
+	return ts.Sorted()
+}
+
+func (c *current) readPartitions(list []records.Partitions) assign.Tasks {
+	return c.readTasks(convert(list, func(r records.Partitions) records.Tasks {
+		return records.Tasks{Subtopology: setOf(r.TopicID), Partitions: r.Partitions, Epochs: r.Epochs}
+	}))
+}
+
+// fits reports whether a record can be written. One that cannot would make the whole partition load again.
+func (m *Machine) fits(r records.Record) bool {
+	encoded := records.Encode(r)
+	return len(encoded.Key)+len(encoded.Value) <= m.maxRecordBytes()
+}
+
+// tooLarge refuses what does not fit.
+func tooLarge(what string) *failure {
+	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.", what, Topic)
+}
+
+// divideIfLarge lets the records of a decision go into several batches if they do not fit into one: the assignment of a very large group.
+// Epochs are written after what they cover, so a coordinator that finds only the first batches decides the rest again.
+func (m *Machine) divideIfLarge() {
+	size := 0
+	for i := range m.out.Records {
+		size += len(m.out.Records[i].Key) + len(m.out.Records[i].Value) + 32
+	}
+	m.out.Divisible = m.out.Divisible || size > m.maxRecordBytes()
+}

@@ -1,0 +1,34 @@
+package group
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/records"
+)
+
+// failure is an error with the text for the client. Where Kafka has a text, it is Kafka's.
+type failure struct {
+	err  *kerr.Error
+	text *string
+}
+
+func fail(err *kerr.Error, format string, args ...any) *failure {
+	text := fmt.Sprintf(format, args...)
+	if len(text) > records.MaxKeyString { // Java clients refuse longer strings
+		text = strings.ToValidUTF8(text[:records.MaxKeyString], "")
+	}
+	return &failure{err, &text}
+}
+
+func invalid(text string) *failure { return fail(kerr.InvalidRequest, "%s", text) }
+
+// fields returns the error code and message of a response.
+func (f *failure) fields() (int16, *string) {
+	if f == nil {
+		return 0, nil
+	}
+	return f.err.Code, f.text
+}

@@ -1,0 +1,56 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+// Classic consumers send their subscriptions, and get their assignments, as bytes inside the requests.
+
+// newestEmbedded is the newest known version of those bytes. Later versions only append fields.
+const newestEmbedded = 3
+
+// parseSubscription reads the subscription of a member's first protocol. All its protocols have the same topics.
+func parseSubscription(protocols []protocol) (s kmsg.ConsumerMemberMetadata, ok bool) {
+	ok = len(protocols) > 0 && s.ReadFrom(protocols[0].metadata) == nil && s.Version >= 0
+	return s, ok
+}
+
+func parseAssignment(b []byte) (a kmsg.ConsumerMemberAssignment, ok bool) {
+	ok = len(b) == 0 || a.ReadFrom(b) == nil
+	return a, ok
+}
+
+func (p *profile) setClassic(s kmsg.ConsumerMemberMetadata, protocols []protocol, sessionTimeoutMs, rebalanceTimeoutMs int32) {
+	p.topics, p.regex, p.assignor, p.rebalanceTimeoutMs = sortedSet(s.Topics), "", nil, rebalanceTimeoutMs
+	if orEmpty(s.Rack) != "" {
+		p.rack = s.Rack
+	}
+	p.classic = &records.ClassicMember{SessionTimeoutMs: sessionTimeoutMs, Protocols: convert(protocols, func(p protocol) records.ClassicProtocol {
+		return records.ClassicProtocol{Name: p.name, Metadata: p.metadata}
+	})}
+}
+
+func protocolsOf(c *records.ClassicMember) []protocol {
+	return convert(c.Protocols, func(p records.ClassicProtocol) protocol { return protocol{p.Name, p.Metadata} })
+}
+
+// addByName adds partitions of a topic, if it exists.
+func (m *Machine) addByName(ts assign.Tasks, topic string, partitions []int32) assign.Tasks {
+	if t := m.cluster.Topics.Topic(topic); t != nil {
+		return ts.Add(setOf(t.ID), assign.Active, partitions)
+	}
+	return ts
+}
+
+// classicAssignment encodes partitions in the version that the member speaks.
+func (m *Machine) classicAssignment(mb *epochMember, ts assign.Tasks) []byte {
+	s, _ := parseSubscription(protocolsOf(mb.classic))
+	a := kmsg.ConsumerMemberAssignment{Version: min(s.Version, newestEmbedded)}
+	for _, t := range m.named(ts) {
+		a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	return a.AppendTo(nil)
+}

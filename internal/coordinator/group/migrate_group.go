@@ -1,0 +1,122 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/records"
+)
+
+// A group changes between the classic and the consumer protocol while it runs. It becomes a consumer group when the first member with
+// that protocol joins, and a classic group when the last one leaves. The offsets stay where they are.
+
+// dissolve ends a classic group. Members that wait are told to join again.
+func (m *Machine) dissolve(g *group) {
+	for _, mb := range g.live.order {
+		m.failJoin(g, mb, mb.id, kerr.RebalanceInProgress)
+		m.failSync(mb, kerr.RebalanceInProgress)
+		m.timers.cancel(&mb.heartbeat)
+	}
+	for id := range g.live.invited {
+		m.uninvite(g, id)
+	}
+	m.timers.cancel(&g.live.joinTimer)
+	m.timers.cancel(&g.live.syncTimer)
+	m.out.Append(groupTombstone(g.id))
+}
+
+// upgrade turns a classic group with members into a consumer group. Its generation becomes the epoch.
+func (m *Machine) upgrade(old *group) (*epochGroup, *failure) {
+	refuse := func(why string) (*epochGroup, *failure) {
+		return nil, fail(kerr.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because %s.", old.id, why)
+	}
+	g, l := newEpochGroup(old.id, Consumer), old.live
+	switch {
+	case !m.cluster.Upgrade:
+		return refuse("online upgrade is disabled")
+	case !l.usesConsumerProtocol():
+		return refuse("the group does not use the consumer embedded protocol")
+	case len(l.members) > m.limits(g).MaxSize:
+		return refuse("the group size exceeds the consumer group maximum size")
+	}
+	all := []records.Record{g.epochRecord(l.generation, 0, nil)}
+	for _, mb := range l.order {
+		subscription, ok := parseSubscription(mb.protocols)
+		assignment, okAssignment := parseAssignment(old.lastAssignment(mb))
+		p := profile{instance: mb.instanceID, clientID: mb.clientID, clientHost: mb.clientHost}
+		p.setClassic(subscription, mb.protocols, mb.sessionTimeoutMs, mb.rebalanceTimeoutMs)
+		switch {
+		case !ok || !okAssignment || !m.fits(g.profileRecord(mb.id, p)):
+			return refuse("the embedded consumer protocol is malformed")
+		case len(assignment.UserData) > 0:
+			return refuse("an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade")
+		}
+		c := current{epoch: l.generation, previousEpoch: l.generation}
+		for _, t := range assignment.Topics {
+			c.assigned = m.addByName(c.assigned, t.Topic, t.Partitions)
+		}
+		c.assigned = m.storable(g, &epochMember{id: mb.id}, c.assigned.Sorted())
+		all = append(all, g.profileRecord(mb.id, p), g.targetRecord(mb.id, c.assigned), g.currentRecord(mb.id, c))
+	}
+	m.dissolve(old)
+	m.epochGroups[g.id] = g
+	for _, r := range append(all, g.targetEpochRecord(l.generation, 0)) {
+		m.write(r)
+	}
+	for _, mb := range g.sorted() {
+		m.renewSession(g, mb)
+	}
+	m.logger.Info("classic group became a consumer group", "group", g.id, "members", len(g.members))
+	return g, nil
+}
+
+// lastAssignment returns what a member was last given. A rebalance that is interrupted clears the member's own field, but a cooperative
+// consumer still reads those partitions.
+func (g *group) lastAssignment(mb *member) []byte {
+	if len(mb.assignment) == 0 && g.stored != nil {
+		if i := slices.IndexFunc(g.stored.members, func(s storedMember) bool { return s.id == mb.id }); i >= 0 {
+			return g.stored.members[i].assignment
+		}
+	}
+	return mb.assignment
+}
+
+// downgrade turns a consumer group into a classic group if it has only classic members, and reports whether it did. They rebalance then.
+func (m *Machine) downgrade(g *epochGroup) bool {
+	if !m.cluster.Downgrade || len(g.members) == 0 || len(g.members) > m.config().MaxSize {
+		return false
+	}
+	for _, mb := range g.members {
+		if mb.classic == nil || len(mb.classic.Protocols) == 0 {
+			return false
+		}
+	}
+	l := newLive(m.now)
+	l.state, l.generation, l.protocolType = Stable, g.epoch, consumerProtocolType
+	for _, mb := range g.sorted() {
+		l.add(&member{
+			id: mb.id, instanceID: mb.instance, clientID: mb.clientID, clientHost: mb.clientHost,
+			rebalanceTimeoutMs: mb.rebalanceTimeoutMs, sessionTimeoutMs: mb.classic.SessionTimeoutMs,
+			protocols: protocolsOf(mb.classic), assignment: m.classicAssignment(mb, slices.Concat(mb.assigned, mb.revoking).Sorted()),
+		})
+	}
+	l.protocol = new(l.selectProtocol())
+	l.topics = l.subscribedTopics()
+	record := groupRecord(g.id, l)
+	if len(record.Key)+len(record.Value) > m.maxRecordBytes() {
+		return false
+	}
+	m.eraseGroup(g)
+	m.out.Append(record)
+	classic := m.groups[g.id]
+	if classic == nil {
+		classic = m.create(g.id)
+	}
+	classic.live = l
+	for _, mb := range l.order {
+		m.expectHeartbeat(classic, mb, int64(mb.sessionTimeoutMs))
+	}
+	m.prepareRebalance(classic, "its last member with the consumer protocol left, so it is a classic group again")
+	return true
+}

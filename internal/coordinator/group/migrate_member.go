@@ -1,0 +1,135 @@
+package group
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/group/assign"
+)
+
+// A classic member of a consumer group rebalances alone. Its Heartbeat tells it to join when it has a step to take. JoinGroup takes the
+// step, and SyncGroup returns the result. Its generation is its member epoch, and it is never the leader.
+
+// joinAsClassic handles JoinGroup in a consumer group with members.
+func (m *Machine) joinAsClassic(g *epochGroup, j *joining) {
+	req, id := j.req, cmp.Or(j.req.MemberID, j.newID)
+	subscription, ok := parseSubscription(j.protocols)
+	switch {
+	case !ok || req.ProtocolType != consumerProtocolType || !g.supports(j.protocols), !m.cluster.Upgrade && !m.cluster.Downgrade && g.members[id] == nil:
+		m.refuseJoin(j.token, "", kerr.InconsistentGroupProtocol)
+		return
+	case req.MemberID == "" && req.InstanceID == nil && j.caller.Version >= memberIDRequiredFrom:
+		m.refuseJoin(j.token, id, kerr.MemberIDRequired)
+		return
+	case req.MemberID != "" && req.InstanceID != nil:
+		if _, f := g.identify(id, req.InstanceID); f != nil {
+			m.refuseJoin(j.token, "", f.err)
+			return
+		}
+	}
+	b := &beat{caller: j.caller, group: g.id, member: id, instance: req.InstanceID, owned: assign.Tasks{}, classic: true, update: func(p *profile) {
+		p.setClassic(subscription, j.protocols, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis)
+	}}
+	for _, t := range subscription.OwnedPartitions {
+		b.owned = m.addByName(b.owned, t.Topic, t.Partitions)
+	}
+	b.owned = b.owned.Sorted()
+	mb, changed, f := m.enter(g, b)
+	if f != nil {
+		m.refuseJoin(j.token, "", f.err)
+		return
+	}
+	m.dropUnusedRegexes(g)
+	m.advance(g, mb, b, changed)
+	m.setDeadline(g, mb, "it did not ask for its assignment within its rebalance timeout")
+	r := kmsg.NewPtrJoinGroupResponse()
+	r.MemberID, r.Generation, r.ProtocolType, r.Protocol = id, mb.epoch, new(consumerProtocolType), &j.protocols[0].name
+	m.downgrade(g) // a static member may have replaced the last one with the consumer protocol
+	m.out.Reply(j.token, r)
+}
+
+// supports reports whether one of the protocols is common to all classic members, so that the group can become classic again.
+func (g *epochGroup) supports(protocols []protocol) bool {
+	offered, classic := counts{}, 0
+	for _, mb := range g.members {
+		if mb.classic != nil {
+			classic++
+			for _, p := range mb.classic.Protocols {
+				offered.add(1, p.Name)
+			}
+		}
+	}
+	return slices.ContainsFunc(protocols, func(p protocol) bool { return offered[p.name] >= classic })
+}
+
+func (g *epochGroup) classicMember(id string, instance *string, generation int32) (*epochMember, *kerr.Error) {
+	switch mb, f := g.identify(id, instance); {
+	case f != nil:
+		return nil, f.err
+	case mb.classic == nil || len(mb.classic.Protocols) == 0:
+		return nil, kerr.UnknownMemberID
+	case mb.epoch != generation:
+		return nil, kerr.IllegalGeneration
+	default:
+		return mb, nil
+	}
+}
+
+func (m *Machine) syncAsClassic(g *epochGroup, t coordinator.Token, req *kmsg.SyncGroupRequest) {
+	switch mb, err := g.classicMember(req.MemberID, req.InstanceID, req.Generation); {
+	case err != nil:
+		m.refuseSync(t, err)
+	case differ(req.ProtocolType, new(consumerProtocolType)), differ(req.Protocol, &mb.classic.Protocols[0].Name):
+		m.refuseSync(t, kerr.InconsistentGroupProtocol)
+	case mb.epoch < g.targetEpoch && mb.state != unrevoked:
+		m.refuseSync(t, kerr.RebalanceInProgress)
+	default:
+		m.timers.cancel(&mb.deadline)
+		m.renewSession(g, mb)
+		r := kmsg.NewPtrSyncGroupResponse()
+		r.ProtocolType, r.Protocol, r.MemberAssignment = req.ProtocolType, req.Protocol, m.classicAssignment(mb, mb.assigned)
+		m.out.Reply(t, r)
+	}
+}
+
+func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) *kerr.Error {
+	mb, err := g.classicMember(req.MemberID, req.InstanceID, req.Generation)
+	if err != nil {
+		return err
+	}
+	m.renewSession(g, mb)
+	m.updateEpoch(g, false) // no leader watches the topics
+	waits := mb.state == unreleased && slices.ContainsFunc(g.target[mb.id], func(t assign.Task) bool { return !g.isFree(t, mb) })
+	if mb.epoch >= g.epoch && (mb.state == settled || waits) {
+		return nil
+	}
+	if !mb.deadline.set() {
+		m.setDeadline(g, mb, "it did not join within its rebalance timeout")
+	}
+	return kerr.RebalanceInProgress
+}
+
+// leaveAsClassic handles LeaveGroup. Administrators use it for members of either protocol.
+func (m *Machine) leaveAsClassic(g *epochGroup, req *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
+	r := kmsg.NewPtrLeaveGroupResponse()
+	var leaving []*epochMember
+	for _, who := range req.Members {
+		rm := kmsg.LeaveGroupResponseMember{MemberID: who.MemberID, InstanceID: who.InstanceID}
+		if static := g.static[orEmpty(who.InstanceID)]; static != nil && who.MemberID == "" {
+			who.MemberID = static.id
+		}
+		mb, f := g.identify(who.MemberID, who.InstanceID)
+		if rm.ErrorCode, _ = f.fields(); f == nil && !slices.Contains(leaving, mb) {
+			leaving = append(leaving, mb)
+		}
+		r.Members = append(r.Members, rm)
+	}
+	if leaving != nil {
+		m.remove(g, "LeaveGroup named it", leaving...)
+	}
+	return r
+}

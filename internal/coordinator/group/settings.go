@@ -1,0 +1,75 @@
+package group
+
+import (
+	"cmp"
+	"iter"
+
+	"gregor/internal/metadata"
+)
+
+// Kind is a type of group whose assignment the coordinator computes.
+type Kind int8
+
+// The kinds.
+const (
+	Consumer Kind = iota // KIP-848
+	Share                // KIP-932
+	Streams              // KIP-1071
+)
+
+func (k Kind) String() string { return [...]string{"consumer", "share", "streams"}[k] }
+
+// Cluster is what consumer, share and streams groups depend on. It is immutable.
+type Cluster struct {
+	Topics Topics
+	// TopicsVersion changes when a topic is created, deleted or gets partitions, and when ACLs change. It is not 0.
+	TopicsVersion int64
+
+	Enabled              [3]bool  // by Kind: the cluster has the feature, and the broker the protocol
+	Assignors            []string // group.consumer.assignors; the first is the default
+	Upgrade, Downgrade   bool     // group.consumer.migration.policy
+	RegexRefreshMs       int64    // group.consumer.regex.refresh.interval.ms
+	RebalanceHeartbeatMs int32    // group.rebalance.heartbeat.interval.ms
+	InitializeRetryMs    int64    // group.share.initialize.retry.interval.ms
+	Descriptions         bool     // group.streams.topology.description.plugin.class is set
+
+	Defaults *Settings
+	ByGroup  map[string]*Settings // groups with settings of their own
+}
+
+// Topics is the part of a [metadata.Image] that groups read.
+type Topics interface {
+	Topic(name string) *metadata.Topic
+	TopicByID(id metadata.UUID) *metadata.Topic
+	Topics() iter.Seq[*metadata.Topic]
+}
+
+// Settings are the settings of one group.
+type Settings struct {
+	Of [3]Limits // by Kind
+
+	InitialDelayMs       int64    // streams.initial.rebalance.delay.ms
+	Standbys             int      // streams.num.standby.replicas
+	Warmups              int      // streams.num.warmup.replicas
+	RecoveryLag          int64    // streams.acceptable.recovery.lag
+	TaskOffsetIntervalMs int32    // streams.task.offset.interval.ms
+	RackTags             []string // streams.rack.aware.assignment.tags
+}
+
+// Limits are the settings that each kind has.
+type Limits struct {
+	SessionTimeoutMs, HeartbeatIntervalMs, AssignmentIntervalMs int32
+	MaxSize                                                     int
+}
+
+func (c *Cluster) settings(group string) *Settings { return cmp.Or(c.ByGroup[group], c.Defaults) }
+
+// partitions returns 0 for a topic that does not exist.
+func (c *Cluster) partitions(topic string) int32 {
+	if t := c.Topics.Topic(topic); t != nil {
+		return int32(len(t.Partitions))
+	}
+	return 0
+}
+
+func (m *Machine) limits(g *epochGroup) Limits { return m.cluster.settings(g.id).Of[g.kind] }

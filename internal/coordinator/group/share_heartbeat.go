@@ -1,0 +1,50 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+)
+
+// shareHeartbeat handles ShareGroupHeartbeat. Members share partitions, so each gets its target at once.
+func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest, r *kmsg.ShareGroupHeartbeatResponse, work *Work) *failure {
+	b := &beat{kind: Share, caller: c, group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, rack: req.RackID, update: func(p *profile) {
+		if req.SubscribedTopicNames != nil {
+			p.topics = sortedSet(req.SubscribedTopicNames)
+		}
+	}}
+	if f := b.check(); f != nil {
+		return f
+	}
+	if b.epoch == joinEpoch && len(req.SubscribedTopicNames) == 0 {
+		return invalid("SubscribedTopicNames must be set in first request.")
+	}
+	g, f := m.groupFor(b)
+	if f != nil {
+		return f
+	}
+	if b.epoch < 0 {
+		if f = m.depart(g, b); f == nil {
+			r.MemberID, r.MemberEpoch = &b.member, b.epoch
+		}
+		return f
+	}
+	mb, changed, f := m.enter(g, b)
+	if f != nil {
+		return f
+	}
+	topicsChanged := g.soft.checked != m.cluster.TopicsVersion
+	moved := m.advance(g, mb, b, changed)
+	if topicsChanged || len(g.shared.Initializing)+len(g.shared.Deleting) > 0 {
+		*work = m.prepareState(g)
+	}
+
+	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = &b.member, mb.epoch, m.nextHeartbeat(g, mb)
+	if moved || req.SubscribedTopicNames != nil {
+		r.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{}
+		for set, partitions := range mb.assigned.Sets(assign.Active) {
+			r.Assignment.TopicPartitions = append(r.Assignment.TopicPartitions, kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: topicID(set), Partitions: partitions})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package group
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/group/topology"
+	"gregor/internal/coordinator/records"
+)
+
+// streamsHeartbeat handles StreamsGroupHeartbeat.
+func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse, work *Work) *failure {
+	b := streamsBeat(c, req)
+	if f := cmp.Or(b.check(), checkStreams(req)); f != nil {
+		return f
+	}
+	g, f := m.groupFor(b)
+	if f != nil {
+		return f
+	}
+	if b.epoch < 0 {
+		if f = m.depart(g, b); f == nil {
+			r.MemberID, r.MemberEpoch = b.member, b.epoch
+			g.askShutdown(req)
+		}
+		return f
+	}
+	newTopology, f := m.acceptTopology(g, req.Topology)
+	if f = cmp.Or(f, g.checkTasks(b.owned)); f != nil {
+		return f
+	}
+	first, settings := len(g.members) == 0, m.cluster.settings(g.id)
+	mb, changed, f := m.enter(g, b)
+	if f != nil {
+		return f
+	}
+	if newTopology != nil {
+		m.write(newTopology)
+	}
+	if first {
+		g.soft.delayUntilMs = m.now + settings.InitialDelayMs
+	}
+	g.askShutdown(req)
+	m.noteProgress(mb, c, req)
+	moved := m.advance(g, mb, b, changed || m.hasWarmedUp(g, mb)) || b.epoch == joinEpoch
+	*work = m.missingTopics(g)
+
+	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = mb.id, mb.epoch, m.nextHeartbeat(g, mb)
+	r.TaskOffsetIntervalMillis, r.AcceptableRecoveryLag = settings.TaskOffsetIntervalMs, settings.RecoveryLag
+	r.Status = append(r.Status, m.statuses(g, mb, c)...)
+	r.TopologyDescriptionRequired = c.Version >= 1 && m.wantsDescription(g, mb)
+	// A member that reports other tasks than it was given may have missed a response.
+	if moved || b.owned != nil && !slices.Equal(b.owned, mb.assigned) {
+		a := streamsAssignment(mb.assigned)
+		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = a.ActiveTasks, a.StandbyTasks, a.WarmupTasks
+	}
+	if moved && mb.endpoint != nil {
+		g.soft.endpointsEpoch++
+	}
+	if r.EndpointInformationEpoch = g.soft.endpointsEpoch; req.EndpointInformationEpoch != r.EndpointInformationEpoch || !mb.progress.knowsEndpoints {
+		r.PartitionsByUserEndpoint, mb.progress.knowsEndpoints = m.endpoints(g), true
+	}
+	return nil
+}
+
+func streamsBeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *beat {
+	b := &beat{kind: Streams, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
+	if req.ActiveTasks != nil {
+		b.owned = assign.Tasks{}
+		for role, list := range [][]kmsg.TaskIDs{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
+			for _, t := range list {
+				b.owned = b.owned.Add(t.SubtopologyID, assign.Role(role), t.Partitions)
+			}
+		}
+		b.owned = b.owned.Sorted()
+	}
+	b.update = func(p *profile) {
+		p.process = cmp.Or(orEmpty(req.ProcessID), p.process)
+		if req.RebalanceTimeoutMillis != -1 {
+			p.rebalanceTimeoutMs = req.RebalanceTimeoutMillis
+		}
+		if req.Topology != nil {
+			p.topologyEpoch, p.endpoint = req.Topology.Epoch, nil
+		}
+		if e := req.UserEndpoint; e != nil {
+			p.endpoint = &records.Endpoint{Host: e.Host, Port: e.Port}
+		}
+		if req.ClientTags != nil {
+			p.tags = sortedPairs(convert(req.ClientTags, func(t kmsg.StreamsGroupHeartbeatRequestClientTag) records.KeyValue {
+				return records.KeyValue{Key: t.Key, Value: t.Value}
+			}))
+		}
+	}
+	return b
+}
+
+func checkStreams(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
+	notEmpty := func(ts []kmsg.TaskIDs) bool { return ts == nil || len(ts) > 0 }
+	switch joins := req.MemberEpoch == joinEpoch; {
+	case joins && req.RebalanceTimeoutMillis == -1:
+		return invalid("RebalanceTimeoutMs must be provided in first request.")
+	case joins && notEmpty(req.ActiveTasks):
+		return invalid("ActiveTasks must be empty when (re-)joining.")
+	case joins && notEmpty(req.StandbyTasks):
+		return invalid("StandbyTasks must be empty when (re-)joining.")
+	case joins && notEmpty(req.WarmupTasks):
+		return invalid("WarmupTasks must be empty when (re-)joining.")
+	case joins && req.Topology == nil:
+		return invalid("Topology must be non-null when (re-)joining.")
+	case (req.ActiveTasks == nil) != (req.StandbyTasks == nil), (req.ActiveTasks == nil) != (req.WarmupTasks == nil):
+		return invalid("If one task-type is non-null, all must be non-null.")
+	case !joins && req.Topology != nil:
+		return invalid("Topology can only be provided when (re-)joining.")
+	}
+	return nil
+}
+
+// askShutdown tells all members to end, until the group is empty.
+func (g *epochGroup) askShutdown(req *kmsg.StreamsGroupHeartbeatRequest) {
+	if req.ShutdownApplication && len(g.members) > 0 {
+		g.soft.shutdownBy = cmp.Or(g.soft.shutdownBy, req.MemberID)
+	}
+}
+
+// statuses returns what keeps a member or its group from working.
+func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg.StreamsGroupHeartbeatResponseStatus) {
+	add := func(code int8, format string, args ...any) {
+		all = append(all, kmsg.StreamsGroupHeartbeatResponseStatus{StatusCode: code, StatusDetail: *fail(nil, format, args...).text})
+	}
+	if mb.topologyEpoch < g.topology.Epoch {
+		add(topology.StaleTopology, "The member's topology epoch %d is behind the group's topology epoch %d.", mb.topologyEpoch, g.topology.Epoch)
+	}
+	if m.now < g.soft.delayUntilMs {
+		add(topology.AssignmentDelayed, "Assignment delayed due to the configured initial rebalance delay.")
+	} else if g.targetEpoch < g.epoch {
+		add(topology.AssignmentDelayed, "Assignment delayed due to the configured assignment interval.")
+	}
+	if p := g.soft.plan.Problem; p != nil && p.Code == topology.MissingInternalTopics && g.soft.creationError != "" {
+		add(p.Code, "%s; Creation failed: %s.", p.Detail, g.soft.creationError)
+	} else if p != nil {
+		add(p.Code, "%s", p.Detail)
+	}
+	if g.soft.shutdownBy != "" {
+		add(topology.Shutdown, "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.", g.soft.shutdownBy)
+	}
+	missing := slices.DeleteFunc(slices.Clone(m.cluster.settings(g.id).RackTags), func(key string) bool { return mb.tag(key) != "" })
+	if len(missing) > 0 && c.Version >= 1 {
+		add(topology.MissingClientTags, "Missing required client tags for rack-aware standby assignment: [%s]. Configure them via 'client.tag.<tagKey>' in your Streams config.", strings.Join(missing, ", "))
+	}
+	return all
+}

@@ -1,0 +1,111 @@
+package group
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/group/topology"
+	"gregor/internal/coordinator/records"
+)
+
+// acceptTopology checks the topology of a member that joins. It returns its record if the group has none yet, or is empty: then a new
+// version of the application may start. A running group does not change its topology.
+func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeatRequestTopology) (*records.StreamsTopology, *failure) {
+	if sent == nil {
+		if g.topology == nil {
+			return nil, fail(kerr.FencedMemberEpoch, "The group has lost its topology. The member must rejoin.")
+		}
+		return nil, nil
+	}
+	t := &records.StreamsTopology{Group: g.id, Epoch: sent.Epoch, Subtopologies: Subtopologies(sent)}
+	for _, s := range t.Subtopologies {
+		if len(s.SourceRegexes) > 0 {
+			return nil, invalid("Regular expressions for source topics are not supported yet.")
+		}
+		for _, c := range s.Changelogs {
+			if c.Partitions != 0 {
+				return nil, fail(kerr.StreamsInvalidTopology, "Changelog topic %s must have an undefined partition count, but it is set to %d.", c.Name, c.Partitions)
+			}
+		}
+	}
+	switch {
+	case !m.fits(t):
+		return nil, tooLarge("topology")
+	case g.topology == nil:
+	case t.Epoch < g.topology.Epoch, bytes.Equal(canonical(*t), canonical(*g.topology)):
+		return nil, nil
+	case len(g.members) > 0:
+		return nil, invalid("Topology updates are not supported yet.")
+	}
+	if _, err := topology.Resolve(t.Subtopologies, m.cluster.partitions); err != nil {
+		return nil, fail(kerr.StreamsInvalidTopology, "%s", err)
+	}
+	return t, nil
+}
+
+// canonical encodes a topology so that the order of its subtopologies does not matter.
+func canonical(t records.StreamsTopology) []byte {
+	t.Subtopologies = slices.SortedFunc(slices.Values(t.Subtopologies), func(a, b records.Subtopology) int { return cmp.Compare(a.ID, b.ID) })
+	return records.Encode(&t).Value
+}
+
+// Subtopologies returns the topology of a request in the form that is stored.
+func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subtopology {
+	internal := func(t kmsg.TopicInfo) records.InternalTopic {
+		configs := convert(t.Configs, func(c kmsg.TopicInfoConfig) records.KeyValue { return records.KeyValue{Key: c.Key, Value: c.Value} })
+		return records.InternalTopic{Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor, Configs: configs}
+	}
+	copartition := func(c kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup) records.Copartition {
+		return records.Copartition{Sources: c.SourceTopics, SourceRegexes: c.SourceTopicRegex, RepartitionSources: c.RepartitionSourceTopics}
+	}
+	return convert(t.Subtopologies, func(s kmsg.StreamsGroupHeartbeatRequestTopologySubtopology) records.Subtopology {
+		return records.Subtopology{
+			ID: s.SubtopologyID, Sources: s.SourceTopics, SourceRegexes: s.SourceTopicRegex, Changelogs: convert(s.StateChangelogTopics, internal),
+			RepartitionSinks: s.RepartitionSinkTopics, RepartitionSources: convert(s.RepartitionSourceTopics, internal), Copartitions: convert(s.CopartitionGroups, copartition),
+		}
+	})
+}
+
+// planOf returns the plan of a group's topology for the current topics, or nil if it has no topology.
+func (m *Machine) planOf(g *epochGroup) *topology.Plan {
+	if g.topology == nil || g.soft.checked == m.cluster.TopicsVersion {
+		return g.soft.plan
+	}
+	plan, err := topology.Resolve(g.topology.Subtopologies, m.cluster.partitions)
+	if err != nil { // it was accepted while its source topics were missing
+		return &topology.Plan{Problem: &topology.Status{Code: topology.IncorrectlyPartitioned, Detail: err.Error()}}
+	}
+	return plan
+}
+
+func isReady(p *topology.Plan) bool { return p != nil && p.Problem == nil }
+
+// checkTasks refuses tasks that the topology does not have.
+func (g *epochGroup) checkTasks(owned assign.Tasks) *failure {
+	if !isReady(g.soft.plan) {
+		return nil
+	}
+	for _, t := range owned {
+		switch n, exists := g.soft.plan.Tasks[t.Set]; {
+		case !exists:
+			return fail(kerr.InvalidRequest, "Subtopology %s does not exist in the topology.", t.Set)
+		case t.Partition < 0 || t.Partition >= n:
+			return fail(kerr.InvalidRequest, "Task %d for subtopology %s is invalid. Number of tasks for this subtopology: %d", t.Partition, t.Set, n)
+		}
+	}
+	return nil
+}
+
+// missingTopics asks for the internal topics that do not exist, unless another heartbeat has just done that.
+func (m *Machine) missingTopics(g *epochGroup) Work {
+	if len(g.soft.plan.Missing) == 0 || m.now < g.soft.retryMs {
+		return Work{}
+	}
+	g.soft.retryMs = m.now + int64(m.limits(g).HeartbeatIntervalMs)
+	return Work{Group: g.id, Create: g.soft.plan.Missing}
+}
