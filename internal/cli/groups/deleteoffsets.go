@@ -17,14 +17,15 @@ import (
 )
 
 func (f *options) runDeleteOffsets(ctx context.Context, c *groupsClient) error {
-	if len(f.group.Values()) > 1 {
-		return tool.Usagef("Found multiple arguments for option group, but you asked for only one. --delete-offsets works on one group at a time.")
-	}
-	group := f.group.Value()
 	partitions, err := c.expandTopics(ctx, f.topic.Values(), false)
 	if err != nil {
 		return err
 	}
+	return c.deleteOffsets(ctx, f.group.Value(), partitions)
+}
+
+// deleteOffsets deletes committed offsets and prints the result. Partition -1 stands for a topic that does not exist.
+func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitions []client.TopicPartition) error {
 	set := kadm.TopicsSet{}
 	for _, tp := range partitions {
 		if tp.Partition >= 0 {

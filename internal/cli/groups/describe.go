@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -10,9 +9,6 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // groupDescription is a group as --describe shows it, whatever protocol it speaks, and its form with --output json.
@@ -35,6 +31,10 @@ type groupCoordinator struct {
 	Port int32  `json:"port"`
 }
 
+func (c groupCoordinator) address() string {
+	return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
+}
+
 type groupMember struct {
 	MemberID   string             `json:"memberId"`
 	InstanceID string             `json:"groupInstanceId,omitempty"`
@@ -43,6 +43,7 @@ type groupMember struct {
 	Epoch      *int32             `json:"epoch,omitempty"`
 	Assignment map[string][]int32 `json:"assignment"`
 	Target     map[string][]int32 `json:"targetAssignment,omitempty"`
+	Upgraded   *bool              `json:"upgraded,omitempty"` // in a group of KIP-848: the member speaks that protocol
 }
 
 func (m groupMember) partitions() int {
@@ -53,7 +54,7 @@ func (m groupMember) partitions() int {
 	return n
 }
 
-func (f *options) runDescribe(ctx context.Context, c *groupsClient) error {
+func (f *consumerTool) runDescribe(ctx context.Context, c *groupsClient) error {
 	names, err := f.chosen(ctx, c)
 	if err != nil {
 		return err
@@ -93,97 +94,6 @@ func (f *options) runDescribe(ctx context.Context, c *groupsClient) error {
 	return nil
 }
 
-// describeGroups asks for groups of the classic protocol, and then for the rest as groups of the newer one.
-func (c *groupsClient) describeGroups(ctx context.Context, names []string) ([]groupDescription, error) {
-	classic, err := c.DescribeGroups(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	groups := make([]groupDescription, 0, len(names))
-	for _, name := range names {
-		g, ok := classic[name]
-		if !ok {
-			return nil, fmt.Errorf("no broker described group %s", name)
-		}
-		if errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" {
-			newer, err := c.describeConsumerGroup(ctx, name)
-			if err != nil {
-				return nil, err
-			}
-			groups = append(groups, newer)
-			continue
-		}
-		if g.Err != nil {
-			return nil, &groupError{g.Err, g.ErrMessage}
-		}
-		groups = append(groups, classicGroup(g))
-	}
-	return groups, nil
-}
-
-func coordinatorOf(b kadm.BrokerDetail) groupCoordinator {
-	return groupCoordinator{b.NodeID, b.Host, b.Port}
-}
-
-func classicGroup(g kadm.DescribedGroup) groupDescription {
-	d := groupDescription{Group: g.Group, Type: "Classic", Protocol: g.ProtocolType, State: g.State, Assignor: g.Protocol, Coordinator: coordinatorOf(g.Coordinator), Members: []groupMember{}}
-	for _, m := range g.Members {
-		member := groupMember{MemberID: m.MemberID, Host: m.ClientHost, ClientID: m.ClientID, Assignment: map[string][]int32{}}
-		if m.InstanceID != nil {
-			member.InstanceID = *m.InstanceID
-		}
-		if assigned, ok := m.Assigned.AsConsumer(); ok {
-			for _, t := range assigned.Topics {
-				member.Assignment[t.Topic] = append(member.Assignment[t.Topic], t.Partitions...)
-			}
-		}
-		d.Members = append(d.Members, member)
-	}
-	return d
-}
-
-// describeConsumerGroup asks for a group of the protocol of KIP-848.
-func (c *groupsClient) describeConsumerGroup(ctx context.Context, name string) (groupDescription, error) {
-	missing := &groupError{kerr.GroupIDNotFound, fmt.Sprintf("Group %s not found.", name)}
-	described, err := c.DescribeConsumerGroups(ctx, name)
-	if err != nil {
-		if tool.TooOld(err) {
-			return groupDescription{}, missing
-		}
-		return groupDescription{}, err
-	}
-	g, ok := described[name]
-	if !ok || errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err != nil && tool.TooOld(g.Err) {
-		return groupDescription{}, missing
-	}
-	if g.Err != nil {
-		return groupDescription{}, &groupError{err: g.Err}
-	}
-	d := groupDescription{
-		Group: name, Type: "Consumer", State: g.State, Assignor: g.AssignorName, Coordinator: coordinatorOf(g.Coordinator),
-		Epoch: &g.Epoch, TargetEpoch: &g.AssignmentEpoch, Members: []groupMember{},
-	}
-	for _, m := range g.Members {
-		member := groupMember{MemberID: m.MemberID, Host: m.ClientHost, ClientID: m.ClientID, Epoch: &m.MemberEpoch, Assignment: lists(m.Assignment), Target: lists(m.TargetAssignment)}
-		if m.InstanceID != nil {
-			member.InstanceID = *m.InstanceID
-		}
-		d.Members = append(d.Members, member)
-	}
-	return d, nil
-}
-
-func lists(set kadm.TopicsSet) map[string][]int32 {
-	out := map[string][]int32{}
-	for topic, partitions := range set {
-		for p := range partitions {
-			out[topic] = append(out[topic], p)
-		}
-		slices.Sort(out[topic])
-	}
-	return out
-}
-
 // escapeNames makes the names that clients chose fit into a table.
 func (g *groupDescription) escapeNames() {
 	g.Group, g.Assignor = tool.Cell(g.Group), tool.Cell(g.Assignor)
@@ -212,35 +122,27 @@ func (g groupDescription) announce(io tool.IO, rows int) bool {
 }
 
 func (g groupDescription) printMembers(io tool.IO, verbose bool) {
-	group, member, instance, host, client := 15, 15, 17, 15, 15
-	hasInstance := false
-	if g.announce(io, len(g.Members)) {
-		for _, m := range g.Members {
-			group, member, instance = max(group, len(g.Group)), max(member, len(m.MemberID)), max(instance, len(m.InstanceID))
-			host, client = max(host, len(m.Host)), max(client, len(m.ClientID))
-			hasInstance = hasInstance || m.InstanceID != ""
-		}
-	}
-	line := func(first, id, instanceID, at, clientID, count string, more ...any) {
-		text := fmt.Sprintf("%-*s %-*s ", group, first, member, id)
-		if hasInstance {
-			text += fmt.Sprintf("%-*s ", instance, instanceID)
-		}
-		text += fmt.Sprintf("%-*s %-*s %-15s ", host, at, client, clientID, count)
-		if verbose {
-			text += fmt.Sprintf("%-15s %-20s %-15s %-20s", more...)
-		}
-		fmt.Fprintln(io.Out, text)
-	}
-	fmt.Fprintln(io.Out)
-	line("GROUP", "CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT")
+	g.announce(io, len(g.Members))
+	var static, upgraded, classic bool
 	for _, m := range g.Members {
-		target, targetEpoch := "-", "-"
-		if m.Target != nil {
-			target, targetEpoch = assignmentText(m.Target), dash(g.TargetEpoch)
+		static = static || m.InstanceID != ""
+		if m.Upgraded != nil {
+			upgraded, classic = upgraded || *m.Upgraded, classic || !*m.Upgraded
 		}
-		line(g.Group, m.MemberID, m.InstanceID, m.Host, m.ClientID, strconv.Itoa(m.partitions()), dash(m.Epoch), assignmentText(m.Assignment), targetEpoch, target)
 	}
+	t := newTable(
+		growing("GROUP", 15), growing("CONSUMER-ID", 15), growing("GROUP-INSTANCE-ID", 17).when(static),
+		growing("HOST", 15), growing("CLIENT-ID", 15), fixed("#PARTITIONS", 15),
+		last("").when(!verbose), // Kafka's short lines end with a space
+		fixed("CURRENT-EPOCH", 15).when(verbose), growing("CURRENT-ASSIGNMENT", 20).when(verbose),
+		fixed("TARGET-EPOCH", 15).when(verbose), growing("TARGET-ASSIGNMENT", 20).when(verbose),
+		last("UPGRADED").when(verbose && upgraded && classic),
+	)
+	for _, m := range g.Members {
+		t.add(g.Group, m.MemberID, m.InstanceID, m.Host, m.ClientID, m.partitions(), "",
+			dash(m.Epoch), assignmentText(m.Assignment), dash(g.TargetEpoch), assignmentText(m.Target), dash(m.Upgraded))
+	}
+	fmt.Fprint(io.Out, "\n", t)
 }
 
 // assignmentText is topic:0,1;other:2.
@@ -261,7 +163,7 @@ func (g groupDescription) printState(io tool.IO, verbose bool) {
 	if !g.announce(io, 1) {
 		return
 	}
-	at := net.JoinHostPort(g.Coordinator.Host, strconv.Itoa(int(g.Coordinator.Port))) + fmt.Sprintf("  (%d)", g.Coordinator.ID)
+	at := fmt.Sprintf("%s  (%d)", g.Coordinator.address(), g.Coordinator.ID)
 	group, width := max(15, len(g.Group)), max(25, len(at))
 	assignor := g.Assignor
 	if assignor == "" {

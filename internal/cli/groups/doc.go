@@ -1,11 +1,32 @@
-// Package groups is kafka-consumer-groups, and kafka-groups.
+// Package groups is kafka-consumer-groups, kafka-share-groups, kafka-streams-groups and kafka-groups.
 //
-//	options.go        the options of kafka-consumer-groups, and which of them go together
+// Shared by the first three:
+//
+//	kind.go           the groups of each tool
+//	options.go        the common options, and which of them go together
+//	groups.go         connects, and runs the chosen action
+//	coordinator.go    a request to a group's coordinator
 //	list.go           --list
-//	describe.go       --describe: members and state
-//	lag.go            --describe: offsets and lag
 //	reset.go          --reset-offsets; plan.go and csv.go: what it prints with --export and reads with --from-file
-//	deleteoffsets.go  --delete-offsets
+//	delete.go         --delete
+//	deleteoffsets.go  --delete-offsets for committed offsets
+//	table.go          columns as Kafka pads them
 //	errors.go         what is printed when a group refuses
-//	kafkagroups.go    kafka-groups: groups of all types
+//
+// One tool each:
+//
+//	consumer.go          kafka-consumer-groups
+//	describe.go          its --describe: members and state
+//	describe_fetch.go    a consumer group of either protocol, from its coordinator
+//	lag.go               offsets and lag
+//	share.go             kafka-share-groups
+//	share_describe.go    its --describe
+//	share_offsets.go     start offsets: fetch, reset, delete
+//	streams.go           kafka-streams-groups
+//	streams_group.go     a streams group, from its coordinator
+//	streams_describe.go  its --describe: offsets, members and state
+//	streams_topology.go  --describe --topology
+//	streams_offsets.go   --reset-offsets and --delete-offsets
+//	streams_delete.go    deletion of groups and their internal topics
+//	kafkagroups.go       kafka-groups: groups of all types
 package groups

@@ -4,12 +4,16 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// groupFailure prints an error as Kafka's tool prints it, which ends with exit code 0 if a broker answered with it. A
+// failure prints an error as Kafka's tools print it. Most of them end with exit code 0 if a broker answered with it. A
 // cluster that cannot be reached is exit code 1, and so is a result that is missing where JSON was asked for.
-func groupFailure(io tool.IO, err error) error {
+func (k kind) failure(io tool.IO, err error) error {
+	prefix := "Executing " + k.name + " group command failed due to "
 	var usage *tool.UsageError
 	var exit *tool.ExitError
 	var answered *groupError
@@ -19,13 +23,13 @@ func groupFailure(io tool.IO, err error) error {
 	case err == nil, errors.As(err, &usage), errors.As(err, &exit):
 		return err
 	case errors.As(err, &answered), errors.As(err, &plain), errors.As(err, &missing):
-		printGroupError(io, "Executing consumer group command failed due to "+err.Error())
-		if io.JSONOnly {
+		printGroupError(io, prefix+err.Error())
+		if io.JSONOnly || k.refusalFails {
 			return tool.Exit(1)
 		}
 		return nil
 	}
-	printGroupError(io, "Executing consumer group command failed due to "+tool.Explain(err))
+	printGroupError(io, prefix+tool.Explain(err))
 	return tool.Exit(1)
 }
 
@@ -50,3 +54,16 @@ func (e *groupError) Error() string {
 }
 
 func (e *groupError) Unwrap() error { return e.err }
+
+// refusal is the error in a response; nil for code 0.
+func refusal(code int16, message *string) error {
+	err := kerr.ErrorForCode(code)
+	if err == nil {
+		return nil
+	}
+	return &groupError{err, tool.KafkaMessage(err, message)}
+}
+
+func notAltered(partitions []client.TopicPartition) string {
+	return "Failed altering group offsets for the following partitions: [" + tool.Join(partitions, ", ") + "]"
+}

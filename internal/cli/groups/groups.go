@@ -2,10 +2,7 @@ package groups
 
 import (
 	"context"
-	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
@@ -14,16 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func (f *options) run(ctx context.Context, io tool.IO) error {
-	if err := f.check(); err != nil {
-		return err
-	}
-	if f.validateRegex.Seen() {
-		return f.runValidateRegex(io)
-	}
-	if f.reset.Seen() && !f.dryRun.Seen() && !f.execute.Seen() {
-		fmt.Fprintln(io.Err, "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior.")
-	}
+// actions are what each of the three tools does in its own way.
+type actions interface {
+	runList(context.Context, *groupsClient) error
+	runDescribe(context.Context, *groupsClient) error
+	runDelete(context.Context, *groupsClient) error
+	runReset(context.Context, *groupsClient) error
+	runDeleteOffsets(context.Context, *groupsClient) error
+}
+
+// perform connects to the cluster, and runs the action that the command line names.
+func (f *options) perform(ctx context.Context, io tool.IO, a actions) error {
 	ctx, cl, done, err := f.connection.Dial(ctx, io)
 	if err != nil {
 		return err
@@ -37,28 +35,17 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	c := &groupsClient{kadm.NewClient(cl), cl, io}
 	switch {
 	case f.list.Seen():
-		err = f.runList(ctx, c)
+		err = a.runList(ctx, c)
 	case f.describe.Seen():
-		err = f.runDescribe(ctx, c)
+		err = a.runDescribe(ctx, c)
 	case f.delete.Seen():
-		err = f.runDelete(ctx, c)
+		err = a.runDelete(ctx, c)
 	case f.reset.Seen():
-		err = f.runReset(ctx, c)
+		err = a.runReset(ctx, c)
 	case f.deleteOffsets.Seen():
-		err = f.runDeleteOffsets(ctx, c)
+		err = a.runDeleteOffsets(ctx, c)
 	}
-	return groupFailure(io, err)
-}
-
-func (f *options) runValidateRegex(io tool.IO) error {
-	re := f.validateRegex.Value()
-	if _, err := regexp.Compile(re); err != nil {
-		reason := strings.TrimPrefix(err.Error(), "error parsing regexp: ")
-		fmt.Fprintf(io.Out, "The regular expression `%s` is invalid: %s.\n", re, reason)
-		return nil
-	}
-	fmt.Fprintf(io.Out, "The regular expression `%s` is valid.\n", re)
-	return nil
+	return f.kind.failure(io, err)
 }
 
 // groupsClient is the tool's connection to a cluster.
@@ -71,11 +58,9 @@ type groupsClient struct {
 // chosen are the groups that --group or --all-groups names.
 func (f *options) chosen(ctx context.Context, c *groupsClient) ([]string, error) {
 	if !f.allGroups.Seen() {
-		groups := slices.Clone(f.group.Values())
-		slices.Sort(groups)
-		return slices.Compact(groups), nil
+		return sortedSet(f.group.Values()), nil
 	}
-	listed, err := c.listGroups(ctx, nil, nil)
+	listed, err := c.listGroups(ctx, f.kind, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -86,35 +71,5 @@ func (f *options) chosen(ctx context.Context, c *groupsClient) ([]string, error)
 	return groups, nil
 }
 
-func (f *options) runDelete(ctx context.Context, c *groupsClient) error {
-	groups, err := f.chosen(ctx, c)
-	if err != nil {
-		return err
-	}
-	var deleted, failed []string
-	if len(groups) > 0 {
-		results, err := c.DeleteGroups(ctx, groups...)
-		if err != nil {
-			return err
-		}
-		for _, r := range results.Sorted() {
-			if r.Err == nil {
-				deleted = append(deleted, r.Group)
-				continue
-			}
-			failed = append(failed, fmt.Sprintf("* Group '%s' could not be deleted due to: %s", r.Group, tool.JavaError(r.Err, nil)))
-		}
-	}
-	if len(failed) == 0 {
-		fmt.Fprintf(c.io.Out, "Deletion of requested consumer groups ('%s') was successful.\n", strings.Join(deleted, "', '"))
-		return nil
-	}
-	printGroupError(c.io, "Deletion of some consumer groups failed:")
-	for _, line := range failed {
-		fmt.Fprintln(c.io.Out, line)
-	}
-	if len(deleted) > 0 {
-		fmt.Fprintf(c.io.Out, "\nThese consumer groups were deleted successfully: '%s'\n", strings.Join(deleted, "', '"))
-	}
-	return nil
-}
+// sortedSet has each name once, in order.
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -56,7 +56,7 @@ func (c *groupsClient) addOffsets(ctx context.Context, g *groupDescription) erro
 	})
 	sortOffsets(free)
 	rows = append(rows, free...)
-	ends, err := c.endOffsets(ctx, rows)
+	ends, err := listFor(ctx, c.ListEndOffsets, rows)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,8 @@ func sortOffsets(rows []groupOffset) {
 	})
 }
 
-func (c *groupsClient) endOffsets(ctx context.Context, rows []groupOffset) (kadm.ListedOffsets, error) {
+// listFor looks up offsets in the topics of the rows.
+func listFor(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), rows []groupOffset) (kadm.ListedOffsets, error) {
 	var topics []string
 	for _, r := range rows {
 		if !slices.Contains(topics, r.Topic) {
@@ -96,7 +97,7 @@ func (c *groupsClient) endOffsets(ctx context.Context, rows []groupOffset) (kadm
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	return c.ListEndOffsets(ctx, topics...)
+	return list(ctx, topics...)
 }
 
 func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
@@ -126,12 +127,4 @@ func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
 		line(g.Group, r.Topic, strconv.Itoa(int(r.Partition)), dash(r.LeaderEpoch), dash(r.Committed), dash(r.End), dash(r.Lag), r.MemberID, r.Host, r.ClientID)
 	}
 	fmt.Fprintln(io.Out)
-}
-
-// dash prints a value, or - if there is none.
-func dash[T int32 | int64](v *T) string {
-	if v == nil {
-		return "-"
-	}
-	return strconv.FormatInt(int64(*v), 10)
 }

@@ -21,34 +21,26 @@ type Listing struct {
 	State        string `json:"state"`
 }
 
-var groupStates = []string{"Stable", "Reconciling", "Dead", "CompletingRebalance", "PreparingRebalance", "Empty", "Assigning"}
-
 var consumerGroupTypes = []string{"Consumer", "Classic"}
 
-func (f *options) runList(ctx context.Context, c *groupsClient) error {
-	states, err := oneOfList("state", f.state.Value(), groupStates)
+func (f *consumerTool) runList(ctx context.Context, c *groupsClient) error {
+	states, err := oneOfList("state", f.state.Value(), f.kind.states)
 	if err != nil {
 		return err
 	}
-	types, err := oneOfList("types", f.kind.Value(), consumerGroupTypes)
+	types, err := oneOfList("types", f.types.Value(), consumerGroupTypes)
 	if err != nil {
 		return err
 	}
-	groups, err := c.listGroups(ctx, states, types)
+	groups, err := c.listGroups(ctx, f.kind, states, types)
 	if err != nil {
 		return err
 	}
-	if f.JSON() {
-		return tool.PrintJSON(c.io.Out, append([]Listing{}, groups...))
-	}
-	if !f.state.Seen() && !f.kind.Seen() {
-		for _, g := range groups {
-			fmt.Fprintln(c.io.Out, tool.Cell(g.Group))
-		}
-		return nil
+	if f.JSON() || !anySeen(f.state, f.types) {
+		return f.printNames(c.io, groups)
 	}
 	header := []string{"GROUP"}
-	if f.kind.Seen() {
+	if f.types.Seen() {
 		header = append(header, "TYPE")
 	}
 	if f.state.Seen() {
@@ -68,13 +60,45 @@ func (f *options) runList(ctx context.Context, c *groupsClient) error {
 	line(header)
 	for _, g := range groups {
 		words := []string{tool.Cell(g.Group)}
-		if f.kind.Seen() {
+		if f.types.Seen() {
 			words = append(words, g.Type)
 		}
 		if f.state.Seen() {
 			words = append(words, g.State)
 		}
 		line(words)
+	}
+	return nil
+}
+
+// runList lists share groups or streams groups.
+func (f *options) runList(ctx context.Context, c *groupsClient) error {
+	states, err := oneOfList("state", f.state.Value(), f.kind.states)
+	if err != nil {
+		return err
+	}
+	groups, err := c.listGroups(ctx, f.kind, states, nil)
+	if err != nil {
+		return err
+	}
+	if f.JSON() || !f.state.Seen() {
+		return f.printNames(c.io, groups)
+	}
+	t := newTable(growing("GROUP", 15), last("STATE"))
+	for _, g := range groups {
+		t.add(g.Group, g.State)
+	}
+	fmt.Fprint(c.io.Out, t)
+	return nil
+}
+
+// printNames prints a list that needs no table.
+func (f *options) printNames(io tool.IO, groups []Listing) error {
+	if f.JSON() {
+		return tool.PrintJSON(io.Out, append([]Listing{}, groups...))
+	}
+	for _, g := range groups {
+		fmt.Fprintln(io.Out, tool.Cell(g.Group))
 	}
 	return nil
 }
@@ -95,16 +119,14 @@ func oneOfList(what, text string, valid []string) ([]string, error) {
 	return names, nil
 }
 
-// listGroups asks every broker for the groups it coordinates, and keeps those of consumers, by name. The brokers
+// listGroups asks every broker for the groups it coordinates, and keeps those of one kind, by name. The brokers
 // filter if they know how to; the rest is done here.
-func (c *groupsClient) listGroups(ctx context.Context, states, types []string) ([]Listing, error) {
+func (c *groupsClient) listGroups(ctx context.Context, k kind, states, types []string) ([]Listing, error) {
 	all, err := ListAll(ctx, c.kafka, states, types)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(g Listing) bool {
-		return g.ProtocolType != "" && g.ProtocolType != "consumer" || g.Type == "Share" || g.Type == "Streams"
-	}), nil
+	return slices.DeleteFunc(all, func(g Listing) bool { return !k.has(g) }), nil
 }
 
 // ListAll asks every broker for the groups it coordinates, of every kind, and sorts them by name.

@@ -3,6 +3,7 @@ package groups
 import (
 	"fmt"
 
+	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
 
@@ -14,7 +15,15 @@ type plannedOffset struct {
 	Offset    int64  `json:"newOffset"`
 }
 
-func (f *options) printPlan(io tool.IO, plan []plannedOffset, single bool) error {
+func partitionsOf(plan []plannedOffset) []client.TopicPartition {
+	partitions := make([]client.TopicPartition, len(plan))
+	for i, p := range plan {
+		partitions[i] = client.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+	}
+	return partitions
+}
+
+func (f *options) printPlan(io tool.IO, plan []plannedOffset, single bool, layout func([]plannedOffset) string) error {
 	switch {
 	case f.JSON():
 		return tool.PrintJSON(io.Out, plan)
@@ -26,18 +35,25 @@ func (f *options) printPlan(io tool.IO, plan []plannedOffset, single bool) error
 			}
 			fmt.Fprintf(out, "%s,%d,%d\n", csvField(p.Topic), p.Partition, p.Offset)
 		}
+		fmt.Fprintln(io.Out)
 	default:
-		group, topic := 15, 15
-		for _, p := range plan {
-			group, topic = max(group, len(tool.Cell(p.Group))), max(topic, len(p.Topic))
-		}
-		if len(plan) > 0 {
-			fmt.Fprintf(io.Out, "\n%-*s %-*s %-10s %s", group, "GROUP", topic, "TOPIC", "PARTITION", "NEW-OFFSET")
-		}
-		for _, p := range plan {
-			fmt.Fprintf(io.Out, "\n%-*s %-*s %-10d %d", group, tool.Cell(p.Group), topic, p.Topic, p.Partition, p.Offset)
-		}
+		fmt.Fprint(io.Out, "\n", layout(plan))
 	}
-	fmt.Fprintln(io.Out)
 	return nil
+}
+
+// planTable is the layout for consumer groups and share groups.
+func planTable(plan []plannedOffset) string {
+	if len(plan) == 0 {
+		return ""
+	}
+	return planIn(plan, growing("GROUP", 15), growing("TOPIC", 15), fixed("PARTITION", 10), last("NEW-OFFSET"))
+}
+
+func planIn(plan []plannedOffset, columns ...column) string {
+	t := newTable(columns...)
+	for _, p := range plan {
+		t.add(p.Group, p.Topic, p.Partition, p.Offset)
+	}
+	return t.String()
 }

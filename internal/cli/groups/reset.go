@@ -18,16 +18,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-func (f *options) runReset(ctx context.Context, c *groupsClient) error {
-	if !f.allTopics.Seen() && !f.topic.Seen() && !f.fromFile.Seen() {
-		return tool.Usagef("One of the reset scopes should be defined: --all-topics, --topic.")
+// resetter resets the offsets of one group, or only plans it. file is what --from-file has, for all groups.
+type resetter func(ctx context.Context, c *groupsClient, group string, file []plannedOffset) ([]plannedOffset, error)
+
+// currentOffsets fetches where a group is: its committed offsets, or the start offsets of a share group.
+// A partition of a share group that has no start offset yet has -1.
+type currentOffsets func(ctx context.Context, group string) (map[client.TopicPartition]int64, error)
+
+// resetEach runs --reset-offsets for the chosen groups, and prints the plan.
+func (f *options) resetEach(ctx context.Context, c *groupsClient, reset resetter, layout func([]plannedOffset) string) error {
+	if !anySeen(f.allTopics, f.topic, f.fromFile) {
+		return tool.Usagef("One of the reset scopes should be defined: --%s, --%s.", f.allTopics.Name(), f.topic.Name())
 	}
 	if !tool.ExactlyOne(f.scenarios()...) {
-		var names []string
-		for _, s := range f.scenarios() {
-			names = append(names, s.String())
-		}
-		return tool.Usagef("Option '[reset-offsets]' requires one of the following scenarios: [%s]", strings.Join(names, ", "))
+		return tool.Usagef("Option '[reset-offsets]' requires one of the following scenarios: [%s]", tool.Join(f.scenarios(), ", "))
 	}
 	groups, err := f.chosen(ctx, c)
 	if err != nil {
@@ -41,26 +45,37 @@ func (f *options) runReset(ctx context.Context, c *groupsClient) error {
 	}
 	plan := []plannedOffset{}
 	for _, group := range groups {
-		state, err := c.stateOf(ctx, group)
+		lines, err := reset(ctx, c, group, file)
 		if err != nil {
 			return err
-		}
-		if state != "Empty" && state != "Dead" {
-			printGroupError(c.io, fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
-			continue
-		}
-		lines, err := f.planGroup(ctx, c, group, file)
-		if err != nil {
-			return err
-		}
-		if f.execute.Seen() {
-			if err := c.commitPlan(ctx, group, lines); err != nil {
-				return err
-			}
 		}
 		plan = append(plan, lines...)
 	}
-	return f.printPlan(c.io, plan, len(groups) == 1 && !f.allGroups.Seen())
+	return f.printPlan(c.io, plan, len(groups) == 1 && !f.allGroups.Seen(), layout)
+}
+
+func (f *consumerTool) runReset(ctx context.Context, c *groupsClient) error {
+	return f.resetEach(ctx, c, f.resetGroup, planTable)
+}
+
+func (f *consumerTool) resetGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset) ([]plannedOffset, error) {
+	state, err := c.stateOf(ctx, group)
+	if err != nil || !mayReset(c.io, group, state) {
+		return nil, err
+	}
+	lines, err := f.planGroup(ctx, c, group, file, c.committed)
+	if err != nil || !f.execute.Seen() {
+		return lines, err
+	}
+	return lines, c.commitPlan(ctx, group, lines)
+}
+
+// mayReset tells whether the group has no members, and prints an error if it has.
+func mayReset(io tool.IO, group, state string) bool {
+	if !inactive(state) {
+		printGroupError(io, fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
+	}
+	return inactive(state)
 }
 
 // stateOf is Dead for a group that does not exist: its offsets may be set too.
@@ -76,7 +91,7 @@ func (c *groupsClient) stateOf(ctx context.Context, group string) (string, error
 }
 
 // planGroup works out the new offsets of one group, by topic and partition.
-func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset) ([]plannedOffset, error) {
+func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset, current currentOffsets) ([]plannedOffset, error) {
 	wanted := map[client.TopicPartition]int64{}
 	var err error
 	if f.fromFile.Seen() {
@@ -86,14 +101,14 @@ func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, 
 			}
 		}
 		if len(wanted) == 0 {
-			printGroupError(c.io, "No reset plan for group "+group+" found")
+			printGroupError(c.io, "No reset plan for group "+group+" found.")
 			return nil, nil
 		}
 		err = c.clamp(ctx, wanted)
 	} else {
 		var partitions []client.TopicPartition
-		if partitions, err = f.resetScope(ctx, c, group); err == nil && len(partitions) > 0 {
-			err = f.scenario(ctx, c, group, partitions, wanted)
+		if partitions, err = f.resetScope(ctx, c, group, current); err == nil && len(partitions) > 0 {
+			err = f.scenario(ctx, c, group, current, partitions, wanted)
 		}
 	}
 	if err != nil {
@@ -110,11 +125,11 @@ func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, 
 }
 
 // resetScope are the partitions that --all-topics or --topic names.
-func (f *options) resetScope(ctx context.Context, c *groupsClient, group string) ([]client.TopicPartition, error) {
+func (f *options) resetScope(ctx context.Context, c *groupsClient, group string, current currentOffsets) ([]client.TopicPartition, error) {
 	if !f.allTopics.Seen() {
 		return c.expandTopics(ctx, f.topic.Values(), true)
 	}
-	committed, err := c.committed(ctx, group)
+	committed, err := current(ctx, group)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +200,7 @@ func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExis
 }
 
 // scenario fills in the new offset of every partition.
-func (f *options) scenario(ctx context.Context, c *groupsClient, group string, partitions []client.TopicPartition, wanted map[client.TopicPartition]int64) error {
+func (f *options) scenario(ctx context.Context, c *groupsClient, group string, current currentOffsets, partitions []client.TopicPartition, wanted map[client.TopicPartition]int64) error {
 	switch {
 	case f.toOffset.Seen():
 		for _, tp := range partitions {
@@ -213,7 +228,7 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, p
 		}
 		return c.fillAfter(ctx, at, partitions, wanted)
 	}
-	committed, err := c.committed(ctx, group)
+	committed, err := current(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -229,7 +244,7 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, p
 	}
 	var none []client.TopicPartition // --to-current
 	for _, tp := range partitions {
-		if at, ok := committed[tp]; ok {
+		if at, ok := committed[tp]; ok && at >= 0 {
 			wanted[tp] = at
 			continue
 		}
@@ -339,6 +354,9 @@ func (c *groupsClient) commitPlan(ctx context.Context, group string, lines []pla
 	results, err := c.CommitOffsets(ctx, group, offsets)
 	if err != nil {
 		return err
+	}
+	if errors.Is(results.Error(), kerr.GroupIDNotFound) { // a share group has this name
+		return &answeredError{notAltered(partitionsOf(lines))}
 	}
 	if err := results.Error(); err != nil {
 		return &groupError{err: err}

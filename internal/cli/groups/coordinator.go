@@ -1,0 +1,66 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const coordinatorBackoff = 100 * time.Millisecond
+
+// awaitCoordinator calls ask again while a coordinator is created, loads or moves. The client library does not wait for the
+// first coordinator of a new cluster.
+func awaitCoordinator(ctx context.Context, ask func() error) error {
+	for {
+		err := ask()
+		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the group has no coordinator (%v): %w", err, ctx.Err())
+		case <-time.After(coordinatorBackoff):
+		}
+	}
+}
+
+// askCoordinator sends a request about one group to its coordinator; the client library cannot route all of them. check
+// finds the group's error in a response.
+func askCoordinator[R kmsg.Response](ctx context.Context, c *groupsClient, group string, req kmsg.Request, check func(R) error) (resp R, at groupCoordinator, err error) {
+	err = awaitCoordinator(ctx, func() error {
+		answer, from, err := c.askOnce(ctx, group, req)
+		if err != nil {
+			return err
+		}
+		resp, at = answer.(R), from
+		return check(resp)
+	})
+	return resp, at, err
+}
+
+func (c *groupsClient) askOnce(ctx context.Context, group string, req kmsg.Request) (kmsg.Response, groupCoordinator, error) {
+	found := c.FindGroupCoordinators(ctx, group)[group]
+	at := groupCoordinator{found.NodeID, found.Host, found.Port}
+	if errors.Is(found.Err, kerr.GroupAuthorizationFailed) {
+		return nil, at, &groupError{found.Err, found.ErrMessage}
+	}
+	if found.Err != nil {
+		return nil, at, found.Err
+	}
+	resp, err := c.kafka.Broker(int(at.ID)).RetriableRequest(ctx, req)
+	if err != nil && tool.TooOld(err) {
+		err = fmt.Errorf("Broker %d (%s) does not support %s. Upgrade it to use groups of this type.", at.ID, at.address(), kmsg.NameForKey(req.Key()))
+	}
+	return resp, at, err
+}
+
+// notAnswered is the error for a response that leaves out the group that was asked for.
+func notAnswered(group string) error {
+	return fmt.Errorf("the coordinator's response does not have group %s; see the broker's log", group)
+}

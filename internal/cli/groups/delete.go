@@ -1,0 +1,96 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// deletion is the result of --delete.
+type deletion struct {
+	deleted []string
+	failed  map[string]string // the reason, by group
+}
+
+func (f *consumerTool) runDelete(ctx context.Context, c *groupsClient) error {
+	groups, err := f.chosen(ctx, c)
+	if err != nil {
+		return err
+	}
+	d := deletion{failed: map[string]string{}}
+	if err := d.run(ctx, c, groups); err != nil {
+		return err
+	}
+	d.print(c.io, f.kind, "")
+	return nil
+}
+
+// deletable are the chosen groups that are empty and of the tool's kind: DeleteGroups would delete a group of any kind. The
+// others have failed in d; foreign is the format of the reason for a group that is not of the kind.
+func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string) (groups []string, d deletion, err error) {
+	chosen, err := f.chosen(ctx, c)
+	if err != nil {
+		return nil, d, err
+	}
+	listed, err := c.listGroups(ctx, f.kind, nil, nil)
+	if err != nil {
+		return nil, d, err
+	}
+	states := map[string]string{}
+	for _, g := range listed {
+		states[g.Group] = g.State
+	}
+	d.failed = map[string]string{}
+	for _, group := range chosen {
+		switch state, found := states[group]; {
+		case !found:
+			d.failed[group] = fmt.Sprintf(foreign, group)
+		case !inactive(state):
+			d.failed[group] = tool.JavaError(kerr.NonEmptyGroup, new(fmt.Sprintf("%s group '%s' is not EMPTY.", capital(f.kind.name), group)))
+		default:
+			groups = append(groups, group)
+		}
+	}
+	return groups, d, nil
+}
+
+func (d *deletion) run(ctx context.Context, c *groupsClient, groups []string) error {
+	if len(groups) == 0 {
+		return nil
+	}
+	results, err := c.DeleteGroups(ctx, groups...)
+	if err != nil {
+		return err
+	}
+	for _, r := range results.Sorted() {
+		if r.Err != nil {
+			d.failed[r.Group] = tool.JavaError(r.Err, &r.ErrMessage)
+			continue
+		}
+		d.deleted = append(d.deleted, r.Group)
+	}
+	return nil
+}
+
+// print reports the result. end follows the list of a partial success: only one of Kafka's tools has a full stop there.
+func (d *deletion) print(io tool.IO, k kind, end string) {
+	if len(d.failed) == 0 {
+		fmt.Fprintf(io.Out, "Deletion of requested %s groups (%s) was successful.\n", k.name, quoted(d.deleted))
+		return
+	}
+	printGroupError(io, "Deletion of some "+k.name+" groups failed:")
+	for _, group := range slices.Sorted(maps.Keys(d.failed)) {
+		fmt.Fprintf(io.Out, "* Group '%s' could not be deleted due to: %s\n", group, d.failed[group])
+	}
+	if len(d.deleted) > 0 {
+		fmt.Fprintf(io.Out, "\nThese %s groups were deleted successfully: %s%s\n", k.name, quoted(d.deleted), end)
+	}
+}
+
+func quoted(names []string) string { return "'" + strings.Join(names, "', '") + "'" }

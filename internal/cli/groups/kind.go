@@ -1,0 +1,36 @@
+package groups
+
+// kind is the groups that one tool works on, and what the shared code must know about that tool.
+type kind struct {
+	name           string // in messages
+	states         []string
+	has            func(Listing) bool
+	topicOption    string
+	relativeResets bool // the tool has --shift-by and --by-duration
+	refusalFails   bool // a broker's refusal is exit code 1, not 0
+}
+
+func consumerKind() kind {
+	return kind{
+		name: "consumer", has: isConsumerGroup, topicOption: "topic", relativeResets: true,
+		states: []string{"Stable", "Reconciling", "Dead", "CompletingRebalance", "PreparingRebalance", "Empty", "Assigning"},
+	}
+}
+
+func shareKind() kind {
+	return kind{
+		name: "share", has: func(g Listing) bool { return g.Type == "Share" }, topicOption: "topic",
+		states: []string{"Empty", "Dead", "Stable"},
+	}
+}
+
+func streamsKind() kind {
+	return kind{
+		name: "streams", has: func(g Listing) bool { return g.Type == "Streams" }, topicOption: "input-topic",
+		relativeResets: true, refusalFails: true,
+		states: []string{"Dead", "Stable", "NotReady", "Reconciling", "Empty", "Assigning"},
+	}
+}
+
+// inactive tells whether a group in this state has no members, so that its offsets may be set.
+func inactive(state string) bool { return state == "Empty" || state == "Dead" }

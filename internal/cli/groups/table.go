@@ -1,0 +1,75 @@
+package groups
+
+import (
+	"fmt"
+	"strings"
+
+	"gregor/internal/cli/tool"
+)
+
+// column is a column of a table. Kafka widens some columns to their longest cell, and lets long cells run over in others.
+type column struct {
+	name          string
+	width         int
+	grows, hidden bool
+}
+
+func fixed(name string, width int) column { return column{name: name, width: width} }
+
+func growing(name string, least int) column { return column{name: name, width: least, grows: true} }
+
+// last is a column without padding.
+func last(name string) column { return column{name: name} }
+
+// when hides the column unless shown. Rows have a cell for it in any case.
+func (c column) when(shown bool) column {
+	c.hidden = !shown
+	return c
+}
+
+// table is a line of names and a line for each row, with one space between columns.
+type table struct {
+	columns []column
+	rows    [][]string
+}
+
+func newTable(columns ...column) *table {
+	var names []string
+	for _, c := range columns {
+		names = append(names, c.name)
+	}
+	return &table{columns, [][]string{names}}
+}
+
+func (t *table) add(cells ...any) {
+	row := make([]string, len(cells))
+	for i, cell := range cells {
+		row[i] = tool.Cell(fmt.Sprint(cell))
+		if c := &t.columns[i]; c.grows {
+			c.width = max(c.width, len([]rune(row[i])))
+		}
+	}
+	t.rows = append(t.rows, row)
+}
+
+func (t *table) String() string {
+	var text strings.Builder
+	for _, row := range t.rows {
+		var cells []string
+		for i, c := range t.columns {
+			if !c.hidden {
+				cells = append(cells, fmt.Sprintf("%-*s", c.width, row[i]))
+			}
+		}
+		text.WriteString(strings.Join(cells, " ") + "\n")
+	}
+	return text.String()
+}
+
+// dash prints a value, or - if there is none.
+func dash[T any](v *T) string {
+	if v == nil {
+		return "-"
+	}
+	return fmt.Sprint(*v)
+}
