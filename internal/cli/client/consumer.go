@@ -45,26 +45,11 @@ func Milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millis
 // GroupOptions are the settings of a consumer that belongs to a group.
 func GroupOptions(props map[string]string) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{kgo.ConsumerGroup(props["group.id"]), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll()}
-	var balancers []kgo.GroupBalancer
-	names := props["partition.assignment.strategy"]
-	if names == "" {
-		names = "org.apache.kafka.clients.consumer.RangeAssignor"
+	protocol, err := protocolOptions(props)
+	if err != nil {
+		return nil, err
 	}
-	for _, name := range strings.Split(names, ",") {
-		switch strings.TrimPrefix(strings.TrimSpace(name), "org.apache.kafka.clients.consumer.") {
-		case "RangeAssignor", "range":
-			balancers = append(balancers, kgo.RangeBalancer())
-		case "RoundRobinAssignor", "roundrobin":
-			balancers = append(balancers, kgo.RoundRobinBalancer())
-		case "StickyAssignor", "sticky":
-			balancers = append(balancers, kgo.StickyBalancer())
-		case "CooperativeStickyAssignor", "cooperative-sticky":
-			balancers = append(balancers, kgo.CooperativeStickyBalancer())
-		default:
-			return nil, BadValue("partition.assignment.strategy", name, "RangeAssignor, RoundRobinAssignor, StickyAssignor, CooperativeStickyAssignor (of org.apache.kafka.clients.consumer)")
-		}
-	}
-	opts = append(opts, kgo.Balancers(balancers...))
+	opts = append(opts, protocol...)
 	if id := props["group.instance.id"]; id != "" {
 		opts = append(opts, kgo.InstanceID(id))
 	}

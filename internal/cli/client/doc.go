@@ -8,6 +8,8 @@
 //	dialer.go          connecting, and what is said when no broker answers
 //	security.go        TLS and SASL; login.go: a JAAS file
 //	consumer.go        a consumer's settings; topicfilter.go: patterns of topics
+//	groupprotocol.go   group.protocol and the assignors
+//	share.go           a share consumer's settings
 //	producer.go        a producer's settings; partitioner.go: partitioner.class
 //	topics.go          the topics of a cluster, topic ids
 //	topicpartition.go  a partition by its topic and number

@@ -1,0 +1,40 @@
+package client
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ShareOptions are the settings of a member of a share group (KIP-932), those of ConsumerOptions included.
+func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
+	if err := refuseSettings(props, "using a share group", "auto.offset.reset", "isolation.level", "session.timeout.ms", "heartbeat.interval.ms"); err != nil {
+		return nil, fmt.Errorf("%w. Set it for the whole group: kafka-configs.sh --alter --group %s --add-config share.KEY=VALUE", err, props["group.id"])
+	}
+	if err := refuseSettings(props, "using a share group", "enable.auto.commit", "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy"); err != nil {
+		return nil, fmt.Errorf("%w. Remove it from the consumer's settings", err)
+	}
+	opts, err := ConsumerOptions(props)
+	if err != nil {
+		return nil, err
+	}
+	// No fetch ahead of a poll: a fetched record is locked for other members, and uses up one of its deliveries.
+	opts = append(opts, kgo.ShareGroup(props["group.id"]), kgo.MaxConcurrentFetches(0))
+	switch mode := props["share.acquire.mode"]; strings.ToLower(strings.TrimSpace(mode)) {
+	case "", "batch_optimized":
+	case "record_limit":
+		opts = append(opts, kgo.ShareMaxRecordsStrict())
+	default:
+		return nil, BadValue("share.acquire.mode", mode, "batch_optimized, record_limit")
+	}
+	if text, set := props["max.poll.records"]; set {
+		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
+		if err != nil || n < 1 {
+			return nil, BadValue("max.poll.records", text, "a number, 1 or more")
+		}
+		opts = append(opts, kgo.ShareMaxRecords(int32(n)))
+	}
+	return opts, nil
+}
