@@ -25,14 +25,16 @@ type consoleConsumer struct {
 	started    chan struct{} // closed when client is set: its own goroutines may call back before client.New returns
 	io         tool.IO
 	formatter  formatter
-	topic      string // "" with --include
-	partition  int    // with --partition, else -1
-	max        int    // -1: no limit
+	print      func(kgo.Fetches, *bufio.Writer) error // handles what a poll brought
+	topic      string                                 // "" with --include
+	partition  int                                    // with --partition, else -1
+	max        int                                    // -1: no limit
 	timeout    time.Duration
 	hasTimeout bool
 	skipErrors bool
 	events     bool
 
+	shareGroup  string // "" unless this is a share consumer
 	createTopic bool
 	autoCommit  bool
 	commitEvery time.Duration
@@ -96,7 +98,7 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 		poll, cancel := context.WithDeadline(ctx, wake)
 		fetches := c.client.PollRecords(poll, limit)
 		cancel()
-		if err := c.printAll(fetches, out); err != nil {
+		if err := c.print(fetches, out); err != nil {
 			return err
 		}
 		c.client.AllowRebalance()
@@ -128,6 +130,23 @@ func (c *consoleConsumer) idleFrom(now time.Time) time.Time {
 
 // printAll prints what a poll brought and makes sure that it is seen at once.
 func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error {
+	if err := c.checkErrors(fetches); err != nil {
+		return err
+	}
+	for r := range fetches.RecordsAll() {
+		if err := c.format(out, r); err != nil {
+			if !c.skipErrors {
+				return err
+			}
+			fmt.Fprintf(c.io.Err, "ERROR Error processing message, skipping this message: %v\n", err)
+		}
+		c.positions.printed(r)
+	}
+	return c.flush(out)
+}
+
+// checkErrors returns the first error of a poll that a retry cannot cure, and warns of the others.
+func (c *consoleConsumer) checkErrors(fetches kgo.Fetches) error {
 	var failed error
 	fetches.EachError(func(topic string, partition int32, err error) {
 		switch {
@@ -140,20 +159,19 @@ func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error
 			fmt.Fprintf(c.io.Err, "WARN %v. Trying again.\n", client.FetchError(topic, partition, err))
 		}
 	})
-	if failed != nil {
-		return failed
+	return failed
+}
+
+// format counts a record and prints it.
+func (c *consoleConsumer) format(out *bufio.Writer, r *kgo.Record) error {
+	c.count++
+	if err := c.formatter.Write(out, r); err != nil {
+		return fmt.Errorf("%s-%d offset %d: %w", r.Topic, r.Partition, r.Offset, err)
 	}
-	for iter := fetches.RecordIter(); !iter.Done(); {
-		r := iter.Next()
-		c.count++
-		if err := c.formatter.Write(out, r); err != nil {
-			if !c.skipErrors {
-				return fmt.Errorf("%s-%d offset %d: %w", r.Topic, r.Partition, r.Offset, err)
-			}
-			fmt.Fprintf(c.io.Err, "ERROR Error processing message, skipping this message: %s-%d offset %d: %v\n", r.Topic, r.Partition, r.Offset, err)
-		}
-		c.positions.printed(r)
-	}
+	return nil
+}
+
+func (c *consoleConsumer) flush(out *bufio.Writer) error {
 	if err := out.Flush(); err != nil {
 		fmt.Fprintln(c.io.Err, "Unable to write to standard out, closing consumer.")
 		return errStdoutGone
@@ -169,6 +187,9 @@ func (c *consoleConsumer) awaitTopic(ctx context.Context, until time.Time) error
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	partitions, err := awaitTopic(ctx, c.client, c.topic, c.createTopic, c.io)
+	if err == nil && c.shareGroup != "" {
+		err = checkShareGroup(ctx, c.client, c.shareGroup)
+	}
 	if err == nil && c.partition >= partitions {
 		fmt.Fprintf(c.io.Err, "WARN Topic %s has no partition %d yet: it has %d, counted from 0. Waiting for it.\n", c.topic, c.partition, partitions)
 	}
@@ -237,7 +258,10 @@ func (c *consoleConsumer) close() {
 		c.positions = newPositions()
 	}
 	c.client.AllowRebalance()
-	if id, _ := c.client.GroupMetadata(); id != "" {
+	if err := c.client.FlushAcks(ctx); err != nil {
+		fmt.Fprintf(c.io.Err, "WARN The last records were not acknowledged within %v, and may be delivered again.\n", closeTimeout)
+	}
+	if id, _ := c.client.GroupMetadata(); id != "" || c.shareGroup != "" {
 		_ = c.client.LeaveGroupContext(ctx)
 	}
 	c.client.CloseAllowingRebalance()
@@ -255,22 +279,11 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	print, err := f.formatterFor(io)
+	c, err := f.newConsumer(io, props)
 	if err != nil {
 		return err
 	}
-	c := &consoleConsumer{
-		started: make(chan struct{}),
-		io:      io, formatter: print, max: -1, skipErrors: f.skipErrors.Seen(), events: f.events.Seen(),
-		topic: f.topic.Value(), partition: -1, createTopic: props["allow.auto.create.topics"] != "false", positions: newPositions(),
-	}
-	if f.maxMessages.Seen() {
-		c.max = f.maxMessages.Int()
-	}
-	if f.timeout.Seen() && f.timeout.Int64() >= 0 {
-		c.timeout = client.Milliseconds(f.timeout.Int64())
-		c.hasTimeout = true
-	}
+	c.print = c.printAll
 	opts, err := client.ConsumerOptions(props)
 	if err != nil {
 		return err
@@ -297,18 +310,25 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 			return err
 		}
 	}
-	props = maps.Clone(props)
-	props["default.api.timeout.ms"] = "0" // a consumer waits for its brokers without end; --timeout-ms ends it
-	if c.client, err = client.New(io, f.connection.Bootstrap.Value(), props, opts...); err != nil {
+	if err := c.connect(f.connection.Bootstrap.Value(), props, opts); err != nil {
 		return err
 	}
-	close(c.started)
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
 	if topics != nil {
 		go topics.Follow(ctx, c.client, io)
 	}
 	return c.run(ctx)
+}
+
+func (c *consoleConsumer) connect(bootstrap string, props map[string]string, opts []kgo.Opt) (err error) {
+	props = maps.Clone(props)
+	props["default.api.timeout.ms"] = "0" // a consumer waits for its brokers without end; --timeout-ms ends it
+	if c.client, err = client.New(c.io, bootstrap, props, opts...); err != nil {
+		return err
+	}
+	close(c.started)
+	return nil
 }
 
 // joinGroup adds what makes the client a member of a group whose offsets are committed as a Java consumer does it:

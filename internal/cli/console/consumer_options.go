@@ -13,12 +13,8 @@ import (
 )
 
 type consumerFlags struct {
-	*tool.Flags
-	connection                                           *client.Connection
-	topic, include, partition, offset, fromBeginning     *tool.Flag
-	maxMessages, timeout, skipErrors, group, isolation   *tool.Flag
-	formatter, formatterProperty, formatterConfig        *tool.Flag
-	keyDeserializer, valueDeserializer, property, events *tool.Flag
+	readerFlags
+	include, partition, offset, fromBeginning, isolation *tool.Flag
 }
 
 func ConsumerCommand() tool.Command {
@@ -33,12 +29,13 @@ func buildConsoleConsumer(flags *tool.Flags) tool.Action {
 	flags.Examples = []string{
 		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --from-beginning",
 		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --group billing",
+		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --group billing --command-property group.protocol=consumer",
 		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --partition 0 --offset 100 --max-messages 10",
 		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --from-beginning --timeout-ms 1000 --formatter-property print.key=true --formatter-property print.partition=true",
 		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --include 'orders-.*'",
 		"kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic __consumer_offsets --from-beginning --formatter org.apache.kafka.tools.consumer.OffsetsMessageFormatter",
 	}
-	f := &consumerFlags{Flags: flags, connection: client.NewConnection(flags, "consumer.config")}
+	f := &consumerFlags{readerFlags: readerFlags{Flags: flags, connection: client.NewConnection(flags, "consumer.config")}}
 	f.topic = f.String("topic", "topic", "The topic to read.")
 	f.include = f.String("include", "regex", "A regular expression for the topics to read.")
 	f.Alias(f.include, "whitelist")
@@ -46,19 +43,9 @@ func buildConsoleConsumer(flags *tool.Flags) tool.Action {
 	f.offset = f.String("offset", "offset", "With --partition: where to begin: an offset, earliest, or latest.").Default("latest")
 	f.fromBeginning = f.Switch("from-beginning", "Begin with the earliest record if the group has committed no offset.")
 	f.group = f.String("group", "group id", "The consumer group to join. Its offsets are committed. Without this option the consumer uses a new group that commits nothing.")
-	f.maxMessages = f.Int("max-messages", "number", "Stop after this many records.")
-	f.timeout = f.Long("timeout-ms", "ms", "Stop when no record arrives for this long.")
 	f.skipErrors = f.Switch("skip-message-on-error", "Skip a record that cannot be printed, instead of ending.")
 	f.isolation = f.String("isolation-level", "level", "read_uncommitted, or read_committed to leave out records of transactions that are not committed.").Default("read_uncommitted")
-	f.property = f.String("command-property", "key=value", "A setting of the consumer. It wins over --command-config. May be repeated.").Repeatable()
-	f.Alias(f.property, "consumer-property")
-	f.formatter = f.String("formatter", "class", "How to print a record: DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter or GroupMetadataMessageFormatter of org.apache.kafka.tools.consumer.").Default("org.apache.kafka.tools.consumer.DefaultMessageFormatter")
-	f.formatterProperty = f.String("formatter-property", "key=value", "What to print. May be repeated.\nprint.timestamp, print.partition, print.offset, print.headers, print.key, print.value=true|false,\nkey.separator, line.separator, headers.separator, null.literal,\nkey.deserializer, value.deserializer, headers.deserializer=class").Repeatable()
-	f.Alias(f.formatterProperty, "property")
-	f.formatterConfig = f.String("formatter-config", "file", "A properties file with what --formatter-property can say.")
-	f.keyDeserializer = f.String("key-deserializer", "class", "The form of keys, for example org.apache.kafka.common.serialization.LongDeserializer.")
-	f.valueDeserializer = f.String("value-deserializer", "class", "The form of values.")
-	f.events = f.Switch("enable-systest-events", "Print shutdown_complete at the end (for Kafka's system tests).")
+	f.declareCommon()
 	return f.run
 }
 
@@ -79,24 +66,13 @@ func (f *consumerFlags) check() error {
 // properties are the consumer's settings: file, then --command-property, then the options of the tool, as Kafka
 // merges them.
 func (f *consumerFlags) properties() (map[string]string, error) {
-	fromFile, err := f.connection.Properties()
+	props, group, err := f.settings()
 	if err != nil {
 		return nil, err
 	}
-	extra := tool.KeyValues(f.property.Values())
-	var groups []string
-	for _, id := range []string{f.group.Value(), fromFile["group.id"], extra["group.id"]} {
-		if id != "" && (len(groups) == 0 || groups[len(groups)-1] != id) {
-			groups = append(groups, id)
-		}
-	}
-	if len(groups) > 1 {
-		return nil, tool.Usagef("The group ids provided in different places (directly using '--group', via '--command-property', or via '--command-config') do not match. Detected group ids: '%s'", strings.Join(groups, "', '"))
-	}
-	if len(groups) > 0 && f.partition.Seen() {
+	if group != "" && f.partition.Seen() {
 		return nil, tool.Usagef("Options group and partition cannot be specified together.")
 	}
-	props := tool.Merge(fromFile, extra)
 	if explicit, set := props["auto.offset.reset"]; !set {
 		props["auto.offset.reset"] = "latest"
 		if f.fromBeginning.Seen() {
@@ -111,8 +87,8 @@ func (f *consumerFlags) properties() (map[string]string, error) {
 	if _, set := props["isolation.level"]; !set || f.isolation.Seen() {
 		props["isolation.level"] = f.isolation.Value()
 	}
-	if len(groups) == 1 {
-		props["group.id"] = groups[0]
+	if group != "" {
+		props["group.id"] = group
 		return props, nil
 	}
 	// A group that nobody asked for keeps no offsets.
@@ -121,23 +97,6 @@ func (f *consumerFlags) properties() (map[string]string, error) {
 		props["enable.auto.commit"] = "false"
 	}
 	return props, nil
-}
-
-func (f *consumerFlags) formatterFor(io tool.IO) (formatter, error) {
-	fromFile := map[string]string{}
-	if f.formatterConfig.Seen() {
-		var err error
-		if fromFile, err = tool.LoadProperties(f.formatterConfig.Value()); err != nil {
-			return nil, err
-		}
-	}
-	classes := map[string]string{}
-	for key, flag := range map[string]*tool.Flag{"key.deserializer": f.keyDeserializer, "value.deserializer": f.valueDeserializer} {
-		if flag.Value() != "" {
-			classes[key] = flag.Value()
-		}
-	}
-	return newFormatter(f.formatter.Value(), tool.Merge(fromFile, classes, tool.KeyValues(f.formatterProperty.Values())), io.Err)
 }
 
 // startOffset is where --partition begins.

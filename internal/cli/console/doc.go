@@ -1,4 +1,4 @@
-// Package console is kafka-console-producer and kafka-console-consumer.
+// Package console is kafka-console-producer, kafka-console-consumer and kafka-console-share-consumer.
 //
 // The producer:
 //
@@ -13,4 +13,10 @@
 //	consumer.go            reading, until there is enough
 //	consumer_positions.go  the offsets that a group commits: those of records that were printed
 //	formatter*.go          how a record is printed
+//
+// The share consumer reads and prints with the consumer's code:
+//
+//	reader_options.go  the options of both
+//	share_options.go   its own options
+//	share.go           which records it accepts, releases and rejects
 package console

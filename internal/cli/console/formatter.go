@@ -16,6 +16,9 @@ type formatter interface {
 	Write(w io.Writer, r *kgo.Record) error
 }
 
+const formatterNames = "DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, " +
+	"GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter or group.share.ShareGroupStateMessageFormatter"
+
 // newFormatter finds Kafka's formatter of this class name and gives it its properties.
 func newFormatter(class string, props map[string]string, log io.Writer) (formatter, error) {
 	name := class
@@ -38,9 +41,16 @@ func newFormatter(class string, props map[string]string, log io.Writer) (formatt
 	case "GroupMetadataMessageFormatter":
 		return groupFormatter{}, nil
 	case "TransactionLogMessageFormatter":
-		return transactionFormatter{}, nil
+		return schemaFormatter{"TransactionLog"}, nil
+	case "ShareGroupMessageFormatter":
+		return schemaFormatter{
+			"ShareGroupMetadata", "ShareGroupMemberMetadata", "ShareGroupTargetAssignmentMetadata",
+			"ShareGroupTargetAssignmentMember", "ShareGroupCurrentMemberAssignment", "ShareGroupStatePartitionMetadata",
+		}, nil
+	case "group.share.ShareGroupStateMessageFormatter", "ShareGroupStateMessageFormatter":
+		return schemaFormatter{"ShareSnapshot", "ShareUpdate"}, nil
 	}
-	return nil, tool.Usagef("--formatter %s is a Java class that cannot be loaded here: use org.apache.kafka.tools.consumer.DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, GroupMetadataMessageFormatter or TransactionLogMessageFormatter", class)
+	return nil, tool.Usagef("--formatter %s is a Java class that cannot be loaded here: use org.apache.kafka.tools.consumer.%s", class, formatterNames)
 }
 
 type noFormatter struct{}
@@ -110,7 +120,11 @@ func (f *defaultFormatter) Write(w io.Writer, r *kgo.Record) error {
 	}
 	if f.delivery {
 		next()
-		line = append(line, "Delivery:NOT_PRESENT"...)
+		if n := r.DeliveryCount(); n > 0 {
+			line = strconv.AppendInt(append(line, "Delivery:"...), int64(n), 10)
+		} else {
+			line = append(line, "Delivery:NOT_PRESENT"...)
+		}
 	}
 	if f.epoch {
 		next()

@@ -1,0 +1,36 @@
+package console
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+
+	"gregor/internal/cli/schema"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// schemaFormatter prints records of an internal topic as one JSON object each, in Kafka's form. It is the names of the
+// records that it prints, as package schema has them without Key or Value; it passes over all others.
+type schemaFormatter []string
+
+func (f schemaFormatter) Write(w io.Writer, r *kgo.Record) error {
+	schemas := schema.Records()
+	i := slices.IndexFunc(f, func(name string) bool { return schemas[name+"Key"].ID == recordType(r) })
+	if i < 0 {
+		return nil
+	}
+	key, err := schema.RecordJSON(schemas[f[i]+"Key"].Versions[0], r.Key[2:], nil)
+	if err != nil {
+		return fmt.Errorf("%s-%d offset %d: the key cannot be read: %w", r.Topic, r.Partition, r.Offset, err)
+	}
+	return writeCoordinator(w, r, json.RawMessage(key), func(version int16) (any, error) {
+		s := schemas[f[i]+"Value"].Versions[version]
+		if s == nil {
+			return "unknown", nil
+		}
+		value, err := schema.RecordJSON(s, r.Value[2:], nil)
+		return json.RawMessage(value), err
+	})
+}

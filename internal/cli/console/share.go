@@ -1,0 +1,110 @@
+package console
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/process"
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (f *shareFlags) run(ctx context.Context, io tool.IO) error {
+	if err := f.check(); err != nil {
+		return err
+	}
+	props, group, err := f.settings()
+	if err != nil {
+		return err
+	}
+	props["group.id"] = cmp.Or(group, shareConsumerName)
+	props["client.id"] = cmp.Or(props["client.id"], shareConsumerName)
+	c, err := f.newConsumer(io, props)
+	if err != nil {
+		return err
+	}
+	opts, err := client.ShareOptions(props)
+	if err != nil {
+		return err
+	}
+	s := &shareConsumer{c, f.acknowledgement()}
+	c.shareGroup, c.print = props["group.id"], s.printAndAcknowledge
+	opts = append(opts, kgo.ConsumeTopics(c.topic), kgo.ShareAckCallback(s.warnOfRefusals))
+	if err := c.connect(f.connection.Bootstrap.Value(), props, opts); err != nil {
+		return err
+	}
+	ctx, stop := process.EndWithInput(ctx, io)
+	defer stop()
+	return c.run(ctx)
+}
+
+// checkShareGroup finds the reasons for which the client library would try to join without end, and say nothing. Other
+// errors are left to the attempt to join.
+func checkShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
+	req := kmsg.NewPtrShareGroupDescribeRequest()
+	req.GroupIDs = []string{group}
+	resp, err := req.RequestWith(ctx, cl)
+	if err == nil && len(resp.Groups) > 0 {
+		err = tool.Answer(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+	}
+	switch {
+	case err != nil && tool.TooOld(err):
+		return errors.New("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher.")
+	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"): // a new group has the same code
+		return fmt.Errorf("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use.", group)
+	}
+	return nil
+}
+
+// shareConsumer is a console consumer that acknowledges single records, and commits no offsets.
+type shareConsumer struct {
+	*consoleConsumer
+	printed kgo.AckStatus
+}
+
+// printAndAcknowledge acknowledges records only after they are written. It releases all others, so that none is lost.
+func (s *shareConsumer) printAndAcknowledge(fetches kgo.Fetches, out *bufio.Writer) error {
+	defer s.client.MarkAcks(kgo.AckRelease)
+	if err := s.checkErrors(fetches); err != nil {
+		return err
+	}
+	records := fetches.Records()
+	var outcomes []kgo.AckStatus
+	var failed error
+	for i := 0; i < len(records) && failed == nil; i++ {
+		switch err := s.format(out, records[i]); {
+		case err == nil:
+			outcomes = append(outcomes, s.printed)
+		case out.Flush() != nil: // the output has failed, not the record
+			failed = err
+		case s.skipErrors:
+			fmt.Fprintf(s.io.Err, "ERROR Error processing message, rejecting this message: %v\n", err)
+			outcomes = append(outcomes, kgo.AckReject)
+		default:
+			failed = err
+		}
+	}
+	if err := s.flush(out); err != nil {
+		return err
+	}
+	for i, outcome := range outcomes {
+		records[i].Ack(outcome)
+	}
+	return failed
+}
+
+func (s *shareConsumer) warnOfRefusals(_ *kgo.Client, results kgo.ShareAckResults) {
+	for _, r := range results {
+		if r.Err != nil {
+			fmt.Fprintf(s.io.Err, "WARN Records of %s-%d could not be acknowledged, and may be delivered again: %s\n", r.Topic, r.Partition, tool.KafkaMessage(r.Err, nil))
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package console
+
+import (
+	"context"
+	"hash/crc32"
+	"os"
+	"testing"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/cli/tooltest"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// jobs is a batch of three records. The second is no value for ShortDeserializer.
+func jobs() []byte {
+	batch := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: 2, NumRecords: 3, ProducerID: -1}
+	for i, value := range []string{"aa", "b", "cc"} {
+		r := kmsg.Record{OffsetDelta: int32(i), Value: []byte(value)}
+		r.Length = int32(len(r.AppendTo(nil)) - 1)
+		batch.Records = r.AppendTo(batch.Records)
+	}
+	raw := batch.AppendTo(nil)
+	batch.Length, batch.CRC = int32(len(raw)-12), int32(crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
+	return batch.AppendTo(nil)
+}
+
+// answerShare delivers jobs at the start of a session, and notes the acknowledgements.
+func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
+	id := tooltest.TopicID("jobs")
+	switch r := resp.(type) {
+	case *kmsg.ShareGroupDescribeResponse:
+		switch group := req.(*kmsg.ShareGroupDescribeRequest).GroupIDs[0]; group {
+		case "other":
+			r.Groups = []kmsg.ShareGroupDescribeResponseGroup{{GroupID: group, ErrorCode: kerr.GroupIDNotFound.Code, ErrorMessage: new("Group other is not a share group.")}}
+		case "off":
+			r.Groups = []kmsg.ShareGroupDescribeResponseGroup{{GroupID: group, ErrorCode: kerr.UnsupportedVersion.Code}}
+		}
+	case *kmsg.ShareGroupHeartbeatResponse:
+		r.MemberEpoch, r.HeartbeatIntervalMillis = 1, 100
+		r.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{TopicPartitions: []kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{{TopicID: id, Partitions: []int32{0}}}}
+	case *kmsg.ShareFetchResponse:
+		if req.(*kmsg.ShareFetchRequest).ShareSessionEpoch != 0 {
+			note("fetch ahead")
+			return
+		}
+		p := kmsg.NewShareFetchResponseTopicPartition()
+		p.Records, p.AcquiredRecords = jobs(), []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{{LastOffset: 2, DeliveryCount: 4}}
+		r.AcquisitionLockTimeoutMillis = 30_000
+		r.Topics = []kmsg.ShareFetchResponseTopic{{TopicID: id, Partitions: []kmsg.ShareFetchResponseTopicPartition{p}}}
+	case *kmsg.ShareAcknowledgeResponse:
+		for _, t := range req.(*kmsg.ShareAcknowledgeRequest).Topics {
+			for _, b := range t.Partitions[0].AcknowledgementBatches {
+				for i := range int(b.LastOffset-b.FirstOffset) + 1 {
+					note("%v %d", kgo.AckStatus(b.AcknowledgeTypes[i%len(b.AcknowledgeTypes)]), b.FirstOffset+int64(i))
+				}
+			}
+			r.Topics = append(r.Topics, kmsg.ShareAcknowledgeResponseTopic{TopicID: id, Partitions: []kmsg.ShareAcknowledgeResponseTopicPartition{{}}})
+		}
+	}
+}
+
+const allJobs = "--topic jobs --timeout-ms 20000 --max-messages 3 "
+
+func TestShareConsumer(t *testing.T) {
+	const shorts = allJobs + "--value-deserializer org.apache.kafka.common.serialization.ShortDeserializer "
+	tooltest.RunCases(t, ShareConsumerCommand(), answerShare, []tooltest.Case{
+		{Args: "--topic jobs --timeout-ms 20000 --max-messages 1 --property print.delivery=true", Out: "Delivery:4\taa\n", Changes: "accept 0; release 1; release 2"},
+		{Args: allJobs + "--release", Out: "aa\nb\ncc\n", Changes: "release 0; release 1; release 2"},
+		{Args: allJobs + "--reject", Out: "aa\nb\ncc\n", Changes: "reject 0; reject 1; reject 2"},
+		{Args: shorts, Code: 1, Out: "24929\n", Err: "jobs-0 offset 1", Changes: "accept 0; release 1; release 2"},
+		{Args: shorts + "--reject-message-on-error", Out: "24929\n25443\n", Changes: "accept 0; reject 1; accept 2"},
+		{Args: allJobs + "--group other", Code: 1, Err: "Group other is not a share group"},
+		{Args: allJobs + "--group off", Code: 1, Err: "do not support share groups"},
+		{Args: allJobs + "--release --reject", Code: 1, Err: "At most one of"},
+		{Args: allJobs + "--command-property auto.offset.reset=earliest", Code: 1, Err: "cannot be set when using a share group"},
+		{Args: allJobs + "--command-property max.poll.records=0", Code: 1, Err: "1 or more"},
+		{Args: "--group g", Code: 1, Err: "--topic is a required argument"},
+	})
+}
+
+type closedOutput struct{}
+
+func (closedOutput) Write([]byte) (int, error) { return 0, os.ErrClosed }
+
+func TestShareConsumerReleasesWhatItCannotWrite(t *testing.T) {
+	closed := tool.Command{Run: func(ctx context.Context, args []string, io tool.IO) int {
+		io.Out = closedOutput{}
+		return ShareConsumerCommand().Exec(ctx, args, io)
+	}}
+	tooltest.RunCases(t, closed, answerShare, []tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
+}
