@@ -4,9 +4,11 @@
 // begins with the tool's name.
 //
 //	kafka-topics, kafka-get-offsets, kafka-delete-records                      topics
-//	kafka-consumer-groups, kafka-groups                                        groups
-//	kafka-console-producer, kafka-console-consumer                             console
-//	kafka-configs                                                              configs
+//	kafka-consumer-groups, kafka-share-groups, kafka-streams-groups,
+//	kafka-groups                                                               groups
+//	kafka-console-producer, kafka-console-consumer,
+//	kafka-console-share-consumer                                               console
+//	kafka-configs, kafka-client-metrics                                        configs
 //	kafka-reassign-partitions, kafka-leader-election, kafka-log-dirs           replicas
 //	kafka-cluster, kafka-metadata-quorum, kafka-features,
 //	kafka-broker-api-versions                                                  cluster
