@@ -1,0 +1,74 @@
+package interop
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/client"
+	"gregor/test/server"
+)
+
+// TestStreamsGroupsTool compares kafka-streams-groups. No tool can make a streams group, so the test sends the heartbeats.
+func TestStreamsGroupsTool(t *testing.T) {
+	s := server.Start(t, server.Options{Extra: []string{
+		"offsets.topic.num.partitions=1", "group.streams.initial.rebalance.delay.ms=0",
+		"group.streams.session.timeout.ms=600000", "group.streams.max.session.timeout.ms=600000",
+	}})
+	p := newPair(t, s)
+	client.Create(t, s.Addr, "words", 1)
+	c := client.New(t, s.Addr)
+	client.Produce(t, c, &kgo.Record{Topic: "words", Value: []byte("v")})
+	joinWordsGroup(t, c, "live")
+	for _, group := range []string{"ours", "them"} {
+		coordinator := joinWordsGroup(t, c, group)
+		leave := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+		leave.Group, leave.MemberID, leave.MemberEpoch = group, "member", -1
+		_, err := leave.RequestWith(client.Context(t), coordinator)
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("words", 0, 0, -1)
+		if err := errors.Join(err, kadm.NewClient(c).CommitAllOffsets(client.Context(t), group, offsets)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	runScenario(t, p, "testdata/streams/groups.txt")
+}
+
+// joinWordsGroup joins a streams group that reads "words" into one store. It returns the coordinator when the member
+// has its task.
+func joinWordsGroup(t *testing.T, c *kgo.Client, group string) *kgo.Broker {
+	t.Helper()
+	ctx := client.Context(t)
+	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	req.Group, req.MemberID, req.ProcessID, req.RebalanceTimeoutMillis = group, "member", new("process"), 600_000
+	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+	req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
+		SubtopologyID: "0", SourceTopics: []string{"words"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: group + "-counts-changelog"}},
+	}}}
+	for tick := time.Tick(50 * time.Millisecond); ; <-tick {
+		// The first search for a coordinator creates __consumer_offsets.
+		found := kadm.NewClient(c).FindGroupCoordinators(ctx, group)[group]
+		if kerr.IsRetriable(found.Err) {
+			continue
+		}
+		coordinator := c.Broker(int(found.NodeID))
+		resp, err := req.RequestWith(ctx, coordinator)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		switch {
+		case kerr.IsRetriable(err):
+		case err != nil:
+			t.Fatalf("the member of group %s got no task: %v", group, err)
+		case len(resp.ActiveTasks) > 0:
+			return coordinator
+		default:
+			req.MemberEpoch, req.Topology = resp.MemberEpoch, nil
+		}
+	}
+}
