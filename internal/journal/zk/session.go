@@ -225,11 +225,13 @@ func (s *session) refresh(ctx context.Context) error {
 		return nil
 	}
 	_, err := ask(ctx, s, func() (string, error) {
-		if _, _, _, err := s.conn.ExistsW(s.c.path(anchorPath)); err != nil {
-			return "", err
+		path, err := s.conn.Sync("/")
+		if err == nil {
+			if _, _, _, err = s.conn.ExistsW(s.c.path(anchorPath)); err == nil {
+				s.anchored.Store(true)
+			}
 		}
-		s.anchored.Store(true)
-		return s.conn.Sync("/")
+		return path, err
 	})
 	if err == nil {
 		s.c.mu.Lock()
