@@ -171,7 +171,10 @@ func (j *quorumJournal) ChangeVoters(_ context.Context, c journal.VoterChange) e
 // For clients kraft.version is an ordinary feature. It is stored in the quorum (KIP-853).
 func TestUpgradeQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
+		values, _, err := config.ParseBroker(map[string]string{
+			"node.id": "1", "process.roles": "controller", "listeners": "CONTROLLER://localhost:9093", "controller.listener.names": "CONTROLLER",
+			"controller.quorum.voters": "1@localhost:9093",
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -200,6 +200,8 @@ func (m *machine) checkFeature(e env, req *kmsg.UpdateFeaturesRequest, u kmsg.Up
 		return bad("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
 	case level > current && kind != upgrade:
 		return bad("Can't downgrade to a newer version.")
+	case level > current && u.Feature == metadata.KRaftVersionFeature && (e.config.OnZooKeeper() || len(e.config.List("controller.listener.names")) == 0):
+		return bad("Only a quorum of controllers has this feature. Name the others with --feature, in place of --release-version.")
 	case level < current && u.Feature == metadata.KRaftVersionFeature:
 		return bad("Can't downgrade the version of this feature.")
 	case level < current && u.Feature == metadata.MetadataVersionFeature && metadata.LosesRecords(current, level):
