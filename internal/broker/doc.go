@@ -14,4 +14,6 @@
 //	fetch_wait.go, fetch_session.go              a client's Fetch
 //	follower_session.go                          a follower's Fetch
 //	quotas.go                                    what clients may use
+//
+// Groups also use groups.go, group_work.go (what they need from other nodes) and share_session.go.
 package broker

@@ -48,7 +48,7 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 			if r.Err == nil {
 				done = append(done, all[i])
 			} else if failed.Err == nil {
-				failed, w.Error = r, r.Err.Message+": "+r.Text
+				failed, w.Error, w.Fenced = r, r.Err.Message+": "+r.Text, r.Err == kerr.FencedStateEpoch
 			}
 		}
 		return done

@@ -26,15 +26,12 @@ type shareReceipt struct {
 	share.Receipt
 }
 
-// maxShareMemberID is the length of a UUID as text.
-const maxShareMemberID = 36
-
 // beginShareCall takes the step. It runs on the connection's goroutine, so that requests reach the session in their order.
 func (b *Broker) beginShareCall(r *server.Request, member *string, epoch int32, renews bool) (*shareCall, *kerr.Error) {
 	switch {
 	case !b.groups.Enabled(group.Share):
 		return nil, kerr.UnsupportedVersion
-	case groupOf(r.Body) == "" || member == nil || *member == "" || len(*member) > maxShareMemberID:
+	case groupOf(r.Body) == "" || member == nil || *member == "" || len(*member) > group.MaxShareMemberID:
 		return nil, kerr.InvalidRequest
 	}
 	s, err := b.shares.Session(r.Conn.Context(), groupOf(r.Body), *member, epoch)

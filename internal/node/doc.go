@@ -18,5 +18,6 @@
 //	brokerside.go, transactions.go, links.go  what replicas and coordinators need from other brokers
 //	publishers.go, withouteffect.go           what changes when the metadata changes
 //	cachedconfig.go, topicconfig.go           settings in the form that the parts use
+//	groupconfig.go, shares.go                 settings of groups, and the parts for share groups
 //	logging.go                  the log lines of the process
 package node

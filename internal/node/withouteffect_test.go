@@ -34,6 +34,6 @@ func TestWarnsOfWhatHasNoEffect(t *testing.T) {
 	set := func(kind metadata.ConfigKind, name, key string) metadata.Record {
 		return &metadata.ConfigRecord{ResourceType: int8(kind), ResourceName: name, Name: key, Value: &value}
 	}
-	step("keys=consumer.session.timeout.ms", set(metadata.GroupConfig, "g", "consumer.session.timeout.ms"))
-	step("", set(metadata.GroupConfig, "g", "consumer.session.timeout.ms"), set(metadata.TopicConfig, "t", "retention.ms"))
+	step("keys=metric.reporters", set(metadata.BrokerConfig, "", "metric.reporters"))
+	step("", set(metadata.BrokerConfig, "", "metric.reporters"), set(metadata.TopicConfig, "t", "retention.ms"))
 }

@@ -289,3 +289,18 @@ func allocated(f func()) uint64 {
 	}
 	return least
 }
+
+func TestLimitOfDecompressedRecords(t *testing.T) {
+	for _, c := range []struct {
+		codec Codec
+		size  int
+		want  error
+	}{{Gzip, 900, nil}, {Gzip, 1001, ErrInvalidRecord}, {Zstd, 1 << 20, ErrInvalidRecord}, {None, 1001, nil}} {
+		b := NewBuilder(BuilderOptions{Codec: c.codec})
+		b.Append(0, nil, make([]byte, 900))
+		b.Append(0, nil, make([]byte, c.size))
+		if err := ValidateProduced(b.Build(), Rules{MaxRecordBytes: 1000}); !errors.Is(err, c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

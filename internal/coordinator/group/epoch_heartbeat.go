@@ -105,7 +105,9 @@ func (g *epochGroup) identify(id string, instance *string) (*epochMember, *failu
 // that it should have given up.
 func (mb *epochMember) checkEpoch(b *beat) *failure {
 	const format = "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d)%s. The member must abandon all its partitions and rejoin."
-	_, foreign := b.owned.Split(mb.assigned.Has)
+	_, foreign := b.owned.Split(func(t assign.Task) bool {
+		return mb.assigned.Has(t) || t.Role != assign.Active && mb.assigned.HasInAnyRole(t)
+	})
 	switch {
 	case b.epoch == mb.epoch:
 		return nil

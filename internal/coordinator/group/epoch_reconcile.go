@@ -9,13 +9,17 @@ import (
 // reconcile moves a member one step towards its target. It first gives up what it must, in its old epoch. Then it takes the epoch of the
 // target, and each new task as soon as nobody else has it. So a task never has two owners.
 func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, resubscribed bool) {
-	stillHas := func(ts assign.Tasks) bool { return len(ts) > 0 && (owned == nil || slices.ContainsFunc(ts, owned.Has)) }
+	stillHas := func(ts assign.Tasks) bool {
+		return len(ts) > 0 && (owned == nil || slices.ContainsFunc(ts, owned.HasInAnyRole))
+	}
 	if mb.state == settled && mb.epoch == g.targetEpoch && !resubscribed || stillHas(mb.revoking) {
 		return
 	}
 	target := m.targetOf(g, mb)
 	next := current{epoch: g.targetEpoch, previousEpoch: mb.epoch, since: mb.since}
-	switch kept, lost := mb.assigned.Split(target.Has); {
+	// A copy of the state is not given up if it only changes its role. It stays as it is until the new role is free.
+	kept, lost := mb.assigned.Split(func(t assign.Task) bool { return target.Has(t) || t.Role != assign.Active && target.HasInAnyRole(t) })
+	switch {
 	case g.kind == Share:
 		next.assigned = target
 	case stillHas(lost):
@@ -23,7 +27,8 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	default:
 		next.assigned, _ = target.Split(func(t assign.Task) bool { return kept.Has(t) || g.isFree(t, mb) })
 		if len(next.assigned) < len(target) {
-			next.state = unreleased
+			_, waiting := kept.Split(next.assigned.HasInAnyRole)
+			next.state, next.assigned = unreleased, append(next.assigned, waiting...).Sorted()
 		}
 	}
 	if next.epoch == mb.epoch && next.state == mb.state && slices.Equal(next.assigned, mb.assigned) && slices.Equal(next.revoking, mb.revoking) {

@@ -67,6 +67,9 @@ func (g *epochGroup) targetRecord(member string, ts assign.Tasks) records.Record
 }
 
 func (g *epochGroup) currentRecord(member string, c current) records.Record {
+	if c.since == nil && g.kind != Share {
+		c.since = map[assign.Task]int32{} // all tasks are new
+	}
 	switch g.kind {
 	case Consumer:
 		return &records.ConsumerCurrent{

@@ -10,7 +10,7 @@ import (
 // leaveGroup removes members, with a result for each. For versions before 3 the service has made a list of the single
 // member.
 func (m *Machine) leaveGroup(t coordinator.Token, req *kmsg.LeaveGroupRequest) {
-	if g := m.epochGroups[req.Group]; g != nil && g.kind != Share {
+	if g := m.epochGroups[req.Group]; g != nil && g.kind == Consumer {
 		m.out.Reply(t, m.leaveAsClassic(g, req))
 		return
 	}

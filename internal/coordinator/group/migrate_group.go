@@ -82,6 +82,9 @@ func (g *group) lastAssignment(mb *member) []byte {
 	return mb.assignment
 }
 
+// unusedGenerations is more than a group goes through between two stored ones.
+const unusedGenerations = 1000
+
 // downgrade turns a consumer group into a classic group if it has only classic members, and reports whether it did. They rebalance then.
 func (m *Machine) downgrade(g *epochGroup) bool {
 	if !m.cluster.Downgrade || len(g.members) == 0 || len(g.members) > m.config().MaxSize {
@@ -103,7 +106,11 @@ func (m *Machine) downgrade(g *epochGroup) bool {
 	}
 	l.protocol = new(l.selectProtocol())
 	l.topics = l.subscribedTopics()
+	// The stored assignment lacks the partitions of the member that left. So it gets a generation that nobody has: after a failover
+	// before the next one is stored, the members must rebalance.
+	l.generation += unusedGenerations
 	record := groupRecord(g.id, l)
+	l.generation = g.epoch
 	if len(record.Key)+len(record.Value) > m.maxRecordBytes() {
 		return false
 	}

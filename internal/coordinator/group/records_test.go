@@ -50,7 +50,7 @@ var fromKafka = []struct {
 	},
 	{"tombstone of an offset", "0001" + "000167" + "000174" + "00000001", "-", "offset g t-1: deleted"},
 	{"tombstone of a group", "0002" + "000167", "-", "group g: deleted"},
-	{"a consumer group of KIP-848", "0003" + "000167", "000000000001" + "00", "of type 3, group g"},
+	{"a consumer group of KIP-848", "0003" + "000167", "000000000001" + "00", "ConsumerGroup"},
 	{"a type nobody knows", "00ff" + "cafe", "00", "of type 255, group "},
 }
 

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -199,19 +198,6 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	case "topics-deleted":
 		w.token++
 		w.decide(Event{DeletedTopics: a.list("topics")})
-	case "record":
-		// A record of a group that uses another protocol.
-		key := binary.BigEndian.AppendUint16(nil, uint16(a.number("type", 3)))
-		key = binary.BigEndian.AppendUint16(key, uint16(len(group)))
-		key = append(key, group...)
-		if id := a.text("member", ""); id != "" {
-			key = append(binary.BigEndian.AppendUint16(key, uint16(len(id))), id...)
-		}
-		r := coordinator.Record{Key: key, ProducerID: coordinator.NoProducer}
-		if !a.has("deleted") {
-			r.Value = []byte{0, 0}
-		}
-		w.apply(r)
 	case "pass":
 		w.pass(int64(a.number("ms", 0)))
 	case "failover":
@@ -224,7 +210,7 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	case "release":
 		w.release()
 	default:
-		t.Fatalf("%s: unknown command %q", d.Pos, d.Cmd)
+		s.runEpoch(a, c, group)
 	}
 	return w.take() + s.state(group)
 }
@@ -361,6 +347,9 @@ func (s *scenario) given(t *testing.T, state string, static bool) {
 
 // state returns the last line of a step.
 func (s *scenario) state(id string) string {
+	if g := s.world.m.epochGroups[id]; g != nil {
+		return s.world.summary(g)
+	}
 	g := s.world.m.groups[id]
 	if g == nil {
 		return "no group\n"

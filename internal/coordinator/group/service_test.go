@@ -105,7 +105,9 @@ func TestServiceSpeaksForItsPartitions(t *testing.T) {
 		}
 		del := kmsg.NewPtrDeleteGroupsRequest()
 		del.Groups = []string{"a", "b", "a", "c", "none"}
-		deleted := answer(t, s.DeleteGroups, 2, del).Groups
+		deleted := answer(t, func(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse)) {
+			s.DeleteGroups(c, req, func(r *kmsg.DeleteGroupsResponse, _ []Work) { done(r) })
+		}, 2, del).Groups
 		codes := map[string]int16{}
 		for _, g := range deleted {
 			codes[g.Group] = g.ErrorCode

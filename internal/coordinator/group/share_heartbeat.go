@@ -1,10 +1,14 @@
 package group
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/group/assign"
 )
+
+// MaxShareMemberID is the length of a UUID as text.
+const MaxShareMemberID = 36
 
 // shareHeartbeat handles ShareGroupHeartbeat. Members share partitions, so each gets its target at once.
 func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest, r *kmsg.ShareGroupHeartbeatResponse, work *Work) *failure {
@@ -13,6 +17,9 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 			p.topics = sortedSet(req.SubscribedTopicNames)
 		}
 	}}
+	if b.member == "" || len(b.member) > MaxShareMemberID {
+		return &failure{err: kerr.InvalidRequest}
+	}
 	if f := b.check(); f != nil {
 		return f
 	}

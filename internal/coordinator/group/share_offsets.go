@@ -23,9 +23,7 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 	case len(g.members) > 0:
 		return fail(kerr.NonEmptyGroup, notEmptyText)
 	}
-	m.epochGroups[g.id] = g
-	m.updateEpoch(g, true)
-	l, w := m.ledger(g), Work{Group: g.id, StateEpoch: g.epoch}
+	l, w := m.ledger(g), Work{Group: g.id}
 	for _, t := range req.Topics {
 		rt := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
 		if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
@@ -47,12 +45,20 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 		}
 		r.Topics = append(r.Topics, rt)
 	}
+	if w.IsEmpty() {
+		return nil
+	}
+	if m.epochGroups[g.id] == nil {
+		m.epochGroups[g.id] = g
+		m.write(g.epochRecord(firstEpoch, 0, nil))
+	} else {
+		m.updateEpoch(g, true)
+	}
 	if !m.storeLedger(g, l) {
 		return tooLarge("list of the group's partitions")
 	}
-	if *work = w; !w.IsEmpty() {
-		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
-	}
+	w.StateEpoch = g.epoch
+	*work, g.soft.retryMs = w, m.now+m.cluster.InitializeRetryMs
 	return nil
 }
 

@@ -101,6 +101,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	l.initialized = append(l.initialized, done...)
 	_, l.deleting = l.deleting.Split(assign.Tasks(convert(w.Delete, SharePartition.task)).Sorted().Has)
 	m.storeLedger(g, l)
+	if w.Fenced { // by what an earlier group of this name has left behind
+		m.updateEpoch(g, true)
+	}
 }
 
 // deleteState starts to delete the state of the topics whose sets are chosen.

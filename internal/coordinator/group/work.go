@@ -19,7 +19,8 @@ type Work struct {
 	// For the controller: internal topics of a streams group.
 	Create []records.InternalTopic
 
-	Error string // in Finished: why the rest has failed
+	Error  string // in Finished: why the rest has failed
+	Fenced bool   // in Finished: a share coordinator has a later state epoch
 }
 
 // SharePartition is a partition that a share group has state for.

@@ -27,6 +27,7 @@ type world struct {
 
 	token    coordinator.Token
 	ids      int
+	work     Work // the last that was given out
 	answered map[coordinator.Token]kmsg.Response
 	story    strings.Builder // what has happened since the last take
 }
@@ -37,6 +38,7 @@ func newWorld() *world {
 		markers:  map[int]coordinator.Marker{},
 		answered: map[coordinator.Token]kmsg.Response{},
 	}
+	w.config.Cluster = testCluster()
 	w.elect()
 	return w
 }
@@ -130,6 +132,7 @@ func (w *world) answer(r coordinator.Reply[kmsg.Response]) {
 	if w.answered[r.To] != nil {
 		panic(fmt.Sprintf("request %d answered twice", r.To))
 	}
+	r.Body = w.takeWork(r.Body)
 	w.answered[r.To] = r.Body
 	if r.Body != nil {
 		fmt.Fprintf(&w.story, "reply %d %s\n", r.To, describeReply(r.Body))
@@ -175,8 +178,10 @@ func describeRecord(r coordinator.Record) string {
 		return fmt.Sprintf("group %s: deleted", e.group)
 	case e.keyType == keyGroup:
 		return fmt.Sprintf("group %s: %s", e.group, e.stored)
+	case e.record == nil:
+		return fmt.Sprintf("of type %d, group %s", e.keyType, e.group)
 	}
-	return fmt.Sprintf("of type %d, group %s", e.keyType, e.group)
+	return describeEpochRecord(e.record, r.Value == nil)
 }
 
 func (o *offset) String() string {
@@ -328,7 +333,7 @@ func describeReply(r kmsg.Response) string {
 			fmt.Fprintf(&b, " %s %s", g.Group, errorName(g.ErrorCode))
 		}
 	default:
-		return fmt.Sprintf("%T", r)
+		return describeEpochReply(r)
 	}
 	return b.String()
 }
@@ -362,8 +367,8 @@ func hardState(m *Machine) string {
 			fmt.Fprintf(&b, "transaction of %d: %s %s-%d: %s\n", id, p.group, p.topic, p.partition, m.transactions[id][p])
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(m.foreign)) {
-		fmt.Fprintf(&b, "foreign %s: %d members, %q\n", id, m.foreign[id].members, slices.Sorted(maps.Keys(m.foreign[id].keys)))
+	for _, id := range slices.Sorted(maps.Keys(m.epochGroups)) {
+		b.WriteString(m.epochGroups[id].hardState())
 	}
 	return b.String()
 }

@@ -27,6 +27,13 @@ const (
 	snapshotAll
 )
 
+func (o Op) String() string {
+	if o == Summarize {
+		return "read share group state summary"
+	}
+	return [...]string{Initialize: "initialize", Read: "read", Write: "write", Delete: "delete", snapshotAll: "snapshot"}[o] + " share group state"
+}
+
 // Event is a request about one share partition.
 type Event struct {
 	Op Op
@@ -127,7 +134,9 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, now int64, out *effects)
 const storedBatchBytes = 20
 
 func (m *Machine) check(ev *Event, e *entry) Result {
-	refuse := func(err *kerr.Error, text string) Result { return Result{Err: err, Text: text} }
+	refuse := func(err *kerr.Error, text string) Result {
+		return Result{Err: err, Text: text, State: State{Completed: Unknown}}
+	}
 	switch byLeader := ev.Op == Read || ev.Op == Write; {
 	case ev.Op == snapshotAll:
 	case ev.Partition < 0:

@@ -86,7 +86,7 @@ func (s *Service) Submit(partition int32, e Event) <-chan Result {
 	s.runtime.Submit(partition, e, func(r Result, err error) {
 		if err != nil {
 			r.Err = coordinator.Code(err)
-			r.Text = r.Err.Description
+			r.Text = "Unable to " + e.Op.String() + ": " + r.Err.Description
 		}
 		result <- r
 	})

@@ -47,6 +47,7 @@ func (w *Window) Skip(first, last int64) {
 // Acquire locks the available records of one batch of the log. It reports whether there were any, and whether the fetch can go on with
 // the next batch.
 func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
+	suspects := int64(0) // acquired in this batch
 	for at := max(first, w.start); at <= last; {
 		s := span{last: last}
 		if at < w.end {
@@ -65,15 +66,17 @@ func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
 			n = min(n, g.Wanted)
 		}
 		most, suspect := w.suspect(s.deliveries, last-first+1)
-		if n <= 0 || suspect && len(g.Ranges) > 0 {
+		if n = min(n, most-suspects); n <= 0 || len(g.Ranges) > 0 && suspect != (suspects > 0) {
 			return acquired, false
 		}
-		w.lock(g, Range{at, at + min(n, most) - 1, s.deliveries + 1})
+		w.lock(g, Range{at, at + n - 1, s.deliveries + 1})
 		if at, acquired = at+n, true; suspect {
-			return true, false
+			if suspects += n; suspects == most {
+				break
+			}
 		}
 	}
-	return acquired, g.Wanted > 0
+	return acquired, g.Wanted > 0 && suspects == 0
 }
 
 // suspect reports whether records have failed often, and how many of their batch are delivered together then. One record that crashes

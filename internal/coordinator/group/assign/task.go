@@ -54,6 +54,11 @@ func (ts Tasks) Has(t Task) bool {
 	return found
 }
 
+// HasInAnyRole reports whether t is in the list, whatever its role there.
+func (ts Tasks) HasInAnyRole(t Task) bool {
+	return ts.Has(t.As(Active)) || ts.Has(t.As(Standby)) || ts.Has(t.As(Warmup))
+}
+
 // Split returns the tasks for which f is true, and the others.
 func (ts Tasks) Split(f func(Task) bool) (yes, no Tasks) {
 	for _, t := range ts {

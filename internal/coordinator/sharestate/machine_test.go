@@ -1,0 +1,64 @@
+package sharestate
+
+import (
+	"log/slog"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"gregor/internal/coordinator"
+)
+
+// TestWritesAgainstAList compares with one state for each offset, after a replay of a log that is pruned now and then.
+func TestWritesAgainstAList(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		config := func() Config {
+			return Config{UpdatesPerSnapshot: 3, MaxBatchBytes: 1 << 20, Exists: func([16]byte, int32) bool { return true }}
+		}
+		var stored []coordinator.Record
+		do := func(e Event) State {
+			m := NewMachine(config, slog.Default())
+			for _, r := range stored {
+				m.Apply(0, r)
+			}
+			var out effects
+			if m.Decide(1, e, 0, &out); e.Op == snapshotAll {
+				stored = stored[len(stored)-1:] // an update may lose its snapshot
+			}
+			if stored = append(stored, out.Records...); out.Replies[0].Body.Err != nil {
+				t.Fatalf("%+v: %+v", e, out.Replies[0].Body)
+			}
+			return out.Replies[0].Body.State
+		}
+		initialize := func(*rapid.T) { do(Event{Op: Initialize, State: State{StartOffset: Unknown}}) }
+		initialize(t)
+		var want [30]int // 10 * deliveries + state
+		start, offset := int64(Unknown), rapid.Int64Range(0, 29)
+		t.Repeat(map[string]func(*rapid.T){
+			"initialize again": initialize,
+			"prune":            func(*rapid.T) { do(Event{Op: snapshotAll}) },
+			"write": func(t *rapid.T) {
+				b := Batch{First: offset.Draw(t, "first"), Last: offset.Draw(t, "last"), State: rapid.Int8Range(0, 4).Draw(t, "state"), Deliveries: rapid.Int16Range(1, 3).Draw(t, "count")}
+				w := State{StartOffset: offset.Draw(t, "start") / 3, Batches: []Batch{b}}
+				do(Event{Op: Write, State: w})
+				for o := b.First; o <= b.Last; o++ {
+					want[o] = max(want[o], 10*int(b.Deliveries)+int(b.State))
+				}
+				start = max(start, w.StartOffset)
+				clear(want[:start])
+			},
+			"": func(t *rapid.T) {
+				var got [30]int
+				s := do(Event{Op: Read})
+				for _, b := range s.Batches {
+					for o := b.First; o <= b.Last; o++ {
+						got[o] += 10*int(b.Deliveries) + int(b.State)
+					}
+				}
+				if got != want || s.StartOffset != start {
+					t.Fatalf("from %d: %v\nwant %d: %v", s.StartOffset, got, start, want)
+				}
+			},
+		})
+	})
+}
