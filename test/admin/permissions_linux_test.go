@@ -104,7 +104,7 @@ func permissions(t *testing.T, addr string) string {
 	}
 	t.Cleanup(func() { _ = c.Close() })
 	client := &script{conn: &conn{t: t, net: c, addr: addr}, ids: s.ids}
-	for _, q := range questions(s) {
+	for _, q := range append(questions(s), groupQuestions(s)...) {
 		for _, grants := range append([]string{""}, q.grants...) {
 			what := "without permission"
 			if grants != "" {

@@ -43,6 +43,7 @@ type cluster struct {
 	net       *network
 	nodes     [brokers + 1]*node // by id; 0 is unused
 	zooKeeper *node              // nil: the brokers are controllers, and keep the metadata
+	extra     []string           // settings of all brokers
 
 	login  []kgo.Opt // of new clients
 	client *kgo.Client
@@ -61,9 +62,11 @@ type node struct {
 }
 
 // startCluster starts brokers that are controllers, too.
-func startCluster(t testing.TB) *cluster {
+func startCluster(t testing.TB) *cluster { return startClusterWith(t, nil) }
+
+func startClusterWith(t testing.TB, extra []string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, net: newNetwork(t, brokers)}
+	c := &cluster{t: t, net: newNetwork(t, brokers), extra: extra}
 	var voters []string
 	for id := 1; id <= brokers; id++ {
 		voters = append(voters, fmt.Sprintf("%d@%s:9093", id, address(id)))
@@ -130,7 +133,7 @@ func (c *cluster) configure(lines func(id int) []string) {
 			"min.insync.replicas=2",
 			"log.segment.bytes=1048576", // segments roll while faults happen
 		)
-		if err := os.WriteFile(n.config, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
+		if err := os.WriteFile(n.config, []byte(strings.Join(append(all, c.extra...), "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		c.nodes[id] = n

@@ -14,6 +14,7 @@ var (
 	zkRounds     = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through; -1: as many")
 	txRounds     = flag.Int("transaction-rounds", -1, "how many clusters under transactions go through, half with a quorum and half on ZooKeeper; -1: as many")
 	secureRounds = flag.Int("secure-rounds", 0, "how many a cluster with TLS, logins, ACLs and quotas goes through")
+	groupRounds  = flag.Int("group-rounds", 0, "how many a cluster with consumer, share and streams groups goes through")
 	seed         = flag.Uint64("seed", 0, "of the random choices; 0: a new one")
 	only         = flag.String("only", "", "play this fault alone")
 )

@@ -1,5 +1,7 @@
 // Package groups asks our broker and Apache Kafka the same questions about consumer groups, request by request in every
-// version, and compares what they answer.
+// version, and compares what they answer. For consumer, share and streams groups Kafka's answers are in testdata. To record them again:
+//
+//	go test ./test/groups -run RecordedAnswers -kafka ADDRESS
 package groups
 
 import (
@@ -85,6 +87,7 @@ func perform(t *testing.T, addr string, sc scene, run string, quick time.Duratio
 	t.Helper()
 	host, port, _ := strings.Cut(addr, ":")
 	s := &script{
+		t: t, addr: addr,
 		open:  func() *conn { return dial(t, addr, quick) },
 		group: "g" + run + strings.ReplaceAll(sc.name, " ", "-"),
 		topic: "group-scenes",

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -9,6 +10,8 @@ import (
 // script plays one scene against one broker and writes down what it answers.
 type script struct {
 	transcript
+	t       *testing.T
+	addr    string
 	open    func() *conn
 	group   string // of this scene and run alone
 	topic   string

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/test/client"
 	"gregor/test/reference"
@@ -25,7 +26,7 @@ import (
 )
 
 // exactlyOnce is a cluster whose acknowledged records survive the death of a broker.
-var exactlyOnce = server.ClusterOptions{Extra: []string{"transaction.state.log.num.partitions=6"}}
+var exactlyOnce = server.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6")}
 
 // createSafe makes a topic with three replicas, two of which acknowledge.
 func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...string) {
@@ -143,7 +144,12 @@ func (s *streams) await(t *testing.T, within time.Duration, what string, ok func
 
 // TestStreamsWordCount has Kafka Streams count words with exactly_once_v2 while it is killed and started again, and brokers
 // are. Every word's counts must come out one after the other: 1, 2, 3, up to as often as it was written.
-func TestStreamsWordCount(t *testing.T) {
+func TestStreamsWordCount(t *testing.T) { wordCount(t, "classic") }
+
+// TestStreamsProtocol is the same in a streams group. At the end a second process warms up, and takes over tasks.
+func TestStreamsProtocol(t *testing.T) { wordCount(t, "streams") }
+
+func wordCount(t *testing.T, protocol string) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.Version, "kafka-streams")
 	if err != nil {
@@ -177,7 +183,7 @@ func TestStreamsWordCount(t *testing.T) {
 		}
 	}
 	begin := func() *streams {
-		return startStreams(ctx, t, k, classes, strings.Join(c.Addrs(), ","), "lines", "counts", t.TempDir())
+		return startStreams(ctx, t, k, classes, strings.Join(c.Addrs(), ","), "lines", "counts", t.TempDir(), protocol)
 	}
 	counted := func() (last int) {
 		readCommitted(t, c.Addrs()[0], "counts", func(r *kgo.Record) {
@@ -204,6 +210,11 @@ func TestStreamsWordCount(t *testing.T) {
 		c.Node(int32(round + 1)).Restart(t)
 		awaitInSync(t, admin)
 	}
+	if protocol == "streams" {
+		second := begin()
+		second.await(t, time.Minute, "the tasks are spread", func() bool { return isSpread(t, producer) })
+		write(300)
+	}
 	s.await(t, 2*time.Minute, "everything is counted", func() bool { return counted() == written })
 	_ = s.stdin.Close()
 	<-s.done
@@ -225,6 +236,21 @@ func TestStreamsWordCount(t *testing.T) {
 			t.Errorf("%q was written %d times and counted %d times", word, want[word], len(counts))
 		}
 	}
+}
+
+// isSpread reports whether each of the four threads of WordCount has one or two active tasks, and none warms up.
+func isSpread(t *testing.T, cl *kgo.Client) bool {
+	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{"word-count"}}).RequestWith(client.Context(t), cl)
+	if err != nil || resp.Groups[0].State != "Stable" || len(resp.Groups[0].Members) != 4 {
+		return false
+	}
+	return !slices.ContainsFunc(resp.Groups[0].Members, func(m kmsg.StreamsGroupDescribeResponseGroupMember) bool {
+		active := 0
+		for _, tasks := range m.Assignment.ActiveTasks {
+			active += len(tasks.Partitions)
+		}
+		return active < 1 || active > 2 || len(m.Assignment.WarmupTasks) > 0
+	})
 }
 
 // TestTransactionalMessageCopier runs Apache Kafka's own test program for transactions on a cluster whose brokers are killed

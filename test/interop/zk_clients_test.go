@@ -22,21 +22,21 @@ import (
 // kazooVersion is the one that is installed, once, beside the jars of the reference.
 const kazooVersion = "2.11.0"
 
-// kazoo returns a python that has it.
-func kazoo(t *testing.T) string {
+// pythonWith returns a python that has a package.
+func pythonWith(t *testing.T, name, version string) string {
 	t.Helper()
 	home, err := reference.Home()
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(home, "kazoo-"+kazooVersion)
+	dir := filepath.Join(home, name+"-"+version)
 	python := filepath.Join(dir, "bin", "python")
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err == nil {
 		return python
 	}
 	for _, line := range [][]string{
 		{"python3", "-m", "venv", "--clear", dir},
-		{python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "kazoo==" + kazooVersion},
+		{python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", name + "==" + version},
 	} {
 		if out, err := exec.CommandContext(t.Context(), line[0], line[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v (Python 3 with venv is needed)\n%s", strings.Join(line, " "), err, out)
@@ -50,7 +50,7 @@ func kazoo(t *testing.T) string {
 
 // TestKazoo runs kazoo's recipes against our server and Apache's, and compares what they print.
 func TestKazoo(t *testing.T) {
-	python := kazoo(t)
+	python := pythonWith(t, "kazoo", kazooVersion)
 	ours, apache := zkPair(t, zookeeper.Options{})
 	run := func(s *zookeeper.Server) []string {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -13,7 +13,7 @@ import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.state.Stores;
 
 /**
- * Kafka Streams' word count with exactly_once_v2: WordCount BROKERS IN OUT STATE_DIR. Every count of a word goes to OUT, since
+ * Kafka Streams' word count with exactly_once_v2: WordCount BROKERS IN OUT STATE_DIR PROTOCOL. Every count of a word goes to OUT, since
  * nothing is cached. Prints "running" when it works, and ends with standard input.
  */
 public final class WordCount {
@@ -27,8 +27,11 @@ public final class WordCount {
         p.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
         p.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2);
         p.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, -1);
-        p.put("consumer.session.timeout.ms", 6000);
-        p.put("consumer.heartbeat.interval.ms", 1000);
+        p.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, args[4]);
+        if (args[4].equals("classic")) {
+            p.put("consumer.session.timeout.ms", 6000);
+            p.put("consumer.heartbeat.interval.ms", 1000);
+        }
         p.put("consumer.auto.offset.reset", "earliest");
         p.put("producer.transaction.timeout.ms", 10000);
         p.put("topology.optimization", "all");

@@ -1,0 +1,195 @@
+package faults
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/sharestate"
+	"gregor/test/client"
+	"gregor/test/server"
+)
+
+// underGroups is what happens to consumer, share and streams groups. Their coordinators share one partition, and so one broker.
+var underGroups = []fault{
+	{"kill the group coordinator", func(s *scene) { s.killed(s.coordinator(0, shareGroup)) }},
+	{"pause the group coordinator", func(s *scene) { s.paused(s.coordinator(0, shareGroup)) }},
+	{"cut off the group coordinator", func(s *scene) { s.cutOff(s.coordinator(0, shareGroup)) }},
+	{"kill a share coordinator", func(s *scene) { s.killed(s.shareCoordinator()) }},
+	{"pause a share coordinator", func(s *scene) { s.paused(s.shareCoordinator()) }},
+	{"cut off a share coordinator", func(s *scene) { s.cutOff(s.shareCoordinator()) }},
+	{"kill a leader", func(s *scene) { s.killed(s.leader(s.partition())) }},
+	{"pause a leader", func(s *scene) { s.paused(s.leader(s.partition())) }},
+	{"cut off a leader", func(s *scene) { s.cutOff(s.leader(s.partition())) }},
+	{"kill members", func(s *scene) { s.members(killed) }},
+	{"pause members", func(s *scene) { s.members(paused) }},
+	{"cut off members", func(s *scene) { s.members(isolated) }},
+}
+
+func (s *scene) shareCoordinator() int {
+	return s.coordinator(2, sharestate.Key{Group: shareGroup, TopicID: s.load.(*groups).topicID, Partition: s.partition()}.String())
+}
+
+// members puts one member of each group into a condition for longer than its session.
+func (s *scene) members(fate int32) {
+	host := &s.load.(*groups).fates[s.random.IntN(memberHosts)]
+	host.Store(fate)
+	s.wait(silence)
+	host.Store(healthy)
+}
+
+// TestFaultsUnderGroups checks that no partition has two owners in one epoch, that each group gets each record, and that each shared
+// record is accepted once or reaches the dead-letter queue.
+func TestFaultsUnderGroups(t *testing.T) {
+	needNamespaces(t)
+	playRounds(t, *groupRounds, underGroups, func(t testing.TB) *cluster {
+		extra := []string{
+			"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=3", "share.coordinator.state.topic.prune.interval.ms=3000",
+			"group.streams.initial.rebalance.delay.ms=0", "errors.deadletterqueue.auto.create.topics.enable=true", "group.share.record.lock.duration.ms=2000",
+		}
+		for _, kind := range []string{"group.consumer.", "group.share.", "group.streams."} {
+			extra = append(extra, kind+"min.session.timeout.ms=1", kind+"session.timeout.ms=2500", kind+"min.heartbeat.interval.ms=1", kind+"heartbeat.interval.ms=100")
+		}
+		return startClusterWith(t, extra)
+	}, startGroups)
+}
+
+const (
+	consumerGroup, streamsGroup, shareGroup = "consumers", "streams", "sharers"
+
+	deadLetters = "dlq.written"
+	memberHosts = 3
+)
+
+// groups is the usual load, and a group of each kind that reads it.
+type groups struct {
+	*load
+	topicID [16]byte
+	fates   [memberHosts]atomic.Int32
+
+	mu       sync.Mutex
+	owners   map[ownership]string
+	read     map[string]map[place]bool // by group
+	accepted map[place]int             // how often a broker has confirmed it; 0: the answer was lost
+	commits  map[string]int            // by group
+}
+
+type place struct {
+	partition int32
+	offset    int64
+}
+
+type ownership struct {
+	group            string
+	epoch, partition int32
+}
+
+func startGroups(t testing.TB, c *cluster) workload {
+	g := &groups{
+		load: startLoad(t, c), owners: map[ownership]string{}, accepted: map[place]int{}, commits: map[string]int{},
+		read: map[string]map[place]bool{consumerGroup: {}, streamsGroup: {}},
+	}
+	for _, addr := range c.seeds() { // a broker has the settings when it answers
+		server.MustTool(t, "configs", "--bootstrap-server", addr, "--alter", "--group", shareGroup,
+			"--add-config", "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name="+deadLetters)
+	}
+	m, err := c.admin.Metadata(client.Context(t), topic)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.topicID = m.Topics[topic].ID
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	for host := range memberHosts {
+		for _, name := range []string{consumerGroup, streamsGroup, shareGroup} {
+			running.Go(func() {
+				for life := 0; t.Context().Err() == nil; life++ {
+					(&reader{groups: g, group: name, id: fmt.Sprint("m", host, "-", life), fate: &g.fates[host]}).live()
+				}
+			})
+		}
+	}
+	return g
+}
+
+func (g *groups) locked(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f()
+}
+
+func (g *groups) groupMoves(d time.Duration) {
+	g.locked(func() { clear(g.commits) })
+	for _, name := range []string{consumerGroup, streamsGroup, shareGroup} {
+		within(g.t, d, "group "+name+" goes on", func() (ok bool) {
+			g.locked(func() { ok = g.commits[name] > 0 })
+			return ok
+		})
+	}
+}
+
+func (g *groups) finish() {
+	g.load.finish()
+	var ends kadm.ListedOffsets
+	within(g.t, 2*time.Minute, "all groups are at the end", func() bool {
+		var err error
+		ends, err = g.c.admin.ListEndOffsets(client.Context(g.t), topic, deadLetters)
+		return err == nil && ends.Error() == nil && g.areAt(ends[topic])
+	})
+	dead := g.deadLetters()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for p, end := range ends[topic] {
+		for at := (place{p, 0}); at.offset < end.Offset; at.offset++ {
+			confirmed, sent := g.accepted[at]
+			if !g.read[consumerGroup][at] || !g.read[streamsGroup][at] || confirmed > 1 || !sent && !dead[at] || confirmed == 1 && dead[at] {
+				g.t.Fatalf("%+v: read by consumers %t, by streams %t; accepted %t, confirmed %d times, dead letter %t",
+					at, g.read[consumerGroup][at], g.read[streamsGroup][at], sent, confirmed, dead[at])
+			}
+		}
+	}
+	g.t.Logf("%d ownerships, %d records accepted, %d dead letters", len(g.owners), len(g.accepted), len(dead))
+}
+
+// areAt reports whether the stored offsets of all groups are these.
+func (g *groups) areAt(ends map[int32]kadm.ListedOffset) bool {
+	n := 0
+	for _, name := range []string{consumerGroup, streamsGroup} {
+		offsets, _ := g.c.admin.FetchOffsets(client.Context(g.t), name)
+		for p, o := range offsets[topic] {
+			if o.At == ends[p].Offset {
+				n++
+			}
+		}
+	}
+	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}}}
+	if resp, err := req.RequestWith(client.Context(g.t), g.c.client); err == nil && len(resp.Groups[0].Topics) == 1 {
+		for _, p := range resp.Groups[0].Topics[0].Partitions {
+			if p.StartOffset == ends[p.Partition].Offset && p.Lag == 0 {
+				n++
+			}
+		}
+	}
+	return n == 3*partitions
+}
+
+func (g *groups) deadLetters() map[place]bool {
+	ends, err := g.c.admin.ListEndOffsets(client.Context(g.t), deadLetters)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	dead := map[place]bool{}
+	for _, r := range client.ReadPartition(g.t, g.c.seeds()[0], deadLetters, 0, ends[deadLetters][0].Offset) {
+		var at place
+		if _, err := fmt.Sscan(string(r.Headers[1].Value)+" "+string(r.Headers[2].Value), &at.partition, &at.offset); err != nil {
+			g.t.Fatal(err)
+		}
+		dead[at] = true
+	}
+	return dead
+}

@@ -1,0 +1,136 @@
+package groups
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/client"
+	"gregor/test/server"
+)
+
+var kafka = flag.String("kafka", "", "address of an Apache Kafka 4.4.0 broker with the settings of epochSettings; rewrites testdata with its answers")
+
+// epochSettings make assignments follow at once, so that the answers do not depend on the time.
+var epochSettings = []string{
+	"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+	"group.consumer.assignment.interval.ms=0", "group.share.assignment.interval.ms=0", "group.streams.assignment.interval.ms=0",
+	"group.streams.initial.rebalance.delay.ms=0", "group.streams.num.warmup.replicas=0", "group.rebalance.heartbeat.interval.ms=0",
+	"group.consumer.max.size=3", "group.share.min.record.lock.duration.ms=1000",
+	"group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin",
+}
+
+func epochScenes() []scene {
+	return []scene{
+		{"consumer bad requests", consumerBadRequests}, {"consumer rebalance", consumerRebalance}, {"consumer static", consumerStatic},
+		{"consumer regex", consumerRegex}, {"consumer offsets", consumerOffsets}, {"consumer migration", consumerMigration},
+		{"other kinds", otherKinds}, {"group settings", groupSettings},
+		{"share members", shareMembers}, {"share sessions", shareSessions}, {"share delivery", shareDelivery}, {"share limits", shareLimits},
+		{"share dead letters", shareDeadLetters}, {"share isolation", shareIsolation}, {"share offsets", shareOffsets}, {"share state", shareState},
+		{"streams bad requests", streamsBadRequests}, {"streams topics", streamsTopics}, {"streams members", streamsMembers},
+	}
+}
+
+// TestRecordedAnswers compares our answers about consumer, share and streams groups with Apache Kafka's in testdata.
+func TestRecordedAnswers(t *testing.T) {
+	if *kafka != "" {
+		playRecorded(t, *kafka)
+		return
+	}
+	playRecorded(t, server.Start(t, server.Options{Ours: true, Extra: epochSettings}).Addr)
+}
+
+// TestRecordings checks that testdata is what Apache Kafka answers.
+func TestRecordings(t *testing.T) {
+	if os.Getenv("GREGOR_INTEROP") == "" {
+		t.Skip("run make interop")
+	}
+	playRecorded(t, server.Start(t, server.Options{Apache: true, Extra: epochSettings}).Addr)
+}
+
+func playRecorded(t *testing.T, addr string) {
+	admin := kadm.NewClient(client.New(t, addr))
+	client.Retry(t, func() error {
+		_, err := admin.FetchOffsets(client.Context(t), "first")
+		return err
+	})
+	for _, sc := range epochScenes() {
+		t.Run(sc.name, func(t *testing.T) {
+			t.Parallel()
+			got, file := perform(t, addr, sc, fmt.Sprint(time.Now().UnixNano()), quick), filepath.Join("testdata", strings.ReplaceAll(sc.name, " ", "_")+".txt")
+			got = strings.ReplaceAll(zeroField.ReplaceAllString(got, ""), `"`, "")
+			if *kafka != "" {
+				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+					t.Fatal(err)
+				}
+			}
+			want, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			compare(t, string(want), got)
+		})
+	}
+}
+
+// zeroField matches the fields that a recording leaves out, to be readable.
+var zeroField = regexp.MustCompile(`"\w+":(null|false|0|\[0(,0){15}\]|\{"LeaderID":0,"LeaderEpoch":0\}),?`)
+
+// quietly asks without writing down.
+func quietly[R kmsg.Response](s *script, version int16, req kmsg.Request) R {
+	return s.as("quiet").send(version, req).reply().(R)
+}
+
+// until repeats a step that depends on work in the background.
+func (s *script) until(what string, done func() bool) {
+	s.t.Helper()
+	client.Eventually(s.t, func() error {
+		if !done() {
+			return fmt.Errorf("waiting for %s after\n%s", what, s.text.String())
+		}
+		return nil
+	})
+}
+
+// ownTopic replaces the topic that all scenes share.
+func (s *script) ownTopic(partitions int) {
+	s.topic = s.group + "-t"
+	client.Create(s.t, s.addr, s.topic, partitions)
+	s.topicID = prepare(s.t, s)
+	s.hide = strings.NewReplacer(s.group, "G", idText(s.topicID), `"topic-id"`)
+}
+
+func (s *script) setting(pair string) *kmsg.IncrementalAlterConfigsRequest {
+	name, value, _ := strings.Cut(pair, "=")
+	return &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: s.group, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+	}}}
+}
+
+// configure changes settings of the group. A topic that is created afterwards shows when the broker has them.
+func (s *script) configure(pairs ...string) {
+	for _, pair := range pairs {
+		if r := quietly[*kmsg.IncrementalAlterConfigsResponse](s, 1, s.setting(pair)).Resources[0]; r.ErrorCode != 0 {
+			s.t.Fatalf("%s: %s", pair, *r.ErrorMessage)
+		}
+	}
+}
+
+func with[T any](v *T, change func(*T)) *T {
+	change(v)
+	return v
+}
+
+func sortBy[T any, K cmp.Ordered](list []T, key func(T) K) {
+	slices.SortFunc(list, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
+}

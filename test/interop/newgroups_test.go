@@ -1,0 +1,134 @@
+package interop
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/client"
+	"gregor/test/server"
+)
+
+// briskGroups are settings with which groups change, and lose a member, in a short time.
+func briskGroups() []string {
+	all := []string{"offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "group.streams.initial.rebalance.delay.ms=0"}
+	for _, kind := range []string{"group.consumer.", "group.share.", "group.streams."} {
+		all = append(all, kind+"min.heartbeat.interval.ms=1", kind+"heartbeat.interval.ms=200", kind+"assignment.interval.ms=0",
+			kind+"min.session.timeout.ms=1", kind+"session.timeout.ms=6000")
+	}
+	return all
+}
+
+// TestJavaGroups runs java/NewGroups.java on three brokers.
+func TestJavaGroups(t *testing.T) {
+	t.Parallel()
+	k := kafka(t)
+	classes, err := k.Compile(t.Context(), filepath.Join("java", "NewGroups.java"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := server.StartCluster(t, server.ClusterOptions{Extra: briskGroups()})
+	if out, err := k.Java(t.Context(), classes, "NewGroups", strings.Join(c.Addrs(), ",")).CombinedOutput(); err != nil || !strings.Contains(string(out), "all groups work") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// TestConsumerProtocolOfOtherClients has librdkafka rebalance, and franz-go go on where it stopped. Debian's kcat is too old for KIP-848.
+func TestConsumerProtocolOfOtherClients(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Extra: briskGroups()})
+	client.Create(t, s.Addr, "words", 6)
+	out, err := exec.CommandContext(t.Context(), pythonWith(t, "confluent-kafka", "2.12.2"), "python/consumer_protocol.py", s.Addr, "words").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "18 records") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	franz := client.New(t, s.Addr, kgo.ConsumerGroup("words"), kgo.ConsumeTopics("words"), kgo.ServerSideBalancer())
+	client.Produce(t, franz, &kgo.Record{Topic: "words", Value: []byte("next")})
+	if got := franz.PollFetches(client.Context(t)).Records(); len(got) != 1 || string(got[0].Value) != "next" {
+		t.Errorf("franz-go got %d records", len(got))
+	}
+	if list := server.MustTool(t, "groups", "--bootstrap-server", s.Addr, "--list"); !strings.Contains(list, "Consumer") {
+		t.Errorf("the group has another type:\n%s", list)
+	}
+}
+
+// TestGroupsChangeHands moves a directory with groups of all kinds to Apache Kafka and back. Their members stay members.
+func TestGroupsChangeHands(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Dir: filepath.Join(t.TempDir(), "data"), Ours: true, Extra: briskGroups()}
+	o.Extra = append(o.Extra, "group.consumer.session.timeout.ms=60000", "group.share.session.timeout.ms=60000", "group.streams.session.timeout.ms=60000")
+	before := ""
+	for turn := range 3 {
+		o.Apache = turn == 1
+		s := server.Start(t, o)
+		tool := func(name string, args ...string) string {
+			return server.MustTool(t, name, append(args, "--bootstrap-server", s.Addr)...)
+		}
+		describe := func() (text string) {
+			for _, kind := range []string{"consumer", "share", "streams"} {
+				text += tool(kind+"-groups", "--describe", "--group", kind, "--members", "--verbose")
+			}
+			return strings.Join(slices.Sorted(strings.Lines(text+tool("groups", "--list"))), "")
+		}
+		cl := client.New(t, s.Addr)
+		if turn == 0 {
+			client.Create(t, s.Addr, "t", 1)
+			kadm.NewClient(cl).FindGroupCoordinators(client.Context(t), "share") // creates its topic
+			tool("configs", "--alter", "--group", "share", "--add-config", "share.auto.offset.reset=earliest")
+		} else if now := describe(); now != before {
+			t.Errorf("turn %d found\n%s\nwant\n%s", turn, now, before)
+		}
+		joinAll(t, cl, "", fmt.Sprint("member", turn), 0)
+		joinAll(t, cl, "-gone", "m", 0)
+		joinAll(t, cl, "-gone", "m", -1)
+		client.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Append(nil, turn)})
+		for _, read := range [][]string{
+			{"console-share-consumer", "--group", "share"},
+			{"console-consumer", "--group", "reader", "--from-beginning", "--consumer-property", "group.protocol=consumer"},
+		} {
+			if got := tool(read[0], append(read[1:], "--topic", "t", "--max-messages", "1")...); got != fmt.Sprintln(turn) {
+				t.Errorf("turn %d: %s printed %q", turn, read[0], got)
+			}
+		}
+		if gone, err := kadm.NewClient(cl).DeleteGroups(client.Context(t), "consumer-gone", "share-gone", "streams-gone"); err != nil || gone.Error() != nil {
+			t.Fatal(err, gone)
+		}
+		if before = describe(); strings.Contains(s.Log(), "ERROR org.apache.kafka.coordinator") {
+			t.Error("Apache Kafka complains about our records")
+		}
+		if err := s.Stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// joinAll sends a heartbeat to a group of each kind. The groups are named after their kinds.
+func joinAll(t *testing.T, cl *kgo.Client, suffix, member string, epoch int32) {
+	topics, none := []string{"t"}, []kmsg.TaskIDs{}
+	streams := &kmsg.StreamsGroupHeartbeatRequest{Group: "streams" + suffix, MemberID: member, MemberEpoch: epoch, ProcessID: &member, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none}
+	if epoch == 0 {
+		streams.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: topics}}}
+	}
+	for _, req := range []kmsg.Request{
+		&kmsg.ConsumerGroupHeartbeatRequest{Group: "consumer" + suffix, MemberID: member, MemberEpoch: epoch, SubscribedTopicRegex: new("t"), Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}},
+		&kmsg.ShareGroupHeartbeatRequest{GroupID: "share" + suffix, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics},
+		streams,
+	} {
+		client.Eventually(t, func() error {
+			resp, err := cl.Broker(1).Request(client.Context(t), req)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(int16(reflect.ValueOf(resp).Elem().FieldByName("ErrorCode").Int()))
+		})
+	}
+}
