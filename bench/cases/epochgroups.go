@@ -1,0 +1,89 @@
+package cases
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/bench/harness"
+	"gregor/bench/load"
+)
+
+// Delivered is how many records a share group gets and accepts.
+const Delivered = "records/s"
+
+// EpochGroups are the cases of consumer groups of KIP-848 and of share groups. Both servers have their default settings.
+func EpochGroups() []harness.Case {
+	brokers := []string{"gregor", harness.ApacheName}
+	return []harness.Case{
+		{Name: "consumers", Title: "a consumer group of 1,000 members, 1,000 partitions: until all partitions are spread evenly", Only: brokers,
+			Workload: harness.Workload{Partitions: 1000}, Measure: consumers, Main: Together, Show: []string{OneLess, GroupCPU, harness.RSS}},
+		{Name: "many-groups", Title: "10,000 consumer groups with one member and 3 partitions each", Only: brokers, Fresh: true,
+			Workload: harness.Workload{Partitions: 3}, Measure: manyGroups, Main: harness.RSS, Show: []string{GroupCPU}},
+		{Name: "share", Title: "a share group: 6 consumers, 3 partitions, records of 100 bytes, 500 in each fetch", Only: brokers,
+			Workload: harness.Workload{Partitions: 3, Readers: 2, Records: 100, RecordBytes: 100}, Measure: shareGroup, Main: Delivered, Show: []string{harness.CPUperM, harness.RSS}},
+	}
+}
+
+func consumers(ctx context.Context, t *harness.Target) (harness.Figures, error) {
+	addr, err := load.Coordinator(ctx, t.Addrs()[0], t.Topic)
+	if err != nil {
+		return nil, err
+	}
+	stop := t.Measured()
+	g := &load.Consumers{Addr: addr, Name: t.Topic, Topic: t.Topic, Partitions: t.Case.Workload.Partitions}
+	defer g.Close()
+	together, err := g.Join(ctx, 1000)
+	if err != nil {
+		return nil, err
+	}
+	// All members are back at the usual heartbeat interval of 5 s. Each round meets another part of it.
+	time.Sleep(7*time.Second + time.Duration(t.Round%3)*5*time.Second/3)
+	less, err := g.Leave(ctx)
+	u := stop()
+	return harness.Figures{Together: harness.Ms(together), OneLess: harness.Ms(less), GroupCPU: harness.Ms(u.Server)}.Add(u.Figures(0, 0)), err
+}
+
+func manyGroups(ctx context.Context, t *harness.Target) (harness.Figures, error) {
+	addr, err := load.Coordinator(ctx, t.Addrs()[0], t.Topic)
+	if err != nil {
+		return nil, err
+	}
+	c, err := load.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	stop := t.Measured()
+	for i := 0; i < 10_000 && err == nil; i++ {
+		_, err = c.Heartbeat(load.JoinRequest(fmt.Sprint("group-", i), fmt.Sprint("member-", i), t.Topic))
+	}
+	u := stop()
+	return harness.Figures{GroupCPU: harness.Ms(u.Server)}.Add(u.Figures(0, 0)), err
+}
+
+// shareGroup lets one group after the other empty the topic. The last one counts.
+func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error) {
+	const batches = 10_000
+	w := t.Case.Workload
+	q := load.Queue{Addr: t.Addrs()[0], Topic: t.Topic, Partitions: w.Partitions, Consumers: w.Readers, Records: batches * int64(w.Records)}
+	if err := load.Fill(ctx, t.Topic, slices.Repeat([]string{q.Addr}, w.Partitions), load.Batch(w.Records, w.RecordBytes, time.Now().UnixMilli()), batches); err != nil {
+		return nil, err
+	}
+	var u harness.Usage
+	for i, began := 0, time.Now(); time.Since(began) < t.Warmup+t.Time; i++ {
+		group := fmt.Sprint(t.Topic, "-", i)
+		id, err := q.Prepare(ctx, group)
+		if err != nil {
+			return nil, err
+		}
+		stop := t.Measured()
+		if err := q.Empty(ctx, group, id); err != nil {
+			return nil, err
+		}
+		u = stop()
+	}
+	records := float64(q.Records) * float64(w.Partitions)
+	return harness.Figures{Delivered: records / u.Elapsed.Seconds(), harness.CPUperM: u.Server.Seconds() / records * 1e6}.Add(u.Figures(0, 0)), nil
+}
