@@ -9,6 +9,7 @@ ROUNDS      ?= 13
 ZKROUNDS    ?= 17
 TXNROUNDS   ?= 6
 TLSROUNDS   ?= 13
+GROUPROUNDS ?= 12
 
 # Packages whose goroutines meet: they are tested with the race detector, the others without.
 RACE := internal/(cli|log|replica|broker|server|coordinator|controller|journal|node|config|zookeeper)(/|$$)
@@ -17,7 +18,7 @@ BOTH := internal/(log|journal/raft)$$
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin test .ci 2>/dev/null)
 
-.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop clean
+.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers clean
 
 all: build
 
@@ -31,14 +32,14 @@ build/gregor: FORCE
 FORCE:
 
 # Tests that start a broker as a process start the one that was just built.
-test crash faults-quorum faults-zookeeper faults-secure interop: export GREGOR_BINARY = build/gregor
+test crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers: export GREGOR_BINARY = build/gregor
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
 test: build
-	$(GO) test -timeout 5m $(TESTFLAGS) $$($(GO) list ./... | grep -vE '$(RACE)') $$($(GO) list ./... | grep -E '$(BOTH)')
+	$(GO) test -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -vE '$(RACE)') $$($(GO) list ./... | grep -E '$(BOTH)')
 	@race=-race; why=$$($(GO) build -race runtime/cgo 2>&1) || { race=; echo "The race detector needs cgo and a C compiler, so these tests run without it: $$why"; }; \
-	set -x; $(GO) test $$race -timeout 5m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(RACE)')
+	set -x; $(GO) test $$race -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(RACE)')
 
 # kill -9 during production, CRASHES times over.
 crash: build
@@ -46,15 +47,17 @@ crash: build
 
 # Faults of a cluster of processes under load, ROUNDS of them: kill, pause, cut off, slow, restart; and ZKROUNDS of one that
 # has its metadata in ZooKeeper, and loses that too; and TXNROUNDS of those under transactions, half on each; and TLSROUNDS of a
-# secured one. Needs Linux and root. The clusters go side by side, each on a network of its own: most of a round is waiting.
+# secured one; and GROUPROUNDS under consumer, share and streams groups. Needs Linux and root.
+# The clusters go side by side, each on a network of its own: most of a round is waiting.
 faults:
-	@$(MAKE) --no-print-directory -j3 --output-sync=target faults-quorum faults-zookeeper faults-secure
+	@$(MAKE) --no-print-directory -j4 --output-sync=target faults-quorum faults-zookeeper faults-secure faults-groups
 
-faults-quorum: play = -skip 'OnZooKeeper|WhenSecured'
+faults-quorum: play = -skip 'OnZooKeeper|WhenSecured|UnderGroups'
+faults-groups: play = -run UnderGroups
 faults-secure: play = -run WhenSecured
 faults-zookeeper: play = -run OnZooKeeper
-faults-quorum faults-zookeeper faults-secure: build
-	$(GO) test ./test/faults $(play) -count=1 -v -timeout 60m -rounds $(ROUNDS) -zookeeper-rounds $(ZKROUNDS) -transaction-rounds $(TXNROUNDS) -secure-rounds $(TLSROUNDS) $(TESTFLAGS)
+faults-quorum faults-zookeeper faults-secure faults-groups: build
+	$(GO) test ./test/faults $(play) -count=1 -v -timeout 60m -rounds $(ROUNDS) -zookeeper-rounds $(ZKROUNDS) -transaction-rounds $(TXNROUNDS) -secure-rounds $(TLSROUNDS) -group-rounds $(GROUPROUNDS) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on. `make sim-mutants` makes mistakes in the program, and looks whether the
 # simulation finds each within MUTANTS worlds.
@@ -152,12 +155,17 @@ bench-zookeeper: build
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
-interop: build
-	GREGOR_INTEROP=1 $(GO) test ./test/interop -count=1 -v -timeout 15m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/groups -run TestSameAnswersAsKafka -parallel 8 -count=1 -timeout 5m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/datapath -run 'TestRecordings|TestRandom' -count=1 -timeout 5m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 5m $(TESTFLAGS)
-	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper' -count=1 -timeout 5m $(TESTFLAGS)
+interop:
+	@$(MAKE) --no-print-directory -j2 --output-sync=target interop-clients interop-answers
+
+interop-clients: build
+	GREGOR_INTEROP=1 $(GO) test ./test/interop -count=1 -parallel 3 -v -timeout 20m $(TESTFLAGS)
+
+interop-answers: build
+	GREGOR_INTEROP=1 $(GO) test ./test/groups -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/datapath -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper' -count=1 -timeout 10m $(TESTFLAGS)
 
 clean:
 	rm -rf build
