@@ -155,7 +155,8 @@ bench-zookeeper: build
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
-interop:
+interop: build
+	$(GO) run ./test/reference/kafka tool topics --version # downloads the jars once for both
 	@$(MAKE) --no-print-directory -j2 --output-sync=target interop-clients interop-answers
 
 interop-clients: build

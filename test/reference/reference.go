@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 )
 
@@ -97,9 +98,14 @@ func Home() (string, error) {
 	return filepath.Join(cache, "gregor-reference"), nil
 }
 
+// fetching keeps parallel tests from running Maven at once: its local repository has no locks.
+var fetching sync.Mutex
+
 // Fetch returns the release, with more of its artifacts ("kafka-streams") if they are named, downloading it by Maven if it is
 // not there yet. A download that was cut short is repeated.
 func Fetch(ctx context.Context, version string, more ...string) (*Kafka, error) {
+	fetching.Lock()
+	defer fetching.Unlock()
 	home, err := Home()
 	if err != nil {
 		return nil, err
