@@ -10,9 +10,6 @@ import (
 	"gregor/bench/load"
 )
 
-// Delivered is how many records a share group gets and accepts.
-const Delivered = "records/s"
-
 // EpochGroups are the cases of consumer groups of KIP-848 and of share groups. Both servers have their default settings.
 func EpochGroups() []harness.Case {
 	brokers := []string{"gregor", harness.ApacheName}
@@ -22,7 +19,7 @@ func EpochGroups() []harness.Case {
 		{Name: "many-groups", Title: "10,000 consumer groups with one member and 3 partitions each", Only: brokers, Fresh: true,
 			Workload: harness.Workload{Partitions: 3}, Measure: manyGroups, Main: harness.RSS, Show: []string{GroupCPU}},
 		{Name: "share", Title: "a share group: 6 consumers, 3 partitions, records of 100 bytes, 500 in each fetch", Only: brokers,
-			Workload: harness.Workload{Partitions: 3, Readers: 2, Records: 100, RecordBytes: 100}, Measure: shareGroup, Main: Delivered, Show: []string{harness.CPUperM, harness.RSS}},
+			Workload: harness.Workload{Partitions: 3, Readers: 2, Records: 100, RecordBytes: 100}, Measure: shareGroup, Main: harness.Records, Show: []string{harness.CPUperM, harness.RSS}},
 	}
 }
 
@@ -85,5 +82,5 @@ func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error)
 		u = stop()
 	}
 	records := float64(q.Records) * float64(w.Partitions)
-	return harness.Figures{Delivered: records / u.Elapsed.Seconds(), harness.CPUperM: u.Server.Seconds() / records * 1e6}.Add(u.Figures(0, 0)), nil
+	return harness.Figures{harness.Records: records / u.Elapsed.Seconds(), harness.CPUperM: u.Server.Seconds() / records * 1e6}.Add(u.Figures(0, 0)), nil
 }

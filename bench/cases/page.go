@@ -22,7 +22,7 @@ var Page = []h.Line{
 	{Text: "a classic group of 100 members forms", Case: "group", Figure: Together, Unit: "ms"},
 	{Text: "a consumer group of 1,000 members forms", Case: "consumers", Figure: Together, Unit: "ms"},
 	{Text: "one of them leaves, until another has its partition", Case: "consumers", Figure: OneLess, Unit: "ms"},
-	{Text: "a share group gets and accepts records of 100 bytes", Case: "share", Figure: Delivered, Unit: "records/s"},
+	{Text: "a share group gets and accepts records of 100 bytes", Case: "share", Figure: h.Records, Unit: "records/s"},
 	{Text: "memory of a broker with 10,000 consumer groups", Case: "many-groups", Figure: h.RSS, Unit: "MB"},
 	{Text: "create 10,000 partitions", Case: "partitions", Figure: Create, Unit: "s"},
 	{Text: "start an empty broker", Case: "start", Figure: h.Millis, Unit: "ms"},

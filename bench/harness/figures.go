@@ -15,6 +15,7 @@ type Figures map[string]float64
 // Names of figures. CPU is processor time in seconds, memory is in MB (1,000,000 bytes), latency in milliseconds.
 const (
 	Requests   = "requests/s"
+	Records    = "records/s"
 	MBps       = "MB/s"
 	P50        = "p50 ms"
 	P99        = "p99 ms"
@@ -45,7 +46,7 @@ type figure struct {
 
 // known is in the order of columns; what is not here is shown after them, and less of it is better.
 var known = []figure{
-	{Requests, "%.0f", true}, {MBps, "%.1f", true}, {ReadMBps, "%.1f", true}, {Millis, "%.1f", false},
+	{Requests, "%.0f", true}, {Records, "%.0f", true}, {MBps, "%.1f", true}, {ReadMBps, "%.1f", true}, {Millis, "%.1f", false},
 	{P50, "%.3f", false}, {P99, "%.3f", false}, {P999, "%.3f", false},
 	{Deliver50, "%.3f", false}, {Deliver99, "%.3f", false}, {Deliver999, "%.3f", false},
 	{CPUperGB, "%.3f", false}, {CPUperM, "%.1f", false}, {ClientGB, "%.3f", false}, {ClientM, "%.1f", false},
