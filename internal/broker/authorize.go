@@ -107,6 +107,9 @@ func (n *node) tableOf(rows []api) *server.Table {
 
 // authorize applies the rule of a request. It reports whether the request goes on to its function.
 func (n *node) authorize(r *server.Request) bool {
+	if key := kmsg.Key(r.Key); n.isBroker && (key == kmsg.Produce || key == kmsg.Fetch) {
+		return true // their functions ask, and the caller below would be an allocation
+	}
 	c := n.caller(r)
 	refusal, amend := n.rules[r.Key](&c, r.Body)
 	if refusal != nil {
