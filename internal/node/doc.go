@@ -19,5 +19,6 @@
 //	publishers.go, withouteffect.go           what changes when the metadata changes
 //	cachedconfig.go, topicconfig.go           settings in the form that the parts use
 //	groupconfig.go, shares.go                 settings of groups, and the parts for share groups
+//	web.go, readiness.go, metrics.go, console.go  the HTTP listener
 //	logging.go                  the log lines of the process
 package node

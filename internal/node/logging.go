@@ -74,6 +74,29 @@ func NewLogs(out io.Writer, level slog.Level) *Logs {
 	return l
 }
 
+// Keep starts to keep the last lines in memory, and returns a function that reads them.
+func (l *Logs) Keep() func() []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	kept := &lastLines{}
+	l.out = io.MultiWriter(kept, l.out)
+	return func() []byte {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return bytes.Clone(kept.text)
+	}
+}
+
+// lastLines keeps between a half and one megabyte.
+type lastLines struct{ text []byte }
+
+func (k *lastLines) Write(line []byte) (int, error) {
+	if k.text = append(k.text, line...); len(k.text) > 1<<20 {
+		_, k.text, _ = bytes.Cut(k.text[len(k.text)-1<<19:], []byte("\n"))
+	}
+	return len(line), nil
+}
+
 // Part returns the logger of a part.
 func (l *Logs) Part(name string) *slog.Logger {
 	l.partMu.Lock()

@@ -24,6 +24,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 	"gregor/internal/replica"
+	"gregor/internal/web"
 )
 
 // Options are the arguments of Start.
@@ -80,6 +81,11 @@ type Node struct {
 	reg           *registration
 	heartbeatSoon chan struct{} // see heartbeatNow
 
+	web      *web.Server // nil without web.listener
+	webURL   string
+	running  atomic.Bool // the parts above can be used for HTTP requests
+	caughtUp atomic.Bool // see readiness
+
 	dirsOpened chan struct{}
 	dirsFailed atomic.Pointer[func()] // see watchDirs
 	serving    sync.WaitGroup
@@ -125,7 +131,13 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		case <-starting.Done():
 		}
 	}()
-	if err := n.start(starting, values); err != nil {
+	if err = n.listenWeb(ctx, values); err == nil {
+		err = n.start(starting, values)
+	}
+	if err == nil {
+		err = n.startWeb(starting, n.live.Load())
+	}
+	if err != nil {
 		if failure := n.Err(); failure != nil && ctx.Err() == nil {
 			err = failure
 		}
@@ -393,6 +405,10 @@ func (n *Node) Close(ctx context.Context) error {
 
 func (n *Node) close(ctx context.Context) error {
 	var errs []error
+	if n.running.Store(false); n.web != nil {
+		n.web.Drain()
+		defer n.web.Close()
+	}
 	if n.end != nil {
 		n.end()
 	}

@@ -39,6 +39,7 @@ type layout struct {
 	dir         string
 	clientPorts []int
 	quorumPorts []int
+	webURLs     []string
 	secured     *secure.Cluster // nil: connections are open
 }
 
@@ -146,6 +147,9 @@ func (l layout) properties(id int) []byte {
 	set("share.coordinator.state.topic.replication.factor", strconv.Itoa(replicas))
 	set("share.coordinator.state.topic.min.isr", strconv.Itoa(inSync))
 	set("group.initial.rebalance.delay.ms", "0")
+	for _, line := range l.webSettings(id) {
+		fmt.Fprintln(&b, line)
+	}
 	return b.Bytes()
 }
 
@@ -180,6 +184,9 @@ func runCluster(ctx context.Context, l layout, data, level string, io tool.IO) i
 	if err := l.portsFree(); err != nil {
 		return fail(err)
 	}
+	for _, port := range l.clientPorts {
+		l.webURLs = append(l.webURLs, webURL(port))
+	}
 	prepare := l.write
 	if l.secured != nil {
 		prepare = func() error { return l.format(ctx, io) }
@@ -195,7 +202,7 @@ func runCluster(ctx context.Context, l layout, data, level string, io tool.IO) i
 	var nodes []*broker
 	for id := 1; id <= l.brokers; id++ {
 		w, end := s.Prefixed(fmt.Sprintf("[%d] ", id))
-		n, err := startNode(self, id, l.file(id), level, w, end)
+		n, err := startNode(self, id, l.file(id), level, l.webSettings(id), w, end)
 		if err != nil {
 			endCluster(s, nodes)
 			return fail(err)
@@ -234,7 +241,7 @@ func showCluster(ctx context.Context, s *screen.Screen, l layout, nodes []*broke
 			}
 			if !serves {
 				serves = true
-				s.Line(upClusterText(l, data, time.Since(began)))
+				s.Line(withConsole(upClusterText(l, data, time.Since(began)), l.webURLs...))
 			}
 			s.SetStatus(c.String())
 		case n := <-ended:

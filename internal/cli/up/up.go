@@ -59,8 +59,10 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		return 1
 	}
 	values, _, err := config.ParseBroker(map[string]string{
-		"listeners": "PLAINTEXT://localhost:" + strconv.Itoa(port.Int()),
-		"log.dirs":  dir,
+		"listeners":    "PLAINTEXT://localhost:" + strconv.Itoa(port.Int()),
+		"log.dirs":     dir,
+		"web.listener": webURL(port.Int()),
+		"web.console":  "open",
 		// A group on one machine need not wait for members that join later.
 		"group.initial.rebalance.delay.ms": "0",
 	})
@@ -77,7 +79,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		fmt.Fprintln(io.Err, "gregor up:", upHint(err, port.Int()))
 		return 1
 	}
-	fmt.Fprint(io.Out, upText(n.Addr(""), data.Value(), time.Since(began)))
+	fmt.Fprint(io.Out, withConsole(upText(n.Addr(""), data.Value(), time.Since(began)), n.WebURL()))
 	code := server.ServeUntil(ctx, n, io)
 	if code == 0 {
 		fmt.Fprintln(io.Out, "Stopped. The data is kept in "+data.Value()+".")

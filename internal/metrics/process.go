@@ -1,0 +1,67 @@
+package metrics
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	runtimemetrics "runtime/metrics"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Process adds what the operating system and Go's runtime know. Dashboards ask for the JVM's heap, threads and pauses, so Go's have those
+// names.
+func Process(p *Page) {
+	p.Gauge("gregor_time_seconds", "The clock of this machine.").Float("", float64(time.Now().UnixMilli())/1e3)
+	samples := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	runtimemetrics.Read(samples)
+	memory := p.Gauge("jvm_memory_used_bytes", "The heap and the stacks of Go.")
+	memory.Int(Label("area", "heap"), int64(samples[0].Value.Uint64()))
+	memory.Int(Label("area", "nonheap"), int64(samples[1].Value.Uint64()))
+	var gc debug.GCStats
+	debug.ReadGCStats(&gc)
+	pauses := p.add("jvm_gc_collection_seconds", "summary", "Pauses for the garbage collector of Go.")
+	pauses.line("_count", Label("gc", "go"), fmt.Append(nil, gc.NumGC))
+	pauses.line("_sum", Label("gc", "go"), fmt.Append(nil, gc.PauseTotal.Seconds()))
+	p.Gauge("go_goroutines", "Goroutines.").Int("", int64(runtime.NumGoroutine()))
+
+	if runtime.GOOS != "linux" {
+		return
+	}
+	p.Gauge("jvm_threads_current", "Threads of the operating system.").Int("", ProcValue("status", "Threads:"))
+	p.Gauge("process_resident_memory_bytes", "Resident memory.").Int("", ProcValue("status", "VmRSS:")<<10)
+	p.Gauge("process_max_fds", "The limit of file descriptors.").Int("", ProcValue("limits", "Max open files"))
+	p.Gauge("process_open_fds", "Open file descriptors.").Int("", openFiles())
+	p.Counter("process_cpu_seconds_total", "Processor time.").Float("", CPUSeconds())
+}
+
+// ProcValue returns the number after a name at the start of a line in a file of /proc/self, or 0.
+func ProcValue(file, name string) (n int64) {
+	text, _ := os.ReadFile("/proc/self/" + file)
+	_, rest, _ := strings.Cut(string(text), "\n"+name)
+	_, _ = fmt.Sscan(rest, &n)
+	return n
+}
+
+// CPUSeconds returns the processor time of this process. It is 0 except on Linux.
+func CPUSeconds() float64 {
+	text, _ := os.ReadFile("/proc/self/stat")
+	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
+	if len(fields) < 13 {
+		return 0
+	}
+	user, _ := strconv.ParseFloat(fields[11], 64)
+	system, _ := strconv.ParseFloat(fields[12], 64)
+	return (user + system) / 100
+}
+
+func openFiles() int64 {
+	if info, err := os.Stat("/proc/self/fd"); err == nil && info.Size() > 0 { // since Linux 6.2
+		return info.Size()
+	}
+	entries, _ := os.ReadDir("/proc/self/fd")
+	return int64(len(entries))
+}

@@ -1,0 +1,50 @@
+// Package timing counts durations without locks and allocations.
+package timing
+
+import (
+	"math/bits"
+	"sync/atomic"
+	"time"
+)
+
+// Buckets is the number of buckets. Each ends at twice the time of the one before, from 16 µs to 34 s. The last has no end.
+const Buckets = 23
+
+const first = 16 * time.Microsecond
+
+// Bound returns the longest time in a bucket.
+func Bound(bucket int) time.Duration { return first << bucket }
+
+// Histogram can be used from any goroutine. Its zero value is empty.
+type Histogram struct {
+	counts [Buckets]atomic.Int64
+	sum    atomic.Int64
+}
+
+// Add counts a duration.
+func (h *Histogram) Add(d time.Duration) {
+	h.counts[min(bits.Len64(uint64(max(d-1, 0)/first)), Buckets-1)].Add(1)
+	h.sum.Add(int64(d))
+}
+
+// Counts is what histograms have counted.
+type Counts struct {
+	UpTo [Buckets]int64 // in this bucket and those before
+	Sum  time.Duration
+}
+
+// Total is the number of durations.
+func (c Counts) Total() int64 { return c.UpTo[Buckets-1] }
+
+// Read adds up histograms.
+func Read(all ...*Histogram) (c Counts) {
+	for _, h := range all {
+		n := int64(0)
+		for i := range h.counts {
+			n += h.counts[i].Load()
+			c.UpTo[i] += n
+		}
+		c.Sum += time.Duration(h.sum.Load())
+	}
+	return c
+}

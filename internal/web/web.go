@@ -1,0 +1,145 @@
+// Package web is the HTTP listener of a node.
+//
+//	/metrics         for Prometheus
+//	/health, /ready  for supervisors and load balancers
+//	/debug/          profiles and the last log lines, if they are enabled (debug.go)
+//	all other paths  the console, if it is enabled (package console)
+package web
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/netutil"
+
+	"gregor/internal/metrics"
+)
+
+// Console is the handler of the console. Close ends its connections to the brokers.
+type Console interface {
+	http.Handler
+	Close()
+}
+
+// Options are the arguments of Serve. The functions are called from any goroutine.
+type Options struct {
+	// Metrics fills a page. Calls do not overlap.
+	Metrics func(context.Context, *metrics.Page)
+	// Health and Ready return why the answer is no. restart asks whether a node of the cluster may be stopped.
+	Health func() error
+	Ready  func(restart bool) error
+	// Logs returns the last lines of the log. nil: there is no /debug/.
+	Logs   func() []byte
+	Logger *slog.Logger
+}
+
+// Limits, so that HTTP clients cannot take the broker's file descriptors and memory.
+const (
+	maxConnections = 100
+	maxPages       = 2 // of metrics, in memory at once
+	ioTimeout      = 10 * time.Second
+)
+
+// Server serves one listener.
+type Server struct {
+	o       Options
+	http    http.Server
+	console atomic.Pointer[Console]
+	pages   chan struct{}
+	served  chan struct{}
+
+	scraping sync.Mutex
+	closed   bool // guarded by scraping
+}
+
+// Serve starts to answer. The caller must call Close.
+func Serve(l net.Listener, o Options) *Server {
+	s := &Server{o: o, pages: make(chan struct{}, maxPages), served: make(chan struct{})}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /metrics", s.metrics)
+	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { verdict(w, o.Health()) })
+	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) { verdict(w, o.Ready(r.URL.Query().Has("restart"))) })
+	mux.HandleFunc("GET /debug/", s.debug)
+	mux.HandleFunc("/", s.other)
+	s.http = http.Server{
+		Handler: mux, ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
+		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
+	}
+	go func() {
+		defer close(s.served)
+		if err := s.http.Serve(netutil.LimitListener(l, maxConnections)); err != http.ErrServerClosed {
+			o.Logger.Error("the HTTP listener has failed; restart the node to get metrics and health checks again", "error", err.Error())
+		}
+	}()
+	return s
+}
+
+// SetConsole starts to serve a console, which the server then closes.
+func (s *Server) SetConsole(c Console) { s.console.Store(&c) }
+
+// Drain closes the console and ends scrapes, so that the node can stop its parts. Health checks go on.
+func (s *Server) Drain() {
+	if c := s.console.Swap(nil); c != nil {
+		(*c).Close()
+	}
+	s.scraping.Lock()
+	defer s.scraping.Unlock()
+	s.closed = true
+}
+
+// Close closes the listener and all connections.
+func (s *Server) Close() {
+	_ = s.http.Close()
+	s.Drain()
+	<-s.served
+}
+
+func (s *Server) other(w http.ResponseWriter, r *http.Request) {
+	if c := s.console.Load(); c != nil {
+		(*c).ServeHTTP(w, r)
+		return
+	}
+	text(w, http.StatusNotFound, "There are /metrics, /health and /ready. A running broker also has a console, if web.console is set.")
+}
+
+func text(w http.ResponseWriter, status int, body string) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ioTimeout))
+	http.Error(w, body, status) // plain text, which browsers do not take for anything else
+}
+
+func verdict(w http.ResponseWriter, err error) {
+	if err != nil {
+		text(w, http.StatusServiceUnavailable, err.Error())
+		return
+	}
+	text(w, http.StatusOK, "ok")
+}
+
+func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
+	select {
+	case s.pages <- struct{}{}:
+		defer func() { <-s.pages }()
+	case <-r.Context().Done():
+		return
+	}
+	page := &metrics.Page{OpenMetrics: strings.Contains(r.Header.Get("Accept"), "application/openmetrics-text")}
+	s.fill(r.Context(), page)
+	w.Header().Set("Content-Type", page.ContentType())
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ioTimeout))
+	_, _ = page.WriteTo(w) // the client has gone
+}
+
+func (s *Server) fill(ctx context.Context, page *metrics.Page) {
+	s.scraping.Lock()
+	defer s.scraping.Unlock()
+	if metrics.Process(page); !s.closed {
+		s.o.Metrics(ctx, page)
+	}
+}
