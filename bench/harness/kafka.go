@@ -104,6 +104,7 @@ func common(port int, dir string, extra []string) []string {
 		"share.coordinator.state.topic.replication.factor=1",
 		"share.coordinator.state.topic.min.isr=1",
 		"group.initial.rebalance.delay.ms=0",
+		"web.listener=http://localhost:0", // gregor is measured with its metrics
 		"log.retention.check.interval.ms=100",
 		"log.segment.delete.delay.ms=100",
 		// A server that stands still while another is measured is not one that has died.

@@ -119,21 +119,23 @@ func (p *produceState) write(part *replica.Partition, batch record.Batch, guard 
 		return
 	}
 	gaps.noteWritten(key, batch)
+	countWritten(part.Traffic(), batch, info.Duplicate)
 	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = info.FirstOffset, info.LogAppendTimeMs, info.LogStartOffset
 	switch {
 	case p.Acks == replica.AcksAll && !info.Committed:
-		p.awaitPartition(part.AwaitCommit, info, out)
+		p.awaitPartition(part.AwaitCommit, info, out, part.Traffic())
 	case p.Acks == replica.AcksLeader && info.Pending:
-		p.awaitPartition(part.AwaitFlush, info, out)
+		p.awaitPartition(part.AwaitFlush, info, out, part.Traffic())
 	}
 }
 
 // awaitPartition waits with one of a partition's Await functions until the records are committed or flushed.
-func (p *produceState) awaitPartition(await func(int64, int32, func(error)) func() bool, info replica.Appended, out *kmsg.ProduceResponseTopicPartition) {
+func (p *produceState) awaitPartition(await func(int64, int32, func(error)) func() bool, info replica.Appended, out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic) {
 	p.shared = true
 	p.uncommitted.Add(1)
 	cancel := await(info.LastOffset, info.LeaderEpoch, func(err error) {
 		if err != nil {
+			traffic.FailedProduces.Add(1)
 			*out = failedPartition(out.Partition, p.b.errorCode("Produce", err))
 		}
 		p.done()
@@ -219,6 +221,7 @@ func checkProduced(version int16, records []byte, transactionalID *string) (reco
 
 // fail writes an error into the response, with the current leader if the request's version supports it.
 func (p *produceState) fail(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition, refusal error) {
+	p.countRefused(t, in)
 	code, message := errorOf(refusal)
 	if code == kerr.UnknownServerError.Code {
 		p.b.log.Error("request failed", "request", "Produce", "topic", strings.Clone(t.Topic), "partition", in.Partition, "error", refusal.Error())

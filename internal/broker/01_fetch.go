@@ -321,6 +321,9 @@ func (f *fetchState) fail(in *fetchPart, out *wire.FetchPartition, err error) {
 // reply sends the response. Within a session it omits partitions without changes.
 func (f *fetchState) reply(out []wire.FetchPartition) {
 	throttleMs, full := f.throttle(out)
+	if full {
+		f.countSent(out)
+	}
 	resp := &wire.FetchResponse{Version: f.version, ThrottleMs: throttleMs}
 	switch {
 	case !full:

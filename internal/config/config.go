@@ -130,7 +130,7 @@ var statusNames = map[string]Status{"used": Used, "refused": Refused, "irrelevan
 
 // laterBrings names the features that keys with the status Later belong to, by the word in the table.
 var laterBrings = map[string]string{
-	"metrics": "metrics",
+	"metrics": "JMX and Java reporters of metrics (web.listener serves Prometheus)",
 }
 
 // Inherit names a broker key. Its value, multiplied by Factor, is the default of a topic or group key.

@@ -111,7 +111,7 @@ func TestWarnings(t *testing.T) {
 	}
 	for key, want := range map[string]string{
 		"num.partition": "is num.partitions meant?", "nobody.knows.this": "unknown setting", "zookeeper.session.timeout.ms": "3.x",
-		"metric.reporters": "metrics are not supported in this version", "listener.name.plaintext.metric.reporters": "without effect",
+		"metric.reporters": "Prometheus) are not supported in this version", "listener.name.plaintext.metric.reporters": "without effect",
 	} {
 		if !strings.Contains(got[key], want) {
 			t.Errorf("%s: %q, want %q", key, got[key], want)

@@ -76,6 +76,7 @@ type Controller struct {
 	epoch     int32
 	waiting   []waiting // replies that wait for their records, ordered by offset
 	published int64     // last offset that the publishers have
+	commits   commitTimer
 }
 
 // event is an item for the event loop: a request, or a function to run.

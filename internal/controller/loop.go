@@ -147,6 +147,7 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 	if err := c.machine.apply(records, offset+int64(len(records))-1, c.epoch); err != nil {
 		return refuse(kerr.UnknownServerError, "%v", err), nil
 	}
+	c.commits.begin(offset, c.epoch, c.o.Now())
 	return nil, c.o.Journal.Append(c.epoch, offset, c.o.Now().UnixMilli(), values)
 }
 
@@ -156,6 +157,7 @@ const recordOverhead = 32
 // releaseReplies sends the replies that wait for offsets up to this one.
 func (c *Controller) releaseReplies(offset int64) {
 	c.published = offset
+	c.commits.end(offset, c.epoch, c.o.Now())
 	n := 0
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.waiting[n].done(c.waiting[n].reply)

@@ -94,6 +94,7 @@ type Journal interface {
 type Status struct {
 	Leader      int32 // -1 if unknown
 	Epoch       int32
+	Vote        int32 // whom a voter has voted for in this epoch; -1: nobody
 	Voters      []int32
 	StartOffset int64 // first offset in the log
 	EndOffset   int64 // offset of the next record

@@ -1,7 +1,7 @@
 // Package metrics writes the text formats of Prometheus and OpenMetrics.
 //
 // There is no registry. The parts of a node keep atomic counters, and each scrape reads them into a new [Page]. page.go has the formats,
-// process.go what every process has, and package kafka what a node has.
+// process.go what every process has, and package collect what a node has.
 package metrics
 
 import (
@@ -74,15 +74,6 @@ func (f *Family) Int(l Labels, v int64) {
 
 // Float adds a series.
 func (f *Family) Float(l Labels, v float64) { f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64)) }
-
-// Bool adds a series that is 1 or 0.
-func (f *Family) Bool(l Labels, v bool) {
-	if v {
-		f.Int(l, 1)
-	} else {
-		f.Int(l, 0)
-	}
-}
 
 // Times adds a histogram in seconds, with every second bucket.
 func (f *Family) Times(l Labels, c timing.Counts) {

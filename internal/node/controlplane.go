@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/server"
+
 	"gregor/internal/broker"
 	"gregor/internal/config"
 	"gregor/internal/controller"
@@ -176,6 +178,7 @@ func (n *Node) controllerListener(v *config.Values) string {
 
 // controllerServer serves the requests that are for the active controller: a [broker.ControllerListener], or on ZooKeeper the broker.
 type controllerServer interface {
+	Server() *server.Server
 	Serve(name string, l net.Listener) error
 	SetQuotas(image *metadata.Image)
 	ProbeBrokers(image *metadata.Image)

@@ -22,8 +22,10 @@ import (
 	"gregor/internal/journal/zk"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/metrics/collect"
 	"gregor/internal/peer"
 	"gregor/internal/replica"
+	"gregor/internal/timing"
 	"gregor/internal/web"
 )
 
@@ -81,10 +83,13 @@ type Node struct {
 	reg           *registration
 	heartbeatSoon chan struct{} // see heartbeatNow
 
-	web      *web.Server // nil without web.listener
-	webURL   string
-	running  atomic.Bool // the parts above can be used for HTTP requests
-	caughtUp atomic.Bool // see readiness
+	web         *web.Server // nil without web.listener
+	collector   *collect.Collector
+	metricLinks *links
+	syncs       timing.Histogram // of the files in the log directories
+	webURL      string
+	running     atomic.Bool // the parts above can be used for HTTP requests
+	caughtUp    atomic.Bool // see readiness
 
 	dirsOpened chan struct{}
 	dirsFailed atomic.Pointer[func()] // see watchDirs
@@ -413,6 +418,9 @@ func (n *Node) close(ctx context.Context) error {
 		n.end()
 	}
 	n.listenerUpdates.Wait()
+	if n.metricLinks != nil {
+		n.metricLinks.close()
+	}
 	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
 	// clients first.
 	if n.reg != nil && !n.alone {

@@ -118,6 +118,7 @@ type topic struct {
 	id         metadata.UUID
 	partitions []*Partition // by index; nil where there is no replica here
 	config     *TopicConfig
+	traffic    Traffic
 }
 
 var _ metadata.Publisher = (*Manager)(nil)
@@ -300,7 +301,7 @@ func (m *Manager) prepare(mt *metadata.Topic, index int32) *step {
 		m.mu.Unlock()
 	}
 	if p == nil {
-		p = &Partition{topic: t.name, id: t.id, index: index, nodeID: m.o.NodeID, manager: m}
+		p = &Partition{topic: t.name, id: t.id, index: index, nodeID: m.o.NodeID, manager: m, traffic: &t.traffic}
 		p.config.Store(t.config)
 		p.role.Store(&role{leaderID: metadata.NoLeader, leaderEpoch: -1})
 	}

@@ -18,6 +18,7 @@ type Partition struct {
 	index   int32
 	nodeID  int32
 	manager *Manager
+	traffic *Traffic
 
 	config atomic.Pointer[TopicConfig]
 

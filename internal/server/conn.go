@@ -42,8 +42,10 @@ type Conn struct {
 	login   *loginState // nil: the listener requires no login; used only by the reader
 	refused bool        // a login has failed; used only by the reader
 
-	ofNode     atomic.Bool  // another node has the other end
-	mutedUntil atomic.Int64 // time since Server.began until which nothing is read; 0: the client is not muted
+	ofNode     atomic.Bool            // another node has the other end
+	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
+	mutedAs    atomic.Pointer[string] // the principal at that time
+	writes     int                    // only for the goroutine that has the right to write
 
 	draining  atomic.Bool  // the server shuts down, and the reader must stop
 	active    atomic.Int64 // Unix nanoseconds of the last request or reply
@@ -240,6 +242,7 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 		frame.Own()
 		body = frame.Bytes[len(frame.Bytes)-len(body):]
 	}
+	began, stats := c.server.count(api, len(frame.Bytes)), c.server.stats.of(h.Key)
 	var req kmsg.Request
 	if served {
 		if req, err = c.decode(api, h, body, frame); err != nil {
@@ -253,7 +256,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	} else {
 		r = new(Request)
 	}
-	r.Body, r.pooled = req, served && api.Pooled
+	c.server.reached(&stats.Decoded, began)
+	r.Body, r.pooled, r.began = req, served && api.Pooled, began
 	r.Key, r.Version, r.CorrelationID, r.ClientID, r.Conn, r.frame, r.work = h.Key, h.Version, h.CorrelationID, h.ClientID, c, *frame, work
 	if !served {
 		r.slot = c.replies.add(false)
@@ -271,6 +275,7 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	}
 	err = c.serve(api, r)
 	work.end()
+	c.server.reached(&stats.Handled, began)
 	if err != nil {
 		return err
 	}

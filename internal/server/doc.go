@@ -13,4 +13,6 @@
 //	budget.go                           the memory of all requests (queued.max.request.bytes)
 //	admission*.go                       how many connections are accepted, by listener and address
 //	wrong_protocol.go, loglimit.go      clients that speak another protocol, and how often the log says so
+//
+// stats.go has the counters that metrics read.
 package server

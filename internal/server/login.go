@@ -165,6 +165,7 @@ func clip(user string) string {
 // ReplyRefused answers a client that could not log in, after connection.failed.authentication.delay.ms, and closes the connection. It
 // waits, so that passwords cannot be tried quickly. Only on the goroutine that called the handler.
 func (r *Request) ReplyRefused(resp kmsg.Response) {
+	r.Conn.server.stats.FailedLogins.Add(1)
 	c := r.Conn
 	c.punish()
 	r.Reply(resp)

@@ -24,6 +24,7 @@ func (c *Conn) Mute(d time.Duration) {
 	if c.ofNode.Load() {
 		return
 	}
+	c.mutedAs.Store(new(c.principal))
 	until := int64(time.Since(c.server.began) + d)
 	for {
 		old := c.mutedUntil.Load()
@@ -96,6 +97,8 @@ func (r *Request) throttled(ms int32) int32 {
 		ms = max(ms, int32(r.CountWork().Milliseconds()))
 	}
 	if ms > 0 {
+		r.Conn.server.stats.Throttled.Add(1)
+		r.Conn.server.stats.ThrottledMs.Add(int64(ms))
 		r.Conn.Mute(time.Duration(ms) * time.Millisecond)
 	}
 	return ms

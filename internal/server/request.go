@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,8 +23,9 @@ type Request struct {
 
 	frame  wire.Frame
 	pooled bool
-	slot   slotID // its position in the order of responses
-	work   *work  // nil: its time is not measured
+	began  time.Duration // see Server.count
+	slot   slotID        // its position in the order of responses
+	work   *work         // nil: its time is not measured
 	// Amend completes the response before Reply sends it; nil: nothing is missing.
 	Amend func(kmsg.Response)
 	// MayBlock says that the goroutine that ends the request may block until the client has read the response.
@@ -139,6 +142,12 @@ func (r *Request) refuseVersion(api *API) {
 // finish passes the response to the connection's queue and releases the request's memory. If this call gets the right
 // to write, it writes the response: here if this goroutine may block, otherwise on a worker.
 func (r *Request) finish(out outgoing) {
+	if s := r.Conn.server; r.began != 0 {
+		if s.reached(&s.stats.of(r.Key).Answered, r.began); !r.pooled {
+			s.stats.Responses.Add(1)
+			s.stats.Sent.Add(int64(len(out.head)))
+		}
+	}
 	r.Release()
 	kept, write := r.Conn.replies.finish(r.slot, out)
 	switch {

@@ -54,6 +54,7 @@ type Server struct {
 
 	unsubscribe func()
 	logLimit    logLimiter
+	stats       Stats
 
 	ctx    context.Context
 	cancel context.CancelFunc

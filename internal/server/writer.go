@@ -27,7 +27,12 @@ func (c *Conn) write() {
 		if !ok {
 			return
 		}
+		var began time.Duration
+		if c.writes++; c.writes%sampleEvery == 1 {
+			began = time.Since(c.server.began)
+		}
 		err := c.out.replies(batch)
+		c.server.reached(&c.server.stats.Send, began)
 		for i := range batch {
 			batch[i].free(&c.server.pool)
 		}

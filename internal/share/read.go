@@ -50,6 +50,7 @@ func (p *partition) read(g *flight.Grant, maxBytes int, atLeastOne bool) ([]byte
 			return nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
 		}
 	}
+	p.replica.Traffic().BytesOut.Add(int64(len(batches)))
 	return batches, nil
 }
 

@@ -88,7 +88,12 @@ func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestat
 		resp, err := m.send(ctx, leader, e.Request())
 		return sharestate.ResultOf(resp), err
 	}
-	return <-m.o.Coordinator.Submit(partition, *e), nil
+	select {
+	case r := <-m.o.Coordinator.Submit(partition, *e):
+		return r, nil
+	case <-ctx.Done():
+		return sharestate.Result{}, ctx.Err()
+	}
 }
 
 // Coordinate answers a request of another broker to this broker's share coordinator. It blocks.

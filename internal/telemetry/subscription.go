@@ -1,6 +1,7 @@
 // Package telemetry receives the metrics that clients push (KIP-714), and keeps the latest of each client.
 //
-// subscription.go decides what a client is asked for. receiver.go answers its requests. The caller passes the time.
+// subscription.go decides what a client is asked for. receiver.go answers its requests, and values.go reads what it has pushed.
+// The caller passes the time.
 package telemetry
 
 import (

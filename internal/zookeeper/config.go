@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -24,6 +25,7 @@ type Config struct {
 	ClientPort        int    // 0: any free port
 	ClientPortAddress string // an address or name of this machine; "": all addresses
 	MaxClientCnxns    int    // maximum number of connections from one address; 0: no limit
+	MetricsAddress    string // where the caller serves Metrics over HTTP; "": nowhere
 	Secure            Secure // TLS and logins
 
 	TickTime          time.Duration // 3 s; sessions expire at multiples of it
@@ -112,6 +114,7 @@ func (r *reader) parse() (*Config, error) {
 		DataLogDir:        r.text("dataLogDir"),
 		ClientPort:        r.number("clientPort", 0, 0, math.MaxUint16),
 		ClientPortAddress: r.text("clientPortAddress"),
+		MetricsAddress:    r.metricsAddress(),
 		MaxClientCnxns:    r.number("maxClientCnxns", 60, 0, math.MaxInt32),
 		TickTime:          r.millis("tickTime", 3000, 1),
 		MinSessionTimeout: r.millis("minSessionTimeout", -1, -1),
@@ -247,4 +250,13 @@ func (r *reader) compression(c *Config) {
 	default:
 		r.warn("snapshot.compression.method=%s is not supported: snapshots are not compressed; use gz to compress them", method)
 	}
+}
+
+// metricsAddress returns the address of ZooKeeper's Prometheus provider, if that is the configured one.
+func (r *reader) metricsAddress() string {
+	host, port := r.text("metricsProvider.httpHost"), r.number("metricsProvider.httpPort", 7000, 0, math.MaxUint16)
+	if r.text("metricsProvider.className") != "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider" {
+		return ""
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }

@@ -88,12 +88,12 @@ server.1=localhost:2888:3888
 
 // TestWarnings names what has no effect, and what was corrected.
 func TestWarnings(t *testing.T) {
-	c, err := parseText(t, "dataDir=data\nclientPort=2181\nfoo.bar=1\nmetricsProvider.httpPort=5\nautopurge.snapRetainCount=1\nsnapCount=1\nsnapshot.compression.method=lzo\n")
+	c, err := parseText(t, "dataDir=data\nclientPort=2181\nfoo.bar=1\nmetricsProvider.maxQueueSize=5\nautopurge.snapRetainCount=1\nsnapCount=1\nsnapshot.compression.method=lzo\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := strings.Join(c.Warnings, "\n")
-	for _, want := range []string{"foo.bar has no effect", "metricsProvider.httpPort has no effect: there is no metrics endpoint", "snapRetainCount=1 is too small", "snapCount=1", "lzo", "data is relative"} {
+	for _, want := range []string{"foo.bar has no effect", "metricsProvider.maxQueueSize has no effect: the metrics have", "snapRetainCount=1 is too small", "snapCount=1", "lzo", "data is relative"} {
 		if strings.Count(all, want) != 1 {
 			t.Errorf("%q is not once in\n%s", want, all)
 		}

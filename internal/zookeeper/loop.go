@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"gregor/internal/zookeeper/proto"
@@ -12,10 +13,11 @@ import (
 
 // event is an event for the event loop.
 type event struct {
-	kind  eventKind
-	c     *conn
-	frame []byte
-	at    time.Time
+	kind    eventKind
+	c       *conn
+	frame   []byte
+	at      time.Time
+	metrics chan<- string // for evMetrics
 }
 
 type eventKind uint8
@@ -25,6 +27,7 @@ const (
 	evConnect                   // first frame of a connection
 	evRequest                   // a later frame
 	evWord                      // four-letter word
+	evMetrics                   // a scrape
 	evDrained                   // the client has read its answers
 	evClosed                    // the connection was closed
 	evSnapshot                  // a snapshot was written, or has failed
@@ -127,6 +130,11 @@ func (l *loop) handle(e event) {
 		return
 	case evDrained:
 		l.resume(c)
+		return
+	case evMetrics:
+		var b strings.Builder
+		l.wordMntr(nil, &b)
+		e.metrics <- b.String()
 		return
 	case evWord:
 		c.send([]byte(l.word(c, string(e.frame))))

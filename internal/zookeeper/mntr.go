@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -52,4 +53,26 @@ func (l *loop) wordMntr(_ *conn, b *strings.Builder) {
 	} {
 		fmt.Fprintf(b, "zk_%s\t%v\n", m.name, m.value)
 	}
+}
+
+// Metrics returns the numbers of mntr, under the names that ZooKeeper's Prometheus provider gives them.
+func (s *Server) Metrics() map[string]float64 {
+	all, text := map[string]float64{}, make(chan string, 1)
+	s.post(event{kind: evMetrics, metrics: text})
+	select {
+	case <-s.done:
+	case lines := <-text:
+		for line := range strings.Lines(lines) {
+			name, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(line, "zk_")), "\t")
+			if summary, ok := strings.CutPrefix(name, "cnt_"); ok {
+				name = summary + "_count"
+			} else if summary, ok := strings.CutPrefix(name, "sum_"); ok {
+				name = summary + "_sum"
+			}
+			if n, err := strconv.ParseFloat(value, 64); err == nil {
+				all[name] = n
+			}
+		}
+	}
+	return all
 }

@@ -39,6 +39,7 @@ var settings = []setting{
 		"enforce.auth.enabled enforce.auth.schemes sessionRequireClientSASLAuth",
 		"", works, "as in ZooKeeper"},
 	{"java.security.auth.login.config", "", works, "it names the file with the users of SASL; KAFKA_OPTS may have it instead"},
+	{"metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort", "", works, "with `PrometheusMetricsProvider`; other classes serve nothing"},
 	{"requireClientAuthScheme", "", works, "the same as `enforce.auth.schemes` with `enforce.auth.enabled=true`; Apache ZooKeeper ignores it"},
 
 	{"server.* dynamicConfigFile", "", refused, "this server runs standalone; one `server.N` line is accepted. Use Apache ZooKeeper for an ensemble"},
@@ -51,7 +52,7 @@ var settings = []setting{
 	{"datadir.autocreate db.autocreate", "true", refused, "an empty directory always becomes a new server; remove it, and make sure that dataDir is mounted before the start"},
 
 	{"admin.*", "", later, "there is no admin server yet; set `admin.enableServer=false` to avoid this warning"},
-	{"metricsProvider.*", "", later, "there is no metrics endpoint yet; use the four-letter word mntr"},
+	{"metricsProvider.*", "", later, "the metrics have no other settings"},
 	{"maxCnxns", "0", later, "the total number of connections is not limited; maxClientCnxns limits those of one address"},
 	{"enforceQuota", "false", later, "quotas of znodes are stored but not enforced"},
 	{"connection_throttle_* request_throttle_* throttled_op_wait_time request_stale_connection_check request_stale_latency_check", "", later,

@@ -160,6 +160,13 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	if err != nil {
 		return fail(zookeeperUnexpected, err)
 	}
+	if c.MetricsAddress != "" {
+		listener, err := serveZookeeperMetrics(c.MetricsAddress, s, log)
+		if err != nil {
+			return fail(zookeeperUnexpected, errors.Join(err, s.Close(ctx)))
+		}
+		defer listener.Close()
+	}
 	process.TellReady()
 	return serveZookeeper(ctx, s, io)
 }

@@ -358,7 +358,7 @@ func (e *Engine) setStatus() {
 	s := journal.Status{
 		Leader: e.leader, Epoch: e.quorum.LeaderEpoch, Voters: e.voters.ids(),
 		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: committed, Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.voters.version,
+		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID,
 	}
 	e.mu.Lock()
 	old := e.status

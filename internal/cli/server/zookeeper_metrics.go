@@ -1,0 +1,27 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+
+	"gregor/internal/metrics"
+	"gregor/internal/web"
+	"gregor/internal/zookeeper"
+)
+
+func serveZookeeperMetrics(addr string, s *zookeeper.Server, log *slog.Logger) (*web.Server, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("cannot serve metrics: %w; choose another metricsProvider.httpPort", err)
+	}
+	return web.Serve(l, web.Options{Health: s.Err, Ready: func(bool) error { return s.Err() }, Logger: log, Metrics: func(_ context.Context, page *metrics.Page) {
+		all := s.Metrics()
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			page.Gauge(name, "As in the answer to mntr.").Float("", all[name])
+		}
+	}}), nil
+}

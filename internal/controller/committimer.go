@@ -1,0 +1,31 @@
+package controller
+
+import (
+	"time"
+
+	"gregor/internal/timing"
+)
+
+// commitTimer measures the time from an append until it is committed and published, for one append at a time.
+type commitTimer struct {
+	times  timing.Histogram
+	offset int64
+	epoch  int32
+	began  time.Time // zero: none is being measured
+}
+
+func (t *commitTimer) begin(offset int64, epoch int32, now time.Time) {
+	if t.began.IsZero() || t.epoch != epoch {
+		t.offset, t.epoch, t.began = offset, epoch, now
+	}
+}
+
+func (t *commitTimer) end(published int64, epoch int32, now time.Time) {
+	if !t.began.IsZero() && t.epoch == epoch && published >= t.offset {
+		t.times.Add(now.Sub(t.began))
+		t.began = time.Time{}
+	}
+}
+
+// CommitTimes returns how long changes of the metadata took while this node was the active controller.
+func (c *Controller) CommitTimes() timing.Counts { return timing.Read(&c.commits.times) }
