@@ -1,0 +1,15 @@
+// Package view turns the console's pages into HTML.
+//
+// A page is data: sections with facts, tables and forms. All of it is plain text, and one template escapes it, so no caller can
+// make markup. Texts are cut and tables are paged here, which bounds the size of a page.
+//
+// Where things are:
+//
+//	page.go       pages, sections and forms
+//	table.go      cells, tables and paging
+//	picture.go    the picture of the cluster
+//	text.go       foreign bytes, numbers and times as text
+//	render.go     the templates and the static files
+//	*.html        the templates
+//	static/       style, icon, and the script for live sections
+package view

@@ -1,0 +1,84 @@
+// Keeps the live sections up to date, and draws the wires of the picture. Everything else works without this script.
+"use strict";
+
+function drawWires() {
+  const svg = document.querySelector(".wires");
+  if (!svg) return;
+  const origin = svg.getBoundingClientRect();
+  const middle = box => box.top + box.height / 2 - origin.top;
+  const paths = [];
+  for (const client of document.querySelectorAll("[data-wires]")) {
+    for (const wire of client.dataset.wires.split(" ")) {
+      const [id, flows] = wire.split(":");
+      const broker = document.getElementById("broker-" + id);
+      if (!broker) continue;
+      const [from, to] = [client, broker].map(e => e.getBoundingClientRect()).sort((a, b) => a.left - b.left);
+      const x1 = from.right - origin.left, x2 = to.left - origin.left, bend = (x1 + x2) / 2;
+      const path = document.createElementNS(svg.namespaceURI, "path");
+      path.setAttribute("d", `M${x1} ${middle(from)} C${bend} ${middle(from)} ${bend} ${middle(to)} ${x2} ${middle(to)}`);
+      path.classList.toggle("flows", flows === "true");
+      paths.push(path);
+    }
+  }
+  svg.replaceChildren(...paths);
+}
+
+// Changes only what differs, so that focus, scrolling and a screen reader keep their place.
+function patch(shown, wanted) {
+  const children = [...wanted.childNodes];
+  children.forEach((next, i) => {
+    const old = shown.childNodes[i];
+    if (!old) shown.append(next);
+    else if (old.isEqualNode(next)) return;
+    else if (old.nodeType === Node.ELEMENT_NODE && old.cloneNode().isEqualNode(next.cloneNode())) patch(old, next);
+    else old.replaceWith(next);
+  });
+  while (shown.childNodes.length > children.length) shown.lastChild.remove();
+}
+
+function follow(pause, status) {
+  let events, retry;
+  const say = (text, look) => {
+    if (status.textContent !== text) status.textContent = text;
+    status.className = "badge " + look;
+  };
+  const stop = () => {
+    events?.close();
+    clearTimeout(retry);
+  };
+  const connect = () => {
+    stop();
+    // A browser has few connections to one host. Tabs in the background give theirs up.
+    if (document.hidden || document.body.classList.contains("paused")) return say("Paused", "muted");
+    events = new EventSource(location.pathname + location.search);
+    events.onmessage = event => {
+      const update = JSON.parse(event.data);
+      if (update.login) return location.assign("/login");
+      for (const [id, html] of Object.entries(update.sections ?? {})) {
+        const section = document.getElementById(id), parsed = document.createElement("template");
+        parsed.innerHTML = html; // escaped by the template that made the page
+        if (section) patch(section, parsed.content);
+      }
+      if (update.problem) say("Not up to date: " + update.problem, "warn");
+      else say("Live", "good");
+      drawWires();
+    };
+    events.onerror = () => {
+      stop();
+      say("Not connected", "bad");
+      retry = setTimeout(connect, 3000);
+    };
+  };
+  pause.hidden = false;
+  pause.onclick = () => {
+    pause.textContent = document.body.classList.toggle("paused") ? "Resume" : "Pause";
+    connect();
+  };
+  document.addEventListener("visibilitychange", connect);
+  addEventListener("pageshow", connect);
+  addEventListener("pagehide", stop);
+}
+
+addEventListener("resize", drawWires);
+drawWires();
+if (document.getElementById("pause")) follow(document.getElementById("pause"), document.getElementById("status"));
