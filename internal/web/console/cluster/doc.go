@@ -1,0 +1,13 @@
+// Package cluster is what the console knows of a cluster. It learns all of it as an ordinary Kafka client of one user.
+//
+// Requests go to one named broker, and are not sent elsewhere when it fails: a page must show a dead broker, not wait for it.
+//
+// Where things are:
+//
+//	client.go    connections, requests and errors
+//	state.go     brokers, topics and the flow of records, kept for a moment
+//	offsets.go   offsets and producers of partitions
+//	groups.go    groups of all types, and their members
+//	lag.go       the offsets of a group, and its lag over time
+//	records.go   reading records within a budget
+package cluster

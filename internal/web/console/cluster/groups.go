@@ -1,0 +1,151 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Listing is a group as ListGroups has it.
+type Listing struct {
+	Name, State string
+	Type        string // classic, consumer, share or streams
+	Coordinator int32
+}
+
+// Member is a member of a group of any type.
+type Member struct {
+	ID, ClientID, Host string
+	Partitions         []*Partition
+}
+
+func (m *Member) assign(t *Topic, indexes []int32) {
+	for _, i := range indexes {
+		if p := t.Partition(i); p != nil {
+			m.Partitions = append(m.Partitions, p)
+		}
+	}
+}
+
+// Compare orders partitions by topic and number.
+func Compare(a, b *Partition) int {
+	return cmp.Or(cmp.Compare(a.Topic.Name, b.Topic.Name), cmp.Compare(a.Partition, b.Partition))
+}
+
+// listGroups asks every broker, so it also finds those that have died and are not fenced yet.
+func (c *Client) listGroups(ctx context.Context, s *State) {
+	responses, _ := AskAll[*kmsg.ListGroupsResponse](ctx, c, s.Up(), func(int32) kmsg.Request { return new(kmsg.ListGroupsRequest) })
+	for i, b := range s.Brokers {
+		resp := responses[b.NodeID]
+		if resp == nil {
+			s.Brokers[i].Down = true
+			continue
+		}
+		for _, g := range resp.Groups {
+			s.Groups = append(s.Groups, Listing{g.Group, g.GroupState, cmp.Or(strings.ToLower(g.GroupType), "classic"), b.NodeID})
+		}
+	}
+	slices.SortFunc(s.Groups, func(a, b Listing) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// Members returns the members of a group, by client id.
+func (c *Client) Members(ctx context.Context, s *State, g Listing) ([]Member, error) {
+	describe := classicMembers
+	switch g.Type {
+	case "consumer":
+		describe = consumerMembers
+	case "share":
+		describe = shareMembers
+	case "streams":
+		describe = streamsMembers
+	}
+	members, err := describe(ctx, c.At(g.Coordinator), s, []string{g.Name})
+	for _, m := range members {
+		slices.SortFunc(m.Partitions, Compare)
+	}
+	slices.SortFunc(members, func(a, b Member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
+	return members, err
+}
+
+func classicMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+	resp, err := (&kmsg.DescribeGroupsRequest{Groups: names}).RequestWith(ctx, at)
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	g := resp.Groups[0]
+	for _, d := range g.Members {
+		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+		var assignment kmsg.ConsumerMemberAssignment
+		// A client wrote these bytes, and they take many times their size when decoded.
+		if g.ProtocolType == "consumer" && len(d.MemberAssignment) <= 1<<20 && assignment.ReadFrom(d.MemberAssignment) == nil {
+			for _, t := range assignment.Topics {
+				m.assign(s.Topic(t.Topic), t.Partitions)
+			}
+		}
+		members = append(members, m)
+	}
+	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+}
+
+func consumerMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+	resp, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: names}).RequestWith(ctx, at)
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	g := resp.Groups[0]
+	for _, d := range g.Members {
+		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+		for _, t := range d.Assignment.TopicPartitions {
+			m.assign(s.byID[t.TopicID], t.Partitions)
+		}
+		members = append(members, m)
+	}
+	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+}
+
+func shareMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+	resp, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: names}).RequestWith(ctx, at)
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	g := resp.Groups[0]
+	for _, d := range g.Members {
+		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+		for _, t := range d.Assignment.TopicPartitions {
+			m.assign(s.byID[t.TopicID], t.Partitions)
+		}
+		members = append(members, m)
+	}
+	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+}
+
+// streamsMembers gives each member the partitions that its active tasks read.
+func streamsMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: names}).RequestWith(ctx, at)
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	g := resp.Groups[0]
+	sources := map[string][]string{}
+	if g.Topology != nil {
+		for _, sub := range g.Topology.Subtopologies {
+			sources[sub.SubtopologyID] = sub.SourceTopics
+			for _, t := range sub.RepartitionSourceTopics {
+				sources[sub.SubtopologyID] = append(sources[sub.SubtopologyID], t.Topic)
+			}
+		}
+	}
+	for _, d := range g.Members {
+		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+		for _, tasks := range d.Assignment.ActiveTasks {
+			for _, topic := range sources[tasks.SubtopologyID] {
+				m.assign(s.Topic(topic), tasks.Partitions)
+			}
+		}
+		members = append(members, m)
+	}
+	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+}

@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	maxTrends   = 500
+	trendPoints = 60
+)
+
+// Position is where a group is in a partition. -1 stands for unknown.
+type Position struct {
+	Partition   *Partition
+	Offset, Lag int64
+}
+
+// Progress is how far a group has read.
+type Progress struct {
+	Positions []Position
+	Lag       int64   // the sum of the known lags; -1 if none is known
+	Trend     []int64 // the lag in the last states in which the user has looked at it
+}
+
+type trend struct {
+	at   time.Time
+	lags []int64
+}
+
+// Progress reads the offsets of a group.
+func (c *Client) Progress(ctx context.Context, s *State, g Listing) (Progress, error) {
+	read := committedPositions
+	if g.Type == "share" {
+		read = sharePositions
+	}
+	positions, err := read(ctx, c.At(g.Coordinator), s, g.Name)
+	slices.SortFunc(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
+	progress := Progress{Positions: positions, Lag: -1}
+	for _, p := range positions {
+		if p.Lag >= 0 {
+			progress.Lag = max(0, progress.Lag) + p.Lag
+		}
+	}
+	if err == nil && progress.Lag >= 0 {
+		progress.Trend = c.remember(g.Name, s.at, progress.Lag)
+	}
+	return progress, err
+}
+
+func (c *Client) remember(group string, at time.Time, lag int64) []int64 {
+	c.trendMu.Lock()
+	defer c.trendMu.Unlock()
+	t, known := c.trends[group]
+	if !known && len(c.trends) >= maxTrends {
+		clear(c.trends)
+	}
+	if at.After(t.at) {
+		t = trend{at, append(t.lags[max(0, len(t.lags)+1-trendPoints):], lag)}
+		c.trends[group] = t
+	}
+	return slices.Clone(t.lags)
+}
+
+func committedPositions(ctx context.Context, at kmsg.Requestor, s *State, group string) (positions []Position, err error) {
+	resp, err := (&kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}}}).RequestWith(ctx, at)
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	for _, t := range resp.Groups[0].Topics {
+		topic := cmp.Or(s.byID[t.TopicID], s.Topic(t.Topic))
+		for _, o := range t.Partitions {
+			if p := topic.Partition(o.Partition); p != nil && o.Offset >= 0 {
+				lag := int64(-1)
+				if p.End >= 0 {
+					lag = max(0, p.End-o.Offset)
+				}
+				positions = append(positions, Position{p, o.Offset, lag})
+			}
+		}
+	}
+	return positions, Refusal(resp.Groups[0].ErrorCode, nil)
+}
+
+func sharePositions(ctx context.Context, at kmsg.Requestor, s *State, group string) (positions []Position, err error) {
+	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
+	resp, err := req.RequestWith(ctx, at)
+	if err != nil || len(resp.Groups) == 0 {
+		return nil, err
+	}
+	for _, t := range resp.Groups[0].Topics {
+		for _, o := range t.Partitions {
+			if p := s.Topic(t.Topic).Partition(o.Partition); p != nil && o.ErrorCode == 0 {
+				positions = append(positions, Position{p, o.StartOffset, o.Lag})
+			}
+		}
+	}
+	return positions, Refusal(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+}
+
+// Reset sets offsets of a group without members, by partition of one topic.
+func (c *Client) Reset(ctx context.Context, g Listing, topic *Topic, offsets map[int32]int64) error {
+	if g.Type == "share" {
+		return c.resetShare(ctx, g, topic, offsets)
+	}
+	t := kmsg.OffsetCommitRequestTopic{Topic: topic.Name, TopicID: topic.ID}
+	for i, offset := range offsets {
+		t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: i, Offset: offset, LeaderEpoch: -1})
+	}
+	req := kmsg.OffsetCommitRequest{Group: g.Name, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{t}}
+	resp, err := req.RequestWith(ctx, c.At(g.Coordinator))
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, Refusal(p.ErrorCode, nil))
+		}
+	}
+	return err
+}
+
+func (c *Client) resetShare(ctx context.Context, g Listing, topic *Topic, offsets map[int32]int64) error {
+	t := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic.Name}
+	for i, offset := range offsets {
+		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: i, StartOffset: offset})
+	}
+	req := kmsg.AlterShareGroupOffsetsRequest{GroupID: g.Name, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{t}}
+	resp, err := req.RequestWith(ctx, c.At(g.Coordinator))
+	if err != nil {
+		return err
+	}
+	err = Refusal(resp.ErrorCode, resp.ErrorMessage)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, Refusal(p.ErrorCode, p.ErrorMessage))
+		}
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The timestamps that stand for the ends of a partition.
+const (
+	Latest   = -1
+	Earliest = -2
+)
+
+// Offsets has an offset for some partitions of one state.
+type Offsets map[*Partition]int64
+
+// Of is the offset of a partition, or -1.
+func (o Offsets) Of(p *Partition) int64 {
+	if offset, ok := o[p]; ok {
+		return offset
+	}
+	return -1
+}
+
+// byLeader sorts partitions by leader and topic. ids are the leaders that are up.
+func (s *State) byLeader(partitions []*Partition) (ids []int32, led map[int32]map[string][]int32) {
+	led = map[int32]map[string][]int32{}
+	for _, p := range partitions {
+		if led[p.Leader] == nil {
+			led[p.Leader] = map[string][]int32{}
+		}
+		led[p.Leader][p.Topic.Name] = append(led[p.Leader][p.Topic.Name], p.Partition)
+	}
+	return slices.DeleteFunc(s.Up(), func(id int32) bool { return led[id] == nil }), led
+}
+
+// Offsets finds the first record at or after a time; -1 if there is none. Partitions whose leader does not tell are left out.
+func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition, timestampMs int64) Offsets {
+	ids, led := s.byLeader(partitions)
+	responses, _ := AskAll[*kmsg.ListOffsetsResponse](ctx, c, ids, func(id int32) kmsg.Request {
+		req := kmsg.NewPtrListOffsetsRequest()
+		for name, indexes := range led[id] {
+			t := kmsg.ListOffsetsRequestTopic{Topic: name}
+			for _, i := range indexes {
+				t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: i, CurrentLeaderEpoch: -1, Timestamp: timestampMs})
+			}
+			req.Topics = append(req.Topics, t)
+		}
+		return req
+	})
+	offsets := make(Offsets, len(partitions))
+	for _, resp := range responses {
+		for _, t := range resp.Topics {
+			topic := s.Topic(t.Topic)
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 {
+					offsets[topic.Partition(p.Partition)] = p.Offset
+				}
+			}
+		}
+	}
+	return offsets
+}
+
+// Producers returns the partitions that each producer id has written to since a time. Brokers know only idempotent producers, and
+// tell only users who may read the topic.
+func (c *Client) Producers(ctx context.Context, s *State, partitions []*Partition, since time.Time) map[int64][]*Partition {
+	ids, led := s.byLeader(partitions)
+	responses, _ := AskAll[*kmsg.DescribeProducersResponse](ctx, c, ids, func(id int32) kmsg.Request {
+		req := new(kmsg.DescribeProducersRequest)
+		for name, indexes := range led[id] {
+			req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: name, Partitions: indexes})
+		}
+		return req
+	})
+	producers := map[int64][]*Partition{}
+	for _, resp := range responses {
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				for _, active := range p.ActiveProducers {
+					if active.LastTimestamp >= since.UnixMilli() {
+						producers[active.ProducerID] = append(producers[active.ProducerID], s.Topic(t.Topic).Partition(p.Partition))
+					}
+				}
+			}
+		}
+	}
+	return producers
+}

@@ -1,0 +1,85 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/record"
+)
+
+const (
+	scanBytes     = 32 << 20
+	scanTime      = 2 * time.Second
+	fetchBytes    = 256 << 10
+	maxBatchBytes = 16 << 20 // after decompression
+)
+
+// Scan reads records until its budget of bytes or time is spent. It joins no group, and reads as read_uncommitted does.
+type Scan struct {
+	client    *Client
+	bytesLeft int
+	until     time.Time
+}
+
+// NewScan starts a budget.
+func (c *Client) NewScan() *Scan { return &Scan{c, scanBytes, time.Now().Add(scanTime)} }
+
+// Spent reports whether Read would read no more.
+func (s *Scan) Spent() bool { return s.bytesLeft <= 0 || time.Now().After(s.until) }
+
+// Read visits the records from an offset up to end, while visit returns true. It returns the offset to go on from. The bytes of a
+// record are valid only during its visit.
+func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit func(record.Batch, record.Record) bool) (int64, error) {
+	failed := func(err error) (int64, error) {
+		return offset, fmt.Errorf("cannot read partition %d at offset %d: %w", p.Partition, offset, err)
+	}
+	for offset < end && !s.Spent() {
+		data, err := s.fetch(ctx, p, offset)
+		if err != nil {
+			return failed(err)
+		}
+		batch, data, err := record.Next(data)
+		if err != nil {
+			return failed(err)
+		}
+		for ; err == nil; batch, data, err = record.Next(data) { // the last batch of a response may be incomplete
+			for r, err := range batch.RecordsWithin(maxBatchBytes) {
+				if err != nil {
+					return failed(err)
+				}
+				if r.Offset >= end {
+					return end, nil
+				}
+				s.bytesLeft -= len(r.Key) + len(r.Value) + 16
+				if r.Offset >= offset && !batch.IsControl() && !visit(batch, r) {
+					return r.Offset + 1, nil
+				}
+			}
+			if offset = max(offset, batch.NextOffset()); offset >= end || s.Spent() {
+				break
+			}
+		}
+	}
+	return offset, nil
+}
+
+func (s *Scan) fetch(ctx context.Context, p *Partition, offset int64) ([]byte, error) {
+	wanted := kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = p.Partition, offset, fetchBytes
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID = -1
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic.Name, TopicID: p.Topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	resp, err := req.RequestWith(ctx, s.client.At(p.Leader))
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		return nil, cmp.Or(Refusal(resp.ErrorCode, nil), fmt.Errorf("your quota is used up; try again in %d ms", resp.ThrottleMillis))
+	}
+	got := resp.Topics[0].Partitions[0]
+	return got.RecordBatches, Refusal(got.ErrorCode, nil)
+}
