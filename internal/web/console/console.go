@@ -1,0 +1,84 @@
+package console
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+
+	"gregor/internal/web/console/cluster"
+	"gregor/internal/web/console/pages"
+	"gregor/internal/web/console/view"
+)
+
+// Options says how the console reaches the cluster.
+type Options struct {
+	Addr string         // a listener of this broker
+	Dial cluster.Dialer // must not show a certificate or log in
+	// Mechanisms are tried in order for a login; see PasswordMechanisms. Without any, the console is open to all who reach it.
+	Mechanisms []string
+	HTTPS      bool
+	Node       pages.Node
+	Logger     *slog.Logger
+}
+
+// Console serves the pages.
+type Console struct {
+	o        Options
+	mux      *http.ServeMux
+	origins  http.CrossOriginProtection
+	html     *view.Renderer
+	routes   []pages.Route
+	sessions sessions
+	open     *session // the one session of a console without login
+
+	admitted, streams   slots
+	work, scans, logins slots
+
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	serving sync.RWMutex // each request holds it for reading
+}
+
+// New returns a console. It makes no connection before the first request.
+func New(o Options) (*Console, error) {
+	c := &Console{
+		o: o, mux: http.NewServeMux(), html: view.NewRenderer(), routes: pages.Routes(),
+		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
+		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
+	}
+	if len(o.Mechanisms) == 0 {
+		kafka, err := cluster.New(o.Addr, o.Dial, nil)
+		if err != nil {
+			return nil, err
+		}
+		c.open = &session{kafka: kafka}
+	} else {
+		c.mux.HandleFunc("GET /login", func(w http.ResponseWriter, _ *http.Request) { c.write(w, http.StatusOK, loginPage("", "")) })
+		c.mux.HandleFunc("POST /login", c.login)
+		c.mux.HandleFunc("POST /logout", c.logout)
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.mux.HandleFunc("GET /static/{file}", view.ServeStatic)
+	for _, route := range c.routes {
+		serve := func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, route) }
+		pattern := route.Path
+		if pattern == "/" {
+			pattern = "/{$}"
+		}
+		c.mux.HandleFunc("GET "+pattern, serve)
+		c.mux.HandleFunc("POST "+pattern, serve)
+	}
+	return c, nil
+}
+
+// Close ends all requests and sessions, and waits for them.
+func (c *Console) Close() {
+	c.cancel()
+	c.serving.Lock()
+	defer c.serving.Unlock()
+	c.sessions.close()
+	if c.open != nil {
+		c.open.kafka.Close()
+	}
+}

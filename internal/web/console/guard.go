@@ -1,0 +1,75 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+
+// IsLoopback reports whether a host without port can only be this machine. It does not ask DNS, whose answers others control.
+func IsLoopback(host string) bool {
+	addr, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && addr.IsLoopback()
+}
+
+// ServeHTTP implements http.Handler.
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	c.serving.RLock()
+	defer c.serving.RUnlock()
+	h := w.Header()
+	h.Set("Content-Security-Policy", contentPolicy)
+	h.Set("X-Frame-Options", "DENY")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	h.Set("Referrer-Policy", "same-origin")
+	h.Set("Cache-Control", "no-store")
+	switch {
+	case c.ctx.Err() != nil:
+		http.Error(w, "The broker is stopping.", http.StatusServiceUnavailable)
+	// With DNS rebinding another site's name leads here, and to the browser its requests are of the same origin.
+	case c.open != nil && !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
+		http.Error(w, "A console without login answers only as localhost. Use that name, or set web.console=login.", http.StatusForbidden)
+	case c.origins.Check(r) != nil || embedded(r):
+		http.Error(w, "This request comes from another site. Open the console itself.", http.StatusForbidden)
+	case len(r.URL.RawQuery) > maxQueryBytes:
+		http.Error(w, "The address is too long. Search for a shorter text.", http.StatusRequestURITooLong)
+	case !c.admitted.try():
+		busy(w)
+	default:
+		defer c.admitted.free()
+		c.admit(w, r)
+	}
+}
+
+// embedded reports whether another site loads something of ours into its page. It could not read it, but would cause the work.
+func embedded(r *http.Request) bool {
+	site := r.Header.Get("Sec-Fetch-Site")
+	return (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document"
+}
+
+// admit reads the form before any work begins, so that a slow browser holds up nobody else.
+func (c *Console) admit(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	r = r.WithContext(ctx)
+	control := http.NewResponseController(w)
+	_ = control.SetWriteDeadline(time.Now().Add(4 * patience))
+	if r.Method == http.MethodPost {
+		_ = control.SetReadDeadline(time.Now().Add(patience))
+		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+		if r.ParseForm() != nil {
+			http.Error(w, "The form is invalid, or larger than 256 KiB. Go back and shorten it.", http.StatusBadRequest)
+			return
+		}
+		_ = control.SetReadDeadline(time.Time{})
+	}
+	c.mux.ServeHTTP(w, r)
+}

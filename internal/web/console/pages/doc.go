@@ -1,0 +1,29 @@
+// Package pages has what each page of the console shows, and what each action does.
+//
+// A page changes nothing. For its live sections it is made again every second. An action is a POST to the address of its page,
+// which is shown again with the reason if the action is refused.
+//
+// Where things are:
+//
+//	routes.go         the table of all pages and actions
+//	request.go        what the user has sent, and errors for the user
+//	overview.go       the picture of the cluster
+//	topics.go         all topics; creating one
+//	topic.go          the partitions of a topic; growing and deleting it
+//	settings.go       settings of topics, brokers and groups
+//	meanings.go       what they mean, from meanings.txt
+//	records.go        searching records
+//	tail.go           the newest records, live
+//	record.go         one record
+//	produce.go        writing one
+//	groups.go         groups, members and lag
+//	reset.go          offset resets and their previews
+//	brokers.go        brokers and disks
+//	reassignments.go  moving replicas and leaders
+//	controllers.go    the quorum, or ZooKeeper
+//	transactions.go   transactions
+//	users.go          SCRAM users
+//	acls.go           ACLs
+//	access.go         what a user may do, and why
+//	quotas.go         quotas
+package pages

@@ -1,0 +1,150 @@
+package pages
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/record"
+	"gregor/internal/web/console/cluster"
+	"gregor/internal/web/console/view"
+)
+
+const shownRecords = 25
+
+// search is what a record must have.
+type search struct{ key, text []byte }
+
+func (s search) empty() bool { return len(s.key)+len(s.text) == 0 }
+
+func (s search) matches(r record.Record) bool {
+	inHeader := func(h record.Header) bool {
+		return strings.Contains(h.Key, string(s.text)) || bytes.Contains(h.Value, s.text)
+	}
+	return (len(s.key) == 0 || bytes.Equal(r.Key, s.key)) &&
+		(bytes.Contains(r.Value, s.text) || bytes.Contains(r.Key, s.text) || slices.ContainsFunc(r.Headers, inHeader))
+}
+
+func records(ctx context.Context, r *Request, p *view.Page) error {
+	t, err := topicPage(ctx, r, p)
+	if err != nil {
+		return err
+	}
+	from := cmp.Or(r.Query.Get("from"), "newest")
+	p.Add(view.Ask("Show", view.Hidden("name", t.Name),
+		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"), r.asked("at", "Offset or time", "42, 15m, 2026-01-31"),
+		r.asked("partition", "Partition", "all"), r.asked("key", "Key is", ""), r.asked("text", "Contains text", "")))
+	partitions, err := partitionsOf(t, r.Query.Get("partition"))
+	if err != nil {
+		return err
+	}
+	wanted := search{[]byte(r.Query.Get("key")), []byte(r.Query.Get("text"))}
+	if from == "newest" {
+		p.Add(r.tail.step(ctx, r, partitions, wanted))
+		return nil
+	}
+	return scanForward(ctx, r, p, partitions, from, wanted)
+}
+
+// locate finds a place in each partition, and its end. where is oldest, newest, offset or time. A place outside of a partition
+// becomes its nearest end. Partitions that do not answer are left out.
+func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
+	timestamp, least := int64(cluster.Earliest), int64(0)
+	switch where {
+	case "oldest":
+	case "newest":
+		timestamp = cluster.Latest
+	case "offset":
+		least, err = number[int64]("the offset", r.Query.Get("at"))
+	case "time":
+		timestamp, err = timestampMs(r.Query.Get("at"))
+	default:
+		err = invalid("%q is no place in a partition; choose oldest, newest, offset or time", where)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	ends = r.Kafka.Offsets(ctx, r.state, partitions, cluster.Latest)
+	places = r.Kafka.Offsets(ctx, r.state, partitions, timestamp)
+	for p, offset := range places {
+		switch end := ends.Of(p); {
+		case end < 0:
+			delete(places, p)
+		case offset < 0:
+			places[p] = end
+		default:
+			places[p] = min(max(offset, least), end)
+		}
+	}
+	return places, ends, nil
+}
+
+// scanForward reads one partition after the other, so one partition and one offset say where the next page begins.
+func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []*cluster.Partition, from string, wanted search) error {
+	const scannedPartitions = 1000
+	var resumePartition int32
+	var resumeOffset int64
+	if resume := r.Query.Get("resume"); resume != "" {
+		if _, err := fmt.Sscanf(resume, "%d:%d", &resumePartition, &resumeOffset); err != nil {
+			return invalid("the address is damaged; start the search again")
+		}
+	}
+	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p *cluster.Partition) bool { return p.Partition < resumePartition })
+	places, ends, err := locate(ctx, r, first(partitions, scannedPartitions), from)
+	if err != nil {
+		return err
+	}
+	section := view.Section{Note: "By partition and offset. The search has reached the end.", Table: recordTable()}
+	scan, table := r.Kafka.NewScan(), section.Table
+	for i, p := range partitions {
+		offset, known := places[p]
+		if !known && i < scannedPartitions {
+			section.Problem = silent(p)
+			continue
+		}
+		if p.Partition == resumePartition {
+			offset = max(offset, resumeOffset)
+		}
+		if len(table.Rows) < shownRecords {
+			offset, err = scan.Read(ctx, p, offset, ends.Of(p), func(_ record.Batch, rec record.Record) bool {
+				if wanted.matches(rec) {
+					table.Rows = append(table.Rows, recordRow(p, rec))
+				}
+				return len(table.Rows) < shownRecords
+			})
+		}
+		if offset < ends.Of(p) || i == scannedPartitions {
+			section.Note = fmt.Sprintf("By partition and offset. The search has stopped before offset %d of partition %d.", offset, p.Partition)
+			section.Links = []view.Link{{Text: "Continue", URL: view.With(r.Query, "resume", fmt.Sprintf("%d:%d", p.Partition, offset))}}
+			break
+		}
+	}
+	page.Add(section)
+	return err
+}
+
+func silent(p *cluster.Partition) string {
+	return fmt.Sprintf("Partition %d of %s has no leader that answers. Try again when it has one.", p.Partition, p.Topic.Name)
+}
+
+func recordTable() *view.Table {
+	return &view.Table{Name: "records", Columns: []string{"Partition", "Offset", "Time (UTC)", "Key", "Value", "Headers"}}
+}
+
+func recordURL(topic string, partition int32, offset int64) string {
+	return view.URL("/topic/record", "name", topic, "partition", fmt.Sprint(partition), "offset", fmt.Sprint(offset))
+}
+
+func recordRow(p *cluster.Partition, r record.Record) view.Row {
+	var headers []string
+	for _, h := range first(r.Headers, 40) {
+		headers = append(headers, view.Line(h.Key, 100)+"="+view.Data(h.Value, 100).Text)
+	}
+	return view.Row{
+		view.Text(p.Partition), {Text: fmt.Sprint(r.Offset), URL: recordURL(p.Topic.Name, p.Partition, r.Offset)}, view.Time(r.Timestamp),
+		view.Data(r.Key, 100), view.Data(r.Value, 300), view.Text(view.Line(strings.Join(headers, ", "), 120)).As(view.Code),
+	}
+}

@@ -1,0 +1,113 @@
+package pages
+
+import (
+	"context"
+	"strings"
+
+	"gregor/internal/web/console/view"
+)
+
+// Route is a page with its actions.
+type Route struct {
+	Path  string
+	Scans bool // it reads records
+
+	menu    string // the first route of a menu entry is where that leads
+	tab     string // for routes of one menu entry that are about no single thing
+	show    func(context.Context, *Request, *view.Page) error
+	actions []action
+}
+
+type action struct {
+	name string
+	run  func(context.Context, *Request) error
+	done string
+}
+
+// Routes returns all pages.
+func Routes() []Route {
+	return []Route{
+		{Path: "/", menu: "Overview", show: overview},
+		{Path: "/topics", menu: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
+		{Path: "/topic", menu: "Topics", show: topic, actions: []action{
+			{"add-partitions", addPartitions, "The partitions are added."},
+			{"delete-topic", deleteTopic, "The topic is deleted."},
+		}},
+		{Path: "/topic/records", menu: "Topics", show: records, Scans: true},
+		{Path: "/topic/record", menu: "Topics", show: oneRecord, Scans: true},
+		{Path: "/topic/produce", menu: "Topics", show: produceForm, actions: []action{{"produce", produce, "The record is written."}}},
+		settingsRoute("Topics", topicSettings),
+		{Path: "/groups", menu: "Groups", show: groups},
+		{Path: "/group", menu: "Groups", show: group, actions: []action{{"delete-group", deleteGroup, "The group is deleted."}}},
+		{Path: "/group/reset", menu: "Groups", show: previewReset, actions: []action{{"reset", reset, "The offsets are reset."}}},
+		settingsRoute("Groups", groupSettings),
+		{Path: "/brokers", menu: "Cluster", tab: "Brokers", show: brokers, actions: []action{
+			{"elect", electPreferred, "The preferred leaders are elected."},
+		}},
+		settingsRoute("Cluster", brokerSettings),
+		{Path: "/reassignments", menu: "Cluster", tab: "Reassignments", show: reassignments, actions: []action{
+			{"reassign", reassign, "The reassignment has begun."},
+			{"cancel-reassignment", cancelReassignment, "The reassignment is cancelled."},
+		}},
+		{Path: "/controllers", menu: "Cluster", tab: "Controllers", show: controllers},
+		{Path: "/transactions", menu: "Transactions", show: transactions},
+		{Path: "/users", menu: "Security", tab: "Users", show: users, actions: []action{{"create-user", createUser, "The user is created."}}},
+		{Path: "/user", menu: "Security", show: user, actions: []action{
+			{"set-password", setPassword, "The password is set."},
+			{"delete-user", deleteUser, "The user is deleted."},
+		}},
+		{Path: "/acls", menu: "Security", tab: "ACLs", show: acls, actions: []action{{"create-acl", createACL, "The ACL is added."}}},
+		{Path: "/acl", menu: "Security", show: oneACL, actions: []action{{"delete-acl", deleteACL, "The ACL is deleted."}}},
+		{Path: "/access", menu: "Security", tab: "Access", show: access},
+		{Path: "/quotas", menu: "Security", tab: "Quotas", show: quotas, actions: []action{{"set-quota", setQuota, "The quota is changed."}}},
+	}
+}
+
+// Frame returns an empty page with the menus. done is the name of the action that has led here: a link cannot put its own words
+// into the message.
+func Frame(routes []Route, current Route, done string) *view.Page {
+	p := &view.Page{Title: current.menu}
+	for i, r := range routes {
+		if i == 0 || r.menu != routes[i-1].menu {
+			p.Menu = append(p.Menu, view.Link{Text: r.menu, URL: r.Path, Current: r.menu == current.menu})
+		}
+		if r.menu == current.menu && r.tab != "" {
+			p.Tabs = append(p.Tabs, view.Link{Text: r.tab, URL: r.Path, Current: r.Path == current.Path})
+		}
+		for _, a := range r.actions {
+			if a.name == done {
+				p.Done = a.done
+			}
+		}
+	}
+	if current.tab != "" {
+		p.Title = current.tab
+	}
+	return p
+}
+
+// Fill adds the content to a page. What it has added before an error is worth showing.
+func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err error) {
+	r.path = route.Path
+	if r.state, err = r.Kafka.State(ctx, !r.Live); err != nil {
+		return err
+	}
+	return route.show(ctx, r, p)
+}
+
+// Act runs the action that the form names, and returns the address of the page that shows the result.
+func (route Route) Act(ctx context.Context, r *Request) (string, error) {
+	for _, a := range route.actions {
+		if a.name != r.Form.Get("action") {
+			continue
+		}
+		if err := r.refresh(ctx); err != nil {
+			return "", err
+		}
+		r.next = route.Path + view.With(r.Query)
+		err := a.run(ctx, r)
+		r.Kafka.Forget()
+		return strings.Replace(r.next+"&done="+a.name, "?&", "?", 1), err
+	}
+	return "", invalid("this page has no such action; load it again")
+}

@@ -1,0 +1,122 @@
+package pages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/web/console/cluster"
+	"gregor/internal/web/console/view"
+)
+
+// topic finds a topic, also one that is newer than the state.
+func (r *Request) topic(ctx context.Context, name string) (*cluster.Topic, error) {
+	if r.state.Topic(name) == nil && !r.Live {
+		if err := r.refresh(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if t := r.state.Topic(name); t != nil {
+		return t, nil
+	}
+	return nil, missing("topic", name)
+}
+
+func partitionOf(t *cluster.Topic, text string) (*cluster.Partition, error) {
+	index, err := number[int32]("the partition", text)
+	if err == nil && t.Partition(index) == nil {
+		err = invalid("topic %s has the partitions 0 to %d, not %d", t.Name, len(t.Partitions)-1, index)
+	}
+	return t.Partition(index), err
+}
+
+// partitionsOf returns one partition, or all for an empty text.
+func partitionsOf(t *cluster.Topic, text string) ([]*cluster.Partition, error) {
+	if text == "" {
+		return t.Partitions, nil
+	}
+	p, err := partitionOf(t, text)
+	return []*cluster.Partition{p}, err
+}
+
+// topicPage begins a page about a topic.
+func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, error) {
+	t, err := r.topic(ctx, r.name())
+	if err == nil {
+		p.Title = t.Name
+		p.Tabs = []view.Link{
+			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"), r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
+		}
+	}
+	return t, err
+}
+
+func topic(ctx context.Context, r *Request, p *view.Page) error {
+	t, err := topicPage(ctx, r, p)
+	if err != nil {
+		return err
+	}
+	var starts cluster.Offsets
+	table := view.Paged(r.Query, "partitions", "Partition, Leader, Replicas, In sync, First offset, End offset, Records/s", t.Partitions,
+		func(p *cluster.Partition) view.Row {
+			if starts == nil { // the first row of the page
+				starts = r.Kafka.Offsets(ctx, r.state, first(t.Partitions[p.Partition:], view.PageRows), cluster.Earliest)
+			}
+			leader, isr := view.Text(p.Leader), view.Text(view.IDs(p.ISR))
+			if p.Leader < 0 {
+				leader = view.Text("none").As(view.Bad)
+			} else if len(p.ISR) < len(p.Replicas) {
+				isr = isr.As(view.Warn)
+			}
+			return view.Row{
+				view.Text(p.Partition).To("/topic/records", "name", t.Name, "partition", fmt.Sprint(p.Partition)), leader,
+				view.Text(view.IDs(p.Replicas)), isr, offsetCell(starts.Of(p)), offsetCell(p.End), view.Text(view.Rate(p.Rate)),
+			}
+		})
+	facts := []view.Fact{
+		view.NewFact("Partitions", view.Count(len(t.Partitions))),
+		view.NewFact("Records per second", view.Text(view.Rate(t.Rate))),
+		view.NewFact("Replication", health(t.Offline, t.UnderReplicated)),
+	}
+	p.Add(view.Section{Live: "partitions", Facts: facts, Table: table},
+		view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
+			view.Input("partitions", "Partitions in all", "", "")).Confirmed(t.Name),
+		view.Act("delete-topic", "Delete topic", "All its records are lost.").Confirmed(t.Name))
+	return nil
+}
+
+// offsetCell has no commas, because people copy offsets.
+func offsetCell(offset int64) view.Cell {
+	if offset < 0 {
+		return view.Count(offset)
+	}
+	return view.Text(offset)
+}
+
+func addPartitions(ctx context.Context, r *Request) error {
+	count, err := number[int32]("the number of partitions", r.field("partitions"))
+	if err = cmp.Or(err, r.confirmed(r.name())); err != nil {
+		return err
+	}
+	req := kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: r.name(), Count: count}}, TimeoutMillis: changeTimeoutMs}
+	resp, err := req.RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return err
+	}
+	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+func deleteTopic(ctx context.Context, r *Request) error {
+	if err := r.confirmed(r.name()); err != nil {
+		return err
+	}
+	req := kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new(r.name())}}, TimeoutMillis: changeTimeoutMs}
+	resp, err := req.RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return err
+	}
+	r.next = view.URL("/topics")
+	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
