@@ -14,7 +14,6 @@ import (
 	"gregor/internal/peer"
 	"gregor/internal/web"
 	"gregor/internal/web/console"
-	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/pages"
 )
 
@@ -74,7 +73,7 @@ func (n *Node) consoleListener(name string) (config.Listener, error) {
 }
 
 // consoleDialer trusts what the listener trusts, but has no key store: with the broker's certificate every visitor would be the broker.
-func (n *Node) consoleDialer(l config.Listener) (cluster.Dialer, error) {
+func (n *Node) consoleDialer(l config.Listener) (peer.Dialer, error) {
 	if !usesTLS(l) {
 		return peer.DialTCP, nil
 	}

@@ -18,7 +18,7 @@ import (
 const brokerPatience = 3 * time.Second
 
 // Dialer connects to a broker, with TLS if the listener has it.
-type Dialer func(ctx context.Context, addr string) (net.Conn, error)
+type Dialer = func(ctx context.Context, addr string) (net.Conn, error)
 
 // Client is the connections of one user. It may be used by many goroutines.
 type Client struct {
@@ -101,7 +101,7 @@ func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, reques
 
 // Produce writes a record, and sets its partition and offset. With a negative partition the key decides, as in Java.
 func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
-	options := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(1)}
+	options := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond)}
 	if r.Partition >= 0 {
 		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}

@@ -1,0 +1,27 @@
+package view
+
+import (
+	"strings"
+	"testing"
+)
+
+// FuzzForeignBytes checks that foreign bytes add no tag and no attribute to a page, and leave it small.
+func FuzzForeignBytes(f *testing.F) {
+	for _, seed := range []string{`"><script>`, "\xff\x00", "a\u202eb", strings.Repeat("[", 400) + strings.Repeat("]", 400), strings.Repeat(`"`, 50000)} {
+		f.Add([]byte(seed))
+	}
+	html := NewRenderer()
+	render := func(b []byte) (page string, marks int) {
+		_, dump := Dump(b)
+		page = string(html.Page(&Page{Title: string(b), Sections: []Section{
+			{Code: "." + dump, Facts: []Fact{{"data", Data(b, 300)}, {"text", Text(string(b))}}}, Act("a", "A", "").Confirmed(string(b)),
+		}}))
+		return page, strings.Count(page, "<") + strings.Count(page, `"`)
+	}
+	_, want := render([]byte("plain"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if page, got := render(b); got != want || len(page) > 64<<10 || strings.Contains(page, "\u202e") {
+			t.Errorf("%d brackets and quotes, want %d, in %d bytes: %.2000s", got, want, len(page), page)
+		}
+	})
+}
