@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	maxRequests   = 128 // that run or wait, with the streams
+	maxRequests   = 64 // that run or wait, with the streams; fewer than the listener has connections
 	maxStreams    = 32
 	maxWork       = 3 // pages, updates and actions that run at one time
 	maxScans      = 1 // the same for those that read records

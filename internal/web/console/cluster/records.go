@@ -42,6 +42,9 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 		if err != nil {
 			return failed(err)
 		}
+		if len(data) == 0 { // compaction has removed the rest
+			return end, nil
+		}
 		batch, data, err := record.Next(data)
 		if err != nil {
 			return failed(err)
@@ -49,7 +52,8 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 		for ; err == nil; batch, data, err = record.Next(data) { // the last batch of a response may be incomplete
 			for r, err := range batch.RecordsWithin(maxBatchBytes) {
 				if err != nil {
-					return failed(err)
+					return batch.NextOffset(), fmt.Errorf("skipped the offsets %d to %d of partition %d, which kafka-console-consumer may read: %w",
+						batch.BaseOffset(), batch.LastOffset(), p.Partition, err)
 				}
 				if r.Offset >= end {
 					return end, nil

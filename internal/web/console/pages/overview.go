@@ -58,10 +58,14 @@ func summary(s *cluster.State) []view.Fact {
 			topics, partitions, rate = topics+1, partitions+len(t.Partitions), rate+t.Rate
 		}
 	}
+	counted := view.Count(partitions)
+	if s.Partitions > partitions {
+		counted.Text += fmt.Sprintf(" + %d internal", s.Partitions-partitions)
+	}
 	return []view.Fact{
 		view.NewFact("Brokers up", view.Text(fmt.Sprintf("%d of %d", len(s.Up()), len(s.Brokers)))),
 		view.NewFact("Topics", view.Count(topics)),
-		view.NewFact("Partitions", view.Count(partitions)),
+		view.NewFact("Partitions", counted),
 		view.NewFact("Groups", view.Count(len(s.Groups))),
 		view.NewFact("Records per second", view.Text(view.Rate(rate))),
 		view.NewFact("Replication", health(offline, underReplicated)),

@@ -60,7 +60,7 @@ func reassignments(ctx context.Context, r *Request, p *view.Page) error {
 	topic, partition := view.Input("topic", "Topic", "", ""), view.Input("partition", "Partition", "", "")
 	p.Add(view.Section{Live: "reassignments", Problem: problem(err), Table: table},
 		view.Act("reassign", "Move partition", "The first broker is the preferred leader. Other replicas are deleted when these are in sync.",
-			topic, partition, view.Input("brokers", "Brokers", "", "1, 2, 3")),
+			topic, partition, view.Input("brokers", "Brokers", "", "1, 2, 3"), view.Input("confirm", "Type the topic again to confirm", "", "")),
 		view.Act("cancel-reassignment", "Cancel reassignment", "The partition keeps the replicas that it had before.", topic, partition))
 	return nil
 }
@@ -94,6 +94,9 @@ func reassign(ctx context.Context, r *Request) error {
 	}
 	if replicas == nil {
 		return invalid("name the brokers that shall have the partition, such as 1, 2, 3")
+	}
+	if err := r.confirmed(r.field("topic")); err != nil {
+		return err
 	}
 	return assignReplicas(ctx, r, replicas)
 }

@@ -42,7 +42,7 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 		return err
 	}
 	wanted := search{[]byte(r.Query.Get("key")), []byte(r.Query.Get("text"))}
-	if from == "newest" {
+	if from == "newest" && r.Query.Get("at") == "" {
 		p.Add(r.tail.step(ctx, r, partitions, wanted))
 		return nil
 	}
@@ -54,9 +54,12 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
 	timestamp, least := int64(cluster.Earliest), int64(0)
 	switch where {
-	case "oldest":
-	case "newest":
-		timestamp = cluster.Latest
+	case "oldest", "newest":
+		if at := r.Query.Get("at"); at != "" {
+			err = invalid("%q does not go with %s; choose offset or time, or clear it", at, where)
+		} else if where == "newest" {
+			timestamp = cluster.Latest
+		}
 	case "offset":
 		least, err = number[int64]("the offset", r.Query.Get("at"))
 	case "time":
@@ -116,7 +119,7 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 				return len(table.Rows) < shownRecords
 			})
 		}
-		if offset < ends.Of(p) || i == scannedPartitions {
+		if err != nil || offset < ends.Of(p) || i == scannedPartitions {
 			section.Note = fmt.Sprintf("By partition and offset. The search has stopped before offset %d of partition %d.", offset, p.Partition)
 			section.Links = []view.Link{{Text: "Continue", URL: view.With(r.Query, "resume", fmt.Sprintf("%d:%d", p.Partition, offset))}}
 			break

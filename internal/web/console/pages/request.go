@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/record"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -66,7 +67,7 @@ func (r *Request) refresh(ctx context.Context) (err error) {
 }
 
 func (r *Request) confirmed(name string) error {
-	if want := view.Confirmation(name); r.field("confirm") != want {
+	if want := view.Confirmation(name); r.field("confirm") != want && (name == "" || r.field("confirm") != name) {
 		return invalid("nothing is changed: type %s to confirm", want)
 	}
 	return nil
@@ -136,6 +137,9 @@ func missing(kind, name string) error {
 func Explain(err error) (int, string) {
 	if m, ok := errors.AsType[mistake](err); ok {
 		return m.status, err.Error()
+	}
+	if record.IsBadBatch(err) || errors.Is(err, record.ErrTooLarge) {
+		return http.StatusBadGateway, err.Error()
 	}
 	refusal, ok := errors.AsType[*kerr.Error](err)
 	switch {

@@ -57,7 +57,9 @@ func Trend(values []int64) Cell {
 		return Text("measuring").As(Muted)
 	}
 	c := Text("steady")
-	switch before, now := values[max(0, len(values)-15)], values[len(values)-1]; {
+	// Lag grows between two commits and then drops, so the low points are compared.
+	recent := values[max(0, len(values)-20):]
+	switch before, now := slices.Min(recent[:len(recent)/2]), slices.Min(recent[len(recent)/2:]); {
 	case now > before:
 		c = Text("rising")
 	case now < before:

@@ -28,6 +28,7 @@ function patch(shown, wanted) {
   const children = [...wanted.childNodes];
   children.forEach((next, i) => {
     const old = shown.childNodes[i];
+    if (old?.dataset && next.dataset?.wires) old.dataset.wires = next.dataset.wires;
     if (!old) shown.append(next);
     else if (old.isEqualNode(next)) return;
     else if (old.nodeType === Node.ELEMENT_NODE && old.cloneNode().isEqualNode(next.cloneNode())) patch(old, next);
