@@ -1,0 +1,86 @@
+package console
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/client"
+)
+
+// keepProducing writes to all partitions of a topic until the test ends.
+func keepProducing(t *testing.T, addr, topic string, every time.Duration) {
+	c := client.New(t, addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for i, tick := 0, time.Tick(every); t.Context().Err() == nil; i++ {
+			<-tick
+			c.Produce(t.Context(), &kgo.Record{
+				Topic: topic, Key: fmt.Append(nil, "customer-", i*7%90), Value: fmt.Appendf(nil, `{"order": %d, "cents": %d}`, 1000+i, 199+i*731%9000),
+				Headers: []kgo.RecordHeader{{Key: "source", Value: []byte("shop")}},
+			}, nil)
+		}
+	})
+}
+
+// keepConsuming is a member of a classic group until the test ends, or it is closed.
+func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Client {
+	c := client.New(t, addr, kgo.ConsumerGroup(group), kgo.ClientID(clientID), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()),
+		kgo.HeartbeatInterval(300*time.Millisecond), kgo.AutoCommitInterval(500*time.Millisecond), kgo.GreedyAutoCommit(),
+		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for t.Context().Err() == nil && !c.PollFetches(t.Context()).IsClientClosed() {
+		}
+	})
+	return c
+}
+
+// join makes a member of a group whose name is its type, on one broker. It returns when the member has a partition of the topic.
+func join(t *testing.T, addr, kind, topic string) (leave func()) {
+	c, topics := client.New(t, addr, kgo.ClientID(kind+"-client")), []string{topic}
+	if kind == "classic" {
+		return keepConsuming(t, addr, kind, kind+"-client", topic).Close
+	}
+	const member = "bWVtYmVyLW1lbWJlci0xMg"
+	heartbeat := func(epoch int32) (next int32, assigned bool, code int16) {
+		ctx, coordinator := client.Context(t), c.Broker(1)
+		switch kind {
+		case "consumer":
+			resp, err := (&kmsg.ConsumerGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000,
+				SubscribedTopicNames: topics, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}}).RequestWith(ctx, coordinator)
+			must(t, err)
+			return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.Topics) > 0, resp.ErrorCode
+		case "share":
+			resp, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: kind, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}).RequestWith(ctx, coordinator)
+			must(t, err)
+			return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0, resp.ErrorCode
+		}
+		req := kmsg.StreamsGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000, ProcessID: new("process")}
+		if epoch == 0 {
+			req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+			req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+				Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: topics}},
+			}
+		}
+		resp, err := req.RequestWith(ctx, coordinator)
+		must(t, err)
+		return resp.MemberEpoch, len(resp.ActiveTasks) > 0, resp.ErrorCode
+	}
+	var epoch int32
+	client.Eventually(t, func() error {
+		next, assigned, code := heartbeat(epoch)
+		if epoch = max(0, next); !assigned {
+			return fmt.Errorf("the %s member has no partition: %v", kind, kerr.ErrorForCode(code))
+		}
+		return nil
+	})
+	return func() { heartbeat(-1) }
+}

@@ -1,0 +1,11 @@
+// Package console tests the web console in Chromium, against brokers that run as processes. The tests run with GREGOR_BROWSER=1.
+//
+//	browser_test.go   the browser, and the checks of every page that it opens
+//	clients_test.go   producers and members for the pages to show
+//	tutorial_test.go  three brokers, of which one dies; -screenshots writes docs/console
+//	topics_test.go    settings and records
+//	groups_test.go    all types of groups, resets, transactions
+//	security_test.go  logins, users, ACLs, quotas
+//	hostile_test.go   markup in names and records; another site
+//	scale_test.go     size and time of pages, with -partitions
+package console

@@ -1,0 +1,81 @@
+package console
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/client"
+)
+
+const markup = `"'><img src=x onerror=injected=1>&a=#/..`
+
+func TestHostileInput(t *testing.T) {
+	b, s := start(t, authorizer, "super.users=User:ANONYMOUS")
+	client.Create(t, s.Addr, "log", 1)
+	const name, shown = markup + "\n\ndata: \u202e", markup + `\n\ndata: \u202e`
+	b.open("/") // these names arrive as events
+	producer := client.New(t, s.Addr, kgo.TransactionalID(name))
+	must(t, producer.BeginTransaction())
+	records := []*kgo.Record{{Topic: "log", Key: []byte(name), Value: []byte(name), Headers: []kgo.RecordHeader{{Key: name, Value: []byte(name)}}}}
+	quotes := bytes.Repeat([]byte(`"`), 20000) // five times as long in HTML
+	for range 24 {
+		records = append(records, &kgo.Record{Topic: "log", Key: quotes, Value: quotes, Headers: slices.Repeat([]kgo.RecordHeader{{Key: "h", Value: quotes[:2000]}}, 60)})
+	}
+	client.Produce(t, producer, records...)
+	member := keepConsuming(t, s.Addr, name, name, "log")
+	b.see(".groups .box", markup)
+	b.check()
+	for _, path := range []string{"/topic/records?name=log", "/topic/record?name=log&partition=0&offset=0", "/transactions", "/groups"} {
+		b.open(path)
+		b.see("table", shown)
+	}
+	b.follow(shown)
+	b.see("#members", shown)
+	b.count("#offsets tbody tr", 1)
+	member.Close()
+	b.act("delete-group", "confirm="+shown)
+	b.open("/topic/record?name=log&partition=0&offset=1")
+
+	// A batch that is huge when decompressed hides only itself.
+	client.Create(t, s.Addr, "packed", 1)
+	packer := client.New(t, s.Addr, kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	client.Produce(t, packer, &kgo.Record{Topic: "packed", Value: make([]byte, 17<<20)})
+	client.Produce(t, packer, &kgo.Record{Topic: "packed", Value: []byte("small")})
+	b.open("/topic/records?name=packed&from=oldest")
+	b.see("[role=alert]", "offsets 0 to 0")
+	b.follow("Continue")
+	b.see("table", "small")
+
+	b.open("/users")
+	b.act("create-user", "name="+markup, "password=x")
+	b.follow(markup)
+	b.follow("ACLs")
+	b.act("create-acl", "principal=User:"+markup, "resource="+markup)
+	b.follow("User:" + markup)
+	b.see("h2", markup)
+	b.open("/topics?done=" + url.QueryEscape(markup) + "&filter=" + url.QueryEscape(markup))
+	b.count(".message", 0)
+	b.refused("INVALID_TOPIC", "create-topic", "name="+markup, "settings=a=</textarea>"+markup)
+
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `<!doctype html><form method="post" action="%s/topic?name=log">
+			<input name="action" value="delete-topic"><input name="confirm" value="log"><button>Go</button></form>`, b.base)
+	}))
+	defer other.Close()
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(other.URL)))
+	resp, err := chromedp.RunResponse(b.ctx, chromedp.Click("button"))
+	must(t, err)
+	if resp.Status != http.StatusForbidden {
+		t.Fatalf("the form of another site got status %d", resp.Status)
+	}
+	b.open("/topics")
+	b.follow("log")
+}

@@ -1,0 +1,66 @@
+package console
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/client"
+	"gregor/test/server"
+)
+
+var partitions = flag.Int("partitions", 0, "measure the pages of a broker with so many partitions")
+
+func get(t *testing.T, address string) (*http.Response, string) {
+	t.Helper()
+	resp, err := http.Get(address)
+	must(t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	must(t, err)
+	return resp, string(body)
+}
+
+// TestScale only reports times, because they depend on the machine. Half of the partitions are in one topic.
+func TestScale(t *testing.T) {
+	if *partitions == 0 {
+		t.Skip("measure with -partitions 10000")
+	}
+	s := server.Start(t, server.Options{Ours: true, Extra: withConsole()})
+	base := consoleURL(t, s)
+	client.Create(t, s.Addr, "big", *partitions/2)
+	for i := range *partitions / 100 {
+		client.Create(t, s.Addr, fmt.Sprint("topic-", i), 50)
+	}
+	var records []*kgo.Record
+	var offsets kadm.Offsets
+	for i := range int32(*partitions / 2) {
+		records = append(records, &kgo.Record{Topic: "big", Partition: i % 200, Value: []byte("value")})
+		offsets.AddOffset("big", i, 0, -1)
+	}
+	c := client.New(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client.Produce(t, c, records...)
+	client.Eventually(t, func() error { return kadm.NewClient(c).CommitAllOffsets(client.Context(t), "readers", offsets) })
+	pace := time.Tick(200 * time.Millisecond) // a person's, so that the console's limits add no wait
+	for _, path := range []string{"/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers"} {
+		var times []time.Duration
+		var size int
+		for range 9 {
+			<-pace
+			began := time.Now()
+			resp, body := get(t, base+path)
+			times, size = append(times, time.Since(began).Round(100*time.Microsecond)), len(body)
+			if resp.StatusCode != http.StatusOK || size >= 180_000 {
+				t.Fatalf("%s: status %d, %d bytes", path, resp.StatusCode, size)
+			}
+		}
+		t.Logf("%-24s %6d bytes, first %v, median %v", path, size, times[0], slices.Sorted(slices.Values(times))[4])
+	}
+}
