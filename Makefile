@@ -18,7 +18,7 @@ BOTH := internal/(log|journal/raft)$$
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin test .ci 2>/dev/null)
 
-.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers clean
+.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -32,7 +32,7 @@ build/gregor: FORCE
 FORCE:
 
 # Tests that start a broker as a process start the one that was just built.
-test crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers: export GREGOR_BINARY = build/gregor
+test crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
@@ -167,6 +167,10 @@ interop-answers: build
 	GREGOR_INTEROP=1 $(GO) test ./test/datapath -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
 	GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 10m $(TESTFLAGS)
 	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper' -count=1 -timeout 10m $(TESTFLAGS)
+
+# The console in Chromium, and the metrics in Prometheus.
+web: build
+	GREGOR_BROWSER=1 GREGOR_PROMETHEUS=1 $(GO) test ./test/console ./test/monitoring -count=1 -timeout 10m $(TESTFLAGS)
 
 clean:
 	rm -rf build

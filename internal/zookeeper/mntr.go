@@ -66,8 +66,6 @@ func (s *Server) Metrics() map[string]float64 {
 			name, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(line, "zk_")), "\t")
 			if summary, ok := strings.CutPrefix(name, "cnt_"); ok {
 				name = summary + "_count"
-			} else if summary, ok := strings.CutPrefix(name, "sum_"); ok {
-				name = summary + "_sum"
 			}
 			if n, err := strconv.ParseFloat(value, 64); err == nil {
 				all[name] = n
