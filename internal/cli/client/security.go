@@ -29,5 +29,10 @@ func secure(props map[string]string) (*tls.Client, error) {
 	if err != nil || !use {
 		return nil, err
 	}
+	return TLS(props)
+}
+
+// TLS has the ssl.* settings of a client, whatever security.protocol says.
+func TLS(props map[string]string) (*tls.Client, error) {
 	return tls.NewClient(tls.Properties(props))
 }
