@@ -18,6 +18,7 @@
 //	kafka-storage, gregor check                                                storage
 //	kafka-server-start, kafka-server-stop, and the same two of ZooKeeper       server
 //	gregor up                                                                  up
+//	gregor doctor                                                              doctor
 //	gregor tutorial                                                            tutorial
 //	zookeeper-shell                                                            internal/zookeeper/shell
 //

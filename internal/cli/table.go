@@ -5,6 +5,7 @@ import (
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/configs"
 	"gregor/internal/cli/console"
+	"gregor/internal/cli/doctor"
 	"gregor/internal/cli/dumplog"
 	"gregor/internal/cli/groups"
 	"gregor/internal/cli/perf"
@@ -52,6 +53,7 @@ func Commands() []tool.Command {
 		perf.ConsumerCommand(),
 		storage.Command(),
 		storage.CheckCommand(),
+		doctor.Command(),
 	}
 }
 

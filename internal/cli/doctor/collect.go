@@ -1,0 +1,150 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// collector gathers the facts of one run.
+type collector struct {
+	props             map[string]string
+	interval, timeout time.Duration
+	forBundle         bool
+	progress          io.Writer
+
+	facts facts
+	mu    sync.Mutex // guards facts.gaps; every other fact has one writer
+}
+
+// visit collects the facts of one broker.
+type visit struct {
+	*collector
+	broker *broker
+	conn   *connection
+}
+
+// missed records a gap in these checks if err is not nil, and reports whether it did.
+func (c *collector) missed(subject string, err error, checks ...string) bool {
+	if err == nil {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, check := range checks {
+		c.facts.gaps = append(c.facts.gaps, gap{check, subject, explain(err)})
+	}
+	return true
+}
+
+// failed is missed for the visited broker.
+func (v *visit) failed(err error, checks ...string) bool {
+	return v.missed(v.broker.String(), err, checks...)
+}
+
+func together[T any](items []T, do func(T)) {
+	var running sync.WaitGroup
+	for _, item := range items {
+		running.Go(func() { do(item) })
+	}
+	running.Wait()
+}
+
+// collect fails only if no bootstrap address answers, or ctx ends.
+func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error) {
+	c.facts.Time, c.facts.interval = time.Now(), c.interval
+	first, metadata, err := c.bootstrap(ctx, seeds)
+	if err != nil {
+		return nil, err
+	}
+	defer first.close()
+	c.readMetadata(metadata)
+	c.describeCluster(ctx, first)
+	c.missed("", c.topicSettings(ctx, first), checkMinISR, checkSettings, inBundle)
+
+	var visits []*visit
+	for _, b := range c.facts.Brokers {
+		v := &visit{c, b, c.connect(b.Address)}
+		defer v.conn.close()
+		visits = append(visits, v)
+	}
+	together(visits, func(v *visit) { v.probe(ctx) })
+	visits = slices.DeleteFunc(visits, func(v *visit) bool { return v.broker.Unreachable != "" })
+	together(visits, func(v *visit) {
+		if !v.failed(v.brokerSettings(ctx), checkSettings, checkHealth, checkClocks, checkFiles, inBundle) {
+			v.web(ctx)
+		}
+		v.failed(v.endOffsets(ctx), checkGroups)
+		v.sample(ctx, &v.broker.Samples[0])
+	})
+	// A transaction that is open in both samples was open now, so its coordinator must list it.
+	together(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
+
+	fmt.Fprintf(c.progress, "Watching the cluster for %s.\n", c.interval)
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(c.interval):
+	}
+	together(visits, func(v *visit) { v.sample(ctx, &v.broker.Samples[1]) })
+	c.missed("", c.describeQuorum(ctx, first), checkQuorum)
+	return &c.facts, nil
+}
+
+// bootstrap asks all addresses for the metadata, and keeps the first of the list that answers.
+func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *connection, metadata *kmsg.MetadataResponse, err error) {
+	type attempt struct {
+		conn *connection
+		resp *kmsg.MetadataResponse
+		err  error
+	}
+	var attempts []*attempt
+	for _, seed := range seeds {
+		attempts = append(attempts, &attempt{conn: c.connect(seed)})
+	}
+	together(attempts, func(a *attempt) { a.resp, a.err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, a.conn) })
+	text := "No broker answered, so nothing was checked. Start the brokers, or correct --bootstrap-server and --command-config."
+	for i, a := range attempts {
+		if a.err != nil {
+			text += fmt.Sprintf("\n  %s: %s", seeds[i], tool.Cell(explain(a.err)))
+		} else if first == nil {
+			first, metadata = a.conn, a.resp
+			continue
+		}
+		a.conn.close()
+	}
+	if first == nil {
+		return nil, nil, errors.New(text)
+	}
+	return first, metadata, nil
+}
+
+// probe finds out whether the advertised address leads to this cluster.
+func (v *visit) probe(ctx context.Context) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all
+	resp, err := req.RequestWith(ctx, v.conn)
+	if err == nil && resp.ClusterID != nil && *resp.ClusterID != v.facts.ClusterID {
+		err = fmt.Errorf("a broker of another cluster, %q, answers there", *resp.ClusterID)
+	}
+	if err != nil {
+		v.broker.Unreachable = explain(err)
+		v.failed(errors.New("unreachable"), checkHealth, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
+	}
+}
+
+func (v *visit) sample(ctx context.Context, s *sample) {
+	v.failed(v.logDirs(ctx, s), checkDisks)
+	v.failed(v.groups(ctx, s), checkGroups)
+	v.failed(v.openTransactions(ctx, s), checkTransactions)
+}
+
+func named(kind, name string) string { return fmt.Sprintf("%s %q", kind, name) }

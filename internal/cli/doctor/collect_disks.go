@@ -1,0 +1,43 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (v *visit) logDirs(ctx context.Context, s *sample) error {
+	resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, v.conn)
+	s.Time = time.Now()
+	if err != nil {
+		return err
+	}
+	if len(resp.Dirs) == 0 {
+		return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errIncomplete)
+	}
+	unlisted := false
+	for _, d := range resp.Dirs {
+		dir := logDir{Path: d.Dir, Offline: d.ErrorCode != 0, TotalBytes: d.TotalBytes, FreeBytes: d.UsableBytes}
+		if !dir.Offline && dir.TotalBytes <= 0 {
+			err = errors.New("the size of a disk is not known")
+		}
+		for _, t := range d.Topics {
+			_, listed := slices.BinarySearchFunc(v.facts.Topics, t.Topic, func(t *topic, name string) int { return cmp.Compare(t.Name, name) })
+			unlisted = unlisted || !listed
+			for _, p := range t.Partitions {
+				dir.LogBytes += p.Size
+			}
+		}
+		s.Dirs = append(s.Dirs, dir)
+	}
+	// Unlike Metadata, this answer has the topics that the user may not describe.
+	if unlisted && (v.broker.settings == nil || v.broker.settings["authorizer.class.name"] != "") {
+		v.missed("", errors.New("some topics are new, or hidden from this user. Allow it Describe on all topics"), checksOfTopics()...)
+	}
+	return err
+}

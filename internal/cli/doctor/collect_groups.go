@@ -1,0 +1,194 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/client"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// endOffsets reads last stable offsets: a group that waits for an open transaction is not stuck.
+func (v *visit) endOffsets(ctx context.Context) error {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID, req.IsolationLevel = -1, 1
+	client.ByTopic(v.facts.ledBy(v.broker), func(topic string, partitions []int32) {
+		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
+		for _, id := range partitions {
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Partition, p.Timestamp = id, -1
+			t.Partitions = append(t.Partitions, p)
+		}
+		req.Topics = append(req.Topics, t)
+	})
+	if len(req.Topics) == 0 {
+		return nil
+	}
+	resp, err := req.RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	v.broker.ends = map[client.TopicPartition]int64{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if !v.missed(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), checkGroups) {
+				v.broker.ends[at(t.Topic, p.Partition)] = p.Offset
+			}
+		}
+	}
+	return nil
+}
+
+// groups reads the groups that the broker coordinates.
+func (v *visit) groups(ctx context.Context, s *sample) error {
+	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	s.Groups = map[string]*group{}
+	byType := map[string][]string{}
+	for _, g := range resp.Groups {
+		kind := cmp.Or(strings.ToLower(g.GroupType), "classic")
+		s.Groups[g.Group] = &group{Type: kind, State: g.GroupState}
+		byType[kind] = append(byType[kind], g.Group)
+	}
+	read := func(ask func(context.Context, *sample, []string) error, names []string) {
+		if len(names) > 0 {
+			v.failed(ask(ctx, s, names), checkGroups)
+		}
+	}
+	read(v.committedOffsets, slices.Concat(byType["classic"], byType["consumer"], byType["streams"]))
+	read(v.shareOffsets, byType["share"])
+	read(v.classicAssignments, byType["classic"])
+	read(v.consumerAssignments, byType["consumer"])
+	read(v.shareAssignments, byType["share"])
+	return kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// answered returns the group that a part of a response is about, or nil if that part has an error.
+func (v *visit) answered(s *sample, name string, code int16) *group {
+	if code != 0 {
+		v.missed(named("group", name), kerr.ErrorForCode(code), checkGroups)
+		return nil
+	}
+	return s.Groups[name]
+}
+
+func (v *visit) committedOffsets(ctx context.Context, s *sample, names []string) error {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	for _, name := range names {
+		g := kmsg.NewOffsetFetchRequestGroup()
+		g.Group = name
+		req.Groups = append(req.Groups, g)
+	}
+	resp, err := req.RequestWith(ctx, v.conn)
+	if err != nil || len(resp.Groups) < len(names) {
+		return cmp.Or(err, errIncomplete)
+	}
+	byID := map[[16]byte]string{} // version 10 has ids instead of names
+	for _, t := range v.facts.Topics {
+		byID[t.id] = t.Name
+	}
+	for _, r := range resp.Groups {
+		if v.answered(s, r.Group, r.ErrorCode) == nil {
+			continue
+		}
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if g := v.answered(s, r.Group, p.ErrorCode); g != nil && p.Offset >= 0 {
+					g.Positions = append(g.Positions, position{at(cmp.Or(t.Topic, byID[t.TopicID]), p.Partition), p.Offset})
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (v *visit) shareOffsets(ctx context.Context, s *sample, names []string) error {
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	for _, name := range names {
+		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
+	}
+	resp, err := req.RequestWith(ctx, v.conn)
+	if err != nil || len(resp.Groups) < len(names) {
+		return cmp.Or(err, errIncomplete)
+	}
+	for _, r := range resp.Groups {
+		if v.answered(s, r.GroupID, r.ErrorCode) == nil {
+			continue
+		}
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if g := v.answered(s, r.GroupID, p.ErrorCode); g != nil && p.StartOffset >= 0 {
+					g.Positions = append(g.Positions, position{at(t.Topic, p.Partition), p.StartOffset})
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (v *visit) classicAssignments(ctx context.Context, s *sample, names []string) error {
+	resp, err := (&kmsg.DescribeGroupsRequest{Groups: names}).RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Groups {
+		g := v.answered(s, r.Group, r.ErrorCode)
+		if g == nil || r.ProtocolType != "consumer" {
+			continue
+		}
+		g.assigned = map[string]bool{}
+		for _, m := range r.Members {
+			var assignment kmsg.ConsumerMemberAssignment
+			if assignment.ReadFrom(m.MemberAssignment) != nil { // it is empty during a rebalance
+				g.assigned = nil
+				break
+			}
+			for _, t := range assignment.Topics {
+				g.assigned[t.Topic] = true
+			}
+		}
+	}
+	return nil
+}
+
+func (v *visit) consumerAssignments(ctx context.Context, s *sample, names []string) error {
+	resp, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: names}).RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Groups {
+		if g := v.answered(s, r.Group, r.ErrorCode); g != nil {
+			g.assigned = map[string]bool{}
+			for _, m := range r.Members {
+				for _, t := range m.TargetAssignment.TopicPartitions {
+					g.assigned[t.Topic] = true
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (v *visit) shareAssignments(ctx context.Context, s *sample, names []string) error {
+	resp, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: names}).RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Groups {
+		if g := v.answered(s, r.GroupID, r.ErrorCode); g != nil {
+			g.assigned = map[string]bool{}
+			for _, m := range r.Members {
+				for _, name := range m.SubscribedTopicNames {
+					g.assigned[name] = true
+				}
+			}
+		}
+	}
+	return nil
+}

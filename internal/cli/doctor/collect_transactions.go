@@ -1,0 +1,73 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+
+	"gregor/internal/cli/client"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// openTransactions asks the partitions that the broker leads (KIP-664).
+func (v *visit) openTransactions(ctx context.Context, s *sample) error {
+	req := kmsg.NewPtrDescribeProducersRequest()
+	client.ByTopic(v.facts.ledBy(v.broker), func(topic string, partitions []int32) {
+		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: partitions})
+	})
+	if len(req.Topics) == 0 {
+		return nil
+	}
+	resp, err := req.RequestWith(ctx, v.conn)
+	if err != nil || len(resp.Topics) < len(req.Topics) {
+		return cmp.Or(err, errIncomplete)
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			v.missed(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), checkTransactions)
+			for _, a := range p.ActiveProducers {
+				if a.CurrentTxnStartOffset >= 0 {
+					s.Open = append(s.Open, openTransaction{at(t.Topic, p.Partition), a.ProducerID, a.CurrentTxnStartOffset, a.LastTimestamp})
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// transactions reads the unfinished transactions that the broker coordinates: all of them, or none.
+func (v *visit) transactions(ctx context.Context) error {
+	list := kmsg.NewPtrListTransactionsRequest()
+	list.StateFilters = []string{"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"}
+	listed, err := list.RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil {
+		return err
+	}
+	req := kmsg.NewPtrDescribeTransactionsRequest()
+	for _, t := range listed.TransactionStates {
+		req.TransactionalIDs = append(req.TransactionalIDs, t.TransactionalID)
+	}
+	resp, err := req.RequestWith(ctx, v.conn)
+	if err != nil {
+		return err
+	}
+	all := []transaction{}
+	for _, s := range resp.TransactionStates {
+		if err := kerr.ErrorForCode(s.ErrorCode); err != nil {
+			return err
+		}
+		found := transaction{ID: s.TransactionalID, ProducerID: s.ProducerID, StartMs: s.StartTimestamp, TimeoutMs: int64(s.TimeoutMillis)}
+		for _, t := range s.Topics {
+			for _, p := range t.Partitions {
+				found.Partitions = append(found.Partitions, at(t.Topic, p))
+			}
+		}
+		all = append(all, found)
+	}
+	v.broker.Transactions = all
+	return nil
+}

@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var (
+	errSilent     = errors.New("no answer within --timeout-ms")
+	errIncomplete = errors.New("the answer is incomplete")
+)
+
+// connection sends requests to one address, one at a time. It never retries or asks another broker, which would hide what
+// the doctor looks for.
+type connection struct {
+	client  *kgo.Client
+	timeout time.Duration
+	failed  error // of all further requests: a silent broker costs one timeout, not one for each request
+}
+
+// connect connects with the first request, which also reports invalid client settings.
+func (c *collector) connect(address string) *connection {
+	props := tool.Merge(c.props, map[string]string{"default.api.timeout.ms": "1"}) // dial once
+	overhead := min(max(c.timeout, time.Second), 15*time.Minute)                   // the range that kgo accepts
+	cl, err := client.New(tool.IO{Err: io.Discard}, address, props, kgo.RequestTimeoutOverhead(overhead))
+	return &connection{client: cl, timeout: c.timeout, failed: err}
+}
+
+func (c *connection) close() {
+	if c.client != nil {
+		c.client.Close()
+	}
+}
+
+// Request implements kmsg.Requestor.
+func (c *connection) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if c.failed != nil {
+		return nil, c.failed
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	resp, err := c.client.SeedBrokers()[0].Request(ctx, req)
+	if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+		c.failed = errSilent
+		return nil, errSilent
+	}
+	return resp, err
+}
+
+// explain says in one line, without a full stop, why a request failed.
+func explain(err error) string {
+	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
+		return tool.Cause(e.Last).Error()
+	}
+	if e, ok := errors.AsType[*kerr.Error](err); ok && strings.HasSuffix(e.Message, "AUTHORIZATION_FAILED") {
+		return fmt.Sprintf("no permission (%s). Give --command-config a user with more rights", e.Message)
+	}
+	return strings.TrimSuffix(strings.ReplaceAll(tool.Explain(err), "\n", " "), ".")
+}

@@ -1,0 +1,26 @@
+// Package doctor is gregor doctor: it checks a running cluster, says what to do, and changes nothing.
+//
+// It collects facts first, and then judges them with pure functions. What it cannot collect is a gap, and a check with a gap
+// is never reported as ok. Every request has a time limit, all brokers are asked at the same time, and the number of requests
+// to a broker does not grow with the cluster. So a run ends in bounded time.
+//
+//	options.go               the command, its options and exit codes
+//	facts.go                 what is known of a cluster
+//	connection.go            requests to one address
+//	collect.go               the order of the requests
+//	collect_cluster.go       brokers, topics, the quorum
+//	collect_settings.go      settings, without secrets
+//	collect_disks.go         log directories
+//	collect_groups.go        groups, their offsets, the ends of partitions
+//	collect_transactions.go  transactions, as partitions and coordinators know them
+//	collect_web.go           the HTTP listener
+//	judge.go                 the table of checks; findings
+//	judge_cluster.go         listeners, fenced brokers, the quorum
+//	judge_partitions.go      offline partitions, lagging replicas, min.insync.replicas
+//	judge_settings.go        contradictory settings
+//	judge_machines.go        health, disks, clocks, file limits
+//	judge_groups.go          stuck groups
+//	judge_transactions.go    hanging transactions
+//	print.go                 the report as text
+//	bundle.go                --bundle
+package doctor

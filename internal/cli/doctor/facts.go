@@ -1,0 +1,145 @@
+package doctor
+
+import (
+	"strconv"
+	"time"
+
+	"gregor/internal/cli/client"
+)
+
+// facts are all that the checks know. The exported fields are metadata.json in a bundle.
+type facts struct {
+	ClusterID string    `json:"clusterId"`
+	Time      time.Time `json:"time"`
+	Brokers   []*broker `json:"brokers"`
+	Topics    []*topic  `json:"topics"`
+	Quorum    *quorum   `json:"quorum"` // nil: not known
+
+	interval time.Duration // between the samples
+	gaps     []gap
+}
+
+// gap is something that could not be collected.
+type gap struct {
+	check   string
+	subject string // "broker 1", `topic "a"`; "": the cluster
+	reason  string
+}
+
+type broker struct {
+	ID           int32         `json:"id"`
+	Host         string        `json:"host"`
+	Address      string        `json:"address"`
+	Rack         *string       `json:"rack"`
+	Fenced       bool          `json:"fenced"`
+	Unreachable  string        `json:"unreachable,omitempty"` // why
+	Samples      [2]sample     `json:"samples"`
+	Transactions []transaction `json:"transactions"` // that it coordinated between the samples; nil: not known
+
+	settings settings
+	ends     map[client.TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample
+	refusals map[string]string               // what /health and /ready said with status 503
+	clock    *clock                          // nil: not known
+	files    *fileUse                        // nil: not known
+	pages    map[string][]byte               // by their names in a bundle
+}
+
+func (b *broker) String() string { return "broker " + strconv.Itoa(int(b.ID)) }
+
+// sample is what changes on a broker.
+type sample struct {
+	Time   time.Time         `json:"time"` // when Dirs was read
+	Dirs   []logDir          `json:"logDirs"`
+	Groups map[string]*group `json:"groups"`
+	Open   []openTransaction `json:"openTransactions"`
+}
+
+type topic struct {
+	Name       string      `json:"name"`
+	Partitions []partition `json:"partitions"`
+
+	id       [16]byte
+	settings settings
+}
+
+type partition struct {
+	client.TopicPartition
+	Leader   int32   `json:"leader"`
+	Replicas []int32 `json:"replicas"`
+	ISR      []int32 `json:"isr"`
+}
+
+// settings has no entry for a null value.
+type settings map[string]string
+
+func (s settings) number(name string) (int64, bool) {
+	n, err := strconv.ParseInt(s[name], 10, 64)
+	return n, err == nil
+}
+
+type quorum struct {
+	Leader int32   `json:"leader"` // -1: none answered
+	Voters []voter `json:"voters"`
+}
+
+type voter struct {
+	ID         int32 `json:"id"`
+	EndOffset  int64 `json:"logEndOffset"`
+	CaughtUpMs int64 `json:"lastCaughtUpTimestamp"` // by the leader's clock; -1: never
+}
+
+type logDir struct {
+	Path       string `json:"path"`
+	Offline    bool   `json:"offline"`
+	TotalBytes int64  `json:"totalBytes"` // not positive: not known
+	FreeBytes  int64  `json:"usableBytes"`
+	LogBytes   int64  `json:"logBytes"`
+}
+
+type group struct {
+	Type      string     `json:"type"`
+	State     string     `json:"state"`
+	Positions []position `json:"offsets"`
+
+	assigned map[string]bool // topics that members read; nil: not known
+}
+
+// position is a committed offset, or the start offset of a share group.
+type position struct {
+	client.TopicPartition
+	Offset int64 `json:"offset"`
+}
+
+// openTransaction is a transaction as a partition knows it.
+type openTransaction struct {
+	client.TopicPartition
+	ProducerID  int64 `json:"producerId"`
+	StartOffset int64 `json:"startOffset"`
+	LastWriteMs int64 `json:"lastTimestamp"`
+}
+
+// transaction is an unfinished transaction as its coordinator knows it.
+type transaction struct {
+	ID         string                  `json:"transactionalId"`
+	ProducerID int64                   `json:"producerId"`
+	StartMs    int64                   `json:"startTimestamp"`
+	TimeoutMs  int64                   `json:"timeoutMs"`
+	Partitions []client.TopicPartition `json:"partitions"`
+}
+
+// clock is how far a broker's clock is ahead of this machine's. It is a range, because the answer takes time.
+type clock struct{ atLeast, atMost time.Duration }
+
+type fileUse struct{ open, limit float64 }
+
+// ledBy lists the partitions that a broker leads, in order.
+func (f *facts) ledBy(b *broker) (led []client.TopicPartition) {
+	for _, t := range f.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader == b.ID {
+				led = append(led, p.TopicPartition)
+			}
+		}
+	}
+	return led
+}

@@ -1,0 +1,66 @@
+package doctor
+
+import "fmt"
+
+// maxVoterLagMs is how long a controller may lack the end of the metadata log.
+const maxVoterLagMs = 5000
+
+func judgeListeners(f *facts) (found findings) {
+	owners := map[string]int32{}
+	for _, b := range f.Brokers {
+		if b.Unreachable != "" {
+			found.add(statusError, fmt.Sprintf("Broker %d cannot be reached at %s: %s.", b.ID, b.Address, b.Unreachable),
+				"Start the broker. If it runs, check the firewall, and that its advertised.listeners has an address that clients can reach.")
+		}
+		if b.Fenced {
+			continue
+		}
+		if other, taken := owners[b.Address]; taken {
+			found.add(statusError, fmt.Sprintf("Brokers %d and %d both advertise %s.", other, b.ID, b.Address),
+				"Give each broker its own address in advertised.listeners.")
+		}
+		owners[b.Address] = b.ID
+	}
+	return found
+}
+
+func judgeFenced(f *facts) (found findings) {
+	for _, b := range f.Brokers {
+		if b.Fenced {
+			found.add(statusWarning, fmt.Sprintf("Broker %d is fenced: it leads no partitions, and clients do not see it.", b.ID),
+				"Start it. If it runs, read its log: it may be recovering, or cannot reach the controllers. "+
+					"If it is gone for good, move its replicas, then run kafka-cluster.sh unregister.")
+		}
+	}
+	return found
+}
+
+func judgeQuorum(f *facts) (found findings) {
+	q := f.Quorum
+	if q == nil {
+		return nil
+	}
+	if q.Leader < 0 {
+		found.add(statusError, "No active controller answered. Without one, no leader is elected and no topic can change.",
+			"Start a majority of the controllers. If they run, ask them with kafka-metadata-quorum.sh --bootstrap-controller HOST:PORT describe --status.")
+		return found
+	}
+	var nowMs int64 // the leader is always caught up
+	for _, v := range q.Voters {
+		nowMs = max(nowMs, v.CaughtUpMs)
+	}
+	var behind []string
+	for _, v := range q.Voters {
+		if v.ID != q.Leader && nowMs-v.CaughtUpMs > maxVoterLagMs {
+			behind = append(behind, fmt.Sprint("controller ", v.ID))
+		}
+	}
+	n := len(q.Voters)
+	found.addFor(behind, statusWarning, fmt.Sprintf("Only %d of %d controllers are up to date, and the quorum needs %d.", n-len(behind), n, n/2+1),
+		"Start those that are behind, or check their network and disks. Stop no other controller until they have caught up.")
+	if n > 0 && n%2 == 0 {
+		found.add(statusNote, fmt.Sprintf("%d controllers survive no more failures than %d.", n, n-1),
+			"Add or remove one with kafka-metadata-quorum.sh.")
+	}
+	return found
+}

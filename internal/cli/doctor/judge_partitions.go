@@ -1,0 +1,80 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+func judgeOffline(f *facts) (found findings) {
+	var offline []string
+	for _, t := range f.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 {
+				offline = append(offline, fmt.Sprintf("%s (replicas %v)", p, p.Replicas))
+			}
+		}
+	}
+	found.addFor(offline, statusError, fmt.Sprintf("%s without a leader: nobody can read or write there.", count(len(offline), "partition")),
+		"Start the brokers of the replicas, and check their disks. As a last resort, which can lose records, "+
+			"run kafka-leader-election.sh --election-type unclean.")
+	return found
+}
+
+func judgeReplicas(f *facts) (found findings) {
+	behind := map[int32][]string{}
+	for _, t := range f.Topics {
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				if p.Leader >= 0 && !slices.Contains(p.ISR, id) {
+					behind[id] = append(behind[id], p.String())
+				}
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(behind)) {
+		advice := "Start the broker. Restart no other until it has caught up."
+		if slices.ContainsFunc(f.Brokers, func(b *broker) bool { return b.ID == id && b.Unreachable == "" }) {
+			advice = "After a restart or during a reassignment, wait. Otherwise check the broker's disks, network and replication throttles."
+		}
+		found.addFor(behind[id], statusWarning, fmt.Sprintf("Broker %d is out of sync in %s.", id, count(len(behind[id]), "partition")), advice)
+	}
+	return found
+}
+
+func judgeMinISR(f *facts) (found findings) {
+	var under, above, equal, weak, single []string
+	for _, t := range f.Topics {
+		setting, known := t.settings.number("min.insync.replicas")
+		if !known || len(t.Partitions) == 0 {
+			continue
+		}
+		need, factor := int(setting), len(t.Partitions[0].Replicas)
+		for _, p := range t.Partitions {
+			factor = min(factor, len(p.Replicas))
+			if p.Leader >= 0 && len(p.ISR) < min(need, len(p.Replicas)) {
+				under = append(under, p.String())
+			}
+		}
+		switch {
+		case need > factor:
+			above = append(above, t.Name)
+		case need == factor && factor > 1:
+			equal = append(equal, t.Name)
+		case need == 1 && factor >= 3:
+			weak = append(weak, t.Name)
+		case factor == 1 && len(f.Brokers) > 1:
+			single = append(single, t.Name)
+		}
+	}
+	const addOrLower = "Add replicas with kafka-reassign-partitions.sh, or lower min.insync.replicas with kafka-configs.sh."
+	found.addFor(under, statusError, fmt.Sprintf("%s below min.insync.replicas: writes with acks=all are refused.", count(len(under), "partition")),
+		"Bring back the replicas that are out of sync. Lowering min.insync.replicas allows writes at once, with fewer copies.")
+	found.addFor(above, statusWarning, "min.insync.replicas is above the replication factor: records cannot get that many copies.", addOrLower)
+	found.addFor(equal, statusWarning, "min.insync.replicas equals the replication factor: writes with acks=all stop when one broker stops.", addOrLower)
+	found.addFor(weak, statusNote, "min.insync.replicas is 1 with three or more replicas: acks=all may acknowledge a single copy.",
+		"Set min.insync.replicas=2 with kafka-configs.sh, unless availability matters more than durability.")
+	found.addFor(single, statusNote, "Topics with one replica are offline when their broker stops.",
+		"Add replicas with kafka-reassign-partitions.sh if the records matter.")
+	return found
+}

@@ -1,0 +1,69 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/internal/cli/client"
+)
+
+const (
+	defaultMaxTimeoutMs = 900_000 // transaction.max.timeout.ms
+	abortGraceMs        = 60_000  // a coordinator looks for expired transactions only now and then
+)
+
+func judgeTransactions(f *facts) (found findings) {
+	var overdue []string
+	for _, b := range f.Brokers {
+		for _, t := range b.Transactions {
+			if t.StartMs > 0 && f.timeOnMs(b)-t.StartMs > t.TimeoutMs+abortGraceMs {
+				overdue = append(overdue, t.ID)
+			}
+		}
+	}
+	found.addFor(overdue, statusWarning, "Transactions are past their timeout, and their coordinator has not ended them.",
+		"Check that their partitions (kafka-transactions.sh describe) and __transaction_state have leaders and enough in-sync replicas.")
+	found.addFor(hanging(f), statusError, "Transactions hang: no coordinator knows them, and consumers with read_committed cannot pass them.",
+		"Confirm with kafka-transactions.sh find-hanging, as a user that may describe all transactional ids. "+
+			"Then run kafka-transactions.sh abort --topic TOPIC --partition N --start-offset OFFSET.")
+	return found
+}
+
+// hanging lists old transactions that are open in a partition and unknown to the coordinators. Age alone proves nothing,
+// because producers choose their timestamps.
+func hanging(f *facts) (list []string) {
+	for _, t := range f.Topics {
+		if t.Name == "__transaction_state" && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
+			return nil // a coordinator is missing, which is a gap
+		}
+	}
+	known := map[int64][]client.TopicPartition{}
+	for _, b := range f.Brokers {
+		if b.Transactions == nil && !b.Fenced {
+			return nil // likewise
+		}
+		for _, t := range b.Transactions {
+			known[t.ProducerID] = append(known[t.ProducerID], t.Partitions...)
+		}
+	}
+	for _, b := range f.Brokers {
+		limitMs, ok := b.settings.number("transaction.max.timeout.ms")
+		if !ok {
+			limitMs = defaultMaxTimeoutMs
+		}
+		for _, o := range b.Samples[1].Open {
+			if f.timeOnMs(b)-o.LastWriteMs > limitMs && !slices.Contains(known[o.ProducerID], o.TopicPartition) && slices.Contains(b.Samples[0].Open, o) {
+				list = append(list, fmt.Sprintf("%s (producer %d, start offset %d)", o.TopicPartition, o.ProducerID, o.StartOffset))
+			}
+		}
+	}
+	return list
+}
+
+// timeOnMs is the start of the run, by the broker's clock if that is known.
+func (f *facts) timeOnMs(b *broker) int64 {
+	if b.clock != nil {
+		return f.Time.Add(b.clock.atLeast).UnixMilli()
+	}
+	return f.Time.UnixMilli()
+}

@@ -1,0 +1,112 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+)
+
+// Exit codes. As in all tools, 1 means that the command itself failed.
+const (
+	exitWarning    = 2
+	exitError      = 3
+	exitNotChecked = 4
+)
+
+// Command is gregor doctor.
+func Command() tool.Command {
+	return tool.Command{Name: "doctor", Summary: "Check a running cluster, and say what to do about each finding.", Build: build}
+}
+
+type options struct {
+	*tool.Flags
+	connection                        *client.Connection
+	interval, timeout, bundle, strict *tool.Flag
+}
+
+func build(flags *tool.Flags) tool.Action {
+	flags.About = "Checks brokers, controllers, partitions, disks, groups, transactions, settings, clocks and file limits. It changes nothing.\n" +
+		"Exit codes: 0 no warning or error; 1 the command failed, or no broker answered; 2 warnings; 3 errors; 4 see --strict."
+	flags.Examples = []string{
+		"gregor doctor --bootstrap-server localhost:9092",
+		"gregor doctor --bootstrap-server localhost:9092 --interval-ms 60000 --output json",
+		"gregor doctor --bootstrap-server localhost:9092 --bundle support.zip",
+	}
+	o := &options{Flags: flags, connection: client.NewConnection(flags)}
+	o.interval = o.Int("interval-ms", "ms", "The time between the two samples that show stuck groups and growing disks.").Default("10000")
+	o.timeout = o.Int("timeout-ms", "ms", "How long to wait for each answer.").Default("5000")
+	o.bundle = o.String("bundle", "file.zip", "Also write a new zip file with findings, metadata, settings without secrets, metrics, logs and profiles.")
+	o.strict = o.Switch("strict", "Exit with 4 instead of 0 if something was not checked.")
+	o.Output()
+	return o.run
+}
+
+func (o *options) run(ctx context.Context, io tool.IO) error {
+	if err := tool.Require(o.connection.Bootstrap); err != nil {
+		return err
+	}
+	for _, flag := range []*tool.Flag{o.interval, o.timeout} {
+		if flag.Int() < 1 {
+			return tool.Usagef("--%s must be at least 1", flag.Name())
+		}
+	}
+	seeds, err := client.ParseBootstrap(o.connection.Bootstrap.Value())
+	if err != nil {
+		return err
+	}
+	props, err := o.connection.Properties()
+	if err != nil {
+		return err
+	}
+	if _, err := os.Lstat(o.bundle.Value()); o.bundle.Seen() && err == nil {
+		return tool.Usagef("%s exists. Remove it, or give --bundle another name.", o.bundle.Value())
+	}
+	c := &collector{
+		props: props, forBundle: o.bundle.Seen(), progress: io.Err,
+		interval: time.Duration(o.interval.Int()) * time.Millisecond,
+		timeout:  time.Duration(o.timeout.Int()) * time.Millisecond,
+	}
+	f, err := c.collect(ctx, seeds)
+	if ctx.Err() != nil {
+		return tool.Exit(tool.Interrupted)
+	}
+	if err != nil {
+		return err
+	}
+	r := judge(f)
+	if o.JSON() {
+		err = tool.PrintJSON(io.Out, r)
+	} else {
+		_, err = fmt.Fprint(io.Out, r.text())
+	}
+	if o.bundle.Seen() {
+		if failed := saveBundle(o.bundle.Value(), f, r); failed != nil {
+			return errors.Join(err, fmt.Errorf("cannot write the bundle: %w", failed))
+		}
+		fmt.Fprintf(io.Err, "Wrote %s. It names hosts, topics, groups and users: read it before you share it.\n", o.bundle.Value())
+		if n := len(missingFromBundle(f)); n > 0 {
+			fmt.Fprintf(io.Err, "It lacks %s. Its missing.txt says why.\n", count(n, "part"))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return tool.Exit(r.exitCode(o.strict.Seen()))
+}
+
+func (r report) exitCode(strict bool) int {
+	switch {
+	case r.findings(statusError) > 0:
+		return exitError
+	case r.findings(statusWarning) > 0:
+		return exitWarning
+	case strict && r.incomplete() > 0:
+		return exitNotChecked
+	}
+	return 0
+}

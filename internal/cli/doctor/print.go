@@ -1,0 +1,77 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+
+	"gregor/internal/cli/tool"
+)
+
+// maxListed is how many names a line has. JSON has all that a finding affects.
+const maxListed = 5
+
+func (r report) text() string {
+	var out strings.Builder
+	line := func(format string, args ...any) { out.WriteString(tool.Cell(fmt.Sprintf(format, args...)) + "\n") }
+	line("Cluster %s: %s, %s", r.ClusterID, count(r.Brokers, "broker"), count(r.Topics, "topic"))
+	line("")
+	for _, c := range r.Checks {
+		line("%-20s %s", c.Name, c.Status)
+		for _, f := range c.Findings {
+			line("    %s: %s", f.Severity, f.Problem)
+			if len(f.Affected) > 0 {
+				line("        Affected: %s", some(f.Affected))
+			}
+			line("        What to do: %s", f.Advice)
+		}
+		for _, reason := range c.NotChecked {
+			line("    not checked: %s", reason)
+		}
+	}
+	line("")
+	summary := "No problems found."
+	if errors, warnings := r.findings(statusError), r.findings(statusWarning); errors+warnings > 0 {
+		summary = fmt.Sprintf("%s, %s.", count(errors, "error"), count(warnings, "warning"))
+	}
+	if n := r.incomplete(); n > 0 {
+		summary += fmt.Sprintf(" %d of %d checks could not run, or only in part.", n, len(r.Checks))
+	}
+	line("%s", summary)
+	return out.String()
+}
+
+func some(names []string) string {
+	if len(names) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
+	}
+	return strings.Join(names, ", ")
+}
+
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}
+
+func size(bytes float64) string {
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
+	for bytes >= 1024 && len(units) > 1 {
+		bytes, units = bytes/1024, units[1:]
+	}
+	return fmt.Sprintf("%.1f %s", bytes, units[0])
+}
+
+// roughly writes a duration in one unit.
+func roughly(seconds float64) string {
+	const minute, hour, day = 60, 3600, 86400
+	switch {
+	case seconds >= 2*day:
+		return count(int(seconds/day), "day")
+	case seconds >= 2*hour:
+		return count(int(seconds/hour), "hour")
+	case seconds >= 2*minute:
+		return count(int(seconds/minute), "minute")
+	}
+	return count(int(seconds), "second")
+}
