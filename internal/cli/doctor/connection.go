@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -33,7 +32,7 @@ type connection struct {
 // connect connects with the first request, which also reports invalid client settings.
 func (c *collector) connect(address string) *connection {
 	props := tool.Merge(c.props, map[string]string{"default.api.timeout.ms": "1"}) // dial once
-	overhead := min(max(c.timeout, time.Second), 15*time.Minute)                   // the range that kgo accepts
+	overhead := min(c.timeout+time.Second, 15*time.Minute)                         // later than our deadline, up to the limit of kgo
 	cl, err := client.New(tool.IO{Err: io.Discard}, address, props, kgo.RequestTimeoutOverhead(overhead))
 	return &connection{client: cl, timeout: c.timeout, failed: err}
 }
@@ -49,10 +48,11 @@ func (c *connection) Request(ctx context.Context, req kmsg.Request) (kmsg.Respon
 	if c.failed != nil {
 		return nil, c.failed
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	deadline := time.Now().Add(c.timeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	resp, err := c.client.SeedBrokers()[0].Request(ctx, req)
-	if err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+	if err != nil && !time.Now().Before(deadline) { // a dial can notice the deadline before ctx does
 		c.failed = errSilent
 		return nil, errSilent
 	}

@@ -133,7 +133,7 @@ func TestSilence(t *testing.T) {
 	}
 	defer l.Close()
 	code, out, errs := tooltest.Run(t, Command(), "", "--bootstrap-server", l.Addr().String(), "--timeout-ms", "50")
-	if code != 1 || out != "" || !strings.Contains(errs, "nothing was checked") {
+	if code != 1 || out != "" || !strings.Contains(errs, errSilent.Error()) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 	s := &site{base: "http://" + l.Addr().String(), timeout: 50 * time.Millisecond, transport: &http.Transport{}}
