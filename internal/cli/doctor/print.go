@@ -32,6 +32,8 @@ func (r report) text() string {
 	summary := "No problems found."
 	if errors, warnings := r.findings(statusError), r.findings(statusWarning); errors+warnings > 0 {
 		summary = fmt.Sprintf("%s, %s.", count(errors, "error"), count(warnings, "warning"))
+	} else if r.incomplete() > 0 {
+		summary = "No problems in what was checked."
 	}
 	if n := r.incomplete(); n > 0 {
 		summary += fmt.Sprintf(" %d of %d checks could not run, or only in part.", n, len(r.Checks))
