@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"fmt"
 	"io/fs"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -32,6 +33,29 @@ func awaitDoctor(t *testing.T, addrs []string, patterns ...string) (code int) {
 		return nil
 	})
 	return code
+}
+
+func TestDoctorIsContentWithUp(t *testing.T) {
+	if server.Apache() {
+		t.Skip("of our command")
+	}
+	up, out := exec.Command(server.Binary(t), "up", "--data", t.TempDir(), "--port", "0"), &lines{}
+	up.Stdout, up.Stderr = out, out
+	if err := up.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		up.Process.Kill()
+		up.Wait()
+	}()
+	out.await(t, 0, "Ctrl-C ends")
+	addr := regexp.MustCompile(`--bootstrap-server (\S+)`).FindStringSubmatch(out.String())[1]
+	client.Create(t, addr, "t", 1)
+	var patterns []string
+	for check := range strings.FieldsSeq("listeners fenced-brokers quorum health offline-partitions replicas min-insync-replicas groups transactions settings clocks") {
+		patterns = append(patterns, "^"+check+" +ok$")
+	}
+	awaitDoctor(t, []string{addr}, patterns...)
 }
 
 func TestDoctorFindsKilledBroker(t *testing.T) {
