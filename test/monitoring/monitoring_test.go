@@ -152,7 +152,7 @@ func TestClientsAndLimits(t *testing.T) {
 		server.MustTool(t, w[0], append(w[1:], "--bootstrap-server", n[0].Addr)...)
 	}
 	tool("topics --create --topic t")
-	tool("client-metrics --alter --name all --metrics * --interval 100")
+	tool("client-metrics --alter --name all --metrics org.apache. --interval 100")
 	tool("configs --alter --client greedy --add-config producer_byte_rate=10")
 	app := client.New(t, n[0].Addr, kgo.ClientID("app"))
 	client.Eventually(t, func() error { // it pushes only what has changed
