@@ -399,14 +399,9 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	l.segments.Store(&list)
 	l.highWatermark.Store(min(max(l.o.HighWatermark, start), l.next))
 	l.end.Store(l.next)
-	if !l.flush.neverFlushed.Load() {
-		// For a log that was never flushed, the log start proves nothing about the disk: with a higher recovery point, the next
-		// open would expect the log to be there.
-		point = max(point, start)
-	}
-	l.flush.reset(point)
+	l.flush.reset(point) // may be below the log start: deleted records need not be on disk, nor their deletion
 	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex
-	l.flush.dirty.Store(!clean && !empty)
+	l.flush.dirty.Store(!clean && !empty || point < l.next)
 	l.recovered = !clean && !empty && l.needsSync()
 	l.flush.lastMs.Store(l.now().UnixMilli())
 	l.producers.end = l.next
