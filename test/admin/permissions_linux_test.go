@@ -5,8 +5,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -122,20 +120,6 @@ func permissions(t *testing.T, addr string) string {
 		}
 	}
 	return alike(client.text.String())
-}
-
-// kafkaRequest is a request as Kafka's errors show it: with the numbers of its connection.
-var kafkaRequest = regexp.MustCompile(`Request (Request\(.*?\)|\w+) needs `)
-
-// alike leaves out what does not matter: how an error shows the request, and the order of what is answered.
-func alike(text string) string {
-	var out strings.Builder
-	for _, step := range steps(kafkaRequest.ReplaceAllString(text, "Request R needs ")) {
-		slices.Sort(step[1:])
-		out.WriteString(strings.Join(step, "\n") + "\n")
-	}
-	// Kafka does not say whose password it was that the client may not change.
-	return strings.ReplaceAll(out.String(), `"User":"nobody"`, `"User":""`)
 }
 
 // grant creates ACLs and waits until the broker knows them.

@@ -30,6 +30,11 @@ type conn struct {
 func dial(t *testing.T, addr string) *conn {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
+	// Kafka opens its listeners one after the other, and only the first has been waited for.
+	for end := time.Now().Add(30 * time.Second); err != nil && time.Now().Before(end); {
+		time.Sleep(50 * time.Millisecond)
+		c, err = net.Dial("tcp", addr)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
