@@ -22,6 +22,7 @@ type side struct {
 	conns  map[string]*zkConn
 	order  []string // of conns
 	lines  []string
+	opened []zookeeper.Hello // every session, as it is resumed
 }
 
 // zkConn is a client's connection; nil Conn when it has ended.
@@ -67,7 +68,21 @@ func play(t *testing.T, server *zookeeper.Server, script func(*side)) []string {
 			s.bye(name)
 		}
 	}
+	s.closeAbandoned()
 	return s.lines
+}
+
+// closeAbandoned ends the sessions that have lost their connections. Each would expire during a later script, and take a zxid there.
+func (s *side) closeAbandoned() {
+	for _, hello := range s.opened {
+		c, err := zookeeper.Dial(s.server.Addr, hello)
+		if err == nil {
+			_, _ = c.Do(zookeeper.Bare(zookeeper.OpCloseSession))
+		}
+		if c != nil {
+			_ = c.Close()
+		}
+	}
 }
 
 // differ reports the first lines that are not the same, with what led to them.
@@ -114,6 +129,7 @@ func (s *side) connect(name string, timeoutMs int32) {
 		s.order = append(s.order, name)
 	}
 	s.names.Session(c.Session, name)
+	s.opened = append(s.opened, zookeeper.Hello{TimeoutMs: 10_000, Session: c.Session, Password: c.Password})
 	s.conns[name] = &zkConn{c, map[int32][]int32{}, c.Session, c.Password}
 	s.t.Cleanup(func() { _ = c.Close() })
 	s.say("  %s: timeout %d, password of %d bytes, read-only %v", name, c.TimeoutMs, len(c.Password), c.ReadOnly)
