@@ -1,6 +1,7 @@
 package load
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"io"
@@ -14,24 +15,57 @@ import (
 // the bytes between the other end and the broker.
 func DialTLS(config *tls.Config) Dialer {
 	return func(ctx context.Context, addr string) (Descriptor, error) {
-		outside, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
+		tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 		if err != nil {
 			return nil, err
 		}
 		loop, inside, err := socketPair()
 		if err != nil {
-			outside.Close()
+			tcp.Close()
 			return nil, err
 		}
-		carry := func(to, from net.Conn) {
-			_, _ = io.CopyBuffer(onlyWriter{to}, onlyReader{from}, make([]byte, 256<<10)) // it ends with either connection
-			to.Close()
-			from.Close()
+		decrypted := bufio.NewWriterSize(inside, carried)
+		outside := tls.Client(&readAhead{tcp, bufio.NewReaderSize(tcp, carried), decrypted}, config)
+		end := func() {
+			outside.Close()
+			inside.Close()
 		}
-		go carry(outside, inside)
-		go carry(inside, outside)
+		if err := outside.HandshakeContext(ctx); err != nil {
+			end()
+			loop.Close()
+			return nil, err
+		}
+		go func() {
+			defer end()
+			_, _ = io.CopyBuffer(onlyWriter{outside}, onlyReader{inside}, make([]byte, carried))
+		}()
+		go func() {
+			defer end()
+			_, _ = io.Copy(onlyWriter{decrypted}, onlyReader{outside})
+			_ = decrypted.Flush()
+		}()
 		return loop, nil
 	}
+}
+
+// carried is the most that one system call moves.
+const carried = 128 << 10
+
+// readAhead reads many TLS records with one system call, and passes their content on with another. With two calls for each record
+// the client would need more processor time than the broker that it measures.
+type readAhead struct {
+	net.Conn
+	in        *bufio.Reader
+	decrypted *bufio.Writer
+}
+
+func (r *readAhead) Read(b []byte) (int, error) {
+	if r.in.Buffered() == 0 { // the next read may wait
+		if err := r.decrypted.Flush(); err != nil {
+			return 0, err
+		}
+	}
+	return r.in.Read(b)
 }
 
 // onlyReader and onlyWriter keep io.CopyBuffer from using other methods, and with them its own buffers.
