@@ -64,8 +64,8 @@ func nodeOf(t *testing.T, cl *kgo.Client, s *server.Server) int {
 	t.Helper()
 	var id int
 	until(t, func() error {
-		brokers, err := kadm.NewClient(cl).ListBrokers(client.Context(t))
-		for _, b := range brokers {
+		m, err := kadm.NewClient(cl).Metadata(client.Context(t))
+		for _, b := range m.Brokers {
 			if fmt.Sprintf("%s:%d", b.Host, b.Port) == s.Addr {
 				id = int(b.NodeID)
 				return nil

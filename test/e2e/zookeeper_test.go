@@ -51,13 +51,17 @@ func controllerOf(t *testing.T, c *server.Cluster) int32 {
 func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 	t.Helper()
 	var id int32
-	until(t, func() error {
-		m, err := kadm.NewClient(cl).BrokerMetadata(t.Context())
-		if err == nil && (m.Controller < 0 || m.Controller == not) {
-			err = fmt.Errorf("the controller is %d", m.Controller)
+	seeds, next := cl.SeedBrokers(), 0
+	until(t, func() error { // kadm's BrokerMetadata would repeat its first answer
+		next++
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), seeds[next%len(seeds)])
+		if err != nil {
+			return err
 		}
-		id = m.Controller
-		return err
+		if id = m.ControllerID; id < 0 || id == not {
+			return fmt.Errorf("the controller is %d", id)
+		}
+		return nil
 	})
 	return id
 }

@@ -119,11 +119,11 @@ func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 			}
 		}
 	}
-	for deadline := time.Now().Add(time.Minute); ; {
-		if brokers, err := admin.ListBrokers(t.Context()); err == nil && len(brokers) == 2 {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		if m, err := admin.Metadata(t.Context()); err == nil && len(m.Brokers) == 2 {
 			break
 		} else if time.Now().After(deadline) {
-			t.Fatalf("brokers %v, %v", brokers, err)
+			t.Fatalf("brokers %v, %v", m.Brokers, err)
 		}
 	}
 	if _, err := admin.CreateTopic(client.Context(t), 6, 2, nil, "mixed"); err != nil {

@@ -68,9 +68,9 @@ func startApacheBrokers(t *testing.T, connect string) *apacheBrokers {
 	b.client = client.New(t, "", kgo.SeedBrokers(b.seeds()...))
 	b.admin = kadm.NewClient(b.client)
 	await(b.t, "three brokers", func(ctx context.Context) error {
-		brokers, err := b.admin.ListBrokers(ctx)
-		if err == nil && len(brokers) != 3 {
-			err = fmt.Errorf("%d brokers", len(brokers))
+		m, err := b.admin.Metadata(ctx)
+		if err == nil && len(m.Brokers) != 3 {
+			err = fmt.Errorf("%d brokers", len(m.Brokers))
 		}
 		return err
 	})
