@@ -103,6 +103,19 @@ func TestRange(t *testing.T) {
 	})
 }
 
+func TestRangeFollowsInstanceIDs(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		members, sizes := drawMembers(t), drawSizes(t)
+		static := slices.Clone(members)
+		for i := range static {
+			static[i].Instance, static[i].ID = members[i].ID, members[len(members)-1-i].ID
+		}
+		if got, want := Range(static, sizes), Range(members, sizes); !reflect.DeepEqual(got, want) {
+			t.Fatalf("with other member ids: %v, want %v", got, want)
+		}
+	})
+}
+
 func TestSimple(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members, sizes := drawMembers(t), drawSizes(t)
