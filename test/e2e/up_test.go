@@ -197,13 +197,13 @@ func onlyHere(t *testing.T, addr string) {
 	}
 }
 
-// TestUpClusterEndsWithItsParent: brokers do not outlive an up that was killed.
+// TestUpClusterEndsWithItsParent: brokers do not outlive an up that was killed. They stop cleanly, although nobody reads their logs.
 func TestUpClusterEndsWithItsParent(t *testing.T) {
 	if server.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command")
 	}
 	data := t.TempDir()
-	up := exec.Command(server.Binary(t), "up", "--brokers", "2", "--data", data, "--port", "0")
+	up := exec.Command(server.Binary(t), "up", "--brokers", "2", "--data", data, "--port", "0", "--log-level", "DEBUG")
 	out := &lines{}
 	up.Stdout = out
 	if err := up.Start(); err != nil {
@@ -215,7 +215,7 @@ func TestUpClusterEndsWithItsParent(t *testing.T) {
 	defer tick.Stop()
 	for ctx := client.Context(t); !exists(filepath.Join(data, "broker-1", ".kafka_cleanshutdown")) || !exists(filepath.Join(data, "broker-2", ".kafka_cleanshutdown")); <-tick.C {
 		if ctx.Err() != nil {
-			t.Fatal("the brokers live on")
+			t.Fatal("the brokers live on, or did not stop cleanly")
 		}
 	}
 	up.Wait()

@@ -41,6 +41,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 		return process.StartDaemon(ctx, "server-start", "kafkaServer", args, io)
 	}
 	serve()
+	defer tool.SurvivePipe()() // the reader of the log may end first
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
 	logs := node.NewLogs(io.Out, f.level)

@@ -143,6 +143,7 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 		return process.StartDaemon(ctx, "zookeeper-server-start", "zookeeper", args, io)
 	}
 	serve()
+	defer tool.SurvivePipe()() // the reader of the log may end first
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
 	log := node.NewLogs(io.Out, f.level).Part("zookeeper")

@@ -70,6 +70,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		return tool.Report(err, f.Flags, io)
 	}
 	serve()
+	defer tool.SurvivePipe()() // the reader of the log may end first
 	n, err := node.Start(ctx, node.Options{Config: values, Logs: node.NewLogs(io.Err, lv)})
 	if ctx.Err() != nil && n == nil {
 		fmt.Fprintln(io.Out, "Stopped during startup.")
