@@ -95,7 +95,7 @@ func TestHostileLengths(t *testing.T) {
 		"endless multi":    {OpMulti, multiHeader{op: OpDelete}.append(nil)},
 		"multi in a multi": {OpMulti, multiHeader{op: OpMulti}.append(nil)},
 	} {
-		allocated := testing.AllocsPerRun(1, func() {
+		allocated := testing.AllocsPerRun(100, func() {
 			if _, err := DecodeRequest(c.op, c.body); !errors.Is(err, ErrMalformed) {
 				t.Errorf("%s: %v", name, err)
 			}
