@@ -39,14 +39,12 @@ func (s *scramServer) Claimed() string { return s.claimed }
 func (s *scramServer) Terms() Terms    { return s.terms }
 
 func (s *scramServer) Next(message []byte) (answer []byte, user string, err error) {
-	if err := checkText(message); err != nil {
-		return nil, "", fmt.Errorf("%w: %w", ErrRefused, err)
-	}
 	s.steps++
-	switch s.steps {
-	case 1:
+	switch err = checkText(message); {
+	case err != nil:
+	case s.steps == 1:
 		answer, err = s.first(string(message))
-	case 2:
+	case s.steps == 2:
 		answer, err = s.final(string(message))
 		user = s.user
 	default:

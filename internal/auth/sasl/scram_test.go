@@ -245,6 +245,7 @@ func TestScramClientTrustsNobody(t *testing.T) {
 func FuzzScramServer(f *testing.F) {
 	f.Add([]byte(firstSent), []byte(finalSent))
 	f.Add([]byte("n,a=user,n=user,r=a,tokenauth=true"), []byte("c=biws,r=a,p=AAAA"))
+	f.Add([]byte("\xff"), []byte(firstSent))
 	lookup := stored(f, ScramSHA256)
 	f.Fuzz(func(t *testing.T, first, final []byte) {
 		server := NewScramServer(ScramSHA256, serverNonce, lookup)
