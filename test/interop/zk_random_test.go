@@ -59,7 +59,12 @@ func (g *zkRandom) step() {
 	case n < 20:
 		var all []zk.Request
 		for range 1 + g.r.IntN(8) {
-			all = append(all, g.request(name))
+			r := g.request(name)
+			// Until a setACL is committed, Apache's server checks the writes behind it against the old ACL.
+			if all = append(all, r); r.Op == zk.OpSetACL {
+				g.s.burst(name, all...)
+				all = nil
+			}
 		}
 		g.s.burst(name, all...)
 	case n < 40:
