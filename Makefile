@@ -102,10 +102,10 @@ SECONDS ?= 3
 bench: build build/bench
 	build/bench -gregor build/gregor -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) $(BENCHFLAGS)
 
-# What CI runs: gregor beside the limit, in turn, under a minute. A case whose processor time is more than a quarter worse
+# What CI runs: gregor beside the limit, in turn, about two minutes. A case whose processor time is more than a quarter worse
 # against the limit's than bench/expect.json says, twice, is an error. When gregor has become faster, write down what it is now.
 bench-short: build build/bench
-	build/bench -gregor build/gregor -servers 'gregor|limit' -cases 'large|small|fetch' -rounds 4 -seconds 0.5 -warmup 0.2 -touch 400 \
+	build/bench -gregor build/gregor -servers 'gregor|limit' -cases 'large|small|fetch' -rounds 8 -seconds 0.5 -warmup 0.2 -touch 1000 \
 		-quiet -expect bench/expect.json
 
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
