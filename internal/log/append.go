@@ -240,6 +240,7 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t appendOptio
 		s.firstTs = info.MaxTimestampMs
 	}
 	l.next = info.LastOffset + 1
+	l.prepareRoll(s, position, cfg)
 
 	for rest := records; len(rest) > 0; {
 		var b record.Batch

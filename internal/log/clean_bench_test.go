@@ -1,76 +1,69 @@
 package log
 
 import (
-	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"slices"
 	"testing"
 
 	"gregor/internal/log/cleaner"
 	"gregor/internal/record"
 )
 
-// BenchmarkCompaction cleans 64 MB of records of 1000 bytes in segments of 16 MB, in files: every record is superseded or
-// not in turn.
+// BenchmarkCompaction cleans logs in files. Each key has two records, far apart.
 func BenchmarkCompaction(b *testing.B) {
-	for _, codec := range []record.Codec{record.None, record.LZ4} {
-		b.Run(codec.String(), func(b *testing.B) {
-			const size = 64 << 20
-			b.SetBytes(size)
+	for _, c := range []struct {
+		records, bytes int
+		codec          record.Codec
+	}{{64_000, 1000, record.None}, {64_000, 1000, record.LZ4}, {1_000_000, 100, record.None}, {9_000_000, 100, record.None}} {
+		b.Run(fmt.Sprintf("%dx%d/%v", c.records, c.bytes, c.codec), func(b *testing.B) {
+			b.SetBytes(int64(c.records * c.bytes))
 			for range b.N {
 				b.StopTimer()
-				cfg := DefaultConfig()
-				cfg.SegmentBytes, cfg.CleanupCompact = 16<<20, true
-				cfg.SegmentIndexBytes, cfg.MaxMessageBytes = 1<<20, math.MaxInt32
-				l, err := Open(Options{Dir: b.TempDir() + "/t-0", Topic: "t", Config: cfg})
-				if err != nil {
-					b.Fatal(err)
-				}
-				value := make([]byte, 1000)
-				random := rand.New(rand.NewPCG(1, 2))
-				for i := range value {
-					value[i] = byte(random.Uint32()) // does not get smaller
-				}
-				for n := 0; n < size/len(value); {
-					batch := record.NewBuilder(record.BuilderOptions{Codec: codec})
-					for range 16 {
-						key := fmt.Sprint("key-", n)
-						if n%2 == 0 {
-							key = "often"
-						}
-						binary.BigEndian.PutUint64(value[random.IntN(900):], random.Uint64())
-						batch.Append(testEpochMs, []byte(key), value)
-						n++
-					}
-					if _, err := l.AppendLeader(batch.Build(), 0, Coordinator); err != nil {
-						b.Fatal(err)
-					}
-				}
-				l.SetHighWatermark(l.EndOffset())
-				if err := l.Roll(); err != nil {
-					b.Fatal(err)
-				}
-				dirt, err := l.dirtiness(cfg, l.now())
-				if err == nil {
-					err = l.Flush(l.EndOffset())
-				}
-				if err != nil {
-					b.Fatal(err)
-				}
+				l, dirt := dirtyLog(b, c.records, c.bytes, c.codec)
 				b.StartTimer()
-				done, err := l.clean(context.Background(), dirt, cleanOptions{mapBytes: 128 << 20, loadFactor: 0.9, chunk: 512 << 10})
-				if err != nil {
-					b.Fatal(err)
-				}
+				done, err := l.clean(b.Context(), dirt, cleanOptions{mapBytes: 128 << 20, loadFactor: 0.9, chunk: 512 << 10})
 				b.StopTimer()
-				b.ReportMetric(float64(done.bytesAfter)/float64(done.bytesBefore), "left")
-				l.Close()
-				b.StartTimer()
+				if err := errors.Join(err, l.Close(), os.RemoveAll(l.Dir())); err != nil || done.KeptRecords != int64(c.records/2) {
+					b.Fatal(done, err)
+				}
 			}
 		})
 	}
+}
+
+func dirtyLog(b *testing.B, records, bytes int, codec record.Codec) (*Log, dirtiness) {
+	cfg := DefaultConfig()
+	cfg.SegmentBytes, cfg.CleanupCompact = 64<<20, true
+	l, err := Open(Options{Dir: b.TempDir() + "/t-0", Topic: "t", Config: cfg})
+	if err != nil {
+		b.Fatal(err)
+	}
+	value, random := make([]byte, bytes), rand.New(rand.NewPCG(1, 2))
+	keys := random.Perm(records)
+	for part := range slices.Chunk(keys, 16_000/bytes) {
+		batch := record.NewBuilder(record.BuilderOptions{Codec: codec})
+		for _, key := range part {
+			binary.BigEndian.PutUint64(value[random.IntN(bytes-8):], random.Uint64())
+			batch.Append(testEpochMs, fmt.Append(nil, "key-", key/2), value)
+		}
+		if _, err := l.AppendLeader(batch.Build(), 0, Coordinator); err != nil {
+			b.Fatal(err)
+		}
+	}
+	l.SetHighWatermark(l.EndOffset())
+	if err := errors.Join(l.Roll(), l.Flush(l.EndOffset())); err != nil {
+		b.Fatal(err)
+	}
+	dirt, err := l.dirtiness(cfg, l.now())
+	if err != nil {
+		b.Fatal(err)
+	}
+	return l, dirt
 }
 
 // BenchmarkOffsetMap puts a million keys of 16 bytes into a map and looks them up.

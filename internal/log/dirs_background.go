@@ -98,6 +98,7 @@ func (b *background) begin() {
 	})
 	b.every(o.StartCheckpointInterval, func() { b.checkpoint(b.d.checkpointStarts) })
 	b.every(o.RetentionCheckInterval, b.retention)
+	b.every(max(o.RetentionCheckInterval, minIdle), b.releaseIdle)
 	b.d.cleaner.begin(b.d)
 	if o.Scrub != nil && !o.Stepped {
 		b.run(b.scrubber)
@@ -170,7 +171,20 @@ func (b *background) retention() {
 		if _, err := l.DeleteOldSegments(); err != nil && !errors.Is(err, ErrDirOffline) && !errors.Is(err, ErrClosed) {
 			b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
 		}
-		b.flushed(l, l.Sweep())
+	}
+}
+
+// minIdle is the shortest time after which a segment counts as idle. An idle one is synced and closed, and its next reader verifies it
+// again, so a short log.retention.check.interval.ms must not decide that.
+const minIdle = 10 * time.Second
+
+// releaseIdle releases the segments that were not used since its last call.
+func (b *background) releaseIdle() {
+	for _, p := range b.d.list(nil) {
+		if b.ctx.Err() != nil {
+			return
+		}
+		b.flushed(p.l, p.l.Sweep())
 	}
 }
 
@@ -300,12 +314,21 @@ func (b *background) flusher(dir *logDir) {
 				if b.ctx.Err() != nil {
 					return
 				}
-				b.flushed(l, l.Flush(offset))
+				b.flushQueued(l, offset)
 			}
 		case <-tick.C:
 			b.flushDue(dir)
 		}
 	}
+}
+
+// flushQueued does the work of flushSoon.
+func (b *background) flushQueued(l *Log, offset int64) {
+	if offset == onlyNames {
+		b.flushed(l, l.syncFirstNameEarly())
+		return
+	}
+	b.flushed(l, l.Flush(offset))
 }
 
 // flushDue flushes the logs with flush.ms.

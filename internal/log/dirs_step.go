@@ -9,7 +9,7 @@ func (d *Dirs) Step() {
 		b.flushes[dir].logs = map[*Log]int64{}
 		for _, p := range d.list(dir) {
 			if offset, ok := logs[p.l]; ok {
-				b.flushed(p.l, p.l.Flush(offset))
+				b.flushQueued(p.l, offset)
 			}
 		}
 	}

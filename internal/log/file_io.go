@@ -49,7 +49,7 @@ func updateFile(fsys vfs.FS, path string, do func(vfs.File) error) error {
 
 // syncFile syncs an existing file. It opens the file for writing, because some systems do not sync otherwise.
 func syncFile(fsys vfs.FS, path string) error {
-	if l, ok := fsys.(*lateSync); ok && l.late.Load() {
+	if syncsLater(fsys) {
 		return nil // without opening it
 	}
 	return updateFile(fsys, path, syncOpen)

@@ -27,6 +27,12 @@ func (l *lateSync) syncDisk() error {
 	return l.failed
 }
 
+// syncsLater reports whether a sync of the whole disk will follow, so that single files need none.
+func syncsLater(fsys vfs.FS) bool {
+	l, ok := fsys.(*lateSync)
+	return ok && l.late.Load()
+}
+
 type lateSyncFile struct {
 	vfs.File
 	fs *lateSync

@@ -49,6 +49,7 @@ type Options struct {
 	Later func(delay time.Duration, remove func())
 
 	// Flusher is called when segments below an offset were rolled and should be flushed soon; nil: the next Flush syncs them.
+	// The offset onlyNames says that the first roll is near.
 	Flusher func(l *Log, offset int64)
 
 	// Lowered writes the checkpoint of the recovery point before a truncation below it; nil: there is no checkpoint. The log is

@@ -35,8 +35,8 @@ func (l *Log) SetStartOffset(offset int64) error {
 	return l.raiseStart(min(offset, l.end.Load()))
 }
 
-// raiseStart is moveStart for a start inside a segment. It writes the leader epochs, whose first entry starts with the log: so
-// the start survives a crash before the next checkpoint. A full disk, or a lack of descriptors, does not stop the deletion. mu
+// raiseStart is moveStart for a start inside a segment. It writes the leader epochs, whose first entry starts with the log:
+// startAfter compares the checkpoint with it. A full disk, or a lack of descriptors, does not stop the deletion. mu
 // is held.
 func (l *Log) raiseStart(offset int64) error {
 	if !l.moveStart(offset) {

@@ -32,6 +32,7 @@ type segment struct {
 	interval int // index.interval.bytes, for rebuilding the index
 
 	swapping atomic.Int32 // decides the file names while the cleaner replaces segments; see cleanSwap
+	named    atomic.Bool  // see syncFirstName
 
 	size    atomic.Int64 // readers may read below this position
 	written int64        // in the file; the log's mutex guards it
@@ -42,9 +43,10 @@ type segment struct {
 	mu         sync.Mutex
 	file       *segmentFile // nil while not open
 	gone       bool
-	used       bool // since the last sweep
-	loaded     bool // idx, tidx and maxTs are loaded
-	dirtyIndex bool // the index files are not synced
+	used       bool  // since the last sweep
+	loaded     bool  // idx, tidx and maxTs are loaded
+	dirtyIndex bool  // the index files are not synced
+	seals      int32 // how often it was sealed
 	idx        offsetIndex
 	tidx       timeIndex
 	txn        txnIndex
@@ -238,6 +240,7 @@ func (s *segment) seal() error {
 		return nil
 	}
 	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	s.seals++
 	s.dirtyIndex, s.allocated, s.recent = true, false, nil
 	return s.writeIndexes(int64(len(s.idx.entries))*offsetEntrySize, int64(len(s.tidx.entries))*timeEntrySize, false)
 }
@@ -256,15 +259,34 @@ func (s *segment) sync(sealed bool) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, suffix := range [...]string{indexSuffix, timeIndexSuffix} {
-		if s.dirtyIndex {
-			if err := syncFile(s.fs, s.path(suffix)); err != nil {
+	for s.dirtyIndex {
+		seals := s.seals
+		for _, suffix := range [...]string{indexSuffix, timeIndexSuffix} {
+			if err := s.syncIndex(suffix); err != nil {
 				return err
 			}
 		}
+		s.dirtyIndex = s.dirtyIndex && s.seals != seals
 	}
-	s.dirtyIndex = false
+	if s.gone {
+		return errGone
+	}
 	return s.txn.sync(s.fs, s.path(txnIndexSuffix))
+}
+
+// syncIndex syncs an index file. mu is held, except during the fsync: on a busy disk readers and retention would wait for long.
+func (s *segment) syncIndex(suffix string) error {
+	if s.gone {
+		return errGone
+	}
+	if syncsLater(s.fs) {
+		return nil
+	}
+	return updateFile(s.fs, s.path(suffix), func(f vfs.File) error {
+		s.mu.Unlock()
+		defer s.mu.Lock()
+		return syncOpen(f)
+	})
 }
 
 // note updates the largest timestamp and the indexes after a batch was written at a position.

@@ -43,11 +43,8 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	if old.base == base {
 		return nil, fmt.Errorf("%w: segment %d of %s is to be rolled at its own base", errBroken, base, l.dir)
 	}
-	if l.flush.neverFlushed.Load() {
-		// A power failure must not leave the second segment without the first.
-		if err := l.fs.SyncDir(l.dir); err != nil {
-			return nil, err
-		}
+	if err := l.syncFirstName(); err != nil {
+		return nil, err
 	}
 	if err := l.trimForRoll(old, base); err != nil {
 		return nil, err
@@ -68,6 +65,42 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 		l.o.Flusher(l, base)
 	}
 	return s, nil
+}
+
+// syncFirstName syncs the name of a new log's first segment: a power failure must not leave the second segment without it.
+func (l *Log) syncFirstName() error {
+	first := (*l.segments.Load())[0]
+	if !l.flush.neverFlushed.Load() || first.named.Load() {
+		return nil
+	}
+	if err := l.fs.SyncDir(l.dir); err != nil {
+		return err
+	}
+	first.named.Store(true)
+	return nil
+}
+
+// onlyNames is an offset for Options.Flusher below which there is no record: only the names of a new log are to be synced.
+const onlyNames = 0
+
+// prepareRoll has the flusher call syncFirstNameEarly while the segment fills. In roll the appends would wait for it, and a busy disk takes
+// hundreds of milliseconds. before is the size of the segment before the last append. mu is held.
+func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
+	if mark := int64(cfg.SegmentBytes / 8); before < mark && s.written >= mark && l.flush.neverFlushed.Load() && l.o.Flusher != nil {
+		l.o.Flusher(l, onlyNames)
+	}
+}
+
+func (l *Log) syncFirstNameEarly() error {
+	l.structure.Lock() // the directory stays where it is
+	defer l.structure.Unlock()
+	if err := l.gone(); err != nil {
+		return err
+	}
+	if err := l.syncFirstName(); err != nil {
+		return l.syncFailed(err)
+	}
+	return nil
 }
 
 // trimForRoll removes zeros after the records, and syncs that before there is a segment at the recovery point: after that, a

@@ -2,51 +2,56 @@ package record
 
 // quickOutline is a fast version of nextOutline for a record that is completely at the start of p, as nearly all are.
 // It returns false for all others and for invalid records: nextOutline then finds the error.
+//
+// It runs for each produced record. The functions that it calls are small enough to be inlined, which makes it twice as fast.
 func quickOutline(p []byte) (o outline, size int, ok bool) {
-	length, i := number(p, 0, maxVarint)
-	if length < 1 || length > int64(len(p)-i) {
+	u, i := number(p, 0, maxVarint)
+	length := signed(u)
+	if length < 1 || length > len(p)-i {
 		return outline{}, 0, false
 	}
-	p = p[:i+int(length)]
-	i++ // attributes
-	o.timestampDelta, i = number(p, i, maxVarlong)
-	o.offsetDelta, i = number(p, i, maxVarint)
-	i, o.hasKey = skipField(p, i)
-	i, _ = skipField(p, i)
-	headers, i := number(p, i, maxVarint)
+	p = p[:i+length]
+	u, i = number(p, i+1, maxVarlong) // after the attributes
+	o.timestampDelta = int64(u>>1) ^ -int64(u&1)
+	u, i = number(p, i, maxVarint)
+	o.offsetDelta = int64(signed(u))
+	u, i = number(p, i, maxVarint) // the key
+	o.hasKey = signed(u) >= 0
+	u, i = number(p, skip(p, i, u), maxVarint) // the value
+	u, i = number(p, skip(p, i, u), maxVarint)
+	headers := signed(u)
 	for ; headers > 0 && i <= len(p); headers-- {
-		var hasKey bool
-		if i, hasKey = skipField(p, i); !hasKey {
+		if u, i = number(p, i, maxVarint); signed(u) < 0 { // a header needs a key
 			return outline{}, 0, false
 		}
-		i, _ = skipField(p, i)
+		u, i = number(p, skip(p, i, u), maxVarint)
+		i = skip(p, i, u)
 	}
 	return o, len(p), headers == 0 && i == len(p)
 }
 
-// number decodes a zigzag-coded number at p[i] and returns the position after it. If it is invalid the position is
-// len(p)+1, where all further reads fail too. So only the last position needs a check.
-func number(p []byte, i, limit int) (v int64, next int) {
-	if i < len(p) && p[i] < 0x80 {
-		return int64(p[i]>>1) ^ -int64(p[i]&1), i + 1
-	}
-	return longNumber(p, i, limit)
-}
-
-func longNumber(p []byte, i, limit int) (v int64, next int) {
-	if i < len(p) {
-		if v, size := readVarlong(p[i:], limit); size > 0 {
-			return v, i + size
+// number reads a number of at most limit bytes at p[i], still zigzag-coded, and returns the position after it. If it is invalid the
+// position is len(p)+1, where all further reads fail too. So only the last position needs a check.
+func number(p []byte, i, limit int) (u uint64, next int) {
+	for shift := 0; uint(i) < uint(len(p)) && shift < 7*limit; shift += 7 {
+		c := p[i]
+		i++
+		u |= uint64(c&0x7f) << (shift & 63)
+		if c < 0x80 {
+			return u, i
 		}
 	}
 	return 0, len(p) + 1
 }
 
-// skipField skips a length and that many bytes. present is false for null.
-func skipField(p []byte, i int) (next int, present bool) {
-	n, i := number(p, i, maxVarint)
-	if n < -1 || n > int64(len(p)-i) {
-		return len(p) + 1, false
+// signed decodes a zigzag-coded number of 32 bits.
+func signed(u uint64) int { return int(uint32(u)>>1) ^ -int(u&1) }
+
+// skip returns the position after a field of a zigzag-coded length. -1 is null.
+func skip(p []byte, i int, length uint64) (next int) {
+	n := signed(length)
+	if n < -1 || n > len(p)-i {
+		return len(p) + 1
 	}
-	return i + int(max(n, 0)), n >= 0
+	return i + max(n, 0)
 }

@@ -118,7 +118,7 @@ func (f *Filter) keeps(b record.Batch, r *record.Record) bool {
 		f.Stats.InvalidRecords++
 		return false
 	}
-	if r.Offset < f.Map.Get(r.Key) {
+	if f.Map.Superseded(r.Key, r.Offset) {
 		return false
 	}
 	return r.Value != nil || !b.HasDeleteHorizon() || f.NowMs < b.BaseTimestamp()

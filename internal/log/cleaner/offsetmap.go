@@ -14,6 +14,11 @@ type OffsetMap struct {
 	size  int
 	limit int   // largest number of keys
 	last  int64 // the last offset that it covers; -1 if none
+
+	// replaced has a bit for each offset from first on, as far as it reaches: Put has seen a later record of its key. That saves
+	// these records a second search in slots, which is much larger than the processor's cache.
+	replaced []byte
+	first    int64
 }
 
 type slot struct {
@@ -22,7 +27,7 @@ type slot struct {
 }
 
 const (
-	slotBytes = 24
+	slotBytes = 24 + 1 // with a byte of replaced
 
 	// MinMapKeys is the smallest capacity of a map.
 	MinMapKeys = 8
@@ -39,7 +44,7 @@ func NewOffsetMap(keys int64, bytes int64, loadFactor float64) *OffsetMap {
 	slots = min(slots, max(bytes/slotBytes, MinMapKeys))
 	// At least one slot stays empty, so that a search ends.
 	limit := min(int64(float64(slots)*loadFactor), slots-1)
-	return &OffsetMap{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, slots: make([]slot, slots), limit: int(limit), last: -1}
+	return &OffsetMap{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, slots: make([]slot, slots), replaced: make([]byte, slots), limit: int(limit), last: -1}
 }
 
 // Len returns the number of keys.
@@ -76,8 +81,13 @@ func (m *OffsetMap) Put(key []byte, offset int64) bool {
 		if m.size >= m.limit {
 			return false
 		}
+		if m.size == 0 {
+			m.first = offset
+		}
 		m.size++
 		s.hash = h
+	} else if b, bit := m.replacedBit(s.next - 1); b != nil && offset >= s.next {
+		*b |= bit
 	}
 	s.next = max(s.next, offset+1)
 	return true
@@ -87,4 +97,20 @@ func (m *OffsetMap) Put(key []byte, offset int64) bool {
 func (m *OffsetMap) Get(key []byte) int64 {
 	s, _ := m.find(key)
 	return s.next - 1
+}
+
+// Superseded reports whether the map has a later offset for the key of a record.
+func (m *OffsetMap) Superseded(key []byte, offset int64) bool {
+	if b, bit := m.replacedBit(offset); b != nil {
+		return *b&bit != 0
+	}
+	return offset < m.Get(key)
+}
+
+// replacedBit returns the place of an offset in replaced; nil if it has none.
+func (m *OffsetMap) replacedBit(offset int64) (b *byte, bit byte) {
+	if i := uint64(offset - m.first); i/8 < uint64(len(m.replaced)) {
+		return &m.replaced[i/8], 1 << (i % 8)
+	}
+	return nil, 0
 }
