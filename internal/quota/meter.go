@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,44 +37,80 @@ func (m *Meter) IsOn() bool { return m.limits.Load() != nil }
 
 // Count counts what a client has used, and returns how long it must wait.
 func (m *Meter) Count(c Client, value float64, now time.Time) time.Duration {
-	wait, _ := m.count(c, value, now, false)
+	wait, _ := m.CountWithRoom(new(Account), c, value, now)
 	return wait
+}
+
+// Account remembers a client's quota in one meter, so that the next request of a connection need not search for it. The zero value is
+// ready to use.
+type Account struct {
+	limits  *Limits // the rest is valid for these limits and this client
+	client  Client
+	limited bool
+	limit   float64
+	shares  Client
+	rate    *Rate
+}
+
+// CountWithRoom is Count that also returns an amount that the client can still use now without a wait.
+func (m *Meter) CountWithRoom(a *Account, c Client, value float64, now time.Time) (wait time.Duration, room float64) {
+	wait, room, _ = m.count(a, c, value, now, false)
+	return wait, room
 }
 
 // Ask counts what a client wants to use. If that is too much now, Ask counts nothing and returns false: the client must wait, and ask again.
 // It gets more than a whole window allows if it was below its limit, and waits afterwards. Otherwise it would ask for ever.
 func (m *Meter) Ask(c Client, value float64, now time.Time) (wait time.Duration, ok bool) {
-	return m.count(c, value, now, true)
+	wait, _, ok = m.count(new(Account), c, value, now, true)
+	return wait, ok
 }
 
-func (m *Meter) count(c Client, value float64, now time.Time, mayRefuse bool) (wait time.Duration, ok bool) {
+func (m *Meter) count(a *Account, c Client, value float64, now time.Time, mayRefuse bool) (wait time.Duration, room float64, ok bool) {
 	limits := m.limits.Load()
 	if limits == nil {
-		return 0, true
+		return 0, math.Inf(1), true
 	}
-	limit, shares, limited := limits.find(c)
-	if !limited {
-		return 0, true
+	if a.limits != limits || a.client != c {
+		*a = Account{limits: limits, client: c}
+		a.limit, a.shares, a.limited = limits.find(c)
+	}
+	if !a.limited {
+		return 0, math.Inf(1), true
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := m.rates[shares]
-	if r == nil {
-		m.removeExpired(now)
-		r = NewRate(m.window)
-		m.rates[shares] = r
+	if a.rate == nil || a.rate.removed {
+		a.rate = m.rateOf(a.shares, now)
 	}
+	r, limit := a.rate, a.limit
 	mayRefuse = mayRefuse && (value <= m.most(limit) || r.Wait(limit, now) > 0)
 	r.Add(value, now)
+	if room := m.most(limit) - r.atMost(); room > 0 {
+		return 0, room, true
+	}
+	if sum, over := r.measure(now); sum < limit*over.Seconds() {
+		return 0, limit*over.Seconds() - sum, true
+	}
 	wait = r.Wait(limit, now)
 	if m.longest > 0 {
 		wait = min(wait, m.longest)
 	}
 	if mayRefuse && wait > 0 {
 		r.Add(-value, now)
-		return wait, false
+		return wait, 0, false
 	}
-	return wait, true
+	return wait, 0, true
+}
+
+// rateOf returns the rate that clients share. mu is held.
+func (m *Meter) rateOf(shares Client, now time.Time) *Rate {
+	r := m.rates[shares]
+	if r == nil {
+		m.removeExpired(now)
+		r = NewRate(m.window)
+		m.rates[shares] = r
+	}
+	return r
 }
 
 // Most returns the most that a client can use at once without a wait, if it has a quota.
@@ -101,6 +138,7 @@ func (m *Meter) removeExpired(now time.Time) {
 	for c, r := range m.rates {
 		if r.IsExpired(now) {
 			delete(m.rates, c)
+			r.removed = true
 		}
 	}
 	m.prune = max(2*len(m.rates), minPrune)

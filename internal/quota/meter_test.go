@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
@@ -83,6 +84,34 @@ func TestMeterForgets(t *testing.T) {
 	}
 	if n := len(b.byClient); n > 3000 {
 		t.Errorf("%d buckets", n)
+	}
+}
+
+// With an Account a client waits as long as its plain Rate says, while quotas and clients change and rates are forgotten.
+func TestAccountChangesNoWait(t *testing.T) {
+	window, random, now := Window{Samples: 3, Width: time.Second}, rand.New(rand.NewPCG(1, 2)), time.Unix(1e9, 0)
+	m, rates := NewMeter(window, 0), map[string]*Rate{"a": NewRate(window), "b": NewRate(window)}
+	var accounts [2]Account
+	limit, user := 100.0, "a"
+	m.SetLimits(ofAll(limit))
+	for i := range 5000 {
+		now = now.Add(time.Duration(random.IntN(500)) * time.Millisecond)
+		switch random.IntN(40) {
+		case 0:
+			limit = float64(50 + random.IntN(100))
+			m.SetLimits(ofAll(limit))
+		case 1:
+			user = map[string]string{"a": "b", "b": "a"}[user]
+		case 2:
+			now, m.prune = now.Add(time.Minute), 0
+			m.removeExpired(now)
+		}
+		value := float64(random.IntN(50))
+		rates[user].Add(value, now)
+		got, _ := m.CountWithRoom(&accounts[random.IntN(2)], Client{User: user}, value, now)
+		if want := rates[user].Wait(limit, now); got != want {
+			t.Fatalf("request %d waits %v, want %v", i, got, want)
+		}
 	}
 }
 

@@ -18,6 +18,8 @@ type Rate struct {
 	window  Window
 	samples []sample // a ring of one more than the window has, because the oldest is only partly in the window
 	at      int      // the current one
+	others  float64  // sum of the other samples, also of expired ones
+	removed bool     // its meter has forgotten it
 }
 
 type sample struct {
@@ -37,7 +39,10 @@ func (r *Rate) Add(value float64, now time.Time) {
 		if r.at = (r.at + 1) % (r.window.Samples + 1); r.at == len(r.samples) {
 			r.samples = append(r.samples, sample{})
 		}
-		r.samples[r.at] = sample{start: now}
+		r.samples[r.at], r.others = sample{start: now}, 0
+		for i := range r.samples {
+			r.others += r.samples[i].sum
+		}
 	}
 	s := &r.samples[r.at]
 	s.sum += value
@@ -50,6 +55,9 @@ func (r *Rate) Wait(limit float64, now time.Time) time.Duration {
 	sum, over := r.measure(now)
 	return milliseconds((sum/over.Seconds() - limit) / limit * over.Seconds())
 }
+
+// atMost returns an upper bound for the sum of measure, much faster. Something must have been added.
+func (r *Rate) atMost() float64 { return r.others + r.samples[r.at].sum }
 
 // measure returns the sum of the samples in the window, and the time to divide it by. All samples but one count as full at least, so that
 // the first values do not look like a high rate.

@@ -104,6 +104,7 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.server.limits.Load().queuedMaxBytes <= 0 {
 		return 0, nil
 	}
+	c.conn.RunPostponed() // its requests hold memory that this one may need
 	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
 		return 0, errConnClosing
 	}

@@ -39,6 +39,11 @@ type Conn struct {
 	clientID string // of the last request; used only by the reader
 	timed    bool   // a read deadline is set; used only by the reader
 
+	// Used only by the reader, see postpone.go.
+	more         bool // the next request is in memory
+	postponedKey int16
+	postponed    Task
+
 	login   *loginState // nil: the listener requires no login; used only by the reader
 	refused bool        // a login has failed; used only by the reader
 
@@ -117,6 +122,7 @@ func (c *Conn) read() {
 // requests serves requests until an error occurs. It returns nil when the server shuts down.
 func (c *Conn) requests() error {
 	frames := wire.NewFrameReader(frameSource(c.net), &c.server.pool, &connBudget{conn: c})
+	defer frames.Close()
 	var frame wire.Frame // outside the loop, because it is on the heap
 	for {
 		if !frames.Whole() {
@@ -135,6 +141,7 @@ func (c *Conn) requests() error {
 			return errConnClosing
 		}
 		l := c.server.limits.Load()
+		frames.Far = l.queuedMaxBytes <= 0
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
 			// frame.
@@ -150,6 +157,7 @@ func (c *Conn) requests() error {
 			c.timed = false
 			_ = c.net.SetReadDeadline(time.Time{})
 		}
+		c.more = frames.Whole()
 		if err := c.dispatch(&frame); err != nil {
 			return err
 		}
@@ -176,6 +184,7 @@ func (c *Conn) unlessDraining(err error) error {
 // flush writes the finished responses before the reader waits. full reports that the reader must not read on, because
 // too many responses are pending.
 func (c *Conn) flush() (full bool) {
+	c.RunPostponed()
 	write, full := c.replies.uncork()
 	if write {
 		c.write()
@@ -222,7 +231,9 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 		frame.Release()
 		return err
 	}
-	c.clientID = h.ClientID
+	if c.clientID = h.ClientID; h.Key != c.postponedKey {
+		c.RunPostponed()
+	}
 	work := c.startWork()
 	api := c.server.apis.Find(h.Key)
 	served := api != nil && api.Serves(h.Version)
@@ -232,7 +243,7 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 		return &unsupportedError{h.Key, h.Version, size}
 	}
 	if c.login != nil {
-		if err := c.login.admit(h.Key, time.Now()); err != nil {
+		if err := c.login.admit(h.Key); err != nil {
 			frame.Release()
 			return err
 		}
@@ -289,9 +300,7 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 func (c *Conn) serve(api *API, r *Request) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			c.server.log.Error("panic in a request handler: closing its connection", "request", kmsg.NameForKey(r.Key), "version", r.Version,
-				"address", c.net.RemoteAddr().String(), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-			err = fmt.Errorf("panic in the handler of %s: %v", kmsg.NameForKey(r.Key), p)
+			err = c.panicked(int16(api.Key), p, "version", r.Version)
 		}
 	}()
 	if c.server.authorize == nil || c.server.authorize(r) {
@@ -301,6 +310,12 @@ func (c *Conn) serve(api *API, r *Request) (err error) {
 		api.Serve(c.ctx, r)
 	}
 	return nil
+}
+
+func (c *Conn) panicked(key int16, p any, more ...any) error {
+	c.server.log.Error("panic in a request handler: closing its connection", append(append([]any{"request", kmsg.NameForKey(key)}, more...),
+		"address", c.net.RemoteAddr().String(), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))...)
+	return fmt.Errorf("panic in the handler of %s: %v", kmsg.NameForKey(key), p)
 }
 
 // decode checks the shape of a request before kmsg allocates memory for it, and charges the memory that the decoded

@@ -54,7 +54,7 @@ type loginState struct {
 }
 
 // admit checks whether a request may be served now. Only a login may come before the end of one (KIP-43, KIP-368).
-func (l *loginState) admit(key int16, now time.Time) error {
+func (l *loginState) admit(key int16) error {
 	switch {
 	case l.exchange != nil:
 		if kmsg.Key(key) != kmsg.SASLAuthenticate {
@@ -64,7 +64,7 @@ func (l *loginState) admit(key int16, now time.Time) error {
 		if kmsg.Key(key) != kmsg.SASLHandshake && key != wire.ApiVersionsKey {
 			return errNotLoggedIn
 		}
-	case !l.expires.IsZero() && now.After(l.expires) && kmsg.Key(key) != kmsg.SASLHandshake:
+	case !l.expires.IsZero() && time.Now().After(l.expires) && kmsg.Key(key) != kmsg.SASLHandshake:
 		return errExpired
 	}
 	return nil

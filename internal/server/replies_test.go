@@ -172,8 +172,8 @@ func TestFrameSource(t *testing.T) {
 		t.Fatalf("%q, %v", b, err)
 	}
 	if p, ok := r.(wire.PooledReader); ok {
-		buf, n, err := p.ReadPooled(new(wire.Pool), 100)
-		if err != nil || !bytes.Equal(buf[:n], []byte(" bytes")) || len(buf) != 100 {
+		buf, n, err := p.ReadPooled(wire.NewFrameReader(nil, new(wire.Pool), nil))
+		if err != nil || !bytes.Equal(buf[:n], []byte(" bytes")) || len(buf) != 16<<10 {
 			t.Fatalf("%q, %v", buf[:n], err)
 		}
 	}

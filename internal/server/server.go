@@ -48,6 +48,7 @@ type Server struct {
 	log            *slog.Logger
 
 	pool   wire.Pool
+	copies copyBuffers
 	shapes *wire.Shapes
 	limits atomic.Pointer[limits]
 	budget *budget
@@ -195,7 +196,7 @@ func (s *Server) accept(name string, nc net.Conn) {
 	}
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	c.replies.init(&s.pool)
-	c.out = newProgressConn(nc, func() time.Duration { return s.limits.Load().idle })
+	c.out = newProgressConn(nc, &s.copies, func() time.Duration { return s.limits.Load().idle })
 	c.touch()
 	if !s.admit(c) {
 		return

@@ -14,6 +14,12 @@ import (
 // frameSource returns the reader for a connection's frames: the socket itself where that is possible, because it saves
 // memory.
 func frameSource(c net.Conn) io.Reader {
+	if secure, ok := c.(tlsConn); ok {
+		if socket, ok := frameSource(secure.NetConn()).(*rawReader); ok {
+			secure.ReadFromSocket(socket)
+			return &tlsReader{Reader: c, socket: socket}
+		}
+	}
 	sc, ok := c.(syscall.Conn)
 	if !ok {
 		return c
@@ -35,19 +41,24 @@ type rawReader struct {
 	buf  []byte
 	n    int
 	err  error
-	pool *wire.Pool // nil: the caller provided buf
-	size int
+	pool wire.Buffers // nil: the caller provided buf
+
+	noWait  bool // Read fails with a timeout instead of waiting; package tls can go on after that
+	emptied bool // the last Read took all that had arrived
 }
 
 func (r *rawReader) Read(p []byte) (int, error) {
+	if r.noWait && r.emptied {
+		return 0, os.ErrDeadlineExceeded
+	}
 	r.pool, r.buf = nil, p
 	err := r.once()
-	r.buf = nil
+	r.buf, r.emptied = nil, r.n < len(p)
 	return r.n, err
 }
 
-func (r *rawReader) ReadPooled(pool *wire.Pool, size int) ([]byte, int, error) {
-	r.pool, r.size = pool, size
+func (r *rawReader) ReadPooled(pool wire.Buffers) ([]byte, int, error) {
+	r.pool = pool
 	err := r.once()
 	buf := r.buf
 	r.buf = nil
@@ -67,11 +78,11 @@ func (r *rawReader) once() error {
 // together with the last bytes would not be noticed.
 func (r *rawReader) read(fd uintptr) bool {
 	if r.pool != nil {
-		r.buf = r.pool.Get(r.size)
+		r.buf = r.pool.Take()
 	}
-	n, err := syscall.Read(int(fd), r.buf)
+	n, err := readSocket(fd, r.buf)
 	for err == syscall.EINTR {
-		n, err = syscall.Read(int(fd), r.buf)
+		n, err = readSocket(fd, r.buf)
 	}
 	switch {
 	case n > 0:
@@ -79,11 +90,14 @@ func (r *rawReader) read(fd uintptr) bool {
 		return true
 	case err == nil && len(r.buf) > 0:
 		r.err = io.EOF
+	case err == syscall.EAGAIN && r.noWait:
+		r.err = os.ErrDeadlineExceeded
+		return true
 	case err != nil && err != syscall.EAGAIN:
 		r.err = os.NewSyscallError("read", err)
 	}
 	if r.pool != nil {
-		r.pool.Put(r.buf)
+		r.pool.Return(r.buf)
 		r.buf = nil
 	}
 	return err != syscall.EAGAIN
@@ -115,7 +129,7 @@ func (w *rawWriter) writeRaw(raw syscall.RawConn, b []byte) (int, error) {
 
 func (w *rawWriter) write(fd uintptr) bool {
 	for len(w.rest) > 0 {
-		n, err := syscall.Write(int(fd), w.rest)
+		n, err := writeSocket(fd, w.rest)
 		switch err {
 		case nil:
 			w.rest = w.rest[n:]

@@ -68,6 +68,7 @@ type progressConn struct {
 	timeout func() time.Duration
 	raw     syscall.RawConn // nil if the connection has no file descriptor
 	timed   bool            // a deadline is set
+	copies  *copyBuffers
 	vectors net.Buffers
 	rawWriter
 
@@ -75,8 +76,8 @@ type progressConn struct {
 	current func(fd uintptr) bool // the function that attempt calls
 }
 
-func newProgressConn(c net.Conn, timeout func() time.Duration) *progressConn {
-	w := &progressConn{Conn: c, timeout: timeout}
+func newProgressConn(c net.Conn, copies *copyBuffers, timeout func() time.Duration) *progressConn {
+	w := &progressConn{Conn: c, copies: copies, timeout: timeout}
 	if sc, ok := c.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
 			w.raw = progressRaw{raw, w}

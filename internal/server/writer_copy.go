@@ -2,20 +2,48 @@ package server
 
 import (
 	"bufio"
+	"io"
 	"sync"
+	"sync/atomic"
+)
+
+// A large buffer saves a sixth of the processor time of a consumer. Only a few exist, because a slow client holds its buffer.
+const (
+	smallCopy   = 64 << 10
+	largeCopy   = 250 << 10 // encrypted, it fits into four packets of 64 KB, the largest that the system makes
+	largeCopies = 16
 )
 
 // copyBuffers join responses for connections that cannot use writev and sendfile.
-var copyBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
+type copyBuffers struct {
+	small, large sync.Pool
+	used         atomic.Int32
+}
+
+// get returns a buffer, and the pool for put.
+func (c *copyBuffers) get(to io.Writer) (*bufio.Writer, *sync.Pool) {
+	pool, size := &c.small, smallCopy
+	if c.used.Add(1) <= largeCopies {
+		pool, size = &c.large, largeCopy
+	}
+	out, ok := pool.Get().(*bufio.Writer)
+	if !ok {
+		out = bufio.NewWriterSize(nil, size)
+	}
+	out.Reset(to)
+	return out, pool
+}
+
+func (c *copyBuffers) put(out *bufio.Writer, pool *sync.Pool) {
+	out.Reset(nil)
+	pool.Put(out)
+	c.used.Add(-1)
+}
 
 // copyReplies writes responses to a TLS connection. Small responses and small ranges of files share their TLS records and system calls.
 func (w *progressConn) copyReplies(batch []outgoing) error {
-	out := copyBuffers.Get().(*bufio.Writer)
-	out.Reset(w)
-	defer func() {
-		out.Reset(nil)
-		copyBuffers.Put(out)
-	}()
+	out, pool := w.copies.get(w)
+	defer w.copies.put(out, pool)
 	for i := range batch {
 		_, _ = out.Write(batch[i].head) // Flush returns the error
 		for j := range batch[i].parts {

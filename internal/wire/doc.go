@@ -9,8 +9,9 @@
 //
 // Where things are:
 //
-//	frame.go, pool.go                      frames of a connection, and their memory
+//	frame.go, read_ahead.go, pool.go       frames of a connection, and their memory
 //	header.go                              headers of requests and responses
 //	shape.go, requests.txt, responses.txt  the check of a message before it is decoded
 //	produce.go, fetch.go                   the two messages that carry records
+//	metadata_offset.go                     a private tagged field
 package wire

@@ -30,14 +30,6 @@ func (e *FrameSizeError) Unwrap() error { return ErrFrameSize }
 // 100 GB.
 const firstChunk = 64 << 10
 
-// readAhead is how many bytes are read at once if frames are small, so that one system call reads many of them. Large
-// frames are read directly into their own memory. shortAhead is used after a large frame, because what was read ahead
-// must be copied.
-const (
-	readAhead  = 16 << 10
-	shortAhead = 1 << 10
-)
-
 // Budget limits the memory of requests. The frame reader only counts memory that it allocates, not what a peer
 // announces.
 type Budget interface {
@@ -101,9 +93,8 @@ func (f *Frame) Charge(n int) {
 // PooledReader is a connection that waits for bytes before it allocates a buffer. So an idle connection needs no
 // memory.
 type PooledReader interface {
-	// ReadPooled reads once into a buffer of size bytes from the pool, and returns how many bytes were read. If n is
-	// 0, it took no buffer.
-	ReadPooled(pool *Pool, size int) (buf []byte, n int, err error)
+	// ReadPooled reads once into a new buffer, and returns how many bytes were read. If n is 0, it keeps no buffer.
+	ReadPooled(Buffers) (buf []byte, n int, err error)
 }
 
 // FrameReader reads the frames of one connection. Only one goroutine may use it.
@@ -111,6 +102,9 @@ type FrameReader struct {
 	// FewSizes rounds the buffers of large frames up to powers of two. A reader that gets frames of many sizes, like
 	// a follower, would otherwise leave buffers of four times as many sizes in the pool.
 	FewSizes bool
+	// Far also reads large frames ahead, if the connection is a [PooledReader]. The budget does not see that memory. The caller
+	// must call Close.
+	Far bool
 
 	r       io.Reader
 	pooled  PooledReader // r, if it implements PooledReader
@@ -165,7 +159,8 @@ func (fr *FrameReader) Read(limit int) (*Frame, error) {
 	return f, nil
 }
 
-// Next reads the next frame into f, which must be empty. The Bytes of a small frame are borrowed from the reader.
+// Next reads the next frame into f, which must be empty. The Bytes of a frame that is small, or was read ahead, are borrowed
+// from the reader.
 func (fr *FrameReader) Next(f *Frame, limit int) error {
 	for fr.end-fr.pos < 4 {
 		if err := fr.more(); err != nil {
@@ -182,7 +177,7 @@ func (fr *FrameReader) Next(f *Frame, limit int) error {
 	fr.pos += 4
 	*f = Frame{pool: fr.pool, budget: fr.budget}
 	var err error
-	if size <= len(fr.buf) {
+	if size <= fr.end-fr.pos || size <= len(fr.buf) && len(fr.buf) <= readAhead { // a far buffer does not wait for the rest of a frame
 		err = fr.borrow(f, size)
 	} else {
 		err = fr.fill(f, size)
@@ -199,21 +194,17 @@ func (fr *FrameReader) Next(f *Frame, limit int) error {
 // more reads into the free part of the buffer, or into a new one. It moves existing bytes to the front.
 func (fr *FrameReader) more() error {
 	if fr.pos == fr.end && fr.buf != nil {
-		fr.pool.Put(fr.buf)
+		fr.Return(fr.buf)
 		fr.buf = nil
 	}
 	if fr.buf == nil {
-		size := readAhead
-		if fr.last > readAhead {
-			size = shortAhead
-		}
 		fr.pos, fr.end = 0, 0
 		if fr.pooled != nil {
 			var err error
-			fr.buf, fr.end, err = fr.pooled.ReadPooled(fr.pool, size)
+			fr.buf, fr.end, err = fr.pooled.ReadPooled(fr)
 			return err
 		}
-		fr.buf = fr.pool.Get(size)
+		fr.buf = fr.Take()
 	} else if fr.pos > 0 {
 		fr.end = copy(fr.buf, fr.buf[fr.pos:fr.end])
 		fr.pos = 0
@@ -244,7 +235,7 @@ func (fr *FrameReader) borrow(f *Frame, size int) error {
 // fill reads size bytes. They are more than what was read ahead. Beyond the trusted size the buffer grows eightfold
 // at a time.
 func (fr *FrameReader) fill(f *Frame, size int) error {
-	next := min(size, fr.trusted)
+	next := min(size, max(fr.trusted, fr.end-fr.pos))
 	if err := f.acquire(next); err != nil {
 		return err
 	}
@@ -252,7 +243,7 @@ func (fr *FrameReader) fill(f *Frame, size int) error {
 	have := copy(f.Bytes, fr.buf[fr.pos:fr.end])
 	fr.pos = fr.end
 	if fr.buf != nil {
-		fr.pool.Put(fr.buf)
+		fr.Return(fr.buf)
 		fr.buf = nil
 	}
 	fr.pos, fr.end = 0, 0

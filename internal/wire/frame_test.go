@@ -164,12 +164,13 @@ type pooledReader struct {
 	asked []int
 }
 
-func (r *pooledReader) ReadPooled(pool *Pool, size int) ([]byte, int, error) {
-	r.asked = append(r.asked, size)
+func (r *pooledReader) ReadPooled(pool Buffers) ([]byte, int, error) {
+	b := pool.Take()
+	r.asked = append(r.asked, len(b))
 	if r.Len() == 0 {
+		pool.Return(b)
 		return nil, 0, io.EOF
 	}
-	b := pool.Get(size)
 	n, err := r.Read(b)
 	return b, n, err
 }

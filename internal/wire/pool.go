@@ -3,6 +3,7 @@ package wire
 import (
 	"math/bits"
 	"sync"
+	"sync/atomic"
 )
 
 // Buffers are pooled in classes, four for each doubling of the size, so that at most a fifth of a buffer is unused.
@@ -19,7 +20,8 @@ const (
 // Pool provides byte slices for reuse. The zero value is ready to use. It is safe for concurrent use.
 type Pool struct {
 	classes [classes]sync.Pool
-	boxes   sync.Pool // empty *[]byte, so that Put allocates nothing
+	boxes   sync.Pool    // empty *[]byte, so that Put allocates nothing
+	far     atomic.Int64 // bytes of far buffers in use, see read_ahead.go
 }
 
 // Get returns a slice of length n with undefined content.

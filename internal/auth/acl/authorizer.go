@@ -39,6 +39,9 @@ func (a *Authorizer) Publish(delta *metadata.Delta, image *metadata.Image) {
 	a.index.Store(index.With(delta.ACLs()))
 }
 
+// Index returns the current ACLs. Every decision stays the same for as long as it returns the same.
+func (a *Authorizer) Index() *Index { return a.index.Load() }
+
 // Reason says why something is allowed or denied.
 type Reason struct {
 	Allowed bool

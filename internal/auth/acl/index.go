@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
+	"gregor/internal/sorting"
 
 	iradix "github.com/hashicorp/go-immutable-radix/v2"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,7 +99,7 @@ func (x *Index) With(changes iter.Seq2[*metadata.AccessControlEntryRecord, *meta
 			*tree, _, _ = (*tree).Delete([]byte(key.name))
 			continue
 		}
-		slices.SortFunc(now, func(a, b rule) int {
+		sorting.Sort(now, func(a, b rule) int {
 			return cmp.Or(strings.Compare(a.acl.Principal, b.acl.Principal), bytes.Compare(a.acl.ID[:], b.acl.ID[:]))
 		})
 		*tree, _, _ = (*tree).Insert([]byte(key.name), now)

@@ -3,6 +3,7 @@ package tls
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -43,7 +44,7 @@ type Conn struct {
 
 // Accept makes a connection a secure one. The handshake happens in Authenticate, or with the first read or write.
 func (s *Server) Accept(conn net.Conn) *Conn {
-	out := &gatherer{Conn: conn}
+	out := &gatherer{Conn: conn, in: conn}
 	return &Conn{tls.Server(out, s.outer), out, s}
 }
 
@@ -62,9 +63,10 @@ func (c *Conn) Authenticate(ctx context.Context) (principal string, err error) {
 
 // Write encrypts b, and hands all of it to the system at once.
 func (c *Conn) Write(b []byte) (int, error) {
-	c.out.hold()
+	pool := c.server.buffers.of(len(b))
+	c.out.hold(pool)
 	n, err := c.Conn.Write(b)
-	if ferr := c.out.flush(); err == nil {
+	if ferr := c.out.flush(pool); err == nil {
 		err = ferr
 	}
 	if err != nil {
@@ -76,6 +78,9 @@ func (c *Conn) Write(b []byte) (int, error) {
 // NetConn is the TCP connection below.
 func (c *Conn) NetConn() net.Conn { return c.out.Conn }
 
+// ReadFromSocket replaces the reader of NetConn. Only the goroutine that reads may call it.
+func (c *Conn) ReadFromSocket(r io.Reader) { c.out.in = r }
+
 // Close ends the connection at once. It sends no close_notify, which would wait for a peer that does not read: Kafka's frames have a
 // length, so nobody takes half of one for a whole.
 func (c *Conn) Close() error { return c.out.Conn.Close() }
@@ -83,19 +88,31 @@ func (c *Conn) Close() error { return c.out.Conn.Close() }
 // gatherer collects the records that one Write makes: package tls writes each by itself, 16 KB at a time.
 type gatherer struct {
 	net.Conn
+	in io.Reader
 
 	// mu keeps the order when the reader has to write too, for example when the peer changes the key.
 	mu   sync.Mutex
 	held *[]byte // nil: write at once
 }
 
-// buffers hold what is encrypted and not sent.
-var buffers = sync.Pool{New: func() any { b := make([]byte, 0, 80<<10); return &b }}
+// buffers hold what is encrypted and not sent. Those that have grown for a large write are kept apart, so that they stay few.
+type buffers struct{ small, large sync.Pool }
 
-func (g *gatherer) hold() {
+func (b *buffers) of(bytes int) *sync.Pool {
+	if bytes > 64<<10 {
+		return &b.large
+	}
+	return &b.small
+}
+
+func (g *gatherer) Read(b []byte) (int, error) { return g.in.Read(b) }
+
+func (g *gatherer) hold(pool *sync.Pool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.held = buffers.Get().(*[]byte)
+	if g.held, _ = pool.Get().(*[]byte); g.held == nil {
+		g.held = new([]byte)
+	}
 }
 
 func (g *gatherer) Write(b []byte) (int, error) {
@@ -108,13 +125,13 @@ func (g *gatherer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (g *gatherer) flush() error {
+func (g *gatherer) flush(pool *sync.Pool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	held := g.held
 	g.held = nil
 	_, err := g.Conn.Write(*held)
 	*held = (*held)[:0]
-	buffers.Put(held)
+	pool.Put(held)
 	return err
 }

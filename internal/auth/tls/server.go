@@ -18,6 +18,7 @@ const checkEvery = time.Second
 
 // Server is the TLS side of a listener. New connections use the settings and stores as they are now.
 type Server struct {
+	buffers  buffers
 	settings Settings
 	outer    *tls.Config
 	current  atomic.Pointer[serverConfig]

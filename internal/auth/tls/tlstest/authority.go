@@ -2,18 +2,13 @@
 package tlstest
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"gregor/internal/auth/tls/issue"
 )
 
 // Authority signs certificates. Its files are removed when the test ends.
@@ -21,62 +16,36 @@ type Authority struct {
 	File string // its certificate, as a trust store of type PEM
 
 	t    testing.TB
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	pair *issue.Pair
 }
 
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
-	a := &Authority{t: t}
-	a.cert, a.key = &x509.Certificate{Subject: pkix.Name{CommonName: "Test CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, newKey(t)
-	a.cert = a.sign(a.cert, a.key, time.Now().Add(time.Hour))
-	a.File = a.write("ca.pem", a.cert, nil)
+	pair, err := issue.Authority("Test CA", time.Now().Add(-48*time.Hour), time.Now().Add(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &Authority{t: t, pair: pair}
+	a.File = a.write("ca.pem", pair.CertPEM())
 	return a
 }
 
 // Issue writes a certificate for localhost, with its key, and returns the path of the file, a key store of type PEM.
 func (a *Authority) Issue(commonName string, until time.Time) string {
 	a.t.Helper()
-	key := newKey(a.t)
-	c := a.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: commonName, Organization: []string{"Example"}}, DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}, key, until)
-	return a.write(commonName+".pem", c, key)
-}
-
-func newKey(t testing.TB) *ecdsa.PrivateKey {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
-func (a *Authority) sign(c *x509.Certificate, key *ecdsa.PrivateKey, until time.Time) *x509.Certificate {
-	a.t.Helper()
-	c.SerialNumber, c.NotBefore, c.NotAfter = big.NewInt(time.Now().UnixNano()), time.Now().Add(-48*time.Hour), until
-	der, err := x509.CreateCertificate(rand.Reader, c, a.cert, key.Public(), a.key)
-	if err == nil {
-		c, err = x509.ParseCertificate(der)
-	}
+	pair, err := issue.Host(a.pair, pkix.Name{CommonName: commonName, Organization: []string{"Example"}}, []string{"localhost", "127.0.0.1"}, a.pair.Cert.NotBefore, until)
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	return c
+	key, err := pair.KeyPEM()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return a.write(commonName+".pem", append(pair.CertPEM(), key...))
 }
 
-func (a *Authority) write(name string, c *x509.Certificate, key *ecdsa.PrivateKey) string {
+func (a *Authority) write(name string, text []byte) string {
 	a.t.Helper()
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})
-	if key != nil {
-		der, err := x509.MarshalPKCS8PrivateKey(key)
-		if err != nil {
-			a.t.Fatal(err)
-		}
-		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...)
-	}
 	path := filepath.Join(a.t.TempDir(), name)
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		a.t.Fatal(err)
