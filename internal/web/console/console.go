@@ -27,7 +27,6 @@ type Console struct {
 	o        Options
 	mux      *http.ServeMux
 	origins  http.CrossOriginProtection
-	html     *view.Renderer
 	routes   []pages.Route
 	sessions sessions
 	open     *session // the one session of a console without login
@@ -43,7 +42,7 @@ type Console struct {
 // New returns a console. It makes no connection before the first request.
 func New(o Options) (*Console, error) {
 	c := &Console{
-		o: o, mux: http.NewServeMux(), html: view.NewRenderer(), routes: pages.Routes(),
+		o: o, mux: http.NewServeMux(), routes: pages.Routes(),
 		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
 		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
 	}

@@ -85,5 +85,5 @@ func (c *Console) within(r *http.Request, route pages.Route, f func(context.Cont
 func (c *Console) write(w http.ResponseWriter, status int, page *view.Page) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(c.html.Page(page))
+	_, _ = w.Write([]byte(page.HTML()))
 }

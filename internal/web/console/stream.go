@@ -38,7 +38,7 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, route pages.Rou
 				if s.Live == "" {
 					continue
 				}
-				if html := c.html.Section(s); html != sent[s.Live] {
+				if html := s.HTML(); html != sent[s.Live] {
 					sent[s.Live], u.Sections[s.Live] = html, html
 				}
 			}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/sorting"
 )
 
 const (
@@ -39,7 +41,7 @@ func (c *Client) Progress(ctx context.Context, s *State, g Listing) (Progress, e
 		read = sharePositions
 	}
 	positions, err := read(ctx, c.At(g.Coordinator), s, g.Name)
-	slices.SortFunc(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
+	sorting.Sort(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
 	progress := Progress{Positions: positions, Lag: -1}
 	for _, p := range positions {
 		if p.Lag >= 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -38,7 +39,7 @@ func scramUsers(ctx context.Context, r *Request) ([]scramUser, error) {
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(resp.Results, func(a, b scramUser) int { return cmp.Compare(a.User, b.User) })
+	sorting.Sort(resp.Results, func(a, b scramUser) int { return cmp.Compare(a.User, b.User) })
 	return resp.Results, cluster.Refusal(resp.ErrorCode, resp.ErrorMessage)
 }
 

@@ -1,7 +1,9 @@
 // Package view turns the console's pages into HTML.
 //
-// A page is data: sections with facts, tables and forms. All of it is plain text, and one template escapes it, so no caller can
+// A page is data: sections with facts, tables and forms. All of it is plain text, and gomponents escapes it, so no caller can
 // make markup. Texts are cut and tables are paged here, which bounds the size of a page.
+//
+// Package html/template is not used: it would add 5 MB to the binary (decision 22).
 //
 // Where things are:
 //
@@ -9,7 +11,7 @@
 //	table.go      cells, tables and paging
 //	picture.go    the picture of the cluster
 //	text.go       foreign bytes, numbers and times as text
-//	render.go     the templates and the static files
-//	*.html        the templates
+//	html_*.go     the HTML of all these
+//	static.go     serves static/
 //	static/       style, icon, and the script for live sections
 package view

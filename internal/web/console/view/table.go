@@ -108,7 +108,7 @@ func Paged[T any](query url.Values, name, columns string, items []T, row func(T)
 	for size := 0; next < len(items) && next-first < PageRows && size < tableBytes; next++ {
 		r := row(items[next])
 		for _, c := range r {
-			size += len(html.EscapeString(c.Text)) + len(c.URL) + len(c.Points) + 4*strings.Count(c.Text+c.URL, "+")
+			size += len(html.EscapeString(c.Text)) + len(c.URL) + len(c.Points)
 		}
 		t.Rows = append(t.Rows, r)
 	}

@@ -10,12 +10,11 @@ func FuzzForeignBytes(f *testing.F) {
 	for _, seed := range []string{`"><script>`, "\xff\x00", "a\u202eb", strings.Repeat("[", 400) + strings.Repeat("]", 400), strings.Repeat(`"`, 50000)} {
 		f.Add([]byte(seed))
 	}
-	html := NewRenderer()
 	render := func(b []byte) (page string, marks int) {
 		_, dump := Dump(b)
-		page = string(html.Page(&Page{Title: string(b), Sections: []Section{
+		page = (&Page{Title: string(b), Sections: []Section{
 			{Code: "." + dump, Facts: []Fact{{"data", Data(b, 300)}, {"text", Text(string(b))}}}, Act("a", "A", "").Confirmed(string(b)),
-		}}))
+		}}).HTML()
 		return page, strings.Count(page, "<") + strings.Count(page, `"`)
 	}
 	_, want := render([]byte("plain"))

@@ -57,7 +57,7 @@ function follow(pause, status) {
       if (update.login) return location.assign("/login");
       for (const [id, html] of Object.entries(update.sections ?? {})) {
         const section = document.getElementById(id), parsed = document.createElement("template");
-        parsed.innerHTML = html; // escaped by the template that made the page
+        parsed.innerHTML = html; // escaped by the server, like the page
         if (section) patch(section, parsed.content);
       }
       if (update.problem) say("Not up to date: " + update.problem, "warn");

@@ -1,0 +1,35 @@
+package view
+
+import (
+	"cmp"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+)
+
+func (f *Form) node() g.Node {
+	acts, confirms := f.Action != "", f.Confirm != ""
+	return h.Form(g.If(acts, h.Method("post")), h.ID(cmp.Or(f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
+		g.If(acts, Hidden("action", f.Action).node()),
+		g.Map(f.Fields, Field.node),
+		g.If(confirms, h.Label(
+			h.Span(g.Text("Type "), h.Kbd(g.Text(f.Confirm)), g.Text(" to confirm")),
+			h.Input(h.Name("confirm"), h.Required(), h.AutoComplete("off")),
+		)),
+		h.Button(g.If(confirms, h.Class("danger")), g.If(!confirms && !acts, h.Class("quiet")), g.Text(f.Button)),
+	)
+}
+
+func (f Field) node() g.Node {
+	switch {
+	case len(f.Choices) > 0:
+		return h.Label(g.Text(f.Label), h.Select(h.Name(f.Name), g.Map(f.Choices, func(choice string) g.Node {
+			return h.Option(g.If(choice == f.Value, h.Selected()), g.Text(choice))
+		})))
+	case f.Type == "hidden":
+		return h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value))
+	case f.Type == "area":
+		return h.Label(h.Class("wide"), g.Text(f.Label), h.Textarea(h.Name(f.Name), h.Rows("2"), h.Placeholder(f.Hint), g.Text(f.Value)))
+	}
+	return h.Label(g.Text(f.Label), h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value), h.Placeholder(f.Hint)))
+}

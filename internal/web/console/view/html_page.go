@@ -1,0 +1,82 @@
+package view
+
+import (
+	"strings"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+)
+
+// HTML is the whole document.
+func (p *Page) HTML() string {
+	return g.Group{h.Doctype(h.HTML(h.Lang("en"),
+		h.Head(
+			h.Meta(h.Charset("utf-8")),
+			h.Meta(h.Name("viewport"), h.Content("width=device-width, initial-scale=1")),
+			h.TitleEl(line(p.Title, 80), g.Text(" · gregor")),
+			h.Link(h.Rel("icon"), href("/static/icon.svg")),
+			h.Link(h.Rel("stylesheet"), href("/static/console.css")),
+			h.Script(h.Defer(), h.Src("/static/console.js")),
+		),
+		h.Body(h.A(h.Class("skip"), h.Href("#main"), g.Text("Skip to content")), p.header(), p.main()),
+	))}.String()
+}
+
+func (p *Page) header() g.Node {
+	return h.Header(
+		h.A(h.Class("brand"), href("/"), h.Img(h.Src("/static/icon.svg"), h.Alt(""), h.Width("24"), h.Height("24")), g.Text("gregor")),
+		g.If(len(p.Menu) > 0, h.Nav(h.Aria("label", "Main"), g.Map(p.Menu, Link.node))),
+		g.If(p.User != "", h.Form(h.Method("post"), h.Action("/logout"), h.ID("logout"),
+			h.Button(h.Class("quiet"), g.Text("Log out "), line(p.User, 40)),
+		)),
+	)
+}
+
+func (p *Page) main() g.Node {
+	return h.Main(h.ID("main"), h.TabIndex("-1"), g.If(len(p.Menu) == 0, h.Class("narrow")),
+		h.Div(h.Class("title"),
+			h.H1(line(p.Title, 300)),
+			g.If(p.Live(), g.Group{
+				h.Span(h.ID("status"), h.Role("status")),
+				h.Button(h.ID("pause"), h.Class("quiet"), g.Attr("hidden"), g.Text("Pause")),
+			}),
+		),
+		g.If(len(p.Tabs) > 0, h.Nav(h.Class("tabs"), h.Aria("label", "Pages"), g.Map(p.Tabs, Link.node))),
+		g.If(p.Done != "", h.P(h.Class("message good"), h.Role("status"), g.Text(p.Done))),
+		g.If(p.Problem != "", h.P(h.Class("message problem bad"), h.Role("alert"), line(p.Problem, 1000))),
+		g.Map(p.Sections, func(s Section) g.Node { return h.Section(g.If(s.Live != "", h.ID(s.Live)), s.content()) }),
+	)
+}
+
+// HTML is what is inside the element of the section.
+func (s Section) HTML() string { return s.content().String() }
+
+func (s Section) content() g.Group {
+	return g.Group{
+		g.If(s.Title != "", h.H2(line(s.Title, 300))),
+		g.If(s.Note != "", h.P(h.Class("muted"), line(s.Note, 1000))),
+		g.If(s.Problem != "", h.P(h.Class("message problem warn"), line(s.Problem, 1000))),
+		g.If(len(s.Facts) > 0, h.Dl(g.Map(s.Facts, Fact.node))),
+		g.Iff(s.Picture != nil, s.Picture.node),
+		g.Iff(s.Table != nil, s.Table.node),
+		g.If(s.Code != "", h.Pre(g.Text(s.Code))),
+		g.Iff(s.Form != nil, s.Form.node),
+		g.If(len(s.Links) > 0, h.P(h.Class("links"), g.Map(s.Links, Link.node))),
+	}
+}
+
+func (f Fact) node() g.Node { return h.Div(h.Dt(g.Text(f.Name)), h.Dd(f.Value.node())) }
+
+func (l Link) node() g.Node {
+	return h.A(href(l.URL), g.If(l.Current, h.Aria("current", "page")), g.Text(l.Text))
+}
+
+// href is the target of a link. An address must start with a path or a query, because a scheme such as javascript: can run code.
+func href(address string) g.Node {
+	return g.If(strings.HasPrefix(address, "/") || strings.HasPrefix(address, "?"), h.Href(address))
+}
+
+func line(s string, maxBytes int) g.Node { return g.Text(Line(s, maxBytes)) }
+
+// empty stands in place of a list without items.
+func empty(text string) g.Node { return h.P(h.Class("empty"), g.Text(text)) }

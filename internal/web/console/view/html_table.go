@@ -1,0 +1,50 @@
+package view
+
+import (
+	"cmp"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+)
+
+func (t *Table) node() g.Node {
+	return g.Group{
+		t.rows(),
+		g.If(t.Range != "", h.P(h.Class("links"),
+			h.Span(h.Class("muted"), g.Text(t.Range)),
+			g.If(t.Previous != "", h.A(href(t.Previous), g.Text("Previous"))),
+			g.If(t.Next != "", h.A(href(t.Next), g.Text("Next"))),
+		)),
+	}
+}
+
+func (t *Table) rows() g.Node {
+	if len(t.Rows) == 0 {
+		return empty("No " + t.Name + ".")
+	}
+	return h.Div(h.Class("scroll"), h.TabIndex("0"), h.Role("region"), h.Aria("label", t.Name), h.Table(
+		h.THead(h.Tr(g.Map(t.Columns, func(name string) g.Node { return h.Th(h.Scope("col"), g.Text(name)) }))),
+		h.TBody(g.Map(t.Rows, Row.node)),
+	))
+}
+
+func (r Row) node() g.Node { return h.Tr(g.Map(r, func(c Cell) g.Node { return h.Td(c.node()) })) }
+
+func (c Cell) node() g.Node {
+	var drawn g.Group
+	if c.Percent != "" {
+		drawn = append(drawn, h.Progress(h.Max("100"), h.Value(c.Percent), h.Aria("hidden", "true")))
+	}
+	if c.Points != "" {
+		drawn = append(drawn, h.SVG(h.Class("trend"), g.Attr("viewBox", "0 0 90 22"), h.Aria("hidden", "true"),
+			g.El("polyline", g.Attr("points", c.Points)),
+		))
+	}
+	switch {
+	case c.URL != "":
+		return append(drawn, h.A(href(c.URL), g.Text(cmp.Or(c.Text, "(no name)"))))
+	case c.Look != "":
+		return append(drawn, h.Span(h.Class(c.Look), g.Text(c.Text)))
+	}
+	return append(drawn, g.Text(c.Text))
+}
