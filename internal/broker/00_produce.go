@@ -26,11 +26,14 @@ import (
 // batches are written.
 func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p := r.Body.(*produceState)
-	p.resp.ThrottleMillis = b.countProduced(r)
+	p.resp.ThrottleMillis = p.countProduced()
 	p.timeout = time.Duration(max(p.TimeoutMillis, 0)) * time.Millisecond
 	p.uncommitted.Store(1) // one for this function, so that the request is not answered before all partitions are handled
 	p.unwritten.Store(1)
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
+	if p.postponing = r.MayPostpone() && p.TransactionID == nil; !p.postponing {
+		r.Conn.RunPostponed() // earlier batches come first
+	}
 	inTransaction := p.mayUseTransaction()
 	for i := range p.Topics {
 		t, out := &p.Topics[i], &p.resp.Topics[i]
@@ -81,8 +84,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
+	w := produced{p, part, batch, t, in, out}
 	switch {
 	case err != nil:
+		p.request.Conn.RunPostponed() // sequenceGaps needs the results in order
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():
 		p.unwritten.Add(1)
@@ -93,24 +98,31 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 				if err != nil {
 					p.fail(t, in, out, notVerified(err, p.Version))
 				} else {
-					p.write(part, batch, guard, t, in, out)
+					w.write(guard)
 				}
 				p.partitionWritten()
 			},
 		})
+	case p.postponing:
+		p.postpone(w)
 	default:
-		p.write(part, batch, 0, t, in, out)
+		w.write(0)
 	}
 }
 
-// write appends a batch, and waits for its commit if acks requires that.
-func (p *produceState) write(part *replica.Partition, batch record.Batch, guard log.Guard, t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
-	gaps, key := p.gaps(), p.key(t, in)
-	if err := gaps.check(key, batch); err != nil {
-		p.fail(t, in, out, err)
+// write appends the batch.
+func (w produced) write(guard log.Guard) {
+	p := w.request
+	if err := p.gaps().check(p.key(w.topic, w.in), w.batch); err != nil {
+		p.fail(w.topic, w.in, w.out, err)
 		return
 	}
-	info, err := part.AppendGuarded(batch, p.Acks, replica.NoEpoch, log.Client, guard)
+	w.written(w.part.AppendGuarded(w.batch, p.Acks, replica.NoEpoch, log.Client, guard))
+}
+
+// written puts the result of the append into the response, and waits for the commit if acks requires that.
+func (w produced) written(info replica.Appended, err error) {
+	p, part, batch, t, in, out := w.request, w.part, w.batch, w.topic, w.in, w.out
 	if err != nil {
 		p.fail(t, in, out, err)
 		if hasLogStartOffset(out.ErrorCode) {
@@ -118,7 +130,7 @@ func (p *produceState) write(part *replica.Partition, batch record.Batch, guard 
 		}
 		return
 	}
-	gaps.noteWritten(key, batch)
+	p.gaps().noteWritten(p.key(t, in), batch)
 	countWritten(part.Traffic(), batch, info.Duplicate)
 	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = info.FirstOffset, info.LogAppendTimeMs, info.LogStartOffset
 	switch {

@@ -22,7 +22,7 @@ var metadataLogID = [16]byte{15: 1}
 const maxMetadataFetch = 8 << 20
 
 // Fetch on controller listeners: versions 4-18 (KIP-595, KIP-630 snapshots, KIP-853 directory ids). Observers read the
-// committed part of the metadata log from the active controller. Voters get the log through Raft.
+// committed part of the metadata log from the active controller. gregor's voters get the log through Raft.
 func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Request) {
 	req := r.Park().(*kmsg.FetchRequest)
 	r.FreeWork() // it is from another node
@@ -32,12 +32,19 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 		r.Reply(resp)
 		return
 	}
+	if l.quorum.RunsApache(metadataReader(req)) {
+		l.answerApacheVoter(ctx, r, req)
+		return
+	}
 	resp, wait := l.readMetadata(req)
 	if !wait || req.MaxWaitMillis <= 0 {
 		r.Reply(resp)
 		return
 	}
-	above := req.Topics[0].Partitions[0].FetchOffset
+	above := resp.Topics[0].Partitions[0].HighWatermark // Apache Kafka's brokers may have records beyond it
+	if above < 0 {
+		above = l.quorum.Status().Committed
+	}
 	started := l.server.Start(func() {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 		defer cancel()
@@ -49,6 +56,14 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 	if !started {
 		r.Reply(resp)
 	}
+}
+
+// metadataReader returns the node that fetches; -1 for a client.
+func metadataReader(req *kmsg.FetchRequest) int32 {
+	if req.Version >= 15 {
+		return req.ReplicaState.ID
+	}
+	return req.ReplicaID
 }
 
 func (l *ControllerListener) checkMetadataFetch(req *kmsg.FetchRequest) int16 {
@@ -83,7 +98,10 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest) (resp *kmsg.Fe
 		}
 		return resp, false
 	}
-	s := l.quorum.Status()
+	s, replica := l.quorum.Status(), metadataReader(req)
+	if s.Leader == replica && replica != l.nodeID { // a broker that has this node's id by mistake must get to its registration
+		s.Leader = -1 // it has restarted, and Apache Kafka stops if it is told that it leads
+	}
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
 	if p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch); p.ErrorCode != 0 {
 		for _, v := range l.quorum.Voters() {
@@ -96,16 +114,16 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest) (resp *kmsg.Fe
 		return resp, false
 	}
 	from := journal.FetchPosition{Offset: requested.FetchOffset, LastEpoch: requested.LastFetchedEpoch}
-	read, err := l.quorum.ReadLog(from, int(min(max(requested.PartitionMaxBytes, 1), max(req.MaxBytes, 1), maxMetadataFetch)))
+	limit := min(max(req.MaxBytes, 1), maxMetadataFetch)
+	if requested.PartitionMaxBytes > 0 { // Apache Kafka does not set it
+		limit = min(limit, requested.PartitionMaxBytes)
+	}
+	read, err := l.quorum.ReadLog(from, int(limit))
 	if err != nil {
 		if p.ErrorCode = metadataReadError(err); p.ErrorCode == kerr.UnknownServerError.Code {
 			l.log.Error("cannot read the metadata log for an observer", "offset", from.Offset, "error", err.Error())
 		}
 		return resp, false
-	}
-	replica := req.ReplicaID
-	if req.Version >= 15 {
-		replica = req.ReplicaState.ID
 	}
 	if replica >= 0 && read.Diverging == nil {
 		l.quorum.ObserverFetched(replica, requested.ReplicaDirectoryID, requested.FetchOffset, l.now().UnixMilli())
@@ -120,7 +138,7 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest) (resp *kmsg.Fe
 		if read.Records != nil {
 			p.RecordBatches = read.Records
 		}
-		return resp, len(read.Records) == 0
+		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark // KIP-1166
 	}
 	return resp, false
 }

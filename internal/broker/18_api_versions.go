@@ -30,6 +30,7 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 		r.Conn.SetSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 		if req.ClientSoftwareName == peer.SoftwareName {
 			peer.NoticeLoss(r.Conn.NetConn())
+			resp.UnknownTags.Set(peer.GregorTag, nil)
 		}
 	}
 	resp.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(n.table.Public()))

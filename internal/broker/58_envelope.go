@@ -26,7 +26,7 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	}
 	answer := func(inner kmsg.Response) {
 		inner.SetVersion(h.Version)
-		forward.SetOffset(resp, p.image().Offset())
+		wire.SetMetadataOffset(&resp.UnknownTags, p.image().Offset()) // the broker waits for it before it answers its client
 		resp.ResponseData = inner.AppendTo(wire.AppendResponseHeader(nil, h.CorrelationID, inner))
 		r.Reply(resp)
 	}

@@ -42,8 +42,8 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 		return p
 	}
 	s := l.quorum.Status()
+	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch // Apache Kafka ignores an answer without its epoch
 	if p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch); p.ErrorCode != 0 {
-		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
 		for _, v := range l.quorum.Voters() {
 			if v.ID == s.Leader && len(v.Endpoints) > 0 {
 				n := kmsg.NewFetchSnapshotResponseNodeEndpoint()

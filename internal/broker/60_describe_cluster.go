@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/server"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,9 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 			m.NodeID, m.Host, m.Port, m.Rack, m.IsFenced = broker.ID, e.Host, int32(e.Port), broker.Rack, broker.Fenced
 			resp.Brokers = append(resp.Brokers, m)
 		}
+	}
+	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool waits for its change
+		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).clusterOperations()

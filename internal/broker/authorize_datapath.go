@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"gregor/internal/auth/acl"
 	"gregor/internal/record"
 	"gregor/internal/wire"
 
@@ -29,13 +30,32 @@ func (p *produceState) mayUseTransaction() *kerr.Error {
 	return nil
 }
 
+// permission is the last topic that a connection was allowed to write to. It holds until the ACLs change.
+type permission struct {
+	acls      *acl.Index
+	principal string
+	id        [16]byte // as in the request, which has either this or the name
+	topic     []byte
+}
+
 // mayWrite reports whether the client may write to a topic. It is true for an id that does not exist, which is answered as such.
 func (p *produceState) mayWrite(t *kmsg.ProduceRequestTopic) bool {
 	if p.b.authorizer == nil {
 		return true
 	}
+	last, acls, principal := &p.conn().writable, p.b.authorizer.Index(), p.request.Conn.Principal()
+	if last.acls == acls && last.principal == principal && last.id == t.TopicID && string(last.topic) == t.Topic {
+		return true
+	}
 	name := p.b.topicName(p.Version >= 13, t.Topic, t.TopicID)
-	return p.Version >= 13 && name == "" || p.b.caller(&p.request).may(toWrite, topics, name)
+	if p.Version >= 13 && name == "" {
+		return true
+	}
+	if !p.b.caller(&p.request).may(toWrite, topics, name) {
+		return false
+	}
+	*last = permission{acls, principal, t.TopicID, append(last.topic[:0], t.Topic...)}
+	return true
 }
 
 // mayRead reports whether a client may read a topic. It is true for an id that does not exist, which is answered as such.

@@ -76,7 +76,7 @@ func TestLongErrorMessages(t *testing.T) {
 func TestManyNames(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
-	began := time.Now()
+	before, _ := cpuTime() // the clock would also count other processes
 	meta := kmsg.NewPtrMetadataRequest()
 	meta.Version = 9
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -94,7 +94,7 @@ func TestManyNames(t *testing.T) {
 	if got := do[*kmsg.IncrementalAlterConfigsResponse](c, alter).Resources[0]; got.ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("configurations: error %d", got.ErrorCode)
 	}
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("it took %s", took)
+	if after, _ := cpuTime(); after-before > 20*time.Second {
+		t.Errorf("it took %s of processor time", after-before)
 	}
 }

@@ -65,6 +65,7 @@ type Broker struct {
 	producerIDs producerIDs
 	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
+	togethers   sync.Pool         // of *together
 	control     *zooKeeperControl // nil unless the metadata is in ZooKeeper
 
 	fetchMaxBytes atomic.Int32 // fetch.max.bytes, cached because every Fetch reads it
@@ -98,7 +99,7 @@ func New(o Options) *Broker {
 	b.server = server.New(server.Options{
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
 		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs
-		NewState:       func() any { return new(sequenceGaps) },
+		NewState:       func() any { return new(connState) },
 		Login:          (&logins{n: &b.node}).of,
 		Authorize:      b.authorizes(),
 		Quota:          workQuota{b.quotas.worked, b.now},

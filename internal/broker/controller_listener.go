@@ -37,8 +37,9 @@ type ControllerOptions struct {
 	Now        func() time.Time
 }
 
-// Quorum is the metadata log for nodes that do not vote.
+// Quorum is the metadata log for other nodes.
 type Quorum interface {
+	ApacheVoters
 	journal.Quorum
 	Status() journal.Status
 }

@@ -267,6 +267,12 @@ func (q *testQuorum) ObserverFetched(id int32, _ journal.DirectoryID, offset, _ 
 	q.fetched = append(q.fetched, id, int32(offset))
 }
 
+func (q *testQuorum) RunsApache(int32) bool { return false }
+
+func (q *testQuorum) AnswerApache(_ context.Context, req kmsg.Request) kmsg.Response {
+	return req.ResponseKind()
+}
+
 func (q *testQuorum) ChangeVoters(context.Context, journal.VoterChange) error { return nil }
 
 func TestControllerListenerServes(t *testing.T) {

@@ -10,6 +10,7 @@
 //
 // The data path begins in 00_produce.go and 01_fetch.go:
 //
+//	produce_together.go                          one write for small requests that arrive at once
 //	produce_state.go, sequence_gaps.go           a Produce request, and the batches after a refused one
 //	fetch_wait.go, fetch_session.go              a client's Fetch
 //	follower_session.go                          a follower's Fetch

@@ -136,6 +136,9 @@ func (l *ControllerListener) apis() []api {
 	all = append(all, l.controlPlane.apis()...)
 	return append(all, []api{
 		{server.API{Key: kmsg.Fetch, Min: 4, Max: 18, Serve: l.fetchMetadata, Parks: true}, onCluster(toAct)},
+		{server.API{Key: kmsg.Vote, Min: 0, Max: 2, Serve: l.serveApacheVoter, Parks: true}, onCluster(toAct)},
+		{server.API{Key: kmsg.BeginQuorumEpoch, Min: 0, Max: 1, Serve: l.serveApacheVoter, Parks: true}, onCluster(toAct)},
+		{server.API{Key: kmsg.EndQuorumEpoch, Min: 0, Max: 1, Serve: l.serveApacheVoter, Parks: true}, onCluster(toAct)},
 		{server.API{Key: kmsg.FetchSnapshot, Min: 0, Max: 1, Serve: l.fetchSnapshot}, onCluster(toAct)},
 		{server.API{Key: kmsg.DescribeCluster, Min: 0, Max: 2, Serve: l.describeControllers}, everybody},
 		{server.API{Key: kmsg.ControllerRegistration, Min: 0, Max: 0, Serve: l.forward}, onCluster(toAct)}, // KIP-919

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/quota"
 	"gregor/internal/replica"
 	"gregor/internal/server"
 	"gregor/internal/wire"
@@ -23,9 +24,12 @@ type produceState struct {
 	b       *Broker
 
 	timeout     time.Duration
-	unwritten   atomic.Int32      // partitions whose transaction is being verified, plus one until the handler has gone through all partitions
+	unwritten   atomic.Int32      // partitions that are postponed or being verified, plus one until the handler has gone through all partitions
 	openings    []replica.Opening // batches whose transaction must be verified
 	uncommitted atomic.Int32      // partitions that are not committed, plus one until all are written
+	counted     time.Time         // when the quota saw it
+	room        float64           // bytes that the quota allows after this request
+	postponing  bool              // its batches are written together with those of the next requests
 	shared      bool              // a callback may still use it after the response, so it must not be reused
 
 	mu    sync.Mutex // guards waits, timer, and resp.Brokers until all is written
@@ -75,3 +79,13 @@ func (p *produceState) Decode(body []byte, frame *wire.Frame) (err error) {
 	frame.Charge(p.memory)
 	return err
 }
+
+// connState is what the broker keeps for a connection.
+type connState struct {
+	gaps     sequenceGaps
+	produced quota.Account
+	writable permission
+	together *together // nil: no batch waits
+}
+
+func (p *produceState) conn() *connState { return p.request.Conn.State.(*connState) }

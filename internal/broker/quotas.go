@@ -57,11 +57,36 @@ func quotaClient(r *server.Request) quota.Client {
 
 // countProduced counts a Produce request, and mutes a client that sends too much. It returns the throttle time for the response. Without a
 // response, the client is only muted.
-func (b *Broker) countProduced(r *server.Request) (throttleMs int32) {
-	if !b.quotas.produced.IsOn() {
+func (p *produceState) countProduced() (throttleMs int32) {
+	if p.room = 0; !p.b.quotas.produced.IsOn() {
 		return 0
 	}
-	wait := b.quotas.produced.Count(quotaClient(r), float64(r.Size()), b.now())
+	size := float64(p.request.Size())
+	if t := p.conn().together; t != nil {
+		// The first of the requests that arrived at once knows how much may follow. It counts that in together.Run.
+		if first := t.waiting[0].request; first.request.ClientID == p.request.ClientID && t.uncounted+size <= first.room {
+			t.uncounted += size
+			return 0
+		}
+		t.count()
+	}
+	p.counted = p.b.now()
+	return p.count(size)
+}
+
+// count counts the bytes that countProduced has left to the first request.
+func (t *together) count() {
+	first := t.waiting[0].request
+	if t.uncounted > 0 {
+		first.count(t.uncounted)
+	}
+	t.uncounted, first.room = 0, 0
+}
+
+func (p *produceState) count(bytes float64) (throttleMs int32) {
+	r := &p.request
+	var wait time.Duration
+	wait, p.room = p.b.quotas.produced.CountWithRoom(&p.conn().produced, quotaClient(r), bytes, p.counted)
 	if wait > 0 {
 		r.Conn.Mute(wait)
 	}
@@ -129,7 +154,7 @@ func (q workQuota) Count(r *server.Request, took time.Duration) time.Duration {
 func isInternode(key kmsg.Key) bool {
 	switch key {
 	case kmsg.WriteTxnMarkers, kmsg.AlterPartition, kmsg.Envelope, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs,
-		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration, kmsg.UpdateRaftVoter, kmsg.FetchSnapshot,
+		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration, kmsg.UpdateRaftVoter, kmsg.FetchSnapshot, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch,
 		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
 		return true
 	}

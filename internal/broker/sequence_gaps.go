@@ -30,7 +30,7 @@ type sequenceGaps struct {
 }
 
 // gaps returns the gaps of the request's connection.
-func (p *produceState) gaps() *sequenceGaps { return p.request.Conn.State.(*sequenceGaps) }
+func (p *produceState) gaps() *sequenceGaps { return &p.conn().gaps }
 
 // producerPartition is a producer id in a partition. The partition is identified as in the request.
 type producerPartition struct {

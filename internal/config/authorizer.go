@@ -7,6 +7,8 @@ const (
 	superUsersKey = "super.users"
 	// standardAuthorizer keeps its access control entries in the metadata log.
 	standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	// zooKeeperAuthorizer is what brokers of Apache Kafka on ZooKeeper use. It has the same rules.
+	zooKeeperAuthorizer = "kafka.security.authorizer.AclAuthorizer"
 )
 
 // HasAuthorizer reports whether clients need permissions.
@@ -24,7 +26,7 @@ func (v *Values) SuperUsers() []string {
 }
 
 func checkAuthorizer(v *Values) error {
-	if class := v.String(authorizerKey); class != "" && class != standardAuthorizer {
+	if class := v.String(authorizerKey); class != "" && class != standardAuthorizer && (class != zooKeeperAuthorizer || !v.OnZooKeeper()) {
 		return whole(authorizerKey, "%s=%s is not supported: use %s, or remove the setting to let every client do everything", authorizerKey, class, standardAuthorizer)
 	}
 	for _, user := range v.SuperUsers() {

@@ -15,6 +15,9 @@ func TestAuthorizer(t *testing.T) {
 	if v := parse(t, map[string]string{"authorizer.class.name": "", "super.users": ""}); v.HasAuthorizer() || len(v.SuperUsers()) > 0 {
 		t.Error("there is an authorizer")
 	}
+	if v := parse(t, map[string]string{"authorizer.class.name": zooKeeperAuthorizer, "zookeeper.connect": "localhost:2181"}); !v.HasAuthorizer() {
+		t.Error("there is no authorizer on ZooKeeper")
+	}
 	for _, c := range []struct{ class, users, want string }{
 		{"kafka.security.authorizer.AclAuthorizer", "", "StandardAuthorizer"},
 		{class, "User:a;bob", "User:bob"},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,7 +51,7 @@ func (m *machine) cordon(b *metadata.Broker, cordoned [][16]byte) []metadata.Rec
 	for i, dir := range cordoned {
 		dirs[i] = dir
 	}
-	slices.SortFunc(dirs, func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) })
+	sorting.Sort(dirs, func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) })
 	if slices.Equal(dirs, b.CordonedDirs) {
 		return nil
 	}
@@ -102,7 +103,7 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		return nil, plain(kerr.NotLeaderForPartition)
 	}
 	c := m.changeOf(e, at)
-	wasLost := at.p.Dir(b.ID) == metadata.DirLost
+	wasLost := at.p.Dir(b.ID).IsLostDir()
 	switch {
 	case !b.IsOnlineDir(dir) && at.p.InISR(b.ID): // directory offline or lost: remove the replica from the ISR
 		c = m.withoutReplica(e, at, b.ID)
@@ -116,7 +117,7 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		}
 		return at.p.Dir(id)
 	}
-	c.logReplaced = dir == metadata.DirLost && !wasLost
+	c.logReplaced = dir.IsLostDir() && !wasLost
 	if c.logReplaced && len(c.isr) > 0 {
 		c.unclean = b.ID // otherwise it would stay an eligible leader, and could not be copied again
 	}
@@ -132,9 +133,6 @@ func (m *machine) defaultDir(id int32) metadata.UUID {
 	b := m.hard.image.Broker(id)
 	if b == nil {
 		return metadata.DirUnassigned
-	}
-	if len(b.Dirs) == 0 {
-		return metadata.DirMigrating
 	}
 	if open := uncordonedDirs(b); len(open) == 1 {
 		return open[0]

@@ -38,27 +38,6 @@ func wrap(from controller.Caller, req kmsg.Request) *kmsg.EnvelopeRequest {
 	return e
 }
 
-// offsetTag is a private tagged field in the response to an Envelope. It says up to which offset this broker must
-// apply the metadata log before it answers the client, so that the client finds its change on this broker. Apache
-// Kafka ignores unknown tags; its clients may have to retry.
-const offsetTag = 26484
-
-// SetOffset puts the controller's metadata offset into a response.
-func SetOffset(e *kmsg.EnvelopeResponse, offset int64) {
-	e.UnknownTags.Set(offsetTag, binary.BigEndian.AppendUint64(nil, uint64(offset)))
-}
-
-// offsetOf returns the value of SetOffset, or -1.
-func offsetOf(e *kmsg.EnvelopeResponse) int64 {
-	offset := int64(-1)
-	e.UnknownTags.Each(func(key uint32, b []byte) {
-		if key == offsetTag && len(b) == 8 {
-			offset = int64(binary.BigEndian.Uint64(b))
-		}
-	})
-	return offset
-}
-
 // unwrap decodes the response to req. An error code of the Envelope itself is returned as a *kerr.Error. Any other
 // error means that the response cannot be decoded.
 func unwrap(req kmsg.Request, e *kmsg.EnvelopeResponse) (kmsg.Response, error) {

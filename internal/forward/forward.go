@@ -19,7 +19,7 @@ const (
 
 	retryAfter    = 20 * time.Millisecond  // pause before a refused request is sent again
 	leaderCheck   = 20 * time.Millisecond  // how often to check for a new leader while requests wait
-	appliedWithin = 500 * time.Millisecond // how long an answer waits for the metadata log
+	appliedWithin = 2 * time.Second        // how long an answer waits for the metadata log
 	dialTimeout   = 3 * time.Second        // so that a dead address does not delay the connection to the next leader
 	redialAfter   = 100 * time.Millisecond // pause after a failed connection attempt
 )

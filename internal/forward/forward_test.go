@@ -151,7 +151,7 @@ func (r *remote) request(h wire.RequestHeader, body []byte) kmsg.Response {
 	if controller.IsNotController(inner) {
 		resp.ErrorCode = kerr.NotController.Code
 	} else {
-		SetOffset(resp, r.offset)
+		wire.SetMetadataOffset(&resp.UnknownTags, r.offset)
 		inner.SetVersion(h.Version)
 		resp.ResponseData = inner.AppendTo(wire.AppendResponseHeader(nil, h.CorrelationID, inner))
 	}

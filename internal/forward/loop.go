@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller"
 	"gregor/internal/peer"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -177,7 +178,7 @@ func (f *Forwarder) send(conn *peer.Conn, c *call) {
 		offset := int64(-1)
 		if err == nil {
 			e := resp.(*kmsg.EnvelopeResponse)
-			offset = offsetOf(e)
+			offset = wire.MetadataOffset(&e.UnknownTags)
 			resp, err = unwrap(c.req, e)
 		}
 		if err != nil || f.o.Applied == nil || f.o.Applied() >= offset || !f.later(func() {

@@ -32,9 +32,9 @@ func (d *Delta) Apply(record Record) error {
 		return d.editBroker(r.BrokerID, r.BrokerEpoch, func(b *Broker) { changeBroker(b, r) })
 	case *RegisterControllerRecord:
 		c := &Controller{ID: r.ControllerID, Incarnation: r.IncarnationID, Endpoints: endpointsOf(r.EndPoints), Features: featuresOf(r.Features)}
-		d.next.controllers, _, _ = d.next.controllers.Insert(intKey(c.ID), c)
+		d.next.controllers = d.next.controllers.with(intKey(c.ID), c)
 	case *UnregisterControllerRecord:
-		d.next.controllers, _, _ = d.next.controllers.Delete(intKey(r.ControllerID))
+		d.next.controllers = d.next.controllers.without(intKey(r.ControllerID))
 	case *ConfigRecord:
 		d.setConfig(r)
 	case *FeatureLevelRecord:
@@ -45,20 +45,20 @@ func (d *Delta) Apply(record Record) error {
 		d.next.nextProducerID = r.NextProducerID
 	case *AccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
-		d.next.acls, _, _ = d.next.acls.Insert(slices.Clone(r.ID[:]), r)
+		d.next.acls = d.next.acls.with(slices.Clone(r.ID[:]), r)
 	case *RemoveAccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
-		d.next.acls, _, _ = d.next.acls.Delete(r.ID[:])
+		d.next.acls = d.next.acls.without(r.ID[:])
 	case *UserScramCredentialRecord:
 		d.scram = true
-		d.next.scram, _, _ = d.next.scram.Insert(scramKey(r.Mechanism, r.Name), r)
+		d.next.scram = d.next.scram.with(scramKey(r.Mechanism, r.Name), r)
 	case *RemoveUserScramCredentialRecord:
 		d.scram = true
-		d.next.scram, _, _ = d.next.scram.Delete(scramKey(r.Mechanism, r.Name))
+		d.next.scram = d.next.scram.without(scramKey(r.Mechanism, r.Name))
 	case *DelegationTokenRecord:
-		d.next.tokens, _, _ = d.next.tokens.Insert([]byte(r.TokenID), r)
+		d.next.tokens = d.next.tokens.with([]byte(r.TokenID), r)
 	case *RemoveDelegationTokenRecord:
-		d.next.tokens, _, _ = d.next.tokens.Delete([]byte(r.TokenID))
+		d.next.tokens = d.next.tokens.without([]byte(r.TokenID))
 	case *NoOpRecord, *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:
 		// The reader of the log handles transactions, see controller.loader.
@@ -79,8 +79,8 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 }
 
 func (d *Delta) storeTopic(t *Topic) {
-	d.next.topics, _, _ = d.next.topics.Insert([]byte(t.Name), t)
-	d.next.topicsByID, _, _ = d.next.topicsByID.Insert(bytes.Clone(t.ID[:]), t)
+	d.next.topics = d.next.topics.with([]byte(t.Name), t)
+	d.next.topicsByID = d.next.topicsByID.with(bytes.Clone(t.ID[:]), t)
 }
 
 // ownTopic returns the delta of a topic. Its New is a copy that only this delta has, so it may be changed.
@@ -139,8 +139,8 @@ func (d *Delta) removeTopic(r *RemoveTopicRecord) error {
 	if topic == nil {
 		return fmt.Errorf("%w: no topic has id %s", ErrInconsistent, r.TopicID)
 	}
-	d.next.topics, _, _ = d.next.topics.Delete([]byte(topic.Name))
-	d.next.topicsByID, _, _ = d.next.topicsByID.Delete(r.TopicID[:])
+	d.next.topics = d.next.topics.without([]byte(topic.Name))
+	d.next.topicsByID = d.next.topicsByID.without(r.TopicID[:])
 	d.next.partitions -= len(topic.Partitions)
 	old := topic
 	if t := d.topics[r.TopicID]; t != nil {
@@ -235,8 +235,8 @@ func (d *Delta) setQuota(r *ClientQuotaRecord) {
 		next.Values[r.Key] = r.Value
 	}
 	if key := quotaKey(r.Entity); len(next.Values) == 0 {
-		d.next.quotas, _, _ = d.next.quotas.Delete(key)
+		d.next.quotas = d.next.quotas.without(key)
 	} else {
-		d.next.quotas, _, _ = d.next.quotas.Insert(key, next)
+		d.next.quotas = d.next.quotas.with(key, next)
 	}
 }

@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"gregor/internal/sorting"
 )
 
 func (d *Delta) setBroker(id int32, next *Broker) {
 	if next == nil {
-		d.next.brokers, _, _ = d.next.brokers.Delete(intKey(id))
+		d.next.brokers = d.next.brokers.without(intKey(id))
 	} else {
-		d.next.brokers, _, _ = d.next.brokers.Insert(intKey(id), next)
+		d.next.brokers = d.next.brokers.with(intKey(id), next)
 	}
 	if d.brokers[id] == nil {
 		d.brokers[id] = &BrokerDelta{Old: d.base.Broker(id)}
@@ -121,7 +123,7 @@ func featureRecords(features map[string]VersionRange) []RecordFeature {
 	for name, r := range features {
 		records = append(records, RecordFeature{name, r.Min, r.Max})
 	}
-	slices.SortFunc(records, func(a, b RecordFeature) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.Sort(records, func(a, b RecordFeature) int { return cmp.Compare(a.Name, b.Name) })
 	return records
 }
 
@@ -129,5 +131,5 @@ func sortedUUIDs(ids []UUID) []UUID {
 	if ids == nil {
 		return nil
 	}
-	return slices.SortedFunc(slices.Values(ids), func(a, b UUID) int { return slices.Compare(a[:], b[:]) })
+	return sorting.Sorted(slices.Values(ids), func(a, b UUID) int { return slices.Compare(a[:], b[:]) })
 }

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-
-	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
 // DeltaBetween returns the delta from base to target, an image that was loaded from a snapshot. This is for a node
@@ -120,11 +118,11 @@ func (d *Delta) aclsTo(target *Image) {
 	d.next.acls = target.acls
 }
 
-func sameTree[T any](a, b *iradix.Tree[T]) bool {
-	if a.Len() != b.Len() {
+func sameTree[T any](a, b tree[T]) bool {
+	if a.len() != b.len() {
 		return false
 	}
-	left, right := a.Root().Iterator(), b.Root().Iterator()
+	left, right := a.iterator(), b.iterator()
 	for {
 		k, v, ok := left.Next()
 		k2, v2, _ := right.Next()

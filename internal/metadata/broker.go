@@ -50,7 +50,7 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 
 // IsOnlineDir reports whether dir is online. It returns true if the directories of the broker are unknown.
 func (b *Broker) IsOnlineDir(dir UUID) bool {
-	if dir == DirLost {
+	if dir.IsLostDir() {
 		return false
 	}
 	if len(b.Dirs) == 0 || dir.IsReserved() {

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+
+	"gregor/internal/sorting"
 )
 
 // ErrInconsistent is wrapped if a record does not match the image to which it is applied. Then the image was not made
@@ -63,9 +65,9 @@ func (d *Delta) Image(offset int64, epoch int32) *Image {
 	for resource, values := range d.configs {
 		key := resource.key()
 		if len(values) == 0 {
-			d.next.configs, _, _ = d.next.configs.Delete(key)
+			d.next.configs = d.next.configs.without(key)
 		} else {
-			d.next.configs, _, _ = d.next.configs.Insert(key, values)
+			d.next.configs = d.next.configs.with(key, values)
 		}
 	}
 	d.next.offset, d.next.epoch = offset, epoch
@@ -107,7 +109,7 @@ func (d *Delta) Brokers() iter.Seq2[int32, *BrokerDelta] {
 
 // Configs returns the resources with a changed configuration, sorted by kind and name.
 func (d *Delta) Configs() iter.Seq[ConfigResource] {
-	return slices.Values(slices.SortedFunc(maps.Keys(d.configs), func(a, b ConfigResource) int {
+	return slices.Values(sorting.Sorted(maps.Keys(d.configs), func(a, b ConfigResource) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	}))
 }

@@ -9,6 +9,7 @@
 //	record.go, json.go                       encoding of records
 //	records.txt, records_gen.go, gen/        the record types, and the program that generates them
 //	image.go, broker.go, topic.go, quota.go  the image
+//	tree.go                                  its immutable maps
 //	delta.go, apply.go, between.go           the changes from one image to the next
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them

@@ -3,8 +3,6 @@ package metadata
 import (
 	"encoding/binary"
 	"iter"
-
-	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
 // Image is the metadata of the cluster at one offset of the metadata log. It is immutable. A Delta creates the next
@@ -14,15 +12,15 @@ type Image struct {
 	offset    int64
 	epoch     int32
 
-	topics      *iradix.Tree[*Topic]  // by name
-	topicsByID  *iradix.Tree[*Topic]  // by id
-	brokers     *iradix.Tree[*Broker] // by id, big endian
-	controllers *iradix.Tree[*Controller]
-	configs     *iradix.Tree[map[string]string] // by kind and name
-	quotas      *iradix.Tree[*Quota]            // by QuotaKey
-	acls        *iradix.Tree[*AccessControlEntryRecord]
-	scram       *iradix.Tree[*UserScramCredentialRecord]
-	tokens      *iradix.Tree[*DelegationTokenRecord]
+	topics      tree[*Topic]  // by name
+	topicsByID  tree[*Topic]  // by id
+	brokers     tree[*Broker] // by id, big endian
+	controllers tree[*Controller]
+	configs     tree[map[string]string] // by kind and name
+	quotas      tree[*Quota]            // by QuotaKey
+	acls        tree[*AccessControlEntryRecord]
+	scram       tree[*UserScramCredentialRecord]
+	tokens      tree[*DelegationTokenRecord]
 
 	features       map[string]int16
 	nextProducerID int64
@@ -35,15 +33,15 @@ func NewImage(clusterID string) *Image {
 		clusterID:   clusterID,
 		offset:      -1,
 		epoch:       -1,
-		topics:      iradix.New[*Topic](),
-		topicsByID:  iradix.New[*Topic](),
-		brokers:     iradix.New[*Broker](),
-		controllers: iradix.New[*Controller](),
-		configs:     iradix.New[map[string]string](),
-		quotas:      iradix.New[*Quota](),
-		acls:        iradix.New[*AccessControlEntryRecord](),
-		scram:       iradix.New[*UserScramCredentialRecord](),
-		tokens:      iradix.New[*DelegationTokenRecord](),
+		topics:      newTree[*Topic](),
+		topicsByID:  newTree[*Topic](),
+		brokers:     newTree[*Broker](),
+		controllers: newTree[*Controller](),
+		configs:     newTree[map[string]string](),
+		quotas:      newTree[*Quota](),
+		acls:        newTree[*AccessControlEntryRecord](),
+		scram:       newTree[*UserScramCredentialRecord](),
+		tokens:      newTree[*DelegationTokenRecord](),
 	}
 }
 
@@ -58,14 +56,12 @@ func (i *Image) Epoch() int32 { return i.epoch }
 
 // Topic returns a topic by its name, or nil.
 func (i *Image) Topic(name string) *Topic {
-	t, _ := i.topics.Get([]byte(name))
-	return t
+	return i.topics.get([]byte(name))
 }
 
 // TopicByID returns a topic by its id, or nil.
 func (i *Image) TopicByID(id UUID) *Topic {
-	t, _ := i.topicsByID.Get(id[:])
-	return t
+	return i.topicsByID.get(id[:])
 }
 
 // Topics returns all topics, sorted by name.
@@ -74,15 +70,15 @@ func (i *Image) Topics() iter.Seq[*Topic] { return values(i.topics) }
 // TopicsFrom returns the topics whose name is equal to or after from, sorted.
 func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		it := i.topics.Root().Iterator()
+		it := i.topics.iterator()
 		it.SeekLowerBound([]byte(from))
-		for _, t, ok := it.Next(); ok && yield(t); _, t, ok = it.Next() {
+		for _, t, ok := it.Next(); ok && yield(t.(*Topic)); _, t, ok = it.Next() {
 		}
 	}
 }
 
 // NumTopics returns the number of topics.
-func (i *Image) NumTopics() int { return i.topics.Len() }
+func (i *Image) NumTopics() int { return i.topics.len() }
 
 // NumPartitions returns the number of partitions of all topics.
 func (i *Image) NumPartitions() int { return i.partitions }
@@ -98,8 +94,7 @@ func (i *Image) Partition(topic string, id int32) *Partition {
 
 // Broker returns a registered broker, or nil.
 func (i *Image) Broker(id int32) *Broker {
-	b, _ := i.brokers.Get(intKey(id))
-	return b
+	return i.brokers.get(intKey(id))
 }
 
 // Brokers returns all registered brokers, including fenced ones, sorted by id.
@@ -110,8 +105,7 @@ func (i *Image) Controllers() iter.Seq[*Controller] { return values(i.controller
 
 // Controller returns a registered controller, or nil.
 func (i *Image) Controller(id int32) *Controller {
-	c, _ := i.controllers.Get(intKey(id))
-	return c
+	return i.controllers.get(intKey(id))
 }
 
 // ConfigKind is Kafka's type of a configuration resource.
@@ -152,16 +146,15 @@ func (r ConfigResource) key() []byte { return append([]byte{byte(r.Kind)}, r.Nam
 
 // Config returns the settings that were made by request for a resource, or nil. The caller must not change the map.
 func (i *Image) Config(kind ConfigKind, name string) map[string]string {
-	c, _ := i.configs.Get(ConfigResource{kind, name}.key())
-	return c
+	return i.configs.get(ConfigResource{kind, name}.key())
 }
 
 // Configs returns all resources with settings, sorted by kind and name.
 func (i *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
 	return func(yield func(ConfigResource, map[string]string) bool) {
-		it := i.configs.Root().Iterator()
+		it := i.configs.iterator()
 		for k, c, ok := it.Next(); ok; k, c, ok = it.Next() {
-			if !yield(ConfigResource{ConfigKind(k[0]), string(k[1:])}, c) {
+			if !yield(ConfigResource{ConfigKind(k[0]), string(k[1:])}, c.(map[string]string)) {
 				return
 			}
 		}
@@ -179,8 +172,7 @@ func (i *Image) Quotas() iter.Seq[*Quota] { return values(i.quotas) }
 
 // Quota returns the quota of exactly this entity, or nil.
 func (i *Image) Quota(entity []QuotaEntity) *Quota {
-	q, _ := i.quotas.Get(quotaKey(entity))
-	return q
+	return i.quotas.get(quotaKey(entity))
 }
 
 // ACLs returns the access control entries, sorted by id.
@@ -188,8 +180,7 @@ func (i *Image) ACLs() iter.Seq[*AccessControlEntryRecord] { return values(i.acl
 
 // ACL returns the access control entry with an id, or nil.
 func (i *Image) ACL(id UUID) *AccessControlEntryRecord {
-	r, _ := i.acls.Get(id[:])
-	return r
+	return i.acls.get(id[:])
 }
 
 // ScramCredentials returns the SCRAM credentials, sorted by mechanism and user.
@@ -197,22 +188,21 @@ func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return
 
 // ScramCredential returns the stored credential of a user for one mechanism, or nil.
 func (i *Image) ScramCredential(mechanism int8, user string) *UserScramCredentialRecord {
-	r, _ := i.scram.Get(scramKey(mechanism, user))
-	return r
+	return i.scram.get(scramKey(mechanism, user))
 }
 
 // AnyScramCredential returns the credential of the first user of a mechanism; nil if it has none.
 func (i *Image) AnyScramCredential(mechanism int8) *UserScramCredentialRecord {
-	it := i.scram.Root().Iterator()
+	it := i.scram.iterator()
 	it.SeekPrefix([]byte{byte(mechanism)})
-	_, r, _ := it.Next()
+	_, first, _ := it.Next()
+	r, _ := first.(*UserScramCredentialRecord)
 	return r
 }
 
 // DelegationToken returns the delegation token with an id, or nil.
 func (i *Image) DelegationToken(id string) *DelegationTokenRecord {
-	r, _ := i.tokens.Get([]byte(id))
-	return r
+	return i.tokens.get([]byte(id))
 }
 
 // DelegationTokens returns the delegation tokens, sorted by id.
@@ -221,11 +211,3 @@ func (i *Image) DelegationTokens() iter.Seq[*DelegationTokenRecord] { return val
 func intKey(id int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(id)) }
 
 func scramKey(mechanism int8, user string) []byte { return append([]byte{byte(mechanism)}, user...) }
-
-func values[T any](tree *iradix.Tree[T]) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		it := tree.Root().Iterator()
-		for _, v, ok := it.Next(); ok && yield(v); _, v, ok = it.Next() {
-		}
-	}
-}

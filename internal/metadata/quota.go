@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata/codec"
+	"gregor/internal/sorting"
 )
 
 // Quota has the quotas of one client entity. It is immutable.
@@ -24,7 +25,7 @@ func quotaKey(entity []QuotaEntity) []byte {
 }
 
 func sortedEntity(entity []QuotaEntity) []QuotaEntity {
-	return slices.SortedFunc(slices.Values(entity), func(a, b QuotaEntity) int {
+	return sorting.Sorted(slices.Values(entity), func(a, b QuotaEntity) int {
 		return cmp.Compare(a.EntityType, b.EntityType)
 	})
 }

@@ -22,13 +22,28 @@ var (
 	// MetadataTopicID is the id of `__cluster_metadata`.
 	MetadataTopicID = OneUUID
 
-	// DirUnassigned means that the log directory of a replica is not known yet (KIP-858).
+	// DirUnassigned means that the log directory of a replica is not known yet (KIP-858). Kafka calls this id MIGRATING.
 	DirUnassigned = UUID{}
 	// DirLost means that the log directory of a replica has failed.
-	DirLost = UUID{15: 1}
-	// DirMigrating means that the broker of a replica was being migrated from ZooKeeper.
-	DirMigrating = UUID{15: 2}
+	DirLost = UUID{15: 2}
+	// dirLostInFormat1 is what format version 1 has for DirLost. To Kafka it means UNASSIGNED.
+	dirLostInFormat1 = UUID{15: 1}
 )
+
+// lastLevelOfFormat1 is the highest metadata.version of a cluster that can have nodes of format version 1.
+const lastLevelOfFormat1 = 30
+
+// IsLostDir reports whether a replica must not lead or join the ISR until its broker has named its directory. For Kafka's UNASSIGNED
+// that takes a moment after the replica is created.
+func (u UUID) IsLostDir() bool { return u == DirLost || u == dirLostInFormat1 }
+
+// LostDir returns the id that a broker reports for a lost replica, so that all of gregor's nodes understand it.
+func (i *Image) LostDir() UUID {
+	if i.MetadataVersion() <= lastLevelOfFormat1 {
+		return dirLostInFormat1
+	}
+	return DirLost
+}
 
 var encoding = base64.RawURLEncoding
 

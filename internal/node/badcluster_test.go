@@ -57,7 +57,10 @@ func TestNodeIDInUse(t *testing.T) {
 	}
 	broker := append(elsewhere("b"), "process.roles=broker", "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+strings.Join(servers, ","))
 	broker[1] = fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d", freePort(t))
-	c.refused(2, broker, "node.id=2 belongs to another process", fmt.Sprintf("127.0.0.1:%d", c.clients[1]))
+	for id := 1; id <= 3; id++ { // one of them is the active controller
+		broker[0] = "log.dirs=" + t.TempDir()
+		c.refused(id, broker, fmt.Sprintf("node.id=%d belongs to another process", id), fmt.Sprintf("127.0.0.1:%d", c.clients[id-1]))
+	}
 	if _, err := kadm.NewClient(c.client()).CreateTopic(within(t), 3, 3, nil, "t"); err != nil {
 		t.Error(err)
 	}
@@ -116,10 +119,12 @@ func TestWipedVoter(t *testing.T) {
 	if _, err := adm.CreateTopic(ctx, 1, 2, nil, "after"); err != nil {
 		t.Errorf("cannot change the metadata with two voters on new disks: %v", err)
 	}
-	topics, err := adm.ListTopics(ctx)
-	if err != nil || !topics.Has("before") || !topics.Has("after") {
-		t.Errorf("topics %v, %v", topics.Names(), err)
-	}
+	eventually(t, func() error { // the other broker may not have the new topic yet
+		if topics, err := adm.ListTopics(ctx); err != nil || !topics.Has("before") || !topics.Has("after") {
+			return fmt.Errorf("topics %v, %v", topics.Names(), err)
+		}
+		return nil
+	})
 	ends, err := adm.ListEndOffsets(ctx, "before")
 	total := int64(0)
 	ends.Each(func(o kadm.ListedOffset) { total += o.Offset })

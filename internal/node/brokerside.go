@@ -43,6 +43,9 @@ func (n *Node) registrationRequest(values *config.Values) *kmsg.BrokerRegistrati
 	req.SetVersion(4)
 	req.BrokerID, req.ClusterID = n.id.nodeID, n.id.clusterID
 	req.IncarnationID = metadata.NewUUID()
+	if !n.imported.IsZero() && n.reg.last.Load() == nil {
+		req.IncarnationID = n.imported // so the broker keeps its place in the ISRs
+	}
 	for _, a := range n.advertised() {
 		l := kmsg.NewBrokerRegistrationRequestListener()
 		l.Name, l.Host, l.Port, l.SecurityProtocol = a.Name, a.Host, uint16(a.Port), int16(securityProtocols[a.Protocol])

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	testclient "gregor/test/client"
 	"gregor/test/server"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -122,13 +123,7 @@ func (c *cluster) seeds() (addrs []string) {
 
 func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
 	c.t.Helper()
-	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.seeds()...), kgo.MetadataMinAge(50 * time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond })}, opts...)...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(cl.Close)
-	return cl
+	return testclient.New(c.t, "", append([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, opts...)...)
 }
 
 // prefixed writes the log of a node to the test's log.

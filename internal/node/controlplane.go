@@ -107,7 +107,7 @@ func (n *Node) openController(ctx context.Context, values *config.Values, joinin
 // bootstrap returns the first records of an empty metadata log: those that the storage tool left in the directory, or the usual ones.
 func (n *Node) bootstrap(dir string) ([]metadata.Versioned, error) {
 	if n.zoo != nil {
-		return bootstrapOnZooKeeper(), nil
+		return BootstrapOnZooKeeper(), nil
 	}
 	values, err := raft.FirstRecords(vfs.OS{}, dir)
 	if err != nil || len(values) == 0 {
@@ -123,7 +123,7 @@ func (n *Node) bootstrap(dir string) ([]metadata.Versioned, error) {
 // voterJournal is the metadata log on a controller of a Raft quorum.
 type voterJournal interface {
 	journal.Journal
-	journal.Quorum
+	broker.Quorum
 	Handle(*raft.MessageRequest) *raft.MessageResponse
 }
 
@@ -141,6 +141,7 @@ func (n *Node) openJournal(v *config.Values, joining bool) (journal.Journal, err
 	}
 	o := raft.ObserverOptions{
 		Options: raft.Options{
+			FS:              n.hooks.disk(vfs.OS{}),
 			Dir:             v.MetadataDir(),
 			NodeID:          n.id.nodeID,
 			SegmentBytes:    v.Int64("metadata.log.segment.bytes"),

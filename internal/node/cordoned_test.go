@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -44,6 +45,12 @@ func TestCordonedDirectories(t *testing.T) {
 	if err := cordon(b); err != nil {
 		t.Fatal(err)
 	}
+	eventually(t, func() error { // with the next heartbeat
+		if known := n.ctrl.Image().Broker(1).CordonedDirs; len(known) != 1 || known[0] != n.dirs.Cordoned()[0] {
+			return fmt.Errorf("the controller knows the cordoned directories %v", known)
+		}
+		return nil
+	})
 	if _, err := adm.CreateTopic(ctx, 4, 1, nil, "second"); err != nil {
 		t.Fatal(err)
 	}

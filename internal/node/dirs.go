@@ -27,7 +27,7 @@ func (n *Node) openDirs(v *config.Values) error {
 		return err
 	}
 	n.dirs, err = log.OpenDirs(log.DirsOptions{
-		FS:                      vfs.Timed{Synced: n.syncs.Add},
+		FS:                      n.hooks.disk(vfs.Timed{Synced: n.syncs.Add}),
 		Paths:                   v.LogDirs(),
 		ClusterID:               n.id.clusterID,
 		NodeID:                  n.id.nodeID,

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
@@ -37,6 +40,9 @@ func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 		return peer.Identity{}, err
 	}
 	defer c.Close()
+	if c.IsApacheController() {
+		return apacheIdentity(ctx, c)
+	}
 	resp, err := c.Do(ctx, &peer.HelloRequest{From: a.self()})
 	if err != nil {
 		return peer.Identity{}, fmt.Errorf("%s: %w", addr, err)
@@ -46,6 +52,20 @@ func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 		return peer.Identity{}, fmt.Errorf("%s: %w: %T", addr, peer.ErrProtocol, resp)
 	}
 	return h.Identity, nil
+}
+
+// apacheIdentity is what a controller of Apache Kafka tells, which does not know Hello. Its node id and its clock are missing.
+func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
+	const controllers = 2 // KIP-919
+	resp, err := c.Do(ctx, &kmsg.DescribeClusterRequest{EndpointType: controllers})
+	if err != nil {
+		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
+	}
+	r := resp.(*kmsg.DescribeClusterResponse)
+	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
+	}
+	return peer.Identity{ClusterID: r.ClusterID, NodeID: noNodeID, Controller: true, HasLog: true}, nil
 }
 
 // discovery finds out which cluster a node belongs to, in a quorum of several nodes.
@@ -226,7 +246,7 @@ func (d *discovery) checkOwnVoter(ctx context.Context, voters []config.Voter) er
 		d.log.Warn("cannot connect to this node at its address in controller.quorum.voters; correct the address, unless only other machines can use it",
 			"voter", v.String(), "error", rootOf(err).Error())
 	case who.Process == self.Process:
-	case who.NodeID == self.NodeID:
+	case who.NodeID == self.NodeID || who.NodeID == noNodeID:
 		return fmt.Errorf("%w: node.id=%d belongs to another process, which answers at %s (the address of this node in controller.quorum.voters); "+
 			"stop that process, or give this one a node.id and listeners of its own", errNodeInUse, self.NodeID, v.Addr())
 	default:

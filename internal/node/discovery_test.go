@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/config"
 	"gregor/internal/peer"
 )
@@ -171,5 +173,16 @@ func TestGreeterHostile(t *testing.T) {
 	}
 	if id, err := (asker{self: g.who}).hello(within(t), fmt.Sprintf("127.0.0.1:%d", port)); err != nil || id.NodeID != 3 {
 		t.Errorf("afterwards: %+v, %v", id, err)
+	}
+}
+
+func TestGreeterDoesNotAnswerApacheNodes(t *testing.T) {
+	g := greet(nil, nil)
+	for software, want := range map[string]bool{"apache-kafka-java": false, peer.SoftwareName: true} {
+		req := &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: software, ClientSoftwareVersion: "apache-kafka-java"}
+		frame := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)
+		if answered := g.answer(frame[4:], new(guest)) != nil; answered != want {
+			t.Errorf("%s: answered %v", software, answered)
+		}
 	}
 }

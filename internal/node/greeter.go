@@ -24,7 +24,8 @@ const (
 // greeter answers Hello on the controller listeners while the node does not know its cluster yet. It closes the
 // connection at any other request. The client reconnects, and finds the controller's own server later.
 type greeter struct {
-	who func() peer.Identity
+	who    func() peer.Identity
+	shapes func() *wire.Shapes
 
 	accepting sync.WaitGroup
 	talking   sync.WaitGroup
@@ -36,7 +37,7 @@ type greeter struct {
 }
 
 func greet(listeners []*bound, who func() peer.Identity) *greeter {
-	g := &greeter{who: who, conns: map[net.Conn]struct{}{}}
+	g := &greeter{who: who, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
 	for _, b := range listeners {
 		g.listeners = append(g.listeners, b.net)
 		g.accepting.Go(func() { g.accept(b) })
@@ -141,6 +142,9 @@ func (g *greeter) answer(frame []byte, from *guest) []byte {
 		if h.Version < 0 || h.Version > greeterAPIVersion {
 			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
 		} else {
+			if g.softwareOf(h.Version, body) == "apache-kafka-java" {
+				return nil // Apache Kafka's nodes would conclude that this controller supports nothing
+			}
 			r.SetVersion(h.Version)
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()
@@ -153,4 +157,17 @@ func (g *greeter) answer(frame []byte, from *guest) []byte {
 		}
 	}
 	return wire.AppendResponse(nil, h.CorrelationID, resp)
+}
+
+// softwareOf returns the client's software name in an ApiVersions request, or "".
+func (g *greeter) softwareOf(version int16, body []byte) string {
+	req := kmsg.ApiVersionsRequest{Version: version}
+	body, err := wire.SkipTags(body)
+	if err == nil {
+		_, err = g.shapes().Check(wire.ApiVersionsKey, version, body)
+	}
+	if err != nil || req.ReadFrom(body) != nil {
+		return ""
+	}
+	return req.ClientSoftwareName
 }

@@ -34,7 +34,7 @@ func (b *bound) port() int {
 
 // listen opens all listeners, or none. dirs are the node's directories: the error message uses them to detect a node
 // that was started twice.
-func listen(ctx context.Context, listeners []config.Listener, dirs []string, secure *secure) (list []*bound, err error) {
+func listen(ctx context.Context, listeners []config.Listener, dirs []string, secure *secure, hooks Hooks) (list []*bound, err error) {
 	defer func() {
 		if err != nil {
 			closeAll(list)
@@ -44,11 +44,11 @@ func listen(ctx context.Context, listeners []config.Listener, dirs []string, sec
 		if err := secure.prepare(l); err != nil {
 			return list, err
 		}
-		opened, err := (&net.ListenConfig{}).Listen(ctx, "tcp", l.Addr())
+		opened, err := hooks.listen(ctx, l.Addr())
 		if err != nil {
 			return list, explainListen(l, dirs, err)
 		}
-		list = append(list, &bound{Listener: l, net: secure.listener(l, opened)})
+		list = append(list, &bound{Listener: l, net: hooks.intercept(l.Name, secure.listener(l, opened))})
 	}
 	return list, nil
 }

@@ -22,7 +22,7 @@ func TestPortHolder(t *testing.T) {
 	_, err = listen(t.Context(), []config.Listener{
 		{Name: "FREE", Host: "127.0.0.1", Protocol: "PLAINTEXT"},
 		{Name: "TAKEN", Host: "127.0.0.1", Port: port, Protocol: "PLAINTEXT"},
-	}, nil, new(secure))
+	}, nil, new(secure), Hooks{})
 	if !errors.Is(err, ErrPortInUse) {
 		t.Fatalf("error: %v", err)
 	}
@@ -64,7 +64,7 @@ func TestListenErrors(t *testing.T) {
 		{config.Listener{Name: "A", Host: "no-such-host.invalid", Protocol: "PLAINTEXT"}, "cannot be resolved"},
 		{config.Listener{Name: "A", Host: "192.0.2.1", Protocol: "PLAINTEXT"}, "must be an address of this machine"},
 	} {
-		list, err := listen(t.Context(), []config.Listener{c.l}, nil, new(secure))
+		list, err := listen(t.Context(), []config.Listener{c.l}, nil, new(secure), Hooks{})
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: %v, want %q", c.l, err, c.want)
 		}

@@ -76,7 +76,7 @@ func (n *Node) updateListeners(ctx context.Context) {
 		if slices.ContainsFunc(open, func(b *bound) bool { return b.Name == l.Name }) {
 			continue
 		}
-		more, err := listen(ctx, []config.Listener{l}, Directories(values), n.secure)
+		more, err := listen(ctx, []config.Listener{l}, Directories(values), n.secure, n.hooks)
 		if err != nil {
 			n.log.Error("cannot open a listener; correct the cause and set listeners again", "listener", l.String(), "error", err.Error())
 			continue

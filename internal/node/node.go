@@ -34,6 +34,7 @@ type Options struct {
 	Config *config.Values // from ParseBroker
 	Logs   *Logs          // nil: no log
 	Dial   peer.Dialer    // connects to other nodes; nil: TCP
+	Hooks  Hooks
 	Now    func() time.Time
 }
 
@@ -50,6 +51,7 @@ type Node struct {
 	dialBrokers     peer.Dialer // to the listener between brokers
 	dialControllers peer.Dialer // to the active controller and the voters
 	secure          *secure
+	hooks           Hooks
 	now             func() time.Time
 	who             atomic.Pointer[peer.Identity] // what this node reports to others, see hello
 
@@ -81,6 +83,7 @@ type Node struct {
 	brk           *broker.Broker
 	ready         chan struct{} // closed when brk may serve clients
 	reg           *registration
+	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
 	heartbeatSoon chan struct{} // see heartbeatNow
 
 	web         *web.Server // nil without web.listener
@@ -108,7 +111,7 @@ type Node struct {
 // returns an error, everything that it started has stopped.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
-	n := &Node{logs: o.Logs, dial: o.Dial, now: o.Now, dirsOpened: make(chan struct{}), failed: make(chan struct{}), heartbeatSoon: make(chan struct{}, 1),
+	n := &Node{logs: o.Logs, dial: o.Dial, hooks: o.Hooks, now: o.Now, dirsOpened: make(chan struct{}), failed: make(chan struct{}), heartbeatSoon: make(chan struct{}, 1),
 		ready: make(chan struct{})}
 	if n.logs == nil {
 		n.logs = NewLogs(discard{}, levelFatal)
@@ -123,9 +126,11 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	// Open the ports first: if the same node is started twice, the second start fails here and does not touch the
 	// directories of the first.
-	if err := n.listen(ctx, Directories(values)); err != nil {
+	started, err := n.listenAfterMigration(ctx, values)
+	if err != nil {
 		return nil, err
 	}
+	defer started()
 	// Stop waiting for other nodes if a part of this one fails.
 	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -186,11 +191,11 @@ func (n *Node) configure(v *config.Values) (*config.Values, error) {
 
 // listen opens all listeners. The controller listeners answer Hello at once.
 func (n *Node) listen(ctx context.Context, dirs []string) (err error) {
-	if n.bound, err = listen(ctx, n.ls.Broker, dirs, n.secure); err != nil {
+	if n.bound, err = listen(ctx, n.ls.Broker, dirs, n.secure, n.hooks); err != nil {
 		return err
 	}
 	if n.roles.Controller {
-		if n.control, err = listen(ctx, n.ls.Controller, dirs, n.secure); err != nil {
+		if n.control, err = listen(ctx, n.ls.Controller, dirs, n.secure, n.hooks); err != nil {
 			closeAll(n.bound)
 			return err
 		}

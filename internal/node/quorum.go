@@ -87,7 +87,7 @@ func (c *census) decide() (verdict, error) {
 // check returns an error if the node at a voter's address is not the configured one.
 func (c *census) check(v config.Voter, who peer.Identity) error {
 	switch {
-	case who.NodeID != v.ID:
+	case who.NodeID != v.ID && who.NodeID != noNodeID: // Apache Kafka does not tell it
 		return fmt.Errorf("%w: controller.quorum.voters has %s, but node %d answers there; correct the ids or the addresses", ErrIdentity, v, who.NodeID)
 	case !who.Controller:
 		return fmt.Errorf("%w: controller.quorum.voters has %s, but that node does not have the role controller; correct its process.roles, or the list", ErrIdentity, v)
@@ -104,6 +104,7 @@ const maxClockSkew = time.Minute
 func clockSkew(who peer.Identity, asked, answered time.Time) time.Duration {
 	theirs := time.UnixMilli(who.ClockMs)
 	switch {
+	case who.ClockMs == 0: // Apache Kafka does not tell it
 	case theirs.After(answered.Add(maxClockSkew)):
 		return theirs.Sub(answered)
 	case theirs.Before(asked.Add(-maxClockSkew)):

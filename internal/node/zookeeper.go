@@ -34,7 +34,7 @@ func (id identity) onZooKeeper(v *config.Values, nodeID int32, haveNode bool) (i
 func (n *Node) joinZooKeeper(ctx context.Context, v *config.Values) (*config.Values, error) {
 	z := v.ZooKeeper()
 	var err error
-	if n.zoo, err = n.connectZooKeeper(ctx, v, z); err != nil {
+	if n.zoo, err = n.connectZooKeeper(ctx, v); err != nil {
 		return v, err
 	}
 	if n.id.clusterID, err = n.clusterInZooKeeper(ctx, v, z); err != nil {
@@ -90,9 +90,9 @@ func (n *Node) clusterInZooKeeper(ctx context.Context, v *config.Values, z confi
 	return found, nil
 }
 
-// bootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual ones without
+// BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual ones without
 // eligible leader replicas, which Apache Kafka has only with a quorum of controllers (KIP-966).
-func bootstrapOnZooKeeper() (records []metadata.Versioned) {
+func BootstrapOnZooKeeper() (records []metadata.Versioned) {
 	for _, r := range controller.BootstrapRecords() {
 		if f, ok := r.Record.(*metadata.FeatureLevelRecord); ok && f.Name == metadata.ELRVersionFeature {
 			continue
@@ -103,24 +103,33 @@ func bootstrapOnZooKeeper() (records []metadata.Versioned) {
 }
 
 // connectZooKeeper starts the session. It waits for ZooKeeper, which may be started after the brokers.
-func (n *Node) connectZooKeeper(ctx context.Context, v *config.Values, z config.ZooKeeper) (*zk.Client, error) {
-	dialer, err := zooKeeperDialer(v)
+func (n *Node) connectZooKeeper(ctx context.Context, v *config.Values) (*zk.Client, error) {
+	o, err := ZooKeeperOptions(v, n.dial)
 	if err != nil {
 		return nil, err
 	}
-	if dialer.TCP = n.dial; n.dial == nil {
+	o.Logger, o.Now = n.logs.Part("zookeeper"), n.now
+	return zk.Connect(ctx, o)
+}
+
+// ZooKeeperOptions returns how a broker with these settings connects to ZooKeeper. dial is nil for TCP.
+func ZooKeeperOptions(v *config.Values, dial peer.Dialer) (zk.Options, error) {
+	dialer, err := zooKeeperDialer(v)
+	if err != nil {
+		return zk.Options{}, err
+	}
+	if dialer.TCP = dial; dial == nil {
 		dialer.TCP = peer.DialTCP
 	}
-	return zk.Connect(ctx, zk.Options{
+	z := v.ZooKeeper()
+	return zk.Options{
 		Connect:           z.Connect,
 		SessionTimeout:    z.SessionTimeout,
 		ConnectionTimeout: z.ConnectionTimeout,
 		MaxInFlight:       z.MaxInFlight,
 		OwnZnodes:         v.Bool("zookeeper.set.acl"),
 		Dial:              dialer.Dial,
-		Logger:            n.logs.Part("zookeeper"),
-		Now:               n.now,
-	})
+	}, nil
 }
 
 // zooKeeperDialer reads how this node connects to ZooKeeper: TLS and a login.

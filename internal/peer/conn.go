@@ -66,6 +66,7 @@ type Conn struct {
 	format   *kmsg.RequestFormatter
 	pool     wire.Pool
 	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
+	gregor   bool                   // the peer has sent GregorTag
 
 	direct *direct // nil if only the writer may write; used only by the goroutine that has set writing
 

@@ -16,6 +16,22 @@ const FirstPrivateKey = 26000
 // SoftwareName is the client software name in ApiVersions requests between nodes (KIP-511).
 const SoftwareName = "gregor-node"
 
+// GregorTag is an empty tagged field by which an ApiVersions response tells another node that it comes from gregor.
+const GregorTag = 26482
+
+// HasGregorTag reports whether the answer to a request with SoftwareName has GregorTag.
+func HasGregorTag(resp *kmsg.ApiVersionsResponse) (has bool) {
+	resp.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == GregorTag })
+	return has
+}
+
+// IsApacheController reports whether the peer is a controller of Apache Kafka. A gregor that is too old for GregorTag does not
+// offer Vote.
+func (c *Conn) IsApacheController() bool {
+	_, votes := c.versions[int16(kmsg.Vote)]
+	return votes && !c.gregor
+}
+
 type versionRange struct{ min, max int16 }
 
 // negotiate asks which versions the peer supports. A peer that does not support our version of ApiVersions answers in
@@ -31,6 +47,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return fmt.Errorf("ApiVersions: %w", err)
 	}
+	c.gregor = HasGregorTag(resp)
 	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))
 	for _, k := range resp.ApiKeys {
 		c.versions[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion}

@@ -156,7 +156,7 @@ func (ld *leader) assign(mp *metadata.Partition) {
 			}
 			ld.remote[id] = r
 		}
-		lost := mp.Dir(id) == metadata.DirLost
+		lost := mp.Dir(id).IsLostDir()
 		if lost && !r.lost {
 			r.lose()
 		}

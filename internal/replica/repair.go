@@ -301,7 +301,7 @@ func (m *Manager) leave(p *Partition, r *repairing) {
 	if now := p.role.Load(); now.follower != nil { // it must not come back into the ISR by its fetches
 		p.resign(m, &role{leaderID: now.leaderID, leaderEpoch: now.leaderEpoch, offline: true})
 	}
-	m.placements.tell(p.key(), metadata.DirLost)
+	m.placements.tell(p.key(), m.current.Load().LostDir())
 }
 
 // copyAgain creates the replica again when it does not lead, is not in sync, and cannot be elected.
@@ -309,7 +309,7 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
 	ids, mp := m.sources(p)
-	if mp == nil || p.log.Load() != l || p.role.Load().gone || mp.Dir(m.o.NodeID) != metadata.DirLost {
+	if mp == nil || p.log.Load() != l || p.role.Load().gone || !mp.Dir(m.o.NodeID).IsLostDir() {
 		return // not yet: first the leader must learn that this replica has lost its log
 	}
 	switch whole, needed := m.whole(ids, mp), m.needed(mp); {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gregor/internal/log"
-	"gregor/internal/metadata"
 )
 
 // A log with damage that the start found is not opened, and its replica is offline. If another replica has all records, the
@@ -59,7 +58,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	if !m.whole(ids, mp) {
 		return
 	}
-	if m.needed(mp) || mp.Dir(m.o.NodeID) != metadata.DirLost {
+	if m.needed(mp) || !mp.Dir(m.o.NodeID).IsLostDir() {
 		r.until = m.now()
 		m.reportLost(p, r)
 		return

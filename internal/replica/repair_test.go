@@ -66,10 +66,10 @@ func (w *world) canRepair(broker int32) {
 					}
 					r.Directories = append(r.Directories, dir)
 				}
-				if metadata.UUID(d.ID) == metadata.DirLost && p.Dir(broker) != metadata.DirLost && !w.oldController {
+				if metadata.UUID(d.ID).IsLostDir() && !p.Dir(broker).IsLostDir() && !w.oldController {
 					r.Leader = p.Leader // a higher leader epoch
 				}
-				if metadata.UUID(d.ID) == metadata.DirLost && p.InISR(broker) {
+				if metadata.UUID(d.ID).IsLostDir() && p.InISR(broker) {
 					r.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return id == broker })
 					switch {
 					case len(r.ISR) == 0: // its last member stays
@@ -78,7 +78,7 @@ func (w *world) canRepair(broker int32) {
 						r.Leader = r.ISR[0]
 					}
 				}
-				if p.Leader == metadata.NoLeader && p.Dir(broker) == metadata.DirLost && metadata.UUID(d.ID) != metadata.DirLost && p.InISR(broker) {
+				if p.Leader == metadata.NoLeader && p.Dir(broker).IsLostDir() && !metadata.UUID(d.ID).IsLostDir() && p.InISR(broker) {
 					r.Leader = broker
 				}
 				w.change(r)
@@ -144,7 +144,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 			for range 12 {
 				b.manager.repairStep(t.Context())
 				w.settle()
-				lost = lost || w.truth.Topic("t").Partitions[0].Dir(c.broker) == metadata.DirLost
+				lost = lost || w.truth.Topic("t").Partitions[0].Dir(c.broker).IsLostDir()
 			}
 			if c.alone {
 				if p.Log() != nil || !errors.Is(b.dirs.Broken("t", 0), log.ErrDamaged) || lost {
@@ -152,7 +152,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 				}
 				return
 			}
-			if !lost || w.truth.Topic("t").Partitions[0].Dir(c.broker) == metadata.DirLost {
+			if !lost || w.truth.Topic("t").Partitions[0].Dir(c.broker).IsLostDir() {
 				t.Error("the controller was not told that the replica was lost, and that it is back")
 			}
 			if c.broker == 1 {

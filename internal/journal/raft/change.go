@@ -110,6 +110,9 @@ func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
 	if !e.handlerLeads || len(e.log.changes) > 0 && e.log.changes[len(e.log.changes)-1].index > e.applied {
 		return 0, journal.ErrChangePending
 	}
+	if change.Update != nil && e.voters.version == 0 {
+		return 0, nil // Apache Kafka's voters report to every leader, but the configuration names the voters
+	}
 	current, err := e.inLog()
 	if err != nil {
 		return 0, err

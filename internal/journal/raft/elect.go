@@ -154,6 +154,7 @@ func (e *Engine) leadAgain() {
 func (e *Engine) Tick() { e.enqueue(e.tick) }
 
 func (e *Engine) tick() error {
+	e.tickApache()
 	if e.join != nil {
 		return e.tickJoining()
 	}
@@ -191,7 +192,9 @@ func (e *Engine) transfer() bool {
 	}
 	best, match := uint64(0), uint64(0)
 	e.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
-		if id != raftID(e.o.NodeID) && p.RecentActive && (best == 0 || p.Match > match) {
+		// Raft forgets RecentActive in each election timeout, and Apache Kafka's voters show less often that they run.
+		a := e.apacheVoter(nodeID(id))
+		if active := p.RecentActive || a != nil && a.follows(e.quorum.LeaderEpoch); id != raftID(e.o.NodeID) && active && (best == 0 || p.Match > match) {
 			best, match = id, p.Match
 		}
 	})

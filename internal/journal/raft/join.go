@@ -150,10 +150,10 @@ func (e *Engine) beginEpoch(highest uint64) error {
 	epoch := highest + 1
 	// The library has no function to start an epoch, but a rejected pre-vote does it.
 	some := e.voters.others(e.o.NodeID)[0]
-	refusal := &pb.Message{
+	no := &pb.Message{
 		Type: new(pb.MsgPreVoteResp), From: new(raftID(some.ID)), To: new(raftID(e.o.NodeID)), Term: new(epoch), Reject: new(true),
 	}
-	if err := e.node.Step(refusal); err != nil {
+	if err := e.node.Step(no); err != nil {
 		return err
 	}
 	// Term and stage are stored in one file, before a message of the new epoch is sent.

@@ -41,6 +41,7 @@ type link struct {
 
 	mu    sync.Mutex
 	addr  string
+	conn  *peer.Conn // the last one, which may be closed
 	queue []*MessageRequest
 	size  int
 	text  string // last error that was logged
@@ -147,6 +148,30 @@ func (s *links) send(r *MessageRequest) bool {
 	return room
 }
 
+// call sends one of Kafka's requests to a voter.
+func (s *links) call(c call) {
+	s.mu.Lock()
+	l := s.to[c.to]
+	s.mu.Unlock()
+	var conn *peer.Conn
+	if l != nil {
+		l.mu.Lock()
+		conn = l.conn
+		l.mu.Unlock()
+	}
+	if conn == nil || conn.Err() != nil {
+		c.done(nil, peer.ErrClosed)
+		return
+	}
+	if v, ok := c.req.(*kmsg.VoteRequest); ok && v.Topics[0].Partitions[0].PreVote {
+		if version, _ := conn.Version(v); version < 2 { // before Kafka 4.0 it would count as a vote
+			c.done(nil, peer.ErrUnsupported)
+			return
+		}
+	}
+	conn.Send(c.req, c.done)
+}
+
 func (l *link) take() []*MessageRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,6 +211,10 @@ func (l *link) run(ctx context.Context) {
 			continue
 		}
 		redial, gone = minRedial, false
+		l.mu.Lock()
+		l.conn = conn
+		l.mu.Unlock()
+		e.setProgram(l.id, conn.IsApacheController())
 		e.peerUp(l.id)
 		l.serve(ctx, conn)
 		conn.Close()
@@ -228,7 +257,9 @@ func (l *link) serve(ctx context.Context, conn *peer.Conn) {
 			return
 		}
 		for _, r := range joined(l.take()) {
-			conn.Send(r, l.answered)
+			if !conn.IsApacheController() { // it may have been queued before that was known
+				conn.Send(r, l.answered)
+			}
 		}
 	}
 }
@@ -241,6 +272,7 @@ func joined(queue []*MessageRequest) (requests []*MessageRequest) {
 		n := len(r.Messages[0])
 		if last := len(requests) - 1; last >= 0 && size+n <= maxBytes && len(requests[last].Messages) < maxMessages && requests[last].ToDirectory == r.ToDirectory {
 			requests[last].Messages = append(requests[last].Messages, r.Messages[0])
+			requests[last].Offsets = append(requests[last].Offsets, r.Offsets...)
 			size += n
 			continue
 		}

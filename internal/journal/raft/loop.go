@@ -99,7 +99,10 @@ func (e *Engine) work(queue []func() error) (err error) {
 			return err
 		}
 	}
-	return e.drain()
+	if err := e.drain(); err != nil {
+		return err
+	}
+	return e.attendApache()
 }
 
 // drain runs step until Raft has no more work.
@@ -158,10 +161,17 @@ func (e *Engine) step() error {
 	if err != nil {
 		return err
 	}
+	if err := e.saveLeadership(); err != nil {
+		return err
+	}
+	if e.appended = (appended{}); len(batches) > 0 {
+		e.unsaved = unsaved{rd.Entries[0].GetIndex(), batches}
+	}
 	// These messages do not depend on the sync. They are sent first, so that followers write at the same time as the leader.
 	if err := e.send(rd.Messages, false); err != nil {
 		return err
 	}
+	e.unsaved = unsaved{}
 	if err := e.saveHardState(rd); err != nil {
 		return err
 	}
@@ -207,6 +217,17 @@ func (e *Engine) saveHardState(rd etcd.Ready) error {
 	if next.LeaderEpoch == e.quorum.LeaderEpoch && next.VotedID == e.quorum.VotedID {
 		return nil
 	}
+	return e.saveQuorum(next)
+}
+
+// saveLeadership notes that this node has won its election. Apache Kafka would otherwise continue the election if it is started on
+// this directory, and could lead the same epoch a second time.
+func (e *Engine) saveLeadership() error {
+	next := e.quorum
+	if !e.isLeader || next.LeaderID == e.o.NodeID || uint64(next.LeaderEpoch) != e.node.BasicStatus().GetTerm() {
+		return nil
+	}
+	next.LeaderID = e.o.NodeID
 	return e.saveQuorum(next)
 }
 

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/journal"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Member is a controller's part of the metadata log. While the log names it as a voter it is an Engine, otherwise an Observer:
@@ -42,6 +43,7 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	m := &Member{}
 	o.Follow = len(o.Voters) == 0 && len(o.Bootstrap) > 0
 	o.Removed = func() { m.change(false) }
+	o.added = func() { m.change(true) }
 	m.o = o
 	o.setDefaults()
 	l, err := openVoterLog(&o.Options)
@@ -225,6 +227,23 @@ func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 	}
 	resp.fail(err)
 	return resp
+}
+
+// RunsApache reports whether another voter runs Apache Kafka. Then its fetches are for AnswerApache.
+func (m *Member) RunsApache(id int32) bool {
+	e, _ := m.now()
+	return e != nil && e.RunsApache(id)
+}
+
+// AnswerApache answers a voter that runs Apache Kafka, see [Engine.AnswerApache].
+func (m *Member) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Response {
+	if e, _ := m.now(); e != nil {
+		return e.AnswerApache(ctx, req)
+	}
+	if q, err := questionOf(&m.o.Options, req); err == nil && q.toDirectory == m.o.DirectoryID {
+		m.change(true) // as in Handle
+	}
+	return refusal(req, kerr.BrokerNotAvailable)
 }
 
 // PeerGone reports that a voter's process has ended.

@@ -25,8 +25,9 @@ type MessageRequest struct {
 	FromDirectory [16]byte // of the sender's log
 	FromHost      string   // address of the sender, for a receiver whose log does not have it yet
 	FromPort      uint16
-	ToDirectory   [16]byte // of the receiver, as the sender knows it; zero while kraft.version is 0
-	Messages      [][]byte // raftpb.Message each, in order
+	ToDirectory   [16]byte  // of the receiver, as the sender knows it; zero while kraft.version is 0
+	Messages      [][]byte  // raftpb.Message each, in order
+	Offsets       []Offsets // one for each message; none from a voter of format version 1
 }
 
 // MessageResponse says whether the messages were accepted. The receiver answers them with messages of its own.
@@ -59,7 +60,7 @@ func (r *MessageResponse) RequestKind() kmsg.Request  { return &MessageRequest{V
 var errMessage = errors.New("not a Raft message request of this version")
 
 // AppendTo writes the fields in their order: a string as INT16 length and bytes, messages as INT32 count, and INT32 length
-// and bytes each.
+// and bytes each. Two INT64 for each of Offsets follow.
 func (r *MessageRequest) AppendTo(b []byte) []byte {
 	b = appendText(b, r.ClusterID)
 	b = binary.BigEndian.AppendUint32(b, uint32(r.From))
@@ -71,6 +72,9 @@ func (r *MessageRequest) AppendTo(b []byte) []byte {
 	for _, m := range r.Messages {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(m)))
 		b = append(b, m...)
+	}
+	for _, at := range r.Offsets {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(at.End)), uint64(at.Commit))
 	}
 	return b
 }
@@ -92,7 +96,7 @@ func (r *MessageRequest) ReadFrom(b []byte) error {
 	if b = b[4:]; n > maxMessages || uint64(n)*4 > uint64(len(b)) {
 		return fmt.Errorf("%w: %d messages in %d bytes", errMessage, n, len(b))
 	}
-	r.Messages = nil
+	r.Messages, r.Offsets = nil, nil
 	for range n {
 		if len(b) < 4 || uint64(binary.BigEndian.Uint32(b)) > uint64(len(b)-4) {
 			return errMessage
@@ -100,6 +104,12 @@ func (r *MessageRequest) ReadFrom(b []byte) error {
 		size := binary.BigEndian.Uint32(b)
 		r.Messages = append(r.Messages, b[4:4+size:4+size])
 		b = b[4+size:]
+	}
+	if len(b) < 16*int(n) {
+		return nil
+	}
+	for ; n > 0; n, b = n-1, b[16:] {
+		r.Offsets = append(r.Offsets, Offsets{int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))})
 	}
 	return nil
 }

@@ -53,6 +53,9 @@ func entryOf(index uint64, offset int64, epoch int32) *pb.Entry {
 func FuzzMessageRequest(f *testing.F) {
 	add := func(messages ...*pb.Message) { f.Add(encoded(f, 0, 1, messages...).AppendTo(nil)) }
 	add()
+	withOffsets := encoded(f, 0, 1, &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(5)), Entries: []*pb.Entry{entryOf(6, 0, 2)}})
+	withOffsets.Offsets = []Offsets{{End: 0, Commit: 1}}
+	f.Add(withOffsets.AppendTo(nil))
 	add(&pb.Message{Type: new(pb.MsgHeartbeat), Term: new(uint64(1)), Commit: new(uint64(0))})
 	add(&pb.Message{Type: new(pb.MsgHeartbeat), Term: new(uint64(1)), Commit: new(uint64(7))})
 	add(&pb.Message{Type: new(pb.MsgVote), Term: new(uint64(3)), Index: new(uint64(1)), LogTerm: new(uint64(1))})

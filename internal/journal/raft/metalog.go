@@ -300,11 +300,16 @@ func (l *metaLog) noteEpoch(epoch int32, offset int64) bool {
 	return true
 }
 
-// writeEpochs writes leader-epoch-checkpoint for Kafka. gregor does not read the file.
+// writeEpochs writes leader-epoch-checkpoint for Kafka. gregor does not read the file, and knows only the epochs since the
+// snapshot that it started with. If the log begins earlier, the list is empty, and Kafka rebuilds it.
 func (l *metaLog) writeEpochs() error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "0\n%d\n", len(l.epochs))
-	for _, e := range l.epochs {
+	epochs := l.epochs
+	if len(epochs) > 0 && epochs[0].offset > l.startOffset() {
+		epochs = nil
+	}
+	fmt.Fprintf(&b, "0\n%d\n", len(epochs))
+	for _, e := range epochs {
 		fmt.Fprintf(&b, "%d %d\n", e.epoch, e.offset)
 	}
 	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "leader-epoch-checkpoint"), []byte(b.String()), false)

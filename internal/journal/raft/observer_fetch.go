@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"gregor/internal/journal"
 	"gregor/internal/peer"
@@ -21,18 +23,23 @@ var errAnswer = errors.New("not an answer to a fetch of the metadata log")
 // request returns the next fetch, for everything after the end of the log (KIP-595). The leader uses the epoch of the last
 // record to detect a different log.
 func (e *Observer) request() *kmsg.FetchRequest {
-	req := kmsg.NewPtrFetchRequest()
-	clusterID := e.o.ClusterID
-	req.ClusterID = &clusterID
-	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = e.o.NodeID, e.o.NodeID, -1
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(e.o.FetchWait.Milliseconds()), 0, journal.MaxBatchBytes
+	wait := e.o.FetchWait
 	if e.leader < 0 {
-		req.MaxWaitMillis = 0 // the answer names the leader, which a starting node needs
+		wait = 0 // the answer names the leader, which a starting node needs
 	}
+	return fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: e.log.endOffset(), LastEpoch: e.log.lastEpoch()}, wait)
+}
+
+// fetchRequest is a fetch from the leader of an epoch.
+func fetchRequest(o *Options, epoch int32, from journal.FetchPosition, wait time.Duration) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.ClusterID = new(o.ClusterID)
+	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = o.NodeID, o.NodeID, -1
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 0, journal.MaxBatchBytes
 	req.SessionID, req.SessionEpoch = 0, -1
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.LastFetchedEpoch, p.CurrentLeaderEpoch = e.log.endOffset(), e.log.lastEpoch(), e.epoch
-	p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = -1, journal.MaxBatchBytes, e.o.DirectoryID
+	p.FetchOffset, p.LastFetchedEpoch, p.CurrentLeaderEpoch = from.Offset, from.LastEpoch, epoch
+	p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = -1, journal.MaxBatchBytes, o.DirectoryID
 	t := kmsg.NewFetchRequestTopic()
 	t.Topic, t.TopicID = topic, topicID
 	t.Partitions = append(t.Partitions, p)
@@ -93,12 +100,16 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	case p.SnapshotID.EndOffset >= 0:
 		return e.startSnapshot(to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch})
 	}
-	batches, err := e.check(p)
+	batches, err := following(bytes.Clone(p.RecordBatches), e.log.endOffset(), e.log.lastEpoch()) // the buffer is reused
 	if err != nil {
 		e.logOnce("a controller sent an invalid answer", to, err)
 		e.lost(to)
 		return nil
 	}
+	if conn.IsApacheController() && e.o.added != nil && e.isAdded(batches) {
+		defer e.o.added()
+	}
+	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })
 	if len(batches) == 0 && len(p.RecordBatches) > 0 {
 		e.later(minLook, func() { // the records are not yet committed
 			if conn == e.route.conn {
@@ -143,11 +154,21 @@ func (e *Observer) otherLog(how string) error {
 		"If the controllers are right, delete %s, and this node fetches the log from them", journal.ErrCorrupt, e.dir, how, e.dir)
 }
 
-// check returns the committed batches of an answer that follow the log. It copies them from the connection's buffer.
-func (e *Observer) check(p *kmsg.FetchResponseTopicPartition) ([]record.Batch, error) {
+// isAdded reports whether this node is a voter after the next batches, committed or not. A leader that runs Apache Kafka does not
+// tell it in any other way.
+func (e *Observer) isAdded(next []record.Batch) bool {
+	set := e.log.voters()
+	for _, b := range next {
+		set, _, _ = votersOf(b, set) // following has checked them
+	}
+	v := set.find(e.o.NodeID)
+	return v != nil && v.DirectoryID == e.o.DirectoryID
+}
+
+// following returns the batches of an answer that follow a log with this end and last epoch.
+func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 	var batches []record.Batch
-	end, epoch := e.log.endOffset(), e.log.lastEpoch()
-	for rest := bytes.Clone(p.RecordBatches); len(rest) > 0; {
+	for rest := records; len(rest) > 0; {
 		b, next, err := record.Next(rest)
 		if errors.Is(err, record.ErrTruncated) && len(batches) > 0 {
 			break // the size limit cut the last one
@@ -167,9 +188,6 @@ func (e *Observer) check(p *kmsg.FetchResponseTopicPartition) ([]record.Batch, e
 		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > maxEpoch {
 			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d behind offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
 		}
-		if b.NextOffset() > p.HighWatermark {
-			break // not committed yet
-		}
 		if _, _, err := votersOf(b, voterSet{}); err != nil {
 			return nil, fmt.Errorf("%w: at offset %d: %w", errAnswer, end, err)
 		}
@@ -181,6 +199,9 @@ func (e *Observer) check(p *kmsg.FetchResponseTopicPartition) ([]record.Batch, e
 
 // startSnapshot starts to fetch a snapshot of the leader, whose log begins after the end of this one (KIP-630).
 func (e *Observer) startSnapshot(to target, c checkpoint) error {
+	if c.end <= e.log.endOffset() && c.epoch > e.log.lastEpoch() {
+		return e.otherLog(fmt.Sprintf("they differ before offset %d", c.end))
+	}
 	if c.end <= e.log.endOffset() || c.epoch < e.log.lastEpoch() || c.epoch > maxEpoch {
 		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.name(), e.log.endOffset()))
 		e.lost(to)
@@ -241,7 +262,7 @@ func (e *Observer) takeSnapshot(to target) error {
 		f.c.index = uint64(f.c.end)
 	}
 	if err == nil {
-		err = checkCheckpoint(e.o.FS, f.path, f.c)
+		err = checkCheckpoint(e.o.FS, f.path)
 	}
 	if errors.Is(err, journal.ErrCorrupt) {
 		e.logOnce("a controller sent a damaged snapshot", to, err)

@@ -12,6 +12,7 @@ import (
 	"sort"
 
 	"gregor/internal/journal"
+	"gregor/internal/sorting"
 
 	etcd "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -114,7 +115,7 @@ func (e *Engine) describe() journal.QuorumState {
 			q.Observers = append(q.Observers, journal.ReplicaState{ID: key.ID, DirectoryID: key.DirectoryID, LogEndOffset: o.offset, LastFetchMs: o.lastFetchMs, LastCaughtUpMs: o.lastCaughtUpMs})
 		}
 	}
-	slices.SortFunc(q.Observers, func(a, b journal.ReplicaState) int { return int(a.ID) - int(b.ID) })
+	sorting.Sort(q.Observers, func(a, b journal.ReplicaState) int { return int(a.ID) - int(b.ID) })
 	return q
 }
 
@@ -128,28 +129,34 @@ func (e *Engine) Voters() []journal.Voter {
 // ReadLog implements journal.Quorum. Readers before the newest snapshot are told to fetch that.
 func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	s := e.Status()
+	return e.log.readFrom(s, from, s.Committed, maxBytes)
+}
+
+// readFrom reads the batches from a reader's position up to an offset.
+func (l *metaLog) readFrom(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error) {
 	r := journal.LogRead{HighWatermark: s.Committed, StartOffset: s.StartOffset}
-	l := e.log
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	if from.Offset > l.endOffset() || from.Offset < 0 {
+	if l.snapshot.epoch < s.Epoch && s.Committed <= l.endOfEpoch(s.Epoch-1).Offset {
+		// A new leader may know less than the old one has told the reader. Apache Kafka stops if the high watermark goes back.
+		r.HighWatermark = -1
+	}
+	checked := from.LastEpoch >= 0 && from.Offset > 0
+	if from.Offset < 0 || !checked && from.Offset > l.endOffset() {
 		return r, fmt.Errorf("%w: %d, the end is %d", journal.ErrOffsetOutOfRange, from.Offset, l.endOffset())
 	}
-	if from.Offset < l.snapshot.end {
-		id := l.snapshot.id()
-		r.Snapshot = &id
+	if from.Offset < l.snapshot.end || checked && from.LastEpoch < l.snapshot.epoch {
+		r.Snapshot = new(l.snapshot.id())
 		return r, nil
 	}
-	if from.LastEpoch >= 0 && from.Offset > 0 {
-		if end := l.endOfEpoch(from.LastEpoch); end.Epoch != from.LastEpoch || end.Offset < from.Offset {
-			r.Diverging = &end
-			return r, nil
-		}
+	if end := l.endOfEpoch(from.LastEpoch); checked && (end.Epoch != from.LastEpoch || end.Offset < from.Offset) {
+		r.Diverging = &end
+		return r, nil
 	}
 	i := sort.Search(len(l.entries), func(i int) bool { return l.entries[i].next() > from.Offset })
 	for ; i < len(l.entries); i++ {
 		en := &l.entries[i]
-		if en.next() > s.Committed || len(r.Records) > 0 && len(r.Records)+int(en.size) > maxBytes {
+		if en.next() > upTo || len(r.Records) > 0 && len(r.Records)+int(en.size) > maxBytes {
 			break
 		}
 		if en.data != nil {

@@ -60,6 +60,7 @@ func readQuorumState(fsys vfs.FS, dir string) (state quorumState, found bool, er
 }
 
 func (s quorumState) write(fsys vfs.FS, dir string) error {
+	s.DataVersion = 0 // Apache Kafka refuses version 1 without a field that is not kept here
 	text, err := json.Marshal(s)
 	if err != nil {
 		return err

@@ -98,6 +98,7 @@ type Engine struct {
 	directory   map[int32][16]byte // directory ids of other voters, from their messages
 	observers   map[journal.VoterKey]*replica
 	out         []*MessageRequest // of an engine that is Stepped
+	calls       []call            // the same for voters that run Apache Kafka
 
 	// What follows belongs to the goroutine, and to Open before it runs.
 	handler      journal.Handler
@@ -124,6 +125,9 @@ type Engine struct {
 	silent       int // ticks since the last message of a leader
 	offered      int // ticks since snapshots were offered again
 	replicas     map[int32]*replica
+	unsaved      unsaved
+	appended     appended
+	apache       []*apacheVoter // the other voters that run Apache Kafka; changed under mu
 }
 
 var (

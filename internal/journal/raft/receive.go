@@ -22,6 +22,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 	}
 	otherDisk := e.fromOtherDisk(r)
 	var messages []*pb.Message
+	var offsets []Offsets
 	size := 0
 	for i, data := range r.Messages {
 		m, err := e.decode(r.From, data)
@@ -32,6 +33,9 @@ func (e *Engine) Receive(r *MessageRequest) error {
 			continue // a response counts only if the voter itself sent it
 		}
 		messages = append(messages, m)
+		if len(r.Offsets) == len(r.Messages) {
+			offsets = append(offsets, r.Offsets[i])
+		}
 		size += len(data)
 	}
 	e.mu.Lock()
@@ -45,14 +49,16 @@ func (e *Engine) Receive(r *MessageRequest) error {
 		return nil
 	}
 	from := journal.Voter{ID: r.From, Endpoints: []journal.Endpoint{{Host: r.FromHost, Port: r.FromPort}}}
-	e.enqueue(func() error {
+	e.enqueue(func() (err error) {
 		e.addUnlisted(from)
-		for _, m := range messages {
-			if err := e.handle(m); err != nil {
-				return err
+		for i := 0; i < len(messages) && err == nil; i++ {
+			if offsets == nil {
+				err = e.handle(messages[i])
+			} else {
+				err = e.handleAt(messages[i], offsets[i])
 			}
 		}
-		return nil
+		return err
 	})
 	return nil
 }

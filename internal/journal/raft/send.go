@@ -27,6 +27,14 @@ func (e *Engine) send(messages []*pb.Message, promising bool) error {
 }
 
 func (e *Engine) sendOne(m *pb.Message) error {
+	at, ok := e.offsetsOf(m)
+	if !ok {
+		return nil
+	}
+	if p := e.apacheVoter(nodeID(m.GetTo())); p != nil {
+		e.translate(p, m, at)
+		return nil
+	}
 	if m.GetType() == pb.MsgApp {
 		if meant, err := e.fillEmpty(m); err != nil || !meant {
 			return err
@@ -37,7 +45,8 @@ func (e *Engine) sendOne(m *pb.Message) error {
 		return err
 	}
 	r := &MessageRequest{
-		ClusterID: e.o.ClusterID, From: e.o.NodeID, To: nodeID(m.GetTo()), FromDirectory: e.o.DirectoryID, Messages: [][]byte{data},
+		ClusterID: e.o.ClusterID, From: e.o.NodeID, To: nodeID(m.GetTo()), FromDirectory: e.o.DirectoryID,
+		Messages: [][]byte{data}, Offsets: []Offsets{at},
 	}
 	if etcd.IsResponseMsg(m.GetType()) {
 		// The answer is for the sender of the request. This log may name an older voter with that id.

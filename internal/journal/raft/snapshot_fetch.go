@@ -36,15 +36,11 @@ func (e *Engine) offer(m *pb.Message) error {
 	}
 	c, _ := snapshotOf(m.GetSnapshot()) // decode has checked it
 	now := e.node.BasicStatus()
-	have := false
-	if c.index <= e.log.lastIndex() {
-		term, err := e.storage.Term(c.index)
-		have = err != nil || term == uint64(c.epoch) // in this node's snapshot or log
-	}
+	_, have := e.numberSnapshot(c)
 	switch {
-	case m.GetTerm() < now.GetTerm() || have || c.index <= now.GetCommit():
+	case m.GetTerm() < now.GetTerm() || have:
 		return e.stepOffer(m) // Raft needs no snapshot to answer
-	case e.fetched != nil && *e.fetched == c:
+	case e.fetched != nil && e.fetched.id() == c.id():
 		return e.stepOffer(m)
 	case m.GetTerm() > now.GetTerm() || now.Lead != m.GetFrom():
 		// The offer still comes from a leader. A heartbeat tells Raft so.
@@ -53,8 +49,8 @@ func (e *Engine) offer(m *pb.Message) error {
 			return nil
 		}
 	}
-	if e.fetch != nil && e.fetch.leader == nodeID(m.GetFrom()) && e.fetch.c.index <= c.index {
-		if e.fetch.c == c {
+	if e.fetch != nil && e.fetch.leader == nodeID(m.GetFrom()) && e.fetch.c.end <= c.end {
+		if e.fetch.c.id() == c.id() {
 			e.fetch.offer = m
 		}
 		return nil // one at a time: an older snapshot helps too
@@ -76,6 +72,12 @@ func (e *Engine) offer(m *pb.Message) error {
 // stepOffer passes an offer to Raft. Raft accepts a snapshot only if it lists this node. A new voter may get one from before
 // the change that adds it, so this node is added as a learner.
 func (e *Engine) stepOffer(m *pb.Message) error {
+	if err := e.drain(); err != nil {
+		return err
+	}
+	c, _ := snapshotOf(m.GetSnapshot())
+	index, _ := e.numberSnapshot(c)
+	m.Snapshot.Metadata.Index = &index
 	if cs := m.GetSnapshot().GetMetadata().GetConfState(); e.config.find(e.o.NodeID) == nil {
 		cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.GetVoters()})
 		me := raftID(e.o.NodeID)
@@ -91,7 +93,7 @@ func (e *Engine) stepOffer(m *pb.Message) error {
 	if err := e.node.Step(m); err != nil {
 		e.o.Logger.Debug("ignored the offer of a snapshot", "error", err)
 	}
-	return nil
+	return e.drain() // the next message needs the new indexes
 }
 
 // WantedPart returns the next part to fetch: the snapshot, the position, and the leader to ask. ok is false if there is none.
@@ -143,13 +145,13 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 		err = closeErr
 	}
 	if err == nil {
-		err = checkCheckpoint(e.o.FS, f.path, f.c)
+		err = checkCheckpoint(e.o.FS, f.path)
 	}
 	if err != nil {
 		e.o.Logger.Warn("cannot fetch a metadata snapshot", "leader", f.leader, "snapshot", f.c.name(), "error", err)
 		return e.o.FS.Remove(f.path)
 	}
-	if old := e.fetched; old != nil && *old != f.c {
+	if old := e.fetched; old != nil && old.id() != f.c.id() {
 		if err := e.o.FS.Remove(filepath.Join(e.dir, fetchName(*old))); err != nil {
 			return err
 		}
@@ -162,15 +164,11 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 }
 
 // checkCheckpoint reads a whole file, and checks it.
-func checkCheckpoint(fsys vfs.FS, path string, c checkpoint) error {
-	h, err := readCheckpointHeader(fsys, path)
-	if err != nil {
+func checkCheckpoint(fsys vfs.FS, path string) error {
+	if _, err := readCheckpointHeader(fsys, path); err != nil {
 		return err
 	}
-	if h.raftIndex != 0 && h.raftIndex != c.index || h.raftIndex == 0 && uint64(c.end) != c.index {
-		return fmt.Errorf("%w: %s: its Raft index is %d, the leader says %d", journal.ErrCorrupt, path, h.raftIndex, c.index)
-	}
-	_, err = walkCheckpoint(fsys, path, func([]byte) bool { return true })
+	_, err := walkCheckpoint(fsys, path, func([]byte) bool { return true })
 	return err
 }
 
@@ -194,7 +192,7 @@ func (e *Engine) install(s *pb.Snapshot) error {
 		return nil
 	}
 	c, ok := snapshotOf(s)
-	if !ok || e.fetched == nil || *e.fetched != c {
+	if !ok || e.fetched == nil || e.fetched.id() != c.id() {
 		return fmt.Errorf("raft asks for snapshot %s, index %d, which this node does not have", c.name(), c.index)
 	}
 	e.fetched = nil
@@ -231,6 +229,7 @@ func (l *metaLog) replace(path string, c checkpoint) error {
 	if err := l.adopt(c); err != nil {
 		return err
 	}
+	l.snapshot, l.first = c, c.index+1 // the file has the index of another node
 	return l.restart()
 }
 

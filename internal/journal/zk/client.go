@@ -77,6 +77,11 @@ type Client struct {
 // the chroot, Kafka's and those of this program. It returns an error if the path belongs to a cluster of Apache
 // Kafka. The caller must call Close.
 func Connect(ctx context.Context, o Options) (*Client, error) {
+	return connect(ctx, o, (*Client).prepare)
+}
+
+// connect starts a session, and calls prepare within the connection timeout.
+func connect(ctx context.Context, o Options, prepare func(*Client, context.Context) error) (*Client, error) {
 	o.setDefaults()
 	addrs, chroot, err := ParseConnect(o.Connect)
 	if err != nil {
@@ -85,7 +90,7 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 	c := &Client{o: o, hosts: addrs, chroot: chroot, id: randomID(), log: o.Logger, slots: make(chan struct{}, o.MaxInFlight), changed: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(c.run)
-	if err := c.begin(ctx); err != nil {
+	if err := c.begin(ctx, prepare); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -98,8 +103,8 @@ func randomID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// begin waits for the first answer and creates missing znodes.
-func (c *Client) begin(ctx context.Context) error {
+// begin waits for the first answer and calls prepare.
+func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Context) error) error {
 	limit, cancel := context.WithTimeout(ctx, c.o.ConnectionTimeout)
 	defer cancel()
 	said := time.AfterFunc(min(2*time.Second, c.o.ConnectionTimeout/2), func() {
@@ -109,7 +114,7 @@ func (c *Client) begin(ctx context.Context) error {
 	if s, err := c.live(limit); err == nil {
 		err = s.await(limit)
 		if err == nil {
-			err = c.prepare(limit)
+			err = prepare(c, limit)
 		}
 		if err == nil || limit.Err() == nil {
 			return err

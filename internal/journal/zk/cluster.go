@@ -2,7 +2,6 @@ package zk
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -52,18 +51,18 @@ func (c *Client) prepare(ctx context.Context) error {
 // prepareLog creates an empty log, completely or not at all.
 func (c *Client) prepareLog(ctx context.Context, s *session) error {
 	for {
-		if found, err := s.exists(ctx, ownPath); err != nil || found != nil {
-			return err
+		if n, err := s.get(ctx, ownPath); err == nil && phaseOf(n.data) != PhaseDone {
+			return fmt.Errorf("%w, which is being migrated: correct log.dirs if this broker replaces one of Apache Kafka, or start it after the migration", ErrForeign)
+		} else if err == nil {
+			return nil
+		} else if !errors.Is(err, gozk.ErrNoNode) {
+			return fmt.Errorf("znode %s: %w", c.path(ownPath), err)
 		}
 		if err := c.refuseForeign(ctx, s); err != nil {
 			return err
 		}
-		data, err := json.Marshal(about{layoutVersion, "The metadata of this cluster. It is lost if anything below is changed or deleted by hand."})
-		if err != nil {
-			return err
-		}
-		_, err = s.try(ctx, ops{
-			s.create(ownPath, data, 0),
+		_, err := s.try(ctx, ops{
+			s.create(ownPath, aboutJSON(PhaseDone), 0),
 			s.create(logPath, nil, 0), s.create(snapshotsPath, nil, 0), s.create(processesPath, nil, 0),
 			s.create(headPath, firstHead().encode(), 0),
 		})
@@ -105,7 +104,7 @@ func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	if stat, err := s.exists(ctx, ownPath); err != nil || stat != nil {
 		return err
 	}
-	return fmt.Errorf("%w: ZooKeeper has %s but not %s at %s; use another path in zookeeper.connect, such as %s/gregor (if somebody deleted %s: the metadata was stored there)",
+	return fmt.Errorf("%w: ZooKeeper has %s but not %s at %s; take the cluster over with gregor migrate zookeeper, or use another path in zookeeper.connect, such as %s/gregor (if somebody deleted %s: the metadata was stored there)",
 		ErrForeign, c.path(foreign), c.path(ownPath), c.o.Connect, c.o.Connect, c.path(ownPath))
 }
 

@@ -25,4 +25,6 @@
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_clients.go, mirror_write.go  Kafka's znodes: topics, configurations, quotas
 //	orders.go                                      requests that people write below /admin
+//	migration.go, migration_import.go              taking over a cluster of Apache Kafka
+//	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it
 package zk

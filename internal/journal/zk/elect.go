@@ -28,6 +28,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 			e.follow(e.head.Epoch, -1, "")
 			return wait, nil
 		}
+	case e.controller.id == migrationController:
+		takeOver = e.controller.zxid // there is a head, so the import is complete
 	case gone >= 0 && gone == e.controller.id:
 		e.log.Info("the process of the controller has ended, taking over", "controller", gone)
 		takeOver = e.controller.zxid

@@ -60,14 +60,28 @@ func clusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").text("id", id).end()
 }
 
+// guardedClusterIDJSON is a cluster id that Apache Kafka cannot read. A broker reads it once, before it opens its log
+// directories, and stops with an error that shows the value of "id". With another string there it would advise to
+// change meta.properties, and would start with empty directories.
+func guardedClusterIDJSON(id string) []byte {
+	return newObject().text("version", "1").
+		raw("id", []byte(`["gregor has taken over this cluster; do not start Apache Kafka"]`)).text("gregor_id", id).end()
+}
+
 func parseClusterID(b []byte) (string, error) {
 	var v struct {
-		ID string `json:"id"`
+		ID      any    `json:"id"`
+		Guarded string `json:"gregor_id"`
 	}
-	if err := json.Unmarshal(b, &v); err != nil || v.ID == "" {
+	err := json.Unmarshal(b, &v)
+	id, plain := v.ID.(string)
+	if !plain {
+		id = v.Guarded
+	}
+	if err != nil || id == "" {
 		return "", fmt.Errorf("znode %s has no valid cluster id: %q", clusterIDPath, b)
 	}
-	return v.ID, nil
+	return id, nil
 }
 
 func controllerJSON(broker int32, nowMs int64) []byte {

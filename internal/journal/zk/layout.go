@@ -13,6 +13,7 @@ const (
 	logPath       = ownPath + "/log"
 	snapshotsPath = ownPath + "/snapshots"
 	processesPath = ownPath + "/processes" // one for each broker; see Register
+	standbysPath  = ownPath + "/standbys"  // one for each process that waits for a migration
 )
 
 const (
@@ -31,6 +32,19 @@ const layoutVersion = 1
 type about struct {
 	Version int    `json:"version"`
 	About   string `json:"about"`
+	// Migration is set while the cluster is still Apache Kafka's. There is no head then.
+	Migration Phase `json:"migration,omitempty"`
+}
+
+func aboutJSON(p Phase) []byte {
+	b, _ := json.Marshal(about{layoutVersion, "The metadata of this cluster. It is lost if anything below is changed or deleted by hand.", p}) // numbers and strings
+	return b
+}
+
+func phaseOf(data []byte) Phase {
+	var a about
+	_ = json.Unmarshal(data, &a) // other data: the head decides whether there is a log
+	return a.Migration
 }
 
 // head is the data of headPath. It says which znodes of the log are valid, who writes them, and which snapshot

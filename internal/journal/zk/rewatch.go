@@ -2,68 +2,93 @@ package zk
 
 import (
 	"encoding/binary"
+	"fmt"
+	"io"
 	"net"
-	"sync"
+	"slices"
+	"sync/atomic"
 	"time"
 )
 
-// After a reconnect the library sets its watches again, and names the last transaction that it has seen: the server fires those that
-// missed a later one. But the library reads answers while it prepares that request. One answer raises the number, and the missed changes
-// are never reported. So answers are held back until the request is written.
+// After a reconnect the library sets its watches again, and names the last zxid that it has seen: the server fires the watches that
+// missed a later change. But the library reads answers while it prepares that request, without a lock. One answer raises the zxid, and
+// the missed changes are never reported.
+//
+// So the library sees no zxid, and always names 0. Every watch on a znode that exists then fires after a reconnect, and its owner
+// reads the znode again. Only the handshake needs the real zxid: a server that has fallen behind must refuse the session.
 
-// anchorPath is a znode that nobody creates. Each session watches it, so that the library always has a watch to set again.
-const anchorPath = "/gregor-never-created"
+// A handshake and an answer both start with the length (4 bytes), a number (4 bytes) and a zxid.
+const (
+	lengthSize = 4
+	zxidStart  = 8
+	zxidEnd    = 16
+)
 
-const opSetWatches = 101
-
-// rewatching is a connection of a session that has watches.
-type rewatching struct {
+// zxidHider is a connection that takes the zxids out of the answers, and puts the last one into the handshake.
+type zxidHider struct {
 	net.Conn
-	read    int // bytes of the first frame
-	head    [4]byte
-	written chan struct{}
-	open    func() // closes written
-	over    <-chan struct{}
+	last *atomic.Int64 // of the session
+
+	greeted  bool // the handshake is written
+	accepted bool // its answer has begun; it has no zxid
+
+	header [zxidEnd]byte
+	unread []byte // of header
+	rest   int    // bytes of the current answer after the header
 }
 
-func newRewatching(c net.Conn, over <-chan struct{}) *rewatching {
-	written := make(chan struct{})
-	return &rewatching{Conn: c, written: written, open: sync.OnceFunc(func() { close(written) }), over: over}
-}
-
-// Read lets the first frame pass: the answer to the handshake. The library reads exactly one frame at a time.
-func (r *rewatching) Read(p []byte) (int, error) {
-	if r.read >= len(r.head)+int(binary.BigEndian.Uint32(r.head[:])) {
-		select {
-		case <-r.written:
-		case <-r.over:
-		}
-		return r.Conn.Read(p)
+// Write gets one whole request.
+func (h *zxidHider) Write(p []byte) (int, error) {
+	if !h.greeted {
+		h.greeted = true
+		p = slices.Clone(p)
+		binary.BigEndian.PutUint64(p[zxidStart:], uint64(h.last.Load()))
 	}
-	n, err := r.Conn.Read(p)
-	copy(r.head[min(r.read, len(r.head)):], p[:n])
-	r.read += n
+	return h.Conn.Write(p)
+}
+
+func (h *zxidHider) Read(p []byte) (int, error) {
+	if len(h.unread) == 0 && h.rest == 0 {
+		if err := h.readHeader(); err != nil {
+			return 0, err
+		}
+	}
+	if len(h.unread) > 0 {
+		n := copy(p, h.unread)
+		h.unread = h.unread[n:]
+		return n, nil
+	}
+	n, err := h.Conn.Read(p[:min(len(p), h.rest)])
+	h.rest -= n
 	return n, err
 }
 
-// Write gets one request: its length, its number, and its operation. The number of the handshake is 0.
-func (r *rewatching) Write(p []byte) (int, error) {
-	if len(p) >= 12 && binary.BigEndian.Uint32(p[4:]) != 0 && binary.BigEndian.Uint32(p[8:]) == opSetWatches {
-		r.open()
+func (h *zxidHider) readHeader() error {
+	if _, err := io.ReadFull(h.Conn, h.header[:]); err != nil {
+		return err
 	}
-	return r.Conn.Write(p)
-}
-
-func (r *rewatching) Close() error {
-	r.open()
-	return r.Conn.Close()
+	length := int(int32(binary.BigEndian.Uint32(h.header[:])))
+	if length < zxidEnd-lengthSize {
+		return fmt.Errorf("an answer of %d bytes is too short for ZooKeeper; check the address in zookeeper.connect", length)
+	}
+	h.unread, h.rest = h.header[:], lengthSize+length-zxidEnd
+	if !h.accepted {
+		h.accepted = true
+		return nil
+	}
+	xid := int32(binary.BigEndian.Uint32(h.header[lengthSize:])) // negative for pings and events
+	if zxid := int64(binary.BigEndian.Uint64(h.header[zxidStart:])); xid >= 0 && zxid > 0 {
+		h.last.Store(zxid)
+	}
+	clear(h.header[zxidStart:])
+	return nil
 }
 
 // dial connects for the library.
 func (s *session) dial(network, address string, timeout time.Duration) (net.Conn, error) {
 	c, err := s.dialer.Dial(network, address, timeout)
-	if err != nil || !s.anchored.Load() {
-		return c, err
+	if err != nil {
+		return nil, err
 	}
-	return newRewatching(c, s.over), nil
+	return &zxidHider{Conn: c, last: &s.lastZxid}, nil
 }

@@ -1,37 +1,75 @@
 package zk
 
 import (
+	"bytes"
+	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
+	"testing/iotest"
+	"time"
+
+	gozk "github.com/go-zookeeper/zk"
 )
 
-func TestAnswersWaitForTheWatches(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		near, far := net.Pipe()
-		c := newRewatching(near, nil)
-		defer c.Close()
-		go io.Copy(io.Discard, far)
-		go far.Write([]byte("\x00\x00\x00\x02hi" + "answer"))
-		var read atomic.Int64
-		go func() {
-			for _, size := range []int{4, 2, 6} {
-				n, _ := io.ReadFull(c, make([]byte, size))
-				read.Add(int64(n))
-			}
-		}()
-		for _, step := range []struct {
-			op   byte
-			want int64
-		}{{4, 6}, {opSetWatches, 12}} {
-			if _, err := c.Write([]byte{0, 0, 0, 8, 0, 0, 0, 1, 0, 0, 0, step.op}); err != nil {
-				t.Fatal(err)
-			}
-			if synctest.Wait(); read.Load() != step.want {
-				t.Errorf("after operation %d the library has read %d bytes, want %d", step.op, read.Load(), step.want)
-			}
+// scripted is a connection with prepared answers.
+type scripted struct {
+	net.Conn
+	answers io.Reader
+	written bytes.Buffer
+}
+
+func (s *scripted) Read(p []byte) (int, error)  { return s.answers.Read(p) }
+func (s *scripted) Write(p []byte) (int, error) { return s.written.Write(p) }
+
+func frameWith(xid int32, zxid uint64) []byte {
+	frame := binary.BigEndian.AppendUint32([]byte{0, 0, 0, 16}, uint32(xid))
+	return append(binary.BigEndian.AppendUint64(frame, zxid), "body"...)
+}
+
+func TestOnlyTheHandshakeHasTheZxid(t *testing.T) {
+	const ping = -2
+	var last atomic.Int64
+	answers := slices.Concat(frameWith(0, 99), frameWith(1, 6), frameWith(2, 7), frameWith(3, 0), frameWith(ping, 8))
+	want := slices.Concat(frameWith(0, 99), frameWith(1, 0), frameWith(2, 0), frameWith(3, 0), frameWith(ping, 0))
+	if err := iotest.TestReader(&zxidHider{Conn: &scripted{answers: iotest.HalfReader(bytes.NewReader(answers))}, last: &last}, want); err != nil {
+		t.Error(err)
+	}
+
+	next := &scripted{answers: bytes.NewReader(make([]byte, zxidEnd))}
+	hider := &zxidHider{Conn: next, last: &last}
+	for xid := range int32(2) {
+		if _, err := hider.Write(frameWith(xid, 0)); err != nil {
+			t.Fatal(err)
 		}
-	})
+	}
+	if got, want := next.written.Bytes(), slices.Concat(frameWith(0, 7), frameWith(1, 0)); !bytes.Equal(got, want) {
+		t.Errorf("the next connection sends %x, want %x", got, want)
+	}
+	if _, err := io.ReadAll(hider); err == nil {
+		t.Error("an answer of no bytes is accepted")
+	}
+}
+
+func TestWatchesFireAfterAReconnect(t *testing.T) {
+	m := newWorld(t).connect(1)
+	s, err := m.client.live(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := s.getW(t.Context(), "/brokers")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.link.cut()
+	select {
+	case event := <-n.watch:
+		if event.Type != gozk.EventNodeDataChanged {
+			t.Errorf("the watch reports %v, want a change of the data", event)
+		}
+	case <-time.After(20 * time.Second):
+		t.Error("the watch did not fire")
+	}
 }

@@ -26,7 +26,7 @@ type session struct {
 	since     time.Time // last change of connected
 	isOver    bool
 
-	anchored atomic.Bool // it watches anchorPath
+	lastZxid atomic.Int64 // see zxidHider
 }
 
 // run creates one session after the other.
@@ -224,15 +224,7 @@ func (s *session) refresh(ctx context.Context) error {
 	if fresh {
 		return nil
 	}
-	_, err := ask(ctx, s, func() (string, error) {
-		path, err := s.conn.Sync("/")
-		if err == nil {
-			if _, _, _, err = s.conn.ExistsW(s.c.path(anchorPath)); err == nil {
-				s.anchored.Store(true)
-			}
-		}
-		return path, err
-	})
+	_, err := ask(ctx, s, func() (string, error) { return s.conn.Sync("/") })
 	if err == nil {
 		s.c.mu.Lock()
 		s.fresh = true

@@ -35,7 +35,7 @@ func (e *Engine) Save(ctx context.Context, snap journal.Snapshot) error {
 	if err := e.remove(ctx, f, snapshotPath(ref.Name)); err != nil { // left over from a failed attempt
 		return err
 	}
-	if err := e.writeChunks(ctx, f, ref, snap); err != nil {
+	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return errors.Join(err, e.remove(ctx, f, snapshotPath(ref.Name)))
 	}
 	if err := e.perform(ctx, func(context.Context) error { return e.useSnapshot(f, ref) }); err != nil {
@@ -81,16 +81,16 @@ func (e *Engine) useSnapshot(f *fence, ref *snapshotRef) error {
 }
 
 // writeChunks writes the znodes of a snapshot.
-func (e *Engine) writeChunks(ctx context.Context, f *fence, ref *snapshotRef, snap journal.Snapshot) error {
+func (f *fence) writeChunks(ctx context.Context, ref *snapshotRef, snap journal.Snapshot) error {
 	s := f.s
-	if err := e.writeChunk(ctx, f, s.create(snapshotPath(ref.Name), nil, 0)); err != nil {
+	if err := f.writeChunk(ctx, s.create(snapshotPath(ref.Name), nil, 0)); err != nil {
 		return err
 	}
 	var buf []byte
 	flush := func(all bool) error {
 		for len(buf) >= maxZnodeBytes || all && len(buf) > 0 {
 			n := min(len(buf), maxZnodeBytes)
-			if err := e.writeChunk(ctx, f, s.create(chunkPath(ref.Name, ref.Chunks), buf[:n:n], 0)); err != nil {
+			if err := f.writeChunk(ctx, s.create(chunkPath(ref.Name, ref.Chunks), buf[:n:n], 0)); err != nil {
 				return err
 			}
 			ref.Chunks++
@@ -126,7 +126,7 @@ func (e *Engine) writeChunks(ctx context.Context, f *fence, ref *snapshotRef, sn
 }
 
 // writeChunk performs one operation of a snapshot under the fence. It succeeds if the operation was already done.
-func (e *Engine) writeChunk(ctx context.Context, f *fence, op any) error {
+func (f *fence) writeChunk(ctx context.Context, op any) error {
 	err := f.s.retry(ctx, func() error {
 		_, err := f.s.try(ctx, ops{f.check(), op})
 		return err
@@ -134,7 +134,7 @@ func (e *Engine) writeChunk(ctx context.Context, f *fence, op any) error {
 	if errors.Is(err, gozk.ErrNodeExists) {
 		return nil // the answer was lost: only this leader writes snapshots of this epoch, and remove had deleted old ones
 	}
-	return e.refused(err)
+	return lostIfRefused(err)
 }
 
 // load passes the snapshot of a head to the handler. missed is true if the snapshot does not exist, or no longer

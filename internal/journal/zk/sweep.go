@@ -111,7 +111,7 @@ func (e *Engine) deleteAll(ctx context.Context, f *fence, paths []string) error 
 			err = e.deleteEach(ctx, f, paths[:n])
 		}
 		if err != nil {
-			return e.refused(err)
+			return lostIfRefused(err)
 		}
 		paths = paths[n:]
 	}

@@ -82,7 +82,7 @@ func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
 		}
 		return fmt.Errorf("%w: znode %s", errLost, e.c.path(entryPath(entry)))
 	}
-	return e.refused(err)
+	return lostIfRefused(err)
 }
 
 // moveHead writes the head together with other operations, all or none, and returns the new version. After a broken
@@ -101,7 +101,7 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 		return err
 	})
 	if err == nil || !unknown || !answered(err) {
-		return version, e.refused(err)
+		return version, lostIfRefused(err)
 	}
 	n, getErr := f.s.get(e.ctx, headPath)
 	if getErr != nil {
@@ -111,11 +111,11 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 		e.log.Info("a write to ZooKeeper had succeeded although its answer was lost", "offset", h.EndOffset)
 		return n.stat.Version, nil
 	}
-	return 0, e.refused(err)
+	return 0, lostIfRefused(err)
 }
 
-// refused translates an error that ZooKeeper returned for a leader's write.
-func (e *Engine) refused(err error) error {
+// lostIfRefused translates an error that ZooKeeper returned for a leader's write.
+func lostIfRefused(err error) error {
 	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNodeExists) {
 		return fmt.Errorf("%w (%w)", errLost, err)
 	}

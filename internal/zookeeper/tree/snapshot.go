@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/sorting"
 	"gregor/internal/zookeeper/proto"
 )
 
@@ -54,7 +55,7 @@ func (t *Tree) Snapshot() *Snapshot {
 			s.ACLs = append(s.ACLs, NumberedACL{ID: e.id, ACL: e.list})
 		}
 	}
-	slices.SortFunc(s.ACLs, func(a, b NumberedACL) int { return cmp.Compare(a.ID, b.ID) })
+	sorting.Sort(s.ACLs, func(a, b NumberedACL) int { return cmp.Compare(a.ID, b.ID) })
 	return s
 }
 

@@ -1,0 +1,103 @@
+package broker
+
+import (
+	"errors"
+
+	"gregor/internal/log"
+	"gregor/internal/record"
+	"gregor/internal/replica"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// together collects the batches of Produce requests that arrived at once on a connection, and appends those of each partition
+// with one write. The write and its locks cost more than the rest of a small request.
+type together struct {
+	b       *Broker
+	conn    *connState
+	waiting []produced // in the order of the requests
+	same    []produced // those of one partition
+	joined  []byte     // their batches
+
+	uncounted float64 // bytes that the quota has not seen yet
+}
+
+// produced is a batch, and its place in a request.
+type produced struct {
+	request *produceState
+	part    *replica.Partition
+	batch   record.Batch
+	topic   *kmsg.ProduceRequestTopic
+	in      *kmsg.ProduceRequestTopicPartition
+	out     *kmsg.ProduceResponseTopicPartition
+}
+
+// postpone leaves the batch to together.Run.
+func (p *produceState) postpone(w produced) {
+	conn := p.conn()
+	if conn.together == nil {
+		t, ok := p.b.togethers.Get().(*together)
+		if !ok {
+			t = &together{b: p.b}
+		}
+		t.conn, conn.together = conn, t
+		p.request.Postpone(t)
+	}
+	p.unwritten.Add(1)
+	conn.together.waiting = append(conn.together.waiting, w)
+}
+
+// Run writes all batches. It implements [server.Task].
+func (t *together) Run() {
+	t.count()
+	t.conn.together = nil
+	for left := t.waiting; len(left) > 0; {
+		part, rest := left[0].part, left[:0]
+		for _, w := range left {
+			if w.part == part {
+				t.same = append(t.same, w)
+			} else {
+				rest = append(rest, w)
+			}
+		}
+		joined := len(t.same) > 1 && t.writeJoined()
+		for _, w := range t.same {
+			if !joined {
+				w.write(0)
+			}
+			w.request.partitionWritten()
+		}
+		clear(t.same)
+		left, t.same = rest, t.same[:0]
+	}
+	clear(t.waiting)
+	t.waiting, t.conn = t.waiting[:0], nil
+	t.b.togethers.Put(t)
+}
+
+// maxJoinedBatch is the size above which the copy of a batch costs more than a write of its own.
+const maxJoinedBatch = 64 << 10
+
+// writeJoined appends the batches of one partition at once. It returns false if nothing was written because they may need different
+// answers: one of them is invalid or repeated, for example. The same holds if one is larger than maxJoinedBatch.
+func (t *together) writeJoined() bool {
+	first := t.same[0]
+	t.joined = t.joined[:0]
+	for _, w := range t.same {
+		if w.request.Acks != first.request.Acks || t.conn.gaps.open.Load() > 0 || len(w.batch) > maxJoinedBatch {
+			return false
+		}
+		t.joined = append(t.joined, w.batch...)
+	}
+	info, err := first.part.AppendGuarded(t.joined, first.request.Acks, replica.NoEpoch, log.Client, 0)
+	// After an error of the disk the batches may be in the log, so they must not be written again.
+	if info.Duplicate || err != nil && !log.Retriable(err) && !errors.Is(err, log.ErrDirOffline) {
+		return false
+	}
+	for _, w := range t.same {
+		info.LastOffset = info.FirstOffset + int64(w.batch.NumRecords()) - 1
+		w.written(info, err)
+		info.FirstOffset = info.LastOffset + 1
+	}
+	return true
+}

@@ -1,0 +1,155 @@
+package fault
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+)
+
+var (
+	errKilled = errors.New("the node was killed")
+	// errNoRoute is not a refusal, so other nodes cannot tell whether the process at that address lives.
+	errNoRoute = errors.New("no route to host (injected)")
+)
+
+// Process is one run of a node.
+type Process struct {
+	machine   *Machine
+	alive     context.Context
+	end       context.CancelFunc
+	listeners []net.Listener
+	relays    sync.WaitGroup
+}
+
+// NewProcess begins a run of the machine's node.
+func (m *Machine) NewProcess() *Process {
+	alive, end := context.WithCancel(context.Background())
+	return &Process{machine: m, alive: alive, end: end}
+}
+
+// Context ends when the process is killed.
+func (p *Process) Context() context.Context { return p.alive }
+
+// Killed reports whether Kill was called.
+func (p *Process) Killed() bool { return p.alive.Err() != nil }
+
+// Kill takes the network and the disk from the node at the same moment. Its goroutines run on until the caller closes
+// the node, but nothing that they send or write arrives.
+func (p *Process) Kill() {
+	n := p.machine.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	p.end()
+	for _, l := range p.listeners {
+		_ = l.Close()
+	}
+	n.closeConns(func(c *conn) bool { return c.process == p })
+}
+
+// Wait waits for the goroutines of this package. The node must be closed.
+func (p *Process) Wait() { p.relays.Wait() }
+
+// Listen opens a port.
+func (p *Process) Listen(ctx context.Context, addr string) (net.Listener, error) {
+	var config net.ListenConfig
+	l, err := config.Listen(ctx, "tcp", addr)
+	// While the program starts a child process, the child has a copy of the listener that was here before.
+	for tries := 0; errors.Is(err, syscall.EADDRINUSE) && tries < 100; tries++ {
+		time.Sleep(10 * time.Millisecond)
+		l, err = config.Listen(ctx, "tcp", addr)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.machine.network.mu.Lock()
+	defer p.machine.network.mu.Unlock()
+	if p.Killed() {
+		_ = l.Close()
+		return nil, errKilled
+	}
+	p.listeners = append(p.listeners, l)
+	return listener{l.(*net.TCPListener), p}, nil
+}
+
+type listener struct {
+	*net.TCPListener
+	process *Process
+}
+
+func (l listener) Accept() (net.Conn, error) {
+	c, err := l.TCPListener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return l.process.adopt(c, nil)
+}
+
+// Dial connects to another node.
+func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	n := p.machine.network
+	n.mu.Lock()
+	to := n.owners[addr]
+	err := p.checkRoute(to)
+	n.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return p.adopt(c, to)
+}
+
+// checkRoute returns why the process can have no connection to a machine. mu is held.
+func (p *Process) checkRoute(to *Machine) error {
+	switch {
+	case p.Killed():
+		return net.ErrClosed
+	case !p.machine.reaches(to):
+		return errNoRoute
+	}
+	return nil
+}
+
+// adopt notes a new connection, or closes it if a fault came while it was opened.
+func (p *Process) adopt(tcp net.Conn, to *Machine) (net.Conn, error) {
+	n := p.machine.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err := p.checkRoute(to); err != nil {
+		_ = tcp.Close()
+		return nil, err
+	}
+	c := &conn{tcp, p, to}
+	n.conns[c] = struct{}{}
+	return c, nil
+}
+
+// conn is a TCP connection of a process. It hides the socket, so that all writes pass through it.
+type conn struct {
+	net.Conn
+	process *Process
+	to      *Machine // nil if the connection was accepted
+}
+
+// Write refuses what a killed node says about its disk before Kill has come to this connection.
+func (c *conn) Write(b []byte) (int, error) {
+	if c.process.Killed() {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *conn) NetConn() net.Conn { return c.Conn }
+
+func (c *conn) Close() error {
+	n := c.process.machine.network
+	n.mu.Lock()
+	delete(n.conns, c)
+	n.mu.Unlock()
+	return c.Conn.Close()
+}

@@ -1,0 +1,236 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// Phase says how far the migration of a cluster of Apache Kafka is.
+type Phase string
+
+// The phases, in their order.
+const (
+	PhaseNone    Phase = "none"    // nothing of this program is in ZooKeeper
+	PhaseWaiting Phase = "waiting" // our brokers may stand by; Apache Kafka is not affected
+	PhaseFrozen  Phase = "frozen"  // Apache Kafka's controller is fenced, and its brokers cannot start
+	PhaseDone    Phase = ""        // the cluster is ours
+)
+
+// migrationController is the broker id in /controller during a freeze. Apache Kafka would take -1 for no controller.
+const migrationController = math.MaxInt32
+
+var (
+	// ErrMigrated is returned for a step that is possible only before the import.
+	ErrMigrated = errors.New("the cluster already belongs to gregor")
+	// ErrOvertaken is returned if what a step relies on has changed.
+	ErrOvertaken = errors.New("the session with ZooKeeper has ended, another command has changed the migration, or a controller was elected")
+)
+
+// Migration is a connection for taking over a cluster of Apache Kafka. All its state is in ZooKeeper, and each step is
+// one multi operation, so its user may be killed at any time.
+type Migration struct{ c *Client }
+
+// OpenMigration connects to ZooKeeper and changes nothing. The caller must call Close.
+func OpenMigration(ctx context.Context, o Options) (*Migration, error) {
+	c, err := connect(ctx, o, func(*Client, context.Context) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	return &Migration{c}, nil
+}
+
+// Close ends the session. After a freeze without an import, Apache Kafka then elects a controller.
+func (m *Migration) Close() { m.c.Close() }
+
+// inSession calls f, and again if its session ends.
+func (m *Migration) inSession(ctx context.Context, f func(*session) error) error {
+	for {
+		s, err := m.c.live(ctx)
+		if err == nil {
+			err = f(s)
+		}
+		if !errors.Is(err, errSessionOver) {
+			return err
+		}
+	}
+}
+
+// find reads a znode. Its stat is nil if it does not exist.
+func (s *session) find(ctx context.Context, p string) (znode, error) {
+	n, err := s.get(ctx, p)
+	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
+		return n, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	return n, nil
+}
+
+// list returns the children of a znode; none if it does not exist.
+func (s *session) list(ctx context.Context, p string) ([]string, error) {
+	names, err := s.children(ctx, p)
+	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
+		return nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	return names, nil
+}
+
+// MigrationState is the state of a migration at one moment.
+type MigrationState struct {
+	Phase     Phase
+	Step      int64  // differs after each change of the phase, also between two freezes
+	ClusterID string // "" if there is no cluster
+
+	s                      *session
+	own, epoch, controller znode
+}
+
+// State reads the state.
+func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
+	err = m.inSession(ctx, func(s *session) (err error) {
+		st = MigrationState{Phase: PhaseNone, s: s}
+		var id znode
+		// The epoch comes before /controller: see campaign.
+		into := []*znode{&st.own, &st.epoch, &st.controller, &id}
+		for i, p := range []string{ownPath, controllerEpochPath, controllerPath, clusterIDPath} {
+			if *into[i], err = s.find(ctx, p); err != nil {
+				return err
+			}
+		}
+		if st.own.stat != nil {
+			st.Phase, st.Step = phaseOf(st.own.data), st.own.stat.Mzxid
+		}
+		if id.stat != nil {
+			st.ClusterID, err = parseClusterID(id.data)
+		}
+		return err
+	})
+	return st, err
+}
+
+// Frozen reports whether this connection has frozen the cluster, and no controller was elected since.
+func (st MigrationState) Frozen() bool {
+	return st.Phase == PhaseFrozen && st.controller.stat != nil && st.controller.stat.EphemeralOwner == st.s.id()
+}
+
+// controllerEpoch returns the number in /controller_epoch.
+func (st MigrationState) controllerEpoch() (int32, error) {
+	epoch, err := strconv.ParseUint(string(st.epoch.data), 10, 30)
+	if err != nil {
+		return 0, fmt.Errorf("znode %s has no valid epoch: %q", st.s.c.path(controllerEpochPath), st.epoch.data)
+	}
+	return int32(epoch), nil
+}
+
+// maxConflicts is how often a step is tried while others change its znodes.
+const maxConflicts = 20
+
+// change sends what plan returns for the current state, until it returns nothing. So a lost answer does no harm.
+func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, error)) (st MigrationState, err error) {
+	for range maxConflicts {
+		if st, err = m.State(ctx); err != nil {
+			return st, err
+		}
+		var o ops
+		if o, err = plan(st); err != nil || len(o) == 0 {
+			return st, err
+		}
+		if _, err = st.s.try(ctx, o); err == nil {
+			err = ErrOvertaken // if this was the last try
+		}
+	}
+	return st, fmt.Errorf("cannot change the znodes below %s: %w", m.c.path("/"), err)
+}
+
+// Begin brings the migration to PhaseWaiting. It also ends a freeze: Apache Kafka elects a controller, and its brokers
+// can start again.
+func (m *Migration) Begin(ctx context.Context) error {
+	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
+		switch s := st.s; st.Phase {
+		case PhaseDone:
+			return nil, ErrMigrated
+		case PhaseNone:
+			return ops{s.create(ownPath, aboutJSON(PhaseWaiting), 0), s.create(snapshotsPath, nil, 0), s.create(standbysPath, nil, 0)}, nil
+		}
+		return st.thaw(), nil
+	})
+	return err
+}
+
+// Freeze takes the place of Apache Kafka's controller, as a KRaft controller does in KIP-866. Each write of a controller
+// checks the version of /controller_epoch, so leaders and ISRs no longer change. Running brokers keep serving.
+func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
+	return m.change(ctx, func(st MigrationState) (ops, error) {
+		if st.Frozen() {
+			return nil, nil
+		}
+		if st.Phase != PhaseWaiting {
+			return nil, ErrOvertaken
+		}
+		epoch, err := st.controllerEpoch()
+		if err != nil {
+			return nil, err
+		}
+		s := st.s
+		o := ops{
+			s.set(ownPath, aboutJSON(PhaseFrozen), st.own.stat.Version),
+			s.set(controllerEpochPath, strconv.AppendInt(nil, int64(epoch)+1, 10), st.epoch.stat.Version),
+			s.set(clusterIDPath, guardedClusterIDJSON(st.ClusterID), -1),
+		}
+		if st.controller.stat != nil {
+			o = append(o, s.delete(controllerPath, -1))
+		}
+		return append(o, s.create(controllerPath, controllerJSON(migrationController, m.c.o.Now().UnixMilli()), gozk.FlagEphemeral)), nil
+	})
+}
+
+// Thaw ends a freeze, unless the migration has taken another step since. It returns the resulting state.
+func (m *Migration) Thaw(ctx context.Context, frozen MigrationState) (MigrationState, error) {
+	return m.change(ctx, func(st MigrationState) (ops, error) {
+		if st.Step != frozen.Step && !st.Frozen() {
+			return nil, nil
+		}
+		return st.thaw(), nil
+	})
+}
+
+// thaw returns what ends a freeze, if there is one.
+func (st MigrationState) thaw() ops {
+	if st.Phase != PhaseFrozen {
+		return nil
+	}
+	s := st.s
+	o := ops{s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, clusterIDJSON(st.ClusterID), -1)}
+	if parseController(st.controller.data) == migrationController {
+		o = append(o, s.delete(controllerPath, -1))
+	}
+	return o
+}
+
+// Rollback removes everything that the migration has written. After the import the error is ErrMigrated.
+func (m *Migration) Rollback(ctx context.Context) error {
+	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
+		switch st.Phase {
+		case PhaseNone:
+			return nil, nil
+		case PhaseDone:
+			return nil, ErrMigrated
+		case PhaseFrozen:
+			return st.thaw(), nil
+		}
+		return st.s.appendDeletes(ctx, ops{st.s.check(ownPath, st.own.stat.Version)}, ownPath)
+	})
+	return err
+}
+
+// appendDeletes appends what deletes a znode and everything below it.
+func (s *session) appendDeletes(ctx context.Context, o ops, p string) (ops, error) {
+	names, err := s.list(ctx, p)
+	for i := 0; err == nil && i < len(names); i++ {
+		o, err = s.appendDeletes(ctx, o, p+"/"+names[i])
+	}
+	return append(o, s.delete(p, -1)), err
+}

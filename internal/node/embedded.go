@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"crypto/pbkdf2"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/sha512"
+	"fmt"
+	"hash"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/controller"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file has what a program needs that runs the nodes of a cluster inside itself.
+
+// Image returns the metadata as this node knows it.
+func (n *Node) Image() *metadata.Image { return n.ctrl.Image() }
+
+// IsActiveController reports whether this node takes itself for the active controller.
+func (n *Node) IsActiveController() bool { return n.ctrl.Active() }
+
+// SetPasswords stores the credentials of users for both SCRAM mechanisms.
+func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) error {
+	// A request may name a user only once.
+	for mechanism, newHash := range map[int8]func() hash.Hash{1: sha256.New, 2: sha512.New} {
+		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+		for user, password := range passwords {
+			salt := []byte(rand.Text())
+			salted, err := pbkdf2.Key(newHash, password, salt, sasl.MinIterations, newHash().Size())
+			if err != nil {
+				return fmt.Errorf("password of user %q: %w", user, err)
+			}
+			req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+				Name: user, Mechanism: mechanism, Iterations: sasl.MinIterations, Salt: salt, SaltedPassword: salted,
+			})
+		}
+		answered := make(chan kmsg.Response, 1)
+		from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.authorizer != nil}
+		n.fwd.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+		resp, ok := (<-answered).(*kmsg.AlterUserSCRAMCredentialsResponse)
+		if !ok || len(resp.Results) != len(passwords) {
+			return fmt.Errorf("the active controller did not store the passwords of %d users", len(passwords))
+		}
+		for _, r := range resp.Results {
+			if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+				return fmt.Errorf("password of user %q: %w", r.User, err)
+			}
+		}
+	}
+	return nil
+}
