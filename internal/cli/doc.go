@@ -17,6 +17,8 @@
 //	kafka-dump-log                                                             dumplog
 //	kafka-storage, gregor check                                                storage
 //	kafka-server-start, kafka-server-stop, and the same two of ZooKeeper       server
+//	gregor container                                                           server, container
+//	gregor version, gregor links                                               install
 //	gregor up                                                                  up
 //	gregor doctor                                                              doctor
 //	gregor tutorial                                                            tutorial

@@ -25,6 +25,11 @@ func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Com
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
 			return c.Exec(ctx, argv[1:], io)
 		}
+		// Cobra would need a template for this text, which adds 5 MB to the binary (decision 22).
+		if argv[0] == "--version" || argv[0] == "-v" {
+			fmt.Fprintln(io.Out, "gregor, with the tools and the protocol of Kafka", tool.KafkaVersion)
+			return 0
+		}
 	}
 	root := newRoot(io, commands)
 	root.SetArgs(argv)
@@ -43,7 +48,6 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.SetVersionTemplate("gregor, with the tools and the protocol of Kafka {{.Version}}\n")
 	root.SetIn(io.In)
 	root.SetOut(io.Out)
 	root.SetErr(io.Err)

@@ -27,9 +27,11 @@ func TestEveryCommandHelps(t *testing.T) {
 		if !strings.Contains(stdout, "\nExamples\n") {
 			t.Errorf("%s --help has no examples", c.Name)
 		}
-		code, stdout, stderr = tooltest.Run(t, c, "")
-		if code != 1 || stdout != "" || !strings.Contains(stderr, "Usage: ") {
-			t.Errorf("%s without arguments: %d\n%s\n%s", c.Name, code, stdout, stderr)
+		if !c.NoArgs {
+			code, stdout, stderr = tooltest.Run(t, c, "")
+			if code != 1 || stdout != "" || !strings.Contains(stderr, "Usage: ") {
+				t.Errorf("%s without arguments: %d\n%s\n%s", c.Name, code, stdout, stderr)
+			}
 		}
 		code, stdout, stderr = tooltest.Run(t, c, "", "--no-such-option")
 		if code != 1 || stdout != "" || !strings.HasPrefix(stderr, "no-such-option is not a recognized option\n") {

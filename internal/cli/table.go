@@ -8,6 +8,8 @@ import (
 	"gregor/internal/cli/doctor"
 	"gregor/internal/cli/dumplog"
 	"gregor/internal/cli/groups"
+	"gregor/internal/cli/install"
+	"gregor/internal/cli/migrate"
 	"gregor/internal/cli/perf"
 	"gregor/internal/cli/replicas"
 	"gregor/internal/cli/secure"
@@ -54,6 +56,9 @@ func Commands() []tool.Command {
 		storage.Command(),
 		storage.CheckCommand(),
 		doctor.Command(),
+		install.VersionCommand(),
+		install.LinksCommand(Scripts),
+		migrate.Command(),
 	}
 }
 
@@ -65,8 +70,19 @@ func ServerCommands(serve func()) []tool.Command {
 		secure.Command(),
 		server.StartCommand(serve),
 		server.StopCommand(),
-		tutorial.Command(),
+		server.ContainerCommand(serve),
+		tutorial.Command(Scripts),
 		server.ZookeeperStartCommand(serve),
 		server.ZookeeperStopCommand(),
 	}
+}
+
+// Scripts are the file names of Kafka's scripts that this program stands for.
+func Scripts() (names []string) {
+	for _, c := range append(ServerCommands(nil), Commands()...) {
+		if c.Script != "" {
+			names = append(names, c.Script+".sh")
+		}
+	}
+	return names
 }

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,16 +23,31 @@ const Patience = 30 * time.Second
 // New connects to a broker until the test ends.
 func New(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{
+	options = append([]kgo.Opt{
 		kgo.SeedBrokers(addr),
 		kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-	}, options...)...)
+		kgo.AlwaysRetryEOF(), // a broker may stop before its first answer
+	}, options...)
+	if again := append([]kgo.Opt{kgo.Dialer(dialAgain)}, options...); kgo.ValidateOpts(again...) == nil { // not beside DialTLSConfig
+		options = again
+	}
+	c, err := kgo.NewClient(options...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
 	return c
+}
+
+// dialAgain makes a refused connection look like a broken one, which franz-go tries again. Otherwise it gives up whenever it picks the
+// same stopped broker twice in a row.
+func dialAgain(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, address)
+	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: fmt.Errorf("%s: connection refused: %w", address, io.EOF)}
+	}
+	return conn, err
 }
 
 // Context ends with the test, or when its patience does.

@@ -151,9 +151,7 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	if len(lost) != partitions/3 {
 		t.Fatalf("partitions %v are in one of three directories", lost)
 	}
-	if err := os.RemoveAll(filepath.Join(s.Dir, "2")); err != nil {
-		t.Fatal(err)
-	}
+	until(t, func() error { return os.RemoveAll(filepath.Join(s.Dir, "2")) }) // the broker may create a file meanwhile
 	until(t, func() error {
 		topics, err := adm.ListTopics(client.Context(t), "t")
 		if err != nil {

@@ -35,11 +35,15 @@ func TestLauncher(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(root) })
-	launcher, err := os.ReadFile(filepath.Join(server.Root(), "bin", "gregor"))
-	if err != nil {
-		t.Fatal(err)
+	files := map[string]string{"tools/go": fakeGo, "internal/x.go": "", "gregor.go": "", "go.mod": "", "go.sum": ""}
+	for _, name := range []string{"bin/gregor", "cmd/gregor/build.sh", "cmd/gregor/version.sh"} {
+		script, err := os.ReadFile(filepath.Join(server.Root(), name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = string(script)
 	}
-	for name, text := range map[string]string{"bin/gregor": string(launcher), "tools/go": fakeGo, "cmd/main.go": "", "internal/x.go": "", "gregor.go": "", "go.mod": "", "go.sum": ""} {
+	for name, text := range files {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)

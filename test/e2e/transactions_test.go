@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -48,24 +46,11 @@ func transact(ctx context.Context, p *kgo.Client, topic, value string, try kgo.T
 
 // TestTransactionsWhenTheCoordinatorDies kills each transaction's coordinator while the transaction is open. The next
 // coordinator ends it as the producer says.
-//
-// franz-go sometimes gives up the end of a transaction whose coordinator is gone (it takes the dead one for a sign of TLS), with which its producer
-// is done for, too: then all of it is played again, five times at most.
 func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
-	for range 5 {
-		ended := false
-		if !t.Run("", func(t *testing.T) { ended = coordinatorDies(t) }) || ended {
-			return
-		}
-	}
-	t.Error("the client has given up five times")
-}
-
-func coordinatorDies(t *testing.T) (ended bool) {
 	c := startCluster(t, "transaction.state.log.num.partitions=3")
 	ctx := client.Context(t)
-	p := clusterClient(t, c, kgo.TransactionalID("app"), dialAgain(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
-	adm := kadm.NewClient(clusterClient(t, c, dialAgain()))
+	p := clusterClient(t, c, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	adm := kadm.NewClient(clusterClient(t, c))
 	two := "2"
 	if _, err := adm.CreateTopic(ctx, 1, 3, map[string]*string{"min.insync.replicas": &two}, "t"); err != nil {
 		t.Fatal(err)
@@ -95,9 +80,6 @@ func coordinatorDies(t *testing.T) (ended bool) {
 		c.Node(id).Kill()
 		began := time.Now()
 		if err := p.EndTransaction(ctx, try); err != nil {
-			if gaveUp := (*kgo.ErrFirstReadEOF)(nil); errors.As(err, &gaveUp) {
-				return false
-			}
 			t.Fatal(err)
 		}
 		t.Logf("node %d, the coordinator, was killed; the open transaction ended after %v", id, time.Since(began).Round(time.Millisecond))
@@ -111,19 +93,6 @@ func coordinatorDies(t *testing.T) (ended bool) {
 		t.Errorf("visible are\n%q, not\n%q", got, want)
 	}
 	awaitStable(t, adm, "t")
-	return true
-}
-
-// dialAgain has a client go on when nobody listens where it asks for a coordinator: franz-go gives up then, if the next broker
-// that it thinks of is the same that is dead, by another address. What it takes for a connection that broke, it tries again.
-func dialAgain() kgo.Opt {
-	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, &net.OpError{Op: "dial", Net: network, Err: io.EOF}
-		}
-		return conn, nil
-	})
 }
 
 func transactionCoordinator(t *testing.T, adm *kadm.Client, id string) (node int32) {

@@ -15,7 +15,8 @@ type ClusterOptions struct {
 	Extra []string // key=value lines of every node's configuration
 	// ZooKeeper is zookeeper.connect: the metadata is there, and no node has a listener of controllers.
 	ZooKeeper string
-	Apache    bool // Apache Kafka's nodes, with Options.Fast
+	Binary    string // another version of ours; empty: [Binary]
+	Apache    bool   // Apache Kafka's nodes, with Options.Fast
 }
 
 // Cluster is nodes 1 to n, of ours or of Apache Kafka's, each broker and controller, as processes.
@@ -73,6 +74,7 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 			options[i].Extra = append(options[i].Extra, "log.dirs="+strings.Join(dirs, ","))
 		}
 		options[i].Extra = append(options[i].Extra, o.Extra...)
+		options[i].Binary = o.Binary
 		wg.Go(func() { c.Nodes[i], errs[i] = start(t, options[i]) })
 	}
 	wg.Wait()

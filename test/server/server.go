@@ -4,6 +4,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -33,6 +34,7 @@ type Options struct {
 	Ours   bool        // ours, whatever GREGOR_TARGET says
 	Fast   bool        // Apache Kafka has the options of Java of its own scripts, for measuring
 	TLS    *tls.Config // how to connect to Port; nil: without TLS
+	Binary string      // another version of ours; empty: [Binary]
 	Env    []string    // added to the environment
 }
 
@@ -115,7 +117,7 @@ func (s *Server) startOurs(t testing.TB) error {
 	}
 	log := &buffer{}
 	s.Log = log.String
-	s.cmd = exec.Command(Binary(t), "server-start", config)
+	s.cmd = exec.Command(cmp.Or(s.options.Binary, Binary(t)), "server-start", config)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
 	s.cmd.Env = append(s.cmd.Environ(), s.options.Env...)
 	s.done = make(chan struct{})
@@ -178,14 +180,23 @@ func (s *Server) ask(deadline time.Time) error {
 // Restart starts the broker again on the same directory and port, after Kill or Stop.
 func (s *Server) Restart(t testing.TB) {
 	t.Helper()
+	if err := s.RestartAs(t, s.options.Binary); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// RestartAs is Restart with another version of the program, which may refuse to start.
+func (s *Server) RestartAs(t testing.TB, binary string) error {
+	s.options.Binary = binary
 	again, err := start(t, s.options)
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	before := s.Log()
 	s.apache, s.cmd, s.done, s.err = again.apache, again.cmd, again.done, nil
 	log := again.Log
 	s.Log = func() string { return before + log() }
+	return nil
 }
 
 // Kill ends the process at once, as a crash does, and waits for it.
@@ -260,7 +271,7 @@ var built = sync.OnceValues(func() (string, error) {
 		return path, nil
 	}
 	out := filepath.Join(os.TempDir(), fmt.Sprintf("gregor-test-%d", os.Getpid()))
-	build := exec.Command("go", "build", "-o", out, "./cmd/gregor")
+	build := exec.Command("sh", "cmd/gregor/build.sh", "-o", out)
 	build.Dir = Root()
 	if text, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the broker: %w\n%s", err, text)

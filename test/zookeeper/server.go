@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type Options struct {
 	Port   int      // 0: a free one
 	Extra  []string // key=value lines of the configuration
 	Java   []string // system properties of Apache's, key=value
+	Binary string   // another version of ours; empty: the current one
 	Before []string // a command line that ours is started by
 	Heap   string   // of Apache's; empty: 256m
 	Fast   bool     // Apache's has the options of Kafka's scripts, for measuring
@@ -75,6 +77,13 @@ func (s *Server) Restart(t testing.TB) {
 	}
 }
 
+// RestartAs is Restart with another version of our program.
+func (s *Server) RestartAs(t testing.TB, binary string) {
+	t.Helper()
+	s.options.Binary = binary
+	s.Restart(t)
+}
+
 func (s *Server) start(t testing.TB) error {
 	if s.options.Apache {
 		return s.startApache(t)
@@ -103,7 +112,7 @@ func (s *Server) startOurs(t testing.TB) error {
 	if err := errors.Join(os.MkdirAll(s.options.Dir, 0o755), os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)); err != nil {
 		return err
 	}
-	line := append(append([]string{}, s.options.Before...), server.Binary(t), "zookeeper-server-start", file)
+	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, server.Binary(t)), "zookeeper-server-start", file)
 	s.cmd = exec.Command(line[0], line[1:]...)
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
 	done := make(chan struct{})

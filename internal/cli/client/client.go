@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -40,7 +41,7 @@ func (c *Connection) Properties() (map[string]string, error) {
 }
 
 // Dial makes the client of an administrative tool, with a context that ends at default.api.timeout.ms. The function
-// that it returns closes both.
+// that it returns waits until the brokers know the tool's changes, and closes both.
 func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kgo.Client, func(), error) {
 	props, err := c.Properties()
 	if err != nil {
@@ -50,12 +51,19 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	client, err := New(io, c.Bootstrap.Value(), props)
+	changed, warned := new(changes), &warnings{to: io.Err}
+	io.Err = warned
+	client, err := New(io, c.Bootstrap.Value(), props, kgo.WithHooks(changed))
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	return ctx, client, func() { cancel(); client.Close() }, nil
+	return ctx, client, func() {
+		warned.ended.Store(true)
+		changed.await(ctx, client)
+		cancel()
+		client.Close()
+	}, nil
 }
 
 // defaultUnreachable is how long a tool tries to reach any broker before it gives up, unless default.api.timeout.ms is
@@ -81,6 +89,12 @@ func Duration(props map[string]string, key string, fallback time.Duration) (time
 // New makes a client from Kafka's client properties; opts come last and win. It connects with the first request.
 func New(io tool.IO, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
 	return newFor(io, bootstrapServer, bootstrap, props, opts...)
+}
+
+// NewProbe makes a client that tries once to connect to an address, and prints no warnings. It is for tools that report what does
+// not answer.
+func NewProbe(address string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
+	return New(tool.IO{Err: io.Discard}, address, tool.Merge(props, map[string]string{"default.api.timeout.ms": "1"}), opts...)
 }
 
 // The options that name where to connect first.

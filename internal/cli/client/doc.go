@@ -4,6 +4,7 @@
 // Connection.DialCluster does so for a tool that may talk to the controllers (KIP-919). New makes a client for everything else.
 //
 //	client.go          the options, and a client's settings
+//	changes.go         the wait until all brokers know a change
 //	controllers.go     --bootstrap-controller
 //	dialer.go          connecting, and what is said when no broker answers
 //	security.go        TLS and SASL; login.go: a JAAS file

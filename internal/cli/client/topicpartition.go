@@ -3,8 +3,9 @@ package client
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
+
+	"gregor/internal/sorting"
 )
 
 // TopicPartition names a partition.
@@ -25,7 +26,7 @@ func SortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	for k := range m {
 		keys = append(keys, k)
 	}
-	slices.SortFunc(keys, ComparePartitions)
+	sorting.Sort(keys, ComparePartitions)
 	return keys
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -88,7 +89,7 @@ func brokerVersions(ctx context.Context, c *client.Cluster) ([]brokerAPIs, error
 		b.APIs = append(b.APIs, versions...)
 		brokers = append(brokers, b)
 	}
-	slices.SortFunc(brokers, func(a, b brokerAPIs) int { return cmp.Compare(a.ID, b.ID) })
+	sorting.Sort(brokers, func(a, b brokerAPIs) int { return cmp.Compare(a.ID, b.ID) })
 	return brokers, nil
 }
 
@@ -119,7 +120,7 @@ func askVersions(ctx context.Context, c *client.Cluster, node kgo.BrokerMetadata
 			versions = append(versions, apiVersion{Key: key, Name: name, Min: -1, Max: -1})
 		}
 	}
-	slices.SortFunc(versions, func(a, b apiVersion) int { return cmp.Compare(a.Key, b.Key) })
+	sorting.Sort(versions, func(a, b apiVersion) int { return cmp.Compare(a.Key, b.Key) })
 	return versions, nil
 }
 

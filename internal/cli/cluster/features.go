@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
+	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -242,7 +243,7 @@ func printFeatures(ctx context.Context, c *client.Cluster, asJSON bool) error {
 		}
 		features = append(features, state)
 	}
-	slices.SortFunc(features, func(a, b featureState) int { return cmp.Compare(a.Feature, b.Feature) })
+	sorting.Sort(features, func(a, b featureState) int { return cmp.Compare(a.Feature, b.Feature) })
 	if asJSON {
 		return tool.PrintJSON(c.IO.Out, features)
 	}

@@ -251,7 +251,7 @@ func ago(nowMs, thenMs int64, what string) (string, error) {
 // quorumUnsupported explains the codes with which a cluster refuses changes of its voters.
 func quorumUnsupported(err error) error {
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		return fmt.Errorf("%w The set of voters can change only when kraft.version is 1: see kafka-features.sh describe", err)
+		return fmt.Errorf(tool.Advice("%w The set of voters can change only when kraft.version is 1: see kafka-features.sh describe"), err)
 	}
 	return err
 }

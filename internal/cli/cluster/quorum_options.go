@@ -23,7 +23,7 @@ func buildQuorum(flags *tool.Flags) tool.Action {
 	flags.Examples = []string{
 		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 describe --status",
 		"kafka-metadata-quorum.sh --bootstrap-controller localhost:9093 describe --replication --human-readable",
-		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 --command-config config/controller4.properties add-controller",
+		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 --command-config controller4.properties add-controller",
 		"kafka-metadata-quorum.sh --bootstrap-server localhost:9092 remove-controller --controller-id 4 --controller-directory-id uAMS2SRlQjCkWXKLpYgsXA",
 	}
 	flags.Words = []string{"describe", "add-controller", "remove-controller"}

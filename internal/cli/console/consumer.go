@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"syscall"
 	"time"
 
 	"gregor/internal/cli/client"
@@ -199,13 +200,13 @@ func (c *consoleConsumer) awaitTopic(ctx context.Context, until time.Time) error
 	return err
 }
 
-// maxClosed is how often a broker may close new connections before this is no restart, but a listener with other security settings.
-const maxClosed = 10
+// maxClosing is how long a broker may close new connections before this is no restart, but a listener with other security settings.
+const maxClosing = time.Second
 
 // awaitTopic asks for a topic's metadata until the topic exists or the context ends; then the error is the
 // context's. It says once on standard error what it waits for, and returns the number of partitions.
 func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, io tool.IO) (partitions int, err error) {
-	warned, closed := false, 0
+	warned, closingSince := false, time.Time{}
 	for {
 		req := kmsg.NewPtrMetadataRequest()
 		req.AllowAutoTopicCreation = create
@@ -219,16 +220,19 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 		}
 		var code *kerr.Error
-		if closes := new(kgo.ErrFirstReadEOF); errors.As(err, &closes) {
-			closed++
+		_, closing := errors.AsType[*kgo.ErrFirstReadEOF](err)
+		if closing && closingSince.IsZero() {
+			closingSince = time.Now()
+		} else if errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &code) { // it was a restart
+			closingSince = time.Time{}
 		}
 		switch {
 		case err == nil:
 			return partitions, nil
-		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closed == maxClosed:
+		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closing && time.Since(closingSince) >= maxClosing:
 			return 0, err
 		}
-		if !warned && closed == 0 {
+		if !warned && closingSince.IsZero() {
 			warned = true
 			fmt.Fprintf(io.Err, "WARN Topic %s is not available yet: %s Trying again.\n", topic, tool.KafkaMessage(err, nil))
 		}

@@ -57,9 +57,9 @@ func checkShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
 	}
 	switch {
 	case err != nil && tool.TooOld(err):
-		return errors.New("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher.")
+		return errors.New(tool.Advice("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher."))
 	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"): // a new group has the same code
-		return fmt.Errorf("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use.", group)
+		return fmt.Errorf(tool.Advice("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use."), group)
 	}
 	return nil
 }

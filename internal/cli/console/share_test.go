@@ -3,8 +3,11 @@ package console
 import (
 	"context"
 	"hash/crc32"
+	"io"
 	"os"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/tooltest"
@@ -30,6 +33,11 @@ func jobs() []byte {
 // answerShare delivers jobs at the start of a session, and notes the acknowledgements.
 func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
 	id := tooltest.TopicID("jobs")
+	acknowledged := func(first, last int64, types []int8) {
+		for i := range int(last-first) + 1 {
+			note("%v %d", kgo.AckStatus(types[i%len(types)]), first+int64(i))
+		}
+	}
 	switch r := resp.(type) {
 	case *kmsg.ShareGroupDescribeResponse:
 		switch group := req.(*kmsg.ShareGroupDescribeRequest).GroupIDs[0]; group {
@@ -42,8 +50,13 @@ func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)
 		r.MemberEpoch, r.HeartbeatIntervalMillis = 1, 100
 		r.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{TopicPartitions: []kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{{TopicID: id, Partitions: []int32{0}}}}
 	case *kmsg.ShareFetchResponse:
-		if req.(*kmsg.ShareFetchRequest).ShareSessionEpoch != 0 {
-			note("fetch ahead")
+		if fetch := req.(*kmsg.ShareFetchRequest); fetch.ShareSessionEpoch != 0 {
+			for _, t := range fetch.Topics {
+				for _, b := range t.Partitions[0].AcknowledgementBatches {
+					acknowledged(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes)
+				}
+				r.Topics = append(r.Topics, kmsg.ShareFetchResponseTopic{TopicID: id, Partitions: []kmsg.ShareFetchResponseTopicPartition{kmsg.NewShareFetchResponseTopicPartition()}})
+			}
 			return
 		}
 		p := kmsg.NewShareFetchResponseTopicPartition()
@@ -53,9 +66,7 @@ func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)
 	case *kmsg.ShareAcknowledgeResponse:
 		for _, t := range req.(*kmsg.ShareAcknowledgeRequest).Topics {
 			for _, b := range t.Partitions[0].AcknowledgementBatches {
-				for i := range int(b.LastOffset-b.FirstOffset) + 1 {
-					note("%v %d", kgo.AckStatus(b.AcknowledgeTypes[i%len(b.AcknowledgeTypes)]), b.FirstOffset+int64(i))
-				}
+				acknowledged(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes)
 			}
 			r.Topics = append(r.Topics, kmsg.ShareAcknowledgeResponseTopic{TopicID: id, Partitions: []kmsg.ShareAcknowledgeResponseTopicPartition{{}}})
 		}
@@ -81,14 +92,45 @@ func TestShareConsumer(t *testing.T) {
 	})
 }
 
+func shareConsumerWith(out io.Writer) tool.Command {
+	return tool.Command{Run: func(ctx context.Context, args []string, streams tool.IO) int {
+		streams.Out = out
+		return ShareConsumerCommand().Exec(ctx, args, streams)
+	}}
+}
+
 type closedOutput struct{}
 
 func (closedOutput) Write([]byte) (int, error) { return 0, os.ErrClosed }
 
 func TestShareConsumerReleasesWhatItCannotWrite(t *testing.T) {
-	closed := tool.Command{Run: func(ctx context.Context, args []string, io tool.IO) int {
-		io.Out = closedOutput{}
-		return ShareConsumerCommand().Exec(ctx, args, io)
-	}}
-	tooltest.RunCases(t, closed, answerShare, []tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
+	tooltest.RunCases(t, shareConsumerWith(closedOutput{}), answerShare, []tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
+}
+
+// slowOutput counts the fetches that arrive while it writes.
+type slowOutput struct {
+	fetches atomic.Int32
+	ahead   int32
+}
+
+func (o *slowOutput) Write(p []byte) (int, error) {
+	before := o.fetches.Load()
+	time.Sleep(200 * time.Millisecond)
+	o.ahead += o.fetches.Load() - before
+	return len(p), nil
+}
+
+// The client library may start one more fetch while the poll returns, but none after that.
+func TestShareConsumerDoesNotFetchWhileItWrites(t *testing.T) {
+	out := new(slowOutput)
+	counting := func(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
+		if req.Key() == kmsg.ShareFetch.Int16() {
+			out.fetches.Add(1)
+		}
+		answerShare(req, resp, note)
+	}
+	tooltest.RunCases(t, shareConsumerWith(out), counting, []tooltest.Case{{Args: allJobs, Changes: "accept 0; accept 1; accept 2"}})
+	if out.ahead > 1 {
+		t.Errorf("%d fetches arrived while the records were written, want 1 at most", out.ahead)
+	}
 }

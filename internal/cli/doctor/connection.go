@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -31,9 +30,8 @@ type connection struct {
 
 // connect connects with the first request, which also reports invalid client settings.
 func (c *collector) connect(address string) *connection {
-	props := tool.Merge(c.props, map[string]string{"default.api.timeout.ms": "1"}) // dial once
-	overhead := min(c.timeout+time.Second, 15*time.Minute)                         // later than our deadline, up to the limit of kgo
-	cl, err := client.New(tool.IO{Err: io.Discard}, address, props, kgo.RequestTimeoutOverhead(overhead))
+	overhead := min(c.timeout+time.Second, 15*time.Minute) // later than our deadline, up to the limit of kgo
+	cl, err := client.NewProbe(address, c.props, kgo.RequestTimeoutOverhead(overhead))
 	return &connection{client: cl, timeout: c.timeout, failed: err}
 }
 

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/sorting"
 )
 
 // The names of the checks. Scripts rely on them.
@@ -64,7 +67,7 @@ type finding struct {
 type findings []finding
 
 func (all *findings) add(severity status, problem, advice string) {
-	*all = append(*all, finding{Severity: severity, Problem: problem, Advice: advice})
+	*all = append(*all, finding{Severity: severity, Problem: problem, Advice: tool.Advice(advice)})
 }
 
 // addFor adds one finding for all that is affected, or none if nothing is.
@@ -95,7 +98,7 @@ func judge(f *facts) report {
 		{checkFiles, judgeFiles},
 	} {
 		c := result{check.name, statusOK, append([]finding{}, check.judge(f)...), gapsOf(f, check.name)}
-		slices.SortStableFunc(c.Findings, func(a, b finding) int { return b.Severity.rank() - a.Severity.rank() })
+		sorting.Stable(c.Findings, func(a, b finding) int { return b.Severity.rank() - a.Severity.rank() })
 		if len(c.NotChecked) > 0 {
 			c.Status = statusNotChecked
 		}

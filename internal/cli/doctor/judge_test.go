@@ -84,7 +84,7 @@ func TestJudge(t *testing.T) {
 		{"advancing", func() { addGroup("classic", "Stable", 3, 4) }, "", ""},
 		{"before a marker", func() { addGroup("classic", "Stable", 9, 9) }, "", ""},
 		{"unsubscribed", func() { addGroup("consumer", "Stable", 3, 3).assigned = map[string]bool{} }, "", ""},
-		{"streams between commits", func() { addGroup("streams", "Stable", 3, 3) }, "groups note", "kafka-streams-groups.sh"},
+		{"streams between commits", func() { addGroup("streams", "Stable", 3, 3) }, "groups note", "kafka-streams-groups"},
 		{"streams not ready", func() { addGroup("streams", "NotReady", 10, 10) }, "groups warning", "source topics"},
 		{"no members", func() { addGroup("classic", "Empty", 3, 3) }, "groups note", "without members"},
 		{"rebalancing", func() { addGroup("consumer", "Reconciling", 10, 10) }, "groups warning", "rebalancing"},

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/schema"
+	"gregor/internal/sorting"
 )
 
 // printer prints what is found, in order: for every file begin, then
@@ -250,7 +251,7 @@ func (e dumpErrors) print(w io.Writer) {
 			fmt.Fprintf(w, kind.title, file)
 			pairs := e[kind][file]
 			if kind.sorted != 0 {
-				slices.SortStableFunc(pairs, func(a, b [2]int64) int {
+				sorting.Stable(pairs, func(a, b [2]int64) int {
 					switch {
 					case a[0] < b[0]:
 						return -kind.sorted

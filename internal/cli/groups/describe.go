@@ -54,44 +54,48 @@ func (m groupMember) partitions() int {
 	return n
 }
 
+// describeBatch is how many groups share their requests. Each batch is printed before the next, so memory stays small.
+const describeBatch = 500
+
 func (f *consumerTool) runDescribe(ctx context.Context, c *groupsClient) error {
 	names, err := f.chosen(ctx, c)
 	if err != nil {
 		return err
 	}
-	if len(names) == 0 {
-		if f.JSON() {
-			return tool.PrintJSON(c.io.Out, []groupDescription{})
-		}
-		return nil
-	}
-	groups, err := c.describeGroups(ctx, names)
-	if err != nil {
-		return err
-	}
 	withOffsets := !f.members.Seen() && !f.state.Seen()
-	if withOffsets {
-		for i := range groups {
-			if err := c.addOffsets(ctx, &groups[i]); err != nil {
-				return err
-			}
+	list := jsonList{out: c.io.Out}
+	for batch := range slices.Chunk(names, describeBatch) {
+		groups, err := c.describeGroups(ctx, batch)
+		if err == nil && withOffsets {
+			err = c.addAllOffsets(ctx, groups)
+		}
+		if err != nil {
+			return err
+		}
+		if !f.JSON() {
+			f.printGroups(c.io, groups)
+		} else if err := list.add(groups); err != nil {
+			return err
 		}
 	}
 	if f.JSON() {
-		return tool.PrintJSON(c.io.Out, groups)
+		return list.end()
 	}
+	return nil
+}
+
+func (f *consumerTool) printGroups(io tool.IO, groups []groupDescription) {
 	for _, g := range groups {
 		g.escapeNames()
 		switch {
-		case withOffsets:
-			g.printOffsets(c.io, f.verbose.Seen())
 		case f.members.Seen():
-			g.printMembers(c.io, f.verbose.Seen())
+			g.printMembers(io, f.verbose.Seen())
+		case f.state.Seen():
+			g.printState(io, f.verbose.Seen())
 		default:
-			g.printState(c.io, f.verbose.Seen())
+			g.printOffsets(io, f.verbose.Seen())
 		}
 	}
-	return nil
 }
 
 // escapeNames makes the names that clients chose fit into a table.

@@ -19,6 +19,7 @@
 //	describe.go          its --describe: members and state
 //	describe_fetch.go    a consumer group of either protocol, from its coordinator
 //	lag.go               offsets and lag
+//	jsonlist.go          --output json, one batch of groups at a time
 //	share.go             kafka-share-groups
 //	share_describe.go    its --describe
 //	share_offsets.go     start offsets: fetch, reset, delete

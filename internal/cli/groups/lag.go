@@ -3,14 +3,19 @@ package groups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // groupOffset is one partition that the group has an offset of, or that a member reads. Nil: there is none.
@@ -26,17 +31,54 @@ type groupOffset struct {
 	ClientID    string `json:"clientId"`
 }
 
-// addOffsets adds the partitions that members read, the member with the most first, and then the partitions that
-// only have a committed offset.
+// addOffsets adds the offsets and the lag of a group.
 func (c *groupsClient) addOffsets(ctx context.Context, g *groupDescription) error {
-	committed, err := c.FetchOffsets(ctx, g.Group)
+	one := []groupDescription{*g}
+	err := c.addAllOffsets(ctx, one)
+	*g = one[0]
+	return err
+}
+
+// addAllOffsets asks each coordinator and each leader once for all groups. It reads the ends of the logs after the committed
+// offsets, so that a consumer's progress meanwhile gives no negative lag.
+func (c *groupsClient) addAllOffsets(ctx context.Context, groups []groupDescription) (err error) {
+	names, rows := make([]string, len(groups)), make([][]groupOffset, len(groups))
+	for i, g := range groups {
+		names[i] = g.Group
+	}
+	fetched := c.FetchManyOffsets(ctx, names...)
+	for i := range groups {
+		committed, ok := fetched[names[i]]
+		// The request for one group has the exact error. It is also the only one that brokers before Kafka 3.0 know.
+		if !ok || committed.Err != nil || errors.Is(committed.Fetched.Error(), kerr.TopicAuthorizationFailed) {
+			if committed.Fetched, err = c.FetchOffsets(ctx, names[i]); err != nil {
+				return err
+			}
+		}
+		rows[i] = groups[i].offsetRows(committed.Fetched)
+	}
+	ends, err := listFor(ctx, c.ListEndOffsets, rows...)
 	if err != nil {
 		return err
 	}
-	rows := []groupOffset{}
+	for i := range groups {
+		addLag(rows[i], ends)
+		groups[i].Offsets = rows[i]
+	}
+	return nil
+}
+
+// offsetRows lists the partitions that members read, the member with the most first, and then the partitions that
+// only have a committed offset.
+func (g *groupDescription) offsetRows(committed kadm.OffsetResponses) []groupOffset {
+	count := 0
+	for _, partitions := range committed {
+		count += len(partitions)
+	}
+	rows := make([]groupOffset, 0, count)
 	taken := kadm.TopicsSet{}
 	members := slices.Clone(g.Members)
-	slices.SortStableFunc(members, func(a, b groupMember) int { return cmp.Compare(b.partitions(), a.partitions()) })
+	sorting.Stable(members, func(a, b groupMember) int { return cmp.Compare(b.partitions(), a.partitions()) })
 	for _, m := range members {
 		var own []groupOffset
 		for topic, partitions := range m.Assignment {
@@ -48,56 +90,56 @@ func (c *groupsClient) addOffsets(ctx context.Context, g *groupDescription) erro
 		sortOffsets(own)
 		rows = append(rows, own...)
 	}
-	var free []groupOffset
+	assigned := len(rows)
 	committed.Each(func(o kadm.OffsetResponse) {
 		if o.Err == nil && o.At >= 0 && !taken.Lookup(o.Topic, o.Partition) {
-			free = append(free, groupOffset{Topic: o.Topic, Partition: o.Partition, MemberID: "-", Host: "-", ClientID: "-"})
+			rows = append(rows, groupOffset{Topic: o.Topic, Partition: o.Partition, MemberID: "-", Host: "-", ClientID: "-"})
 		}
 	})
-	sortOffsets(free)
-	rows = append(rows, free...)
-	ends, err := listFor(ctx, c.ListEndOffsets, rows)
-	if err != nil {
-		return err
-	}
+	sortOffsets(rows[assigned:])
 	for i := range rows {
 		r := &rows[i]
 		if o, ok := committed.Lookup(r.Topic, r.Partition); ok && o.Err == nil && o.At >= 0 {
-			r.Committed = &o.At
+			r.Committed = new(o.At)
 			if o.LeaderEpoch >= 0 {
-				r.LeaderEpoch = &o.LeaderEpoch
+				r.LeaderEpoch = new(o.LeaderEpoch)
 			}
 		}
+	}
+	return rows
+}
+
+func addLag(rows []groupOffset, ends kadm.ListedOffsets) {
+	for i := range rows {
+		r := &rows[i]
 		if end, ok := ends.Lookup(r.Topic, r.Partition); ok && end.Err == nil {
-			r.End = &end.Offset
+			r.End = new(end.Offset)
 			if r.Committed != nil {
 				lag := end.Offset - *r.Committed
 				r.Lag = &lag
 			}
 		}
 	}
-	g.Offsets = rows
-	return nil
 }
 
 func sortOffsets(rows []groupOffset) {
-	slices.SortFunc(rows, func(a, b groupOffset) int {
+	sorting.Sort(rows, func(a, b groupOffset) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 }
 
 // listFor looks up offsets in the topics of the rows.
-func listFor(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), rows []groupOffset) (kadm.ListedOffsets, error) {
-	var topics []string
-	for _, r := range rows {
-		if !slices.Contains(topics, r.Topic) {
-			topics = append(topics, r.Topic)
+func listFor(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), tables ...[]groupOffset) (kadm.ListedOffsets, error) {
+	topics := map[string]bool{}
+	for _, rows := range tables {
+		for _, r := range rows {
+			topics[r.Topic] = true
 		}
 	}
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	return list(ctx, topics...)
+	return list(ctx, slices.Sorted(maps.Keys(topics))...)
 }
 
 func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
@@ -113,18 +155,23 @@ func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
 		group, topic = max(group, len(g.Group)), max(topic, len(r.Topic))
 		member, host = max(member, len(r.MemberID)), max(host, len(r.Host))
 	}
-	line := func(values ...any) {
-		epoch := ""
-		if verbose {
-			epoch = fmt.Sprintf("%-15s ", values[3])
+	// This may print millions of lines, so it does without fmt, and writes the table at once.
+	const epochColumn = 3
+	widths := [...]int{group, topic, 10, 15, 15, 15, 15, member, host}
+	text := make([]byte, 0, (len(g.Offsets)+1)*(group+topic+member+host+100))
+	line := func(cells ...string) {
+		text = append(text, '\n')
+		for i, width := range widths {
+			if verbose || i != epochColumn {
+				text = append(text, cells[i]...)
+				text = append(text, strings.Repeat(" ", 1+max(0, width-utf8.RuneCountInString(cells[i])))...)
+			}
 		}
-		values = slices.Delete(values, 3, 4)
-		head := fmt.Sprintf("%-*s %-*s %-10s ", group, values[0], topic, values[1], values[2])
-		fmt.Fprintf(io.Out, "\n%s%s%-15s %-15s %-15s %-*s %-*s %s", head, epoch, values[3], values[4], values[5], member, values[6], host, values[7], values[8])
+		text = append(text, cells[len(widths)]...)
 	}
 	line("GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, r := range g.Offsets {
 		line(g.Group, r.Topic, strconv.Itoa(int(r.Partition)), dash(r.LeaderEpoch), dash(r.Committed), dash(r.End), dash(r.Lag), r.MemberID, r.Host, r.ClientID)
 	}
-	fmt.Fprintln(io.Out)
+	_, _ = io.Out.Write(append(text, '\n'))
 }

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"gregor/internal/cli/tool"
@@ -70,6 +71,9 @@ func (t *table) String() string {
 func dash[T any](v *T) string {
 	if v == nil {
 		return "-"
+	}
+	if offset, ok := any(v).(*int64); ok { // most cells of large tables
+		return strconv.FormatInt(*offset, 10)
 	}
 	return fmt.Sprint(*v)
 }

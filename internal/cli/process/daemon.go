@@ -5,8 +5,8 @@ import "os"
 // readyEnv names the file descriptor on which a server in the background reports that it is ready.
 const readyEnv = "GREGOR_READY_FD"
 
-// TellReady reports to the process that started this one in the background that the server is ready.
-func TellReady() {
+// tellReady reports to the process that started this one in the background that the server is ready.
+func tellReady() {
 	if os.Getenv(readyEnv) != "3" {
 		return
 	}

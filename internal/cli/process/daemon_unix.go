@@ -46,7 +46,7 @@ func startDaemon(ctx context.Context, command, name string, args []string, io to
 	}
 	defer out.Close()
 	from, _ := out.Seek(0, 2)
-	self, err := os.Executable()
+	self, err := tool.ThisProgram()
 	if err != nil {
 		return fail(err)
 	}
@@ -57,6 +57,7 @@ func startDaemon(ctx context.Context, command, name string, args []string, io to
 	defer ready.Close()
 	rest := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "-daemon" || a == "--daemon" })
 	cmd := exec.Command(self, append([]string{command}, rest...)...)
+	cmd.Args[0] = filepath.Join(filepath.Dir(self), "gregor") // the file may have the name of a script, which would select the command
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = []*os.File{told}
 	cmd.Env = append(os.Environ(), readyEnv+"=3")

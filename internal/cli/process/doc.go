@@ -2,5 +2,6 @@
 //
 //	child*.go    a process that ends with the one that started it
 //	daemon*.go   a server in the background
+//	service.go   this process as a server: what it reports to systemd
 //	running*.go  the processes of this machine
 package process

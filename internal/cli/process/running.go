@@ -25,5 +25,8 @@ func (p *Running) Path(name string) string {
 // does, if it has a whole path.
 func (p *Running) Runs(program string) bool {
 	file := cmp.Or(p.Program, p.Args[0])
+	if target, err := filepath.EvalSymlinks(file); err == nil && p.Program == "" { // started by a link with the name of a script
+		file = target
+	}
 	return file == program || !filepath.IsAbs(file)
 }

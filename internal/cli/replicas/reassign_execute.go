@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -254,7 +255,7 @@ func (c *reassigner) alterDirs(ctx context.Context, moves map[topicReplica]strin
 		}
 		replicas = replicas[end:]
 	}
-	slices.SortFunc(taken, compareReplicas)
+	sorting.Sort(taken, compareReplicas)
 	return taken, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/sorting"
 )
 
 // reassignment is a plan: which brokers get which partitions, in the order of the file.
@@ -46,7 +47,7 @@ func sortedReplicas[V any](m map[topicReplica]V) []topicReplica {
 	for k := range m {
 		keys = append(keys, k)
 	}
-	slices.SortFunc(keys, compareReplicas)
+	sorting.Sort(keys, compareReplicas)
 	return keys
 }
 
@@ -149,7 +150,7 @@ func (plan *reassignment) names() []client.TopicPartition {
 	for _, p := range plan.partitions {
 		names = append(names, p.TopicPartition)
 	}
-	slices.SortFunc(names, client.ComparePartitions)
+	sorting.Sort(names, client.ComparePartitions)
 	return names
 }
 

@@ -2,18 +2,16 @@ package secure
 
 import (
 	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
+
+	"gregor/internal/auth/tls/issue"
 )
 
 // nodeName is the name in the certificates of all nodes. It is a super user, so that the settings need not change when a node is added.
@@ -23,36 +21,15 @@ const nodeName = "kafka-node"
 const authorityDays = 7300
 
 // authority signs the certificates of a cluster.
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-}
+type authority struct{ *issue.Pair }
 
 func newAuthority(days int, now time.Time) (*authority, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	template := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Kafka cluster CA"},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(0, 0, max(days, authorityDays)),
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
-	}
-	raw, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		return nil, err
-	}
-	cert, err := x509.ParseCertificate(raw)
-	return &authority{cert, key}, err
+	pair, err := issue.Authority("Kafka cluster CA", now.Add(-clockSkew), now.AddDate(0, 0, max(days, authorityDays)))
+	return &authority{pair}, err
 }
 
 // clockSkew is how far the clock of another machine may be behind.
 const clockSkew = time.Hour
-
-func serial() *big.Int {
-	n, _ := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)) // the reader never fails
-	return n
-}
 
 // readAuthority reads the authority in a directory.
 func readAuthority(dir string) (*authority, error) {
@@ -77,7 +54,7 @@ func readAuthority(dir string) (*authority, error) {
 	if !ok || !own.PublicKey.Equal(cert.PublicKey) {
 		return nil, fmt.Errorf("%s is not the key of ca.pem", file)
 	}
-	return &authority{cert, own}, nil
+	return &authority{&issue.Pair{Cert: cert, Key: own}}, nil
 }
 
 // readCertificate reads the first certificate in a file.
@@ -94,48 +71,20 @@ func readCertificate(file string) (*x509.Certificate, error) {
 	return nil, fmt.Errorf("%s has no certificate in PEM", file)
 }
 
-func (a *authority) certPEM() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw})
-}
-
-func (a *authority) keyPEM() ([]byte, error) { return keyPEM(a.key) }
-
-func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
-	raw, err := x509.MarshalPKCS8PrivateKey(key)
-	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw}), err
-}
-
 // issue makes the key and certificate of a node: the content of a store of the type PEM.
 func (a *authority) issue(names []string, days int, now time.Time) ([]byte, error) {
 	until := now.AddDate(0, 0, days)
-	if until.After(a.cert.NotAfter) {
-		return nil, fmt.Errorf("--days %d: the authority ends before that, on %s", days, a.cert.NotAfter.Format(time.DateOnly))
+	if until.After(a.Cert.NotAfter) {
+		return nil, fmt.Errorf("--days %d: the authority ends before that, on %s", days, a.Cert.NotAfter.Format(time.DateOnly))
 	}
 	if len(names) == 0 {
 		return nil, errors.New("a certificate needs a host name")
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	node, err := issue.Host(a.Pair, pkix.Name{CommonName: nodeName}, names, now.Add(-clockSkew), until)
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: nodeName}, NotBefore: now.Add(-clockSkew), NotAfter: until,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		BasicConstraintsValid: true,
-	}
-	for _, name := range names {
-		if ip := net.ParseIP(name); ip != nil {
-			template.IPAddresses = append(template.IPAddresses, ip)
-		} else {
-			template.DNSNames = append(template.DNSNames, name)
-		}
-	}
-	raw, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, a.key)
-	if err != nil {
-		return nil, err
-	}
-	text, err := keyPEM(key)
-	return append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw})...), err
+	return node.KeyStore()
 }
 
 // namesOf are the names and addresses that a certificate is for.

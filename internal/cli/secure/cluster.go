@@ -101,7 +101,7 @@ func (c *Cluster) writeAll(dir string) error {
 	if err != nil {
 		return err
 	}
-	key, err := ca.keyPEM()
+	key, err := ca.KeyPEM()
 	if err != nil {
 		return err
 	}
@@ -112,9 +112,9 @@ func (c *Cluster) writeAll(dir string) error {
 		mode fs.FileMode
 	}{
 		{"ca.key", key, secret},
-		{"ca.pem", ca.certPEM(), public},
+		{"ca.pem", ca.CertPEM(), public},
 		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n", metadata.NewUUID(), mechanism, adminUser, password), secret},
-		{filepath.Join("clients", adminUser+".properties"), c.clientProperties(adminUser, password, ca.certPEM()), secret},
+		{filepath.Join("clients", adminUser+".properties"), c.clientProperties(adminUser, password, ca.CertPEM()), secret},
 	}
 	if err := os.Mkdir(filepath.Join(dir, "clients"), 0o700); err != nil {
 		return err

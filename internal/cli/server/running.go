@@ -74,6 +74,8 @@ func brokersAmong(all []process.Running) (found []runningServer) {
 			found = append(found, readBroker(p, rest))
 		} else if rest, ok := serverArgs(p.Args, "", "up"); ok {
 			found = append(found, runningServer{Running: p, data: []string{p.Path(upData(rest))}})
+		} else if _, ok := serverArgs(p.Args, "", "container"); ok {
+			found = append(found, runningServer{Running: p})
 		}
 	}
 	return found

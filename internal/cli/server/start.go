@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -40,25 +41,46 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	if f.daemon {
 		return process.StartDaemon(ctx, "server-start", "kafkaServer", args, io)
 	}
-	serve()
-	defer tool.SurvivePipe()() // the reader of the log may end first
+	b := broker{command: "server-start", values: values, level: f.level, warnings: warnings, warning: leftBehind(f, values)}
+	return b.run(ctx, io, serve)
+}
+
+// broker is a node that a command is about to run.
+type broker struct {
+	command  string // begins its errors
+	values   *config.Values
+	level    slog.Level
+	warnings []config.Warning
+	warning  string // one more, or ""
+	started  string // logged at every level when it serves, or ""
+}
+
+// run runs the node until ctx ends, and returns the exit code.
+func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
+	service := process.StartService(ctx, serve)
+	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	logs := node.NewLogs(io.Out, f.level)
-	warn(logs, warnings)
-	if stale := leftBehind(f, values); stale != "" {
-		logs.Part("config").Warn(stale)
+	logs := node.NewLogs(service.Log(io.Out), b.level)
+	warn(logs, b.warnings)
+	if b.warning != "" {
+		logs.Part("config").Warn(b.warning)
 	}
-	n, err := node.Start(ctx, node.Options{Config: values, Logs: logs})
+	n, err := node.Start(ctx, node.Options{Config: b.values, Logs: logs})
 	if ctx.Err() != nil && n == nil {
 		logs.Part("node").Info("stopped during startup")
 		return 0
 	}
 	if err != nil {
-		fmt.Fprintln(io.Err, "server-start:", err)
+		fmt.Fprintln(io.Err, b.command+":", err)
 		return 1
 	}
-	process.TellReady()
+	if b.started != "" {
+		log := logs.Part("container")
+		logs.Set("container", "INFO")
+		log.Info(b.started)
+	}
+	service.Ready()
 	return ServeUntil(ctx, n, io)
 }
 
@@ -112,17 +134,26 @@ func serverProperties(f serverFlags) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Kafka's login configuration file is a system property of Java.
-	if path := sasl.LoginConfigOf(os.Getenv("KAFKA_OPTS")); path != "" && props[sasl.LoginConfigKey] == "" {
+	addJavaOptions(props, os.Getenv("KAFKA_OPTS"))
+	return props, config.Override(props, f.overrides)
+}
+
+// addJavaOptions adds the settings that Kafka takes from system properties of Java, such as the login configuration file.
+func addJavaOptions(props map[string]string, javaOptions string) {
+	if path := sasl.LoginConfigOf(javaOptions); path != "" && props[sasl.LoginConfigKey] == "" {
 		props[sasl.LoginConfigKey] = path
 	}
-	addZooKeeperLogin(props, os.Getenv("KAFKA_OPTS"))
+	addZooKeeperLogin(props, javaOptions)
 	for _, name := range []string{oauth.AllowedURLs, kerberos.ConfigKey} {
-		if value := sasl.PropertyOf(os.Getenv("KAFKA_OPTS"), name); value != "" {
+		if value := sasl.PropertyOf(javaOptions, name); value != "" {
 			props[name] = value
 		}
 	}
-	return props, config.Override(props, f.overrides)
+}
+
+// Properties returns the settings that server-start would use with this file and these values of --override.
+func Properties(file string, overrides []string) (map[string]string, error) {
+	return serverProperties(serverFlags{file: file, overrides: overrides})
 }
 
 // addZooKeeperLogin adds what Java's options say about the broker's login at ZooKeeper.

@@ -38,12 +38,12 @@ Starts a broker with the settings of a properties file. It ends on SIGTERM or Ct
                              (LOG_DIR is ./logs unless it is set). Returns when the broker is ready.
   --override property=value  Set a property. It wins over the file. May be repeated.
   --log-level LEVEL          TRACE, DEBUG, INFO (the default), WARN, ERROR. While the broker runs:
-                             kafka-configs --entity-type broker-loggers.
+                             kafka-configs.sh --entity-type broker-loggers.
   --version                  Print the version and end.
 
 Examples
-  kafka-server-start config/server.properties
-  kafka-server-start -daemon config/server.properties --override listeners=PLAINTEXT://:9093 \
+  kafka-server-start.sh config/server.properties
+  kafka-server-start.sh -daemon config/server.properties --override listeners=PLAINTEXT://:9093 \
                      --override advertised.listeners=PLAINTEXT://localhost:9093 --override log.dirs=/tmp/b
 `
 
@@ -121,12 +121,12 @@ func (f *serverFlags) origin(err error) string {
 func notStarted(err error, usage string, io tool.IO) int {
 	switch {
 	case errors.Is(err, tool.ErrHelp):
-		fmt.Fprint(io.Out, usage)
+		fmt.Fprint(io.Out, tool.Advice(usage))
 		return 0
 	case errors.Is(err, tool.ErrVersion):
 		fmt.Fprintln(io.Out, tool.KafkaVersion)
 		return 0
 	}
-	fmt.Fprintf(io.Err, "%v\n%s", err, usage)
+	fmt.Fprintf(io.Err, "%v\n%s", err, tool.Advice(usage))
 	return 1
 }

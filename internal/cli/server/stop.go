@@ -26,10 +26,10 @@ names each of them. Those of another installation are left alone.
   --all              Nodes of other installations too.
 
 Examples
-  kafka-server-stop
-  kafka-server-stop --node-id=2
-  kafka-server-stop --config=config/server1.properties
-  SIGNAL=KILL kafka-server-stop --node-id=2
+  kafka-server-stop.sh
+  kafka-server-stop.sh --node-id=2
+  kafka-server-stop.sh --config=config/server1.properties
+  SIGNAL=KILL kafka-server-stop.sh --node-id=2
 `
 
 // StopCommand is kafka-server-stop.
@@ -82,10 +82,10 @@ func (s *stopping) run(args []string, io tool.IO) int {
 		return 1
 	}
 	if err := s.parse(args); errors.Is(err, tool.ErrHelp) {
-		fmt.Fprint(io.Out, s.usage)
+		fmt.Fprint(io.Out, tool.Advice(s.usage))
 		return 0
 	} else if err != nil {
-		fmt.Fprintf(io.Err, "%v\n%s", err, s.usage)
+		fmt.Fprintf(io.Err, "%v\n%s", err, tool.Advice(s.usage))
 		return 1
 	}
 	signal, err := signalNamed(os.Getenv("SIGNAL"))

@@ -29,8 +29,8 @@ SIGTERM or Ctrl-C. It serves alone; for an ensemble use Apache ZooKeeper.
 Exit code 2: the file is missing or wrong. Exit code 1: any other error.
 
 Examples
-  zookeeper-server-start config/zookeeper.properties
-  zookeeper-server-start -daemon config/zookeeper.properties
+  zookeeper-server-start.sh config/zookeeper.properties
+  zookeeper-server-start.sh -daemon config/zookeeper.properties
 `
 
 const zookeeperStopUsage = `USAGE: zookeeper-server-stop [--port=N] [--config=FILE] [--data=DIR] [--all]
@@ -44,9 +44,9 @@ each of them. Those of another installation are left alone.
   --all          Servers of other installations too.
 
 Examples
-  zookeeper-server-stop
-  zookeeper-server-stop --port=2181
-  SIGNAL=KILL zookeeper-server-stop
+  zookeeper-server-stop.sh
+  zookeeper-server-stop.sh --port=2181
+  SIGNAL=KILL zookeeper-server-stop.sh
 `
 
 // Exit codes of ZooKeeper's own start, org.apache.zookeeper.server.ExitCode.
@@ -142,11 +142,11 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	if f.daemon {
 		return process.StartDaemon(ctx, "zookeeper-server-start", "zookeeper", args, io)
 	}
-	serve()
-	defer tool.SurvivePipe()() // the reader of the log may end first
+	service := process.StartService(ctx, serve)
+	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	log := node.NewLogs(io.Out, f.level).Part("zookeeper")
+	log := node.NewLogs(service.Log(io.Out), f.level).Part("zookeeper")
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}
@@ -168,7 +168,7 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 		}
 		defer listener.Close()
 	}
-	process.TellReady()
+	service.Ready()
 	return serveZookeeper(ctx, s, io)
 }
 

@@ -34,9 +34,9 @@ optional arguments:
   -h, --help             show this help message and exit
 
 Examples
-  kafka-storage random-uuid
-  kafka-storage format --cluster-id $(kafka-storage random-uuid) --config config/server.properties
-  kafka-storage info --config config/server.properties --output json
+  kafka-storage.sh random-uuid
+  kafka-storage.sh format --cluster-id $(kafka-storage.sh random-uuid) --config config/server.properties
+  kafka-storage.sh info --config config/server.properties --output json
 
 @FILE among the arguments stands for the lines of a file, each of them an argument. So passwords need
 not be on the command line, where other users of the machine can read them.
@@ -76,10 +76,10 @@ optional arguments:
                          values must be used to format all nodes.
 
 Examples
-  kafka-storage format -t $ID -c config/server.properties
-  kafka-storage format -c config/server.properties @format.args
-  kafka-storage format -t $ID -c controller1.properties --standalone
-  kafka-storage format -t $ID -c controller1.properties --initial-controllers \
+  kafka-storage.sh format -t $ID -c config/server.properties
+  kafka-storage.sh format -c config/server.properties @format.args
+  kafka-storage.sh format -t $ID -c controller1.properties --standalone
+  kafka-storage.sh format -t $ID -c controller1.properties --initial-controllers \
       1@host1:9093:JEXY6aqzQY-32P5TStzaFg,2@host2:9093:MvDxzVmcRsaTz33bUuRU6A,3@host3:9093:07R5amHmR32VDA6jHkGbTA
 `
 

@@ -22,11 +22,11 @@ import (
 func run(_ context.Context, args []string, io tool.IO) int {
 	args, err := withFiles(args)
 	if err != nil {
-		fmt.Fprintf(io.Err, "%skafka-storage: error: %v\n", storageUsage, err)
+		fmt.Fprintf(io.Err, "%skafka-storage: error: %v\n", tool.Advice(storageUsage), err)
 		return 1
 	}
 	if len(args) == 0 {
-		fmt.Fprint(io.Err, storageUsage, "kafka-storage: error: too few arguments\n")
+		fmt.Fprint(io.Err, tool.Advice(storageUsage), "kafka-storage: error: too few arguments\n")
 		return 1
 	}
 	usage := map[string]string{
@@ -35,20 +35,20 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	}[args[0]]
 	switch {
 	case args[0] == "-h" || args[0] == "--help":
-		fmt.Fprint(io.Out, storageUsage)
+		fmt.Fprint(io.Out, tool.Advice(storageUsage))
 		return 0
 	case usage == "":
-		fmt.Fprintf(io.Err, "%skafka-storage: error: invalid choice: '%s' (choose from 'info', 'format', 'random-uuid')\n", storageUsage, args[0])
+		fmt.Fprintf(io.Err, "%skafka-storage: error: invalid choice: '%s' (choose from 'info', 'format', 'random-uuid')\n", tool.Advice(storageUsage), args[0])
 		return 1
 	}
 	f, err := parseStorage(args[0], args[1:])
 	if err != nil {
-		fmt.Fprintf(io.Err, "%skafka-storage: error: %v\n", usage, err)
+		fmt.Fprintf(io.Err, "%skafka-storage: error: %v\n", tool.Advice(usage), err)
 		return 1
 	}
 	switch {
 	case f.help:
-		fmt.Fprint(io.Out, usage)
+		fmt.Fprint(io.Out, tool.Advice(usage))
 		return 0
 	case args[0] == "random-uuid":
 		fmt.Fprintln(io.Out, metadata.NewUUID())
@@ -73,6 +73,16 @@ func run(_ context.Context, args []string, io tool.IO) int {
 		return 1
 	}
 	return 0
+}
+
+// FormatEmpty formats those directories of a node that are empty. The others must belong to this cluster and node.
+func FormatEmpty(v *config.Values, clusterID string, io tool.IO) error {
+	formatted, err := log.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
+	if err != nil {
+		return err
+	}
+	// A metadata log that exists has its voters.
+	return storageFormat(v, options{config: "the settings", clusterID: clusterID, ignoreFormatted: true, noInitialControllers: formatted != nil}, io)
 }
 
 func storageFormat(v *config.Values, f options, io tool.IO) error {

@@ -12,6 +12,7 @@
 //	lookalike.go  characters that look like dashes and quotes
 //	properties.go properties files, and key=value words
 //	installed.go  what the scripts and sample files of this installation are called
+//	advice.go     texts that name them
 //
 // Output:
 //

@@ -8,12 +8,12 @@ import (
 
 // PrintHelp prints what the tool does, every option, and examples.
 func (f *Flags) PrintHelp(w io.Writer) {
-	fmt.Fprintf(w, "%s\n\n", f.About)
+	fmt.Fprintf(w, "%s\n\n", Advice(f.About))
 	f.printOptions(w)
 	if len(f.Examples) > 0 {
 		fmt.Fprint(w, "\nExamples\n")
 		for _, e := range f.Examples {
-			fmt.Fprintf(w, "  %s\n", e)
+			fmt.Fprintf(w, "  %s\n", Advice(e))
 		}
 	}
 }
@@ -44,7 +44,7 @@ func (f *Flags) printOptions(w io.Writer) {
 		if g.fallback != "" {
 			help += fmt.Sprintf(" (default: %s)", g.fallback)
 		}
-		lines := wrap(help, helpWidth-helpColumn)
+		lines := wrap(Advice(help), helpWidth-helpColumn)
 		if head.Len() >= helpColumn {
 			fmt.Fprintln(w, head.String())
 			head.Reset()
@@ -58,7 +58,7 @@ func (f *Flags) printOptions(w io.Writer) {
 
 func (f *Flags) toolName() string {
 	if f.command.Script != "" {
-		return f.command.Script + ".sh"
+		return Advice(f.command.Script + ".sh")
 	}
 	return "gregor " + f.command.Name
 }

@@ -16,10 +16,11 @@ func ScriptPath(script string) string {
 	if err != nil {
 		return script
 	}
-	for _, dir := range []string{filepath.Join(filepath.Dir(program), "..", "bin"), filepath.Dir(program)} {
-		if file := filepath.Join(dir, script); isFile(file) {
-			return FromHere(file)
-		}
+	if found, err := exec.LookPath(script); err == nil && SameFile(found, program) {
+		return script
+	}
+	if file, ok := installedScript(script); ok {
+		return FromHere(file)
 	}
 	name := "gregor"
 	if found, err := exec.LookPath(name); err != nil || !SameFile(found, program) {
@@ -31,12 +32,26 @@ func ScriptPath(script string) string {
 // NoSuchFile says that a properties file is missing, and which one is there to begin with.
 func NoSuchFile(file, sample string) string {
 	text := file + ": no such file"
-	if program, err := ThisProgram(); err == nil {
-		if sample = filepath.Join(filepath.Dir(program), "..", "config", sample); isFile(sample) {
-			text += "; " + FromHere(sample) + " is a sample"
-		}
+	if sample, ok := installed("config", sample); ok {
+		text += "; " + FromHere(sample) + " is a sample"
 	}
 	return text
+}
+
+// installed finds a file in a directory beside that of the program.
+func installed(dir, name string) (string, bool) {
+	program, err := ThisProgram()
+	file := filepath.Join(filepath.Dir(program), "..", dir, name)
+	return file, err == nil && isFile(file)
+}
+
+func installedScript(name string) (string, bool) {
+	if file, ok := installed("bin", name); ok {
+		return file, true
+	}
+	program, err := ThisProgram()
+	file := filepath.Join(filepath.Dir(program), name)
+	return file, err == nil && isFile(file)
 }
 
 func isFile(path string) bool {

@@ -3,13 +3,13 @@ package tooltest
 
 import (
 	"bytes"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/freeport"
 )
 
 // Run runs a tool with this standard input, and returns its exit code and what it printed.
@@ -23,12 +23,12 @@ func Run(t testing.TB, c tool.Command, stdin string, args ...string) (code int, 
 // ClosedPort returns an address that nothing listens on.
 func ClosedPort(t testing.TB) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	p, err := freeport.Reserve()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	t.Cleanup(p.Release)
+	return p.Addr
 }
 
 // WriteFiles makes files in a new directory, and the directories that they are in.

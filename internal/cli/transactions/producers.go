@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -223,7 +224,7 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]client.TopicPartiti
 			}
 		}
 	}
-	slices.SortFunc(all, client.ComparePartitions)
+	sorting.Sort(all, client.ComparePartitions)
 	return all, nil
 }
 

@@ -9,15 +9,17 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-func Command() tool.Command {
+// Command is `gregor tutorial`. scripts returns the file names of Kafka's scripts.
+func Command(scripts func() []string) tool.Command {
 	return tool.Command{
 		Name: "tutorial", Summary: "Play the whole tutorial: ZooKeeper, three brokers, topics, a producer, a consumer group, and what happens when one of them ends.",
-		Raw: true, Build: buildTutorial, NoArgs: true,
+		Raw: true, NoArgs: true,
+		Build: func(f *tool.Flags) tool.Action { return buildTutorial(f, scripts) },
 	}
 }
 
-func buildTutorial(f *tool.Flags) tool.Action {
-	f.About = "Plays the whole tutorial with real processes and the commands of bin/, on ports and in a directory of its own, and checks every outcome.\nIt takes about ten seconds, ends every process that it started, and leaves nothing behind unless --keep is given or a step fails."
+func buildTutorial(f *tool.Flags, scripts func() []string) tool.Action {
+	f.About = "Plays the whole tutorial with real processes and Kafka's commands, on ports and in a directory of its own, and checks every outcome.\nIt takes about ten seconds, ends every process that it started, and leaves nothing behind unless --keep is given or a step fails."
 	zookeeper := f.String("zookeeper", "ours|HOST:PORT", "The ZooKeeper server that the brokers use: one of ours, which the tutorial starts, or one that runs.").Default("ours")
 	short := f.Switch("short", "Skip the slowest steps: the consumer that ends, the broker that is killed.")
 	keep := f.Switch("keep", "Leave the directory with its properties files, logs and data.")
@@ -37,7 +39,7 @@ func buildTutorial(f *tool.Flags) tool.Action {
 		if err != nil {
 			return err
 		}
-		return play(ctx, io, foreign, short.Seen(), keep.Seen(), f.JSON())
+		return play(ctx, io, scripts(), foreign, short.Seen(), keep.Seen(), f.JSON())
 	}
 }
 

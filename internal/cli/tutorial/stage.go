@@ -1,21 +1,27 @@
 package tutorial
 
 import (
-	"errors"
+	"embed"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"gregor/internal/cli/install"
+	"gregor/internal/cli/tool"
 )
 
-// stage is the directory in which the tutorial is played. It holds a copy of bin/ and config/, which differs from what is
-// shipped in ports and directories alone, and a link to this very binary: the commands in it are the reader's, word for
-// word, and nothing of them touches what else runs on this machine.
+// samples are copies of the sample files, for a program that was installed without them.
+//
+//go:embed config
+var samples embed.FS
+
+// stage is the directory in which the tutorial is played. It holds Kafka's scripts in bin/, and in config/ the sample
+// files with other ports and directories. So the commands in it are the reader's, word for word, and touch nothing else that
+// runs on this machine.
 type stage struct {
 	dir       string
 	zookeeper string         // zookeeper.connect
@@ -32,24 +38,20 @@ const brokerCount = 3
 
 // setStage makes the directory. foreign is somebody's ZooKeeper, host:port, or "" for one of our own; the brokers then
 // keep what they write there in a node of their own.
-func setStage(foreign string) (*stage, error) {
-	home, err := homeDir()
-	if err != nil {
-		return nil, err
-	}
+func setStage(foreign string, scripts []string) (*stage, error) {
 	dir, err := os.MkdirTemp("", "gregor-tutorial-")
 	if err != nil {
 		return nil, err
 	}
 	s := &stage{dir: dir, ours: foreign == ""}
-	if err := s.fill(home, foreign); err != nil {
+	if err := s.fill(foreign, scripts); err != nil {
 		s.remove()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *stage) fill(home, foreign string) error {
+func (s *stage) fill(foreign string, scripts []string) error {
 	ports, err := neighbouringPorts(brokerCount + 1)
 	if err != nil {
 		return err
@@ -59,26 +61,23 @@ func (s *stage) fill(home, foreign string) error {
 	if !s.ours {
 		s.zookeeper = foreign + "/" + filepath.Base(s.dir)
 	}
-	if err := copyScripts(filepath.Join(home, "bin"), filepath.Join(s.dir, "bin")); err != nil {
-		return err
-	}
-	self, err := os.Executable()
+	self, err := tool.ThisProgram()
 	if err != nil {
 		return err
 	}
-	for _, d := range []string{"build", "config", "logs"} {
+	for _, d := range []string{"bin", "config", "logs"} {
 		if err := os.Mkdir(filepath.Join(s.dir, d), 0o755); err != nil {
 			return err
 		}
 	}
-	if err := os.Symlink(self, filepath.Join(s.dir, "build", "gregor")); err != nil {
+	if err := s.addScripts(self, scripts); err != nil {
 		return err
 	}
-	err = s.config(home, "zookeeper.properties", map[string]string{
+	err = s.config("zookeeper.properties", map[string]string{
 		"dataDir": filepath.Join(s.dir, "zookeeper"), "clientPort": strconv.Itoa(s.zkPort),
 	})
 	for id := 0; id < brokerCount && err == nil; id++ {
-		err = s.config(home, fmt.Sprintf("server%d.properties", id), map[string]string{
+		err = s.config(fmt.Sprintf("server%d.properties", id), map[string]string{
 			"listeners":         "PLAINTEXT://" + s.broker(id),
 			"log.dirs":          filepath.Join(s.dir, fmt.Sprintf("kafka-logs-%d", id)),
 			"zookeeper.connect": s.zookeeper,
@@ -87,9 +86,27 @@ func (s *stage) fill(home, foreign string) error {
 	return err
 }
 
+// addScripts fills bin/ with links to the program. A program in the build directory of a clone plays with that clone's scripts.
+func (s *stage) addScripts(program string, scripts []string) error {
+	links, dir := []string{"gregor"}, filepath.Dir(program)
+	for _, name := range scripts {
+		text, err := []byte(nil), os.ErrNotExist
+		if filepath.Base(dir) == "build" {
+			text, err = os.ReadFile(filepath.Join(dir, "..", "bin", name))
+		}
+		if err != nil {
+			links = append(links, name)
+		} else if err := os.WriteFile(s.script(name), text, 0o755); err != nil {
+			return err
+		}
+	}
+	_, err := install.Link(program, filepath.Join(s.dir, "bin"), links)
+	return err
+}
+
 // config copies a shipped properties file and replaces the values of some keys, each of which must be there.
-func (s *stage) config(home, name string, values map[string]string) error {
-	text, err := os.ReadFile(filepath.Join(home, "config", name))
+func (s *stage) config(name string, values map[string]string) error {
+	text, err := samples.ReadFile("config/" + name)
 	if err != nil {
 		return err
 	}
@@ -123,67 +140,6 @@ func (s *stage) remove() { _ = os.RemoveAll(s.dir) }
 
 // script is where a command of bin/ is.
 func (s *stage) script(name string) string { return filepath.Join(s.dir, "bin", name) }
-
-// homeDir is where this program's bin/ and config/ are: above the binary, or above the working directory.
-func homeDir() (string, error) {
-	var tried []string
-	above := func(dir string, levels int) (string, bool) {
-		for range levels {
-			tried = append(tried, dir)
-			_, noScript := os.Stat(filepath.Join(dir, "bin", "zookeeper-server-start.sh"))
-			_, noFile := os.Stat(filepath.Join(dir, "config", "zookeeper.properties"))
-			if noScript == nil && noFile == nil {
-				return dir, true
-			}
-			parent := filepath.Dir(dir)
-			if parent == dir {
-				break
-			}
-			dir = parent
-		}
-		return "", false
-	}
-	if self, err := os.Executable(); err == nil {
-		if real, err := filepath.EvalSymlinks(self); err == nil {
-			self = real
-		}
-		if dir, ok := above(filepath.Dir(self), 3); ok {
-			return dir, nil
-		}
-	}
-	if wd, err := os.Getwd(); err == nil {
-		if dir, ok := above(wd, 64); ok {
-			return dir, nil
-		}
-	}
-	return "", fmt.Errorf("bin/ and config/ of gregor are neither near this binary nor above the working directory; run bin/gregor tutorial of a clone of it (looked in %s)", strings.Join(tried, ", "))
-}
-
-var shellScript = regexp.MustCompile(`^#!/bin/sh\n`)
-
-// copyScripts copies what is a shell script.
-func copyScripts(from, to string) error {
-	entries, err := os.ReadDir(from)
-	if err != nil {
-		return err
-	}
-	if err := os.Mkdir(to, 0o755); err != nil {
-		return err
-	}
-	for _, e := range entries {
-		text, err := os.ReadFile(filepath.Join(from, e.Name()))
-		if errors.Is(err, fs.ErrNotExist) || e.IsDir() || err == nil && !shellScript.Match(text) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(filepath.Join(to, e.Name()), text, 0o755); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // neighbouringPorts finds free ports in a row, below those that systems give to outgoing connections: one of these could
 // take a port between now and the server's start.

@@ -69,7 +69,7 @@ type result struct {
 	Steps     []stepResult `json:"steps"`
 }
 
-func play(ctx context.Context, command tool.IO, foreign string, short, keep, json bool) error {
+func play(ctx context.Context, command tool.IO, scripts []string, foreign string, short, keep, json bool) error {
 	began := time.Now()
 	out := command.Out
 	if json {
@@ -78,7 +78,7 @@ func play(ctx context.Context, command tool.IO, foreign string, short, keep, jso
 	colour := tool.IsTerminal(out) && os.Getenv("NO_COLOR") == ""
 	t := &tutorial{short: short, say: &narrator{screen: &screen.Screen{Out: out}, colour: colour}}
 	var err error
-	if t.stage, err = setStage(foreign); err != nil {
+	if t.stage, err = setStage(foreign, scripts); err != nil {
 		return err
 	}
 	t.client, err = kgo.NewClient(kgo.SeedBrokers(t.stage.brokers()...), kgo.ClientID("gregor-tutorial"), kgo.DialTimeout(time.Second),
@@ -205,6 +205,6 @@ func (t *tutorial) lookAt(failure error) {
 func (t *tutorial) sweep() {
 	server, node, _ := strings.Cut(t.stage.zookeeper, "/")
 	if o, err := t.ask(context.Background(), "zookeeper-shell.sh", server, "deleteall", "/"+node); err != nil || o.code != 0 {
-		t.say.text("The node /%s of ZooKeeper at %s could not be removed: bin/zookeeper-shell.sh %[2]s deleteall /%[1]s", node, server)
+		t.say.text("The node /%s of ZooKeeper at %s could not be removed: %s %[2]s deleteall /%[1]s", node, server, tool.ScriptPath("zookeeper-shell.sh"))
 	}
 }

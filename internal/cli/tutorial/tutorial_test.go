@@ -74,13 +74,14 @@ func TestClusterFacts(t *testing.T) {
 
 // The stage is the shipped files, but for ports and directories.
 func TestStage(t *testing.T) {
-	s, err := setStage("")
+	s, err := setStage("", []string{"kafka-topics.sh"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.remove()
 	for name, keys := range map[string]string{
-		"zookeeper.properties": "dataDir clientPort", "server0.properties": "listeners log.dirs zookeeper.connect", "server2.properties": "listeners log.dirs zookeeper.connect",
+		"zookeeper.properties": "dataDir clientPort", "server0.properties": "listeners log.dirs zookeeper.connect",
+		"server1.properties": "listeners log.dirs zookeeper.connect", "server2.properties": "listeners log.dirs zookeeper.connect",
 	} {
 		shipped, err := os.ReadFile(filepath.Join("..", "..", "..", "config", name))
 		if err != nil {
@@ -105,12 +106,12 @@ func TestStage(t *testing.T) {
 			t.Errorf("%s: %v differ, want %s", name, differ, keys)
 		}
 	}
-	if err := s.config(filepath.Join("..", "..", ".."), "server0.properties", map[string]string{"nothing": "1"}); err == nil || !strings.Contains(err.Error(), "has no line nothing=") {
+	if err := s.config("server0.properties", map[string]string{"nothing": "1"}); err == nil || !strings.Contains(err.Error(), "has no line nothing=") {
 		t.Errorf("a line that is not there: %v", err)
 	}
 	for _, foreign := range []string{"nothing", "localhost:1"} {
 		var out, errs bytes.Buffer
-		if code := Command().Exec(t.Context(), []string{"--zookeeper", foreign}, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}); code != 1 || !strings.Contains(errs.String(), foreign) {
+		if code := Command(nil).Exec(t.Context(), []string{"--zookeeper", foreign}, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}); code != 1 || !strings.Contains(errs.String(), foreign) {
 			t.Errorf("--zookeeper %s: %d %s", foreign, code, errs.String())
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/tool"
+	"gregor/internal/freeport"
 	"gregor/internal/holder"
 )
 
@@ -37,6 +38,7 @@ const (
 type layout struct {
 	brokers     int
 	dir         string
+	anyPorts    bool // --port 0
 	clientPorts []int
 	quorumPorts []int
 	webURLs     []string
@@ -45,12 +47,11 @@ type layout struct {
 
 // layOut chooses ports: port, port+1, ... and those 10000 above for the quorum; free ones if port is 0.
 func layOut(brokers, port int, dir string) (layout, error) {
-	l := layout{brokers: brokers, dir: dir}
+	l := layout{brokers: brokers, dir: dir, anyPorts: port == 0}
 	for i := range brokers {
 		client, quorum := port+i, port+i+controllerPorts
 		if port == 0 {
-			var err error
-			if client, quorum, err = twoFreePorts(); err != nil {
+			if err := chooseFree(&client, &quorum); err != nil {
 				return l, err
 			}
 		}
@@ -62,18 +63,13 @@ func layOut(brokers, port int, dir string) (layout, error) {
 	return l, nil
 }
 
-func twoFreePorts() (a, b int, err error) {
-	first, err := net.Listen("tcp", "localhost:0")
-	if err != nil {
-		return 0, 0, err
+func chooseFree(ports ...*int) (err error) {
+	for _, port := range ports {
+		if *port, err = freeport.Next(); err != nil {
+			return err
+		}
 	}
-	defer first.Close()
-	second, err := net.Listen("tcp", "localhost:0")
-	if err != nil {
-		return 0, 0, err
-	}
-	defer second.Close()
-	return first.Addr().(*net.TCPAddr).Port, second.Addr().(*net.TCPAddr).Port, nil
+	return nil
 }
 
 // portsFree refuses ports on which somebody listens: another cluster there would be taken for this one.
@@ -185,6 +181,9 @@ func runCluster(ctx context.Context, l layout, data, level string, io tool.IO) i
 		return fail(err)
 	}
 	for _, port := range l.clientPorts {
+		if l.anyPorts {
+			port = 0
+		}
 		l.webURLs = append(l.webURLs, webURL(port))
 	}
 	prepare := l.write

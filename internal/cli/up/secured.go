@@ -32,7 +32,7 @@ func runSecure(ctx context.Context, f *options, dir string, io tool.IO) int {
 }
 
 func securedLayout(f *options, dir string) (l layout, err error) {
-	l = layout{dir: dir}
+	l = layout{dir: dir, anyPorts: f.port.Int() == 0}
 	switch l.secured, err = secure.Open(filepath.Join(dir, secureDir)); {
 	case errors.Is(err, fs.ErrNotExist):
 		if l.secured, err = newSecured(f, dir); err != nil {
@@ -68,11 +68,8 @@ func newSecured(f *options, dir string) (*secure.Cluster, error) {
 	if f.port.Int() == 0 {
 		for i := range c.Nodes {
 			n := &c.Nodes[i]
-			for _, port := range []*int{&n.Clients, &n.Brokers, &n.Controllers} {
-				var err error
-				if *port, _, err = twoFreePorts(); err != nil {
-					return nil, err
-				}
+			if err := chooseFree(&n.Clients, &n.Brokers, &n.Controllers); err != nil {
+				return nil, err
 			}
 		}
 	} else if last := c.Nodes[len(c.Nodes)-1].Controllers; last > 65535 {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/cli/process"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -69,8 +70,8 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	if err != nil {
 		return tool.Report(err, f.Flags, io)
 	}
-	serve()
-	defer tool.SurvivePipe()() // the reader of the log may end first
+	service := process.StartService(ctx, serve)
+	defer service.Close()
 	n, err := node.Start(ctx, node.Options{Config: values, Logs: node.NewLogs(io.Err, lv)})
 	if ctx.Err() != nil && n == nil {
 		fmt.Fprintln(io.Out, "Stopped during startup.")
@@ -81,6 +82,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		return 1
 	}
 	fmt.Fprint(io.Out, withConsole(upText(n.Addr(""), data.Value(), time.Since(began)), n.WebURL()))
+	service.Ready()
 	code := server.ServeUntil(ctx, n, io)
 	if code == 0 {
 		fmt.Fprintln(io.Out, "Stopped. The data is kept in "+data.Value()+".")

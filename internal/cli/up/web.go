@@ -4,20 +4,23 @@ import (
 	"fmt"
 	"net"
 	"strings"
+
+	"gregor/internal/freeport"
 )
 
 // webPorts is how far the HTTP port of a broker is below its port for clients, if that one is free.
 const webPorts = 1000
 
-// webURL chooses the HTTP listener of a broker.
+// webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free ports.
 func webURL(clientPort int) string {
-	for _, port := range []int{max(clientPort-webPorts, 0), 0} {
+	if port := clientPort - webPorts; port > 0 {
 		if l, err := net.Listen("tcp", fmt.Sprint("localhost:", port)); err == nil {
 			defer l.Close()
-			return fmt.Sprint("http://localhost:", l.Addr().(*net.TCPAddr).Port)
+			return fmt.Sprint("http://localhost:", port)
 		}
 	}
-	return "http://localhost:0" // the broker will say what is wrong
+	port, _ := freeport.Next() // after an error it is 0, and the broker will say what is wrong
+	return fmt.Sprint("http://localhost:", port)
 }
 
 // webSettings returns the settings of a broker of a cluster for its console.

@@ -41,11 +41,11 @@ Commands
 
 const examples = `
 Examples
-  zookeeper-shell localhost:2181
-  zookeeper-shell localhost:2181 ls -R /brokers
-  zookeeper-shell localhost:2181 get -s /controller
-  zookeeper-shell localhost:2181/kafka create -e /mine "some data"
-  zookeeper-shell localhost:2181 --output json stat /brokers/ids/0
+  zookeeper-shell.sh localhost:2181
+  zookeeper-shell.sh localhost:2181 ls -R /brokers
+  zookeeper-shell.sh localhost:2181 get -s /controller
+  zookeeper-shell.sh localhost:2181/kafka create -e /mine "some data"
+  zookeeper-shell.sh localhost:2181 --output json stat /brokers/ids/0
 `
 
 // zookeeperVersion is the release of ZooKeeper whose shell this is.
@@ -150,7 +150,7 @@ func run(ctx context.Context, args []string, io tool.IO) int {
 	case errors.Is(err, tool.ErrHelp):
 		fmt.Fprint(io.Out, usage)
 		printCommands(io.Out)
-		fmt.Fprint(io.Out, examples)
+		fmt.Fprint(io.Out, tool.Advice(examples))
 		return 0
 	case errors.Is(err, tool.ErrVersion):
 		fmt.Fprintln(io.Out, tool.KafkaVersion)

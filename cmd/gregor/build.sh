@@ -1,0 +1,19 @@
+#!/bin/sh
+# Builds the binary. This is the only place for its flags: bin/gregor, make, releases and tests all use it.
+#
+#	cmd/gregor/build.sh -o FILE [more flags of go build]
+#	cmd/gregor/build.sh flags    # prints GOFLAGS with which tests reuse the compiled packages; they also need CGO_ENABLED=0
+#
+# Run it in the root of the repository. GO names the go command, and GO_LDFLAGS has more flags for the linker, such as -X.
+# GOOS and GOARCH work as usual.
+set -eu
+
+source=$(cmd/gregor/version.sh)
+GO_LDFLAGS="-X gregor/internal/cli/install.version=${source% *} -X gregor/internal/cli/install.commit=${source#* } ${GO_LDFLAGS:-}"
+
+export CGO_ENABLED=0
+# Decision 22 has the reasons for these flags.
+flags='-trimpath -buildvcs=false -tags=nethttpomithttp2 -gcflags=all=-dwarf=false'
+[ "${1:-}" != flags ] || exec echo "$flags"
+# shellcheck disable=SC2086 # a list of words
+exec "${GO:-go}" build $flags -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/internal/cli/tooltest"
+)
+
+// ofClone matches the files that a clone has, and a program that was installed alone has not.
+var ofClone = regexp.MustCompile("(kafka|zookeeper)-[a-z-]+\\.sh($|[^:])|(^|[ \"`(=])(bin|config|docs)/|\\w\\.md\\b")
+
+// TestHelpAlone: the test binary stands for a program that was installed alone.
+func TestHelpAlone(t *testing.T) {
+	t.Setenv("PATH", "")
+	example := regexp.MustCompile(`(?m)^ +(kafka|zookeeper)-.*`)
+	for _, c := range append(ServerCommands(nil), Commands()...) {
+		lines := [][]string{{"--help"}}
+		if c.Name == "storage" {
+			lines = append(lines, []string{"format", "--help"}, []string{"info", "--help"}, []string{"format"}, nil)
+		} else if c.Name != "zookeeper-shell" { // it would take the word for an address
+			lines = append(lines, []string{"--no-such-option"})
+		}
+		for _, args := range lines {
+			_, stdout, stderr := tooltest.Run(t, c, "", args...)
+			_, examples, _ := strings.Cut(stdout, "\nExamples\n")
+			if name := ofClone.FindString(stdout+stderr) + example.FindString(examples); name != "" || stdout+stderr == "" {
+				t.Errorf("%s %v names %q:\n%s%s", c.Name, args, name, stdout, stderr)
+			}
+		}
+	}
+}
+
+// TestTextsAlone: no text of the program names a file of the clone, unless the text is fitted to the installation before it is printed.
+func TestTextsAlone(t *testing.T) {
+	files, texts := token.NewFileSet(), 0
+	never := regexp.MustCompile(`\b(bin/(kafka|zookeeper|gregor)|docs/)`) // tool.Advice does not fit these
+	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == "tutorial" { // it makes its own bin/ and config/
+			return fs.SkipDir
+		}
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		// The doctor fits all its advice in one place.
+		allFitted := strings.HasPrefix(d.Name(), "judge_") || d.Name() == "advice.go"
+		ast.PreorderStack(file, nil, func(n ast.Node, parents []ast.Node) bool {
+			if text, ok := n.(*ast.BasicLit); ok && ofClone.MatchString(text.Value) {
+				if texts++; never.MatchString(text.Value) || !allFitted && !slices.ContainsFunc(parents, fits) {
+					t.Errorf("%s: %s names a file that may not be installed; use tool.Advice, and name no page", files.Position(n.Pos()), text.Value)
+				}
+			}
+			return true
+		})
+		return nil
+	})
+	if err != nil || texts < 100 {
+		t.Errorf("only %d texts found: %v", texts, err)
+	}
+}
+
+// fits tells whether the texts in a node are fitted, or are help, which TestHelpAlone reads.
+func fits(n ast.Node) bool {
+	var named ast.Expr
+	switch n := n.(type) {
+	case *ast.CallExpr:
+		named = n.Fun
+	case *ast.AssignStmt:
+		named = n.Lhs[0]
+	case *ast.ValueSpec:
+		named = n.Names[0]
+	}
+	if s, ok := named.(*ast.SelectorExpr); ok {
+		named = s.Sel
+	}
+	name, ok := named.(*ast.Ident)
+	return ok && regexp.MustCompile(`(?i)^(Advice|ScriptPath|About|Examples|\w*Usage)$`).MatchString(name.Name)
+}
+
+// TestScriptsAreInBin: packages get their links from bin/, and `gregor links` from the table.
+func TestScriptsAreInBin(t *testing.T) {
+	t.Chdir("../../bin")
+	files, err := filepath.Glob("*.sh")
+	if want := slices.Sorted(slices.Values(Scripts())); err != nil || !slices.Equal(files, want) {
+		t.Errorf("bin/ has %v (%v), want %v", files, err, want)
+	}
+}

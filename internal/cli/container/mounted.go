@@ -1,0 +1,33 @@
+package container
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// LinkMounted makes the mounted files visible in Kafka's configuration directory, where Apache Kafka's image copies them. It replaces
+// only the image's links to samples, and does nothing in a read-only container.
+func LinkMounted(root string) error {
+	entries, err := os.ReadDir(filepath.Join(root, mountedDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "..") { // Kubernetes keeps the versions of a ConfigMap there
+			continue
+		}
+		link := filepath.Join(root, configDir, e.Name())
+		if target, _ := os.Readlink(link); strings.HasPrefix(target, "/usr/share/gregor/") {
+			_ = os.Remove(link)
+		}
+		err := os.Symlink(filepath.Join(root, mountedDir, e.Name()), link)
+		if err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, syscall.EROFS) {
+			return err
+		}
+	}
+	return nil
+}

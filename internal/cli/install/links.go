@@ -1,0 +1,102 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"gregor/internal/cli/tool"
+)
+
+// LinksCommand is `gregor links`. scripts returns the file names of Kafka's scripts.
+func LinksCommand(scripts func() []string) tool.Command {
+	return tool.Command{
+		Name: "links", Summary: "Create links to this program under the names of Kafka's scripts.", NoArgs: true,
+		Build: func(f *tool.Flags) tool.Action {
+			f.About = "Creates links to this program under the names of Kafka's scripts. It never replaces or removes another file."
+			dir := f.String("dir", "DIR", "Where the links are. By default beside this program.")
+			remove := f.Switch("remove", "Remove the links.")
+			f.TakesWords()
+			f.Examples = []string{"gregor links", "gregor links --dir ~/.local/bin", "gregor links --remove"}
+			return func(_ context.Context, io tool.IO) error {
+				if len(f.Rest) > 0 {
+					return tool.Usagef("%s: no such argument; give a directory with --dir", f.Rest[0])
+				}
+				return runLinks(dir.Value(), scripts(), remove.Seen(), io)
+			}
+		},
+	}
+}
+
+func runLinks(dir string, names []string, remove bool, io tool.IO) error {
+	program, err := tool.ThisProgram()
+	if err != nil {
+		return err
+	}
+	if dir == "" {
+		dir = filepath.Dir(program)
+	}
+	change, done := Link, "Created"
+	if remove {
+		change, done = unlink, "Removed"
+	}
+	n, err := change(program, dir, names)
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; run this as the owner of the directory, or give another one with --dir", err)
+	}
+	if err == nil {
+		fmt.Fprintf(io.Out, "%s %d link%s in %s.\n", done, n, tool.Plural(n), dir)
+	}
+	return err
+}
+
+// Link creates the missing links to a program in dir, and returns their number. If another file has one of the names, it creates none.
+// The links are relative, so a tree with both can be moved.
+func Link(program, dir string, names []string) (int, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return 0, err
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return 0, err
+	}
+	if dir, err = filepath.EvalSymlinks(dir); err != nil {
+		return 0, err
+	}
+	target, err := filepath.Rel(dir, program)
+	if err != nil {
+		target = program // on another drive
+	}
+	var missing []string
+	for _, name := range names {
+		link := filepath.Join(dir, name)
+		if _, err := os.Lstat(link); err != nil {
+			missing = append(missing, link)
+		} else if !tool.SameFile(link, program) {
+			return 0, fmt.Errorf("%s exists and is not a link to this program; remove it, or use another directory", link)
+		}
+	}
+	for i, link := range missing {
+		if err := os.Symlink(target, link); err != nil {
+			return i, err
+		}
+	}
+	return len(missing), nil
+}
+
+func unlink(program, dir string, names []string) (removed int, _ error) {
+	for _, name := range names {
+		link := filepath.Join(dir, name)
+		if _, err := os.Readlink(link); err != nil || !tool.SameFile(link, program) {
+			continue
+		}
+		if err := os.Remove(link); err != nil {
+			return removed, err
+		}
+		removed++
+	}
+	return removed, nil
+}

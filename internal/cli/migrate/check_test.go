@@ -1,0 +1,82 @@
+package migrate
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestFindings(t *testing.T) {
+	with := func(topic, line string) []resource {
+		name, value, _ := strings.Cut(line, "=")
+		c := []kmsg.DescribeConfigsResponseResourceConfig{{Name: name, Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig}}
+		if topic != "" {
+			c[0].Source = kmsg.ConfigSourceDynamicTopicConfig
+			return []resource{{"topic " + topic, topic, c}}
+		}
+		return []resource{{"node 1", "", c}, {"node 2", "", c}}
+	}
+	for _, c := range []struct {
+		want     string // "": no finding
+		settings []resource
+		change   func(*cluster)
+	}{
+		{"", with("", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"), nil},
+		{"", with("", "remote.log.storage.system.enable=FALSE"), nil},
+		{"Problem: node 1 and 1 more: authorizer.class.name=a.B: gregor cannot load", with("", "authorizer.class.name=a.B"), nil},
+		{"Problem: node 1 and 1 more: listener.name.x.plain.sasl.login.class", with("", "listener.name.x.plain.sasl.login.class=a.B"), nil},
+		{"Problem: topic a: remote.storage.enable=true", with("a", "remote.storage.enable=true"), nil},
+		{"Warning: node 1 and 1 more: metric.reporters", with("", "metric.reporters=a.B"), nil},
+		{"Warning: node 1 and 1 more: gregor ignores vendor.x", with("", "vendor.x=1"), nil},
+		{"Warning: Producers of topic a wait", with("a", "min.insync.replicas=2"), nil},
+		{"Problem: The cluster has future.version=1", nil, func(c *cluster) { c.features["future.version"] = 1 }},
+		{"Problem: node 2 (h) runs Apache Kafka before", nil, func(c *cluster) { c.node(2).Program = tooOld }},
+		{"Warning: With fewer than three", nil, func(c *cluster) { c.node(2).Voter = false }},
+	} {
+		state := example()
+		if c.change != nil {
+			c.change(state)
+		}
+		r := goal{to: gregor}.judge(state, c.settings)
+		var out bytes.Buffer
+		if r.print(&out); !strings.Contains(out.String(), c.want) || len(r.Problems)+len(r.Warnings) != min(len(c.want), 1) {
+			t.Errorf("want only %q:\n%s", c.want, &out)
+		}
+	}
+}
+
+func TestCommandLine(t *testing.T) {
+	data := filepath.Join(t.TempDir(), "data")
+	file := func(lines string) string {
+		path := filepath.Join(t.TempDir(), "server.properties")
+		if err := os.WriteFile(path, []byte("log.dirs="+filepath.ToSlash(data)+"\r\n"+lines), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return "--config=" + path
+	}
+	for _, c := range []struct {
+		code int
+		want string
+		args []string
+	}{
+		{0, "No problem", []string{"check", file("")}},
+		{2, "gone.jks", []string{"check", file("listeners=SSL://localhost:9093\nsecurity.inter.broker.protocol=SSL\nssl.keystore.location=gone.jks\nssl.keystore.password=p")}},
+		{1, "like 1=11", []string{"run", "--bootstrap-server=h:1", "--replace=1:11"}},
+		{1, "broker 2 twice", []string{"run", "--bootstrap-server=h:1", "--replace=1=2,2=3"}},
+		{1, "gregor migrate run", []string{"walk"}},
+	} {
+		var out bytes.Buffer
+		if code := Command().Exec(t.Context(), c.args, tool.IO{Out: &out, Err: &out}); code != c.code || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%v: exit code %d, want %d and %q:\n%s", c.args, code, c.code, c.want, &out)
+		}
+	}
+	if _, err := os.Stat(data); err == nil {
+		t.Error("the check has created the data directory")
+	}
+}

@@ -1,0 +1,10 @@
+// Package migrate is `gregor migrate`: it guides the move of a running cluster from Apache Kafka to gregor, or back. It keeps no
+// state. Each step follows from what the cluster says, so a run can end anywhere, and the next one can go either way.
+//
+//	migrate.go, options.go   the commands and their options
+//	cluster.go, look.go      the state of the cluster, and the requests for it
+//	check.go, settings.go    what will not work
+//	plan.go                  the next step: a function of that state
+//	run.go                   shows each step, does its part, and waits
+//	znodes/                  clusters on ZooKeeper
+package migrate

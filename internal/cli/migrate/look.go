@@ -1,0 +1,263 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	"gregor/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	answerTimeout = 5 * time.Second
+	behindMs      = 2000 // a voter that has not had the whole metadata log for so long is behind
+)
+
+var (
+	errZooKeeper  = errors.New("the metadata of this cluster is in ZooKeeper; use gregor migrate zookeeper")
+	errIncomplete = errors.New("the answer is incomplete")
+)
+
+// nodes asks single nodes, without retries and caches: they would hide that a node has stopped.
+type nodes struct {
+	brokerProps, controllerProps map[string]string
+
+	clusterID string   // of the first answer
+	brokers   []string // all addresses that were seen; the first one answered last
+	clients   map[string]*kgo.Client
+}
+
+// address is a kmsg.Requestor for one node.
+type address struct {
+	client *kgo.Client
+	err    error
+}
+
+func (a address) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if a.err != nil {
+		return nil, a.err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	resp, err := a.client.SeedBrokers()[0].Request(ctx, req)
+	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
+		err = tool.Cause(e.Last)
+	}
+	return resp, err
+}
+
+func (n *nodes) at(addr string, props map[string]string) address {
+	if n.clients[addr] == nil {
+		c, err := client.NewProbe(addr, props)
+		if err != nil {
+			return address{err: err}
+		}
+		n.clients[addr] = c
+	}
+	return address{client: n.clients[addr]}
+}
+
+func (n *nodes) broker() address { return n.at(n.brokers[0], n.brokerProps) }
+
+func (n *nodes) member(m *member) address {
+	if m.serves || !m.Voter {
+		return n.at(m.Address, n.brokerProps)
+	}
+	return n.at(m.Address, n.controllerProps)
+}
+
+// close closes all connections. The next request opens a new one.
+func (n *nodes) close() {
+	for _, c := range n.clients {
+		c.Close()
+	}
+	clear(n.clients)
+}
+
+// look returns the state of the cluster, from the first broker that knows it.
+func (n *nodes) look(ctx context.Context) (c *cluster, err error) {
+	n.close() // a node may run another program now, with other versions of the requests
+	for range n.brokers {
+		if c, err = n.lookFrom(ctx, n.broker()); err == nil {
+			n.identify(ctx, c)
+			return c, nil
+		}
+		err = fmt.Errorf("%s: %w", n.brokers[0], err)
+		n.brokers = append(n.brokers[1:], n.brokers[0])
+	}
+	return nil, err
+}
+
+func (n *nodes) lookFrom(ctx context.Context, a address) (*cluster, error) {
+	c := &cluster{features: map[string]int16{}}
+	for _, read := range []func(context.Context, address) error{c.readFeatures, c.readBrokers, c.readPartitions, c.readVoters} {
+		if err := read(ctx, a); err != nil {
+			return nil, err
+		}
+	}
+	if n.clusterID = cmp.Or(n.clusterID, c.id); n.clusterID != c.id {
+		return nil, fmt.Errorf("it belongs to cluster %s, not %s", c.id, n.clusterID)
+	}
+	slices.SortFunc(c.nodes, func(a, b *member) int { return cmp.Compare(a.ID, b.ID) })
+	for _, m := range c.nodes {
+		if m.serves && !slices.Contains(n.brokers, m.Address) {
+			n.brokers = append(n.brokers, m.Address)
+		}
+	}
+	return c, nil
+}
+
+func versions(ctx context.Context, a address) (*kmsg.ApiVersionsResponse, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = peer.SoftwareName, tool.KafkaVersion
+	resp, err := req.RequestWith(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+func offers(resp *kmsg.ApiVersionsResponse, key kmsg.Key, version int16) bool {
+	return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == int16(key) && k.MaxVersion >= version
+	})
+}
+
+// identify asks each node what it runs.
+func (n *nodes) identify(ctx context.Context, c *cluster) {
+	var asking sync.WaitGroup
+	for _, m := range c.nodes {
+		if !m.serves && !m.Voter {
+			m.silent = errors.New("it is fenced")
+			continue
+		}
+		a := n.member(m)
+		asking.Go(func() {
+			var resp *kmsg.ApiVersionsResponse
+			switch resp, m.silent = versions(ctx, a); {
+			case m.silent != nil:
+			case peer.HasGregorTag(resp):
+				m.Program = gregor
+			case offers(resp, kmsg.DescribeQuorum, 2) && offers(resp, kmsg.CreateDelegationToken, 0):
+				m.Program = apache // 3.9 or later; gregor's first release had no tokens
+			case offers(resp, kmsg.DescribeQuorum, 0):
+				m.Program = tooOld
+			default:
+				m.silent = errors.New("it is starting")
+			}
+		})
+	}
+	asking.Wait()
+}
+
+func (c *cluster) readFeatures(ctx context.Context, a address) error {
+	resp, err := versions(ctx, a)
+	if err != nil {
+		return err
+	}
+	if !offers(resp, kmsg.DescribeQuorum, 0) {
+		return errZooKeeper
+	}
+	for _, f := range resp.FinalizedFeatures {
+		c.features[f.Name] = f.MaxVersionLevel
+	}
+	return nil
+}
+
+// add returns a node, and adds it if it is new.
+func (c *cluster) add(id int32) *member {
+	m := c.node(id)
+	if m.Address == "" {
+		m.Address = "address unknown"
+		c.nodes = append(c.nodes, m)
+	}
+	return m
+}
+
+func (c *cluster) readBrokers(ctx context.Context, a address) error {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	resp, err := req.RequestWith(ctx, a)
+	if err != nil {
+		return err
+	}
+	c.id = resp.ClusterID
+	for _, b := range resp.Brokers {
+		m := c.add(b.NodeID)
+		m.Address, m.Registered, m.serves = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), true, !b.IsFenced
+	}
+	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+}
+
+func (c *cluster) readPartitions(ctx context.Context, a address) error {
+	list := kmsg.NewPtrListPartitionReassignmentsRequest()
+	list.TimeoutMillis = int32(answerTimeout.Milliseconds())
+	moves, err := list.RequestWith(ctx, a)
+	if err != nil {
+		return err
+	}
+	moving := map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
+	for _, t := range moves.Topics {
+		for _, p := range t.Partitions {
+			moving[client.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
+		}
+	}
+	topics, err := client.AllTopics(ctx, a)
+	if err != nil {
+		return err
+	}
+	for _, t := range topics {
+		for _, from := range t.Partitions {
+			p := partition{TopicPartition: client.TopicPartition{Topic: *t.Topic, Partition: from.Partition}, replicas: from.Replicas, isr: from.ISR}
+			if move, ok := moving[p.TopicPartition]; ok {
+				p.moving, p.replicas, p.removing = true, move.Replicas, move.RemovingReplicas
+			}
+			for _, id := range p.replicas {
+				c.add(id)
+			}
+			c.partitions = append(c.partitions, p)
+		}
+	}
+	slices.SortFunc(c.partitions, func(a, b partition) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+	return tool.Answer(moves.ErrorCode, moves.ErrorMessage)
+}
+
+func (c *cluster) readVoters(ctx context.Context, a address) error {
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	resp, err := req.RequestWith(ctx, a)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return cmp.Or(tool.Answer(resp.ErrorCode, resp.ErrorMessage), errIncomplete)
+	}
+	q := resp.Topics[0].Partitions[0]
+	c.leader = q.LeaderID
+	var nowMs int64 // by the leader's clock
+	for _, v := range q.CurrentVoters {
+		nowMs = max(nowMs, v.LastCaughtUpTimestamp)
+	}
+	for _, v := range q.CurrentVoters {
+		m := c.add(v.ReplicaID)
+		m.Voter, m.behind = true, nowMs-v.LastCaughtUpTimestamp > behindMs
+	}
+	for _, v := range resp.Nodes {
+		if m := c.node(v.NodeID); !m.serves && len(v.Listeners) > 0 {
+			m.Address = net.JoinHostPort(v.Listeners[0].Host, strconv.Itoa(int(v.Listeners[0].Port)))
+		}
+	}
+	return tool.Answer(q.ErrorCode, q.ErrorMessage)
+}

@@ -1,0 +1,156 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"gregor/internal/cli/client"
+)
+
+// goal is what the user wants.
+type goal struct {
+	to       program
+	replace  []replacement
+	parallel int // partitions that move at a time
+}
+
+// replacement gives the partitions of a broker to a new one.
+type replacement struct{ old, new int32 }
+
+func (g goal) leaves(id int32) bool {
+	return slices.ContainsFunc(g.replace, func(r replacement) bool { return r.old == id })
+}
+
+type action string
+
+const (
+	join       action = "join"       // the user starts a new broker
+	move       action = "move"       // this tool moves the partitions of a broker away
+	leave      action = "leave"      // the user stops that broker
+	unregister action = "unregister" // this tool removes it
+	change     action = "switch"     // the user starts the other program on a node
+)
+
+// step is one step of a migration.
+type step struct {
+	Action action `json:"action"`
+	Node   int32  `json:"node"`
+	Text   string `json:"text"`
+}
+
+// steps returns what is left to do.
+func (g goal) steps(c *cluster) (list []step) {
+	add := func(a action, m *member, format string, args ...any) {
+		list = append(list, step{a, m.ID, fmt.Sprintf(format, args...)})
+	}
+	for _, r := range g.replace {
+		switch m := c.node(r.new); {
+		case m.serves:
+		case m.Voter:
+			add(join, m, "Stop %s, and start %s there with process.roles=broker,controller and the listeners of a broker.", m, g.to)
+		case g.to == apache:
+			add(join, m, "Start Apache Kafka as broker %d, with process.roles=broker. Format new directories with cluster id %s.", m.ID, c.id)
+		default:
+			add(join, m, "Start gregor as broker %d, with process.roles=broker and otherwise the settings of broker %d.", m.ID, r.old)
+		}
+	}
+	for _, r := range g.replace {
+		if n := c.replicasOn(r.old); n > 0 {
+			add(move, c.node(r.old), "The replicas of broker %d (%d) move to broker %d.", r.old, n, r.new)
+		}
+	}
+	for _, r := range g.replace {
+		m := c.node(r.old)
+		if m.serves && m.Voter {
+			add(leave, m, "Stop %s, and start %s there with process.roles=controller and only the controller's listener.", m, g.to)
+		} else if m.serves {
+			add(leave, m, "Stop %s.", m)
+		}
+		if m.Registered {
+			add(unregister, m, "Broker %d is removed from the cluster.", m.ID)
+		}
+	}
+	// Brokers come first and the active controller last, so that there is one election.
+	rank := func(m *member) int {
+		return slices.Index([]bool{m.Program == "", !m.Voter, m.ID != c.leader, true}, true)
+	}
+	for _, m := range slices.SortedStableFunc(slices.Values(c.nodes), func(a, b *member) int { return cmp.Compare(rank(a), rank(b)) }) {
+		planned := slices.ContainsFunc(list, func(s step) bool { return s.Node == m.ID && (s.Action == join || s.Action == leave) })
+		switch {
+		case m.Program == g.to || planned || !c.needs(m) || g.leaves(m.ID) && !m.Voter:
+		case m.Program == "":
+			add(change, m, "Start %s on %s, which does not answer.", g.to, m)
+		default:
+			add(change, m, "Stop %s on %s, and start %s there with the same properties file.", m.Program, m, g.to)
+		}
+	}
+	return list
+}
+
+// before says what must happen before a step; "" if it can begin. A node stops only while all others can take over.
+func (s step) before(c *cluster) string {
+	if m := c.node(s.Node); s.Action == move || s.Action == unregister || !m.serves && m.Program == "" {
+		return ""
+	}
+	return c.unhealthy()
+}
+
+// awaits says what a step that has begun waits for; "" if it is done.
+func (g goal) awaits(s step, c *cluster) string {
+	switch m, n := c.node(s.Node), c.replicasOn(s.Node); {
+	case s.Action == move && n > 0:
+		return fmt.Sprintf("the replicas of broker %d to move: %d left", m.ID, n)
+	case s.Action == unregister && m.Registered && !m.serves && n == 0:
+		return fmt.Sprintf("broker %d to be removed", m.ID)
+	case s.Action == join && !m.serves:
+		return fmt.Sprintf("broker %d to start", m.ID)
+	case s.Action == leave && m.serves:
+		return fmt.Sprintf("broker %d to stop", m.ID)
+	case (s.Action == change || s.Action == leave && m.Voter) && m.Program != g.to:
+		return fmt.Sprintf("%s to answer on node %d", g.to, m.ID)
+	}
+	return ""
+}
+
+// moves returns new replicas for the next partitions of a broker that leaves. All of a partition's replicas that leave are replaced at once. A
+// running move to that broker is turned back.
+func (g goal) moves(c *cluster, from int32) (map[client.TopicPartition][]int32, error) {
+	room := g.parallel
+	for _, p := range c.partitions {
+		if p.moving {
+			room--
+		}
+	}
+	moves := map[client.TopicPartition][]int32{}
+	for _, p := range c.partitions {
+		target := p.target()
+		if !slices.Contains(target, from) || !p.moving && room <= 0 {
+			continue
+		}
+		for _, r := range g.replace {
+			if i := slices.Index(target, r.old); i >= 0 {
+				if target[i] = g.successor(c, r, target); target[i] < 0 {
+					return nil, fmt.Errorf("%s has %d replicas, and too few brokers stay for them; start another broker, or give it fewer replicas", p, len(target))
+				}
+			}
+		}
+		if moves[p.TopicPartition] = target; !p.moving {
+			room--
+		}
+	}
+	return moves, nil
+}
+
+// successor returns the broker for a replica, or -1. A topic that was created meanwhile may already be on the new broker.
+func (g goal) successor(c *cluster, r replacement, replicas []int32) int32 {
+	if !slices.Contains(replicas, r.new) {
+		return r.new
+	}
+	for _, m := range c.nodes {
+		if m.serves && !g.leaves(m.ID) && !slices.Contains(replicas, m.ID) {
+			return m.ID
+		}
+	}
+	return -1
+}

@@ -1,0 +1,82 @@
+package migrate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/internal/cli/client"
+)
+
+// example has three nodes of Apache Kafka with both roles, of which 1 leads, and the broker 4.
+func example() *cluster {
+	c := &cluster{id: "c", leader: 1, features: map[string]int16{"metadata.version": 33}}
+	for id := int32(1); id <= 4; id++ {
+		c.nodes = append(c.nodes, &member{ID: id, Address: "h", Program: apache, Registered: true, serves: true, Voter: id < 4})
+	}
+	for i, replicas := range [][]int32{{1, 2}, {2, 1}, {1, 4}} {
+		c.partitions = append(c.partitions, partition{TopicPartition: client.TopicPartition{Topic: "a", Partition: int32(i)}, replicas: replicas, isr: replicas})
+	}
+	return c
+}
+
+func (m *member) stop() { m.Program, m.serves, m.behind = "", false, m.Voter }
+
+func TestSteps(t *testing.T) {
+	forth, replacing := goal{to: gregor}, goal{to: gregor, replace: []replacement{{4, 14}}}
+	for name, c := range map[string]struct {
+		goal          goal
+		change        func(*cluster)
+		steps, before string
+	}{
+		"the active controller is last": {forth, func(*cluster) {}, "switch 4, switch 2, switch 3, switch 1", ""},
+		"back":                          {goal{to: apache}, func(c *cluster) { c.node(2).Program = gregor }, "switch 2", ""},
+		"a stopped node is first":       {forth, func(c *cluster) { c.node(3).stop() }, "switch 3, switch 4, switch 2, switch 1", ""},
+		"a replica is behind":           {forth, func(c *cluster) { c.partitions[1].isr = []int32{2} }, "switch 4,", "all replicas to be in sync in a-1"},
+		"a voter is behind":             {forth, func(c *cluster) { c.node(3).behind = true }, "switch 4,", "node 3 (h) to catch up with the active controller"},
+		"a broker is fenced":            {forth, func(c *cluster) { c.node(2).serves = false }, "switch 4,", "node 2 (h) to serve as a broker"},
+		"a broker that nobody needs":    {forth, func(c *cluster) { c.node(4).stop(); c.partitions = c.partitions[:2] }, "switch 2, switch 3, switch 1", ""},
+		"a new broker":                  {replacing, func(*cluster) {}, "join 14, move 4, leave 4, unregister 4, switch 2, switch 3, switch 1", ""},
+		"for a stopped one":             {replacing, func(c *cluster) { c.node(4).stop() }, "join 14, move 4, unregister 4, switch 2,", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			state := example()
+			c.change(state)
+			steps := c.goal.steps(state)
+			var names []string
+			for _, s := range steps {
+				names = append(names, fmt.Sprint(s.Action, " ", s.Node))
+			}
+			if got := strings.Join(names, ", "); got != c.steps && !(strings.HasSuffix(c.steps, ",") && strings.HasPrefix(got, c.steps)) {
+				t.Fatalf("steps %s, want %s", got, c.steps)
+			}
+			if got := steps[0].before(state); got != c.before {
+				t.Errorf("it waits for %q, want %q", got, c.before)
+			}
+			if c.goal.awaits(steps[0], state) == "" {
+				t.Error("the first step counts as done")
+			}
+		})
+	}
+}
+
+func TestMoves(t *testing.T) {
+	c := example()
+	g := &guide{goal: goal{replace: []replacement{{1, 4}}, parallel: 2}, moved: map[client.TopicPartition][]int32{}}
+	expect := func(why string, from int32, want string) {
+		t.Helper()
+		if got := fmt.Sprint(g.moves(g.settled(c), from)); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", why, got, want)
+		}
+	}
+	expect("two at a time, in their order", 1, "map[a-0:[4 2] a-1:[2 4]]")
+	p := &c.partitions[0]
+	p.moving, p.replicas, p.removing = true, []int32{4, 2, 1}, []int32{1}
+	expect("a running move counts", 1, "map[a-1:[2 4]]")
+	g.replace, g.parallel = []replacement{{4, 1}}, 1
+	expect("it is turned back", 4, "map[a-0:[1 2]]")
+	g.replace, g.parallel, p.moving, p.removing = []replacement{{1, 4}}, 5, false, nil
+	expect("a broker still shows both replicas; a-2 is on both brokers", 1, "map[a-1:[2 4] a-2:[2 4]]")
+	c.partitions[2].replicas = []int32{1, 2, 3, 4}
+	expect("no broker is free", 1, "a-2 has 4 replicas, and too few brokers")
+}

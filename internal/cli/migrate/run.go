@@ -1,0 +1,196 @@
+package migrate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var errStopped = errors.New("Stopped. The cluster can stay as it is. The same command goes on; with the other --to it goes back.")
+
+func runCommand() tool.Command {
+	return tool.Command{Name: "migrate run", Summary: "Guide the migration of a cluster with KRaft controllers, node by node.", Build: func(f *tool.Flags) tool.Action {
+		f.About = "Checks the cluster, then says which node to stop and start, and waits until the next one is safe. It starts and stops no process.\n" +
+			"Ctrl-C ends it at any step. With --output json it prints a line for each step when that is due."
+		f.Examples = []string{
+			"gregor migrate run --bootstrap-server localhost:9092",
+			"gregor migrate run --bootstrap-server localhost:9092 --replace 1=11,2=12,3=13",
+			"gregor migrate run --bootstrap-server localhost:9092 --to apache",
+		}
+		o := newOptions(f)
+		parallel := f.Int("parallel", "partitions", "How many partitions --replace moves at a time.").Default("50")
+		interval := f.Int("interval-ms", "ms", "The time between two looks at the cluster.").Default("1000")
+		force := f.Switch("force", "Go on despite problems, for example if you remove a setting while its node is stopped.")
+		return func(ctx context.Context, io tool.IO) error {
+			if parallel.Int() < 1 || interval.Int() < 1 {
+				return tool.Usagef("--parallel and --interval-ms must be at least 1")
+			}
+			g, n, err := o.open()
+			if err != nil {
+				return err
+			}
+			defer n.close()
+			g.parallel = parallel.Int()
+			r, err := g.check(ctx, n)
+			if err != nil {
+				return err
+			}
+			if r.print(io.Failures()); len(r.Problems) > 0 && !force.Seen() {
+				return &tool.ExitError{Code: exitProblems, Err: errors.New("Nothing was changed. Solve the problems, and run this command again.")}
+			}
+			return (&guide{goal: g, nodes: n, io: io, moved: map[client.TopicPartition][]int32{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)
+		}
+	}}
+}
+
+// guide is one run.
+type guide struct {
+	goal
+	nodes    *nodes
+	io       tool.IO
+	interval time.Duration
+	moved    map[client.TopicPartition][]int32 // the targets of the moves that were started or seen
+	said     string
+}
+
+func (g *guide) run(ctx context.Context) error {
+	for number := 1; ; number++ {
+		var left []step
+		err := g.await(ctx, func(c *cluster) (string, error) {
+			if left = g.steps(c); len(left) == 0 {
+				return c.unhealthy(), nil
+			}
+			return left[0].before(c), nil
+		})
+		if err != nil {
+			return err
+		}
+		if len(left) == 0 {
+			fmt.Fprintf(g.io.Failures(), "\nDone: all nodes run %s, and all replicas are in sync.\n", g.to)
+			return nil
+		}
+		s := left[0]
+		fmt.Fprintf(g.io.Failures(), "\nStep %d of %d: %s\n", number, number+len(left)-1, tool.Cell(s.Text))
+		if g.io.JSONOnly {
+			if err := json.NewEncoder(tool.AsIs(g.io.Out)).Encode(s); err != nil {
+				return err
+			}
+		}
+		if err := g.await(ctx, func(c *cluster) (string, error) { return g.work(ctx, s, c) }); err != nil {
+			return err
+		}
+	}
+}
+
+// await looks at the cluster until nothing is awaited twice in a row: a broker may be a little behind the controller.
+func (g *guide) await(ctx context.Context, awaited func(*cluster) (string, error)) error {
+	for good := 0; ; {
+		c, err := g.nodes.look(ctx)
+		what := "a broker and the active controller to answer"
+		if err != nil {
+			what += " (" + err.Error() + ")"
+		} else if what, err = awaited(c); err != nil {
+			return err
+		}
+		if ctx.Err() != nil {
+			return errStopped
+		}
+		if good++; what != "" {
+			if good = 0; what != g.said {
+				fmt.Fprintf(g.io.Failures(), "  Waiting for %s.\n", tool.Cell(what))
+			}
+			g.said = what
+		} else if good == 2 {
+			return nil
+		}
+		select {
+		case <-time.After(g.interval):
+		case <-ctx.Done():
+			return errStopped
+		}
+	}
+}
+
+// work does this tool's part of a step, and returns what the step waits for.
+func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
+	what := g.awaits(s, c)
+	var err error
+	switch {
+	case what == "":
+	case s.Action == move:
+		var moves map[client.TopicPartition][]int32
+		if moves, err = g.moves(g.settled(c), s.Node); err != nil {
+			return "", err
+		}
+		maps.Copy(g.moved, moves)
+		err = g.reassign(ctx, moves)
+	case s.Action == unregister:
+		var resp *kmsg.UnregisterBrokerResponse
+		if resp, err = (&kmsg.UnregisterBrokerRequest{BrokerID: s.Node}).RequestWith(ctx, g.nodes.broker()); err == nil && resp.ErrorCode != kerr.BrokerIDNotRegistered.Code {
+			err = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+		}
+	case s.Action == change || s.Action == leave:
+		// The user may do the step hours after it was shown.
+		if m := c.node(s.Node); m.Program != "" {
+			for _, other := range c.nodes {
+				if other.Program == "" && c.needs(other) {
+					return fmt.Sprintf("%s to answer again. Do not stop node %d now", other, m.ID), nil
+				}
+			}
+		}
+	}
+	if client.IsFatal(err) {
+		return "", fmt.Errorf("the cluster refuses this step: %w", err)
+	} else if err != nil {
+		what = "the active controller to accept the step (" + err.Error() + ")"
+	}
+	return what, nil
+}
+
+// settled corrects the answer of a broker that has not heard of the end of a move. It shows the old and the new replicas, which
+// would look like a partition with more replicas.
+func (g *guide) settled(c *cluster) *cluster {
+	for i, p := range c.partitions {
+		if target := g.moved[p.TopicPartition]; p.moving {
+			g.moved[p.TopicPartition] = p.target()
+		} else if target != nil && len(p.replicas) > len(target) {
+			c.partitions[i].replicas = target
+		}
+	}
+	return c
+}
+
+func (g *guide) reassign(ctx context.Context, moves map[client.TopicPartition][]int32) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	client.ByTopic(client.SortedPartitions(moves), func(topic string, partitions []int32) {
+		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
+		for _, p := range partitions {
+			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: p, Replicas: moves[client.TopicPartition{Topic: topic, Partition: p}]})
+		}
+		req.Topics = append(req.Topics, t)
+	})
+	resp, err := req.RequestWith(ctx, g.nodes.broker())
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
+				return fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
+			}
+		}
+	}
+	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+}

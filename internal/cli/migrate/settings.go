@@ -1,0 +1,139 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/cli/server"
+	"gregor/internal/cli/tool"
+	"gregor/internal/config"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// resource has the settings of a node or a topic.
+type resource struct {
+	name    string // "node 1", "topic a"
+	topic   string // "" for a node
+	configs []kmsg.DescribeConfigsResponseResourceConfig
+}
+
+func (r resource) value(name string) string {
+	for _, c := range r.configs {
+		if c.Name == name && c.Value != nil {
+			return *c.Value
+		}
+	}
+	return ""
+}
+
+// settings reads those of all topics, and of all nodes that answer.
+func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err error) {
+	describe := func(a address, kind string, what ...kmsg.DescribeConfigsRequestResource) error {
+		resp, err := (&kmsg.DescribeConfigsRequest{Resources: what}).RequestWith(ctx, a)
+		if err != nil {
+			return fmt.Errorf("cannot read the settings of %s %s: %w", kind, what[0].ResourceName, err)
+		}
+		for _, r := range resp.Resources {
+			found := resource{name: kind + " " + r.ResourceName, configs: r.Configs}
+			if r.ResourceType == kmsg.ConfigResourceTypeTopic {
+				found.topic = r.ResourceName
+			}
+			if err := tool.Answer(r.ErrorCode, r.ErrorMessage); err != nil {
+				return fmt.Errorf("cannot read the settings of %s: %w", found.name, err)
+			}
+			all = append(all, found)
+		}
+		return nil
+	}
+	for _, m := range c.nodes {
+		if m.Program == gregor || m.Program == apache {
+			what := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(m.ID))}
+			if err := describe(n.member(m), "node", what); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var topics []kmsg.DescribeConfigsRequestResource
+	for _, p := range c.partitions {
+		if p.Partition == 0 {
+			topics = append(topics, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.Topic})
+		}
+	}
+	for part := range slices.Chunk(topics, 500) {
+		if err := describe(n.broker(), "topic", part...); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// judgeSettings reports each finding once, however many nodes or topics have it.
+func (g goal) judgeSettings(r *report, all []resource) {
+	where, blocks := map[string][]string{}, map[string]bool{}
+	for _, res := range all {
+		scope := config.ScopeBroker
+		if res.topic != "" {
+			scope = config.ScopeTopic
+		}
+		for _, c := range res.configs {
+			if c.Source == kmsg.ConfigSourceDefaultConfig || res.topic != "" && c.Source != kmsg.ConfigSourceDynamicTopicConfig {
+				continue
+			}
+			if text, problem := g.judgeSetting(scope, c.Name, c.Value); text != "" {
+				where[text], blocks[text] = append(where[text], res.name), problem
+			}
+		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(where)) {
+		if blocks[text] {
+			r.problem("%s: %s.", some(where[text]), text)
+		} else {
+			r.warn("%s: %s.", some(where[text]), text)
+		}
+	}
+}
+
+// judgeSetting says why a setting will not work. A secret has no value.
+func (g goal) judgeSetting(scope config.Scope, name string, value *string) (text string, problem bool) {
+	k := config.Lookup(scope, name)
+	for rest, ok := strings.CutPrefix(name, "listener.name."); k == nil && ok; {
+		_, rest, ok = strings.Cut(rest, ".") // the listener, and then the mechanism
+		k = config.Lookup(scope, rest)
+	}
+	switch {
+	case g.to == apache && k != nil && k.Own:
+		return "Apache Kafka ignores " + name, false
+	case g.to == apache:
+		return "", false
+	case k == nil:
+		return "gregor ignores " + name + ", which is not a setting of Kafka", false
+	case value == nil || *value == "" || k.Default != nil && strings.EqualFold(*value, *k.Default) || k.Status == config.Irrelevant:
+		return "", false
+	case k.Status == config.Refused || k.Status == config.Later:
+		return fmt.Sprintf("%s=%s: %s", name, *value, k.Effect()), k.Status == config.Refused
+	case strings.Contains(k.Name, ".class") && !strings.HasPrefix(*value, "org.apache.kafka."):
+		return fmt.Sprintf("%s=%s: gregor cannot load Java classes; use one that comes with Kafka", name, *value), true
+	}
+	if _, err := k.Parse(*value); err != nil {
+		return strings.TrimSuffix(err.Error(), "."), true
+	}
+	return "", false
+}
+
+// checkFile does the checks of a start. They include what no broker tells a client: keys, certificates and logins.
+func checkFile(path string) *report {
+	r := newReport()
+	warnings, err := server.Check(path)
+	if err != nil {
+		r.problem("%s: %v", path, err)
+	}
+	for _, w := range warnings {
+		r.warn("%s: %s", path, w)
+	}
+	return r
+}

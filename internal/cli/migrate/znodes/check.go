@@ -1,0 +1,95 @@
+package znodes
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/node"
+)
+
+// check reports on the znodes, and on the settings and directories of one broker.
+func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) {
+	znodes, err := r.m.Read(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	c := convert(znodes, r.settings, nil)
+	for _, err := range node.CheckApacheDirs(r.settings, clusterID) {
+		c.problem("log.dirs", "%v", err)
+	}
+	r.checkTopicIDs(c)
+	for _, w := range r.warnings {
+		c.note(r.file, "%s", w)
+	}
+	// Before 2.7 leaders change their ISRs without the controller, so a freeze would not stop that.
+	var major, minor int
+	protocol := r.settings.String("inter.broker.protocol.version")
+	if _, err := fmt.Sscanf(protocol, "%d.%d", &major, &minor); err == nil && slices.Compare([]int{major, minor}, []int{2, 8}) < 0 {
+		c.problem(r.file, "inter.broker.protocol.version=%s is too old; restart Apache Kafka's brokers with 2.8 or later", protocol)
+	}
+	const future = "log.message.timestamp.after.max.ms"
+	if r.settings.Source(future) == config.SourceDefault && c.image.Config(metadata.BrokerConfig, "")[future] == "" {
+		c.note(r.file, "%s is not set: records more than an hour in the future will be refused, as in Apache Kafka 4", future)
+	}
+	r.say("Cluster %s has %s.", clusterID, c.summary())
+	return c, r.report(c)
+}
+
+// checkTopicIDs finds logs that gregor would mark as stray. Tools before 2.8 drop the id when they write a topic's znode,
+// and the next controller assigns another one (KAFKA-14190).
+func (r *run) checkTopicIDs(c *conversion) {
+	for _, dir := range r.settings.LogDirs() {
+		for t := range c.image.Topics() {
+			for i := range t.Partitions {
+				file := filepath.Join(dir, fmt.Sprintf("%s-%d", t.Name, i), "partition.metadata")
+				if text, _ := os.ReadFile(file); len(text) > 0 && !slices.Contains(strings.Fields(string(text)), t.ID.String()) {
+					c.problem(file, "ZooKeeper has another topic id, %s; if the records belong to this topic, write that id into the file", t.ID)
+				}
+			}
+		}
+	}
+}
+
+// report prints the problems and the new notes.
+func (r *run) report(c *conversion) error {
+	if r.noted == nil {
+		r.noted = map[string]bool{}
+	}
+	for _, text := range c.notes {
+		if !r.noted[text] {
+			r.noted[text] = true
+			r.say("  note: %s", tool.Cell(text))
+		}
+	}
+	for _, text := range c.problems {
+		r.say("  PROBLEM: %s", tool.Cell(text))
+	}
+	if len(c.problems) > 0 {
+		return fmt.Errorf("the cluster cannot be migrated yet: solve the %s above", counted(len(c.problems), "problem"))
+	}
+	return nil
+}
+
+func (c *conversion) summary() string {
+	i, settings := c.image, 0
+	for _, values := range i.Configs() {
+		settings += len(values)
+	}
+	return strings.Join([]string{
+		counted(len(c.brokers), "broker"), counted(i.NumTopics(), "topic"), counted(i.NumPartitions(), "partition"), counted(settings, "setting"),
+		counted(count(i.Quotas()), "quota"), counted(count(i.ScramCredentials()), "SCRAM credential"), counted(count(i.ACLs()), "ACL"),
+		counted(count(i.DelegationTokens()), "delegation token"),
+	}, ", ")
+}
+
+func counted(n int, thing string) string { return fmt.Sprintf("%d %s%s", n, thing, tool.Plural(n)) }
+
+func count[T any](items iter.Seq[T]) int { return len(slices.Collect(items)) }

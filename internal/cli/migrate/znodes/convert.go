@@ -1,0 +1,169 @@
+package znodes
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/journal/zk"
+	"gregor/internal/metadata"
+	"gregor/internal/node"
+)
+
+// conversion is a cluster of Apache Kafka as gregor's metadata.
+type conversion struct {
+	image    *metadata.Image
+	brokers  []int32  // those that run or have replicas, sorted
+	problems []string // they prevent the migration
+	notes    []string // what will differ afterwards
+
+	znodes   zk.Znodes
+	paths    []string // of znodes, sorted
+	settings *config.Values
+	standbys map[int32]zk.Standby
+	delta    *metadata.Delta
+}
+
+// convert converts znodes. settings are those of one broker. standbys is nil while Apache Kafka's brokers run.
+func convert(znodes zk.Znodes, settings *config.Values, standbys map[int32]zk.Standby) *conversion {
+	c := &conversion{znodes: znodes, paths: slices.Sorted(maps.Keys(znodes)), settings: settings, standbys: standbys, delta: metadata.NewDelta(metadata.NewImage(""))}
+	for _, r := range node.BootstrapOnZooKeeper() {
+		c.add("/", r.Record)
+	}
+	c.unfinishedWork()
+	for _, name := range c.below("/brokers/topics") {
+		if !strings.Contains(name, "/") {
+			c.topic(name)
+		}
+	}
+	c.registrations()
+	for _, name := range c.below("/config") {
+		c.config(name)
+	}
+	c.acls()
+	c.tokens()
+	c.producerIDs()
+	c.image = c.delta.Image(0, 0)
+	return c
+}
+
+func (c *conversion) problem(where, format string, args ...any) {
+	c.problems = append(c.problems, where+": "+fmt.Sprintf(format, args...))
+}
+
+func (c *conversion) note(where, format string, args ...any) {
+	c.notes = append(c.notes, where+": "+fmt.Sprintf(format, args...))
+}
+
+func (c *conversion) add(path string, r metadata.Record) bool {
+	err := c.delta.Apply(r)
+	if err != nil {
+		c.problem(path, "%v", err)
+	}
+	return err == nil
+}
+
+// below returns the paths of all znodes below one, relative to it.
+func (c *conversion) below(parent string) (names []string) {
+	first, _ := slices.BinarySearch(c.paths, parent+"/")
+	for _, p := range c.paths[first:] {
+		name, ok := strings.CutPrefix(p, parent+"/")
+		if !ok {
+			break
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+func (c *conversion) has(path string) bool {
+	_, ok := c.znodes[path]
+	return ok
+}
+
+// decode reads the JSON of a znode. newest is the version that Apache Kafka 3.9 writes. A problem never shows the data,
+// which may be a secret.
+func (c *conversion) decode(path string, newest int, v any) bool {
+	var header struct{ Version int }
+	data := c.znodes[path].Data
+	err := json.Unmarshal(data, &header)
+	if err == nil && header.Version > newest {
+		err = fmt.Errorf("version %d is newer than that of Apache Kafka 3.9", header.Version)
+	}
+	if err == nil {
+		err = json.Unmarshal(data, v)
+	}
+	if err != nil {
+		c.problem(path, "cannot be read: %v; correct it with zookeeper-shell", err)
+	}
+	return err == nil
+}
+
+func (c *conversion) unfinishedWork() {
+	if c.has("/migration") {
+		c.problem("/migration", "a migration to KRaft has begun; finish it and migrate the KRaft cluster, or revert it and delete this znode")
+	}
+	for _, name := range c.below("/admin/delete_topics") {
+		c.problem("/admin/delete_topics/"+name, "the topic is being deleted; wait until it is gone")
+	}
+	for _, path := range []string{"/admin/reassign_partitions", "/admin/preferred_replica_election"} {
+		if c.has(path) {
+			c.problem(path, "the controller is still working on this; wait until the znode is gone")
+		}
+	}
+	if groups := c.below("/consumers"); len(groups) > 0 {
+		c.note("/consumers", "the offsets of old consumers stay in ZooKeeper and are not used: %s", strings.Join(groups, ", "))
+	}
+}
+
+// registrations registers the standbys as active brokers. To the first controller they look like brokers that have
+// outlived an election: they keep their partitions, and are fenced if they send no heartbeat.
+func (c *conversion) registrations() {
+	for _, name := range c.below("/brokers/ids") {
+		if id, err := strconv.ParseUint(name, 10, 31); err == nil {
+			c.brokers = append(c.brokers, int32(id))
+		} else {
+			c.problem("/brokers/ids/"+name, "this is no broker id; delete the znode")
+		}
+	}
+	c.brokers = slices.AppendSeq(c.brokers, maps.Keys(c.standbys))
+	slices.Sort(c.brokers)
+	c.brokers = slices.Compact(c.brokers)
+	for i, id := range c.brokers {
+		path := fmt.Sprint("/brokers/ids/", id)
+		switch b, ok := c.standbys[id]; {
+		case ok:
+			// An epoch must be an offset within the snapshot, which has a record for each broker.
+			c.add(path, &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: b.Incarnation, BrokerEpoch: int64(i) + 1, EndPoints: b.Endpoints})
+			if !b.Clean {
+				c.note(path, "broker %d did not shut down cleanly; it checks its logs, and others lead its partitions where they can", id)
+			}
+		case c.standbys != nil:
+			c.problem(path, "no broker of gregor stands by for broker %d; start one", id)
+		case !c.has(path):
+			c.note(path, "broker %d has replicas and does not run; gregor must start on its directories too, or its replicas must be moved first", id)
+		}
+	}
+}
+
+// producerIDs continues after the last block that a broker has got.
+func (c *conversion) producerIDs() {
+	const path = "/latest_producer_id_block"
+	var block struct {
+		End json.Number `json:"block_end"`
+	}
+	if len(c.znodes[path].Data) == 0 || !c.decode(path, 1, &block) {
+		return
+	}
+	end, err := block.End.Int64()
+	if err != nil || end < 0 || end == math.MaxInt64 {
+		c.problem(path, "block_end %q is no producer id; correct it with zookeeper-shell", block.End)
+		return
+	}
+	c.add(path, &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: end + 1})
+}

@@ -1,0 +1,89 @@
+package znodes
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
+)
+
+// topic converts a topic. Version 2 of its znode added reassignments, and version 3 the id.
+func (c *conversion) topic(name string) {
+	path := "/brokers/topics/" + name
+	var t struct {
+		ID         string `json:"topic_id"`
+		Partitions map[string][]int32
+		Adding     map[string][]int32 `json:"adding_replicas"`
+		Removing   map[string][]int32 `json:"removing_replicas"`
+	}
+	if !c.decode(path, 3, &t) {
+		return
+	}
+	id, err := metadata.ParseUUID(t.ID)
+	switch invalid := metadata.ValidateTopicName(name); {
+	case invalid != nil:
+		c.problem(path, "%v; delete the topic", invalid)
+	case t.ID == "":
+		c.problem(path, "the topic has no id; Apache Kafka assigns one when all brokers run with inter.broker.protocol.version=2.8 or later")
+	case err != nil || id.IsReserved():
+		c.problem(path, "topic_id %q is invalid; the right one is in the files partition.metadata", t.ID)
+	case len(t.Partitions) == 0:
+		c.problem(path, "the topic has no partitions; delete it")
+	case c.add(path, &metadata.TopicRecord{Name: name, TopicID: id}):
+		for i := range len(t.Partitions) {
+			key := strconv.Itoa(i)
+			replicas := t.Partitions[key]
+			if len(t.Adding[key])+len(t.Removing[key]) > 0 {
+				c.problem(path, "partition %d is being reassigned; wait for that, or cancel it with kafka-reassign-partitions", i)
+			}
+			if !areBrokers(replicas) {
+				c.problem(path, "partition %d has the invalid replicas %v; correct them with zookeeper-shell", i, replicas)
+				return
+			}
+			c.brokers = append(c.brokers, replicas...)
+			r := &metadata.PartitionRecord{TopicID: id, PartitionID: int32(i), Replicas: replicas, ISR: replicas, Leader: replicas[0],
+				Directories: slices.Repeat([]metadata.UUID{metadata.DirUnassigned}, len(replicas))}
+			if state := fmt.Sprintf("%s/partitions/%d/state", path, i); c.has(state) { // otherwise it never had a leader
+				c.partitionState(state, r)
+			}
+			c.add(path, r)
+		}
+	}
+}
+
+func areBrokers(ids []int32) bool {
+	return len(ids) > 0 && slices.Min(ids) >= 0 && len(tool.Duplicates(ids)) == 0
+}
+
+// partitionState sets leader, ISR and epochs. The leader stays if it can, because only it has all records of acks=1.
+func (c *conversion) partitionState(path string, r *metadata.PartitionRecord) {
+	s := struct {
+		Leader   int32
+		ISR      []int32
+		Epoch    int32 `json:"leader_epoch"`
+		Recovery int8  `json:"leader_recovery_state"`
+	}{Leader: metadata.NoLeader, Epoch: -1}
+	if !c.decode(path, 1, &s) {
+		return
+	}
+	if !areBrokers(s.ISR) || slices.ContainsFunc(s.ISR, func(id int32) bool { return !slices.Contains(r.Replicas, id) }) {
+		c.problem(path, "the ISR %v does not fit the replicas %v; let Apache Kafka elect a leader first", s.ISR, r.Replicas)
+		return
+	}
+	if s.Epoch < 0 || s.Epoch == math.MaxInt32 || s.Recovery < 0 || s.Recovery > 1 {
+		c.problem(path, "leader_epoch or leader_recovery_state is invalid; correct it with zookeeper-shell")
+		return
+	}
+	// A broker without a clean shutdown may have lost records that were not on disk.
+	if r.ISR = slices.DeleteFunc(slices.Clone(s.ISR), func(id int32) bool { return !c.standbys[id].Clean }); len(r.ISR) == 0 {
+		r.ISR = s.ISR
+	}
+	if r.Leader = s.Leader; !slices.Contains(r.ISR, r.Leader) {
+		r.Leader = r.ISR[0]
+	}
+	// The version of the znode is the partition epoch. A new leader epoch makes followers compare their logs.
+	r.LeaderEpoch, r.PartitionEpoch, r.LeaderRecoveryState = s.Epoch+1, c.znodes[path].Version+1, s.Recovery
+}

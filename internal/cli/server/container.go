@@ -1,0 +1,59 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"gregor/internal/cli/container"
+	"gregor/internal/cli/storage"
+	"gregor/internal/cli/tool"
+	"gregor/internal/config"
+	"gregor/internal/node"
+)
+
+// containerStarted has the words of Apache Kafka's log that Testcontainers and scripts wait for.
+const containerStarted = "Transitioning from RECOVERY to RUNNING. Kafka Server started"
+
+// ContainerCommand is `gregor container`, which the image runs. It calls serve before the broker starts.
+func ContainerCommand(serve func()) tool.Command {
+	return tool.Command{
+		Name: "container", Summary: "Start a broker from the variables of Apache Kafka's container image.", NoArgs: true, Raw: true,
+		Build: func(f *tool.Flags) tool.Action {
+			f.About = "Starts a broker as Apache Kafka's container image does. A variable such as KAFKA_NODE_ID sets the property node.id."
+			f.Examples = []string{"gregor container", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092 gregor container"}
+			return func(ctx context.Context, io tool.IO) error {
+				b, err := containerBroker(io)
+				if err != nil {
+					return err
+				}
+				return tool.Exit(b.run(ctx, io, serve))
+			}
+		},
+	}
+}
+
+// containerBroker reads the settings, and formats empty directories.
+func containerBroker(io tool.IO) (*broker, error) {
+	s, err := container.Read(os.Environ(), "/")
+	if err != nil {
+		return nil, err
+	}
+	b := &broker{command: "gregor container", started: containerStarted}
+	if b.level, err = node.ParseLevel(s.LogLevel); err != nil {
+		return nil, fmt.Errorf("KAFKA_LOG4J_ROOT_LOGLEVEL: %w", err)
+	}
+	if err := container.LinkMounted("/"); err != nil {
+		b.warning = "name mounted files by their mounted path: " + err.Error()
+	}
+	addJavaOptions(s.Properties, os.Getenv("KAFKA_OPTS"))
+	if b.values, b.warnings, err = config.ParseBroker(s.Properties); err != nil {
+		return nil, s.Explain(err)
+	}
+	if s.ClusterID != "" {
+		if err := storage.FormatEmpty(b.values, s.ClusterID, io); err != nil {
+			return nil, fmt.Errorf("user %d cannot prepare the data directories for CLUSTER_ID=%s: %w", os.Getuid(), s.ClusterID, err)
+		}
+	}
+	return b, nil
+}

@@ -1,0 +1,29 @@
+package tool
+
+import (
+	"os/exec"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// Advice fits a text of the program to this installation. A script that is not installed becomes a command of gregor. A sample file
+// gets its path from here, or loses its directory if it is not installed. The text must not contain anything that a user wrote.
+func Advice(text string) string {
+	files := regexp.MustCompile(`\b(kafka|zookeeper)-[a-z-]+\.sh\b|\bconfig/[\w/-]+\.properties\b`)
+	return files.ReplaceAllStringFunc(text, func(name string) string {
+		if sample, ok := strings.CutPrefix(name, "config/"); ok {
+			if file, ok := installed("config", sample); ok {
+				return FromHere(file)
+			}
+			return path.Base(sample)
+		}
+		if _, ok := installedScript(name); ok {
+			return name
+		}
+		if _, err := exec.LookPath(name); err == nil {
+			return name
+		}
+		return "gregor " + strings.TrimSuffix(name, ".sh")
+	})
+}

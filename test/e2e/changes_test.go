@@ -1,0 +1,39 @@
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"gregor"
+	"gregor/internal/cli/tooltest"
+	"gregor/internal/cli/topics"
+	"gregor/test/client"
+)
+
+func TestNextCommandFindsChangeOnEveryBroker(t *testing.T) {
+	ctx := client.Context(t)
+	c, err := gregor.StartCluster(ctx, gregor.ClusterConfig{Nodes: 3, Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	controller, err := c.Controller(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := func(on *gregor.Node, args ...string) {
+		t.Helper()
+		code, out, warnings := tooltest.Run(t, topics.Command(), "", append(args, "--bootstrap-server", on.Addr())...)
+		if code != 0 || warnings != "" {
+			t.Fatalf("%v on node %d: exit code %d: %s%s", args, on.ID(), code, out, warnings)
+		}
+	}
+	behind := c.Node(controller.ID()%3 + 1)
+	behind.Isolate()
+	defer time.AfterFunc(300*time.Millisecond, behind.Reconnect).Stop()
+	run(controller, "--create", "--topic", "first", "--replication-factor", "1")
+	run(behind, "--describe", "--topic", "first")
+
+	behind.Disconnect() // the tool ends without this broker, and without a warning
+	run(controller, "--create", "--topic", "second", "--replication-factor", "1")
+}
