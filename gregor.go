@@ -10,6 +10,9 @@
 //
 // The broker is its own controller and stores everything in one directory, in Apache Kafka's format. It has no global
 // state: a program can run several brokers, each with its own directory.
+//
+// [StartCluster] runs several nodes for a test, with TLS and users if you ask for them. The test can drop and delay
+// requests ([Cluster.Inject]), and kill a [Node], cut it off or fill its disk.
 package gregor
 
 import (
@@ -76,27 +79,33 @@ func Start(ctx context.Context, c Config) (b *Broker, err error) {
 		"group.initial.rebalance.delay.ms": "0", // do not wait for more members of a new group
 	}
 	maps.Copy(props, c.Properties)
-	values, warnings, err := config.ParseBroker(props)
+	options, err := nodeOptions(props, c.Log, c.LogLevel)
 	if err != nil {
 		return b, fmt.Errorf("gregor: %w", err)
 	}
-	var logs *node.Logs
-	if c.Log != nil {
-		level := slog.LevelInfo
-		if c.LogLevel != "" {
-			if level, err = node.ParseLevel(c.LogLevel); err != nil {
-				return b, fmt.Errorf("gregor: %w", err)
-			}
-		}
-		logs = node.NewLogs(c.Log, level)
-		for _, w := range warnings {
-			logs.Part("config").Warn(w.Message, "key", w.Key)
-		}
-	}
-	if b.node, err = node.Start(ctx, node.Options{Config: values, Logs: logs}); err != nil {
+	if b.node, err = node.Start(ctx, options); err != nil {
 		return b, fmt.Errorf("gregor: %w", err)
 	}
 	return b, nil
+}
+
+// nodeOptions checks the settings of a node, and logs the warnings about them.
+func nodeOptions(props map[string]string, log io.Writer, logLevel string) (node.Options, error) {
+	values, warnings, err := config.ParseBroker(props)
+	if err != nil || log == nil {
+		return node.Options{Config: values}, err
+	}
+	level := slog.LevelInfo
+	if logLevel != "" {
+		if level, err = node.ParseLevel(logLevel); err != nil {
+			return node.Options{}, err
+		}
+	}
+	logs := node.NewLogs(log, level)
+	for _, w := range warnings {
+		logs.Part("config").Warn(w.Message, "key", w.Key)
+	}
+	return node.Options{Config: values, Logs: logs}, nil
 }
 
 // Addr returns the address (host:port) that clients use as bootstrap server.

@@ -22,10 +22,13 @@ type rule struct {
 // anything stands for every package of the module.
 const anything = "*"
 
+// everywhere is the package that all others may import.
+const everywhere = "internal/sorting"
+
 // rules is searched for the longest pkg that fits. A package without a rule fails the test: where a new package
 // stands in the order is a decision to make, not one to find later.
 var rules = []rule{
-	{"", []string{"internal/node", "internal/config"},
+	{"", []string{"internal/node", "internal/config", "internal/fault", "internal/auth/tls/issue"},
 		"package gregor is what other programs embed: it starts nodes and knows no part by itself"},
 	{"cmd", []string{"", "internal/cli", "internal/node", "internal/config"},
 		"the binary picks a command; what a command does is below, where it can be tested"},
@@ -35,13 +38,18 @@ var rules = []rule{
 		"a tool is a client of a broker or a reader of its files; it never reaches into a running broker"},
 	{"internal/cli/server", []string{"internal/auth/kerberos", "internal/auth/oauth", "internal/auth/sasl", "internal/cli", "internal/config", "internal/node", "internal/zookeeper", "internal/web", "internal/metrics"},
 		"the commands that run a server are the only tools that start a node"},
-	{"internal/cli/up", []string{"internal/cli", "internal/config", "internal/holder", "internal/node"},
+	{"internal/cli/container", []string{"internal/config", "internal/properties"}, "variables and files as settings: it starts no node"},
+	{"internal/cli/up", []string{"internal/cli", "internal/config", "internal/freeport", "internal/holder", "internal/node"},
 		"the commands that run a server are the only tools that start a node"},
-	{"internal/cli/secure", []string{"internal/cli/tool", "internal/config", "internal/metadata"},
+	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/metadata", "internal/node"},
+		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},
+	{"internal/cli/migrate", []string{"internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
+		"a client of the cluster, which also knows what a node of this program would refuse"},
+	{"internal/cli/secure", []string{"internal/auth/tls/issue", "internal/cli/tool", "internal/config", "internal/metadata"},
 		"files for servers and clients: it starts no node and asks no cluster"},
 	{"internal/cli/storage", []string{"internal/auth/sasl", "internal/cli/tool", "internal/config", "internal/log", "internal/metadata", "internal/node"},
 		"formatting a directory is the first part of a start, so it is node's"},
-	{"internal/cli/client", []string{"internal/auth", "internal/cli/java", "internal/javaregex", "internal/cli/tool", "internal/config"},
+	{"internal/cli/client", []string{"internal/auth", "internal/cli/java", "internal/javaregex", "internal/cli/tool", "internal/config", "internal/wire"},
 		"every tool of a cluster is built on it, so it knows none of them"},
 	{"internal/cli/tool", []string{"internal/config"}, "every tool is built on it, so it knows none of them, and no cluster"},
 	{"internal/cli/input", []string{"internal/cli/client", "internal/cli/tool"}, "files that people write for several tools, so it knows none of them"},
@@ -67,6 +75,8 @@ var rules = []rule{
 		"share partitions read replicas and store their state at a coordinator; connections come to them"},
 	{"internal/share/flight", []string{"internal/coordinator/sharestate"}, "a state machine: it knows the state that it stores, and no log"},
 	{"internal/telemetry", []string{"internal/config", "internal/metadata", "internal/record"}, "what clients push, whoever receives or shows it"},
+	{everywhere, nil, "a leaf that stands in for functions of the standard library"},
+	{"internal/fault", []string{"internal/freeport", "internal/log/vfs", "internal/wire"}, "it wraps the sockets and files of a node from outside, and knows none of its parts"},
 	{"internal/timing", nil, "a leaf: any part may count durations, without knowing who reads them"},
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},
 	{"internal/metrics/collect", []string{anything}, "it reads the counters of all parts; none of them knows it"},
@@ -97,6 +107,8 @@ var rules = []rule{
 	{"internal/auth/sasl", nil, "a leaf: a login is messages, whoever sends them"},
 	{"internal/config", []string{"internal/properties"}, "every part reads its keys, so it may need none of them"},
 	{"internal/properties", nil, "a leaf: the form of Java's properties files, whoever writes them"},
+	{"internal/freeport", nil, "a leaf: it only asks the system"},
+	{"internal/cli/tooltest", []string{"internal/cli", "internal/freeport", "internal/wire"}, "it stands in for a broker in the tests of the tools"},
 	{"internal/holder", nil, "a leaf: whoever opens a port or a directory says who is in the way"},
 	{"internal/zookeeper", []string{"internal/auth/sasl", "internal/auth/tls", "internal/config", "internal/holder", "internal/log/vfs"},
 		"a server of its own: nothing of Kafka is in it, but the form of a properties file, the file system under a log, TLS and logins"},
@@ -120,7 +132,7 @@ var keep = []struct {
 }{
 	{"gregor/internal/journal/raft", []string{"internal/node", "internal/journal", "test", "bench"},
 		"no part but node and the journal knows which engine runs"},
-	{"gregor/internal/journal/zk", []string{"internal/node", "internal/journal", "test", "bench"},
+	{"gregor/internal/journal/zk", []string{"internal/node", "internal/cli/migrate/znodes", "internal/journal", "test", "bench"},
 		"no part but node and the journal knows which engine runs"},
 	{"github.com/go-zookeeper/zk", []string{"internal/journal/zk", "test", "bench"},
 		"one engine of the journal is on ZooKeeper; nothing else may come to need it"},
@@ -132,6 +144,10 @@ var keep = []struct {
 		"a client is for tools and tests; a broker's parts talk to each other over their own seams"},
 	{"github.com/spf13/cobra", []string{"cmd", "internal/cli"},
 		"command lines are parsed at the edge"},
+	{"text/template", []string{"test", "bench"},
+		"templates call methods by name, so the linker would keep all methods: 5 MB"},
+	{"html/template", []string{"test", "bench"},
+		"templates call methods by name, so the linker would keep all methods: 5 MB"},
 	{"flag", []string{"cmd", "internal/cli", "internal/metadata/gen", "test", "bench"},
 		"package flags are process-wide state, and two nodes run in one process"},
 }
@@ -225,7 +241,7 @@ func find(pkg string) (found rule, ok bool) {
 }
 
 func allowed(r rule, from, to string) bool {
-	if r.pkg != "" && below(to, r.pkg) {
+	if to == everywhere || r.pkg != "" && below(to, r.pkg) {
 		return true
 	}
 	return slices.ContainsFunc(r.may, func(may string) bool {

@@ -1,0 +1,96 @@
+package gregor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gregor/internal/fault"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Fault selects requests of clients, and says what happens to them or to their responses. It needs Drop, Delay or both.
+// It never hits the requests between nodes.
+type Fault struct {
+	// API is a name of Kafka's protocol, such as Produce, Fetch, OffsetCommit or EndTxn. Empty: all but ApiVersions,
+	// SaslHandshake and SaslAuthenticate, so that clients can still connect.
+	API string
+
+	// Node is the id of the node that gets the request. 0: any.
+	Node int32
+
+	// ClientID is the client.id of the sender. Empty: any.
+	ClientID string
+
+	// Count is how often the fault happens, on all nodes together. 0: until it is removed.
+	Count int
+
+	// Response says that the fault hits the response, after the broker has done the work. Otherwise it hits the request,
+	// before the broker sees it.
+	Response bool
+
+	// Delay holds the request or response back. Those behind it on the same connection wait too.
+	Delay time.Duration
+
+	// Drop loses the request or response, after Delay, and closes the connection: TCP cannot skip a message.
+	Drop bool
+}
+
+// Injection is a [Fault] that is in effect.
+type Injection struct {
+	network *fault.Network
+	rule    *fault.Rule
+}
+
+// Inject puts a fault into effect, also on open connections. If several fit a request or a response, the oldest happens.
+func (c *Cluster) Inject(f Fault) (*Injection, error) {
+	key, known := apiKey(f.API)
+	switch {
+	case !known:
+		return nil, fmt.Errorf("gregor: Fault.API %q is unknown; use a name of Kafka's protocol, such as Produce or OffsetCommit", f.API)
+	case f.Node != 0 && c.Node(f.Node) == nil:
+		return nil, fmt.Errorf("gregor: Fault.Node is %d; the ids are 1 to %d", f.Node, len(c.nodes))
+	case f.Count < 0 || f.Delay < 0:
+		return nil, errors.New("gregor: Fault.Count and Fault.Delay must not be negative")
+	case !f.Drop && f.Delay == 0:
+		return nil, errors.New("gregor: the fault does nothing; set Drop or Delay")
+	}
+	rule := &fault.Rule{Key: key, Node: f.Node, ClientID: f.ClientID, Response: f.Response, Count: f.Count, Delay: f.Delay, Drop: f.Drop}
+	c.network.Add(rule)
+	return &Injection{&c.network, rule}, nil
+}
+
+func apiKey(name string) (key int16, known bool) {
+	for key := range int16(kmsg.MaxKey + 1) {
+		if strings.EqualFold(name, kmsg.NameForKey(key)) && kmsg.RequestForKey(key) != nil {
+			return key, true
+		}
+	}
+	return fault.AnyAPI, name == ""
+}
+
+// Hits returns how often the fault has happened. A delay counts when it begins.
+func (i *Injection) Hits() int { return i.rule.Hits() }
+
+// Remove ends the fault, and its delays that have begun. It may be called twice.
+func (i *Injection) Remove() { i.network.Remove(i.rule) }
+
+// Isolate cuts the node off from the other nodes. Clients still reach it, and it takes itself for the leader of its
+// partitions. The others fence it after broker.session.timeout.ms.
+func (n *Node) Isolate() { n.machine.SetReach(fault.ClientsOnly) }
+
+// Disconnect is like [Node.Isolate], and also cuts the node off from clients. They can connect, but their requests and
+// its responses wait until [Node.Reconnect].
+func (n *Node) Disconnect() { n.machine.SetReach(fault.Nobody) }
+
+// Reconnect ends [Node.Isolate] and [Node.Disconnect].
+func (n *Node) Reconnect() { n.machine.SetReach(fault.Everybody) }
+
+// FillDisk makes the node's disk look full. As a leader the node refuses records with KAFKA_STORAGE_ERROR, and as a follower
+// it falls behind. Reads, commits and changes of the metadata continue, because a broker keeps space for them.
+func (n *Node) FillDisk() { n.machine.DiskFull.Store(true) }
+
+// FreeDisk ends [Node.FillDisk]. The node notices it within a second.
+func (n *Node) FreeDisk() { n.machine.DiskFull.Store(false) }

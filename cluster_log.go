@@ -1,0 +1,41 @@
+package gregor
+
+import (
+	"fmt"
+	"io"
+	"sync"
+
+	"gregor/internal/fault"
+)
+
+// sharedLog is the writer that all nodes of a cluster log to.
+type sharedLog struct {
+	mu    sync.Mutex
+	out   io.Writer // nil: no log
+	level string
+}
+
+// of returns the writer for one run of a node.
+func (l *sharedLog) of(id int32, p *fault.Process) io.Writer {
+	if l.out == nil {
+		return nil
+	}
+	return nodeLog{l, id, p}
+}
+
+type nodeLog struct {
+	*sharedLog
+	id      int32
+	process *fault.Process
+}
+
+func (l nodeLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.process.Killed() { // it would complain about its disk and its network
+		if _, err := fmt.Fprintf(l.out, "node %d: %s", l.id, line); err != nil {
+			return 0, err
+		}
+	}
+	return len(line), nil
+}
