@@ -3,7 +3,7 @@
 GO          ?= go
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 FUZZTIME    ?= 5s
-BENCHTIME   ?= 50x
+BENCHTIME   ?= 0.2s
 CRASHES     ?= 10
 ROUNDS      ?= 13
 ZKROUNDS    ?= 17
@@ -11,35 +11,89 @@ TXNROUNDS   ?= 6
 TLSROUNDS   ?= 13
 GROUPROUNDS ?= 12
 
+# Tests and checks use the flags of the binary, so that each package is compiled once.
+override GOFLAGS := $(shell cmd/gregor/build.sh flags) $(GOFLAGS)
+export GOFLAGS
+export CGO_ENABLED := 0
+
 # Packages whose goroutines meet: they are tested with the race detector, the others without.
-RACE := internal/(cli|log|replica|broker|server|coordinator|controller|journal|node|config|zookeeper)(/|$$)
+RACE := ^gregor$$|internal/(fault|cli|log|replica|broker|server|coordinator|controller|journal|node|config|zookeeper)(/|$$)
 # Those of them that play thousands of crashes or worlds of one goroutine: all without it, and some of them with it.
 BOTH := internal/(log|journal/raft)$$
 
-SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin test .ci 2>/dev/null)
+SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd packaging test .ci 2>/dev/null)
 
-.PHONY: all build test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
 build: build/gregor
 
-# bin/gregor builds with the same flags, so that both share Go's cache.
 build/gregor: FORCE
 	@mkdir -p build
-	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o build/gregor ./cmd/gregor
+	GO='$(GO)' cmd/gregor/build.sh -o build/gregor
 
 FORCE:
 
+# PREFIX/lib/gregor gets the program, the samples and the manual, and PREFIX/bin links to the program. DESTDIR is for packagers.
+# bin/gregor builds only if it must, so that `sudo make install` after `make` needs no Go.
+PREFIX ?= /usr/local
+SHIPPED = config docs LICENSE README.md CHANGELOG.md
+prefix  = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
+home    = $(prefix)/lib/gregor
+
+install:
+	bin/gregor version
+	install -d "$(home)/bin"
+	install -m 755 build/gregor "$(home)/bin/gregor.new"
+	mv -f "$(home)/bin/gregor.new" "$(home)/bin/gregor"
+	cp -R $(SHIPPED) "$(home)"
+	cd "$(home)" && chmod -R a+rX $(SHIPPED)
+	"$(home)/bin/gregor" links
+	umask 022 && "$(home)/bin/gregor" links --dir "$(prefix)/bin"
+	ln -sf "$$(readlink "$(prefix)/bin/kafka-topics.sh")" "$(prefix)/bin/gregor"
+
+# Data and logs in PREFIX/lib/gregor stay.
+uninstall:
+	"$(home)/bin/gregor" links --remove --dir "$(prefix)/bin"
+	rm -f "$(prefix)/bin/gregor"
+	cd "$(home)" && rm -rf bin $(SHIPPED)
+	-rmdir "$(home)"
+
+# All packages of these sources, in build/dist. `make release TAG=v1.2.0` builds those of a tag.
+ARCHS ?= amd64 arm64
+
+dist:
+	rm -rf build/dist
+	$(GO) -C packaging build -ldflags=-s -o ../build/packager ./release
+	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)'
+
+release:
+	+@packaging/from-tag '$(TAG)'
+
+# The plain manifests are the chart with its defaults.
+manifests:
+	helm template gregor packaging/helm/gregor >packaging/kubernetes/gregor.yaml
+
+# Installs, runs, upgrades and removes each package of this architecture. Needs Linux, root, mmdebstrap, iproute2, skopeo, helm, keytool and Python.
+packages: ARCHS = $(shell $(GO) env GOARCH)
+packages: dist
+	$(GO) -C packaging test ./shell
+	GREGOR_PACKAGES=1 $(GO) test ./test/packages -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
+
 # Tests that start a broker as a process start the one that was just built.
-test crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
+test upgrade crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
 test: build
-	$(GO) test -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -vE '$(RACE)') $$($(GO) list ./... | grep -E '$(BOTH)')
-	@race=-race; why=$$($(GO) build -race runtime/cgo 2>&1) || { race=; echo "The race detector needs cgo and a C compiler, so these tests run without it: $$why"; }; \
-	set -x; $(GO) test $$race -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(RACE)')
+	$(GO) test -vet=off -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -vE '$(RACE)') $$($(GO) list ./... | grep -E '$(BOTH)')
+	@race=-race; export CGO_ENABLED=1; why=$$($(GO) build -race runtime/cgo 2>&1) || { race= CGO_ENABLED=0; echo "The race detector needs cgo and a C compiler, so these tests run without it: $$why"; }; \
+	set -x; $(GO) test $$race -vet=off -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(RACE)')
+
+# Upgrades from the released version, which is built from git, and rollbacks and restores.
+upgrade: build
+	GREGOR_UPGRADE=1 $(GO) test ./test/upgrade -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
 
 # kill -9 during production, CRASHES times over.
 crash: build
@@ -76,13 +130,17 @@ lint: fmt vet staticcheck imports shell
 fmt:
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt -w these files:"; echo "$$out"; exit 1; fi
 
+# For other systems vet needs only the types, so nothing is optimized.
 vet:
 	$(GO) vet ./...
-	GOOS=darwin $(GO) vet ./...
-	GOOS=windows $(GO) vet ./...
+	GOOS=darwin $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
+	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
+	$(GO) -C packaging vet ./...
 
+# packaging is a module of its own.
 staticcheck:
 	$(GO) run $(STATICCHECK) ./...
+	$(GO) -C packaging run $(STATICCHECK) ./...
 
 imports:
 	$(GO) test -count=1 ./test/imports
@@ -100,7 +158,7 @@ CASES   ?= .
 SERVERS ?= .
 SECONDS ?= 3
 bench: build build/bench
-	build/bench -gregor build/gregor -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) $(BENCHFLAGS)
+	build/bench -gregor build/gregor -guarded -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) $(BENCHFLAGS)
 
 # What CI runs: gregor beside the limit, in turn, about two minutes. A case whose processor time is more than a quarter worse
 # against the limit's than bench/expect.json says, twice, is an error. When gregor has become faster, write down what it is now.
@@ -110,7 +168,7 @@ bench-short: build build/bench
 
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server
-	build/bench -gregor build/gregor -nats build/nats-server -rabbitmq '$(wildcard $(RABBITMQ))' -cases '$(CASES)' -servers '$(SERVERS)' \
+	build/bench -gregor build/gregor -guarded -nats build/nats-server -rabbitmq '$(wildcard $(RABBITMQ))' -cases '$(CASES)' -servers '$(SERVERS)' \
 		-seconds $(SECONDS) -json docs/performance/figures.json -merge $(BENCHFLAGS)
 	@$(MAKE) --no-print-directory bench-page
 
@@ -121,7 +179,7 @@ bench-page: build/bench
 
 build/bench: FORCE
 	@mkdir -p build
-	CGO_ENABLED=0 $(GO) build -trimpath -o build/bench ./bench/cmd
+	$(GO) build -o build/bench ./bench/cmd
 
 # The same with NATS JetStream and RabbitMQ beside them, for the cases that they have, after a test that what is written to
 # them is read again. NATS is built; RabbitMQ is installed by a distribution (apt-get install rabbitmq-server), and not
@@ -139,7 +197,7 @@ bench-peers: build build/bench build/nats-server
 # The nested module keeps NATS out of go.mod; it has no package of its own.
 build/nats-server: bench/peers/natsserver/go.mod bench/peers/natsserver/go.sum
 	@mkdir -p build
-	cd bench/peers/natsserver && CGO_ENABLED=0 $(GO) build -trimpath -o ../../../build/nats-server github.com/nats-io/nats-server/v2
+	cd bench/peers/natsserver && $(GO) build -o ../../../build/nats-server github.com/nats-io/nats-server/v2
 
 bench-plots: build/bench
 	build/bench plot $(FIGURES) build/plots

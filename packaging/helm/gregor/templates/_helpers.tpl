@@ -1,0 +1,43 @@
+{{/* Never just "kafka": a Service of that name gives the pods of its namespace variables that look like settings. */}}
+{{- define "gregor.name" -}}
+{{ ternary .Release.Name (print .Release.Name "-gregor") (contains "gregor" .Release.Name) | replace "." "-" | trunc 52 | trimSuffix "-" }}
+{{- end }}
+
+{{- define "gregor.labels" -}}
+app.kubernetes.io/name: gregor
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{- define "gregor.properties" -}}
+{{- $name := include "gregor.name" . }}
+{{- $voters := list }}
+{{- range until (int .Values.controllers) }}
+{{- $voters = append $voters (printf "%d@%s-%d.%s-nodes:9093" . $name . $name) }}
+{{- end }}
+{{- $copies := min 3 .Values.replicas }}
+{{- $inSync := max 1 (sub $copies 1) }}
+{{- $all := dict
+  "controller.quorum.voters" (join "," $voters)
+  "controller.listener.names" "CONTROLLER"
+  "inter.broker.listener.name" "BROKER"
+  "listener.security.protocol.map" "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT"
+  "log.dirs" "/var/lib/kafka/data/log"
+  "web.listener" "http://:8092"
+  "default.replication.factor" $copies
+  "min.insync.replicas" $inSync
+  "offsets.topic.replication.factor" $copies
+  "transaction.state.log.replication.factor" $copies
+  "transaction.state.log.min.isr" $inSync
+  "share.coordinator.state.topic.replication.factor" $copies
+  "share.coordinator.state.topic.min.isr" $inSync }}
+{{- range $key, $value := .Values.config }}
+{{- if has $key (list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners") }}
+{{- fail (printf "config: %s differs from pod to pod; remove it. For other listeners set KAFKA_LISTENERS and KAFKA_ADVERTISED_LISTENERS in env" $key) }}
+{{- end }}
+{{- $_ := set $all $key $value }}
+{{- end }}
+{{- /* toJson writes large numbers without an exponent. */}}
+{{- range $key, $value := $all }}
+{{ $key }}={{ if kindIs "string" $value }}{{ $value | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}{{ else }}{{ toJson $value }}{{ end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,38 @@
+image:
+  repository: gregor
+  tag: "" # the version of the chart
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Every pod is a broker. Before you lower the number, move the partitions away from the last pods.
+replicas: 3
+# The first pods are also controllers: 1, 3 or 5. This cannot be changed later.
+controllers: 3
+
+# Kafka's properties, such as log.retention.hours: 24. They win over those of the chart. A change restarts the pods one by one.
+config: {}
+# More variables, as in a pod. They win over config: KAFKA_A_B sets the property a.b.
+env: []
+# A Secret with key stores and login files, mounted at /etc/kafka/secrets.
+secretName: ""
+
+storage:
+  size: 10Gi
+  className: "" # the default class
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 512Mi
+
+# How long a pod waits, before it stops, for all replicas of the cluster to be in sync.
+waitForSyncSeconds: 120
+# How long it may then take to hand over its partitions and sync its logs.
+shutdownSeconds: 120
+
+clusterDomain: cluster.local
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+# By default the pods prefer different machines.
+affinity: {}

@@ -1,0 +1,203 @@
+---
+# Source: gregor/templates/disruptionbudget.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: gregor
+  labels:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gregor
+      app.kubernetes.io/instance: "gregor"
+
+---
+# Source: gregor/templates/configmap.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: gregor
+  labels:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+data:
+  server.properties: |
+    controller.listener.names=CONTROLLER
+    controller.quorum.voters=0@gregor-0.gregor-nodes:9093,1@gregor-1.gregor-nodes:9093,2@gregor-2.gregor-nodes:9093
+    default.replication.factor=3
+    inter.broker.listener.name=BROKER
+    listener.security.protocol.map=BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
+    log.dirs=/var/lib/kafka/data/log
+    min.insync.replicas=2
+    offsets.topic.replication.factor=3
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
+    web.listener=http://:8092
+
+---
+# Source: gregor/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: gregor
+  labels:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+spec:
+  selector:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+  ports:
+    - {name: kafka, port: 9092}
+---
+# Source: gregor/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: gregor-nodes
+  labels:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+spec:
+  clusterIP: None
+  # Nodes must reach each other to become ready.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: controller, port: 9093}
+    - {name: web, port: 8092}
+
+---
+# Source: gregor/templates/statefulset.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: gregor
+  labels:
+    app.kubernetes.io/name: gregor
+    app.kubernetes.io/instance: "gregor"
+spec:
+  serviceName: gregor-nodes
+  replicas: 3
+  # No node is ready without the controllers, so all start together. Updates still go pod by pod.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gregor
+      app.kubernetes.io/instance: "gregor"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: gregor
+        app.kubernetes.io/instance: "gregor"
+      annotations:
+        checksum/config: dadb2b27eba9a96bcfe6b7561a41bb084cfbbb097df5ea351bd953f9ba451c46
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 240
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: gregor
+                    app.kubernetes.io/instance: "gregor"
+      containers:
+        - name: gregor
+          image: "gregor:0.0.0"
+          imagePullPolicy: IfNotPresent
+          command:
+            - sh
+            - -c
+            - |
+              export KAFKA_NODE_ID=${POD_NAME##*-} KAFKA_PROCESS_ROLES=broker
+              export KAFKA_LISTENERS=${KAFKA_LISTENERS:-BROKER://:9092}
+              export KAFKA_ADVERTISED_LISTENERS=${KAFKA_ADVERTISED_LISTENERS:-BROKER://$POD_HOST:9092}
+              if [ "$KAFKA_NODE_ID" -lt 3 ]; then
+                KAFKA_PROCESS_ROLES=broker,controller
+                KAFKA_LISTENERS=$KAFKA_LISTENERS,CONTROLLER://:9093
+                KAFKA_ADVERTISED_LISTENERS=$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$POD_HOST:9093
+              fi
+              export CLUSTER_ID=${CLUSTER_ID:-auto}
+              exec gregor container
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: POD_HOST
+              value: $(POD_NAME).gregor-nodes.$(POD_NAMESPACE).svc.cluster.local
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            - {name: web, containerPort: 8092}
+          # This also answers during a long recovery, so there is no startup probe.
+          livenessProbe:
+            httpGet: {path: /health, port: 8092}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # A pod is ready when its replicas have caught up. Updates and evictions wait for that.
+          readinessProbe:
+            httpGet: {path: /ready, port: 8092}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # Another node may be behind though it is ready. Wait for it, unless this one does not serve anyway.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    ask() { wget -q --spider -T 5 "http://localhost:8092/$1"; }
+                    now() { IFS=. read -r seconds _ </proc/uptime; }
+                    now; end=$((seconds + 120))
+                    while [ "$seconds" -lt "$end" ] && ask ready && ! ask 'ready?restart'; do sleep 1; now; done
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          resources:
+            requests:
+              cpu: 250m
+              memory: 512Mi
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kafka/data}
+            - {name: config, mountPath: /mnt/shared/config, readOnly: true}
+      volumes:
+        - name: config
+          configMap:
+            name: gregor
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        # Kubernetes refuses a change here. Another set of voters could lose metadata.
+        annotations:
+          gregor/controllers: "3"
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: "10Gi"

@@ -1,0 +1,99 @@
+// Command release builds the packages of gregor. Run it in the root of a clone, as `make dist` does. Its output depends only on the
+// sources, their commit and tag, and the version of Go.
+//
+//	source.go     the version, the files and the programs of a clone
+//	tree.go       lists of files, and tar archives of them
+//	linux.go      deb and rpm
+//	image.go      the container image, the chart and the manifests
+//	inventory.go  the modules in the programs: SBOM and licenses
+package main
+
+import (
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const description = "Apache Kafka's protocol, formats, tools and guarantees in one static binary"
+
+func main() {
+	out := flag.String("out", "build/dist", "directory for the packages")
+	archs := flag.String("archs", "amd64 arm64", "architectures, separated by spaces")
+	flag.Parse()
+	if err := run(*out, strings.Fields(*archs)); err != nil {
+		fmt.Fprintln(os.Stderr, "release:", err)
+		os.Exit(1)
+	}
+}
+
+// artifacts are the files of a release: a function for each name.
+type artifacts map[string]func() ([]byte, error)
+
+func run(out string, archs []string) error {
+	s, err := readSource()
+	if err != nil {
+		return err
+	}
+	all := artifacts{
+		"gregor-" + s.version + "-chart.tgz":       s.chart,
+		"gregor-" + s.version + "-kubernetes.yaml": s.manifests,
+	}
+	for _, arch := range archs {
+		if err := all.add(s, arch); err != nil {
+			return fmt.Errorf("%s: %w", arch, err)
+		}
+	}
+	return all.write(out)
+}
+
+func (a artifacts) add(s *source, arch string) error {
+	gregor, shell, err := s.compile(arch)
+	if err != nil {
+		return err
+	}
+	licenses, err := thirdPartyLicenses(gregor)
+	if err != nil {
+		return err
+	}
+	home := slices.Concat(s.programs(gregor), s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md"), tree{licenses})
+	name := "gregor-" + s.version + "-linux-" + arch
+	a[name+".tar.gz"] = func() ([]byte, error) { return home.under("gregor-" + s.version).tarGz(s.time) }
+	a[name+".deb"] = func() ([]byte, error) { return s.linuxPackage("deb", arch, home) }
+	a[name+".rpm"] = func() ([]byte, error) { return s.linuxPackage("rpm", arch, home) }
+	a[name+".cdx.json"] = func() ([]byte, error) { return s.sbom(gregor) }
+	a[name+"-image.tar"] = func() ([]byte, error) { return s.image(arch, gregor, shell) }
+	a[name+"-image.cdx.json"] = func() ([]byte, error) { return s.sbom(gregor, shell) }
+	return nil
+}
+
+// write writes the files, and last their checksums.
+func (a artifacts) write(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(a))
+	sums := make([]string, len(names))
+	var group errgroup.Group
+	for i, name := range names {
+		group.Go(func() error {
+			data, err := a[name]()
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			sums[i] = fmt.Sprintf("%x  %s\n", sha256.Sum256(data), name)
+			return os.WriteFile(filepath.Join(dir, name), data, 0o644)
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	fmt.Printf("%s has:\n  %s\n  SHA256SUMS\n", dir, strings.Join(names, "\n  "))
+	return os.WriteFile(filepath.Join(dir, "SHA256SUMS"), []byte(strings.Join(sums, "")), 0o644)
+}

@@ -1,0 +1,81 @@
+// Command shell is sh and bash in the container image, and under other names a few utilities. Testcontainers starts Kafka's image with
+// a shell script, and the health checks of compose files are shell commands. It is not part of the gregor binary.
+//
+//	main.go    the command line
+//	run.go     scripts, their processes, and signals
+//	prompt.go  commands from standard input
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"mvdan.cc/sh/v3/interp"
+
+	"gregor/packaging/shell/utility"
+)
+
+func main() {
+	name, run := filepath.Base(os.Args[0]), sh
+	if u, ok := utility.All()[name]; ok {
+		run = u
+	}
+	err := run(os.Args[1:])
+	if status, ok := errors.AsType[interp.ExitStatus](err); ok {
+		os.Exit(int(status))
+	}
+	if errors.Is(err, utility.ErrFalse) {
+		os.Exit(1)
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+		os.Exit(2)
+	}
+}
+
+// sh is `sh [options] [FILE | -c TEXT [NAME]] [arguments]`.
+func sh(args []string) error {
+	options, inline, args := splitOptions(args)
+	if len(args) == 0 {
+		if inline {
+			return errors.New("-c needs a command")
+		}
+		return prompt(options)
+	}
+	name, text, args := "sh", args[0], args[1:]
+	if !inline {
+		content, err := os.ReadFile(text)
+		if err != nil {
+			return err
+		}
+		name, text = text, string(content)
+	} else if len(args) > 0 {
+		name, args = args[0], args[1:]
+	}
+	return runScript(name, text, append(append(options, "--"), args...))
+}
+
+// splitOptions separates the options that `set` also has from -c and the other words.
+func splitOptions(args []string) (options []string, inline bool, rest []string) {
+	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
+		letters := args[0][1:]
+		if args = args[1:]; letters == "-" {
+			break
+		}
+		for _, letter := range letters {
+			switch {
+			case letter == 'c':
+				inline = true
+			case letter == 'l', letter == 'i': // there are no profiles to read
+			case letter == 'o' && len(args) > 0:
+				options, args = append(options, "-o", args[0]), args[1:]
+			default:
+				options = append(options, "-"+string(letter))
+			}
+		}
+	}
+	return options, inline, args
+}

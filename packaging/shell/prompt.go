@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+
+	"golang.org/x/term"
+	"mvdan.cc/sh/v3/interp"
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// prompt runs commands from standard input, for `docker exec -it NAME sh`.
+func prompt(options []string) error {
+	runner, err := new(processes).newRunner(options)
+	if err != nil {
+		return err
+	}
+	if !term.IsTerminal(0) {
+		return readCommands(runner, func(string) {})
+	}
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl-C is for the command that runs
+	for {
+		err := readCommands(runner, func(text string) { fmt.Fprint(os.Stderr, text) })
+		if _, typo := errors.AsType[syntax.ParseError](err); !typo {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "sh:", err)
+	}
+}
+
+func readCommands(runner *interp.Runner, show func(string)) (status error) {
+	parser := syntax.NewParser()
+	show("$ ")
+	for statements, err := range parser.InteractiveSeq(io.MultiReader(os.Stdin, strings.NewReader("\n"))) { // the last line may have no end
+		if err != nil {
+			return err
+		}
+		if parser.Incomplete() {
+			show("> ")
+			continue
+		}
+		for _, s := range statements {
+			if status = runner.Run(context.Background(), s); runner.Exited() {
+				return status
+			}
+		}
+		show("$ ")
+	}
+	return status
+}

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/term"
+	"mvdan.cc/sh/v3/interp"
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// runScript runs a script. Unlike other shells it interrupts its processes when it gets SIGTERM, and waits for them. So a broker below
+// it stops cleanly with its container.
+func runScript(name, text string, params []string) error {
+	script, err := syntax.NewParser().Parse(strings.NewReader(text), name)
+	if err != nil {
+		return err
+	}
+	signals := []os.Signal{syscall.SIGTERM}
+	if !term.IsTerminal(0) { // a terminal sends Ctrl-C to all processes, and a second signal ends a broker at once
+		signals = append(signals, os.Interrupt)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
+	defer stop()
+	p := &processes{last: finalExec(script)}
+	runner, err := p.newRunner(params)
+	if err != nil {
+		return err
+	}
+	if err = runner.Run(ctx, script); ctx.Err() == nil {
+		return err
+	}
+	p.running.Lock()
+	defer p.running.Unlock()
+	return interp.ExitStatus(128 + syscall.SIGTERM)
+}
+
+// processes starts the programs of a script.
+type processes struct {
+	last    syntax.Pos   // of the command that replaces the shell, if there is one
+	running sync.RWMutex // held for reading while a program runs
+}
+
+func (p *processes) newRunner(params []string) (*interp.Runner, error) {
+	return interp.New(interp.StdIO(os.Stdin, os.Stdout, os.Stderr), interp.Params(params...), interp.OpenHandler(open),
+		interp.ExecHandlers(func(interp.ExecHandlerFunc) interp.ExecHandlerFunc { return p.run }))
+}
+
+func (p *processes) run(ctx context.Context, args []string) error {
+	if h := interp.HandlerCtx(ctx); p.last.IsValid() && h.Pos == p.last {
+		replaceShell(h, args)
+	}
+	p.running.RLock()
+	defer p.running.RUnlock()
+	const killAfter = 24 * time.Hour // the container's runtime decides that
+	return interp.DefaultExecHandler(killAfter)(ctx, args)
+}
+
+// finalExec finds an exec at the end of a script. The interpreter runs background jobs in its own process, so it stays if there may be any.
+func finalExec(script *syntax.File) (at syntax.Pos) {
+	if n := len(script.Stmts); n > 0 {
+		if call, ok := script.Stmts[n-1].Cmd.(*syntax.CallExpr); ok && len(call.Args) > 1 && call.Args[0].Lit() == "exec" {
+			at = call.Args[0].Pos()
+		}
+	}
+	syntax.Walk(script, func(node syntax.Node) bool {
+		if s, ok := node.(*syntax.Stmt); ok && s.Background {
+			at = syntax.Pos{}
+		}
+		return true
+	})
+	return at
+}
+
+// replaceShell returns only if the program must be started in the usual way, which also reports errors.
+func replaceShell(h interp.HandlerContext, args []string) {
+	path, err := interp.LookPathDir(h.Dir, h.Env, args[0])
+	if err != nil || h.Stdin != os.Stdin || h.Stdout != os.Stdout || h.Stderr != os.Stderr || os.Chdir(h.Dir) != nil {
+		return
+	}
+	var env []string
+	seen := map[string]bool{}
+	for name := range h.Env.Each { // names each variable once for each scope
+		if v := h.Env.Get(name); v.Exported && v.IsSet() && !seen[name] {
+			env, seen[name] = append(env, name+"="+v.String()), true
+		}
+	}
+	_ = syscall.Exec(path, args, env)
+}
+
+// open adds bash's /dev/tcp/HOST/PORT, with which health checks try a port.
+func open(ctx context.Context, path string, flag int, mode os.FileMode) (io.ReadWriteCloser, error) {
+	address, ok := strings.CutPrefix(path, "/dev/tcp/")
+	if !ok {
+		return interp.DefaultOpenHandler()(ctx, path, flag, mode)
+	}
+	host, port, _ := strings.Cut(address, "/")
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(host, port))
+	if err != nil {
+		return nil, &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	return c, nil
+}

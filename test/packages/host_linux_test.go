@@ -1,0 +1,122 @@
+package packages
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+
+	"gregor/test/server"
+)
+
+const platform = "-linux-" + runtime.GOARCH
+
+// scratch has what several tests use.
+var scratch string
+
+func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "gregor-packages-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(scratch)
+	m.Run()
+}
+
+func begin(t *testing.T) {
+	if os.Getenv("GREGOR_PACKAGES") == "" {
+		t.Skip("run make packages")
+	}
+	t.Parallel()
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	check(t, err)
+	return string(text)
+}
+
+func shell(dir, script string, args ...string) (string, error) {
+	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "MAKEFLAGS=", "ARCHS="+runtime.GOARCH)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s", script, err, out)
+	}
+	return string(out), err
+}
+
+func host(t *testing.T, dir, script string, args ...string) string {
+	t.Helper()
+	out, err := shell(dir, script, args...)
+	check(t, err)
+	return out
+}
+
+// shared runs a script in scratch for the first test that asks, and returns a path there. $1 is the repository, $2 a cache.
+func shared(path, script string) func(*testing.T) string {
+	run := sync.OnceValue(func() error {
+		cache, err := os.UserCacheDir()
+		if err == nil {
+			_, err = shell(scratch, script, server.Root(), filepath.Join(cache, "gregor"))
+		}
+		return err
+	})
+	return func(t *testing.T) string {
+		t.Helper()
+		check(t, run())
+		return filepath.Join(scratch, path)
+	}
+}
+
+var debian = shared("debian.tar", `root=$2/debian-bookworm.tar
+	if [ ! -f "$root" ]; then
+		mkdir -p "$2"
+		mmdebstrap --quiet --variant=essential --include=passwd,rpm,systemd bookworm "$root.$$.tar"
+		mv "$root.$$.tar" "$root"
+	fi
+	ln -s "$root" debian.tar`)
+
+// kubernetesValidate has the schemas of Kubernetes, and a reader of YAML.
+var kubernetesValidate = shared("python/bin", `dir=$2/kubernetes-validate-1.37.0
+	if [ ! -x "$dir/bin/kubernetes-validate" ]; then
+		python3 -m venv "$dir"
+		"$dir/bin/pip" install --quiet --no-compile kubernetes-validate==1.37.0
+	fi
+	ln -s "$dir" python`)
+
+// cloneHere clones the repository, with the changes that are not committed.
+const cloneHere = `git clone --quiet "$1" .; git -C "$1" diff --binary HEAD | git apply --index --allow-empty
+`
+
+// nextRelease is a later version, with another default configuration.
+var nextRelease = shared("next/build/release/v999.0.0-rc.1", "mkdir next; cd next\n"+cloneHere+`
+	echo '# a new default' | tee -a packaging/linux/server.properties packaging/linux/zookeeper.properties
+	git -c user.name=test -c user.email=test@example.org commit --quiet --no-gpg-sign -am next
+	git tag --no-sign v999.0.0-rc.1
+	echo 'a local change has no effect' >cmd/gregor/main.go
+	make release TAG=v999.0.0-rc.1`)
+
+const nextVersion = `gregor  999\.0\.0-rc\.1\n`
+
+func dist() string { return filepath.Join(server.Root(), "build", "dist") }
+
+func artifact(t *testing.T, dir, suffix string) string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(dir, "gregor-*"+suffix))
+	if len(found) != 1 {
+		t.Fatalf("%s has %v for %s: %v", dir, found, suffix, err)
+	}
+	return found[0]
+}

@@ -1,0 +1,196 @@
+package packages
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const patience = 3 * time.Minute
+
+// The main thread never ends, so it must not become that of a machine.
+func init() { runtime.LockOSThread() }
+
+// machine is a root directory with mounts, a network and a host name of its own. These belong to one thread, which starts all its
+// processes. So the test itself sees no mounts.
+type machine struct {
+	t        *testing.T
+	root     string
+	uid, gid uint32
+	env      []string
+	thread   int
+	calls    chan func()
+}
+
+// newMachine unpacks a tar file as the root.
+func newMachine(t *testing.T, name, archive string) *machine {
+	m := &machine{t: t, root: t.TempDir(), calls: make(chan func()), env: []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}}
+	check(t, os.Chmod(m.root, 0o755))
+	host(t, m.root, `tar --numeric-owner --exclude=./dev -xf "$1"; mkdir -p dev proc; touch dev/null dev/urandom`, archive)
+	m.write("/etc/hosts", "127.0.0.1 localhost "+name+"\n")
+	go func() {
+		runtime.LockOSThread()
+		for call := range m.calls {
+			call()
+		}
+	}()
+	t.Cleanup(func() { close(m.calls) })
+	m.do(func() error {
+		m.thread = unix.Gettid()
+		return unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS)
+	})
+	m.do(func() error { return unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "") })
+	m.do(func() error { return unix.Sethostname([]byte(name)) })
+	m.setUp(`mount --bind $1 $1; for f in dev/null dev/urandom; do mount --bind /$f $1/$f; done; mount --bind $1/proc $1/proc; ip link set lo up`)
+	return m
+}
+
+func (m *machine) do(call func() error) {
+	m.t.Helper()
+	done := make(chan error)
+	m.calls <- func() { done <- call() }
+	check(m.t, <-done)
+}
+
+// setUp runs the host's programs in the machine's namespaces. $1 is its root.
+func (m *machine) setUp(script string) {
+	m.t.Helper()
+	m.do(func() error {
+		_, err := shell("/", script, m.root)
+		return err
+	})
+}
+
+// connect puts machines into one network, where machine i has names[i].
+func connect(machines []*machine, names []string) {
+	hosts := "127.0.0.1 localhost\n"
+	machines[0].setUp("ip link add eth0 type bridge")
+	for i, m := range machines {
+		if i > 0 {
+			machines[0].setUp(fmt.Sprintf("ip link add v%d type veth peer name eth0 netns %d; ip link set v%[1]d master eth0 up", i, m.thread))
+		}
+		m.setUp(fmt.Sprintf("ip link set eth0 address 02:00:00:00:00:%02d up; ip address add 192.0.2.%[1]d/24 dev eth0", i+1))
+		hosts += fmt.Sprintf("192.0.2.%d %s\n", i+1, names[i])
+	}
+	for _, m := range machines {
+		m.write("/etc/hosts", hosts)
+	}
+}
+
+// write makes a file appear at once. Another process writes it: a script that this one has open could not be run.
+func (m *machine) write(name, text string) {
+	host(m.t, "", `mkdir -p "${1%/*}"; printf %s "$2" >"$1.new"; chmod 755 "$1.new"; mv "$1.new" "$1"`, m.root+name, text)
+}
+
+// as is the same machine for another user.
+func (m *machine) as(user string) *machine {
+	other := *m
+	_, err := fmt.Sscan(m.sh("id -u "+user+"; id -g "+user), &other.uid, &other.gid)
+	check(m.t, err)
+	return &other
+}
+
+type process struct {
+	t     *testing.T
+	cmd   *exec.Cmd
+	log   string
+	ended chan struct{}
+}
+
+// start starts a program as process 1 of its own namespace, so that its children end with it.
+func (m *machine) start(args ...string) *process {
+	m.t.Helper()
+	log, err := os.Create(filepath.Join(m.t.TempDir(), "log"))
+	check(m.t, err)
+	defer log.Close()
+	enter := []string{"--root=" + m.root, "--mount-proc", fmt.Sprint("--setuid=", m.uid), fmt.Sprint("--setgid=", m.gid), "/usr/bin/env"}
+	p := &process{t: m.t, log: log.Name(), ended: make(chan struct{}), cmd: exec.Command("unshare", append(enter, args...)...)}
+	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = "/", m.env, log, log
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWPID}
+	m.do(p.cmd.Start)
+	go func() {
+		_ = p.cmd.Wait()
+		close(p.ended)
+	}()
+	m.t.Cleanup(func() {
+		_ = p.cmd.Process.Kill()
+		<-p.ended
+	})
+	return p
+}
+
+// sh runs a script, which must succeed and print something that matches each pattern.
+func (m *machine) sh(script string, patterns ...string) string {
+	m.t.Helper()
+	p := m.start("sh", "-ec", script)
+	p.wait(0)
+	for _, pattern := range patterns {
+		p.await(pattern)
+	}
+	return p.output()
+}
+
+func (p *process) output() string { return read(p.t, p.log) }
+
+func (p *process) wait(code int) {
+	p.t.Helper()
+	select {
+	case <-p.ended:
+	case <-time.After(patience):
+		p.t.Fatalf("%v does not end:\n%s", p.cmd.Args, p.output())
+	}
+	if p.cmd.ProcessState.ExitCode() != code {
+		p.t.Fatalf("%v: %v, want %d\n%s", p.cmd.Args, p.cmd.ProcessState, code, p.output())
+	}
+}
+
+func (p *process) stop(code int) {
+	p.t.Helper()
+	check(p.t, p.cmd.Process.Signal(unix.SIGTERM))
+	p.wait(code)
+}
+
+func (p *process) await(pattern string) *process {
+	p.t.Helper()
+	deadline, want := time.After(patience), regexp.MustCompile(pattern)
+	for over := false; !want.MatchString(p.output()); {
+		if over {
+			p.t.Fatalf("%v does not print %s:\n%s", p.cmd.Args, pattern, p.output())
+		}
+		select {
+		case <-p.ended:
+			over = true
+		case <-deadline:
+			over = true
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	return p
+}
+
+// produce and consume take the address of a broker, and more options after it.
+func (m *machine) produce(broker, record string) {
+	m.t.Helper()
+	m.sh(fmt.Sprintf(`kafka-topics.sh --create --if-not-exists --topic t --bootstrap-server %s
+		echo %s | kafka-console-producer.sh --topic t --bootstrap-server %[1]s`, broker, record))
+}
+
+func (m *machine) consume(broker string, records ...string) {
+	m.t.Helper()
+	m.sh(fmt.Sprintf("kafka-console-consumer.sh --topic t --partition 0 --offset earliest --max-messages %d --bootstrap-server %s", len(records), broker),
+		"(?m)^"+strings.Join(records, "\n")+"\n")
+}
+
+func (m *machine) tutorial() {
+	m.t.Helper()
+	m.sh("gregor tutorial --short", "Every outcome is as the tutorial says")
+}

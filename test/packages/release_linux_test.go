@@ -1,0 +1,42 @@
+package packages
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/server"
+)
+
+// TestClone: another clone builds the same bytes, and installs itself.
+func TestClone(t *testing.T) {
+	begin(t)
+	clone := t.TempDir()
+	host(t, clone, "umask 077\n"+cloneHere+`touch config/local.properties; TZ=Asia/Tokyo GO_LDFLAGS=-buildid=x make dist
+		cd "$1/build/dist"; sha256sum --check SHA256SUMS "$2/build/dist/SHA256SUMS"`, server.Root(), clone)
+	host(t, clone, `set -x; umask 077; prefix="$1/my programs"
+		tar -C build --strip-components=2 --touch --wildcards -xf build/dist/*.tar.gz '*/bin/gregor' # saves a build
+		make install PREFIX="$prefix"; make install PREFIX="$prefix"
+		"$prefix/bin/gregor" version | grep "$(git rev-parse HEAD)"
+		"$prefix/bin/kafka-server-start.sh" none 2>&1 | grep "$prefix/lib/gregor/config/server.properties is a sample"
+		test -z "$(find "$prefix" ! -perm -o=r)"
+		make uninstall PREFIX="$prefix"
+		test -z "$(find "$prefix" ! -type d)"`, t.TempDir())
+}
+
+// TestInventory: the SBOM and the licenses name each module in the binary.
+func TestInventory(t *testing.T) {
+	begin(t)
+	dir := t.TempDir()
+	modules := host(t, dir, `tar --strip-components=1 -xf "$1"; go version -m bin/gregor | grep -w dep`, artifact(t, dist(), platform+".tar.gz"))
+	type component struct{ Name, Version string }
+	var sbom struct{ Components []component }
+	check(t, json.Unmarshal([]byte(read(t, artifact(t, dist(), platform+".cdx.json"))), &sbom))
+	licenses := read(t, dir+"/THIRD_PARTY_LICENSES")
+	for line := range strings.Lines(modules) {
+		if m := strings.Fields(line); !slices.Contains(sbom.Components, component{m[1], m[2]}) || !strings.Contains(licenses, "==== "+m[1]+" "+m[2]) {
+			t.Errorf("%s is missing", m[1])
+		}
+	}
+}
