@@ -2,6 +2,7 @@ package groups
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/test/client"
@@ -60,6 +62,13 @@ func TestRecordings(t *testing.T) {
 
 func playRecorded(t *testing.T, addr string) {
 	admin := kadm.NewClient(client.New(t, addr))
+	// Kafka's coordinator hears of a topic later than its broker. This one is there before the coordinator is loaded.
+	client.Retry(t, func() error {
+		if _, err := admin.CreateTopic(client.Context(t), 4, 1, nil, "group-scenes"); !errors.Is(err, kerr.TopicAlreadyExists) {
+			return err
+		}
+		return nil
+	})
 	client.Retry(t, func() error {
 		_, err := admin.FetchOffsets(client.Context(t), "first")
 		return err

@@ -245,6 +245,8 @@ func otherKinds(s *script) {
 		s.do("a", "leave", 5, s.leave(who("a", nil)))
 		s.list(5, nil, nil)
 		s.do("a", "join", 9, s.join(joinOptions{}))
+		// Kafka answers that join before its records are committed, and lists only what is. A leave waits for them.
+		quietly[*kmsg.LeaveGroupResponse](s, 5, &kmsg.LeaveGroupRequest{Group: s.group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}}})
 		s.list(5, nil, nil)
 	}
 }

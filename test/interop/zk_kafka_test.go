@@ -29,7 +29,7 @@ type apacheBrokers struct {
 	admin   *kadm.Client
 }
 
-func startApacheBrokers(t *testing.T, connect string) *apacheBrokers {
+func startApacheBrokers(t *testing.T, connect string, changes ...func(*reference.BrokerOptions)) *apacheBrokers {
 	t.Helper()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 	if err != nil {
@@ -43,6 +43,9 @@ func startApacheBrokers(t *testing.T, connect string) *apacheBrokers {
 			"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3", "min.insync.replicas=2", "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000",
 			"log.cleaner.dedupe.buffer.size=10485760", "num.network.threads=1", "num.io.threads=2", "auto.create.topics.enable=false",
 		}}
+		for _, change := range changes {
+			change(&b.options[id])
+		}
 	}
 	t.Cleanup(func() {
 		for id, n := range b.nodes {

@@ -1,0 +1,319 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/client"
+)
+
+// The topics of a migrationLoad, which also name their producers, and its group.
+const (
+	loadIdempotent    = "load-idempotent"
+	loadTransactional = "load-transactional"
+	loadGroup         = "load-group"
+
+	loadPartitions = 3
+	loadInterval   = 50 * time.Millisecond
+	loadAbortEvery = 4
+)
+
+// migrationLoad is three clients that run through a migration and are never restarted: an idempotent producer, a
+// transactional one, and a member of a group that reads both with read_committed and commits. A producer works in rounds.
+// Each round writes its number to every partition, so one partition that is unavailable counts as a pause.
+type migrationLoad struct {
+	t                    *testing.T
+	seeds                []string
+	ctx                  context.Context
+	cancel               context.CancelFunc
+	lastRound            chan struct{} // closed by finish
+	producing, consuming sync.WaitGroup
+
+	mu      sync.Mutex
+	current string                     // the phase
+	steps   map[string]int             // rounds or commits, by client
+	rounds  map[string][]roundOutcome  // by topic
+	read    map[loadPartition][]string // by the group
+	longest time.Duration
+	during  string
+}
+
+type loadPartition struct {
+	topic string
+	id    int32
+}
+
+// roundOutcome is what a producer knows about a round.
+type roundOutcome int
+
+const (
+	roundCommitted roundOutcome = iota
+	roundAborted
+	roundUnknown // no broker answered the commit: all records of the round are visible, or none
+)
+
+// startMigrationLoad creates the topics with three replicas, and returns when every client works. seeds may name brokers
+// that start later.
+func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
+	t.Helper()
+	l := &migrationLoad{t: t, seeds: seeds, lastRound: make(chan struct{}),
+		steps: map[string]int{}, rounds: map[string][]roundOutcome{}, read: map[loadPartition][]string{}}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	plain := l.client()
+	for _, topic := range []string{loadIdempotent, loadTransactional} {
+		await(t, "topic "+topic, func(ctx context.Context) error {
+			_, err := kadm.NewClient(plain).CreateTopic(ctx, loadPartitions, 3, map[string]*string{"min.insync.replicas": new("2")}, topic)
+			if errors.Is(err, kerr.TopicAlreadyExists) {
+				return nil
+			}
+			return err
+		})
+	}
+	transactional := l.client(kgo.TransactionalID(loadTransactional), kgo.TransactionTimeout(5*time.Minute))
+	member := l.client(kgo.ConsumerGroup(loadGroup), kgo.ConsumeTopics(loadIdempotent, loadTransactional), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond), kgo.HeartbeatInterval(time.Second))
+	t.Cleanup(l.stop)
+	l.producing.Go(func() {
+		l.produce(loadIdempotent, func(n int) (roundOutcome, error) { return roundCommitted, l.write(plain, loadIdempotent, n) })
+	})
+	l.producing.Go(func() {
+		l.produce(loadTransactional, func(n int) (roundOutcome, error) { return l.transact(transactional, n) })
+	})
+	l.consuming.Go(func() { l.consume(member) })
+	l.progress()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.current, l.longest = "start", 0 // the first rounds waited for the internal topics
+	return l
+}
+
+// client retries as Kafka's Java clients do, and reports a loss of records instead of continuing.
+func (l *migrationLoad) client(more ...kgo.Opt) *kgo.Client {
+	return client.New(l.t, "", append([]kgo.Opt{
+		kgo.SeedBrokers(l.seeds...), kgo.WithContext(l.ctx), kgo.RequestRetries(1 << 20), kgo.RetryTimeout(5 * time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.StopProducerOnDataLossDetected(),
+	}, more...)...)
+}
+
+func (l *migrationLoad) stop() {
+	l.cancel()
+	l.producing.Wait()
+	l.consuming.Wait()
+}
+
+// phase names what happens from now on.
+func (l *migrationLoad) phase(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.current = name
+}
+
+func (l *migrationLoad) state() (phase string, steps map[string]int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.current, maps.Clone(l.steps)
+}
+
+// progress waits until every client has gone on, with committed and aborted transactions.
+func (l *migrationLoad) progress() {
+	l.t.Helper()
+	phase, before := l.state()
+	await(l.t, fmt.Sprintf("progress in phase %q", phase), func(context.Context) error {
+		if l.ctx.Err() != nil {
+			l.t.FailNow() // a client has said why
+		}
+		_, now := l.state()
+		for _, name := range []string{loadIdempotent, loadTransactional, loadGroup} {
+			if now[name] <= before[name]+loadAbortEvery {
+				return fmt.Errorf("%s made %d steps", name, now[name]-before[name])
+			}
+		}
+		return nil
+	})
+}
+
+// fail ends the load because of an error that an application could not continue after.
+func (l *migrationLoad) fail(name string, err error) {
+	if l.ctx.Err() == nil {
+		phase, _ := l.state()
+		l.t.Errorf("%s in phase %q: %v", name, phase, err)
+		l.cancel()
+	}
+}
+
+// produce runs rounds. The last one is a committed one.
+func (l *migrationLoad) produce(topic string, round func(n int) (roundOutcome, error)) {
+	tick := time.NewTicker(loadInterval)
+	defer tick.Stop()
+	for n, last := 0, time.Now(); ; n++ {
+		phase, _ := l.state()
+		outcome, err := round(n)
+		if err != nil {
+			l.fail(topic, fmt.Errorf("round %d: %w", n, err))
+			return
+		}
+		l.mu.Lock()
+		l.rounds[topic] = append(l.rounds[topic], outcome)
+		if outcome != roundUnknown {
+			if phase == "" {
+				phase = l.current
+			} else if phase != l.current {
+				phase += " to " + l.current
+			}
+			if pause := time.Since(last); pause > l.longest {
+				l.longest, l.during = pause, phase+" ("+topic+")"
+			}
+			l.steps[topic]++
+			last = time.Now()
+		}
+		l.mu.Unlock()
+		select {
+		case <-l.lastRound:
+			if outcome == roundCommitted {
+				return
+			}
+		case <-tick.C:
+		}
+	}
+}
+
+func (l *migrationLoad) write(c *kgo.Client, topic string, n int) error {
+	var records []*kgo.Record
+	for p := range int32(loadPartitions) {
+		records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: []byte(strconv.Itoa(n))})
+	}
+	return c.ProduceSync(l.ctx, records...).FirstErr()
+}
+
+func (l *migrationLoad) transact(c *kgo.Client, n int) (roundOutcome, error) {
+	if err := l.untilAnswered(c.BeginTransaction); err != nil {
+		return 0, err
+	}
+	if err := l.write(c, loadTransactional, n); err != nil {
+		return 0, err
+	}
+	outcome := roundAborted
+	if n%loadAbortEvery != 1 {
+		if err := c.EndTransaction(l.ctx, kgo.TryCommit); isFinalAnswer(err) {
+			return roundCommitted, err
+		}
+		outcome = roundUnknown // franz-go does not repeat a commit, and wants an abort
+	}
+	return outcome, l.untilAnswered(func() error { return c.EndTransaction(l.ctx, kgo.TryAbort) })
+}
+
+// isFinalAnswer reports whether a request succeeded, or a broker refused it for good.
+func isFinalAnswer(err error) bool {
+	refusal, ok := errors.AsType[*kerr.Error](err)
+	return err == nil || ok && !refusal.Retriable
+}
+
+// untilAnswered repeats f: franz-go gives up when no broker accepts connections.
+func (l *migrationLoad) untilAnswered(f func() error) error {
+	for {
+		if err := f(); isFinalAnswer(err) || l.ctx.Err() != nil {
+			return err
+		}
+		<-time.After(loadInterval)
+	}
+}
+
+// consume commits what it has read before the group may rebalance, so it must get each record once.
+func (l *migrationLoad) consume(c *kgo.Client) {
+	for l.ctx.Err() == nil {
+		fetches := c.PollFetches(l.ctx)
+		fetches.EachError(func(_ string, _ int32, err error) {
+			if _, lost := errors.AsType[*kgo.ErrDataLoss](err); lost || isFinalAnswer(err) {
+				l.fail(loadGroup, err)
+			}
+		})
+		if records := fetches.Records(); len(records) > 0 {
+			if err := l.untilAnswered(func() error { return c.CommitRecords(l.ctx, records...) }); err != nil {
+				l.fail(loadGroup, fmt.Errorf("commit: %w", err))
+			}
+			l.mu.Lock()
+			for _, r := range records {
+				p := loadPartition{r.Topic, r.Partition}
+				l.read[p] = append(l.read[p], string(r.Value))
+			}
+			l.steps[loadGroup]++
+			l.mu.Unlock()
+		}
+		c.AllowRebalance()
+		<-time.After(loadInterval)
+	}
+}
+
+// finish ends the load. It checks that the logs have, and the group got, each committed round once and in order, and no
+// aborted one, and that the group's offsets are at the end. It returns the longest pause of a producer, and its phase.
+func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string) {
+	t.Helper()
+	l.progress()
+	close(l.lastRound)
+	defer time.AfterFunc(3*time.Minute, func() { l.fail("the load", errors.New("does not finish")) }).Stop()
+	defer l.stop()
+	l.producing.Wait()
+	admin := kadm.NewClient(l.client())
+	for topic, rounds := range l.rounds {
+		var want []string
+		for id := range int32(loadPartitions) {
+			var read []string
+			await(t, fmt.Sprintf("the group has read %s-%d", topic, id), func(context.Context) error {
+				l.mu.Lock()
+				defer l.mu.Unlock()
+				if read = l.read[loadPartition{topic, id}]; !slices.Contains(read, strconv.Itoa(len(rounds)-1)) {
+					return fmt.Errorf("%d records of %d rounds", len(read), len(rounds))
+				}
+				return nil
+			})
+			stored, next := l.stored(t, topic, id)
+			for n, outcome := range rounds {
+				if id == 0 && (outcome == roundCommitted || outcome == roundUnknown && slices.Contains(stored, strconv.Itoa(n))) {
+					want = append(want, strconv.Itoa(n))
+				}
+			}
+			sameRounds(t, fmt.Sprintf("the log of %s-%d", topic, id), stored, want)
+			sameRounds(t, fmt.Sprintf("the group's records of %s-%d", topic, id), read, want)
+			offsets, err := admin.FetchOffsets(client.Context(t), loadGroup)
+			if o, _ := offsets.Lookup(topic, id); err != nil || o.At != next {
+				t.Errorf("the group's offset of %s-%d is %d, want %d: %v", topic, id, o.At, next, err)
+			}
+		}
+		t.Logf("%s: %d rounds, %d of them committed", topic, len(rounds), len(want))
+	}
+	return l.longest, l.during
+}
+
+// stored returns the committed values of a partition, and the offset after the last one.
+func (l *migrationLoad) stored(t *testing.T, topic string, id int32) (values []string, next int64) {
+	t.Helper()
+	for _, r := range client.ReadPartition(t, "", topic, id, -1, kgo.SeedBrokers(l.seeds...), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
+		if !r.Attrs.IsControl() {
+			values, next = append(values, string(r.Value)), r.Offset+1
+		}
+	}
+	return values, next
+}
+
+func sameRounds(t *testing.T, what string, got, want []string) {
+	t.Helper()
+	i := 0
+	for i < len(got) && i < len(want) && got[i] == want[i] {
+		i++
+	}
+	if i < len(got) || i < len(want) {
+		t.Errorf("%s: after %d right records come the rounds %v, want %v", what, i, got[i:min(i+10, len(got))], want[i:min(i+10, len(want))])
+	}
+}

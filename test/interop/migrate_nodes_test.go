@@ -1,0 +1,152 @@
+package interop
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"gregor/test/reference"
+	"gregor/test/server"
+)
+
+const migratedClusterID = "MigratedKafkaCluster0A"
+
+// machine is a properties file and its directories, on which either program can run.
+type machine struct {
+	t        *testing.T
+	kafka    *reference.Kafka
+	id, port int // the controller has the next port
+	dir      string
+	program  string // "gregor" or "apache", as in --to
+	process  *exec.Cmd
+}
+
+func newMachine(t *testing.T, k *reference.Kafka, id int) *machine {
+	m := &machine{t: t, kafka: k, id: id, port: server.FreePort(t), dir: t.TempDir()}
+	t.Cleanup(func() {
+		m.stop(syscall.SIGKILL)
+		text, _ := os.ReadFile(filepath.Join(m.dir, "log"))
+		if fault := regexp.MustCompile(`.*(Encountered .* fault|Unexpected error .* response).*`).Find(text); fault != nil {
+			t.Errorf("node %d logged: %s", id, fault)
+		}
+		if t.Failed() {
+			t.Logf("node %d wrote:\n%s", id, text)
+		}
+	})
+	return m
+}
+
+func (m *machine) broker() string     { return fmt.Sprintf("localhost:%d", m.port) }
+func (m *machine) controller() string { return fmt.Sprintf("localhost:%d", m.port+1) }
+func (m *machine) file() string       { return filepath.Join(m.dir, "server.properties") }
+
+func (m *machine) configure(roles string, more ...string) {
+	listeners := strings.NewReplacer("broker", "PLAINTEXT://"+m.broker(), "controller", "CONTROLLER://"+m.controller()).Replace(roles)
+	writeLines(m.t, m.file(), append([]string{
+		fmt.Sprint("node.id=", m.id), "process.roles=" + roles, "listeners=" + listeners, "controller.listener.names=CONTROLLER",
+		"log.dirs=" + filepath.Join(m.dir, "disk1") + "," + filepath.Join(m.dir, "disk2"),
+		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
+		"group.initial.rebalance.delay.ms=0", "broker.heartbeat.interval.ms=500", "log.cleaner.dedupe.buffer.size=2000000",
+		// Many snapshots, at other offsets on each node, as in a cluster that has run for long.
+		fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", 2000+m.id%10*700),
+	}, more...)...)
+}
+
+// format formats the directory with Apache Kafka's tool.
+func (m *machine) format(args ...string) {
+	cmd, err := m.kafka.Tool(m.t.Context(), "storage", append([]string{"format", "-t", migratedClusterID, "-c", m.file()}, args...)...)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		m.t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+func (m *machine) start(program string) {
+	log, err := os.OpenFile(filepath.Join(m.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer log.Close()
+	fmt.Fprintln(log, "=====", program, "starts at", time.Now().Format(time.StampMilli))
+	cmd := exec.Command(server.Binary(m.t), "server-start", m.file())
+	if program == "apache" {
+		cmd = m.kafka.Java(context.Background(), "", "kafka.Kafka", m.file())
+	}
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Start(); err != nil {
+		m.t.Fatal(err)
+	}
+	m.program, m.process = program, cmd
+}
+
+func (m *machine) stop(signal syscall.Signal) {
+	if p := m.process; p != nil {
+		m.process = nil
+		late := time.AfterFunc(time.Minute, func() { _ = p.Process.Kill() })
+		_ = p.Process.Signal(signal)
+		if _ = p.Wait(); !late.Stop() {
+			m.t.Errorf("%s on node %d did not stop within a minute", m.program, m.id)
+		}
+	}
+}
+
+// migrate runs gregor migrate run, and calls do for each step. If do returns false, the user presses Ctrl-C.
+func migrate(t *testing.T, do func(action string, node int) bool, args ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, server.Binary(t), append([]string{"migrate", "run", "--output", "json", "--interval-ms", "150"}, args...)...)
+	var text bytes.Buffer
+	cmd.Stderr = &text
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var step struct {
+		Action string
+		Node   int
+	}
+	want := "Done: all nodes run"
+	for steps := json.NewDecoder(out); steps.Decode(&step) == nil; {
+		if !do(step.Action, step.Node) {
+			want = "Stopped."
+			_ = cmd.Process.Signal(os.Interrupt)
+			break
+		}
+	}
+	err = cmd.Wait()
+	t.Logf("gregor migrate run %s\n%s", strings.Join(args, " "), &text)
+	if !strings.Contains(text.String(), want) || (err != nil) != (want == "Stopped.") {
+		t.Fatalf("it ended with %v, want %q", err, want)
+	}
+}
+
+// awaitTool repeats one of our tools until it succeeds with an output that matches, and returns the match and its groups.
+func awaitTool(t *testing.T, pattern, name string, args ...string) []string {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		out, err := exec.CommandContext(ctx, server.Binary(t), append([]string{name}, args...)...).CombinedOutput()
+		cancel()
+		if found := regexp.MustCompile(pattern).FindStringSubmatch(string(out)); err == nil && found != nil {
+			return found
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s %v does not print %s: %v\n%s", name, args, pattern, err, out)
+		}
+	}
+}

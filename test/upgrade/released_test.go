@@ -1,0 +1,72 @@
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"gregor/test/server"
+)
+
+// releasedCommit is the version whose data must open.
+const releasedCommit = "6450c97ef8f84442d4b87d39a8f16b0373e786af"
+
+// released is the path of its binary.
+var released string
+
+func TestMain(m *testing.M) {
+	if os.Getenv("GREGOR_UPGRADE") == "" {
+		fmt.Println("builds an old version from git: run make upgrade")
+		return
+	}
+	var err error
+	if released, err = build(releasedCommit); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	server.Main(m)
+}
+
+// build returns the binary of a commit, from the cache if it is there.
+func build(commit string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", fmt.Errorf("no place for the old binary: %w", err)
+	}
+	cache = filepath.Join(cache, "gregor-upgrade")
+	binary := filepath.Join(cache, fmt.Sprintf("gregor-%.12s-%s-%s", commit, runtime.GOOS, runtime.GOARCH))
+	if _, err := os.Stat(binary); err == nil {
+		return binary, nil
+	}
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return "", err
+	}
+	source, err := os.MkdirTemp(cache, "source-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(source)
+	if err := run(server.Root(), "git", "archive", "--output", filepath.Join(source, "source.tar"), commit); err != nil {
+		return "", fmt.Errorf("cannot read commit %.7s in %s. The test needs git and the history: use a clone, and in a shallow one run git fetch --unshallow.\n%w", commit, server.Root(), err)
+	}
+	if err := run(source, "tar", "-xf", "source.tar"); err != nil {
+		return "", err
+	}
+	if err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", "built", "./cmd/gregor"); err != nil {
+		return "", err
+	}
+	return binary, os.Rename(filepath.Join(source, "built"), binary)
+}
+
+func run(dir, program string, args ...string) error {
+	cmd := exec.Command(program, args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOWORK=off")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return nil
+}
