@@ -12,7 +12,7 @@ import (
 
 // EpochGroups are the cases of consumer groups of KIP-848 and of share groups. Both servers have their default settings.
 func EpochGroups() []harness.Case {
-	brokers := []string{"gregor", harness.ApacheName}
+	brokers := []string{"gregor", "gregor-login", harness.ApacheName}
 	return []harness.Case{
 		{Name: "consumers", Title: "a consumer group of 1,000 members, 1,000 partitions: until all partitions are spread evenly", Only: brokers,
 			Workload: harness.Workload{Partitions: 1000}, Measure: consumers, Main: Together, Show: []string{OneLess, GroupCPU, harness.RSS}},
@@ -24,12 +24,12 @@ func EpochGroups() []harness.Case {
 }
 
 func consumers(ctx context.Context, t *harness.Target) (harness.Figures, error) {
-	addr, err := load.Coordinator(ctx, t.Addrs()[0], t.Topic)
-	if err != nil {
+	if _, err := load.Coordinator(ctx, t.Addrs()[0], t.Topic); err != nil { // waits until the only broker is one
 		return nil, err
 	}
 	stop := t.Measured()
-	g := &load.Consumers{Addr: addr, Name: t.Topic, Topic: t.Topic, Partitions: t.Case.Workload.Partitions}
+	addr, dial := t.Client()
+	g := &load.Consumers{Addr: addr, Dial: dial, Name: t.Topic, Topic: t.Topic, Partitions: t.Case.Workload.Partitions}
 	defer g.Close()
 	together, err := g.Join(ctx, 1000)
 	if err != nil {
@@ -62,21 +62,25 @@ func manyGroups(ctx context.Context, t *harness.Target) (harness.Figures, error)
 
 // shareGroup lets one group after the other empty the topic. The last one counts.
 func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error) {
-	const batches = 10_000
+	batches, least := 10_000, t.Warmup+t.Time
+	if t.Case.Paired {
+		batches, least = 1000, 0 // each run fills its topic; both servers get two groups, however long the logins take
+	}
 	w := t.Case.Workload
-	q := load.Queue{Addr: t.Addrs()[0], Topic: t.Topic, Partitions: w.Partitions, Consumers: w.Readers, Records: batches * int64(w.Records)}
+	q := load.Queue{Addr: t.Addrs()[0], Topic: t.Topic, Partitions: w.Partitions, Consumers: w.Readers, Records: int64(batches * w.Records)}
+	q.ClientAddr, q.Dial = t.Client()
 	if err := load.Fill(ctx, t.Topic, slices.Repeat([]string{q.Addr}, w.Partitions), load.Batch(w.Records, w.RecordBytes, time.Now().UnixMilli()), batches); err != nil {
 		return nil, err
 	}
 	var u harness.Usage
-	for i, began := 0, time.Now(); time.Since(began) < t.Warmup+t.Time; i++ {
+	for i, began := 0, time.Now(); time.Since(began) < least || t.Case.Paired && i < 2; i++ {
 		group := fmt.Sprint(t.Topic, "-", i)
 		id, err := q.Prepare(ctx, group)
 		if err != nil {
 			return nil, err
 		}
-		stop := t.Measured()
-		if err := q.Empty(ctx, group, id); err != nil {
+		var stop func() harness.Usage
+		if err := q.Empty(ctx, group, id, func() { stop = t.Measured() }); err != nil {
 			return nil, err
 		}
 		u = stop()

@@ -1,8 +1,10 @@
 package cases
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os/exec"
 	"time"
 
 	"gregor/bench/harness"
@@ -22,7 +24,7 @@ func Fetch() []harness.Case {
 		{Name: "fetch-discard", Title: "the same, the readers' kernel throws the records away", Workload: read,
 			Measure: fetchDiscarded, Main: harness.MBps, Show: fetchShow},
 	}
-	for _, tail := range []struct{ readers, perSecond int }{{1, 5000}, {10, 1000}, {100, 100}} {
+	for _, tail := range []struct{ readers, perSecond int }{{1, 5000}, {10, 1000}, {100, 100}, {2000, 10}} {
 		cases = append(cases, harness.Case{Name: fmt.Sprintf("tail-%d", tail.readers),
 			Title: fmt.Sprintf("at the tail: %d records a second of 1 KB each, read by %d", tail.perSecond, tail.readers),
 			Workload: harness.Workload{Partitions: 1, Conns: 4, InFlight: 1, Records: 1, RecordBytes: 1000, Acks: -1, PerSecond: tail.perSecond,
@@ -58,10 +60,16 @@ func fetchDiscarded(ctx context.Context, t *harness.Target) (harness.Figures, er
 func fetch(ctx context.Context, t *harness.Target, discard bool) (harness.Figures, error) {
 	w := t.Case.Workload
 	p := producer(t, t.Topic)
-	times := filledBytes / len(p.Batch)
+	times := int(cmp.Or(w.Keep/2, filledBytes)) / len(p.Batch)
 	p.Conns, p.InFlight, p.Count, p.Warmup, p.Time = 1, 4, times*w.Partitions, 0, time.Minute
 	if _, err := p.Run(ctx); err != nil {
 		return nil, fmt.Errorf("write what is read: %w", err)
+	}
+	// A broker syncs its full segments in the background. That is not a cost of reading.
+	if !t.Case.Paired { // those fill no segment
+		if err := exec.CommandContext(ctx, "sync").Run(); err != nil {
+			return nil, fmt.Errorf("sync what is read: %w", err)
+		}
 	}
 	f := reader(t, p.Addrs)
 	f.To, f.Discard, f.Warmup, f.Time = int64(times*w.Records), discard, t.Warmup, t.Time

@@ -5,7 +5,9 @@ import h "gregor/bench/harness"
 // Page has the lines of the table in docs/performance.md.
 var Page = []h.Line{
 	{Text: "produce batches of 128 KB", Case: "large", Figure: h.MBps, Unit: "MB/s"},
+	{Text: "the same with segments of 1 GiB instead of 64 MiB", Case: "large-1g", Figure: h.MBps, Unit: "MB/s"},
 	{Text: "produce batches of 128 KB, lz4", Case: "lz4", Figure: h.Requests, Unit: "requests/s"},
+	{Text: "produce batches of 16 KB to one partition", Case: "medium", Figure: h.MBps, Unit: "MB/s"},
 	{Text: "produce single records of 100 bytes, 16 connections", Case: "small", Figure: h.Requests, Unit: "requests/s"},
 	{Text: "the same, 1,000 connections", Case: "active", Figure: h.Requests, Unit: "requests/s"},
 	{Text: "produce single records, each on disk before it is acknowledged, 32 connections", Case: "flush", Figure: h.Requests, Unit: "requests/s"},
@@ -16,6 +18,7 @@ var Page = []h.Line{
 	{Text: "three brokers, three replicas: single records", Case: "cluster-small", Figure: h.Requests, Unit: "requests/s"},
 	{Text: "acknowledgement at 2,000 records/s, median", Case: "ack", Figure: h.P50, Unit: "ms"},
 	{Text: "producer to consumer at 2,000 records/s, median", Case: "latency", Figure: h.Deliver50, Unit: "ms"},
+	{Text: "producer to one of 2,000 consumers of a partition, median", Case: "tail-2000", Figure: h.Deliver50, Unit: "ms"},
 	{Text: "processor time for 1 GB produced in batches of 128 KB", Case: "large", Figure: h.CPUperGB, Unit: "s"},
 	{Text: "processor time for 1 million single records", Case: "small", Figure: h.CPUperM, Unit: "s"},
 	{Text: "processor time for 1 GB consumed", Case: "fetch", Figure: h.CPUperGB, Unit: "s"},

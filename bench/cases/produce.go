@@ -15,10 +15,26 @@ func Produce() []harness.Case {
 	one := harness.Workload{Partitions: 1, Conns: 32, InFlight: 1, Records: 1, RecordBytes: 100, Acks: -1}
 	flush := one
 	flush.Flush = true
+	large := harness.Workload{Partitions: 3, Conns: 3, InFlight: 5, Records: 128, RecordBytes: 1000, Acks: -1}
+	largeShow := []string{harness.CPUperGB, harness.ClientGB, harness.MachineGB, harness.P50, harness.P99, harness.RSS}
+	long, steady := large, large
+	long.SegmentBytes = 1 << 30
+	steady.Partitions, steady.PerSecond, steady.Keep = 1, 1000, 64<<20
+	compacted := steady
+	compacted.Compact = true
 	cases := []harness.Case{
-		{Name: "large", Title: "large batches: 128 x 1 KB, acks=all, 3 partitions",
-			Workload: harness.Workload{Partitions: 3, Conns: 3, InFlight: 5, Records: 128, RecordBytes: 1000, Acks: -1},
-			Measure:  produce, Main: harness.MBps, Show: []string{harness.CPUperGB, harness.ClientGB, harness.MachineGB, harness.P50, harness.P99, harness.RSS}},
+		{Name: "large", Title: "large batches: 128 x 1 KB, acks=all, 3 partitions, segments of 64 MiB", Workload: large,
+			Measure: produce, Main: harness.MBps, Show: largeShow},
+		{Name: "large-1g", Title: "the same with segments of 1 GiB", Workload: long, Touch: 5000,
+			Measure: produce, Main: harness.MBps, Show: largeShow},
+		{Name: "medium", Title: "batches of the Java client's default size: 145 x 100 bytes, acks=all, 3 connections to 1 partition",
+			Workload: harness.Workload{Partitions: 1, Conns: 3, InFlight: 5, Records: 145, RecordBytes: 100, Acks: -1},
+			Measure:  produce, Main: harness.MBps, Show: largeShow},
+		{Name: "rolling", Title: "128 MB/s in large batches, while two segments a second roll and are deleted", Workload: steady,
+			Measure: produce, Main: harness.P99, Show: []string{harness.P50, harness.P999, harness.CPUperGB}},
+		{Name: "compacting", Title: "the same, while they are compacted; the limit only deletes them", Workload: compacted,
+			Config:  harness.Config{Extra: []string{"log.cleaner.backoff.ms=100"}},
+			Measure: produce, Main: harness.P99, Show: []string{harness.P50, harness.P999, harness.CPUperGB}},
 		{Name: "small", Title: "small requests: one record of 100 bytes, 16 connections, 8 in flight",
 			Workload: harness.Workload{Partitions: 3, Conns: 16, InFlight: 8, Records: 1, RecordBytes: 100, Acks: -1},
 			Measure:  produce, Main: harness.Requests, Show: []string{harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS}},
@@ -42,6 +58,9 @@ func producer(t *harness.Target, topic string) *load.Produce {
 	batch := load.Batch(w.Records, w.RecordBytes, nowMs)
 	if codec, err := record.ParseCodec(w.Codec); err == nil && codec != record.None {
 		batch = load.Compressed(codec, w.Records, w.RecordBytes, nowMs)
+	}
+	if w.Compact {
+		batch = load.Keyed(w.Records, w.RecordBytes, nowMs)
 	}
 	p := &load.Produce{Topic: topic, Acks: int16(w.Acks), Batch: batch, PerBatch: w.Records,
 		Conns: w.Conns, InFlight: w.InFlight, PerSecond: w.PerSecond, Spin: w.Spin, Warmup: t.Warmup, Time: t.Time}

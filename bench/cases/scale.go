@@ -41,6 +41,9 @@ func Scale() []harness.Case {
 
 // manyTopics makes them, and returns the time until all serve.
 func manyTopics(ctx context.Context, t *harness.Target) (time.Duration, error) {
+	if err := speaksAll(t); err != nil {
+		return 0, err
+	}
 	began := time.Now()
 	if err := many.Create(ctx, t.Addrs()[0]); err != nil {
 		return 0, err

@@ -38,7 +38,7 @@ func parse(args []string) (*command, error) {
 	f.IntVar(&c.options.Port, "port", 31000, "the first port that servers get")
 	seconds(f, &c.options.Time, "seconds", 3, "length of what is measured in a run")
 	seconds(f, &c.options.Warmup, "warmup", 0.5, "seconds before it, in every run")
-	seconds(f, &c.options.Settle, "settle", 15, "seconds of a run that does not count on Apache Kafka, whose code is compiled meanwhile")
+	seconds(f, &c.options.Settle, "settle", 30, "seconds of a run that does not count on Apache Kafka, whose code is compiled meanwhile")
 	guards := f.Bool("guarded", false, "also measure gregor and Apache Kafka with clients that use TLS, and with clients that log in and need permissions (NAME-tls, NAME-login)")
 	quiet := f.Bool("quiet", false, "only the tables, not each run")
 	f.BoolVar(&c.list, "list", false, "list cases and servers")
@@ -83,7 +83,7 @@ func parse(args []string) (*command, error) {
 			c.servers = append(c.servers, harness.TLS{Server: s}, harness.Login{Server: s})
 		}
 	}
-	c.servers = slices.Concat(c.servers, []harness.Server{harness.Limit{}}, others.Servers())
+	c.servers = slices.Concat(c.servers, []harness.Server{harness.Limit{}, harness.Limit{Disk: true}}, others.Servers())
 	for i := range c.cases {
 		c.cases[i].Config.Extra = slices.Concat(c.cases[i].Config.Extra, set)
 	}

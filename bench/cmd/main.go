@@ -1,6 +1,6 @@
 // Command bench measures gregor beside its peers and beside the physical limit: see package harness.
 //
-//	go build -o build/bench ./bench/cmd && go build -o build/gregor ./cmd/gregor
+//	make build build/bench
 //	build/bench -cases 'large|small' -servers 'gregor|limit' -seconds 3 -rounds 3
 //	build/bench tables docs/performance/figures.json
 //	build/bench plot docs/performance/figures.json build/plots
@@ -60,6 +60,7 @@ func run(ctx context.Context, args []string) error {
 	for _, o := range outcomes {
 		fmt.Println(o.Table())
 	}
+	fmt.Print(harness.Goals(cases.Goals, outcomes))
 	if err != nil {
 		if c.merge && len(outcomes) > 0 { // of a run of hours the rest can be measured after it
 			err = errors.Join(err, c.report(outcomes))
@@ -158,7 +159,11 @@ func (c *command) report(outcomes []harness.Outcome) error {
 	return os.WriteFile(c.document, []byte(changed), 0o644)
 }
 
-// page puts the machine and the table of ratios into a document.
+// page puts the machine and the tables into a document.
 func page(text string, r harness.Report, server string) (string, error) {
+	text, err := harness.Document(text, "goals", harness.Goals(cases.Goals, r.Cases))
+	if err != nil {
+		return "", err
+	}
 	return harness.Document(text, "ratios", r.Machine.String()+"\n\n"+harness.Ratios(cases.Page, r.Cases, server, cases.Peers))
 }

@@ -10,21 +10,23 @@ import (
 
 // Workload is what is asked of a server, in words that fit any messaging system. What is zero does not matter to the case.
 type Workload struct {
-	Topics      int           // 0: one
-	Partitions  int           // of each topic
-	Replicas    int           // 0: one
-	Conns       int           // of producers
-	InFlight    int           // requests that a connection has under way
-	Records     int           // of a batch
-	RecordBytes int           //
-	Codec       string        // "": none
-	Acks        int           // -1: all
-	PerSecond   int           // requests a second of all connections, sent when they are due; 0: as many as the replies allow
-	Spin        bool          // the client waits without sleeping, so that its waking up is not measured: see load.Produce
-	Flush       bool          // acknowledged is on disk
-	Keep        int64         // bytes of each partition that are kept for readers; 0: 200 MB
-	Readers     int           // of each partition
-	MaxWait     time.Duration // of a reader's request for more
+	Topics       int           // 0: one
+	Partitions   int           // of each topic
+	Replicas     int           // 0: one
+	Conns        int           // of producers
+	InFlight     int           // requests that a connection has under way
+	Records      int           // of a batch
+	RecordBytes  int           //
+	Codec        string        // "": none
+	Acks         int           // -1: all
+	PerSecond    int           // requests a second of all connections, sent when they are due; 0: as many as the replies allow
+	Spin         bool          // the client waits without sleeping, so that its waking up is not measured: see load.Produce
+	Flush        bool          // acknowledged is on disk
+	Keep         int64         // bytes of each partition that are kept for readers; 0: 200 MB
+	SegmentBytes int64         // 0: 64 MiB
+	Compact      bool          // the records have keys, and the topic is compacted
+	Readers      int           // of each partition
+	MaxWait      time.Duration // of a reader's request for more
 }
 
 // Case is one thing that is measured.
@@ -36,6 +38,7 @@ type Case struct {
 	// Measure does the work on a server that runs, whose topic Target.Topic is there and empty.
 	Measure func(ctx context.Context, t *Target) (Figures, error)
 	Fresh   bool     // each run has a server of its own, for what would show what a server has done before; no run is discarded
+	Paired  bool     // many short rounds, of which only Main is kept: see paired.go
 	NoTopic bool     // Measure makes the topics that it needs
 	Any     bool     // Measure speaks no protocol of the server's: a Driver is not asked
 	Main    string   // the figure that the case is about

@@ -32,16 +32,12 @@ func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	if a == nil || limit == nil || len(a.Runs) == 0 || len(a.Runs) != len(limit.Runs) {
 		return 0, fmt.Errorf("%s: %s and %s were not measured in turn", o.Name, server, LimitName)
 	}
-	var ratios []float64
 	for i := range a.Runs {
-		x, ok := a.Runs[i][figure]
-		y := limit.Runs[i][figure]
-		if !ok || y == 0 {
+		if _, ok := a.Runs[i][figure]; !ok || limit.Runs[i][figure] == 0 {
 			return 0, fmt.Errorf("%s: %s has no figure %q", o.Name, server, figure)
 		}
-		ratios = append(ratios, x/y)
 	}
-	return spread(ratios).Median, nil
+	return spread(Goal{Server: server, Beside: LimitName, Figure: figure}.rounds(o)).Median, nil
 }
 
 // Check says which cases have fallen, in the order of outcomes, and writes what it compared.

@@ -2,16 +2,11 @@ package harness
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,12 +14,13 @@ import (
 
 	"gregor/bench/load"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/auth/tls/issue"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // guardedCases are those whose clients can connect in other ways.
-var guardedCases = []string{"large", "small", "fetch"}
+var guardedCases = []string{"large", "medium", "small", "fetch"}
 
 // guarded is a broker with a second listener, which the load uses.
 type guarded struct {
@@ -65,30 +61,25 @@ func (s TLS) Start(ctx context.Context, c Config) (Instance, error) {
 
 // writeCertificate writes a key and its certificate as a key store.
 func writeCertificate(dir string) (file string, err error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	pair, err := issue.Host(nil, pkix.Name{CommonName: "localhost"}, []string{"localhost"}, time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour))
 	if err != nil {
 		return "", err
 	}
-	name := pkix.Name{CommonName: "localhost"}
-	c := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: name, DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour)}
-	cert, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
+	text, err := pair.KeyStore()
 	if err != nil {
 		return "", err
 	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return "", err
-	}
-	text := append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})...)
 	file = filepath.Join(dir, "server.pem")
 	return file, errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, text, 0o600))
 }
 
-// Login is a server whose clients log in with SCRAM, and may do what ACLs allow.
+// Login is a server whose clients log in with SCRAM, may do what ACLs allow, and have quotas that they do not reach.
 type Login struct{ Server }
 
-func (s Login) Name() string     { return s.Server.Name() + "-login" }
-func (s Login) Has(c *Case) bool { return slices.Contains(guardedCases, c.Name) }
+func (s Login) Name() string { return s.Server.Name() + "-login" }
+func (s Login) Has(c *Case) bool {
+	return c.Paired || slices.Contains(guardedCases, c.Name) || slices.Contains([]string{"rolling", "compacting", "consumers"}, c.Name)
+}
 
 func (s Login) Start(ctx context.Context, c Config) (Instance, error) {
 	user := sasl.Credentials{User: "bench", Password: rand.Text()}
@@ -106,7 +97,7 @@ func (s Login) Start(ctx context.Context, c Config) (Instance, error) {
 	return g, nil
 }
 
-// allow makes a user who may write and read the topics of the cases.
+// allow makes a user who may write and read the topics and groups of the cases.
 func allow(ctx context.Context, addrs []string, user sasl.Credentials) error {
 	a, err := newAdmin(addrs)
 	if err != nil {
@@ -120,13 +111,23 @@ func allow(ctx context.Context, addrs []string, user sasl.Credentials) error {
 	if err != nil {
 		return fmt.Errorf("create user %s: %w", user.User, err)
 	}
-	acls := kadm.NewACLs().Allow("User:"+user.User).AllowHosts().Topics("bench").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpWrite, kadm.OpRead)
+	acls := kadm.NewACLs().Allow("User:"+user.User).AllowHosts().Topics("bench").Groups("bench").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpWrite, kadm.OpRead)
 	made, err := a.adm.CreateACLs(ctx, acls)
 	for _, one := range made {
 		err = errors.Join(err, one.Err)
 	}
 	if err != nil {
 		return fmt.Errorf("allow user %s to use the topics: %w", user.User, err)
+	}
+	set, err := a.adm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user.User}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e12}, {Key: "consumer_byte_rate", Value: 1e12}},
+	}})
+	for _, one := range set {
+		err = errors.Join(err, one.Err)
+	}
+	if err != nil {
+		return fmt.Errorf("give user %s quotas: %w", user.User, err)
 	}
 	return nil
 }

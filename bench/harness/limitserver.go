@@ -13,24 +13,36 @@ import (
 )
 
 // Limit is the physical limit: package limit in a process of its own, which is this program again.
-type Limit struct{}
+type Limit struct {
+	// Disk writes full segments to the disk. Without it they are deleted before the system writes them.
+	Disk bool
+}
 
-// Name is "limit".
-func (Limit) Name() string { return "limit" }
+// Name is "limit" or "limit-disk".
+func (l Limit) Name() string {
+	if l.Disk {
+		return LimitName + "-disk"
+	}
+	return LimitName
+}
+
+// Has says that the disk matters only where many segments roll.
+func (l Limit) Has(c *Case) bool { return !l.Disk || c.Name == "large" }
 
 // limitInstance starts its process anew for every topic, whose partitions and flushing are given to the process.
 type limitInstance struct {
 	*Process
 	config Config
 	addr   string
+	disk   bool
 }
 
 // Start starts a process.
-func (Limit) Start(ctx context.Context, c Config) (Instance, error) {
+func (s Limit) Start(ctx context.Context, c Config) (Instance, error) {
 	if c.Nodes > 1 {
 		return nil, ErrNotThisOne
 	}
-	l := &limitInstance{config: c, addr: fmt.Sprintf("localhost:%d", c.Port)}
+	l := &limitInstance{config: c, disk: s.Disk, addr: fmt.Sprintf("localhost:%d", c.Port)}
 	return l, l.start(ctx, Topic{Partitions: 1})
 }
 
@@ -39,7 +51,8 @@ func (l *limitInstance) start(ctx context.Context, t Topic) (err error) {
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(self, "limit", l.addr, filepath.Join(l.config.Dir, "data"), strconv.Itoa(t.Partitions), strconv.FormatBool(t.Flush), strconv.FormatInt(t.retain(), 10))
+	cmd := exec.Command(self, "limit", l.addr, filepath.Join(l.config.Dir, "data"), strconv.Itoa(t.Partitions), strconv.FormatBool(t.Flush),
+		strconv.FormatInt(t.retain(), 10), strconv.FormatInt(t.segment(), 10), strconv.FormatBool(l.disk))
 	if l.Process, err = StartProcess(cmd, l.config.Dir); err != nil {
 		return err
 	}
@@ -52,8 +65,8 @@ func (l *limitInstance) start(ctx context.Context, t Topic) (err error) {
 
 // ServeLimit is the process: its arguments are those of limitInstance.start.
 func ServeLimit(ctx context.Context, args []string) error {
-	if len(args) != 5 {
-		return errors.New("limit ADDR DIR PARTITIONS FLUSH RETAIN")
+	if len(args) != 7 {
+		return errors.New("limit ADDR DIR PARTITIONS FLUSH RETAIN SEGMENT DISK")
 	}
 	partitions, err := strconv.Atoi(args[2])
 	if err != nil {
@@ -67,7 +80,11 @@ func ServeLimit(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	s, err := limit.Start(ctx, limit.Options{Addr: args[0], Dir: args[1], Partitions: partitions, Flush: flush, SegmentBytes: segmentBytes, RetainBytes: retain})
+	segment, err := strconv.ParseInt(args[5], 10, 64)
+	if err != nil {
+		return err
+	}
+	s, err := limit.Start(ctx, limit.Options{Addr: args[0], Dir: args[1], Partitions: partitions, Flush: flush, SegmentBytes: segment, RetainBytes: retain, SyncFull: args[6] == "true"})
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -99,6 +100,9 @@ type started struct {
 
 func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Outcome, err error) {
 	out = Outcome{Name: c.Name, Title: c.Title, Main: c.Main, Show: c.Show}
+	if c.Paired {
+		o = o.paired()
+	}
 	var all []*started
 	defer func() {
 		for _, s := range all {
@@ -122,10 +126,15 @@ func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Ou
 		discard = 0
 	}
 	for round := range o.Rounds + discard {
-		for _, s := range slices.Clone(all) {
+		// The server that follows Apache Kafka is a fifth slower, so with more than two the order changes.
+		order := slices.Clone(all)
+		if len(order) > 2 || c.Paired {
+			rand.New(rand.NewPCG(uint64(round), 0)).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+		}
+		for _, s := range order {
 			t := &Target{Case: &c, Server: s.Name(), Topic: fmt.Sprintf("bench-%d", round), Round: max(0, round-discard+1),
 				Time: o.Time, Warmup: o.Warmup, Options: o}
-			if _, slow := s.Server.(Settler); slow && t.Round == 0 {
+			if settles(s.Server) && t.Round == 0 {
 				t.Time = max(t.Time, o.Settle)
 			}
 			figures, err := o.once(ctx, s, t)
@@ -139,11 +148,14 @@ func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Ou
 			if err != nil {
 				return out, fmt.Errorf("%s: %w", s.Name(), err)
 			}
+			if c.Paired {
+				figures = Figures{c.Main: figures[c.Main]}
+			}
 			if t.Round > 0 {
 				s.column.Runs = append(s.column.Runs, figures)
 			}
 			o.progress(t, figures)
-			if c.Fresh {
+			if c.Fresh || c.Paired && (round+1)%pairsPerStart == 0 {
 				if err := o.end(s, c.Fresh); err != nil {
 					return out, err
 				}
@@ -192,7 +204,7 @@ func (o *Options) end(s *started, keep bool) (err error) {
 // old is where data is put away: an ext4 without a journal does not use the inode of a file that was removed within the last
 // minute again, and goes past each of them, one by one, whenever a file is made. Tens of thousands of them make whoever is
 // measured next several times slower.
-func (o *Options) old() string { return filepath.Join(o.Dir, "old") }
+func (o *Options) old() string { return filepath.Join(o.Dir, ".old") }
 
 // once is one run on one server, which stands still before and after.
 func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, err error) {
@@ -231,7 +243,7 @@ func (t *Target) topics() []Topic {
 		return nil
 	}
 	w := t.Case.Workload
-	one := Topic{Name: t.Topic, Partitions: max(w.Partitions, 1), Replicas: w.Replicas, Flush: w.Flush, Keep: w.Keep}
+	one := Topic{Name: t.Topic, Partitions: max(w.Partitions, 1), Replicas: w.Replicas, Flush: w.Flush, Keep: w.Keep, SegmentBytes: w.SegmentBytes, Compact: w.Compact}
 	if w.Topics <= 1 {
 		return []Topic{one}
 	}

@@ -23,12 +23,16 @@ type Config struct {
 
 // Topic is a topic to be made.
 type Topic struct {
-	Name       string
-	Partitions int
-	Replicas   int
-	Flush      bool
-	Keep       int64 // bytes of each partition; 0: 200 MB
+	Name         string
+	Partitions   int
+	Replicas     int
+	Flush        bool
+	Keep         int64 // bytes of each partition; 0: 200 MB
+	SegmentBytes int64 // 0: 64 MiB
+	Compact      bool
 }
+
+func (t Topic) segment() int64 { return cmp.Or(t.SegmentBytes, segmentBytes) }
 
 func (t Topic) retain() int64 { return cmp.Or(t.Keep, retainBytes) }
 
@@ -41,6 +45,17 @@ type Server interface {
 
 // Settler is a server that gets faster while it works, because what is hot is compiled again and again.
 type Settler interface{ Settles() }
+
+func settles(s Server) bool {
+	switch guarded := s.(type) {
+	case TLS:
+		s = guarded.Server
+	case Login:
+		s = guarded.Server
+	}
+	_, is := s.(Settler)
+	return is
+}
 
 // Instance is a server that runs.
 type Instance interface {
@@ -81,8 +96,11 @@ func topicConfig(t Topic) map[string]*string {
 	c := map[string]*string{}
 	set := func(k, v string) { c[k] = &v }
 	set("retention.bytes", fmt.Sprint(t.retain()))
-	set("segment.bytes", fmt.Sprint(segmentBytes))
+	set("segment.bytes", fmt.Sprint(t.segment()))
 	set("file.delete.delay.ms", "0")
+	if t.Compact {
+		set("cleanup.policy", "compact")
+	}
 	if t.Flush {
 		set("flush.messages", "1")
 	}

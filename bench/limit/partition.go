@@ -34,6 +34,7 @@ type partition struct {
 	next     int64         // offset
 	grown    chan struct{} // closed, and replaced, when something is appended and somebody waits; nil: nobody does
 
+	syncs    sync.WaitGroup // of full files
 	syncMu   sync.Mutex
 	synced   int64 // offset up to which the disk has it
 	syncing  bool
@@ -96,6 +97,12 @@ func (p *partition) active(size, records int64) (*segment, error) {
 			if err := datasync(s.file); err != nil {
 				return nil, err
 			}
+		} else if p.options.SyncFull {
+			p.syncs.Go(func() {
+				p.syncMu.Lock() // one at a time
+				defer p.syncMu.Unlock()
+				_ = s.file.Sync() // fails if the file was dropped meanwhile
+			})
 		}
 	}
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
@@ -110,6 +117,10 @@ func (p *partition) active(size, records int64) (*segment, error) {
 		old := p.segments[0]
 		p.segments = p.segments[1:]
 		old.dropped = true
+		if p.options.SyncFull && old.readers == 0 { // a file with blocks on the disk takes long to remove
+			p.syncs.Go(func() { _ = old.closeUnused() })
+			return p.segments[len(p.segments)-1], nil
+		}
 		return p.segments[len(p.segments)-1], old.closeUnused()
 	}
 	return p.segments[len(p.segments)-1], nil

@@ -19,6 +19,7 @@ type Options struct {
 	Addr         string // host:port to listen on
 	Partitions   int    // of every topic: a topic is there as soon as it is named
 	Flush        bool   // acknowledge what is on disk
+	SyncFull     bool   // write full files to the disk in the background, as Kafka and gregor do
 	SegmentBytes int64  // of a file; 0: 64 MiB
 	RetainBytes  int64  // of full files of a partition; 0: everything
 }
@@ -76,6 +77,7 @@ func (s *Server) Close() error {
 	s.wg.Wait()
 	for _, topic := range s.partitions {
 		for _, p := range topic {
+			p.syncs.Wait()
 			for _, g := range p.segments {
 				err = errors.Join(err, g.file.Close())
 			}

@@ -3,6 +3,7 @@ package load
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"strconv"
 
 	"gregor/internal/record"
 )
@@ -12,6 +13,15 @@ func Batch(records, recordBytes int, nowMs int64) []byte {
 	b := record.NewBuilder(record.BuilderOptions{})
 	for range records {
 		b.Append(nowMs, nil, Random(recordBytes))
+	}
+	return b.Build()
+}
+
+// Keyed is Batch with a key for each record. The next such batch makes them all obsolete.
+func Keyed(records, recordBytes int, nowMs int64) []byte {
+	b := record.NewBuilder(record.BuilderOptions{})
+	for i := range records {
+		b.Append(nowMs, []byte(strconv.Itoa(i)), Random(recordBytes))
 	}
 	return b.Build()
 }

@@ -24,8 +24,10 @@ type Conn struct {
 const connBuffer = 512
 
 // Dial connects to a broker.
-func Dial(ctx context.Context, addr string) (*Conn, error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+func Dial(ctx context.Context, addr string) (*Conn, error) { return connect(ctx, DialTCP, addr) }
+
+func connect(ctx context.Context, dial Dialer, addr string) (*Conn, error) {
+	conn, err := dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 type Consumers struct {
 	Addr, Name, Topic string
 	Partitions        int
+	Dial              Dialer // not DialTLS
 
 	running sync.WaitGroup
 	stops   []context.CancelFunc
@@ -54,7 +55,7 @@ func (g *Consumers) Join(ctx context.Context, n int) (time.Duration, error) {
 	g.owned = map[string]int{}
 	start := make(chan struct{})
 	for i := range n {
-		c, err := Dial(ctx, g.Addr)
+		c, err := connect(ctx, g.Dial, g.Addr)
 		if err != nil {
 			close(start)
 			return 0, err

@@ -67,6 +67,9 @@ func (l *loop) add(ctx context.Context, dial Dialer, addr string, r role) (*stre
 		return nil, err
 	}
 	s := &stream{fd: fd, addr: addr, role: r}
+	if s.tls, _ = c.(*tlsSocket); s.tls != nil {
+		s.tls.moveTo(fd)
+	}
 	l.streams = append(l.streams, s)
 	if err := unix.SetNonblock(fd, true); err != nil {
 		return nil, err
@@ -181,6 +184,9 @@ func wait(ep int, events []unix.EpollEvent, ns int64) (int, error) {
 
 // drain reads what has come, and sends what that makes room for.
 func (l *loop) drain(s *stream) error {
+	if s.tls != nil {
+		return l.drainTLS(s)
+	}
 	for {
 		flags := unix.MSG_DONTWAIT
 		if s.discard && s.rest > 0 {
@@ -233,6 +239,9 @@ func send(fd int, b []byte) (int, unix.Errno) {
 
 // push sends what is in line, as far as the connection takes it.
 func (s *stream) push() error {
+	if s.tls != nil {
+		return s.pushTLS()
+	}
 	for s.left > 0 {
 		b := s.block
 		end := min(s.at+s.left, len(b.bytes))
@@ -249,10 +258,14 @@ func (s *stream) push() error {
 		if errno != 0 {
 			return os.NewSyscallError("send", errno)
 		}
-		s.left -= n
-		s.at = (s.at + n) % b.period
+		s.sent(n)
 	}
 	return nil
+}
+
+func (s *stream) sent(n int) {
+	s.left -= n
+	s.at = (s.at + n) % s.block.period
 }
 
 // sendFile is bytes in a file that is in memory alone.

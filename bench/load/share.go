@@ -16,8 +16,10 @@ import (
 // Queue is a topic on one broker that share consumers empty. Each fetch accepts the records of the last one.
 type Queue struct {
 	Addr, Topic           string
-	Partitions, Consumers int   // consumers of each partition
-	Records               int64 // in each partition
+	ClientAddr            string // for the consumers
+	Dial                  Dialer // for the consumers; not DialTLS
+	Partitions, Consumers int    // consumers of each partition
+	Records               int64  // in each partition
 }
 
 // Prepare creates a share group that starts at offset 0, and returns the topic's id.
@@ -49,30 +51,35 @@ func (q Queue) Prepare(ctx context.Context, group string) (id [16]byte, err erro
 	return id, ctx.Err()
 }
 
-// Empty returns when the group has accepted all records.
-func (q Queue) Empty(ctx context.Context, group string, topicID [16]byte) error {
+// Empty returns when the group has accepted all records. It calls connected when all consumers have logged in.
+func (q Queue) Empty(ctx context.Context, group string, topicID [16]byte, connected func()) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	var wg sync.WaitGroup
 	errs, delivered := make([]error, q.Partitions*q.Consumers), make([]atomic.Int64, q.Partitions)
-	for i := range errs {
+	var conns []*Conn
+	for range errs {
+		c, err := connect(ctx, q.Dial, q.ClientAddr)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		conns = append(conns, c)
+	}
+	connected()
+	for i, c := range conns {
 		p := i % q.Partitions
 		req := &kmsg.ShareFetchRequest{
 			Version: 2, GroupID: &group, MemberID: new(fmt.Sprint("member-", i)), MaxWaitMillis: 5, MinBytes: 1, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500,
 			Topics: []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: int32(p)}}}},
 		}
-		wg.Go(func() { errs[i] = q.consume(ctx, req, &delivered[p]) })
+		wg.Go(func() { errs[i] = q.consume(ctx, c, req, &delivered[p]) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)
 }
 
-func (q Queue) consume(ctx context.Context, req *kmsg.ShareFetchRequest, delivered *atomic.Int64) error {
-	c, err := Dial(ctx, q.Addr)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (q Queue) consume(ctx context.Context, c *Conn, req *kmsg.ShareFetchRequest, delivered *atomic.Int64) error {
 	acks := &req.Topics[0].Partitions[0].AcknowledgementBatches
 	for ; delivered.Load() < q.Records || *acks != nil; req.ShareSessionEpoch++ {
 		resp, err := do[*kmsg.ShareFetchResponse](c, req)

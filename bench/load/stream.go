@@ -18,6 +18,7 @@ type stream struct {
 	addr    string
 	role    role
 	discard bool
+	tls     *tlsSocket // nil without TLS
 
 	block *block
 	at    int // in the block: where the next byte comes from

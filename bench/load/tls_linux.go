@@ -2,101 +2,102 @@ package load
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
-	"net"
 	"os"
 
 	"golang.org/x/sys/unix"
 )
 
-// DialTLS returns a Dialer whose connections speak TLS. The loop has one end of a pair of sockets in this process, and two goroutines carry
-// the bytes between the other end and the broker.
+// DialTLS returns a Dialer whose connections speak TLS. The loop itself encrypts and decrypts.
 func DialTLS(config *tls.Config) Dialer {
 	return func(ctx context.Context, addr string) (Descriptor, error) {
-		tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		tcp, err := DialTCP(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		loop, inside, err := socketPair()
-		if err != nil {
+		s := &tlsSocket{Descriptor: tcp, in: tcp, out: tcp}
+		s.plain = tls.Client(s, config)
+		if err := s.plain.HandshakeContext(ctx); err != nil {
 			tcp.Close()
 			return nil, err
 		}
-		decrypted := bufio.NewWriterSize(inside, carried)
-		outside := tls.Client(&readAhead{tcp, bufio.NewReaderSize(tcp, carried), decrypted}, config)
-		end := func() {
-			outside.Close()
-			inside.Close()
-		}
-		if err := outside.HandshakeContext(ctx); err != nil {
-			end()
-			loop.Close()
-			return nil, err
-		}
-		go func() {
-			defer end()
-			_, _ = io.CopyBuffer(onlyWriter{outside}, onlyReader{inside}, make([]byte, carried))
-		}()
-		go func() {
-			defer end()
-			_, _ = io.Copy(onlyWriter{decrypted}, onlyReader{outside})
-			_ = decrypted.Flush()
-		}()
-		return loop, nil
+		return s, nil
 	}
 }
 
-// carried is the most that one system call moves.
-const carried = 128 << 10
+// carried is about the most that one system call moves. With a call for each TLS record the client would need more processor time
+// than the broker that it measures.
+const carried = 250 << 10
 
-// readAhead reads many TLS records with one system call, and passes their content on with another. With two calls for each record
-// the client would need more processor time than the broker that it measures.
-type readAhead struct {
-	net.Conn
-	in        *bufio.Reader
-	decrypted *bufio.Writer
+// tlsSocket is the connection below TLS.
+type tlsSocket struct {
+	Descriptor
+	plain  *tls.Conn
+	in     io.Reader
+	out    io.Writer
+	unsent bytes.Buffer // encrypted
 }
 
-func (r *readAhead) Read(b []byte) (int, error) {
-	if r.in.Buffered() == 0 { // the next read may wait
-		if err := r.decrypted.Flush(); err != nil {
-			return 0, err
-		}
-	}
-	return r.in.Read(b)
+func (t *tlsSocket) Read(b []byte) (int, error)  { return t.in.Read(b) }
+func (t *tlsSocket) Write(b []byte) (int, error) { return t.out.Write(b) }
+
+// moveTo goes on with the loop's descriptor. From then on nothing waits.
+func (t *tlsSocket) moveTo(fd int) {
+	t.in, t.out = bufio.NewReaderSize(arrived(fd), carried), &t.unsent
 }
 
-// onlyReader and onlyWriter keep io.CopyBuffer from using other methods, and with them its own buffers.
-type (
-	onlyReader struct{ io.Reader }
-	onlyWriter struct{ io.Writer }
-)
+// arrived reads from a descriptor without waiting. Package tls can read on after EAGAIN, which is a temporary error.
+type arrived int
 
-func socketPair() (a, b Descriptor, err error) {
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, nil, os.NewSyscallError("socketpair", err)
+func (fd arrived) Read(b []byte) (int, error) {
+	switch n, errno := recv(int(fd), b, unix.MSG_DONTWAIT); {
+	case errno != 0:
+		return 0, errno
+	case n == 0:
+		return 0, io.ErrUnexpectedEOF
+	default:
+		return n, nil
 	}
-	var ends [2]Descriptor
-	for i, fd := range fds {
-		f := os.NewFile(uintptr(fd), "pair")
-		c, errConn := net.FileConn(f)
-		f.Close()
-		if errConn != nil {
-			err = errConn
-			continue
+}
+
+// drainTLS is drain for a stream with TLS.
+func (l *loop) drainTLS(s *stream) error {
+	for {
+		n, err := s.tls.plain.Read(l.buf)
+		if err := s.feed(l, l.buf[:n]); err != nil {
+			return err
 		}
-		ends[i] = c.(*net.UnixConn)
+		if errors.Is(err, unix.EAGAIN) {
+			return s.pushTLS()
+		}
+		if err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		for _, end := range ends {
-			if end != nil {
-				end.Close()
+}
+
+// pushTLS is push for a stream with TLS.
+func (s *stream) pushTLS() error {
+	for unsent := &s.tls.unsent; s.left > 0 || unsent.Len() > 0; {
+		if unsent.Len() == 0 {
+			n, err := s.tls.plain.Write(s.block.bytes[s.at:min(s.at+s.left, s.at+carried, len(s.block.bytes))])
+			if err != nil {
+				return err
 			}
+			s.sent(n)
 		}
-		return nil, nil, err
+		n, errno := send(s.fd, unsent.Bytes())
+		if errno == unix.EAGAIN {
+			return nil // an event comes when there is room
+		}
+		if errno != 0 {
+			return os.NewSyscallError("send", errno)
+		}
+		unsent.Next(n)
 	}
-	return ends[0], ends[1], nil
+	return nil
 }

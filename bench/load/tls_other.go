@@ -11,3 +11,5 @@ import (
 func DialTLS(*tls.Config) Dialer {
 	return func(context.Context, string) (Descriptor, error) { return nil, ErrOtherSystem }
 }
+
+type tlsSocket struct{}

@@ -1,0 +1,23 @@
+package cases
+
+import (
+	"slices"
+
+	"gregor/bench/harness"
+)
+
+// Paired are the cases that show what a login, ACLs and quotas cost.
+func Paired() (paired []harness.Case) {
+	for _, c := range slices.Concat(Produce(), Fetch(), EpochGroups()) {
+		if !slices.Contains([]string{"large", "small", "flush", "fetch", "share"}, c.Name) {
+			continue
+		}
+		if c.Name == "fetch" {
+			c.Workload.Keep = 40_000_000 // each run fills its topic
+		}
+		c.Name, c.Title = c.Name+"-paired", "with and without ACLs and quotas: "+c.Title
+		c.Paired, c.Only, c.Show = true, []string{"gregor", "gregor-login"}, nil
+		paired = append(paired, c)
+	}
+	return paired
+}
