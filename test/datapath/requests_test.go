@@ -150,7 +150,7 @@ func (s *script) waits(version int16, wait time.Duration, req *kmsg.FetchRequest
 	req.MaxWaitMillis = int32(wait.Milliseconds())
 	begun := time.Now()
 	answer := s.fetchAs(version, req)
-	if time.Since(begun) < wait {
+	if time.Since(begun) < wait-time.Millisecond { // Kafka's timer counts whole milliseconds
 		return "at once, " + answer
 	}
 	return "after the wait, " + answer

@@ -26,6 +26,10 @@ func random(seed uint64) func(*script) {
 	}
 }
 
+// neverMs is a timeout that does not end during a history, even if each of its steps waits for slow. After a leader's timeout, Kafka
+// chooses the next one by the hash of a random id.
+const neverMs = 600_000
+
 type actor struct {
 	name       string
 	static     *string // its instance id, in versions that have it
@@ -97,7 +101,7 @@ func (r *randomHistory) join(a *actor) {
 	if a.waiting != nil {
 		return
 	}
-	o := joinOptions{member: a.id, instance: a.static, session: 60_000}
+	o := joinOptions{member: a.id, instance: a.static, session: neverMs}
 	if r.chance(15) {
 		o.member = "" // a new process
 	}
@@ -106,7 +110,7 @@ func (r *randomHistory) join(a *actor) {
 		o.metadata = consumer("other")
 	}
 	req := r.script.join(o)
-	req.RebalanceTimeoutMillis = 60_000
+	req.RebalanceTimeoutMillis = neverMs
 	version := []int16{3, 5, 7, 9}[r.rng.IntN(4)]
 	if version < 5 {
 		req.InstanceID = nil

@@ -46,21 +46,22 @@ func epochScenes() []scene {
 // TestRecordedAnswers compares our answers about consumer, share and streams groups with Apache Kafka's in testdata.
 func TestRecordedAnswers(t *testing.T) {
 	if *kafka != "" {
-		playRecorded(t, *kafka)
+		playRecorded(t, *kafka, 1)
 		return
 	}
-	playRecorded(t, server.Start(t, server.Options{Ours: true, Extra: epochSettings}).Addr)
+	playRecorded(t, server.Start(t, server.Options{Ours: true, Extra: epochSettings}).Addr, 1)
 }
 
-// TestRecordings checks that testdata is what Apache Kafka answers.
+// TestRecordings checks that testdata is what Apache Kafka answers. On a busy machine Kafka sometimes answers otherwise: it finishes
+// work in the background, and no request shows when. So it may play a scene again. A wrong recording differs each time.
 func TestRecordings(t *testing.T) {
 	if os.Getenv("GREGOR_INTEROP") == "" {
 		t.Skip("run make interop")
 	}
-	playRecorded(t, server.Start(t, server.Options{Apache: true, Extra: epochSettings}).Addr)
+	playRecorded(t, server.Start(t, server.Options{Apache: true, Extra: epochSettings}).Addr, 3)
 }
 
-func playRecorded(t *testing.T, addr string) {
+func playRecorded(t *testing.T, addr string, tries int) {
 	admin := kadm.NewClient(client.New(t, addr))
 	// Kafka's coordinator hears of a topic later than its broker. This one is there before the coordinator is loaded.
 	client.Retry(t, func() error {
@@ -76,8 +77,11 @@ func playRecorded(t *testing.T, addr string) {
 	for _, sc := range epochScenes() {
 		t.Run(sc.name, func(t *testing.T) {
 			t.Parallel()
-			got, file := perform(t, addr, sc, fmt.Sprint(time.Now().UnixNano()), quick), filepath.Join("testdata", strings.ReplaceAll(sc.name, " ", "_")+".txt")
-			got = strings.ReplaceAll(zeroField.ReplaceAllString(got, ""), `"`, "")
+			play := func() string {
+				text := perform(t, addr, sc, fmt.Sprint(time.Now().UnixNano()), quick)
+				return strings.ReplaceAll(zeroField.ReplaceAllString(text, ""), `"`, "")
+			}
+			got, file := play(), filepath.Join("testdata", strings.ReplaceAll(sc.name, " ", "_")+".txt")
 			if *kafka != "" {
 				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 					t.Fatal(err)
@@ -86,6 +90,10 @@ func playRecorded(t *testing.T, addr string) {
 			want, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
+			}
+			for try := 1; try < tries && got != string(want); try++ {
+				t.Logf("try %d differs from %s:\n%s", try, file, got)
+				got = play()
 			}
 			compare(t, string(want), got)
 		})
@@ -115,8 +123,23 @@ func (s *script) until(what string, done func() bool) {
 func (s *script) ownTopic(partitions int) {
 	s.topic = s.group + "-t"
 	client.Create(s.t, s.addr, s.topic, partitions)
-	s.topicID = prepare(s.t, s)
+	s.topicID = prepare(s.t, s, s.topic)
 	s.hide = strings.NewReplacer(s.group, "G", idText(s.topicID), `"topic-id"`)
+	s.settle()
+}
+
+// otherTopic makes a topic of one partition beside the scene's own.
+func (s *script) otherTopic(name string, config ...string) {
+	client.Create(s.t, s.addr, name, 1, config...)
+	prepare(s.t, s, name)
+	s.settle()
+}
+
+// settle waits until all parts of the broker know what its Metadata answers show now. Kafka gives each change to its metadata
+// cache first, then to partitions, settings and coordinators. When the cache has a later change, they all have the earlier ones.
+func (s *script) settle() {
+	s.settled++
+	prepare(s.t, s, fmt.Sprintf("later-%d-%s", s.settled, s.group))
 }
 
 func (s *script) setting(pair string) *kmsg.IncrementalAlterConfigsRequest {
@@ -126,7 +149,7 @@ func (s *script) setting(pair string) *kmsg.IncrementalAlterConfigsRequest {
 	}}}
 }
 
-// configure changes settings of the group. A topic that is created afterwards shows when the broker has them.
+// configure changes settings of the group. The broker has them after the next ownTopic.
 func (s *script) configure(pairs ...string) {
 	for _, pair := range pairs {
 		if r := quietly[*kmsg.IncrementalAlterConfigsResponse](s, 1, s.setting(pair)).Resources[0]; r.ErrorCode != 0 {

@@ -16,7 +16,7 @@ func TestGroupOutlivesTheBroker(t *testing.T) {
 	s := &script{open: func() *conn { return dial(t, b.Addr, quick) }, group: "survivors", topic: "group-scenes", calls: map[string]*conn{}}
 	s.uuids = map[string]string{}
 	s.hide = noHiding
-	s.topicID = prepare(t, s)
+	s.topicID = prepare(t, s, s.topic)
 
 	join := func(o joinOptions) *kmsg.JoinGroupResponse {
 		o.session = 30_000
@@ -38,7 +38,7 @@ func TestGroupOutlivesTheBroker(t *testing.T) {
 		b.Kill()
 		b.Restart(t)
 		clear(s.calls)
-		prepare(t, s)
+		prepare(t, s, s.topic)
 		// The partition is read back after the broker has begun to answer.
 		deadline := time.Now().Add(patience)
 		for {

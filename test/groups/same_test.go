@@ -94,7 +94,7 @@ func perform(t *testing.T, addr string, sc scene, run string, quick time.Duratio
 		calls: map[string]*conn{},
 	}
 	s.uuids = map[string]string{}
-	s.topicID = prepare(t, s)
+	s.topicID = prepare(t, s, s.topic)
 	s.hide = strings.NewReplacer(
 		s.group, "G", `"Host":"`+host+`"`, `"Host":"H"`, `"Port":`+port, `"Port":P`,
 		idText(s.topicID), `"topic-id"`,
@@ -106,14 +106,14 @@ func perform(t *testing.T, addr string, sc scene, run string, quick time.Duratio
 // idText is a topic id as encoding/json writes it.
 func idText(id [16]byte) string { return strings.ReplaceAll(fmt.Sprint(id), " ", ",") }
 
-// prepare makes the topic, which all scenes share, and __consumer_offsets.
-func prepare(t *testing.T, s *script) [16]byte {
+// prepare makes the topic if it is not there, and __consumer_offsets, and waits until the broker's metadata has both.
+func prepare(t *testing.T, s *script, name string) [16]byte {
 	t.Helper()
 	c := s.open()
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.TimeoutMillis = 10_000
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = s.topic, 4, 1
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 4, 1
 	create.Topics = append(create.Topics, topic)
 	c.send(5, create).reply()
 	deadline := time.Now().Add(patience)
@@ -124,7 +124,7 @@ func prepare(t *testing.T, s *script) [16]byte {
 		loading := c.send(5, kmsg.NewPtrListGroupsRequest()).reply().(*kmsg.ListGroupsResponse)
 		meta := kmsg.NewPtrMetadataRequest()
 		mt := kmsg.NewMetadataRequestTopic()
-		mt.Topic = &s.topic
+		mt.Topic = &name
 		meta.Topics = append(meta.Topics, mt)
 		m := c.send(12, meta).reply().(*kmsg.MetadataResponse)
 		if list.ErrorCode == 0 && loading.ErrorCode == 0 && m.Topics[0].ErrorCode == 0 && m.Topics[0].TopicID != noID {

@@ -119,7 +119,7 @@ func consumerStatic(s *script) {
 
 func consumerRegex(s *script) {
 	s.ownTopic(2)
-	client.Create(s.t, s.addr, s.topic+"-longer", 1)
+	s.otherTopic(s.topic + "-longer")
 	subscribe := func(regex string) *consumerBeat {
 		return with(s.enter("a"), func(r *consumerBeat) { r.SubscribedTopicNames, r.SubscribedTopicRegex = nil, &regex })
 	}

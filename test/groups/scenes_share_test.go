@@ -121,7 +121,7 @@ func shareLimits(s *script) {
 
 func shareDeadLetters(s *script) {
 	queue := "dlq." + s.group
-	client.Create(s.t, s.addr, queue, 1, "errors.deadletterqueue.group.enable", "true")
+	s.otherTopic(queue, "errors.deadletterqueue.group.enable", "true")
 	a, b := s.queue([]string{
 		"errors.deadletterqueue.topic.name=" + queue, "errors.deadletterqueue.copy.record.enable=true", "share.delivery.count.limit=2", "share.record.lock.duration.ms=2000",
 	}, 3)

@@ -4,8 +4,6 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/test/client"
 )
 
 type (
@@ -99,7 +97,7 @@ func streamsTopics(s *script) {
 
 func streamsMembers(s *script) {
 	s.configure("streams.num.standby.replicas=1", "streams.rack.aware.assignment.tags=zone")
-	client.Create(s.t, s.addr, s.group+"-c", 1)
+	s.otherTopic(s.group + "-c")
 	s.ownTopic(1)
 	enter := func(member string) *streamsBeat {
 		r := s.enterStreams(member, subtopology{SubtopologyID: "0", SourceTopics: []string{s.topic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: s.group + "-c"}}})

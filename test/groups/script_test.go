@@ -17,6 +17,7 @@ type script struct {
 	topic   string
 	topicID [16]byte
 	calls   map[string]*conn // a connection for each actor
+	settled int              // how often settle was called
 }
 
 // as is the connection of an actor; a request that waits does not hold up the others.
