@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
@@ -57,6 +58,20 @@ func readQuorumState(fsys vfs.FS, dir string) (state quorumState, found bool, er
 		return none, true, fmt.Errorf("%w: %s: leaderEpoch %d, votedId %d, data_version %d", journal.ErrCorrupt, path, state.LeaderEpoch, state.VotedID, state.DataVersion)
 	}
 	return state, true, nil
+}
+
+// warnOfOtherVoters compares the configured voters with those of the last run. Nodes with different lists can elect two leaders. It is
+// no error: people may have changed the list on all nodes while they were stopped.
+func (e *Engine) warnOfOtherVoters() {
+	var before []int32
+	for _, v := range e.quorum.CurrentVoters {
+		before = append(before, v.VoterID)
+	}
+	slices.Sort(before)
+	if now := e.voters.ids(); e.voters.version == 0 && before != nil && !slices.Equal(before, now) {
+		e.o.Logger.Warn("controller.quorum.voters has changed: the cluster can split in two", "before", before, "now", now,
+			"action", "unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with kafka-metadata-quorum.sh")
+	}
 }
 
 func (s quorumState) write(fsys vfs.FS, dir string) error {

@@ -187,6 +187,7 @@ func (e *Engine) openRaft() (err error) {
 	}
 	e.voters = e.log.voters()
 	e.config = e.voters
+	e.warnOfOtherVoters()
 	if e.quorum.Observer {
 		next := e.quorum
 		next.Observer = false
