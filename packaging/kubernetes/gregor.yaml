@@ -26,7 +26,6 @@ metadata:
 data:
   server.properties: |
     controller.listener.names=CONTROLLER
-    controller.quorum.voters=0@gregor-0.gregor-nodes:9093,1@gregor-1.gregor-nodes:9093,2@gregor-2.gregor-nodes:9093
     default.replication.factor=3
     inter.broker.listener.name=BROKER
     listener.security.protocol.map=BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -102,7 +101,7 @@ spec:
         app.kubernetes.io/name: gregor
         app.kubernetes.io/instance: "gregor"
       annotations:
-        checksum/config: dadb2b27eba9a96bcfe6b7561a41bb084cfbbb097df5ea351bd953f9ba451c46
+        checksum/config: a0b7676d718ddb170f6d6422d9c925db8d4ff6ef68977ae21a3f3a3de6eb28f9
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -133,6 +132,7 @@ spec:
             - -c
             - |
               export KAFKA_NODE_ID=${POD_NAME##*-} KAFKA_PROCESS_ROLES=broker
+              export KAFKA_CONTROLLER_QUORUM_VOTERS=0@gregor-0.gregor-nodes:9093,1@gregor-1.gregor-nodes:9093,2@gregor-2.gregor-nodes:9093
               export KAFKA_LISTENERS=${KAFKA_LISTENERS:-BROKER://:9092}
               export KAFKA_ADVERTISED_LISTENERS=${KAFKA_ADVERTISED_LISTENERS:-BROKER://$POD_HOST:9092}
               if [ "$KAFKA_NODE_ID" -lt 3 ]; then

@@ -18,8 +18,15 @@ func TestManifests(t *testing.T) {
 		"$3/kubernetes-validate" --strict -k 1.30 -k 1.37 "$2" "$4/all.yaml"
 		sed s/minReadySeconds/misspelled/ "$2" >"$4/bad.yaml"; ! "$3/kubernetes-validate" --strict "$4/bad.yaml"`,
 		chart, artifact(t, dist(), "-kubernetes.yaml"), kubernetesValidate(t), t.TempDir())
-	for _, value := range []string{"replicas=2", "controllers=2", "replica=5", `config.node\.id=1`} {
+	for _, value := range []string{"replicas=2", "controllers=2", "replica=5", `config.node\.id=1`, `config.controller\.quorum\.voters=0@a:1`} {
 		host(t, "", `! helm template my "$1" --set "$2"`, chart, value)
+	}
+	// Kubernetes refuses another number of controllers in the StatefulSet, but takes the other objects. So they must not depend on it.
+	others := func(controllers string) string {
+		return host(t, "", `helm template my "$1" --set controllers="$2" -s templates/configmap.yaml -s templates/services.yaml -s templates/disruptionbudget.yaml`, chart, controllers)
+	}
+	if one, three := others("1"), others("3"); one != three {
+		t.Errorf("with one controller:\n%s\nwith three:\n%s", one, three)
 	}
 }
 

@@ -8,16 +8,20 @@ app.kubernetes.io/name: gregor
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
-{{- define "gregor.properties" -}}
+{{/* The voters are not in the ConfigMap: it would change even if Kubernetes refuses the change of the StatefulSet. */}}
+{{- define "gregor.voters" -}}
 {{- $name := include "gregor.name" . }}
 {{- $voters := list }}
 {{- range until (int .Values.controllers) }}
 {{- $voters = append $voters (printf "%d@%s-%d.%s-nodes:9093" . $name . $name) }}
 {{- end }}
+{{- join "," $voters }}
+{{- end }}
+
+{{- define "gregor.properties" -}}
 {{- $copies := min 3 .Values.replicas }}
 {{- $inSync := max 1 (sub $copies 1) }}
 {{- $all := dict
-  "controller.quorum.voters" (join "," $voters)
   "controller.listener.names" "CONTROLLER"
   "inter.broker.listener.name" "BROKER"
   "listener.security.protocol.map" "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT"
@@ -33,6 +37,9 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- range $key, $value := .Values.config }}
 {{- if has $key (list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners") }}
 {{- fail (printf "config: %s differs from pod to pod; remove it. For other listeners set KAFKA_LISTENERS and KAFKA_ADVERTISED_LISTENERS in env" $key) }}
+{{- end }}
+{{- if eq $key "controller.quorum.voters" }}
+{{- fail "config: the chart sets controller.quorum.voters; remove it, and set the value controllers" }}
 {{- end }}
 {{- $_ := set $all $key $value }}
 {{- end }}

@@ -59,6 +59,7 @@ spec:
             - -c
             - |
               export KAFKA_NODE_ID=${POD_NAME##*-} KAFKA_PROCESS_ROLES=broker
+              export KAFKA_CONTROLLER_QUORUM_VOTERS={{ include "gregor.voters" . }}
               export KAFKA_LISTENERS=${KAFKA_LISTENERS:-BROKER://:9092}
               export KAFKA_ADVERTISED_LISTENERS=${KAFKA_ADVERTISED_LISTENERS:-BROKER://$POD_HOST:9092}
               if [ "$KAFKA_NODE_ID" -lt {{ .Values.controllers }} ]; then
