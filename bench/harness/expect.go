@@ -3,6 +3,7 @@ package harness
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 )
@@ -26,18 +27,29 @@ func ReadExpectation(path string) (e Expectation, err error) {
 	return e, nil
 }
 
-// RatioToLimit is the median of the rounds' ratios: both runs of a round stand beside each other.
+// RatioToLimit is the median of the rounds' ratios: both runs of a round stand beside each other. A round without the figure counts as
+// the worst: a disk can stand still for the whole of a short run.
 func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	a, limit := o.Column(server), o.Column(LimitName)
 	if a == nil || limit == nil || len(a.Runs) == 0 || len(a.Runs) != len(limit.Runs) {
 		return 0, fmt.Errorf("%s: %s and %s were not measured in turn", o.Name, server, LimitName)
 	}
-	for i := range a.Runs {
-		if _, ok := a.Runs[i][figure]; !ok || limit.Runs[i][figure] == 0 {
-			return 0, fmt.Errorf("%s: %s has no figure %q", o.Name, server, figure)
+	worst, measured := math.Inf(1), false
+	if MoreIsBetter(figure) {
+		worst = 0
+	}
+	ratios := Goal{Server: server, Beside: LimitName, Figure: figure}.rounds(o)
+	for i := range ratios {
+		if _, ok := a.Runs[i][figure]; ok && limit.Runs[i][figure] != 0 {
+			measured = true
+		} else {
+			ratios[i] = worst
 		}
 	}
-	return spread(Goal{Server: server, Beside: LimitName, Figure: figure}.rounds(o)).Median, nil
+	if !measured {
+		return 0, fmt.Errorf("%s: %s has no figure %q", o.Name, server, figure)
+	}
+	return spread(ratios).Median, nil
 }
 
 // Check says which cases have fallen, in the order of outcomes, and writes what it compared.

@@ -86,6 +86,20 @@ func TestExpectation(t *testing.T) {
 	}
 }
 
+func TestRoundWithoutFigure(t *testing.T) {
+	usual, stalled := Figures{CPUperGB: 1}, Figures{MBps: 0}
+	for _, c := range []struct {
+		runs []Figures
+		bad  bool
+	}{{[]Figures{usual, stalled, usual}, false}, {[]Figures{stalled, stalled, usual}, true}} {
+		o := Outcome{Name: "large", Columns: []Column{{"gregor", c.runs}, {LimitName, []Figures{usual, usual, usual}}}}
+		bad, err := Expectation{"large": {CPUperGB: 1}}.Check([]Outcome{o}, "gregor", func(string) {})
+		if err != nil || (len(bad) == 1) != c.bad {
+			t.Errorf("%v: %v, %v", c.runs, bad, err)
+		}
+	}
+}
+
 // Cases of an older report stay, in the order of names, and come back from the file as they were.
 func TestReportFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "figures.json")

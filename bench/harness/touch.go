@@ -32,7 +32,9 @@ func Touch(args []string) error {
 	if err != nil {
 		return err
 	}
-	for b := make([]byte, mb<<20); len(b) > 0; b = b[min(4096, len(b)):] {
+	b := make([]byte, mb<<20)
+	preferHugePages(b)
+	for ; len(b) > 0; b = b[min(4096, len(b)):] {
 		b[0] = 1
 	}
 	return nil
