@@ -70,7 +70,7 @@ func (e *Engine) warnOfOtherVoters() {
 	slices.Sort(before)
 	if now := e.voters.ids(); e.voters.version == 0 && before != nil && !slices.Equal(before, now) {
 		e.o.Logger.Warn("controller.quorum.voters has changed: the cluster can split in two", "before", before, "now", now,
-			"action", "unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with kafka-metadata-quorum.sh")
+			"action", "unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with add-controller and remove-controller of gregor metadata-quorum")
 	}
 }
 
