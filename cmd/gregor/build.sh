@@ -13,7 +13,7 @@ GO_LDFLAGS="-X gregor/internal/cli/install.version=${source% *} -X gregor/intern
 
 export CGO_ENABLED=0
 # Decision 22 has the reasons for these flags.
-flags='-trimpath -buildvcs=false -tags=nethttpomithttp2 -gcflags=all=-dwarf=false'
+flags='-trimpath -buildvcs=false -gcflags=all=-dwarf=false'
 [ "${1:-}" != flags ] || exec echo "$flags"
 # shellcheck disable=SC2086 # a list of words
 exec "${GO:-go}" build $flags -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor

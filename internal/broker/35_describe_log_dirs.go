@@ -2,11 +2,11 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"gregor/internal/log"
 	"gregor/internal/server"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -58,12 +58,12 @@ func describeDir(d log.Dir, topics map[string][]kmsg.DescribeLogDirsResponseDirT
 	}
 	for name, partitions := range topics {
 		t := kmsg.NewDescribeLogDirsResponseDirTopic()
-		sorting.Sort(partitions, func(a, b kmsg.DescribeLogDirsResponseDirTopicPartition) int {
+		slices.SortFunc(partitions, func(a, b kmsg.DescribeLogDirsResponseDirTopicPartition) int {
 			return int(a.Partition) - int(b.Partition)
 		})
 		t.Topic, t.Partitions = name, partitions
 		m.Topics = append(m.Topics, t)
 	}
-	sorting.Sort(m.Topics, func(a, b kmsg.DescribeLogDirsResponseDirTopic) int { return strings.Compare(a.Topic, b.Topic) })
+	slices.SortFunc(m.Topics, func(a, b kmsg.DescribeLogDirsResponseDirTopic) int { return strings.Compare(a.Topic, b.Topic) })
 	return m
 }

@@ -6,7 +6,6 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/server"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,7 +48,7 @@ func (b *Broker) partitionProducers(topic string, partition int32) kmsg.Describe
 		}
 		return out
 	}
-	sorting.Sort(states, func(a, b log.ProducerState) int { return int(min(max(a.ProducerID-b.ProducerID, -1), 1)) })
+	slices.SortFunc(states, func(a, b log.ProducerState) int { return int(min(max(a.ProducerID-b.ProducerID, -1), 1)) })
 	for _, s := range states {
 		p := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		p.ProducerID, p.ProducerEpoch = s.ProducerID, int32(s.ProducerEpoch)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +50,7 @@ func (m *machine) cordon(b *metadata.Broker, cordoned [][16]byte) []metadata.Rec
 	for i, dir := range cordoned {
 		dirs[i] = dir
 	}
-	sorting.Sort(dirs, func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(dirs, func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) })
 	if slices.Equal(dirs, b.CordonedDirs) {
 		return nil
 	}

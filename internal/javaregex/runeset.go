@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"gregor/internal/sorting"
 )
 
 // runeSet is a set of characters: ranges in order, apart from each other.
@@ -48,7 +46,7 @@ func tableSet(tables ...*unicode.RangeTable) runeSet {
 
 func union(sets ...runeSet) runeSet {
 	all := slices.Concat(sets...)
-	sorting.Sort(all, func(a, b runeRange) int { return int(a.low - b.low) })
+	slices.SortFunc(all, func(a, b runeRange) int { return int(a.low - b.low) })
 	var s runeSet
 	for _, r := range all {
 		if last := len(s) - 1; last >= 0 && r.low <= s[last].high+1 {

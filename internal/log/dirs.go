@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"gregor/internal/log/vfs"
-	"gregor/internal/sorting"
 )
 
 // DirsOptions are the options of OpenDirs. Durations of 0 mean Kafka's default.
@@ -267,7 +266,7 @@ func (d *Dirs) list(dir *logDir) []placed {
 }
 
 func sortPlaced(list []placed) {
-	sorting.Sort(list, func(a, b placed) int { return strings.Compare(a.l.Dir(), b.l.Dir()) })
+	slices.SortFunc(list, func(a, b placed) int { return strings.Compare(a.l.Dir(), b.l.Dir()) })
 }
 
 // DirOf returns the id of the directory that holds a log; zero if the log is not in these directories.

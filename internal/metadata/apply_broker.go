@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"gregor/internal/sorting"
 )
 
 func (d *Delta) setBroker(id int32, next *Broker) {
@@ -123,7 +121,7 @@ func featureRecords(features map[string]VersionRange) []RecordFeature {
 	for name, r := range features {
 		records = append(records, RecordFeature{name, r.Min, r.Max})
 	}
-	sorting.Sort(records, func(a, b RecordFeature) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(records, func(a, b RecordFeature) int { return cmp.Compare(a.Name, b.Name) })
 	return records
 }
 
@@ -131,5 +129,5 @@ func sortedUUIDs(ids []UUID) []UUID {
 	if ids == nil {
 		return nil
 	}
-	return sorting.Sorted(slices.Values(ids), func(a, b UUID) int { return slices.Compare(a[:], b[:]) })
+	return slices.SortedFunc(slices.Values(ids), func(a, b UUID) int { return slices.Compare(a[:], b[:]) })
 }

@@ -6,8 +6,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-
-	"gregor/internal/sorting"
 )
 
 // ErrInconsistent is wrapped if a record does not match the image to which it is applied. Then the image was not made
@@ -109,7 +107,7 @@ func (d *Delta) Brokers() iter.Seq2[int32, *BrokerDelta] {
 
 // Configs returns the resources with a changed configuration, sorted by kind and name.
 func (d *Delta) Configs() iter.Seq[ConfigResource] {
-	return slices.Values(sorting.Sorted(maps.Keys(d.configs), func(a, b ConfigResource) int {
+	return slices.Values(slices.SortedFunc(maps.Keys(d.configs), func(a, b ConfigResource) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	}))
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"gregor/internal/metadata/codec"
-	"gregor/internal/sorting"
 )
 
 // Quota has the quotas of one client entity. It is immutable.
@@ -25,7 +24,7 @@ func quotaKey(entity []QuotaEntity) []byte {
 }
 
 func sortedEntity(entity []QuotaEntity) []QuotaEntity {
-	return sorting.Sorted(slices.Values(entity), func(a, b QuotaEntity) int {
+	return slices.SortedFunc(slices.Values(entity), func(a, b QuotaEntity) int {
 		return cmp.Compare(a.EntityType, b.EntityType)
 	})
 }

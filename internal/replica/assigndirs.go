@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,7 +109,7 @@ func (ps *placements) send() {
 	}
 	ps.asked = true
 	asked := make(map[partitionKey]metadata.UUID, min(len(ps.want), maxPlacements))
-	for _, key := range sorting.Sorted(maps.Keys(ps.want), partitionKey.compare) { // for repeatable simulations
+	for _, key := range slices.SortedFunc(maps.Keys(ps.want), partitionKey.compare) { // for repeatable simulations
 		if len(asked) == maxPlacements {
 			break
 		}
@@ -126,7 +126,7 @@ func placementRequest(broker int32, epoch int64, asked map[partitionKey]metadata
 	req.BrokerID, req.BrokerEpoch = broker, epoch
 	dirs := make(map[metadata.UUID]int)
 	topics := make(map[partitionKey]int) // of a directory: by topic and the directory's place
-	for _, key := range sorting.Sorted(maps.Keys(asked), partitionKey.compare) {
+	for _, key := range slices.SortedFunc(maps.Keys(asked), partitionKey.compare) {
 		d, ok := dirs[asked[key]]
 		if !ok {
 			d = len(req.Directories)

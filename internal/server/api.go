@@ -2,8 +2,8 @@ package server
 
 import (
 	"context"
+	"slices"
 
-	"gregor/internal/sorting"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,7 +74,7 @@ func NewTable(apis ...API) *Table {
 			t.public = append(t.public, a)
 		}
 	}
-	sorting.Sort(t.public, func(a, b API) int { return int(a.Key) - int(b.Key) })
+	slices.SortFunc(t.public, func(a, b API) int { return int(a.Key) - int(b.Key) })
 	for i := range t.public {
 		k := int(t.public[i].Key)
 		for len(t.byKey) <= k {

@@ -22,9 +22,6 @@ type rule struct {
 // anything stands for every package of the module.
 const anything = "*"
 
-// everywhere is the package that all others may import.
-const everywhere = "internal/sorting"
-
 // rules is searched for the longest pkg that fits. A package without a rule fails the test: where a new package
 // stands in the order is a decision to make, not one to find later.
 var rules = []rule{
@@ -75,7 +72,6 @@ var rules = []rule{
 		"share partitions read replicas and store their state at a coordinator; connections come to them"},
 	{"internal/share/flight", []string{"internal/coordinator/sharestate"}, "a state machine: it knows the state that it stores, and no log"},
 	{"internal/telemetry", []string{"internal/config", "internal/metadata", "internal/record"}, "what clients push, whoever receives or shows it"},
-	{everywhere, nil, "a leaf that stands in for functions of the standard library"},
 	{"internal/fault", []string{"internal/freeport", "internal/log/vfs", "internal/wire"}, "it wraps the sockets and files of a node from outside, and knows none of its parts"},
 	{"internal/timing", nil, "a leaf: any part may count durations, without knowing who reads them"},
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},
@@ -241,7 +237,7 @@ func find(pkg string) (found rule, ok bool) {
 }
 
 func allowed(r rule, from, to string) bool {
-	if to == everywhere || r.pkg != "" && below(to, r.pkg) {
+	if r.pkg != "" && below(to, r.pkg) {
 		return true
 	}
 	return slices.ContainsFunc(r.may, func(may string) bool {

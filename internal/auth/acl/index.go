@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
-	"gregor/internal/sorting"
 
 	iradix "github.com/hashicorp/go-immutable-radix/v2"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -99,7 +98,7 @@ func (x *Index) With(changes iter.Seq2[*metadata.AccessControlEntryRecord, *meta
 			*tree, _, _ = (*tree).Delete([]byte(key.name))
 			continue
 		}
-		sorting.Sort(now, func(a, b rule) int {
+		slices.SortFunc(now, func(a, b rule) int {
 			return cmp.Or(strings.Compare(a.acl.Principal, b.acl.Principal), bytes.Compare(a.acl.ID[:], b.acl.ID[:]))
 		})
 		*tree, _, _ = (*tree).Insert([]byte(key.name), now)

@@ -3,9 +3,8 @@ package client
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
-
-	"gregor/internal/sorting"
 )
 
 // TopicPartition names a partition.
@@ -26,7 +25,7 @@ func SortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	for k := range m {
 		keys = append(keys, k)
 	}
-	sorting.Sort(keys, ComparePartitions)
+	slices.SortFunc(keys, ComparePartitions)
 	return keys
 }
 

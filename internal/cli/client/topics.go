@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 func TopicID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
@@ -39,6 +37,6 @@ func AllTopics(ctx context.Context, c kmsg.Requestor) ([]kmsg.MetadataResponseTo
 		return nil, err
 	}
 	topics := slices.DeleteFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic == nil })
-	sorting.Sort(topics, func(a, b kmsg.MetadataResponseTopic) int { return strings.Compare(*a.Topic, *b.Topic) })
+	slices.SortFunc(topics, func(a, b kmsg.MetadataResponseTopic) int { return strings.Compare(*a.Topic, *b.Topic) })
 	return topics, nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -89,7 +88,7 @@ func brokerVersions(ctx context.Context, c *client.Cluster) ([]brokerAPIs, error
 		b.APIs = append(b.APIs, versions...)
 		brokers = append(brokers, b)
 	}
-	sorting.Sort(brokers, func(a, b brokerAPIs) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(brokers, func(a, b brokerAPIs) int { return cmp.Compare(a.ID, b.ID) })
 	return brokers, nil
 }
 
@@ -120,7 +119,7 @@ func askVersions(ctx context.Context, c *client.Cluster, node kgo.BrokerMetadata
 			versions = append(versions, apiVersion{Key: key, Name: name, Min: -1, Max: -1})
 		}
 	}
-	sorting.Sort(versions, func(a, b apiVersion) int { return cmp.Compare(a.Key, b.Key) })
+	slices.SortFunc(versions, func(a, b apiVersion) int { return cmp.Compare(a.Key, b.Key) })
 	return versions, nil
 }
 

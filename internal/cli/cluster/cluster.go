@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -108,7 +108,7 @@ func listEndpoints(ctx context.Context, c *client.Cluster, fenced, asJSON bool) 
 	for _, b := range cluster.Brokers {
 		found = append(found, endpoint{b.NodeID, b.Host, b.Port, b.Rack, b.IsFenced, kind})
 	}
-	sorting.Sort(found, func(a, b endpoint) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(found, func(a, b endpoint) int { return int(a.ID) - int(b.ID) })
 	if asJSON {
 		return tool.PrintJSON(c.IO.Out, found)
 	}

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -243,7 +242,7 @@ func printFeatures(ctx context.Context, c *client.Cluster, asJSON bool) error {
 		}
 		features = append(features, state)
 	}
-	sorting.Sort(features, func(a, b featureState) int { return cmp.Compare(a.Feature, b.Feature) })
+	slices.SortFunc(features, func(a, b featureState) int { return cmp.Compare(a.Feature, b.Feature) })
 	if asJSON {
 		return tool.PrintJSON(c.IO.Out, features)
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,7 +32,7 @@ func (f *options) change(io tool.IO) (configChange, error) {
 		for key, value := range props {
 			c.add = append(c.add, configValue{key, value})
 		}
-		sorting.Sort(c.add, func(a, b configValue) int { return strings.Compare(a.key, b.key) })
+		slices.SortFunc(c.add, func(a, b configValue) int { return strings.Compare(a.key, b.key) })
 	}
 	if f.addConfig.Seen() {
 		var err error

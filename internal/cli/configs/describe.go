@@ -10,7 +10,6 @@ import (
 
 	"gregor/internal/cli/groups"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -163,7 +162,7 @@ func (c *configsClient) describeEntity(ctx context.Context, kind, name string, a
 			}
 		}
 	}
-	sorting.Sort(d.Configs, func(a, b describedConfig) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(d.Configs, func(a, b describedConfig) int { return strings.Compare(a.Name, b.Name) })
 	return d, nil
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,7 +34,7 @@ func (c *configsClient) describeQuotas(ctx context.Context, entities []configEnt
 			found = append(found, quotaOf(q))
 		}
 	}
-	sorting.Sort(found, func(a, b describedQuota) int { return strings.Compare(a.title, b.title) })
+	slices.SortFunc(found, func(a, b describedQuota) int { return strings.Compare(a.title, b.title) })
 	if len(entities) == 1 && entities[0].kind == userEntities && (entities[0].name != "" || !entities[0].hasName) {
 		credentials, err := c.describeScram(ctx, entities[0])
 		if err != nil {

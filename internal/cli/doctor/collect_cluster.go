@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"gregor/internal/cli/client"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +41,7 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 				c.missed(named("topic", found.Name), errors.New("a partition has no leader"), checkGroups, checkTransactions)
 			}
 		}
-		sorting.Sort(found.Partitions, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
+		slices.SortFunc(found.Partitions, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
 		f.Topics = append(f.Topics, found)
 	}
 	slices.SortFunc(f.Topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })

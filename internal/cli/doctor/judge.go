@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 )
 
 // The names of the checks. Scripts rely on them.
@@ -98,7 +97,7 @@ func judge(f *facts) report {
 		{checkFiles, judgeFiles},
 	} {
 		c := result{check.name, statusOK, append([]finding{}, check.judge(f)...), gapsOf(f, check.name)}
-		sorting.Stable(c.Findings, func(a, b finding) int { return b.Severity.rank() - a.Severity.rank() })
+		slices.SortStableFunc(c.Findings, func(a, b finding) int { return b.Severity.rank() - a.Severity.rank() })
 		if len(c.NotChecked) > 0 {
 			c.Status = statusNotChecked
 		}

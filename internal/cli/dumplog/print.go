@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"gregor/internal/cli/schema"
-	"gregor/internal/sorting"
 )
 
 // printer prints what is found, in order: for every file begin, then
@@ -251,7 +250,7 @@ func (e dumpErrors) print(w io.Writer) {
 			fmt.Fprintf(w, kind.title, file)
 			pairs := e[kind][file]
 			if kind.sorted != 0 {
-				sorting.Stable(pairs, func(a, b [2]int64) int {
+				slices.SortStableFunc(pairs, func(a, b [2]int64) int {
 					switch {
 					case a[0] < b[0]:
 						return -kind.sorted

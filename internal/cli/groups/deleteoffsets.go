@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,7 +59,7 @@ func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitio
 	default:
 		fmt.Fprintf(c.io.Out, "Request succeeded for deleting offsets from group %s.\n", group)
 	}
-	sorting.Sort(partitions, func(a, b client.TopicPartition) int {
+	slices.SortFunc(partitions, func(a, b client.TopicPartition) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	width := 15

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -78,7 +77,7 @@ func (g *groupDescription) offsetRows(committed kadm.OffsetResponses) []groupOff
 	rows := make([]groupOffset, 0, count)
 	taken := kadm.TopicsSet{}
 	members := slices.Clone(g.Members)
-	sorting.Stable(members, func(a, b groupMember) int { return cmp.Compare(b.partitions(), a.partitions()) })
+	slices.SortStableFunc(members, func(a, b groupMember) int { return cmp.Compare(b.partitions(), a.partitions()) })
 	for _, m := range members {
 		var own []groupOffset
 		for topic, partitions := range m.Assignment {
@@ -123,7 +122,7 @@ func addLag(rows []groupOffset, ends kadm.ListedOffsets) {
 }
 
 func sortOffsets(rows []groupOffset) {
-	sorting.Sort(rows, func(a, b groupOffset) int {
+	slices.SortFunc(rows, func(a, b groupOffset) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -154,7 +153,7 @@ func ListAll(ctx context.Context, cl *kgo.Client, states, types []string) ([]Lis
 			groups = append(groups, listed)
 		}
 	}
-	sorting.Sort(groups, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
+	slices.SortFunc(groups, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
 	return groups, nil
 }
 

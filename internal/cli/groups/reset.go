@@ -13,7 +13,6 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -119,7 +118,7 @@ func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, 
 	for tp, offset := range wanted {
 		lines = append(lines, plannedOffset{group, tp.Topic, tp.Partition, offset})
 	}
-	sorting.Sort(lines, func(a, b plannedOffset) int {
+	slices.SortFunc(lines, func(a, b plannedOffset) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return lines, nil

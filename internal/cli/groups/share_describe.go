@@ -3,10 +3,10 @@ package groups
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -78,7 +78,7 @@ func (c *groupsClient) describeShareGroup(ctx context.Context, name string) (sha
 		}
 		d.Members = append(d.Members, groupMember{MemberID: m.MemberID, Host: m.ClientHost, ClientID: m.ClientID, Epoch: &m.MemberEpoch, Assignment: byTopic(assigned)})
 	}
-	sorting.Sort(d.Members, func(a, b groupMember) int { return strings.Compare(a.MemberID, b.MemberID) })
+	slices.SortFunc(d.Members, func(a, b groupMember) int { return strings.Compare(a.MemberID, b.MemberID) })
 	return shareGroup{groupDescription: d}, nil
 }
 

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -58,7 +58,7 @@ func (c *groupsClient) shareOffsets(ctx context.Context, group string) ([]shareO
 			offsets = append(offsets, o)
 		}
 	}
-	sorting.Sort(offsets, func(a, b shareOffset) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+	slices.SortFunc(offsets, func(a, b shareOffset) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
 	return offsets, nil
 }
 

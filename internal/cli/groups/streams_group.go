@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 // streamsGroup is a streams group as its coordinator describes it, and its form with --output json.
@@ -82,7 +80,7 @@ func (c *groupsClient) describeStreamsGroup(ctx context.Context, name string, wi
 		}
 		d.Members = append(d.Members, member)
 	}
-	sorting.Sort(d.Members, func(a, b streamsMember) int { return strings.Compare(a.MemberID, b.MemberID) })
+	slices.SortFunc(d.Members, func(a, b streamsMember) int { return strings.Compare(a.MemberID, b.MemberID) })
 	if g.Topology != nil {
 		d.addTopics(g.Topology.Subtopologies)
 	}

@@ -2,9 +2,8 @@ package java
 
 import (
 	"cmp"
+	"slices"
 	"unicode/utf16"
-
-	"gregor/internal/sorting"
 )
 
 // Some of Kafka's tools print in the order of a Java HashMap. To print the same line for the same state, these put
@@ -25,7 +24,7 @@ func SortByHash[T any](items []T, name func(T) string) {
 	for uint32(len(items)) > size/4*3 {
 		size *= 2
 	}
-	sorting.Stable(items, func(a, b T) int {
+	slices.SortStableFunc(items, func(a, b T) int {
 		return cmp.Compare(hash(name(a))&(size-1), hash(name(b))&(size-1))
 	})
 }

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -139,7 +139,7 @@ func electionPartitions(path string) ([]client.TopicPartition, error) {
 	if twice := tool.Duplicates(found); twice != nil {
 		return nil, fmt.Errorf("Replica election data contains duplicate partitions: [%s]", tool.Join(twice, ", "))
 	}
-	sorting.Sort(found, client.ComparePartitions)
+	slices.SortFunc(found, client.ComparePartitions)
 	return found, nil
 }
 
@@ -164,7 +164,7 @@ func electionResults(resp *kmsg.ElectLeadersResponse) []electionResult {
 			results = append(results, r)
 		}
 	}
-	sorting.Sort(results, func(a, b electionResult) int {
+	slices.SortFunc(results, func(a, b electionResult) int {
 		return client.ComparePartitions(a.TopicPartition, b.TopicPartition)
 	})
 	return results

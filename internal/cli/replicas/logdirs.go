@@ -11,7 +11,6 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -162,10 +161,10 @@ func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, topics [
 				dir.Partitions = append(dir.Partitions, logDirReplica{tp.String(), p.Size, p.OffsetLag, p.IsFuture, tp})
 			}
 		}
-		sorting.Sort(dir.Partitions, func(a, b logDirReplica) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+		slices.SortFunc(dir.Partitions, func(a, b logDirReplica) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
 		dirs = append(dirs, dir)
 	}
-	sorting.Sort(dirs, func(a, b logDir) int { return cmp.Compare(a.LogDir, b.LogDir) })
+	slices.SortFunc(dirs, func(a, b logDir) int { return cmp.Compare(a.LogDir, b.LogDir) })
 	return dirs, nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -255,7 +254,7 @@ func (c *reassigner) alterDirs(ctx context.Context, moves map[topicReplica]strin
 		}
 		replicas = replicas[end:]
 	}
-	sorting.Sort(taken, compareReplicas)
+	slices.SortFunc(taken, compareReplicas)
 	return taken, nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gregor/internal/cli/client"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,7 +37,7 @@ func (c *reassigner) dirsOf(ctx context.Context, replicas []topicReplica) (map[t
 		}
 	}
 	for broker, partitions := range byBroker {
-		sorting.Sort(partitions, client.ComparePartitions)
+		slices.SortFunc(partitions, client.ComparePartitions)
 		topics := []kmsg.DescribeLogDirsRequestTopic{}
 		client.ByTopic(partitions, func(topic string, ids []int32) {
 			topics = append(topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: ids})

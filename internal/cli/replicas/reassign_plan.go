@@ -11,7 +11,6 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 )
 
 // reassignment is a plan: which brokers get which partitions, in the order of the file.
@@ -47,7 +46,7 @@ func sortedReplicas[V any](m map[topicReplica]V) []topicReplica {
 	for k := range m {
 		keys = append(keys, k)
 	}
-	sorting.Sort(keys, compareReplicas)
+	slices.SortFunc(keys, compareReplicas)
 	return keys
 }
 
@@ -150,7 +149,7 @@ func (plan *reassignment) names() []client.TopicPartition {
 	for _, p := range plan.partitions {
 		names = append(names, p.TopicPartition)
 	}
-	sorting.Sort(names, client.ComparePartitions)
+	slices.SortFunc(names, client.ComparePartitions)
 	return names
 }
 

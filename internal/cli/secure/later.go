@@ -9,12 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/sorting"
 )
 
 // Open finds the nodes of a cluster that Create has made.
@@ -34,7 +34,7 @@ func Open(dir string) (*Cluster, error) {
 	if len(c.Nodes) == 0 {
 		return nil, fmt.Errorf("%s has no cluster of gregor secure: %w", filepath.Join(dir, "node-1.properties"), fs.ErrNotExist)
 	}
-	sorting.Sort(c.Nodes, func(a, b Node) int { return a.ID - b.ID })
+	slices.SortFunc(c.Nodes, func(a, b Node) int { return a.ID - b.ID })
 	return c, nil
 }
 

@@ -15,7 +15,6 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/node"
-	"gregor/internal/sorting"
 )
 
 func CheckCommand() tool.Command {
@@ -107,7 +106,7 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 		}
 		sum.Add(one)
 	}
-	sorting.Sort(findings, func(a, b checkFinding) int {
+	slices.SortFunc(findings, func(a, b checkFinding) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Position, b.Position))
 	})
 	if f.JSON() {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -81,7 +81,7 @@ func parseDeletions(file input.Object) (kadm.Offsets, error) {
 		offsets.AddOffset(p.Topic, p.Partition, offset, -1)
 	}
 	if twice := tool.Duplicates(found); twice != nil {
-		sorting.Sort(twice, client.ComparePartitions)
+		slices.SortFunc(twice, client.ComparePartitions)
 		return nil, fmt.Errorf("Offset json file contains duplicate topic partitions: %s", tool.Join(twice, ","))
 	}
 	return offsets, nil
@@ -118,7 +118,7 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 		}
 		done = append(done, d)
 	})
-	sorting.Sort(done, func(a, b deletion) int {
+	slices.SortFunc(done, func(a, b deletion) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	if asJSON {

@@ -12,7 +12,6 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -225,10 +224,10 @@ func (c topicsClient) describeByMetadata(ctx context.Context, names []string) ([
 
 // finish puts topics and partitions in order and counts.
 func finish(topics []topicDescription) []topicDescription {
-	sorting.Sort(topics, func(a, b topicDescription) int { return strings.Compare(a.Topic, b.Topic) })
+	slices.SortFunc(topics, func(a, b topicDescription) int { return strings.Compare(a.Topic, b.Topic) })
 	for i := range topics {
 		t := &topics[i]
-		sorting.Sort(t.Partitions, func(a, b partitionDescription) int { return int(a.Partition) - int(b.Partition) })
+		slices.SortFunc(t.Partitions, func(a, b partitionDescription) int { return int(a.Partition) - int(b.Partition) })
 		t.PartitionCount = len(t.Partitions)
 		if len(t.Partitions) > 0 {
 			t.ReplicationFactor = t.Partitions[0].replicationFactor()

@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -235,7 +234,7 @@ func (f *offsetsFlags) print(ctx context.Context, client *kgo.Client, req *kmsg.
 		}
 	}
 	// Kafka orders by the text topic-partition.
-	sorting.Sort(found, func(a, b foundOffset) int {
+	slices.SortFunc(found, func(a, b foundOffset) int {
 		return strings.Compare(fmt.Sprintf("%s-%d", a.Topic, a.Partition), fmt.Sprintf("%s-%d", b.Topic, b.Partition))
 	})
 	if f.JSON() {

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -224,7 +223,7 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]client.TopicPartiti
 			}
 		}
 	}
-	sorting.Sort(all, client.ComparePartitions)
+	slices.SortFunc(all, client.ComparePartitions)
 	return all, nil
 }
 

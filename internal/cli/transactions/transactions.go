@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/sorting"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,7 +109,7 @@ func (f *options) ask(ctx context.Context, req *kmsg.ListTransactionsRequest) ([
 			all = append(all, listedTransaction{t.TransactionalID, shard.Meta.NodeID, t.ProducerID, t.TransactionState})
 		}
 	}
-	sorting.Sort(all, func(a, b listedTransaction) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b listedTransaction) int { return strings.Compare(a.ID, b.ID) })
 	return all, nil
 }
 

@@ -13,8 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 // clusterFacts is a cluster as it stands, as far as one topic and one group go.
@@ -120,7 +118,7 @@ func (f *clusterFacts) askMetadata(ctx context.Context, cl *kgo.Client) error {
 			f.partitions = append(f.partitions, partitionFacts{id: p.Partition, leader: p.Leader, replicas: p.Replicas, isr: p.ISR})
 		}
 	}
-	sorting.Sort(f.partitions, func(a, b partitionFacts) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(f.partitions, func(a, b partitionFacts) int { return cmp.Compare(a.id, b.id) })
 	return nil
 }
 

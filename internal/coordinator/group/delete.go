@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group/assign"
-	"gregor/internal/sorting"
 )
 
 // deletion is the reply to DeleteGroups, with work for each share group that still has state. That must be deleted first.
@@ -98,7 +97,7 @@ func (m *Machine) places(g *group, topics []string) []place {
 			}
 		}
 	}
-	return sorting.Sorted(maps.Keys(found), place.compare)
+	return slices.SortedFunc(maps.Keys(found), place.compare)
 }
 
 // deleteOffsets deletes offsets of topics that no member reads.

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/group/topology"
 	"gregor/internal/coordinator/records"
-	"gregor/internal/sorting"
 )
 
 // acceptTopology checks the topology of a member that joins. It returns its record if the group has none yet, or is empty: then a new
@@ -51,7 +50,7 @@ func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeat
 
 // canonical encodes a topology so that the order of its subtopologies does not matter.
 func canonical(t records.StreamsTopology) []byte {
-	t.Subtopologies = sorting.Sorted(slices.Values(t.Subtopologies), func(a, b records.Subtopology) int { return cmp.Compare(a.ID, b.ID) })
+	t.Subtopologies = slices.SortedFunc(slices.Values(t.Subtopologies), func(a, b records.Subtopology) int { return cmp.Compare(a.ID, b.ID) })
 	return records.Encode(&t).Value
 }
 

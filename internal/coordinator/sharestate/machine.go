@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
-	"gregor/internal/sorting"
 )
 
 // Op is what an event asks for.
@@ -191,7 +191,7 @@ func tombstone(k Key) coordinator.Record {
 // snapshotAll makes all earlier records unnecessary. It also deletes the state of deleted topics.
 func (m *Machine) snapshotAll(now int64, out *effects) {
 	out.Divisible = true
-	for _, k := range sorting.Sorted(maps.Keys(m.entries), func(a, b Key) int {
+	for _, k := range slices.SortedFunc(maps.Keys(m.entries), func(a, b Key) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
 	}) {
 		if e := m.entries[k]; m.config().Exists(k.TopicID, k.Partition) {

@@ -3,12 +3,12 @@ package raft
 import (
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
-	"gregor/internal/sorting"
 )
 
 // checkpoint identifies a snapshot: the state before offset end, and the epoch of the last record.
@@ -48,7 +48,7 @@ func checkpointsIn(files []fs.DirEntry) []checkpoint {
 			found = append(found, c)
 		}
 	}
-	sorting.Sort(found, func(a, b checkpoint) int {
+	slices.SortFunc(found, func(a, b checkpoint) int {
 		if a.end != b.end {
 			return int(a.end - b.end)
 		}

@@ -12,7 +12,6 @@ import (
 	"sort"
 
 	"gregor/internal/journal"
-	"gregor/internal/sorting"
 
 	etcd "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -115,7 +114,7 @@ func (e *Engine) describe() journal.QuorumState {
 			q.Observers = append(q.Observers, journal.ReplicaState{ID: key.ID, DirectoryID: key.DirectoryID, LogEndOffset: o.offset, LastFetchMs: o.lastFetchMs, LastCaughtUpMs: o.lastCaughtUpMs})
 		}
 	}
-	sorting.Sort(q.Observers, func(a, b journal.ReplicaState) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(q.Observers, func(a, b journal.ReplicaState) int { return int(a.ID) - int(b.ID) })
 	return q
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/record"
-	"gregor/internal/sorting"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -34,7 +33,7 @@ func configured(o *Options) voterSet {
 }
 
 func sorted(voters []journal.Voter) []journal.Voter {
-	sorting.Sort(voters, func(a, b journal.Voter) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(voters, func(a, b journal.Voter) int { return int(a.ID) - int(b.ID) })
 	return voters
 }
 

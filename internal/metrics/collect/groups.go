@@ -3,6 +3,7 @@ package collect
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +16,6 @@ import (
 	"gregor/internal/metrics"
 	"gregor/internal/replica"
 	"gregor/internal/share"
-	"gregor/internal/sorting"
 )
 
 // patience is how long a scrape waits for coordinators, and then for leaders. What they have not said by then is left out.
@@ -76,7 +76,7 @@ func (s *scrape) positions(ctx context.Context) (all []position) {
 	if list == nil {
 		return nil
 	}
-	sorting.Sort(list.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
+	slices.SortFunc(list.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
 	states, req := map[metrics.Labels]int64{}, &kmsg.OffsetFetchRequest{}
 	var shared []string
 	for _, g := range list.Groups {

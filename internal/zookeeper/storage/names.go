@@ -3,11 +3,11 @@ package storage
 import (
 	"cmp"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/log/vfs"
-	"gregor/internal/sorting"
 )
 
 const (
@@ -51,6 +51,6 @@ func list(fsys vfs.FS, dir, prefix string) ([]named, error) {
 			files = append(files, named{filepath.Join(dir, e.Name()), zxid})
 		}
 	}
-	sorting.Sort(files, func(a, b named) int { return cmp.Compare(a.zxid, b.zxid) })
+	slices.SortFunc(files, func(a, b named) int { return cmp.Compare(a.zxid, b.zxid) })
 	return files, nil
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/sorting"
 	"gregor/internal/zookeeper/proto"
 )
 
@@ -55,7 +54,7 @@ func (t *Tree) Snapshot() *Snapshot {
 			s.ACLs = append(s.ACLs, NumberedACL{ID: e.id, ACL: e.list})
 		}
 	}
-	sorting.Sort(s.ACLs, func(a, b NumberedACL) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(s.ACLs, func(a, b NumberedACL) int { return cmp.Compare(a.ID, b.ID) })
 	return s
 }
 

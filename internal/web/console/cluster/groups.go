@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 // Listing is a group as ListGroups has it.
@@ -50,7 +48,7 @@ func (c *Client) listGroups(ctx context.Context, s *State) {
 			s.Groups = append(s.Groups, Listing{g.Group, g.GroupState, cmp.Or(strings.ToLower(g.GroupType), "classic"), b.NodeID})
 		}
 	}
-	sorting.Sort(s.Groups, func(a, b Listing) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.Groups, func(a, b Listing) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // Members returns the members of a group, by client id.
@@ -68,7 +66,7 @@ func (c *Client) Members(ctx context.Context, s *State, g Listing) ([]Member, er
 	for _, m := range members {
 		slices.SortFunc(m.Partitions, Compare)
 	}
-	sorting.Sort(members, func(a, b Member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(members, func(a, b Member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
 	return members, err
 }
 

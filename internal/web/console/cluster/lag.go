@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 const (
@@ -41,7 +39,7 @@ func (c *Client) Progress(ctx context.Context, s *State, g Listing) (Progress, e
 		read = sharePositions
 	}
 	positions, err := read(ctx, c.At(g.Coordinator), s, g.Name)
-	sorting.Sort(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
+	slices.SortFunc(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
 	progress := Progress{Positions: positions, Lag: -1}
 	for _, p := range positions {
 		if p.Lag >= 0 {

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/sorting"
 )
 
 // State is what a user may see of the cluster at one time. It does not change.
@@ -122,7 +120,7 @@ func (c *Client) readBrokers(ctx context.Context, s *State) error {
 	for _, b := range resp.Brokers {
 		s.Brokers = append(s.Brokers, Broker{DescribeClusterResponseBroker: b, Down: b.IsFenced})
 	}
-	sorting.Sort(s.Brokers, func(a, b Broker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortFunc(s.Brokers, func(a, b Broker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return Refusal(resp.ErrorCode, resp.ErrorMessage)
 }
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -30,7 +30,7 @@ func disks(ctx context.Context, r *Request) (all []disk, err error) {
 			all = append(all, disk{dir, id})
 		}
 	}
-	sorting.Sort(all, func(a, b disk) int { return cmp.Or(cmp.Compare(a.broker, b.broker), cmp.Compare(a.Dir, b.Dir)) })
+	slices.SortFunc(all, func(a, b disk) int { return cmp.Or(cmp.Compare(a.broker, b.broker), cmp.Compare(a.Dir, b.Dir)) })
 	return all, err
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -49,7 +48,7 @@ func quorum(ctx context.Context, r *Request) (s view.Section, err error) {
 		view.NewFact("High watermark", offsetCell(q.HighWatermark)),
 	}
 	nodes := slices.Concat(q.CurrentVoters, q.Observers)
-	sorting.Sort(nodes, func(a, b quorumNode) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) })
+	slices.SortFunc(nodes, func(a, b quorumNode) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) })
 	s.Table = view.Paged(r.Query, "nodes", "Node, Role, End offset, Lag, Last caught up (UTC)", nodes, func(n quorumNode) view.Row {
 		role := view.Text("observer")
 		if n.ReplicaID == q.LeaderID {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -42,7 +41,7 @@ func quotas(ctx context.Context, r *Request, p *view.Page) error {
 			all = append(all, quota{strings.Join(parts, ", "), v.Key, v.Value})
 		}
 	}
-	sorting.Sort(all, func(a, b quota) int { return cmp.Or(cmp.Compare(a.entity, b.entity), cmp.Compare(a.key, b.key)) })
+	slices.SortFunc(all, func(a, b quota) int { return cmp.Or(cmp.Compare(a.entity, b.entity), cmp.Compare(a.key, b.key)) })
 	table := view.Paged(r.Query, "quotas", "For, Quota, Limit on each broker", all, func(q quota) view.Row {
 		limit := strconv.FormatFloat(q.value, 'f', -1, 64)
 		if strings.HasSuffix(q.key, "_byte_rate") {

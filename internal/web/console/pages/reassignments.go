@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -40,7 +40,7 @@ func reassignments(ctx context.Context, r *Request, p *view.Page) error {
 			moves = append(moves, move{p, t.Topic})
 		}
 	}
-	sorting.Sort(moves, func(a, b move) int {
+	slices.SortFunc(moves, func(a, b move) int {
 		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	sizes, err := replicaSizes(ctx, r, moves)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -65,7 +64,7 @@ func (s settings) describe(ctx context.Context, r *Request, name string) ([]sett
 	}
 	described := resp.Resources[0]
 	rank := map[kmsg.ConfigSource]int{kmsg.ConfigSourceStaticBrokerConfig: 1, kmsg.ConfigSourceDefaultConfig: 2}
-	sorting.Sort(described.Configs, func(a, b setting) int { return cmp.Or(rank[a.Source]-rank[b.Source], cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(described.Configs, func(a, b setting) int { return cmp.Or(rank[a.Source]-rank[b.Source], cmp.Compare(a.Name, b.Name)) })
 	return described.Configs, cluster.Refusal(described.ErrorCode, described.ErrorMessage)
 }
 

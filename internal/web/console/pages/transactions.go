@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -35,7 +35,7 @@ func transactions(ctx context.Context, r *Request, p *view.Page) error {
 		}
 	}
 	all = filtered(r, all, func(t transaction) string { return t.TransactionalID + "\n" + t.TransactionState })
-	sorting.Sort(all, func(a, b transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
+	slices.SortFunc(all, func(a, b transaction) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
 	table := view.Paged(r.Query, "transactions", "Transactional id, State, Producer id, Coordinator, Open for, Partitions", all,
 		func(t transaction) view.Row {
 			age, partitions, err := t.describe(ctx, r)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/sorting"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -39,7 +38,7 @@ func scramUsers(ctx context.Context, r *Request) ([]scramUser, error) {
 	if err != nil {
 		return nil, err
 	}
-	sorting.Sort(resp.Results, func(a, b scramUser) int { return cmp.Compare(a.User, b.User) })
+	slices.SortFunc(resp.Results, func(a, b scramUser) int { return cmp.Compare(a.User, b.User) })
 	return resp.Results, cluster.Refusal(resp.ErrorCode, resp.ErrorMessage)
 }
 
