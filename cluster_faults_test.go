@@ -14,7 +14,7 @@ import (
 
 	"gregor"
 	"gregor/internal/peer"
-	"gregor/test/client"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,7 +31,7 @@ func inject(t *testing.T, c *gregor.Cluster, f gregor.Fault) *gregor.Injection {
 
 func awaitHit(t *testing.T, i *gregor.Injection) {
 	t.Helper()
-	client.Eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		if i.Hits() == 0 {
 			return errors.New("the fault does not happen")
 		}
@@ -41,7 +41,7 @@ func awaitHit(t *testing.T, i *gregor.Injection) {
 
 func leaderOf(t *testing.T, c *gregor.Cluster) *gregor.Node {
 	t.Helper()
-	n, err := c.Leader(client.Context(t), topic, 0)
+	n, err := c.Leader(kit.Context(t), topic, 0)
 	must(t, err)
 	return n
 }
@@ -86,7 +86,7 @@ func TestDelay(t *testing.T) {
 	for _, response := range []bool{false, true} {
 		held := inject(t, c, gregor.Fault{API: "Produce", Response: response, Delay: time.Hour, Count: 1})
 		r, done := kgo.SliceRecord(make([]byte, 500_000)), make(chan error, 1)
-		slow.Produce(client.Context(t), r, func(_ *kgo.Record, err error) { done <- err })
+		slow.Produce(kit.Context(t), r, func(_ *kgo.Record, err error) { done <- err })
 		awaitHit(t, held)
 		other := produce(t, fast)
 		if len(done) > 0 {
@@ -120,7 +120,7 @@ func TestKillIsNoCleanStop(t *testing.T) {
 	if _, err := net.Dial("tcp", n.Addr()); !peer.IsRefused(err) {
 		t.Errorf("a connection to a killed node: %v", err)
 	}
-	must(t, n.Start(client.Context(t)))
+	must(t, n.Start(kit.Context(t)))
 	if offset := produce(t, cl); offset != 1 {
 		t.Errorf("the second record has offset %d", offset)
 	}
@@ -146,7 +146,7 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 	progress := func() {
 		t.Helper()
 		before := sent.Load()
-		client.Eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			if len(done) == 0 && sent.Load() < before+3 {
 				return errors.New("the producer is stuck")
 			}
@@ -154,7 +154,7 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 		})
 	}
 	controller := func() []*gregor.Node {
-		n, err := c.Controller(client.Context(t))
+		n, err := c.Controller(kit.Context(t))
 		must(t, err)
 		return []*gregor.Node{n}
 	}
@@ -167,13 +167,13 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 		if len(victims) == 1 {
 			progress()
 		}
-		must(t, c.Start(client.Context(t)))
-		must(t, c.Settle(client.Context(t)))
+		must(t, c.Start(kit.Context(t)))
+		must(t, c.Settle(kit.Context(t)))
 	}
 	progress()
 	stop.Store(true)
 	must(t, <-done)
-	for i, r := range client.ReadPartition(t, c.Node(1).Addr(), topic, 0, sent.Load()) {
+	for i, r := range kit.ReadPartition(t, c.Node(1).Addr(), topic, 0, sent.Load()) {
 		if string(r.Value) != strconv.Itoa(i) {
 			t.Fatalf("record %d is %s", i, r.Value)
 		}
@@ -190,7 +190,7 @@ func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	old := leaderOf(t, c)
 	old.Isolate()
 	lost := produce(t, careless)
-	must(t, c.Settle(client.Context(t)))
+	must(t, c.Settle(kit.Context(t)))
 	if offset := produce(t, connect(t, c, kgo.SeedBrokers(leaderOf(t, c).Addr()))); offset != lost {
 		t.Errorf("the isolated leader wrote offset %d, and the new one goes on at %d", lost, offset)
 	}
@@ -199,14 +199,14 @@ func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	ask := func(ctx context.Context) error {
 		return errorOf(direct.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest()))
 	}
-	must(t, ask(client.Context(t)))
+	must(t, ask(kit.Context(t)))
 	old.Disconnect()
 	if err := ask(briefly(t)); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a request to a disconnected node: %v", err)
 	}
 	old.Reconnect()
-	must(t, c.Settle(client.Context(t)))
-	must(t, client.Whole(client.Context(t), kadm.NewClient(connect(t, c, kgo.SeedBrokers(old.Addr()))), 3))
+	must(t, c.Settle(kit.Context(t)))
+	must(t, kit.Whole(kit.Context(t), kadm.NewClient(connect(t, c, kgo.SeedBrokers(old.Addr()))), 3))
 }
 
 func TestFullDisk(t *testing.T) {
@@ -215,12 +215,12 @@ func TestFullDisk(t *testing.T) {
 	n, cl := c.Node(1), connect(t, c, kgo.DisableIdempotentWrite(), kgo.RecordRetries(1))
 	produce(t, connect(t, c))
 	n.FillDisk()
-	wantError(t, cl.ProduceSync(client.Context(t), kgo.StringRecord("x")).FirstErr(), kerr.KafkaStorageError.Message)
+	wantError(t, cl.ProduceSync(kit.Context(t), kgo.StringRecord("x")).FirstErr(), kerr.KafkaStorageError.Message)
 	n.Kill()
-	must(t, n.Start(client.Context(t)))
+	must(t, n.Start(kit.Context(t)))
 	reader := connect(t, c, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic))
-	must(t, reader.PollFetches(client.Context(t)).Err())
-	must(t, reader.CommitUncommittedOffsets(client.Context(t)))
+	must(t, reader.PollFetches(kit.Context(t)).Err())
+	must(t, reader.CommitUncommittedOffsets(kit.Context(t)))
 	n.FreeDisk()
 	if offset := produce(t, connect(t, c)); offset != 1 {
 		t.Errorf("the second accepted record has offset %d", offset)
@@ -233,10 +233,10 @@ func TestNodeWithNewDiskCatchesUp(t *testing.T) {
 	produce(t, connect(t, c))
 	n := leaderOf(t, c)
 	n.Kill()
-	must(t, c.Settle(client.Context(t)))
+	must(t, c.Settle(kit.Context(t)))
 	must(t, os.RemoveAll(n.Dir()))
-	must(t, n.Start(client.Context(t)))
-	must(t, c.Settle(client.Context(t)))
+	must(t, n.Start(kit.Context(t)))
+	must(t, c.Settle(kit.Context(t)))
 	if info, err := os.Stat(filepath.Join(n.Dir(), topic+"-0", "00000000000000000000.log")); err != nil || info.Size() == 0 {
 		t.Errorf("the replica has no records: %v", err)
 	}

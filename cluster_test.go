@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"gregor"
-	"gregor/test/client"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,7 +46,7 @@ func startCluster(t *testing.T, config gregor.ClusterConfig) *gregor.Cluster {
 	t.Helper()
 	var log bytes.Buffer
 	config.Log = &log
-	c, err := gregor.StartCluster(client.Context(t), config)
+	c, err := gregor.StartCluster(kit.Context(t), config)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &log)
 	}
@@ -59,7 +59,7 @@ func startCluster(t *testing.T, config gregor.ClusterConfig) *gregor.Cluster {
 }
 
 func connect(t *testing.T, c *gregor.Cluster, options ...kgo.Opt) *kgo.Client {
-	return client.New(t, "", append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.DialTLSConfig(c.TLSConfig()),
+	return kit.Client(t, "", append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.DialTLSConfig(c.TLSConfig()),
 		kgo.DefaultProduceTopic(topic), kgo.AllowAutoTopicCreation(), kgo.DisableClientMetrics()}, options...)...)
 }
 
@@ -67,7 +67,7 @@ func connect(t *testing.T, c *gregor.Cluster, options ...kgo.Opt) *kgo.Client {
 func produce(t *testing.T, cl *kgo.Client) int64 {
 	t.Helper()
 	r := kgo.StringRecord("value")
-	client.Produce(t, cl, r)
+	kit.Produce(t, cl, r)
 	return r.Offset
 }
 
@@ -91,12 +91,12 @@ func TestUsersAndACLs(t *testing.T) {
 		bob := func(password string) *kgo.Client {
 			return connect(t, c, kgo.SeedBrokers(c.Node(1).Addr()), kgo.SASL(plain.Auth{User: "bob", Pass: password}.AsMechanism()))
 		}
-		wantError(t, bob("wrong").Ping(client.Context(t)), kerr.SaslAuthenticationFailed.Message)
-		wantError(t, bob("b").ProduceSync(client.Context(t), kgo.StringRecord("x")).FirstErr(), "AUTHORIZATION_FAILED")
-		if connect(t, c).Ping(client.Context(t)) == nil {
+		wantError(t, bob("wrong").Ping(kit.Context(t)), kerr.SaslAuthenticationFailed.Message)
+		wantError(t, bob("b").ProduceSync(kit.Context(t), kgo.StringRecord("x")).FirstErr(), "AUTHORIZATION_FAILED")
+		if connect(t, c).Ping(kit.Context(t)) == nil {
 			t.Error("a client got in without a login")
 		}
-		_, err := (&tls.Dialer{}).DialContext(client.Context(t), "tcp", c.Node(1).Addr())
+		_, err := (&tls.Dialer{}).DialContext(kit.Context(t), "tcp", c.Node(1).Addr())
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted != withTLS || errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("TLS %v: a handshake without the cluster's certificate: %v", withTLS, err)
 		}
@@ -108,15 +108,15 @@ func TestClusterStartsAgainOnItsDirectory(t *testing.T) {
 	config := gregor.ClusterConfig{Dir: t.TempDir(), TLS: true, NodeProperties: map[int32]map[string]string{2: {"broker.rack": "east"}}}
 	first := startCluster(t, config)
 	produce(t, connect(t, first))
-	_, err := gregor.StartCluster(client.Context(t), config)
+	_, err := gregor.StartCluster(kit.Context(t), config)
 	wantError(t, err, "is held by")
 	must(t, first.Close())
 	wantError(t, first.Start(t.Context()), "closed")
-	_, err = gregor.StartCluster(client.Context(t), gregor.ClusterConfig{Dir: config.Dir, Nodes: 5})
+	_, err = gregor.StartCluster(kit.Context(t), gregor.ClusterConfig{Dir: config.Dir, Nodes: 5})
 	wantError(t, err, "has the data of 3 nodes")
 
 	cl := connect(t, startCluster(t, config))
-	m, err := kadm.NewClient(cl).BrokerMetadata(client.Context(t))
+	m, err := kadm.NewClient(cl).BrokerMetadata(kit.Context(t))
 	must(t, err)
 	if m.Cluster != first.ClusterID() || len(m.Brokers) != 3 || m.Brokers[0].Rack != nil || m.Brokers[1].Rack == nil {
 		t.Errorf("cluster %s became %+v", first.ClusterID(), m)
@@ -136,7 +136,7 @@ func TestBadClusterIsRefused(t *testing.T) {
 		"LOUD":              {Log: t.Output(), LogLevel: "LOUD"},
 	} {
 		config.Dir = t.TempDir()
-		_, err := gregor.StartCluster(client.Context(t), config)
+		_, err := gregor.StartCluster(kit.Context(t), config)
 		wantError(t, err, want)
 		if files, _ := os.ReadDir(config.Dir); len(files) > 0 {
 			t.Errorf("%s: wrote %v", want, files)
@@ -160,8 +160,8 @@ func TestCloseLeavesNothing(t *testing.T) {
 	c := startCluster(t, gregor.ClusterConfig{TLS: true})
 	cl := connect(t, c, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic))
 	produce(t, cl)
-	must(t, cl.PollFetches(client.Context(t)).Err())
-	must(t, cl.LeaveGroupContext(client.Context(t)))
+	must(t, cl.PollFetches(kit.Context(t)).Err())
+	must(t, cl.LeaveGroupContext(kit.Context(t)))
 	held := inject(t, c, gregor.Fault{API: "Produce", Delay: time.Hour})
 	cl.Produce(t.Context(), kgo.StringRecord("held"), nil)
 	awaitHit(t, held)
@@ -179,7 +179,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	}
 	cl.Close()
 
-	client.Eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		left, _ := os.ReadDir(os.TempDir())
 		if runtime.NumGoroutine() <= goroutines && descriptors() <= files && len(left) == 0 {
 			return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor"
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 func start(b *testing.B) string {
@@ -29,8 +29,8 @@ func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{100, 1000, 10_000} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {
 			addr := start(b)
-			client.Create(b, addr, "written", 1)
-			c := client.New(b, addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("written"))
+			kit.CreateTopic(b, addr, "written", 1)
+			c := kit.Client(b, addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("written"))
 			value := make([]byte, size)
 			rand.Read(value)
 			b.SetBytes(int64(size))
@@ -51,8 +51,8 @@ func BenchmarkProduce(b *testing.B) {
 // BenchmarkRoundTrip waits for the acknowledgement of each record before the next: the time of one produce request.
 func BenchmarkRoundTrip(b *testing.B) {
 	addr := start(b)
-	client.Create(b, addr, "written", 1)
-	c := client.New(b, addr, kgo.DefaultProduceTopic("written"), kgo.ProducerLinger(0))
+	kit.CreateTopic(b, addr, "written", 1)
+	c := kit.Client(b, addr, kgo.DefaultProduceTopic("written"), kgo.ProducerLinger(0))
 	for b.Loop() {
 		if err := c.ProduceSync(b.Context(), &kgo.Record{Value: []byte("a record")}).FirstErr(); err != nil {
 			b.Fatal(err)
@@ -63,9 +63,9 @@ func BenchmarkRoundTrip(b *testing.B) {
 // BenchmarkConsume reads 100 MB of records from the page cache, again and again.
 func BenchmarkConsume(b *testing.B) {
 	addr := start(b)
-	client.Create(b, addr, "read", 1)
+	kit.CreateTopic(b, addr, "read", 1)
 	const count, size = 100_000, 1000
-	c := client.New(b, addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("read"))
+	c := kit.Client(b, addr, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("read"))
 	value := make([]byte, size)
 	rand.Read(value)
 	for range count {
@@ -76,8 +76,8 @@ func BenchmarkConsume(b *testing.B) {
 	}
 	b.SetBytes(count * size)
 	for b.Loop() {
-		c := client.New(b, addr, kgo.ConsumeTopics("read"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-		ctx, cancel := context.WithTimeout(b.Context(), client.Patience)
+		c := kit.Client(b, addr, kgo.ConsumeTopics("read"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+		ctx, cancel := context.WithTimeout(b.Context(), kit.Patience)
 		for read := 0; read < count; {
 			fetches := c.PollFetches(ctx)
 			if err := fetches.Err(); err != nil {

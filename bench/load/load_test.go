@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor"
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // What the frames say is what kmsg reads in them.
@@ -50,7 +50,7 @@ func TestLoadOnABroker(t *testing.T) {
 	}
 	t.Cleanup(func() { broker.Close() })
 	addr := broker.Addr()
-	client.Create(t, addr, "loaded", 2)
+	kit.CreateTopic(t, addr, "loaded", 2)
 	const perBatch = 5
 	for _, load := range []struct {
 		rate int

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/auth/tls/tlstest"
+	"gregor/test/kit"
 )
 
 // terminate accepts TLS connections and passes what they carry on to a server without TLS.
 func terminate(t *testing.T, to string) (addr string) {
 	t.Helper()
-	file := tlstest.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
+	file := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
 	cert, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
 		t.Fatal(err)

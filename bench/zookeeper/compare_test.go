@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 	zk "gregor/test/zookeeper"
 )
 
@@ -20,7 +20,7 @@ var (
 	seconds = flag.Float64("seconds", 3, "seconds of each measurement")
 )
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // nodes is how many a large tree has, each with so many bytes.
 const (

@@ -11,7 +11,7 @@ import (
 
 // roundTrip writes an encoded frame, reads the response and returns its size.
 func (c *client) roundTrip(frame []byte) int {
-	if _, err := c.Conn.Write(frame); err != nil {
+	if _, err := c.Net.Write(frame); err != nil {
 		c.T.Fatal(err)
 	}
 	f, err := c.In.Read(1 << 30)
@@ -119,7 +119,7 @@ func BenchmarkTail(b *testing.B) {
 			for offset := uint64(0); b.Loop(); offset++ {
 				binary.BigEndian.PutUint64(frame[at:], offset)
 				for _, c := range clients {
-					if _, err := c.Conn.Write(frame); err != nil {
+					if _, err := c.Net.Write(frame); err != nil {
 						b.Fatal(err)
 					}
 				}

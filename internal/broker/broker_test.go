@@ -18,7 +18,7 @@ import (
 	"gregor/internal/record"
 	"gregor/internal/replica"
 	"gregor/internal/server"
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -30,7 +30,7 @@ type testBroker struct {
 	addr    string
 	live    *config.Live
 	manager *replica.Manager
-	logged  *servertest.Log
+	logged  *kit.Buffer
 	ctl     *testController
 	txns    *txn.Service
 
@@ -60,7 +60,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	if err != nil {
 		t.Fatal(err)
 	}
-	tb := &testBroker{t: t, live: config.NewLive(values), logged: &servertest.Log{}, ctl: &testController{next: 1000}}
+	tb := &testBroker{t: t, live: config.NewLive(values), logged: &kit.Buffer{}, ctl: &testController{next: 1000}}
 	logger := slog.New(slog.NewTextHandler(tb.logged, nil))
 	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{t.TempDir()}, ClusterID: metadata.NewUUID().String(), NodeID: node})
 	if err != nil {
@@ -210,11 +210,11 @@ func (c *testController) Do(_ context.Context, _ Caller, req kmsg.Request, done 
 }
 
 // client is a client with one connection.
-type client struct{ *servertest.Client }
+type client struct{ *kit.Conn }
 
 func (tb *testBroker) dial() *client {
 	tb.t.Helper()
-	return &client{servertest.Dial(tb.t, tb.addr)}
+	return &client{kit.Dial(tb.t, tb.addr)}
 }
 
 // connections returns the connections on which requests of an API were served.
@@ -233,12 +233,12 @@ func (tb *testBroker) connections(key kmsg.Key) <-chan *server.Conn {
 // do sends a request and reads its response.
 func do[R kmsg.Response](c *client, req kmsg.Request) R {
 	c.T.Helper()
-	return servertest.Do[R](c.Client, req)
+	return kit.Do[R](c.Conn, req)
 }
 
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	servertest.Eventually(t, what, ok)
+	kit.Until(t, what, ok)
 }
 
 // batch returns one record batch with these values.

@@ -279,7 +279,7 @@ func TestFollowerSession(t *testing.T) {
 	// The end of the connection closes the session and removes its waiters from the partitions.
 	c.Send(followerFetch(id, 9, 60_000, "t", nil))
 	tb.waitParked(id)
-	c.Conn.Close()
+	c.Net.Close()
 	eventually(t, "the session ends", func() bool { return tb.b.sessions.len() == 0 })
 	eventually(t, "the partitions have no waiters", func() bool { return p.Waiters() == 0 })
 }
@@ -356,7 +356,7 @@ func TestCommitAndTimeoutRace(t *testing.T) {
 			}
 		}
 		client.Send(produceRequest(12, "t", 0, -1, batch("x")), produceRequest(12, "t", 0, -1, batch("x")))
-		client.Conn.Close()
+		client.Net.Close()
 	}
 	if committed == 0 || expired == 0 {
 		t.Errorf("%d were committed in time, %d timed out: the test needs both", committed, expired)

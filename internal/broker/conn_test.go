@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,10 +46,10 @@ func TestRandomBytes(t *testing.T) {
 		}
 		if r.IntN(2) == 0 { // a frame with a valid header
 			b = append([]byte{0, byte(r.IntN(80)), 0, byte(r.IntN(14)), 0, 0, 0, 1, 0xff, 0xff}, b...)
-			b = servertest.Prefixed(b...)
+			b = kit.Frame(b...)
 		}
 		c.Write(b)
-		c.Conn.Close()
+		c.Net.Close()
 	}
 	tb.alive()
 }
@@ -60,7 +60,7 @@ func TestTruncatedFrames(t *testing.T) {
 	for n := range len(whole) {
 		c := tb.dial()
 		c.Write(whole[:n])
-		_ = c.Conn.(*net.TCPConn).CloseWrite()
+		_ = c.Net.(*net.TCPConn).CloseWrite()
 		c.Ended()
 	}
 	tb.alive()
@@ -174,13 +174,13 @@ func TestSlowReader(t *testing.T) {
 	tb.createTopic("t", 1)
 	tb.dial().produce(9, "t", 0, 1, batch(strings.Repeat("x", 500_000)))
 	slow := tb.dial()
-	_ = slow.Conn.(*net.TCPConn).SetReadBuffer(8192)
+	_ = slow.Net.(*net.TCPConn).SetReadBuffer(8192)
 	done := make(chan struct{})
 	go func() { // until the broker stops reading, and then until it closes the connection
 		defer close(done)
 		b := slow.Encode(fetchRequest(12, "t", 0))
 		for {
-			if _, err := slow.Conn.Write(b); err != nil {
+			if _, err := slow.Net.Write(b); err != nil {
 				return
 			}
 		}

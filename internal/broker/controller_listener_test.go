@@ -18,7 +18,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,7 +50,7 @@ func startAuthorizedController(t testing.TB, authorizer *acl.Authorizer) *contro
 		t.Fatal(err)
 	}
 	h := &controllerHost{
-		testBroker: &testBroker{t: t, live: config.NewLive(values), logged: &servertest.Log{}},
+		testBroker: &testBroker{t: t, live: config.NewLive(values), logged: &kit.Buffer{}},
 		quorum:     &testQuorum{status: journal.Status{Leader: testController2, Epoch: 7}, news: make(chan struct{})},
 		ctl:        &clusterController{lost: make(chan int32, 100)},
 	}
@@ -456,7 +456,7 @@ func TestFetchMetadataWaits(t *testing.T) {
 	gone := h.dial()
 	gone.Send(metadataFetch(17, 2, 600_000))
 	eventually(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
-	_ = gone.Conn.Close()
+	_ = gone.Net.Close()
 	eventually(t, "no fetch waits", func() bool { return h.quorum.waiting.Load() == 0 })
 }
 
@@ -603,7 +603,7 @@ func TestEndedBrokerProcess(t *testing.T) {
 	c, other := h.dial(), h.dial()
 	do[*kmsg.BrokerHeartbeatResponse](c, heartbeatOf(1))
 	do[*kmsg.BrokerHeartbeatResponse](other, heartbeatOf(2))
-	_ = c.Conn.Close()
+	_ = c.Net.Close()
 	h.ctl.mustLose(t, 1)
 
 	// The listener of a killed process accepts connections for a moment.
@@ -616,7 +616,7 @@ func TestEndedBrokerProcess(t *testing.T) {
 		return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	}
 	h.mu.Unlock()
-	_ = other.Conn.Close()
+	_ = other.Net.Close()
 	h.ctl.mustLose(t, 2)
 	if !strings.Contains(h.logged.String(), "broker process has ended") {
 		t.Error("nothing was logged")
@@ -643,11 +643,11 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 	do[*kmsg.BrokerHeartbeatResponse](c3again, heartbeatOf(3))
 	h.ctl.isActive.Store(false)
 	do[*kmsg.BrokerHeartbeatResponse](c4, heartbeatOf(4))
-	_ = c4.Conn.Close()
+	_ = c4.Net.Close()
 	h.ctl.isActive.Store(true)
-	_ = c3.Conn.Close()
-	_ = c2.Conn.Close()
-	_ = c1.Conn.Close()
+	_ = c3.Net.Close()
+	_ = c2.Net.Close()
+	_ = c1.Net.Close()
 	seen := map[string]int{}
 	for seen["host:9001"] < len(probeDelays) || seen["host:9002"] < 1 {
 		select {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gregor/internal/coordinator/txn"
-	"gregor/internal/server/servertest"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -111,8 +111,8 @@ func FuzzControllerHandlers(f *testing.F) {
 // fails if a handler has panicked.
 func survives(t *testing.T, addr string, frame []byte, logged func() string) {
 	c := (&testBroker{t: t, addr: addr}).dial()
-	defer c.Conn.Close()
-	c.Write(servertest.Prefixed(frame...))
+	defer c.Net.Close()
+	c.Write(kit.Frame(frame...))
 	c.Write(c.Encode(apiVersions(0)))
 	for {
 		fm, err := c.In.Read(1 << 30)

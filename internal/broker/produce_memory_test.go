@@ -80,10 +80,10 @@ func TestProduceAllocatesNothing(t *testing.T) {
 	for _, acks := range []int16{1, -1} {
 		c := tb.dial()
 		frame, answer := c.Encode(produceRequest(12, "t", 0, acks, batch("x"))), make([]byte, 1<<10)
-		roundTripRaw(t, c.Conn, frame, answer)
+		roundTripRaw(t, c.Net, frame, answer)
 		n := math.Inf(1)
 		for range 300 {
-			n = min(n, testing.AllocsPerRun(1, func() { roundTripRaw(t, c.Conn, frame, answer) }))
+			n = min(n, testing.AllocsPerRun(1, func() { roundTripRaw(t, c.Net, frame, answer) }))
 		}
 		if n > 0 {
 			t.Errorf("acks=%d: %v allocations for each request", acks, n)

@@ -139,7 +139,7 @@ func TestClientDisconnectsWhileItsBatchIsVerified(t *testing.T) {
 	c := tb.dial()
 	c.Send(txnProduce(9, 7, 0, 0, "a"))
 	q := <-questions
-	c.Conn.Close()
+	c.Net.Close()
 	<-(<-connections).Context().Done()
 	q.answer(nil)
 	p, err := tb.manager.Partition("t", 0)

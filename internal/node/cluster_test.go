@@ -12,8 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	testclient "gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -45,7 +44,7 @@ func newCluster(t *testing.T, n int, extra ...string) *cluster {
 // again, or be taken by a client, before it is used.
 func freePort(t *testing.T) int {
 	t.Helper()
-	return server.FreePort(t)
+	return kit.FreePort(t)
 }
 
 func (c *cluster) props(id int) []string {
@@ -123,7 +122,7 @@ func (c *cluster) seeds() (addrs []string) {
 
 func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
 	c.t.Helper()
-	return testclient.New(c.t, "", append([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, opts...)...)
+	return kit.Client(c.t, "", append([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, opts...)...)
 }
 
 // prefixed writes the log of a node to the test's log.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/auth/tls/tlstest"
+	"gregor/test/kit"
 )
 
 func TestUnsafeConsoleIsRefused(t *testing.T) {
@@ -31,7 +31,7 @@ func TestUnsafeConsoleIsRefused(t *testing.T) {
 
 // The broker's certificate is that of a super user, and the listener asks for certificates.
 func TestConsoleIsNotTheBroker(t *testing.T) {
-	ca := tlstest.NewAuthority(t)
+	ca := kit.NewAuthority(t)
 	n := run(t, t.TempDir(), "listeners=SSL://localhost:0", "inter.broker.listener.name=SSL", "ssl.client.auth=requested",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+ca.Issue("broker", time.Now().Add(time.Hour)),
 		"ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File, "ssl.principal.mapping.rules=RULE:^.*$/broker/",

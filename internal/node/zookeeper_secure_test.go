@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/auth/tls/tlstest"
 	"gregor/internal/zookeeper"
 	zkclient "gregor/internal/zookeeper/client"
 	"gregor/internal/zookeeper/proto"
 	zksecure "gregor/internal/zookeeper/secure"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,14 +25,14 @@ import (
 // secureKeeper is a ZooKeeper server with TLS and the user kafka, and what brokers need.
 type secureKeeper struct {
 	*keeper
-	ca     *tlstest.Authority
+	ca     *kit.Authority
 	secure string // zookeeper.connect of the port for TLS
 	jaas   string // file with the user kafka
 }
 
 func startSecureZooKeeper(t *testing.T) *secureKeeper {
 	t.Helper()
-	z := &secureKeeper{keeper: &keeper{t: t, dir: t.TempDir()}, ca: tlstest.NewAuthority(t)}
+	z := &secureKeeper{keeper: &keeper{t: t, dir: t.TempDir()}, ca: kit.NewAuthority(t)}
 	z.jaas = loginConfig(t, `user_kafka="kafka-secret"`, `username="kafka" password="kafka-secret"`)
 	c := zookeeper.Config{DataDir: z.dir, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, PreAllocBytes: 1 << 20}
 	c.Secure = zookeeper.Secure{Listen: true, Address: "127.0.0.1", CertificateACL: true, SASLACL: true, LoginConfig: z.jaas,
@@ -121,7 +121,7 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 // TestZooKeeperRefusesBroker: a broker that cannot connect says why, and does not wait for ever.
 func TestZooKeeperRefusesBroker(t *testing.T) {
 	z := startSecureZooKeeper(t)
-	foreign := tlstest.NewAuthority(t)
+	foreign := kit.NewAuthority(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

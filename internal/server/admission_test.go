@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,7 +16,7 @@ func TestConnectionsPerIP(t *testing.T) {
 		ask(ts.dial())
 	}
 	ts.dial().Ended()
-	servertest.Eventually(t, "the refused connection is logged", func() bool { return strings.Contains(ts.logged.String(), "max.connections.per.ip") })
+	kit.Until(t, "the refused connection is logged", func() bool { return strings.Contains(ts.logged.String(), "max.connections.per.ip") })
 	// An address can have its own limit, and a change applies at once.
 	if err := ts.live.Update(map[string]string{"max.connections.per.ip.overrides": "127.0.0.1:4"}, nil); err != nil {
 		t.Fatal(err)
@@ -33,11 +33,11 @@ func TestMaxConnections(t *testing.T) {
 	ask(ts.dial())
 	third := ts.dial()
 	third.Send(kmsg.NewPtrApiVersionsRequest())
-	servertest.Eventually(t, "the wait is logged", func() bool { return strings.Contains(ts.logged.String(), "limit=max.connections") })
+	kit.Until(t, "the wait is logged", func() bool { return strings.Contains(ts.logged.String(), "limit=max.connections") })
 	if ts.connections() != 2 {
 		t.Errorf("%d connections", ts.connections())
 	}
-	first.Conn.Close()
+	first.Net.Close()
 	third.Receive(kmsg.NewPtrApiVersionsRequest(), third.Corr)
 	fourth := ts.dial()
 	fourth.Send(kmsg.NewPtrApiVersionsRequest())
@@ -48,7 +48,7 @@ func TestMaxConnections(t *testing.T) {
 }
 
 // twoListeners starts a server with one listener for clients and one for other brokers. dial connects to either.
-func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at func(listener string) *servertest.Client) {
+func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at func(listener string) *kit.Conn) {
 	t.Helper()
 	all := map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:2,CONTROLLER://127.0.0.1:1", "inter.broker.listener.name": "INSIDE",
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT"}
@@ -57,15 +57,15 @@ func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at fun
 	}
 	ts = start(t, all)
 	inside := ts.listen("INSIDE")
-	servertest.Eventually(t, "both listeners are open", func() bool {
+	kit.Until(t, "both listeners are open", func() bool {
 		ts.mu.Lock()
 		defer ts.mu.Unlock()
 		return len(ts.listeners) == 2
 	})
-	return ts, func(listener string) *servertest.Client {
+	return ts, func(listener string) *kit.Conn {
 		t.Helper()
 		if listener == "INSIDE" {
-			return servertest.Dial(t, inside)
+			return kit.Dial(t, inside)
 		}
 		return ts.dial()
 	}
@@ -75,13 +75,13 @@ func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at fun
 func TestMaxConnectionsExemptsBrokers(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"max.connections": "3"})
 	oldest, other, newest := at("PLAINTEXT"), at("PLAINTEXT"), at("PLAINTEXT")
-	for _, c := range []*servertest.Client{oldest, other, newest} {
+	for _, c := range []*kit.Conn{oldest, other, newest} {
 		ask(c)
 	}
 	ask(at("INSIDE"))
 	oldest.Ended()
 	ask(other)
-	servertest.Eventually(t, "one connection is closed", func() bool { return ts.connections() == 3 })
+	kit.Until(t, "one connection is closed", func() bool { return ts.connections() == 3 })
 	// A lower limit closes more client connections, but not the broker's.
 	if err := ts.live.Update(map[string]string{"max.connections": "2"}, nil); err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestListenerMaxConnections(t *testing.T) {
 	ask(first)
 	second := at("PLAINTEXT")
 	second.Send(kmsg.NewPtrApiVersionsRequest())
-	servertest.Eventually(t, "the wait is logged", func() bool {
+	kit.Until(t, "the wait is logged", func() bool {
 		return strings.Contains(ts.logged.String(), "limit=listener.name.plaintext.max.connections")
 	})
 	for range 3 {
@@ -113,7 +113,7 @@ func TestListenerMaxConnections(t *testing.T) {
 func TestAddressConnectionRate(t *testing.T) {
 	ts := start(t, map[string]string{"quota.window.num": "2"})
 	ts.SetIPQuotas(map[string]int{"localhost": 3, "10.1.2.3": 1})
-	servertest.Eventually(t, "the name is resolved", func() bool {
+	kit.Until(t, "the name is resolved", func() bool {
 		ts.mu.Lock()
 		defer ts.mu.Unlock()
 		return ts.quotas.ipLimits["127.0.0.1"] == 3
@@ -121,7 +121,7 @@ func TestAddressConnectionRate(t *testing.T) {
 	for range 3 {
 		ask(ts.dial())
 	}
-	servertest.Eventually(t, "one connection is refused", func() bool {
+	kit.Until(t, "one connection is refused", func() bool {
 		ts.dial()
 		return strings.Contains(ts.logged.String(), "connection_creation_rate")
 	})
@@ -137,7 +137,7 @@ func TestBrokerConnectionRate(t *testing.T) {
 	for range 2 {
 		ask(at("PLAINTEXT"))
 	}
-	servertest.Eventually(t, "a connection waits", func() bool {
+	kit.Until(t, "a connection waits", func() bool {
 		began := time.Now()
 		ask(at("PLAINTEXT"))
 		return time.Since(began) > 100*time.Millisecond
@@ -154,7 +154,7 @@ func TestListenerConnectionRate(t *testing.T) {
 	for range 20 {
 		ask(at("PLAINTEXT"))
 	}
-	servertest.Eventually(t, "a connection waits", func() bool {
+	kit.Until(t, "a connection waits", func() bool {
 		began := time.Now()
 		ask(at("INSIDE"))
 		return time.Since(began) > 100*time.Millisecond

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/auth/tls/tlstest"
+	"gregor/test/kit"
 )
 
 // The log says why a client could not connect with TLS.
 func TestFailedHandshakeIsExplained(t *testing.T) {
-	file := tlstest.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
+	file := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
 	cert, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
 		t.Fatal(err)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 )
 
 // Requests that already hold a part of the memory budget go first. If they waited behind others, none of them could
@@ -28,7 +28,7 @@ func TestBudgetOrderAndCancel(t *testing.T) {
 			}
 			got <- name
 		}()
-		servertest.Eventually(t, name+" waits", func() bool { return queued() == before+1 || len(got) > 0 })
+		kit.Until(t, name+" waits", func() bool { return queued() == before+1 || len(got) > 0 })
 	}
 	next := func(want string) {
 		t.Helper()

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/server/servertest"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -35,21 +35,21 @@ func TestBadInputClosesOnlyItsConnection(t *testing.T) {
 		{"2 GB", []byte{0x7f, 0xff, 0xff, 0xff}, "invalid frame size: 2147483647 bytes"},
 		{"one byte above the limit", []byte{0x06, 0x40, 0x00, 0x01}, "socket.request.max.bytes"},
 		{"empty frame", []byte{0, 0, 0, 0}, "invalid request header"},
-		{"short header", servertest.Prefixed(0, 3, 0), "invalid request header"},
-		{"client id beyond the end", servertest.Prefixed(0, 3, 0, 1, 0, 0, 0, 1, 0, 99), "invalid request header"},
-		{"unknown key", servertest.Prefixed(header(999, 0)...), "unsupported request: key 999"},
-		{"negative key", servertest.Prefixed(header(-1, 0)...), "unsupported request: key -1"},
-		{"a key that Kafka removed", servertest.Prefixed(header(4, 0)...), "unsupported request: key 4"},
-		{"version below the lowest", servertest.Prefixed(header(0, 2)...), "key 0 (Produce) version 2"},
-		{"version above the highest", servertest.Prefixed(header(1, 19)...), "key 1 (Fetch) version 19"},
-		{"negative version", servertest.Prefixed(header(1, -1)...), "version -1"},
-		{"2 billion topics", servertest.Prefixed(header(3, 1, 0x7f, 0xff, 0xff, 0xff)...), "malformed message"},
-		{"-5 topics", servertest.Prefixed(header(3, 1, 0xff, 0xff, 0xff, 0xfb)...), "malformed message"},
-		{"4 billion header tags", servertest.Prefixed(header(3, 12, 0xff, 0xff, 0xff, 0xff, 0x0f)...), "invalid request header"},
-		{"half a produce", servertest.Prefixed(header(0, 9, append([]byte{0}, produce[:len(produce)/2]...)...)...), "malformed message"},
+		{"short header", kit.Frame(0, 3, 0), "invalid request header"},
+		{"client id beyond the end", kit.Frame(0, 3, 0, 1, 0, 0, 0, 1, 0, 99), "invalid request header"},
+		{"unknown key", kit.Frame(header(999, 0)...), "unsupported request: key 999"},
+		{"negative key", kit.Frame(header(-1, 0)...), "unsupported request: key -1"},
+		{"a key that Kafka removed", kit.Frame(header(4, 0)...), "unsupported request: key 4"},
+		{"version below the lowest", kit.Frame(header(0, 2)...), "key 0 (Produce) version 2"},
+		{"version above the highest", kit.Frame(header(1, 19)...), "key 1 (Fetch) version 19"},
+		{"negative version", kit.Frame(header(1, -1)...), "version -1"},
+		{"2 billion topics", kit.Frame(header(3, 1, 0x7f, 0xff, 0xff, 0xff)...), "malformed message"},
+		{"-5 topics", kit.Frame(header(3, 1, 0xff, 0xff, 0xff, 0xfb)...), "malformed message"},
+		{"4 billion header tags", kit.Frame(header(3, 12, 0xff, 0xff, 0xff, 0xff, 0x0f)...), "invalid request header"},
+		{"half a produce", kit.Frame(header(0, 9, append([]byte{0}, produce[:len(produce)/2]...)...)...), "malformed message"},
 		{"an HTTP request", []byte("GET / HTTP/1.1\r\n\r\n"), "the client speaks HTTP"},
 		{"a TLS hello", []byte{0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc}, "the client speaks TLS"},
-		{"a ZooKeeper client", servertest.Prefixed(make([]byte, 45)...), "the client speaks ZooKeeper's protocol"},
+		{"a ZooKeeper client", kit.Frame(make([]byte, 45)...), "the client speaks ZooKeeper's protocol"},
 	} {
 		ts.logLimit.mu.Lock()
 		ts.logLimit.last = nil
@@ -57,7 +57,7 @@ func TestBadInputClosesOnlyItsConnection(t *testing.T) {
 		c := ts.dial()
 		c.Write(tc.bytes)
 		c.Ended()
-		servertest.Eventually(t, tc.name+" is logged: "+tc.log, func() bool { return strings.Contains(ts.logged.String(), tc.log) })
+		kit.Until(t, tc.name+" is logged: "+tc.log, func() bool { return strings.Contains(ts.logged.String(), tc.log) })
 	}
 	ask(other) // still works
 }
@@ -99,7 +99,7 @@ func TestHalfOpenConnections(t *testing.T) {
 			c.Write([]byte{0x06, 0x40, 0x00, 0x00, 0, 0}) // two bytes of 100 MB
 		}
 	}
-	servertest.Eventually(t, "all are open", func() bool { return ts.connections() == n })
+	kit.Until(t, "all are open", func() bool { return ts.connections() == n })
 	ts.alive()
 	runtime.ReadMemStats(&after)
 	if per := (after.HeapInuse - before.HeapInuse) / uint64(n); per > 100<<10 {
@@ -108,7 +108,7 @@ func TestHalfOpenConnections(t *testing.T) {
 	if err := ts.live.Update(map[string]string{"connections.max.idle.ms": "1000"}, nil); err != nil {
 		t.Fatal(err)
 	}
-	servertest.Eventually(t, "all are closed", func() bool { return ts.connections() == 0 })
+	kit.Until(t, "all are closed", func() bool { return ts.connections() == 0 })
 }
 
 // The memory of all requests together is limited. Requests wait for it, and all are served.
@@ -137,7 +137,7 @@ func TestRequestMemoryIsBounded(t *testing.T) {
 	if most > 200_000+200_000 {
 		t.Errorf("%d bytes were in use", most)
 	}
-	servertest.Eventually(t, "the budget is released", func() bool {
+	kit.Until(t, "the budget is released", func() bool {
 		used, waiting := ts.memory()
 		return used == 0 && waiting == 0
 	})
@@ -154,16 +154,16 @@ func TestHalfFramesReleaseTheBudget(t *testing.T) {
 	ts.limits.Store(&limits)
 	for range 4 {
 		half := append(binary.BigEndian.AppendUint32(nil, 150_000), make([]byte, 100)...)
-		if _, err := ts.dial().Conn.Write(half); err != nil {
+		if _, err := ts.dial().Net.Write(half); err != nil {
 			t.Fatal(err)
 		}
 	}
-	servertest.Eventually(t, "the budget is used up", func() bool {
+	kit.Until(t, "the budget is used up", func() bool {
 		used, _ := ts.memory()
 		return used > 150_000
 	})
 	c := ts.dial()
-	if err := c.Conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := c.Net.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	req := produce(150_000)
@@ -201,17 +201,17 @@ func TestRandomBytes(t *testing.T) {
 		}
 		if r.IntN(2) == 0 { // a frame with a valid header
 			b = append([]byte{0, byte(r.IntN(80)), 0, byte(r.IntN(14)), 0, 0, 0, 1, 0xff, 0xff}, b...)
-			b = servertest.Prefixed(b...)
+			b = kit.Frame(b...)
 		}
 		c.Write(b)
-		c.Conn.Close()
+		c.Net.Close()
 	}
 	ts.alive()
-	servertest.Eventually(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
+	kit.Until(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
 }
 
 // With connections.max.idle.ms=-1 a request may take any time to arrive.
 func TestNoIdleTimeout(t *testing.T) {
 	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
-	servertest.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
+	kit.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,7 +14,7 @@ import (
 // only returns the server's only connection.
 func (ts *testServer) only() (c *Conn) {
 	ts.t.Helper()
-	servertest.Eventually(ts.t, "there is one connection", func() bool {
+	kit.Until(ts.t, "there is one connection", func() bool {
 		ts.mu.Lock()
 		defer ts.mu.Unlock()
 		for c = range ts.conns {
@@ -83,10 +83,10 @@ func TestMutedClientIsInNobodysWay(t *testing.T) {
 			conn := ts.only()
 			conn.Mute(time.Hour)
 			request := c.Encode(produce(190_000))
-			go func() { _, _ = c.Conn.Write(request) }()
+			go func() { _, _ = c.Net.Write(request) }()
 			other := ts.dial()
 			for range 3 {
-				servertest.Do[*kmsg.ProduceResponse](other, produce(190_000))
+				kit.Do[*kmsg.ProduceResponse](other, produce(190_000))
 			}
 			if used, _ := ts.memory(); used > 0 {
 				t.Errorf("the muted client's request uses %d bytes", used)
@@ -94,7 +94,7 @@ func TestMutedClientIsInNobodysWay(t *testing.T) {
 			if err := end(ts); err != nil {
 				t.Fatal(err)
 			}
-			servertest.Eventually(t, "the connection is closed", func() bool { return ts.connections() == 0 })
+			kit.Until(t, "the connection is closed", func() bool { return ts.connections() == 0 })
 		})
 	}
 }
@@ -104,7 +104,7 @@ func TestNodesAreNotMuted(t *testing.T) {
 	ts := start(t, nil)
 	ts.apis.Find(int16(kmsg.Metadata)).Internode = true
 	c := ts.dial()
-	servertest.Do[*kmsg.MetadataResponse](c, kmsg.NewPtrMetadataRequest())
+	kit.Do[*kmsg.MetadataResponse](c, kmsg.NewPtrMetadataRequest())
 	ts.only().Mute(time.Hour)
 	ask(c)
 }
@@ -138,7 +138,7 @@ func TestThrottleTime(t *testing.T) {
 		throttle, quota.on = tc.own, tc.on
 		req := kmsg.NewPtrMetadataRequest()
 		req.Version = 9
-		got := servertest.Do[*kmsg.MetadataResponse](c, req).ThrottleMillis
+		got := kit.Do[*kmsg.MetadataResponse](c, req).ThrottleMillis
 		answered := time.Now()
 		if got < tc.want || got > tc.want+50 {
 			t.Errorf("%+v: throttle time %d", tc, got)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -20,7 +20,7 @@ type testServer struct {
 	t        testing.TB
 	addr     string
 	live     *config.Live
-	logged   *servertest.Log
+	logged   *kit.Buffer
 	produced atomic.Int64 // number of Produce requests
 }
 
@@ -35,7 +35,7 @@ func start(t testing.TB, props map[string]string) *testServer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ts := &testServer{t: t, live: config.NewLive(values), logged: &servertest.Log{}}
+	ts := &testServer{t: t, live: config.NewLive(values), logged: &kit.Buffer{}}
 	answer := func(_ context.Context, r *Request) { r.Reply(r.Body.ResponseKind()) }
 	ts.Server = New(Options{
 		Config: ts.live, Logger: slog.New(slog.NewTextHandler(ts.logged, nil)),
@@ -78,9 +78,9 @@ func (ts *testServer) listen(name string) (addr string) {
 	return l.Addr().String()
 }
 
-func (ts *testServer) dial() *servertest.Client {
+func (ts *testServer) dial() *kit.Conn {
 	ts.t.Helper()
-	return servertest.Dial(ts.t, ts.addr)
+	return kit.Dial(ts.t, ts.addr)
 }
 
 // alive checks that a new client is served.
@@ -101,9 +101,9 @@ func (ts *testServer) memory() (used int64, waiting int) {
 }
 
 // ask sends an ApiVersions request and reads the response.
-func ask(c *servertest.Client) {
+func ask(c *kit.Conn) {
 	c.T.Helper()
-	servertest.Do[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
+	kit.Do[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
 }
 
 // produce returns a request of about size bytes.

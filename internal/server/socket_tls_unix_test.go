@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
-	"gregor/internal/auth/tls/tlstest"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 )
 
 // heldConn keeps what is written to it, once it has a buffer.
@@ -38,7 +38,7 @@ func TestTLSSourceReadsWhatHasArrived(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	store := tlstest.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
+	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
 	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), slog.New(slog.DiscardHandler))
 	must(err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

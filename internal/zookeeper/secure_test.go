@@ -15,12 +15,12 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
-	"gregor/internal/auth/tls/tlstest"
 	"gregor/internal/zookeeper/secure"
+	"gregor/test/kit"
 )
 
 // secureServer has a port for TLS, and users.
-func secureServer(t *testing.T, ca *tlstest.Authority, change ...func(*Config)) *testServer {
+func secureServer(t *testing.T, ca *kit.Authority, change ...func(*Config)) *testServer {
 	users := filepath.Join(t.TempDir(), "jaas.conf")
 	text := `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_super="super-secret" user_alice="alice-secret"; };`
 	if err := os.WriteFile(users, []byte(text), 0o600); err != nil {
@@ -104,7 +104,7 @@ func scheme(s, id string, perms int32) zk.ACL { return zk.ACL{Perms: perms, Sche
 
 // TestCertificates: a client with a certificate is who its subject says, and owns what it creates.
 func TestCertificates(t *testing.T) {
-	ca := tlstest.NewAuthority(t)
+	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	app, err := connect(t, ts.SecureAddr(), tlsDialer(t, ca.File, ca.Issue("app", tomorrow())))
 	if err != nil {
@@ -137,7 +137,7 @@ func TestCertificates(t *testing.T) {
 
 // TestBadTLSClients: clients that cannot connect with TLS are told why, and do not disturb others.
 func TestBadTLSClients(t *testing.T) {
-	ca, foreign := tlstest.NewAuthority(t), tlstest.NewAuthority(t)
+	ca, foreign := kit.NewAuthority(t), kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.FirstByte = 50 * time.Millisecond })
 	stalled, err := net.Dial("tcp", ts.SecureAddr().String())
 	if err != nil {
@@ -180,7 +180,7 @@ func (ts *testServer) awaitLog(want string) {
 
 // TestPortUnification: one port serves clients with TLS and without, and four-letter words.
 func TestPortUnification(t *testing.T) {
-	ca := tlstest.NewAuthority(t)
+	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.Listen, c.Secure.Address, c.Secure.Unified = false, "", true })
 	if ts.SecureAddr() != nil {
 		t.Error("there is another port")
@@ -198,7 +198,7 @@ func TestPortUnification(t *testing.T) {
 
 // TestOnlySecurePort: a server without clientPort.
 func TestOnlySecurePort(t *testing.T) {
-	ca := tlstest.NewAuthority(t)
+	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.Only = true; c.Secure.SSL["ssl.clientAuth"] = "none" })
 	if _, err := connect(t, ts.Addr(), tlsDialer(t, ca.File, "")); err != nil {
 		t.Error(err)
@@ -207,7 +207,7 @@ func TestOnlySecurePort(t *testing.T) {
 
 // TestRenewedStore: new connections use a store that was replaced.
 func TestRenewedStore(t *testing.T) {
-	ca, next := tlstest.NewAuthority(t), tlstest.NewAuthority(t)
+	ca, next := kit.NewAuthority(t), kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	app := ca.Issue("app", tomorrow())
 	if _, err := connect(t, ts.SecureAddr(), tlsDialer(t, ca.File, app)); err != nil {
@@ -227,7 +227,7 @@ func TestRenewedStore(t *testing.T) {
 }
 
 func TestLogin(t *testing.T) {
-	ca := tlstest.NewAuthority(t)
+	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
 	as := func(user, password string) *secure.Dialer {
 		return &secure.Dialer{Login: &sasl.Credentials{User: user, Password: password}}
@@ -263,7 +263,7 @@ func TestLogin(t *testing.T) {
 
 // TestRequiredLogin: a server that wants logins serves nobody else.
 func TestRequiredLogin(t *testing.T) {
-	ts := secureServer(t, tlstest.NewAuthority(t), func(c *Config) { c.Secure.RequiredSchemes = []string{"sasl"} })
+	ts := secureServer(t, kit.NewAuthority(t), func(c *Config) { c.Secure.RequiredSchemes = []string{"sasl"} })
 	if _, _, err := ts.client(time.Minute).Get("/"); err == nil {
 		t.Error("a client without a login may read")
 	}

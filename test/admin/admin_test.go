@@ -13,19 +13,19 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers about permissions and tokens to testdata")
 
 var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.4.0 broker with node.id=1; rewrites testdata with its answers")
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 func TestSameAnswersAsKafka(t *testing.T) {
 	addr := *kafka
 	if addr == "" {
-		addr = server.Start(t, server.Options{Ours: true}).Addr
+		addr = kit.Start(t, kit.Options{Ours: true}).Addr
 	}
 	for _, sc := range scenes {
 		t.Run(sc.name, func(t *testing.T) {

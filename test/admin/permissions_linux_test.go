@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,7 +28,7 @@ const permissionsFile = "testdata/permissions.txt"
 
 func TestSamePermissionsAsKafka(t *testing.T) {
 	t.Parallel()
-	addr := server.Start(t, server.Options{Ours: true, Extra: withAuthorizer}).Addr
+	addr := kit.Start(t, kit.Options{Ours: true, Extra: withAuthorizer}).Addr
 	want, err := os.ReadFile(permissionsFile)
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestPermissionRecordings(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: server.FreePort(t), NodeID: 1, Extra: withAuthorizer})
+	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: withAuthorizer})
 	if err != nil {
 		t.Fatal(err)
 	}

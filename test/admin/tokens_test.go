@@ -16,8 +16,8 @@ import (
 
 	exchange "gregor/internal/auth/sasl"
 	"gregor/internal/auth/token"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -47,7 +47,7 @@ const (
 func TestSameTokensAsKafka(t *testing.T) {
 	t.Parallel()
 	got := playTokens(t, func(port, secured int, secret string) string {
-		return server.Start(t, server.Options{Ours: true, Port: port, Extra: tokenBroker(port, secured, secret)}).Addr
+		return kit.Start(t, kit.Options{Ours: true, Port: port, Extra: tokenBroker(port, secured, secret)}).Addr
 	})
 	want, err := os.ReadFile(tokensFile)
 	if err != nil {
@@ -92,8 +92,8 @@ func TestTokenRecordings(t *testing.T) {
 
 // playTokens asks for delegation tokens as several users, first where there are none.
 func playTokens(t *testing.T, start func(port, secured int, secret string) string) string {
-	secured := server.FreePort(t)
-	start(server.FreePort(t), secured, "")
+	secured := kit.FreePort(t)
+	start(kit.FreePort(t), secured, "")
 	without := &script{conn: dial(t, net.JoinHostPort("localhost", strconv.Itoa(secured))), ids: map[string]string{}}
 	without.logIn(exchange.Plain, exchange.Credentials{User: "ann", Password: "secret"})
 	for v := int16(1); v <= 3; v++ {
@@ -105,8 +105,8 @@ func playTokens(t *testing.T, start func(port, secured int, secret string) strin
 		without.say("without a secret key", v, kmsg.NewPtrExpireDelegationTokenRequest())
 	}
 
-	secured = server.FreePort(t)
-	admin := &script{conn: dial(t, start(server.FreePort(t), secured, tokenSecret)), ids: map[string]string{}}
+	secured = kit.FreePort(t)
+	admin := &script{conn: dial(t, start(kit.FreePort(t), secured, tokenSecret)), ids: map[string]string{}}
 	as := func(user string) *script {
 		s := &script{conn: dial(t, net.JoinHostPort("localhost", strconv.Itoa(secured))), ids: admin.ids}
 		s.logIn(exchange.Plain, exchange.Credentials{User: user, Password: "secret"})

@@ -17,13 +17,12 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var screenshots = flag.Bool("screenshots", false, "write the screenshots to docs/console")
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // browser is a Chromium with one tab.
 type browser struct {
@@ -62,9 +61,9 @@ func withConsole(extra ...string) []string {
 	}, extra...)
 }
 
-func consoleURL(t *testing.T, s *server.Server) (address string) {
+func consoleURL(t *testing.T, s *kit.Server) (address string) {
 	t.Helper()
-	client.Eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		m := regexp.MustCompile(`serving HTTP.*(http://localhost:\d+)`).FindStringSubmatch(s.Log())
 		if m == nil {
 			return errors.New("the broker has not logged its HTTP address")
@@ -76,9 +75,9 @@ func consoleURL(t *testing.T, s *server.Server) (address string) {
 }
 
 // start starts one broker, and a browser for its console.
-func start(t *testing.T, extra ...string) (*browser, *server.Server) {
+func start(t *testing.T, extra ...string) (*browser, *kit.Server) {
 	b := newBrowser(t)
-	s := server.Start(t, server.Options{Ours: true, Extra: withConsole(extra...)})
+	s := kit.Start(t, kit.Options{Ours: true, Extra: withConsole(extra...)})
 	b.base = consoleURL(t, s)
 	return b, s
 }
@@ -127,7 +126,7 @@ func (b *browser) check() {
 // navigate does something that loads a page, and checks that page.
 func (b *browser) navigate(action chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, client.Patience)
+	ctx, cancel := context.WithTimeout(b.ctx, kit.Patience)
 	defer cancel()
 	_, err := chromedp.RunResponse(ctx, action)
 	must(b.t, err)
@@ -198,7 +197,7 @@ func (b *browser) text(selector string) string {
 // see waits for texts, without loading the page again.
 func (b *browser) see(selector string, texts ...string) {
 	b.t.Helper()
-	client.Eventually(b.t, func() error {
+	kit.Eventually(b.t, func() error {
 		got := b.text(selector)
 		for _, want := range texts {
 			if !strings.Contains(got, want) {
@@ -212,7 +211,7 @@ func (b *browser) see(selector string, texts ...string) {
 // count waits until a selector finds so many elements.
 func (b *browser) count(selector string, want int) {
 	b.t.Helper()
-	client.Eventually(b.t, func() error {
+	kit.Eventually(b.t, func() error {
 		if got := b.eval(`s => document.querySelectorAll(s).length`, selector); got != strconv.Itoa(want) {
 			return fmt.Errorf("%s finds %s, want %d; the page has: %.2000s", selector, got, want, b.text("body"))
 		}
@@ -235,7 +234,7 @@ func (b *browser) screenshot(name, scheme string) {
 	png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	must(b.t, err)
 	if *screenshots {
-		must(b.t, os.WriteFile(filepath.Join(server.Root(), "docs", "console", name+".png"), png, 0o644))
+		must(b.t, os.WriteFile(filepath.Join(kit.Root(), "docs", "console", name+".png"), png, 0o644))
 	}
 	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // keepProducing writes to all partitions of a topic until the test ends.
 func keepProducing(t *testing.T, addr, topic string, every time.Duration) {
-	c := client.New(t, addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
+	c := kit.Client(t, addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
 	wg.Go(func() {
@@ -31,7 +31,7 @@ func keepProducing(t *testing.T, addr, topic string, every time.Duration) {
 
 // keepConsuming is a member of a classic group until the test ends, or it is closed.
 func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Client {
-	c := client.New(t, addr, kgo.ConsumerGroup(group), kgo.ClientID(clientID), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()),
+	c := kit.Client(t, addr, kgo.ConsumerGroup(group), kgo.ClientID(clientID), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()),
 		kgo.HeartbeatInterval(300*time.Millisecond), kgo.AutoCommitInterval(500*time.Millisecond), kgo.GreedyAutoCommit(),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
 	var wg sync.WaitGroup
@@ -45,13 +45,13 @@ func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Clien
 
 // join makes a member of a group whose name is its type, on one broker. It returns when the member has a partition of the topic.
 func join(t *testing.T, addr, kind, topic string) (leave func()) {
-	c, topics := client.New(t, addr, kgo.ClientID(kind+"-client")), []string{topic}
+	c, topics := kit.Client(t, addr, kgo.ClientID(kind+"-client")), []string{topic}
 	if kind == "classic" {
 		return keepConsuming(t, addr, kind, kind+"-client", topic).Close
 	}
 	const member = "bWVtYmVyLW1lbWJlci0xMg"
 	heartbeat := func(epoch int32) (next int32, assigned bool, code int16) {
-		ctx, coordinator := client.Context(t), c.Broker(1)
+		ctx, coordinator := kit.Context(t), c.Broker(1)
 		switch kind {
 		case "consumer":
 			resp, err := (&kmsg.ConsumerGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000,
@@ -75,7 +75,7 @@ func join(t *testing.T, addr, kind, topic string) (leave func()) {
 		return resp.MemberEpoch, len(resp.ActiveTasks) > 0, resp.ErrorCode
 	}
 	var epoch int32
-	client.Eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		next, assigned, code := heartbeat(epoch)
 		if epoch = max(0, next); !assigned {
 			return fmt.Errorf("the %s member has no partition: %v", kind, kerr.ErrorForCode(code))

@@ -5,16 +5,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 func TestGroups(t *testing.T) {
 	b, s := start(t, "group.streams.initial.rebalance.delay.ms=0")
 	for _, kind := range []string{"classic", "consumer", "share", "streams"} {
 		topic := kind + "-input"
-		client.Create(t, s.Addr, topic, 1)
-		producer := client.New(t, s.Addr, kgo.DefaultProduceTopic(topic))
-		client.Produce(t, producer, kgo.StringRecord("a"), kgo.StringRecord("b"))
+		kit.CreateTopic(t, s.Addr, topic, 1)
+		producer := kit.Client(t, s.Addr, kgo.DefaultProduceTopic(topic))
+		kit.Produce(t, producer, kgo.StringRecord("a"), kgo.StringRecord("b"))
 		leave := join(t, s.Addr, kind, topic)
 		b.open("/groups")
 		b.follow(kind)
@@ -25,11 +25,11 @@ func TestGroups(t *testing.T) {
 		b.see("td:nth-child(3)", "2")
 		leave()
 		// The reset is that of the preview, although the topic has grown.
-		client.Produce(t, producer, kgo.StringRecord("c"))
+		kit.Produce(t, producer, kgo.StringRecord("c"))
 		b.act("reset", "confirm="+kind)
 		b.see("#offsets", topic+" 0 2 3 1")
 	}
-	client.Produce(t, client.New(t, s.Addr), &kgo.Record{Topic: "streams-input"})
+	kit.Produce(t, kit.Client(t, s.Addr), &kgo.Record{Topic: "streams-input"})
 	b.see("#summary", "rising")
 	b.open("/group/reset?name=streams&to=oldest")
 	b.destroy("reset", "streams")
@@ -41,12 +41,12 @@ func TestGroups(t *testing.T) {
 	b.act("set", "value=earliest")
 	b.see("table", "this group share.auto.offset.reset earliest")
 
-	producer := client.New(t, s.Addr, kgo.TransactionalID("transfer"))
+	producer := kit.Client(t, s.Addr, kgo.TransactionalID("transfer"))
 	must(t, producer.BeginTransaction())
-	client.Produce(t, producer, &kgo.Record{Topic: "classic-input"})
+	kit.Produce(t, producer, &kgo.Record{Topic: "classic-input"})
 	b.follow("Transactions")
 	b.see("table", "transfer Ongoing", "classic-input: 0")
-	must(t, producer.EndTransaction(client.Context(t), kgo.TryCommit))
+	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	b.see("table", "transfer CompleteCommit")
 	b.open("/topic/records?name=classic-input&from=oldest")
 	b.count("tbody tr", 4) // without the marker

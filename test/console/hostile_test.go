@@ -12,24 +12,24 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 const markup = `"'><img src=x onerror=injected=1>&a=#/..`
 
 func TestHostileInput(t *testing.T) {
 	b, s := start(t, authorizer, "super.users=User:ANONYMOUS")
-	client.Create(t, s.Addr, "log", 1)
+	kit.CreateTopic(t, s.Addr, "log", 1)
 	const name, shown = markup + "\n\ndata: \u202e", markup + `\n\ndata: \u202e`
 	b.open("/") // these names arrive as events
-	producer := client.New(t, s.Addr, kgo.TransactionalID(name))
+	producer := kit.Client(t, s.Addr, kgo.TransactionalID(name))
 	must(t, producer.BeginTransaction())
 	records := []*kgo.Record{{Topic: "log", Key: []byte(name), Value: []byte(name), Headers: []kgo.RecordHeader{{Key: name, Value: []byte(name)}}}}
 	quotes := bytes.Repeat([]byte(`"`), 20000) // five times as long in HTML
 	for range 24 {
 		records = append(records, &kgo.Record{Topic: "log", Key: quotes, Value: quotes, Headers: slices.Repeat([]kgo.RecordHeader{{Key: "h", Value: quotes[:2000]}}, 60)})
 	}
-	client.Produce(t, producer, records...)
+	kit.Produce(t, producer, records...)
 	member := keepConsuming(t, s.Addr, name, name, "log")
 	b.see(".groups .box", markup)
 	b.check()
@@ -45,10 +45,10 @@ func TestHostileInput(t *testing.T) {
 	b.open("/topic/record?name=log&partition=0&offset=1")
 
 	// A batch that is huge when decompressed hides only itself.
-	client.Create(t, s.Addr, "packed", 1)
-	packer := client.New(t, s.Addr, kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
-	client.Produce(t, packer, &kgo.Record{Topic: "packed", Value: make([]byte, 17<<20)})
-	client.Produce(t, packer, &kgo.Record{Topic: "packed", Value: []byte("small")})
+	kit.CreateTopic(t, s.Addr, "packed", 1)
+	packer := kit.Client(t, s.Addr, kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	kit.Produce(t, packer, &kgo.Record{Topic: "packed", Value: make([]byte, 17<<20)})
+	kit.Produce(t, packer, &kgo.Record{Topic: "packed", Value: []byte("small")})
 	b.open("/topic/records?name=packed&from=oldest")
 	b.see("[role=alert]", "offsets 0 to 0")
 	b.follow("Continue")

@@ -12,8 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var partitions = flag.Int("partitions", 0, "measure the pages of a broker with so many partitions")
@@ -33,11 +32,11 @@ func TestScale(t *testing.T) {
 	if *partitions == 0 {
 		t.Skip("measure with -partitions 10000")
 	}
-	s := server.Start(t, server.Options{Ours: true, Extra: withConsole()})
+	s := kit.Start(t, kit.Options{Ours: true, Extra: withConsole()})
 	base := consoleURL(t, s)
-	client.Create(t, s.Addr, "big", *partitions/2)
+	kit.CreateTopic(t, s.Addr, "big", *partitions/2)
 	for i := range *partitions / 100 {
-		client.Create(t, s.Addr, fmt.Sprint("topic-", i), 50)
+		kit.CreateTopic(t, s.Addr, fmt.Sprint("topic-", i), 50)
 	}
 	var records []*kgo.Record
 	var offsets kadm.Offsets
@@ -45,9 +44,9 @@ func TestScale(t *testing.T) {
 		records = append(records, &kgo.Record{Topic: "big", Partition: i % 200, Value: []byte("value")})
 		offsets.AddOffset("big", i, 0, -1)
 	}
-	c := client.New(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	client.Produce(t, c, records...)
-	client.Eventually(t, func() error { return kadm.NewClient(c).CommitAllOffsets(client.Context(t), "readers", offsets) })
+	c := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	kit.Produce(t, c, records...)
+	kit.Eventually(t, func() error { return kadm.NewClient(c).CommitAllOffsets(kit.Context(t), "readers", offsets) })
 	pace := time.Tick(200 * time.Millisecond) // a person's, so that the console's limits add no wait
 	for _, path := range []string{"/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers"} {
 		var times []time.Duration

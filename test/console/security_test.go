@@ -5,25 +5,23 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/auth/tls/tlstest"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 func TestSecurity(t *testing.T) {
 	b := newBrowser(t)
-	port, ca := server.FreePort(t), tlstest.NewAuthority(t)
-	s := server.Start(t, server.Options{Ours: true, Port: port, Extra: withConsole(
+	port, ca := kit.FreePort(t), kit.NewAuthority(t)
+	s := kit.Start(t, kit.Options{Ours: true, Port: port, Extra: withConsole(
 		"web.console=login", authorizer, "super.users=User:admin;User:ANONYMOUS",
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_SSL://localhost:0", port), "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
 		`listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret";`,
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+ca.Issue("broker", time.Now().Add(time.Hour)),
 		"ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File,
 	)})
-	client.Create(t, s.Addr, "orders", 1)
-	client.Create(t, s.Addr, "salaries", 1)
+	kit.CreateTopic(t, s.Addr, "orders", 1)
+	kit.CreateTopic(t, s.Addr, "salaries", 1)
 	b.base = consoleURL(t, s)
 	b.open("/topics")
 	b.refused("password is wrong", "login", "user=admin", "password=guess")

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 func TestTopics(t *testing.T) {
@@ -49,15 +49,15 @@ func TestTopics(t *testing.T) {
 
 func TestRecords(t *testing.T) {
 	b, s := start(t)
-	client.Create(t, s.Addr, "log", 2)
-	producer := client.New(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	kit.CreateTopic(t, s.Addr, "log", 2)
+	producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	began := time.Now().UTC().Add(-time.Hour).Truncate(time.Second)
 	var records []*kgo.Record
 	for i := range 40 {
 		records = append(records, &kgo.Record{Topic: "log", Partition: int32(i % 2), Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, "v", i),
 			Timestamp: began.Add(time.Duration(i) * time.Second)})
 	}
-	client.Produce(t, producer, records...)
+	kit.Produce(t, producer, records...)
 	values := func(want string) {
 		t.Helper()
 		if got := b.text("td:nth-child(5)"); got != want {
@@ -81,7 +81,7 @@ func TestRecords(t *testing.T) {
 	b.follow("Records")
 	b.see("#status", "Live")
 	b.see("td:nth-child(5)", "v39 v38 v37")
-	client.Produce(t, producer, &kgo.Record{Topic: "log", Value: []byte("late"), Timestamp: began})
+	kit.Produce(t, producer, &kgo.Record{Topic: "log", Value: []byte("late"), Timestamp: began})
 	b.see("td:nth-child(5)", "late v39 v38")
 	b.eval(`() => document.getElementById("pause").click()`)
 	b.see("#status", "Paused")

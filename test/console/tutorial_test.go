@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 )
 
 func TestTutorial(t *testing.T) {
 	b := newBrowser(t)
-	c := server.StartCluster(t, server.ClusterOptions{Extra: withConsole("broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=300")})
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: withConsole("broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=300")})
 	addr := c.Node(1).Addr
 	b.base = consoleURL(t, c.Node(1))
 	b.open("/")
@@ -76,7 +76,7 @@ func TestTutorial(t *testing.T) {
 func TestOnZooKeeper(t *testing.T) {
 	b := newBrowser(t)
 	z := zookeeper.StartAny(t)
-	c := server.StartCluster(t, server.ClusterOptions{Nodes: 1, ZooKeeper: z.Connect, Extra: withConsole()})
+	c := kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, ZooKeeper: z.Connect, Extra: withConsole()})
 	b.base = consoleURL(t, c.Node(1))
 	b.open("/")
 	b.follow("ZooKeeper keeps the metadata")

@@ -15,8 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var (
@@ -24,7 +23,7 @@ var (
 	seed    = flag.Uint64("seed", 0, "of the random choices; 0: a new one")
 )
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 const partitions = 3
 
@@ -32,23 +31,23 @@ const partitions = 3
 // restart every acknowledged record is there, in order, once; and so are committed offsets and created topics.
 func TestKill(t *testing.T) {
 	random := rand.New(rand.NewPCG(newSeed(t), 0))
-	s := server.Start(t, server.Options{Extra: []string{"offsets.topic.num.partitions=2", "log.flush.offset.checkpoint.interval.ms=200"}})
-	client.Create(t, s.Addr, "written", partitions, "segment.bytes", "1048576", "index.interval.bytes", "200")
+	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=2", "log.flush.offset.checkpoint.interval.ms=200"}})
+	kit.CreateTopic(t, s.Addr, "written", partitions, "segment.bytes", "1048576", "index.interval.bytes", "200")
 
 	places := placesOf(partitions, "written")
 	w := startWriters(t, s.Addr, places)
 	r := startReader(t, s.Addr, places)
-	admin := kadm.NewClient(client.New(t, s.Addr))
+	admin := kadm.NewClient(kit.Client(t, s.Addr))
 	topics := []string{"written"}
 	var downtime time.Duration
 	for round := range *crashes {
 		w.waitFor(t, w.total()+1+random.IntN(300))
 		committed := kadm.Offsets{}
 		committed.Add(kadm.Offset{Topic: "written", Partition: 0, At: int64(round), Metadata: strconv.Itoa(round), LeaderEpoch: -1})
-		client.Retry(t, func() error { return admin.CommitAllOffsets(client.Context(t), "remembered", committed) })
+		kit.Retry(t, func() error { return admin.CommitAllOffsets(kit.Context(t), "remembered", committed) })
 		if round%10 == 0 {
 			topics = append(topics, fmt.Sprintf("topic-%d", round))
-			client.Create(t, s.Addr, topics[len(topics)-1], 1)
+			kit.CreateTopic(t, s.Addr, topics[len(topics)-1], 1)
 		}
 		w.waitFor(t, w.total()+1+random.IntN(300))
 
@@ -65,8 +64,8 @@ func TestKill(t *testing.T) {
 		checkEnds(t, admin, round, places, acknowledged)
 		r.waitFor(t, acknowledged)
 		var offsets kadm.OffsetResponses
-		client.Retry(t, func() (err error) {
-			offsets, err = admin.FetchOffsets(client.Context(t), "remembered")
+		kit.Retry(t, func() (err error) {
+			offsets, err = admin.FetchOffsets(kit.Context(t), "remembered")
 			return err
 		})
 		if o, _ := offsets.Lookup("written", 0); o.At != int64(round) || o.Metadata != strconv.Itoa(round) {
@@ -82,7 +81,7 @@ func TestKill(t *testing.T) {
 	}
 	s.Restart(t)
 	checkAll(t, s.Addr, places, written)
-	listed, err := admin.ListTopics(client.Context(t), topics...)
+	listed, err := admin.ListTopics(kit.Context(t), topics...)
 	if err != nil || listed.Error() != nil {
 		t.Errorf("created topics: %v, %v", err, listed.Error())
 	}
@@ -161,8 +160,8 @@ func topicsOf(places []place) (topics []string) {
 func checkEnds(t *testing.T, admin *kadm.Client, round int, places []place, acknowledged []int) {
 	t.Helper()
 	var listed kadm.ListedOffsets
-	client.Retry(t, func() (err error) {
-		listed, err = admin.ListEndOffsets(client.Context(t), topicsOf(places)...)
+	kit.Retry(t, func() (err error) {
+		listed, err = admin.ListEndOffsets(kit.Context(t), topicsOf(places)...)
 		listed.Each(func(o kadm.ListedOffset) { err = errors.Join(err, o.Err) })
 		return err
 	})
@@ -177,7 +176,7 @@ func checkEnds(t *testing.T, admin *kadm.Client, round int, places []place, ackn
 func checkAll(t *testing.T, addr string, places []place, written []int) {
 	t.Helper()
 	for i, p := range places {
-		records := client.ReadPartition(t, addr, p.topic, p.partition, -1)
+		records := kit.ReadPartition(t, addr, p.topic, p.partition, -1)
 		if len(records) != written[i] {
 			t.Errorf("%v holds %d records, %d were acknowledged", p, len(records), written[i])
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // group is what the members of a consumer group have done together.
@@ -66,7 +66,7 @@ func (g *group) committed() []int64 {
 // waitFor waits until so many commits are acknowledged.
 func (g *group) waitFor(t *testing.T, commits int) {
 	t.Helper()
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	for g.commits() < commits {
 		g.check(t)
 		select {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // reader follows every partition through all crashes and checks that numbers come without a gap and without a repeat.
@@ -30,7 +30,7 @@ func startReader(t *testing.T, addr string, places []place) *reader {
 		}
 		offsets[p.topic][p.partition] = kgo.NewOffset().At(0)
 	}
-	c := client.New(t, addr, kgo.ConsumePartitions(offsets), kgo.FetchMaxWait(100*time.Millisecond))
+	c := kit.Client(t, addr, kgo.ConsumePartitions(offsets), kgo.FetchMaxWait(100*time.Millisecond))
 	r := &reader{next: make([]int, len(places)), change: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -66,7 +66,7 @@ func startReader(t *testing.T, addr string, places []place) *reader {
 
 func (r *reader) waitFor(t *testing.T, want []int) {
 	t.Helper()
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	for {
 		r.mu.Lock()
 		next, failed := slices.Clone(r.next), r.failed

@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestKillSmallSegments kills the broker while everything that a log does happens all the time: segments that
@@ -23,20 +22,20 @@ func TestKillSmallSegments(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	dir := t.TempDir()
 	dirs := []string{dir + ".a", dir + ".b", dir + ".c"}
-	s := server.Start(t, server.Options{Dir: dir, Extra: []string{
+	s := kit.Start(t, kit.Options{Dir: dir, Extra: []string{
 		"log.dirs=" + strings.Join(dirs, ","), "offsets.topic.num.partitions=3", "log.index.size.max.bytes=40", "log.index.interval.bytes=200",
 		"log.flush.offset.checkpoint.interval.ms=50", "log.segment.delete.delay.ms=0",
 	}})
 	topics := []string{"rolled", "flushed", "flushed-sometimes"}
 	for i, flush := range []string{"9223372036854775807", "1", "7"} {
-		client.Create(t, s.Addr, topics[i], 2, "flush.messages", flush)
+		kit.CreateTopic(t, s.Addr, topics[i], 2, "flush.messages", flush)
 	}
 	places := placesOf(2, topics...)
 
 	w := startWriters(t, s.Addr, places)
 	r := startReader(t, s.Addr, places)
 	g := startGroup(t, s.Addr, places, 2)
-	admin := kadm.NewClient(client.New(t, s.Addr))
+	admin := kadm.NewClient(kit.Client(t, s.Addr))
 	for round := range *crashes {
 		w.waitFor(t, w.total()+1+random.IntN(600))
 		g.waitFor(t, g.commits()+1+random.IntN(5))
@@ -50,8 +49,8 @@ func TestKillSmallSegments(t *testing.T) {
 		checkEnds(t, admin, round, places, acknowledged)
 		r.waitFor(t, acknowledged)
 		var offsets kadm.OffsetResponses
-		client.Retry(t, func() (err error) {
-			offsets, err = admin.FetchOffsets(client.Context(t), groupName)
+		kit.Retry(t, func() (err error) {
+			offsets, err = admin.FetchOffsets(kit.Context(t), groupName)
 			return err
 		})
 		for i, p := range places {
@@ -82,7 +81,7 @@ const groupName = "followers"
 func startGroup(t *testing.T, addr string, places []place, members int) *group {
 	g := newGroup(places)
 	for range members {
-		c := client.New(t, addr, kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topicsOf(places)...), kgo.DisableAutoCommit(),
+		c := kit.Client(t, addr, kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topicsOf(places)...), kgo.DisableAutoCommit(),
 			kgo.BlockRebalanceOnPoll(), kgo.HeartbeatInterval(50*time.Millisecond), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(20_000))
 		g.done.Go(func() { g.follow(c) })
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // place is a partition that a test writes.
@@ -44,10 +45,10 @@ type writers struct {
 func startWriters(t *testing.T, addr string, places []place) *writers {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &writers{acked: make([]int, len(places)), change: make(chan struct{}, 1), cancel: cancel}
-	codecs := client.Sorted(client.Codecs)
+	codecs := slices.Sorted(maps.Keys(kit.Codecs))
 	for i, p := range places {
-		c := client.New(t, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequiredAcks(kgo.AllISRAcks()),
-			kgo.StopProducerOnDataLossDetected(), kgo.ProducerBatchCompression(client.Codecs[codecs[i%len(codecs)]]),
+		c := kit.Client(t, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequiredAcks(kgo.AllISRAcks()),
+			kgo.StopProducerOnDataLossDetected(), kgo.ProducerBatchCompression(kit.Codecs[codecs[i%len(codecs)]]),
 			kgo.MaxBufferedRecords(100), kgo.ProducerLinger(0), kgo.RecordRetries(1_000_000))
 		w.done.Go(func() { w.write(ctx, c, i, p) })
 	}
@@ -80,7 +81,7 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 			}
 		})
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), client.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	if err := c.Flush(ctx); err != nil {
 		w.mu.Lock()
@@ -105,7 +106,7 @@ func (w *writers) total() (n int) {
 // waitFor waits until so many records are acknowledged.
 func (w *writers) waitFor(t *testing.T, total int) {
 	t.Helper()
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	for w.total() < total {
 		select {
 		case <-w.change:

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,7 +14,7 @@ import (
 // pair is the configuration of two brokers in racks "one" and "two", the first of which is the controller too.
 func pair(t *testing.T) (ports [2]int, extra [2][]string) {
 	t.Helper()
-	ports = [2]int{server.FreePort(t), server.FreePort(t)}
+	ports = [2]int{kit.FreePort(t), kit.FreePort(t)}
 	for i := range extra {
 		extra[i] = append([]string{
 			fmt.Sprintf("node.id=%d", i+1),
@@ -33,7 +33,7 @@ func TestSameAnswersInCluster(t *testing.T) {
 	ports, extra := pair(t)
 	var addrs [2]string
 	for i := range addrs {
-		addrs[i] = server.Start(t, server.Options{Ours: true, Port: ports[i], Extra: extra[i]}).Addr
+		addrs[i] = kit.Start(t, kit.Options{Ours: true, Port: ports[i], Extra: extra[i]}).Addr
 	}
 	expected, allUsed := ofCluster.use()
 	compare(t, clusterFile, "ours", playCluster(t, addrs), expected)

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers to testdata")
@@ -25,7 +25,7 @@ var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers to testd
 // referenceEnv is the address of an Apache Kafka that runs already; else the tests start one.
 const referenceEnv = "KAFKA_REFERENCE_BOOTSTRAP"
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // settings are those of both brokers: coordinators of few partitions are ready sooner.
 var settings = []string{
@@ -34,7 +34,7 @@ var settings = []string{
 }
 
 func TestSameAnswersAsKafka(t *testing.T) {
-	addr := server.Start(t, server.Options{Ours: true, Extra: settings}).Addr
+	addr := kit.Start(t, kit.Options{Ours: true, Extra: settings}).Addr
 	expected, allUsed := ofOne.use()
 	whole := playAll(t, addr, func(t *testing.T, file, got string) {
 		compare(t, file, "ours", got, expected)
@@ -68,7 +68,7 @@ func apache(t *testing.T) string {
 	}
 	k := kafka(t)
 	dir := t.TempDir()
-	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: server.FreePort(t), NodeID: 1, Extra: settings})
+	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: settings})
 	if err != nil {
 		t.Fatal(err)
 	}

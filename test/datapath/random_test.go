@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/record"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,7 +23,7 @@ var (
 func TestRandom(t *testing.T) {
 	t.Parallel() // Java takes its time to start
 	theirs := apache(t)
-	ours := server.Start(t, server.Options{Ours: true, Extra: settings}).Addr
+	ours := kit.Start(t, kit.Options{Ours: true, Extra: settings}).Addr
 	if *seed == 0 {
 		*seed = uint64(time.Now().UnixNano())
 	}

@@ -7,11 +7,11 @@ import (
 	"gregor"
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/cli/topics"
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 func TestNextCommandFindsChangeOnEveryBroker(t *testing.T) {
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	c, err := gregor.StartCluster(ctx, gregor.ClusterConfig{Nodes: 3, Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -11,25 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // failoverBound is how long it may take from kill -9 of a leader to the first new acknowledgement. What is aimed at is
 // below one second; a busy machine gets more.
 const failoverBound = 5 * time.Second
 
-func startCluster(t *testing.T, extra ...string) *server.Cluster {
+func startCluster(t *testing.T, extra ...string) *kit.Cluster {
 	t.Helper()
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a cluster of ours")
 	}
-	return server.StartCluster(t, server.ClusterOptions{Extra: extra})
+	return kit.StartCluster(t, kit.ClusterOptions{Extra: extra})
 }
 
-func clusterClient(t *testing.T, c *server.Cluster, options ...kgo.Opt) *kgo.Client {
+func clusterClient(t *testing.T, c *kit.Cluster, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	return client.New(t, c.Nodes[0].Addr, append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ConsiderMissingTopicDeletedAfter(time.Hour)}, options...)...)
+	return kit.Client(t, c.Nodes[0].Addr, append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ConsiderMissingTopicDeletedAfter(time.Hour)}, options...)...)
 }
 
 // TestClusterFromEmptyDirectories: a topic can be made through any node, and is on all of them.
@@ -37,18 +36,18 @@ func TestClusterFromEmptyDirectories(t *testing.T) {
 	c := startCluster(t)
 	for i, s := range c.Nodes {
 		topic := fmt.Sprintf("by-%d", i+1)
-		result := server.Tool(client.Context(t), t, "", "topics", "--bootstrap-server", s.Addr, "--create", "--topic", topic, "--partitions", "3")
+		result := kit.Tool(kit.Context(t), t, "", "topics", "--bootstrap-server", s.Addr, "--create", "--topic", topic, "--partitions", "3")
 		if result.Code != 0 {
 			t.Fatalf("create through node %d: %s%s", i+1, result.Stdout, result.Stderr)
 		}
 		p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()))
-		client.Produce(t, p, &kgo.Record{Topic: topic, Value: []byte("v")})
+		kit.Produce(t, p, &kgo.Record{Topic: topic, Value: []byte("v")})
 		p.Close()
 	}
 	for i, s := range c.Nodes {
 		var topics kadm.TopicDetails
-		client.Retry(t, func() (err error) { // a node hears of a topic a little after the one that it was made through
-			topics, err = kadm.NewClient(client.New(t, s.Addr)).ListTopics(client.Context(t))
+		kit.Retry(t, func() (err error) { // a node hears of a topic a little after the one that it was made through
+			topics, err = kadm.NewClient(kit.Client(t, s.Addr)).ListTopics(kit.Context(t))
 			if err == nil && len(topics.Names()) != 3 {
 				err = fmt.Errorf("node %d lists %v: %w", i+1, topics.Names(), kerr.UnknownTopicOrPartition)
 			}
@@ -118,7 +117,7 @@ func TestFailover(t *testing.T) {
 	}
 	for partition, n := range acked {
 		seen := map[string]int{}
-		for _, r := range client.ReadPartition(t, c.Nodes[0].Addr, "t", partition, int64(n)) {
+		for _, r := range kit.ReadPartition(t, c.Nodes[0].Addr, "t", partition, int64(n)) {
 			seen[string(r.Value)]++
 		}
 		for i := range n {
@@ -137,7 +136,7 @@ func activeController(t *testing.T, cl *kgo.Client) int32 {
 	topic.Topic = "__cluster_metadata"
 	topic.Partitions = []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	req.Topics = append(req.Topics, topic)
-	for ctx := client.Context(t); ; {
+	for ctx := kit.Context(t); ; {
 		resp, err := req.RequestWith(ctx, cl)
 		if err == nil && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 && resp.Topics[0].Partitions[0].LeaderID > 0 {
 			return resp.Topics[0].Partitions[0].LeaderID
@@ -151,7 +150,7 @@ func activeController(t *testing.T, cl *kgo.Client) int32 {
 // ledBy returns a partition that a node leads.
 func ledBy(t *testing.T, adm *kadm.Client, topic string, node int32) int32 {
 	t.Helper()
-	for ctx := client.Context(t); ; {
+	for ctx := kit.Context(t); ; {
 		topics, err := adm.ListTopics(ctx, topic)
 		for _, p := range topics[topic].Partitions.Sorted() {
 			if p.Leader == node {
@@ -169,7 +168,7 @@ func awaitInSync(t *testing.T, adm *kadm.Client, topic string, replicas int) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for ctx := client.Context(t); ; <-tick.C {
+	for ctx := kit.Context(t); ; <-tick.C {
 		topics, err := adm.ListTopics(ctx, topic)
 		behind := 0
 		for _, p := range topics[topic].Partitions {

@@ -10,8 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -19,10 +18,10 @@ import (
 // TestDaemon: a broker in the background serves when the script returns, a second one is refused with the first one's
 // process id, and kafka-server-stop ends the one whose node id it is given.
 func TestDaemon(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")
 	}
-	dir, port := t.TempDir(), server.FreePort(t)
+	dir, port := t.TempDir(), kit.FreePort(t)
 	id := 1_000_000 + os.Getpid() // nobody else's broker is to be ended
 	file := filepath.Join(dir, "server.properties")
 	text := fmt.Sprintf("node.id=%d\nlisteners=PLAINTEXT://localhost:%d\nlog.dirs=%s\n", id, port, filepath.Join(dir, "data"))
@@ -30,7 +29,7 @@ func TestDaemon(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := func(name string, args ...string) (string, error) {
-		cmd := exec.CommandContext(client.Context(t), filepath.Join(server.Root(), "bin", name), args...)
+		cmd := exec.CommandContext(kit.Context(t), filepath.Join(kit.Root(), "bin", name), args...)
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
 		return string(out), err
@@ -44,8 +43,8 @@ func TestDaemon(t *testing.T) {
 			script("kafka-server-stop.sh", fmt.Sprintf("--node-id=%d", id))
 		}
 	}()
-	admin := kadm.NewClient(client.New(t, fmt.Sprintf("localhost:%d", port)))
-	if _, err := admin.ListBrokers(client.Context(t)); err != nil {
+	admin := kadm.NewClient(kit.Client(t, fmt.Sprintf("localhost:%d", port)))
+	if _, err := admin.ListBrokers(kit.Context(t)); err != nil {
 		t.Error(err)
 	}
 	out, err := script("kafka-server-start.sh", "-daemon", "server.properties")

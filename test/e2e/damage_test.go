@@ -13,12 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // sealed lists the segments of a partition on a node that are not appended to, oldest first.
-func sealed(t *testing.T, s *server.Server, partition string) []string {
+func sealed(t *testing.T, s *kit.Server, partition string) []string {
 	t.Helper()
 	var files []string
 	err := filepath.WalkDir(s.Dir, func(path string, d os.DirEntry, err error) error {
@@ -100,15 +99,15 @@ func TestDamageIsRepaired(t *testing.T) {
 // TestDamageOfTheOnlyReplica: what is whole is served, the rest is an error that clients ask again after, and the log tells
 // the place.
 func TestDamageOfTheOnlyReplica(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a broker of ours")
 	}
-	s := server.Start(t, server.Options{Ours: true})
-	client.Create(t, s.Addr, "t", 1, "segment.bytes", "1048576")
-	cl := client.New(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	s := kit.Start(t, kit.Options{Ours: true})
+	kit.CreateTopic(t, s.Addr, "t", 1, "segment.bytes", "1048576")
+	cl := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	const n = 60
 	for i := range n {
-		client.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Appendf(nil, "%d %s", i, strings.Repeat("x", 100_000))})
+		kit.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Appendf(nil, "%d %s", i, strings.Repeat("x", 100_000))})
 	}
 	path := sealed(t, s, "t-0")[1]
 	if err := s.Stop(); err != nil {
@@ -116,11 +115,11 @@ func TestDamageOfTheOnlyReplica(t *testing.T) {
 	}
 	damageFile(t, path)
 	s.Restart(t)
-	reader := client.New(t, s.Addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(n - 5)}}))
-	if got := reader.PollFetches(client.Context(t)); got.NumRecords() == 0 || got.Err() != nil {
+	reader := kit.Client(t, s.Addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(n - 5)}}))
+	if got := reader.PollFetches(kit.Context(t)); got.NumRecords() == 0 || got.Err() != nil {
 		t.Errorf("behind the damage: %d records, %v", got.NumRecords(), got.Err())
 	}
-	first := client.New(t, s.Addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(0)}}))
+	first := kit.Client(t, s.Addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(0)}}))
 	last, deadline := int64(-1), time.Now().Add(20*time.Second)
 	for !strings.Contains(s.Log(), "damaged records found") && time.Now().Before(deadline) {
 		polling, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // nothing comes of what is damaged

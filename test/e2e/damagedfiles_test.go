@@ -13,19 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // seen is what clients see of a broker: the committed records of two topics, and where a group is.
-func seenOf(t *testing.T, s *server.Server) string {
+func seenOf(t *testing.T, s *kit.Server) string {
 	t.Helper()
 	var text strings.Builder
 	for _, topic := range []string{"t", "compacted"} {
-		cl := client.New(t, s.Addr, kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		cl := kit.Client(t, s.Addr, kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}))
 		var records []string
-		for ctx, done := client.Context(t), false; !done; {
+		for ctx, done := kit.Context(t), false; !done; {
 			fetches := cl.PollFetches(ctx)
 			if ctx.Err() != nil {
 				t.Fatalf("%s ends after %d records: %v", topic, len(records), fetches.Err())
@@ -39,9 +38,9 @@ func seenOf(t *testing.T, s *server.Server) string {
 		slices.Sort(records)
 		fmt.Fprint(&text, topic, records)
 	}
-	cl := client.New(t, s.Addr)
+	cl := kit.Client(t, s.Addr)
 	defer cl.Close()
-	offsets, err := kadm.NewClient(cl).FetchOffsets(client.Context(t), "g")
+	offsets, err := kadm.NewClient(cl).FetchOffsets(kit.Context(t), "g")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,21 +52,21 @@ func seenOf(t *testing.T, s *server.Server) string {
 // TestDamagedFiles: of a broker that does not run, each kind of file beside the segments is lost, cut, or full of garbage. After
 // the start clients see what they saw before.
 func TestDamagedFiles(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a broker of ours")
 	}
-	s := server.Start(t, server.Options{Ours: true, Extra: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}})
-	client.Create(t, s.Addr, "t", 1, "segment.bytes", "1048576")
-	client.Create(t, s.Addr, "compacted", 1, "segment.bytes", "1048576", "cleanup.policy", "compact")
-	cl := client.New(t, s.Addr, kgo.TransactionalID("x"), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	ctx := client.Context(t)
+	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}})
+	kit.CreateTopic(t, s.Addr, "t", 1, "segment.bytes", "1048576")
+	kit.CreateTopic(t, s.Addr, "compacted", 1, "segment.bytes", "1048576", "cleanup.policy", "compact")
+	cl := kit.Client(t, s.Addr, kgo.TransactionalID("x"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	ctx := kit.Context(t)
 	for i := range 8 {
 		if err := cl.BeginTransaction(); err != nil {
 			t.Fatal(err)
 		}
 		for _, topic := range []string{"t", "compacted"} {
 			for k := range 5 {
-				client.Produce(t, cl, &kgo.Record{Topic: topic, Key: fmt.Append(nil, k), Value: fmt.Appendf(nil, " %d %s", i, strings.Repeat("x", 60_000))})
+				kit.Produce(t, cl, &kgo.Record{Topic: topic, Key: fmt.Append(nil, k), Value: fmt.Appendf(nil, " %d %s", i, strings.Repeat("x", 60_000))})
 			}
 		}
 		if err := cl.EndTransaction(ctx, kgo.TransactionEndTry(i%2 == 0)); err != nil {
@@ -75,9 +74,9 @@ func TestDamagedFiles(t *testing.T) {
 		}
 	}
 	cl.Close()
-	plain := client.New(t, s.Addr)
+	plain := kit.Client(t, s.Addr)
 	for _, topic := range []string{"t", "compacted"} {
-		client.Produce(t, plain, &kgo.Record{Topic: topic, Key: []byte("last"), Value: []byte(topic + " last")})
+		kit.Produce(t, plain, &kgo.Record{Topic: topic, Key: []byte("last"), Value: []byte(topic + " last")})
 	}
 	adm := kadm.NewClient(plain)
 	var at kadm.Offsets
@@ -139,7 +138,7 @@ func TestDamagedFiles(t *testing.T) {
 			if err := s.Stop(); err != nil {
 				t.Fatal(err)
 			}
-			if result := server.Tool(client.Context(t), t, "", "check", s.Dir); result.Code != 0 {
+			if result := kit.Tool(kit.Context(t), t, "", "check", s.Dir); result.Code != 0 {
 				t.Errorf("%s %s: gregor check: %s%s", kind, harm, result.Stdout, result.Stderr)
 			}
 		}

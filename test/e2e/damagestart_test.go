@@ -11,8 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // batchesOf gives where the batches of a segment begin, and its bytes.
@@ -50,7 +49,7 @@ func flipAt(t *testing.T, path string, at int64) {
 }
 
 // segmentsOf lists all segments of a partition on a node, oldest first.
-func segmentsOf(t *testing.T, s *server.Server, partition string) []string {
+func segmentsOf(t *testing.T, s *kit.Server, partition string) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(s.Dir, "*", partition, "*.log"))
 	if err != nil || len(files) == 0 {
@@ -62,11 +61,11 @@ func segmentsOf(t *testing.T, s *server.Server, partition string) []string {
 	return files
 }
 
-func awaitLog(t *testing.T, s *server.Server, text string) {
+func awaitLog(t *testing.T, s *kit.Server, text string) {
 	t.Helper()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(client.Patience); !strings.Contains(s.Log(), text); <-tick.C {
+	for deadline := time.Now().Add(kit.Patience); !strings.Contains(s.Log(), text); <-tick.C {
 		if time.Now().After(deadline) {
 			t.Fatalf("the log does not say %q", text)
 		}
@@ -97,7 +96,7 @@ func TestDamageAtTheStart(t *testing.T) {
 	damageAtTheStart(t, c, damages)
 }
 
-func damageAtTheStart(t *testing.T, c *server.Cluster, damages []damageDone) {
+func damageAtTheStart(t *testing.T, c *kit.Cluster, damages []damageDone) {
 	h := newHeavyTopic(t, c)
 	for i, d := range damages {
 		h.produce(16) // the active segment has some
@@ -137,16 +136,16 @@ func damageAtTheStart(t *testing.T, c *server.Cluster, damages []damageDone) {
 // TestDamageAtTheStartOfTheOnlyReplica: the replica stays offline, with the place and a way out, start after start; the rest
 // of the broker goes on, and with the bit flipped back everything is there.
 func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a broker of ours")
 	}
-	s := server.Start(t, server.Options{Ours: true})
-	client.Create(t, s.Addr, "t", 1, "segment.bytes", "1048576")
-	client.Create(t, s.Addr, "other", 1)
-	cl := client.New(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	s := kit.Start(t, kit.Options{Ours: true})
+	kit.CreateTopic(t, s.Addr, "t", 1, "segment.bytes", "1048576")
+	kit.CreateTopic(t, s.Addr, "other", 1)
+	cl := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	const n = 25
 	for i := range n {
-		client.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Appendf(nil, "%d %s", i, strings.Repeat("x", 100_000))})
+		kit.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Appendf(nil, "%d %s", i, strings.Repeat("x", 100_000))})
 	}
 	if err := s.Stop(); err != nil { // so that the recovery point is the end
 		t.Fatal(err)
@@ -164,14 +163,14 @@ func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 				t.Errorf("the log does not say %q", part)
 			}
 		}
-		client.Produce(t, cl, &kgo.Record{Topic: "other", Value: []byte("v")})
+		kit.Produce(t, cl, &kgo.Record{Topic: "other", Value: []byte("v")})
 		if err := s.Stop(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	flipAt(t, path, bad)
 	s.Restart(t)
-	for i, r := range client.ReadPartition(t, s.Addr, "t", 0, n) {
+	for i, r := range kit.ReadPartition(t, s.Addr, "t", 0, n) {
 		if !strings.HasPrefix(string(r.Value), fmt.Sprintf("%d x", i)) {
 			t.Fatalf("record %d is %.20q", i, r.Value)
 		}
@@ -179,7 +178,7 @@ func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if result := server.Tool(client.Context(t), t, "", "check", s.Dir); result.Code != 0 {
+	if result := kit.Tool(kit.Context(t), t, "", "check", s.Dir); result.Code != 0 {
 		t.Errorf("gregor check: %s%s", result.Stdout, result.Stderr)
 	}
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // placement is where a node's replicas of a topic are, by partition: the number of the directory.
@@ -26,12 +25,12 @@ type placement struct {
 }
 
 // placedOn asks a node where its replicas are.
-func placedOn(t *testing.T, s *server.Server, topic string) placement {
+func placedOn(t *testing.T, s *kit.Server, topic string) placement {
 	t.Helper()
-	cl := client.New(t, s.Addr)
+	cl := kit.Client(t, s.Addr)
 	defer cl.Close()
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	resp, err := cl.Broker(nodeOf(t, cl, s)).Request(client.Context(t), req)
+	resp, err := cl.Broker(nodeOf(t, cl, s)).Request(kit.Context(t), req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,11 +59,11 @@ func placedOn(t *testing.T, s *server.Server, topic string) placement {
 }
 
 // nodeOf is the id of the node that listens at an address.
-func nodeOf(t *testing.T, cl *kgo.Client, s *server.Server) int {
+func nodeOf(t *testing.T, cl *kgo.Client, s *kit.Server) int {
 	t.Helper()
 	var id int
 	until(t, func() error {
-		m, err := kadm.NewClient(cl).Metadata(client.Context(t))
+		m, err := kadm.NewClient(cl).Metadata(kit.Context(t))
 		for _, b := range m.Brokers {
 			if fmt.Sprintf("%s:%d", b.Host, b.Port) == s.Addr {
 				id = int(b.NodeID)
@@ -82,7 +81,7 @@ func until(t *testing.T, ask func() error) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	var before error
-	for ctx := client.Context(t); ; <-tick.C {
+	for ctx := kit.Context(t); ; <-tick.C {
 		err := ask()
 		if err == nil {
 			return
@@ -95,9 +94,9 @@ func until(t *testing.T, ask func() error) {
 }
 
 // move asks a node to move its replica of a partition to a directory.
-func move(t *testing.T, s *server.Server, topic string, partition int32, dir string) error {
+func move(t *testing.T, s *kit.Server, topic string, partition int32, dir string) error {
 	t.Helper()
-	cl := client.New(t, s.Addr)
+	cl := kit.Client(t, s.Addr)
 	defer cl.Close()
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	d := kmsg.NewAlterReplicaLogDirsRequestDir()
@@ -106,7 +105,7 @@ func move(t *testing.T, s *server.Server, topic string, partition int32, dir str
 	tt.Topic, tt.Partitions = topic, []int32{partition}
 	d.Topics = append(d.Topics, tt)
 	req.Dirs = append(req.Dirs, d)
-	resp, err := cl.Broker(nodeOf(t, cl, s)).Request(client.Context(t), req)
+	resp, err := cl.Broker(nodeOf(t, cl, s)).Request(kit.Context(t), req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,14 +118,14 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("files in use cannot be removed")
 	}
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a cluster of ours")
 	}
 	const partitions = 12
-	c := server.StartCluster(t, server.ClusterOptions{Dirs: 3, Extra: []string{"min.insync.replicas=2"}})
+	c := kit.StartCluster(t, kit.ClusterOptions{Dirs: 3, Extra: []string{"min.insync.replicas=2"}})
 	p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	adm := kadm.NewClient(p)
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	if _, err := adm.CreateTopic(ctx, partitions, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +152,7 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	}
 	until(t, func() error { return os.RemoveAll(filepath.Join(s.Dir, "2")) }) // the broker may create a file meanwhile
 	until(t, func() error {
-		topics, err := adm.ListTopics(client.Context(t), "t")
+		topics, err := adm.ListTopics(kit.Context(t), "t")
 		if err != nil {
 			return err
 		}
@@ -183,7 +182,7 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	s.Restart(t)
 	awaitInSync(t, adm, "t", 3)
 	for i := range int32(partitions) {
-		if got := client.ReadPartition(t, s.Addr, "t", i, 2); len(got) != 2 || string(got[0].Value) != "before" || string(got[1].Value) != "without" {
+		if got := kit.ReadPartition(t, s.Addr, "t", i, 2); len(got) != 2 || string(got[0].Value) != "before" || string(got[1].Value) != "without" {
 			t.Errorf("partition %d has %d records", i, len(got))
 		}
 	}
@@ -192,13 +191,13 @@ func TestLogDirectoryVanishes(t *testing.T) {
 // TestMoveBetweenDirectories moves the replica of a partition that is written to, with a limit that makes it slow, kills
 // the broker in the middle, and lifts the limit: the move goes on by itself and nothing is lost.
 func TestMoveBetweenDirectories(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a cluster of ours")
 	}
-	c := server.StartCluster(t, server.ClusterOptions{Dirs: 2})
+	c := kit.StartCluster(t, kit.ClusterOptions{Dirs: 2})
 	p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()))
 	adm := kadm.NewClient(p)
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	if _, err := adm.CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +255,7 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	})
 	produce(100)
 	awaitInSync(t, adm, "t", 3)
-	for i, r := range client.ReadPartition(t, s.Addr, "t", 0, int64(n)) {
+	for i, r := range kit.ReadPartition(t, s.Addr, "t", 0, int64(n)) {
 		if want := fmt.Sprintf("%08d", i); string(r.Value[:8]) != want {
 			t.Fatalf("record %d is %s", i, r.Value[:8])
 		}

@@ -14,16 +14,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // awaitDoctor runs gregor doctor until its report matches all patterns, and returns its exit code. Patterns must not depend on
 // the disks and file limits of the machine.
 func awaitDoctor(t *testing.T, addrs []string, patterns ...string) (code int) {
 	t.Helper()
-	client.Eventually(t, func() error {
-		result := server.Tool(client.Context(t), t, "", "doctor", "--bootstrap-server", strings.Join(addrs, ","), "--interval-ms", "200")
+	kit.Eventually(t, func() error {
+		result := kit.Tool(kit.Context(t), t, "", "doctor", "--bootstrap-server", strings.Join(addrs, ","), "--interval-ms", "200")
 		code = result.Code
 		for _, pattern := range patterns {
 			if !regexp.MustCompile("(?m)" + pattern).MatchString(result.Stdout) {
@@ -36,10 +35,10 @@ func awaitDoctor(t *testing.T, addrs []string, patterns ...string) (code int) {
 }
 
 func TestDoctorIsContentWithUp(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("of our command")
 	}
-	up, out := exec.Command(server.Binary(t), "up", "--data", t.TempDir(), "--port", "0"), &lines{}
+	up, out := exec.Command(kit.Binary(t), "up", "--data", t.TempDir(), "--port", "0"), &lines{}
 	up.Stdout, up.Stderr = out, out
 	if err := up.Start(); err != nil {
 		t.Fatal(err)
@@ -50,7 +49,7 @@ func TestDoctorIsContentWithUp(t *testing.T) {
 	}()
 	out.await(t, 0, "Ctrl-C ends")
 	addr := regexp.MustCompile(`--bootstrap-server (\S+)`).FindStringSubmatch(out.String())[1]
-	client.Create(t, addr, "t", 1)
+	kit.CreateTopic(t, addr, "t", 1)
 	var patterns []string
 	for check := range strings.FieldsSeq("listeners fenced-brokers quorum health offline-partitions replicas min-insync-replicas groups transactions settings clocks") {
 		patterns = append(patterns, "^"+check+" +ok$")
@@ -63,7 +62,7 @@ func TestDoctorFindsKilledBroker(t *testing.T) {
 	cl := clusterClient(t, c)
 	for topic, replicas := range map[string]int16{"one": 1, "three": 3} {
 		settings := map[string]*string{"min.insync.replicas": new(fmt.Sprint(replicas))}
-		if _, err := kadm.NewClient(cl).CreateTopic(client.Context(t), 3, replicas, settings, topic); err != nil {
+		if _, err := kadm.NewClient(cl).CreateTopic(kit.Context(t), 3, replicas, settings, topic); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -79,34 +78,34 @@ func TestDoctorFindsKilledBroker(t *testing.T) {
 }
 
 func TestDoctorSeesGroupsAndTransactions(t *testing.T) {
-	s := server.Start(t, server.Options{Ours: true, Extra: []string{
+	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1",
 		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 		"share.coordinator.state.topic.num.partitions=1", "offsets.topic.num.partitions=1",
 		"group.share.min.heartbeat.interval.ms=100", "group.share.heartbeat.interval.ms=100",
 	}})
-	client.Create(t, s.Addr, "t", 1)
-	client.Produce(t, client.New(t, s.Addr), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"})
+	kit.CreateTopic(t, s.Addr, "t", 1)
+	kit.Produce(t, kit.Client(t, s.Addr), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"})
 	for name, options := range map[string][]kgo.Opt{"old": nil, "new": {kgo.ServerSideBalancer()}} {
-		member := client.New(t, s.Addr, append(options, kgo.ConsumerGroup(name), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())...)
-		if err := member.CommitRecords(client.Context(t), member.PollRecords(client.Context(t), 1).Records()...); err != nil {
+		member := kit.Client(t, s.Addr, append(options, kgo.ConsumerGroup(name), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())...)
+		if err := member.CommitRecords(kit.Context(t), member.PollRecords(kit.Context(t), 1).Records()...); err != nil {
 			t.Fatal(err)
 		}
 	}
-	server.MustTool(t, "share-groups", "--bootstrap-server", s.Addr, "--group", "queue", "--topic", "t", "--reset-offsets", "--to-earliest", "--execute")
-	client.New(t, s.Addr, kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
+	kit.MustTool(t, "share-groups", "--bootstrap-server", s.Addr, "--group", "queue", "--topic", "t", "--reset-offsets", "--to-earliest", "--execute")
+	kit.Client(t, s.Addr, kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
 
 	// This transaction looks old to its partition, but its coordinator knows it.
-	producer := client.New(t, s.Addr, kgo.TransactionalID("replay"), kgo.TransactionTimeout(10*time.Minute), kgo.RecordDeliveryTimeout(0))
+	producer := kit.Client(t, s.Addr, kgo.TransactionalID("replay"), kgo.TransactionTimeout(10*time.Minute), kgo.RecordDeliveryTimeout(0))
 	if err := producer.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	client.Produce(t, producer, &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-time.Hour)})
+	kit.Produce(t, producer, &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-time.Hour)})
 	awaitDoctor(t, []string{s.Addr}, `"old" \(classic\) has members and lag`, `"new" \(consumer\) has members and lag`,
 		`"queue" \(share\) has members and lag`, `t-0 \(lag 2\)`, "^transactions +ok", "^settings +ok", "^min-insync-replicas +ok")
 
 	path := filepath.Join(t.TempDir(), "support.zip")
-	server.Tool(client.Context(t), t, "", "doctor", "--bootstrap-server", s.Addr, "--interval-ms", "1", "--bundle", path)
+	kit.Tool(kit.Context(t), t, "", "doctor", "--bootstrap-server", s.Addr, "--interval-ms", "1", "--bundle", path)
 	archive, err := zip.OpenReader(path)
 	if err != nil {
 		t.Fatal(err)

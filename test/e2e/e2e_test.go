@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,30 +17,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // TestProduceAndConsume writes with every codec, restarts the broker, and reads the same records.
 func TestProduceAndConsume(t *testing.T) {
-	s := server.Start(t, server.Options{})
+	s := kit.Start(t, kit.Options{})
 	want := map[string][]*kgo.Record{}
-	for _, codec := range client.Sorted(client.Codecs) {
+	for _, codec := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		topic := "codec-" + codec
-		client.Create(t, s.Addr, topic, 1)
-		c := client.New(t, s.Addr, kgo.ProducerBatchCompression(client.Codecs[codec]))
+		kit.CreateTopic(t, s.Addr, topic, 1)
+		c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kit.Codecs[codec]))
 		for i := range 500 {
 			want[topic] = append(want[topic], &kgo.Record{Topic: topic, Key: fmt.Appendf(nil, "k%d", i%5),
 				Value: []byte(strings.Repeat(codec, i%40)), Headers: []kgo.RecordHeader{{Key: "i", Value: fmt.Append(nil, i)}, {Key: "null"}}})
 		}
 		want[topic] = append(want[topic], &kgo.Record{Topic: topic}) // null key, null value
-		client.Produce(t, c, want[topic]...)
+		kit.Produce(t, c, want[topic]...)
 	}
 	for range 2 {
-		for _, topic := range client.Sorted(want) {
-			client.Same(t, want[topic], client.ReadPartition(t, s.Addr, topic, 0, -1))
+		for _, topic := range slices.Sorted(maps.Keys(want)) {
+			kit.SameRecords(t, want[topic], kit.ReadPartition(t, s.Addr, topic, 0, -1))
 		}
 		if err := s.Stop(); err != nil {
 			t.Fatal(err)
@@ -50,32 +50,32 @@ func TestProduceAndConsume(t *testing.T) {
 
 // TestLargeRecords sends records at the default limit, and one beyond it.
 func TestLargeRecords(t *testing.T) {
-	s := server.Start(t, server.Options{})
-	client.Create(t, s.Addr, "large", 1)
-	c := client.New(t, s.Addr, kgo.ProducerBatchMaxBytes(4_000_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	s := kit.Start(t, kit.Options{})
+	kit.CreateTopic(t, s.Addr, "large", 1)
+	c := kit.Client(t, s.Addr, kgo.ProducerBatchMaxBytes(4_000_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	var want []*kgo.Record
 	for i := range 5 {
 		want = append(want, &kgo.Record{Topic: "large", Value: []byte(strings.Repeat(fmt.Sprint(i), 1_000_000))})
-		client.Produce(t, c, want[i])
+		kit.Produce(t, c, want[i])
 	}
-	err := c.ProduceSync(client.Context(t), &kgo.Record{Topic: "large", Value: make([]byte, 2_000_000)}).FirstErr()
+	err := c.ProduceSync(kit.Context(t), &kgo.Record{Topic: "large", Value: make([]byte, 2_000_000)}).FirstErr()
 	if !errors.Is(err, kerr.MessageTooLarge) {
 		t.Errorf("a record of 2 MB: %v, want %v", err, kerr.MessageTooLarge)
 	}
 	// A consumer that asks for less than a record still gets it.
-	client.Same(t, want, client.ReadPartition(t, s.Addr, "large", 0, -1, kgo.FetchMaxPartitionBytes(1000), kgo.FetchMaxBytes(1000)))
+	kit.SameRecords(t, want, kit.ReadPartition(t, s.Addr, "large", 0, -1, kgo.FetchMaxPartitionBytes(1000), kgo.FetchMaxBytes(1000)))
 }
 
 // TestLongPoll checks that a consumer at the end of a log hears of a record at once, not when its wait is over.
 func TestLongPoll(t *testing.T) {
-	s := server.Start(t, server.Options{})
-	client.Create(t, s.Addr, "polled", 1)
-	consumer := client.New(t, s.Addr, kgo.ConsumeTopics("polled"), kgo.FetchMaxWait(20*time.Second), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	producer := client.New(t, s.Addr)
-	ctx := client.Context(t)
+	s := kit.Start(t, kit.Options{})
+	kit.CreateTopic(t, s.Addr, "polled", 1)
+	consumer := kit.Client(t, s.Addr, kgo.ConsumeTopics("polled"), kgo.FetchMaxWait(20*time.Second), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	producer := kit.Client(t, s.Addr)
+	ctx := kit.Context(t)
 	start := time.Now()
 	for i := range 20 {
-		client.Produce(t, producer, &kgo.Record{Topic: "polled", Value: fmt.Append(nil, i)})
+		kit.Produce(t, producer, &kgo.Record{Topic: "polled", Value: fmt.Append(nil, i)})
 		records := consumer.PollFetches(ctx).Records()
 		if len(records) != 1 || string(records[0].Value) != fmt.Sprint(i) {
 			t.Fatalf("poll %d: %d records, %v", i, len(records), ctx.Err())
@@ -91,16 +91,16 @@ func TestGroup(t *testing.T) {
 	for name, balancer := range map[string]kgo.GroupBalancer{"range": kgo.RangeBalancer(), "cooperative-sticky": kgo.CooperativeStickyBalancer()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := server.Start(t, server.Options{})
-			client.Create(t, s.Addr, "shared", 6)
+			s := kit.Start(t, kit.Options{})
+			kit.CreateTopic(t, s.Addr, "shared", 6)
 			g := newGathering()
 			// Every partition gets records: when all are consumed, each has an owner and the generation is in the log. A member
 			// that leaves in a generation that never began is, after a restart, a member still, until its session is over.
-			producer := client.New(t, s.Addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+			producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0
 			send := func() {
 				for range 300 {
-					client.Produce(t, producer, &kgo.Record{Topic: "shared", Value: fmt.Append(nil, sent)})
+					kit.Produce(t, producer, &kgo.Record{Topic: "shared", Value: fmt.Append(nil, sent)})
 					sent++
 				}
 			}
@@ -122,10 +122,10 @@ func TestGroup(t *testing.T) {
 			stops[1]()
 			stops[2]()
 
-			admin := kadm.NewClient(client.New(t, s.Addr))
+			admin := kadm.NewClient(kit.Client(t, s.Addr))
 			var l kadm.DescribedGroupLag
-			client.Retry(t, func() error {
-				lags, err := admin.Lag(client.Context(t), "gathering")
+			kit.Retry(t, func() error {
+				lags, err := admin.Lag(kit.Context(t), "gathering")
 				l = lags["gathering"]
 				return errors.Join(err, l.Error())
 			})
@@ -148,7 +148,7 @@ func newGathering() *gathering {
 }
 
 func (g *gathering) member(t *testing.T, addr string, options ...kgo.Opt) (stop func()) {
-	c := client.New(t, addr, append(options, kgo.ConsumerGroup("gathering"), kgo.ConsumeTopics("shared"),
+	c := kit.Client(t, addr, append(options, kgo.ConsumerGroup("gathering"), kgo.ConsumeTopics("shared"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.HeartbeatInterval(100*time.Millisecond), kgo.AutoCommitMarks())...)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -184,7 +184,7 @@ func (g *gathering) member(t *testing.T, addr string, options ...kgo.Opt) (stop 
 
 func (g *gathering) wait(t *testing.T, want int) {
 	t.Helper()
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	for {
 		g.mu.Lock()
 		have := len(g.seen)
@@ -202,10 +202,10 @@ func (g *gathering) wait(t *testing.T, want int) {
 
 // TestAutomaticTopic writes to a topic that nobody created.
 func TestAutomaticTopic(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: []string{"num.partitions=3"}})
-	c := client.New(t, s.Addr, kgo.AllowAutoTopicCreation())
-	client.Produce(t, c, &kgo.Record{Topic: "on-demand", Value: []byte("v")})
-	topics, err := kadm.NewClient(c).ListTopics(client.Context(t), "on-demand")
+	s := kit.Start(t, kit.Options{Extra: []string{"num.partitions=3"}})
+	c := kit.Client(t, s.Addr, kgo.AllowAutoTopicCreation())
+	kit.Produce(t, c, &kgo.Record{Topic: "on-demand", Value: []byte("v")})
+	topics, err := kadm.NewClient(c).ListTopics(kit.Context(t), "on-demand")
 	if err != nil || len(topics["on-demand"].Partitions) != 3 {
 		t.Errorf("%v, %v: want a topic of three partitions", topics, err)
 	}
@@ -213,14 +213,14 @@ func TestAutomaticTopic(t *testing.T) {
 
 // TestRetention deletes what is too old and too much, and says so by the log's start.
 func TestRetention(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: []string{"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=100", "log.segment.delete.delay.ms=100"}})
-	client.Create(t, s.Addr, "short", 1, "retention.bytes", "1000000", "segment.bytes", "1048576")
-	c := client.New(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	s := kit.Start(t, kit.Options{Extra: []string{"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=100", "log.segment.delete.delay.ms=100"}})
+	kit.CreateTopic(t, s.Addr, "short", 1, "retention.bytes", "1000000", "segment.bytes", "1048576")
+	c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for range 40 {
-		client.Produce(t, c, &kgo.Record{Topic: "short", Value: make([]byte, 100_000)})
+		kit.Produce(t, c, &kgo.Record{Topic: "short", Value: make([]byte, 100_000)})
 	}
 	admin := kadm.NewClient(c)
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -233,20 +233,20 @@ func TestRetention(t *testing.T) {
 		}
 		<-tick.C
 	}
-	if got := client.ReadPartition(t, s.Addr, "short", 0, -1); got[len(got)-1].Offset != 39 {
+	if got := kit.ReadPartition(t, s.Addr, "short", 0, -1); got[len(got)-1].Offset != 39 {
 		t.Errorf("the last record has offset %d", got[len(got)-1].Offset)
 	}
 }
 
 // TestTopicsAreListedInOrder runs a tool on a broker.
 func TestTopicsAreListedInOrder(t *testing.T) {
-	s := server.Start(t, server.Options{})
+	s := kit.Start(t, kit.Options{})
 	names := []string{"c", "a", "b"}
 	for _, name := range names {
-		client.Create(t, s.Addr, name, 1)
+		kit.CreateTopic(t, s.Addr, name, 1)
 	}
 	slices.Sort(names)
-	result := server.Tool(client.Context(t), t, "", "topics", "--list", "--bootstrap-server", s.Addr)
+	result := kit.Tool(kit.Context(t), t, "", "topics", "--list", "--bootstrap-server", s.Addr)
 	if got := strings.Fields(result.Stdout); !slices.Equal(got, names) {
 		t.Errorf("topics --list printed %q (%s)", got, result.Stderr)
 	}

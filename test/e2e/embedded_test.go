@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor"
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // TestEmbedded runs two brokers inside this process; they share nothing, and leave nothing behind.
@@ -19,7 +19,7 @@ func TestEmbedded(t *testing.T) {
 	for round := range 2 {
 		var brokers []*gregor.Broker
 		for _, dir := range dirs {
-			b, err := gregor.Start(client.Context(t), gregor.Config{Dir: dir})
+			b, err := gregor.Start(kit.Context(t), gregor.Config{Dir: dir})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -31,14 +31,14 @@ func TestEmbedded(t *testing.T) {
 		}
 		if round == 0 {
 			for i, b := range brokers {
-				client.Create(t, b.Addr(), "kept", 1)
-				c := client.New(t, b.Addr())
-				client.Produce(t, c, &kgo.Record{Topic: "kept", Value: []byte(dirs[i])})
+				kit.CreateTopic(t, b.Addr(), "kept", 1)
+				c := kit.Client(t, b.Addr())
+				kit.Produce(t, c, &kgo.Record{Topic: "kept", Value: []byte(dirs[i])})
 				c.Close()
 			}
 		}
 		for i, b := range brokers {
-			if got := client.ReadPartition(t, b.Addr(), "kept", 0, -1); len(got) != 1 || string(got[0].Value) != dirs[i] {
+			if got := kit.ReadPartition(t, b.Addr(), "kept", 0, -1); len(got) != 1 || string(got[0].Value) != dirs[i] {
 				t.Errorf("broker %d holds %d records", i, len(got))
 			}
 			start := time.Now()
@@ -71,7 +71,7 @@ func TestEmbedded(t *testing.T) {
 // TestEmbeddedRefusesBadSettings checks that nothing is written before the settings are known to be good.
 func TestEmbeddedRefusesBadSettings(t *testing.T) {
 	dir := t.TempDir() + "/new"
-	_, err := gregor.Start(client.Context(t), gregor.Config{Dir: dir, Properties: map[string]string{"log.segment.bytes": "many"}})
+	_, err := gregor.Start(kit.Context(t), gregor.Config{Dir: dir, Properties: map[string]string{"log.segment.bytes": "many"}})
 	if err == nil || !strings.Contains(err.Error(), "log.segment.bytes") || !strings.Contains(err.Error(), "many") {
 		t.Errorf("the error does not name key and value: %v", err)
 	}

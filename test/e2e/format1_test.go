@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestDirectoryOfFormat1 starts from data that commit 6450c97 wrote as a single node: the topic orders with retention.ms=-1 and the
@@ -24,11 +24,11 @@ func TestDirectoryOfFormat1(t *testing.T) {
 	if err := os.CopyFS(dir, archive); err != nil {
 		t.Fatal(err)
 	}
-	s := server.Start(t, server.Options{Ours: true, Dir: dir, Extra: []string{"offsets.retention.minutes=100000000"}})
+	s := kit.Start(t, kit.Options{Ours: true, Dir: dir, Extra: []string{"offsets.retention.minutes=100000000"}})
 	expect := func(pattern, line string) {
 		t.Helper()
 		words := strings.Fields(line)
-		if out := server.MustTool(t, words[0], append([]string{"--bootstrap-server", s.Addr}, words[1:]...)...); !regexp.MustCompile(pattern).MatchString(out) {
+		if out := kit.MustTool(t, words[0], append([]string{"--bootstrap-server", s.Addr}, words[1:]...)...); !regexp.MustCompile(pattern).MatchString(out) {
 			t.Fatalf("%s prints\n%s\nwant %s", line, out, pattern)
 		}
 	}

@@ -13,8 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // disk mounts a small file system.
@@ -44,12 +43,12 @@ func disk(t *testing.T, sizeBytes int) string {
 func TestFullDisk(t *testing.T) {
 	const reserve = 8 << 20
 	dir := disk(t, 40<<20)
-	s := server.Start(t, server.Options{Ours: true, Dir: filepath.Join(dir, "data"), Extra: []string{
+	s := kit.Start(t, kit.Options{Ours: true, Dir: filepath.Join(dir, "data"), Extra: []string{
 		fmt.Sprintf("log.dirs.reserved.bytes=%d", reserve), "offsets.topic.num.partitions=1", "log.index.size.max.bytes=4096",
 		"log.segment.delete.delay.ms=100", "log.retention.check.interval.ms=200"}})
-	client.Create(t, s.Addr, "filled", 1, "segment.bytes", "1048576")
-	ctx := client.Context(t)
-	cl := client.New(t, s.Addr, kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordRetries(0), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.DefaultProduceTopic("filled"))
+	kit.CreateTopic(t, s.Addr, "filled", 1, "segment.bytes", "1048576")
+	ctx := kit.Context(t)
+	cl := kit.Client(t, s.Addr, kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordRetries(0), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.DefaultProduceTopic("filled"))
 	admin := kadm.NewClient(cl)
 	acked := 0
 	produce := func() error {
@@ -63,7 +62,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	read := func(what string) {
 		t.Helper()
-		for i, r := range client.ReadPartition(t, s.Addr, "filled", 0, int64(acked)) {
+		for i, r := range kit.ReadPartition(t, s.Addr, "filled", 0, int64(acked)) {
 			if string(r.Value[:8]) != fmt.Sprintf("%08d", i) {
 				t.Fatalf("%s: record %d holds %s", what, i, r.Value[:8])
 			}
@@ -85,7 +84,7 @@ func TestFullDisk(t *testing.T) {
 	if err := admin.CommitAllOffsets(ctx, "readers", offsets); err != nil {
 		t.Error("offsets are committed out of the reserve:", err)
 	}
-	client.Create(t, s.Addr, "another", 1)
+	kit.CreateTopic(t, s.Addr, "another", 1)
 
 	// kill -9, and to the last byte by somebody else.
 	s.Kill()
@@ -104,7 +103,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	s.Restart(t)
 	read("after a start on a full disk")
-	deadline := time.Now().Add(client.Patience)
+	deadline := time.Now().Add(kit.Patience)
 	for err = produce(); !errors.Is(err, kerr.KafkaStorageError); err = produce() { // connections that broke first
 		if err == nil || time.Now().After(deadline) {
 			t.Fatalf("a record for a full disk: %v", err)

@@ -8,24 +8,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // heavyTopic is a topic "t" of one partition on three brokers, whose segments are full after ten records.
 type heavyTopic struct {
 	t   *testing.T
-	c   *server.Cluster
+	c   *kit.Cluster
 	cl  *kgo.Client
 	adm *kadm.Client
 	n   int // records that were produced
 }
 
-func newHeavyTopic(t *testing.T, c *server.Cluster) *heavyTopic {
+func newHeavyTopic(t *testing.T, c *kit.Cluster) *heavyTopic {
 	t.Helper()
 	cl := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	h := &heavyTopic{t: t, c: c, cl: cl, adm: kadm.NewClient(cl)}
-	if _, err := h.adm.CreateTopic(client.Context(t), 1, 3, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")}, "t"); err != nil {
+	if _, err := h.adm.CreateTopic(kit.Context(t), 1, 3, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")}, "t"); err != nil {
 		t.Fatal(err)
 	}
 	h.awaitInSync()
@@ -40,14 +39,14 @@ func (h *heavyTopic) awaitInSync() {
 func (h *heavyTopic) produce(count int) {
 	h.t.Helper()
 	for range count {
-		client.Produce(h.t, h.cl, &kgo.Record{Topic: "t", Partition: 0, Value: fmt.Appendf(nil, "%d %s", h.n, strings.Repeat("x", 100_000))})
+		kit.Produce(h.t, h.cl, &kgo.Record{Topic: "t", Partition: 0, Value: fmt.Appendf(nil, "%d %s", h.n, strings.Repeat("x", 100_000))})
 		h.n++
 	}
 }
 
 func (h *heavyTopic) leader() int32 {
 	h.t.Helper()
-	topics, err := h.adm.ListTopics(client.Context(h.t), "t")
+	topics, err := h.adm.ListTopics(kit.Context(h.t), "t")
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -57,7 +56,7 @@ func (h *heavyTopic) leader() int32 {
 // check reads all records.
 func (h *heavyTopic) check() {
 	h.t.Helper()
-	for i, r := range client.ReadPartition(h.t, h.c.Nodes[0].Addr, "t", 0, int64(h.n)) {
+	for i, r := range kit.ReadPartition(h.t, h.c.Nodes[0].Addr, "t", 0, int64(h.n)) {
 		if !strings.HasPrefix(string(r.Value), fmt.Sprintf("%d x", i)) {
 			h.t.Fatalf("record %d is %.20q", i, r.Value)
 		}
@@ -71,7 +70,7 @@ func (h *heavyTopic) checkFiles() {
 		if err := s.Stop(); err != nil {
 			h.t.Fatal(err)
 		}
-		if result := server.Tool(client.Context(h.t), h.t, "", "check", s.Dir); result.Code != 0 {
+		if result := kit.Tool(kit.Context(h.t), h.t, "", "check", s.Dir); result.Code != 0 {
 			h.t.Errorf("gregor check %s: %s%s", s.Dir, result.Stdout, result.Stderr)
 		}
 	}

@@ -21,16 +21,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestBadInput sends what no client should, on connections of its own, while a well-behaved producer and consumer work
 // on: they must not notice, the process must not end, and its memory must stay within bounds.
 func TestBadInput(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: []string{"queued.max.request.bytes=134217728"}})
-	client.Create(t, s.Addr, "calm", 1)
-	client.Create(t, s.Addr, "target", 1)
+	s := kit.Start(t, kit.Options{Extra: []string{"queued.max.request.bytes=134217728"}})
+	kit.CreateTopic(t, s.Addr, "calm", 1)
+	kit.CreateTopic(t, s.Addr, "target", 1)
 	bystander := standBy(t, s.Addr)
 
 	t.Run("frames", func(t *testing.T) { badFrames(t, s) })
@@ -42,7 +41,7 @@ func TestBadInput(t *testing.T) {
 	t.Run("large claims and slow senders", func(t *testing.T) { slowSenders(t, s) })
 
 	bystander.end(t)
-	if !server.Apache() {
+	if !kit.Apache() {
 		if resident := s.ResidentBytes(); resident > 350<<20 {
 			t.Errorf("the process holds %d MB", resident>>20)
 		} else {
@@ -70,7 +69,7 @@ func standBy(t *testing.T, addr string) *bystander {
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &bystander{cancel: cancel}
 	// The client itself closes connections that it has not used for 20 s, which a slow machine gets to see.
-	c := client.New(t, addr, kgo.ConsumeTopics("calm"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithHooks(b),
+	c := kit.Client(t, addr, kgo.ConsumeTopics("calm"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithHooks(b),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.ConnIdleTimeout(15*time.Minute))
 	b.done.Go(func() {
 		for ctx.Err() == nil {
@@ -119,7 +118,7 @@ func (b *bystander) end(t *testing.T) {
 	t.Logf("another client wrote and read %d records meanwhile", b.count.Load())
 }
 
-func dial(t *testing.T, s *server.Server) net.Conn {
+func dial(t *testing.T, s *kit.Server) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", s.Addr)
 	if err != nil {
@@ -154,7 +153,7 @@ func header(key, version int16, correlation int32, flexible bool) []byte {
 	return b
 }
 
-func badFrames(t *testing.T, s *server.Server) {
+func badFrames(t *testing.T, s *kit.Server) {
 	for name, bytes := range map[string][]byte{
 		"a length of 2 GB":       {0x7f, 0xff, 0xff, 0xff, 0, 18, 0, 0},
 		"a negative length":      {0x80, 0, 0, 0, 0, 18, 0, 0},
@@ -181,7 +180,7 @@ func badFrames(t *testing.T, s *server.Server) {
 	}
 }
 
-func randomBytes(t *testing.T, s *server.Server) {
+func randomBytes(t *testing.T, s *kit.Server) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
 		c := dial(t, s)
@@ -198,7 +197,7 @@ func randomBytes(t *testing.T, s *server.Server) {
 }
 
 // mutatedRequests takes valid requests of every key and version and changes a few bytes of each.
-func mutatedRequests(t *testing.T, s *server.Server) {
+func mutatedRequests(t *testing.T, s *kit.Server) {
 	random := rand.New(rand.NewPCG(2, 2))
 	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID("mutant"))
 	var mutants [][]byte
@@ -254,7 +253,7 @@ func mutatedRequests(t *testing.T, s *server.Server) {
 }
 
 // lyingCounts says that there are two thousand million elements, in requests of some bytes.
-func lyingCounts(t *testing.T, s *server.Server) {
+func lyingCounts(t *testing.T, s *kit.Server) {
 	many := []byte{0x7f, 0xff, 0xff, 0xff}
 	compactMany := []byte{0xff, 0xff, 0xff, 0xff, 0x0f}
 	for name, body := range map[string][]byte{
@@ -286,7 +285,7 @@ func lyingCounts(t *testing.T, s *server.Server) {
 }
 
 // badBatches produces batches that are not what they say. Each is refused, and nothing of it is in the log.
-func badBatches(t *testing.T, s *server.Server) {
+func badBatches(t *testing.T, s *kit.Server) {
 	good := batch(1, 0, recordBytes("k", "v"))
 	edit := func(at int, to ...byte) []byte { // under a checksum that is right again
 		b := bytes.Clone(good)
@@ -318,7 +317,7 @@ func badBatches(t *testing.T, s *server.Server) {
 		"bytes after the last record": batch(1, 0, append(recordBytes("k", "v"), 1, 2, 3)),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := client.New(t, s.Addr)
+			c := kit.Client(t, s.Addr)
 			request := kmsg.NewPtrProduceRequest()
 			request.Acks, request.TimeoutMillis = -1, 5000
 			topic, partition := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
@@ -343,8 +342,8 @@ func badBatches(t *testing.T, s *server.Server) {
 			}
 		})
 	}
-	for _, r := range client.ReadPartition(t, s.Addr, "target", 0, -1) {
-		t.Errorf("the log holds %s", client.Show(r))
+	for _, r := range kit.ReadPartition(t, s.Addr, "target", 0, -1) {
+		t.Errorf("the log holds %s", kit.ShowRecord(r))
 	}
 }
 
@@ -397,7 +396,7 @@ func bomb(t *testing.T, size int) []byte {
 	return b.Bytes()
 }
 
-func unknownKeys(t *testing.T, s *server.Server) {
+func unknownKeys(t *testing.T, s *kit.Server) {
 	for _, key := range []int16{-1, 4, 93, 999, 32767} {
 		c := dial(t, s)
 		c.Write(frame(header(key, 0, 1, false)))
@@ -429,7 +428,7 @@ func unknownKeys(t *testing.T, s *server.Server) {
 }
 
 // slowSenders claim large requests and send little of them: what they claim must not be taken from memory.
-func slowSenders(t *testing.T, s *server.Server) {
+func slowSenders(t *testing.T, s *kit.Server) {
 	before := s.ResidentBytes()
 	var conns []net.Conn
 	for range 100 {
@@ -446,7 +445,7 @@ func slowSenders(t *testing.T, s *server.Server) {
 			c.Close()
 		}
 	}()
-	if server.Apache() {
+	if kit.Apache() {
 		return // it keeps memory for what is claimed, and others wait
 	}
 	// A slow one, byte by byte, is served all the same.

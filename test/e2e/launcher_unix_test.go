@@ -11,8 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // fakeGo stands for the go command: it says what `go build -v` says, and its binary says that it runs. With FAIL set the
@@ -37,7 +36,7 @@ func TestLauncher(t *testing.T) {
 	t.Cleanup(func() { os.RemoveAll(root) })
 	files := map[string]string{"tools/go": fakeGo, "internal/x.go": "", "gregor.go": "", "go.mod": "", "go.sum": ""}
 	for _, name := range []string{"bin/gregor", "cmd/gregor/build.sh", "cmd/gregor/version.sh"} {
-		script, err := os.ReadFile(filepath.Join(server.Root(), name))
+		script, err := os.ReadFile(filepath.Join(kit.Root(), name))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +55,7 @@ func TestLauncher(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := func(as *syscall.Credential, env ...string) (string, error) {
-		cmd := exec.CommandContext(client.Context(t), filepath.Join(root, "bin", "gregor"), "topics", "--list")
+		cmd := exec.CommandContext(kit.Context(t), filepath.Join(root, "bin", "gregor"), "topics", "--list")
 		cmd.Env = append([]string{"PATH=" + filepath.Join(root, "tools") + ":" + os.Getenv("PATH")}, env...)
 		cmd.Dir = root
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as}

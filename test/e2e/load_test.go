@@ -8,8 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,7 +17,7 @@ import (
 // load writes numbers to every partition of a topic while a test does harm, and knows which of them were acknowledged.
 type load struct {
 	t          *testing.T
-	c          *server.Cluster
+	c          *kit.Cluster
 	topic      string
 	partitions int32
 	client     *kgo.Client
@@ -33,14 +32,14 @@ type load struct {
 }
 
 // startLoad makes a topic of three replicas, of which two must be in sync, and begins to write.
-func startLoad(t *testing.T, c *server.Cluster, topic string, partitions int32) *load {
+func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *load {
 	t.Helper()
 	l := &load{t: t, c: c, topic: topic, partitions: partitions, acked: make([]int, partitions)}
 	l.client = clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(time.Second)) // a broker that stands still answers nothing
 	adm := kadm.NewClient(l.client)
 	two := "2"
-	if _, err := adm.CreateTopic(client.Context(t), partitions, 3, map[string]*string{"min.insync.replicas": &two}, topic); err != nil {
+	if _, err := adm.CreateTopic(kit.Context(t), partitions, 3, map[string]*string{"min.insync.replicas": &two}, topic); err != nil {
 		t.Fatal(err)
 	}
 	awaitInSync(t, adm, topic, 3)
@@ -114,10 +113,10 @@ func (l *load) check() {
 		l.t.Fatal(l.err)
 	}
 	adm := kadm.NewClient(l.client)
-	until(l.t, func() error { return client.Whole(l.t.Context(), adm, len(l.c.Nodes)) })
+	until(l.t, func() error { return kit.Whole(l.t.Context(), adm, len(l.c.Nodes)) })
 	total := 0
 	for p := range l.partitions {
-		records := client.ReadPartition(l.t, l.c.Nodes[0].Addr, l.topic, p, -1)
+		records := kit.ReadPartition(l.t, l.c.Nodes[0].Addr, l.topic, p, -1)
 		for i, r := range records {
 			if string(r.Value) != strconv.Itoa(i) {
 				l.t.Fatalf("partition %d: record %d is %s", p, i, r.Value)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // stretch puts a few bytes into a batch in the middle of a segment: what another replica has there does not fill it.
@@ -36,7 +36,7 @@ func TestDamageThatDoesNotFit(t *testing.T) {
 	damageThatDoesNotFit(t, c)
 }
 
-func damageThatDoesNotFit(t *testing.T, c *server.Cluster) {
+func damageThatDoesNotFit(t *testing.T, c *kit.Cluster) {
 	h := newHeavyTopic(t, c)
 	h.produce(40)
 	copied := func(id int32) {

@@ -7,15 +7,15 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // pause has a broker's process stand still, until wake.
-func pause(t *testing.T, s *server.Server) { signal(t, s, syscall.SIGSTOP) }
+func pause(t *testing.T, s *kit.Server) { signal(t, s, syscall.SIGSTOP) }
 
-func wake(t *testing.T, s *server.Server) { signal(t, s, syscall.SIGCONT) }
+func wake(t *testing.T, s *kit.Server) { signal(t, s, syscall.SIGCONT) }
 
-func signal(t *testing.T, s *server.Server, sig os.Signal) {
+func signal(t *testing.T, s *kit.Server, sig os.Signal) {
 	t.Helper()
 	p, err := os.FindProcess(s.Pid())
 	if err == nil {

@@ -3,10 +3,10 @@ package e2e
 import (
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // Processes cannot be paused; the tests that do are skipped.
-func pause(t *testing.T, _ *server.Server) { t.Skip("processes cannot be paused") }
+func pause(t *testing.T, _ *kit.Server) { t.Skip("processes cannot be paused") }
 
-func wake(*testing.T, *server.Server) {}
+func wake(*testing.T, *kit.Server) {}

@@ -17,23 +17,22 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // TestStartsFastAndStaysSmall holds the broker to what the README says: the time from an empty directory to serving, and
 // the memory of an idle process. Other tests run meanwhile, so that the best of several starts counts.
 func TestStartsFastAndStaysSmall(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("Apache Kafka promises neither")
 	}
-	server.Binary(t)
+	kit.Binary(t)
 	best := time.Hour
-	var s *server.Server
+	var s *kit.Server
 	for try := 0; try < 30 && best > 100*time.Millisecond; try++ {
 		start := time.Now()
-		s = server.Start(t, server.Options{})
+		s = kit.Start(t, kit.Options{})
 		best = min(best, time.Since(start))
 	}
 	if best > 100*time.Millisecond {
@@ -49,10 +48,10 @@ func TestStartsFastAndStaysSmall(t *testing.T) {
 // TestEndsOnSIGTERM checks that a broker ends quickly and cleanly with clients connected and a fetch waiting, and that
 // the marker of a clean end is there.
 func TestEndsOnSIGTERM(t *testing.T) {
-	s := server.Start(t, server.Options{})
-	client.Create(t, s.Addr, "open", 1)
-	c := client.New(t, s.Addr, kgo.ConsumeTopics("open"), kgo.FetchMaxWait(30*time.Second))
-	client.Produce(t, c, &kgo.Record{Topic: "open", Value: []byte("v")})
+	s := kit.Start(t, kit.Options{})
+	kit.CreateTopic(t, s.Addr, "open", 1)
+	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("open"), kgo.FetchMaxWait(30*time.Second))
+	kit.Produce(t, c, &kgo.Record{Topic: "open", Value: []byte("v")})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go c.PollFetches(ctx)
@@ -60,7 +59,7 @@ func TestEndsOnSIGTERM(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(start); took > 5*time.Second && !server.Apache() {
+	if took := time.Since(start); took > 5*time.Second && !kit.Apache() {
 		t.Errorf("the end took %v", took)
 	}
 	if !exists(filepath.Join(s.Dir, ".kafka_cleanshutdown")) {
@@ -70,11 +69,11 @@ func TestEndsOnSIGTERM(t *testing.T) {
 
 // TestEndsWhileStarting ends a broker at moments of its start. It ends as told, and the next start finds nothing amiss.
 func TestEndsWhileStarting(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our start, by a signal")
 	}
-	s := server.Start(t, server.Options{})
-	client.Create(t, s.Addr, "before", 3)
+	s := kit.Start(t, kit.Options{})
+	kit.CreateTopic(t, s.Addr, "before", 3)
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +82,7 @@ func TestEndsWhileStarting(t *testing.T) {
 		if delay%2 == 1 {
 			args = []string{"up", "--data", s.Dir, "--port", fmt.Sprint(s.Port)}
 		}
-		cmd := exec.Command(server.Binary(t), args...)
+		cmd := exec.Command(kit.Binary(t), args...)
 		var out strings.Builder
 		cmd.Stdout, cmd.Stderr = &out, &out
 		if err := cmd.Start(); err != nil {
@@ -98,42 +97,42 @@ func TestEndsWhileStarting(t *testing.T) {
 		}
 	}
 	s.Restart(t)
-	if result := server.Tool(client.Context(t), t, "", "topics", "--list", "--bootstrap-server", s.Addr); result.Stdout != "before\n" {
+	if result := kit.Tool(kit.Context(t), t, "", "topics", "--list", "--bootstrap-server", s.Addr); result.Stdout != "before\n" {
 		t.Errorf("topics afterwards: %q %s", result.Stdout, result.Stderr)
 	}
 }
 
 // TestSecondStartIsRefused checks that a second broker on the same directory, or the same port, says who is there.
 func TestSecondStartIsRefused(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("the message is ours")
 	}
-	s := server.Start(t, server.Options{})
+	s := kit.Start(t, kit.Options{})
 	for what, args := range map[string][]string{
-		"directory": {"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", server.FreePort(t)), "--override", "log.dirs=" + s.Dir},
+		"directory": {"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", kit.FreePort(t)), "--override", "log.dirs=" + s.Dir},
 		"port":      {"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port), "--override", "log.dirs=" + t.TempDir()},
 	} {
-		ctx := client.Context(t)
-		result := server.Tool(ctx, t, "", "server-start", append([]string{filepath.Join(server.Root(), "config", "server.properties")}, args...)...)
+		ctx := kit.Context(t)
+		result := kit.Tool(ctx, t, "", "server-start", append([]string{filepath.Join(kit.Root(), "config", "server.properties")}, args...)...)
 		text := result.Stdout + result.Stderr
 		if result.Code == 0 || !strings.Contains(text, fmt.Sprint(s.Pid())) && runtime.GOOS == "linux" {
 			t.Errorf("a second start on the same %s: exit code %d, and no word of process %d:\n%s", what, result.Code, s.Pid(), text)
 		}
 	}
 	// The first one does not mind.
-	client.Create(t, s.Addr, "still-there", 1)
+	kit.CreateTopic(t, s.Addr, "still-there", 1)
 }
 
 // TestForeignDirectoryIsRefused checks that a directory of another node is not touched.
 func TestForeignDirectoryIsRefused(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("the message is ours")
 	}
-	s := server.Start(t, server.Options{})
+	s := kit.Start(t, kit.Options{})
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	result := server.Tool(client.Context(t), t, "", "server-start", filepath.Join(server.Root(), "config", "server.properties"),
+	result := kit.Tool(kit.Context(t), t, "", "server-start", filepath.Join(kit.Root(), "config", "server.properties"),
 		"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port), "--override", "log.dirs="+s.Dir, "--override", "node.id=5", "--override", "broker.id=5")
 	text := result.Stdout + result.Stderr
 	if result.Code == 0 || !strings.Contains(text, "5") || !regexp.MustCompile(`\b1\b`).MatchString(text) {
@@ -143,10 +142,10 @@ func TestForeignDirectoryIsRefused(t *testing.T) {
 
 // TestScripts is the first hour with the project: up, a topic, records, a group, all by the scripts of bin/.
 func TestScripts(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")
 	}
-	root, port, data := server.Root(), server.FreePort(t), t.TempDir()
+	root, port, data := kit.Root(), kit.FreePort(t), t.TempDir()
 	up := exec.Command(filepath.Join(root, "bin", "gregor"), "up", "--data", data, "--port", fmt.Sprint(port))
 	var printed strings.Builder
 	up.Stdout, up.Stderr = &printed, &printed
@@ -171,13 +170,13 @@ func TestScripts(t *testing.T) {
 			t.Errorf("gregor up does not say what to type next:\n%s", printed.String())
 		}
 	}()
-	s := &server.Server{Addr: fmt.Sprintf("localhost:%d", port)}
-	if err := s.Ready(client.Patience); err != nil { // the first start of a clone builds the binary
+	s := &kit.Server{Addr: fmt.Sprintf("localhost:%d", port)}
+	if err := s.Ready(kit.Patience); err != nil { // the first start of a clone builds the binary
 		t.Fatal(err, printed.String())
 	}
 	run := func(stdin, script string, args ...string) reference.Result {
 		t.Helper()
-		cmd := exec.CommandContext(client.Context(t), filepath.Join(root, "bin", script), append([]string{"--bootstrap-server", s.Addr}, args...)...)
+		cmd := exec.CommandContext(kit.Context(t), filepath.Join(root, "bin", script), append([]string{"--bootstrap-server", s.Addr}, args...)...)
 		var stdout, stderr strings.Builder
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 		if err := cmd.Run(); err != nil {

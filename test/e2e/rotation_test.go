@@ -19,18 +19,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestRotation replaces the certificates of all nodes on disk, and the password of a user, while one client keeps its connections and
 // others come and go. No request may fail.
 func TestRotation(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command, by a signal")
 	}
 	data := t.TempDir()
-	up := exec.Command(server.Binary(t), "up", "--secure", "--brokers", "2", "--port", "0", "--data", data)
+	up := exec.Command(kit.Binary(t), "up", "--secure", "--brokers", "2", "--port", "0", "--data", data)
 	out := &lines{}
 	up.Stdout, up.Stderr = out, out
 	if err := up.Start(); err != nil {
@@ -45,28 +44,28 @@ func TestRotation(t *testing.T) {
 	dir := filepath.Join(data, "secure")
 
 	var serial atomic.Value // of the certificate that the last new connection was shown
-	config := &tls.Config{RootCAs: client.Trusting(t, filepath.Join(dir, "ca.pem")).RootCAs, ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
+	config := &tls.Config{RootCAs: kit.Trusting(t, filepath.Join(dir, "ca.pem")).RootCAs, ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
 		serial.Store(s.PeerCertificates[0].SerialNumber.String())
 		return nil
 	}}
 	connect := func(password string) *kgo.Client {
-		return client.New(t, seed, kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
+		return kit.Client(t, seed, kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
 			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0))
 	}
 	var mu sync.RWMutex // held for reading while a client logs in
-	password := client.AdminPassword(t, dir)
+	password := kit.AdminPassword(t, dir)
 	stays := connect(password)
 	admin := kadm.NewClient(stays)
-	if _, err := admin.CreateTopic(client.Context(t), 2, 2, nil, "t"); err != nil {
+	if _, err := admin.CreateTopic(kit.Context(t), 2, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	client.Eventually(t, func() error { // both leaders know the topic
-		ends, err := admin.ListEndOffsets(client.Context(t), "t")
+	kit.Eventually(t, func() error { // both leaders know the topic
+		ends, err := admin.ListEndOffsets(kit.Context(t), "t")
 		return errors.Join(err, ends.Error())
 	})
 	var sent atomic.Int64
 	produce := func(c *kgo.Client) {
-		if err := c.ProduceSync(client.Context(t), kgo.StringRecord("x")).FirstErr(); err != nil {
+		if err := c.ProduceSync(kit.Context(t), kgo.StringRecord("x")).FirstErr(); err != nil {
 			t.Errorf("after %d records: %v", sent.Load(), err)
 			return
 		}
@@ -96,7 +95,7 @@ func TestRotation(t *testing.T) {
 	})
 	more := func() {
 		t.Helper()
-		for want, ctx := sent.Load()+50, client.Context(t); sent.Load() < want && !t.Failed(); {
+		for want, ctx := sent.Load()+50, kit.Context(t); sent.Load() < want && !t.Failed(); {
 			select {
 			case <-ctx.Done():
 				t.Fatalf("%d records, want %d", sent.Load(), want)
@@ -106,22 +105,22 @@ func TestRotation(t *testing.T) {
 	}
 	more()
 	old := serial.Load()
-	if r := server.Tool(client.Context(t), t, "", "secure", "--dir", dir, "--renew"); r.Code != 0 {
+	if r := kit.Tool(kit.Context(t), t, "", "secure", "--dir", dir, "--renew"); r.Code != 0 {
 		t.Fatal(r.Stdout, r.Stderr)
 	}
-	for ctx := client.Context(t); serial.Load() == old; more() {
+	for ctx := kit.Context(t); serial.Load() == old; more() {
 		if ctx.Err() != nil || t.Failed() {
 			t.Fatal("new connections are shown the old certificate")
 		}
 	}
 	mu.Lock()
 	password = fmt.Sprint("new-", password)
-	results, err := admin.AlterUserSCRAMs(client.Context(t), nil, []kadm.UpsertSCRAM{{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}})
+	results, err := admin.AlterUserSCRAMs(kit.Context(t), nil, []kadm.UpsertSCRAM{{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}})
 	for id := 1; id <= 2 && err == nil; id++ { // each broker hears of it in its own time
-		client.Eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			c := connect(password)
 			defer c.Close()
-			_, err := c.Broker(id).Request(client.Context(t), kmsg.NewPtrMetadataRequest())
+			_, err := c.Broker(id).Request(kit.Context(t), kmsg.NewPtrMetadataRequest())
 			return err
 		})
 	}
@@ -132,7 +131,7 @@ func TestRotation(t *testing.T) {
 	more()
 	close(done)
 	work.Wait()
-	for read, ctx := int64(0), client.Context(t); read < sent.Load(); {
+	for read, ctx := int64(0), kit.Context(t); read < sent.Load(); {
 		fetches := stays.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			t.Fatalf("%d of %d records were read: %v", read, sent.Load(), err)

@@ -5,18 +5,17 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestSecretsStaySecret: passwords in the settings of a broker, fixed and dynamic ones, are neither in its log nor in what tools print.
 func TestSecretsStaySecret(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("of our broker")
 	}
 	const secret = "a-very-secret-word"
-	port := server.FreePorts(t, 4)
-	s := server.Start(t, server.Options{Port: port, Extra: []string{
+	port := kit.FreePorts(t, 4)
+	s := kit.Start(t, kit.Options{Port: port, Extra: []string{
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", port, port+2),
 		"sasl.enabled.mechanisms=PLAIN", "ssl.key.password=" + secret, "ssl.truststore.password=" + secret, "my.own.setting=" + secret,
 		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="` + secret + `";`,
@@ -33,7 +32,7 @@ func TestSecretsStaySecret(t *testing.T) {
 		if args[0] == "configs" {
 			args = append(args, "--bootstrap-server", s.Addr)
 		}
-		if r := server.Tool(client.Context(t), t, "", args[0], args[1:]...); strings.Contains(r.Stdout+r.Stderr, secret) {
+		if r := kit.Tool(kit.Context(t), t, "", args[0], args[1:]...); strings.Contains(r.Stdout+r.Stderr, secret) {
 			t.Errorf("%q prints the secret:\n%s%s", args[:len(args)-2], r.Stdout, r.Stderr)
 		} else {
 			t.Logf("%q: exit code %d", args[1:4], r.Code)

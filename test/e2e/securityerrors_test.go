@@ -16,12 +16,12 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestToolsNameWhatIsWrongWithSecurity has real tools connect with one mistake each. The first line of the error must say which.
 func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("of our tools")
 	}
 	dir := t.TempDir()
@@ -29,7 +29,7 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 	ca, good := certificates(t, dir, "localhost", now.Add(time.Hour))
 	_, expired := certificates(t, dir, "localhost", now.Add(-time.Hour))
 	_, other := certificates(t, dir, "kafka9", now.Add(time.Hour))
-	port := server.FreePorts(t, 6)
+	port := kit.FreePorts(t, 6)
 	listeners, protocols, extra := []string{}, []string{}, []string{}
 	at := map[string]string{}
 	for i, l := range []struct{ name, protocol, store string }{
@@ -41,7 +41,7 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 			extra = append(extra, "listener.name."+strings.ToLower(l.name)+".ssl.keystore.type=PEM", "listener.name."+strings.ToLower(l.name)+".ssl.keystore.location="+l.store)
 		}
 	}
-	server.Start(t, server.Options{Port: port, Extra: append(extra, "listeners="+strings.Join(listeners, ","), "listener.security.protocol.map="+strings.Join(protocols, ","),
+	kit.Start(t, kit.Options{Port: port, Extra: append(extra, "listeners="+strings.Join(listeners, ","), "listener.security.protocol.map="+strings.Join(protocols, ","),
 		"inter.broker.listener.name=OPEN", "sasl.enabled.mechanisms=PLAIN",
 		`listener.name.login.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret";`)})
 
@@ -78,7 +78,7 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 				defer cancel()
-				r := server.Tool(ctx, t, "a record\n", args[0], append(args[1:], "--bootstrap-server", at[c.listener], "--command-config", config)...)
+				r := kit.Tool(ctx, t, "a record\n", args[0], append(args[1:], "--bootstrap-server", at[c.listener], "--command-config", config)...)
 				text := strings.TrimSpace(r.Stdout + r.Stderr)
 				first, _, _ := strings.Cut(strings.TrimPrefix(text, "Processed a total of 0 messages\n"), "\n")
 				if (r.Code == 0) != (c.want == "") || !strings.Contains(first, c.want) || strings.Contains(text, "-secret") {

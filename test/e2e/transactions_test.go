@@ -13,15 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // visible is what a reader with read_committed gets of partition 0, up to and with a value, in order.
 func visible(t *testing.T, addr, topic, last string) (values []string) {
 	t.Helper()
-	ctx := client.Context(t)
-	c := client.New(t, addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	ctx := kit.Context(t)
+	c := kit.Client(t, addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer c.Close()
 	for !slices.Contains(values, last) {
 		fetches := c.PollFetches(ctx)
@@ -48,7 +47,7 @@ func transact(ctx context.Context, p *kgo.Client, topic, value string, try kgo.T
 // coordinator ends it as the producer says.
 func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
 	c := startCluster(t, "transaction.state.log.num.partitions=3")
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	p := clusterClient(t, c, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	adm := kadm.NewClient(clusterClient(t, c))
 	two := "2"
@@ -75,7 +74,7 @@ func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
 		if err := p.BeginTransaction(); err != nil {
 			t.Fatal(err)
 		}
-		client.Produce(t, p, &kgo.Record{Topic: "t", Value: []byte(value(try))})
+		kit.Produce(t, p, &kgo.Record{Topic: "t", Value: []byte(value(try))})
 		id := transactionCoordinator(t, adm, "app")
 		c.Node(id).Kill()
 		began := time.Now()
@@ -97,8 +96,8 @@ func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
 
 func transactionCoordinator(t *testing.T, adm *kadm.Client, id string) (node int32) {
 	t.Helper()
-	client.Retry(t, func() error {
-		found := adm.FindTxnCoordinators(client.Context(t), id)[id]
+	kit.Retry(t, func() error {
+		found := adm.FindTxnCoordinators(kit.Context(t), id)[id]
 		node = found.NodeID
 		return found.Err
 	})
@@ -110,7 +109,7 @@ func awaitStable(t *testing.T, adm *kadm.Client, topic string) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for ctx := client.Context(t); ; <-tick.C {
+	for ctx := kit.Context(t); ; <-tick.C {
 		stable, err := adm.ListCommittedOffsets(ctx, topic)
 		ends, err2 := adm.ListEndOffsets(ctx, topic)
 		s, _ := stable.Lookup(topic, 0)
@@ -127,22 +126,22 @@ func awaitStable(t *testing.T, adm *kadm.Client, topic string) {
 // TestZombie has producers with the same transactional id. What an older one has not committed when a newer one begins is
 // aborted, and whatever it tries then, a record or its commit, is refused.
 func TestZombie(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: oneTransactionLog})
-	ctx := client.Context(t)
-	client.Create(t, s.Addr, "t", 1)
-	newProducer := func() *kgo.Client { return client.New(t, s.Addr, kgo.TransactionalID("app"), kgo.ProducerLinger(0)) }
+	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})
+	ctx := kit.Context(t)
+	kit.CreateTopic(t, s.Addr, "t", 1)
+	newProducer := func() *kgo.Client { return kit.Client(t, s.Addr, kgo.TransactionalID("app"), kgo.ProducerLinger(0)) }
 	writing, older := newProducer(), newProducer()
 	if err := writing.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	client.Produce(t, writing, &kgo.Record{Topic: "t", Value: []byte("oldest, open")})
+	kit.Produce(t, writing, &kgo.Record{Topic: "t", Value: []byte("oldest, open")})
 	if err := transact(ctx, older, "t", "older, committed", kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
 	if err := older.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	client.Produce(t, older, &kgo.Record{Topic: "t", Value: []byte("older, open")})
+	kit.Produce(t, older, &kgo.Record{Topic: "t", Value: []byte("older, open")})
 
 	newer := newProducer()
 	if err := transact(ctx, newer, "t", "newer", kgo.TryCommit); err != nil {
@@ -174,20 +173,20 @@ func fenced(err error) bool {
 // TestAbandonedTransaction leaves a transaction open. Readers stop before it, and go on when its time is over; it is
 // aborted, and the producer that comes back too late is told.
 func TestAbandonedTransaction(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: oneTransactionLog})
-	ctx := client.Context(t)
-	client.Create(t, s.Addr, "t", 1)
-	lost := client.New(t, s.Addr, kgo.TransactionalID("lost"), kgo.TransactionTimeout(time.Second), kgo.ProducerLinger(0))
+	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})
+	ctx := kit.Context(t)
+	kit.CreateTopic(t, s.Addr, "t", 1)
+	lost := kit.Client(t, s.Addr, kgo.TransactionalID("lost"), kgo.TransactionTimeout(time.Second), kgo.ProducerLinger(0))
 	if err := lost.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	client.Produce(t, lost, &kgo.Record{Topic: "t", Value: []byte("abandoned")})
+	kit.Produce(t, lost, &kgo.Record{Topic: "t", Value: []byte("abandoned")})
 	began := time.Now()
-	if err := transact(ctx, client.New(t, s.Addr, kgo.TransactionalID("other")), "t", "behind it", kgo.TryCommit); err != nil {
+	if err := transact(ctx, kit.Client(t, s.Addr, kgo.TransactionalID("other")), "t", "behind it", kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
 	// Nothing is stable yet, unless this machine has slept for the second that the transaction has.
-	cl := client.New(t, s.Addr)
+	cl := kit.Client(t, s.Addr)
 	adm := kadm.NewClient(cl)
 	stable, err := adm.ListCommittedOffsets(ctx, "t")
 	if o, _ := stable.Lookup("t", 0); err != nil || o.Offset != 0 && time.Since(began) < 900*time.Millisecond {
@@ -215,7 +214,7 @@ func openProducers(t *testing.T, cl *kgo.Client, topic string) (n int) {
 	t.Helper()
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
-	resp, err := req.RequestWith(client.Context(t), cl)
+	resp, err := req.RequestWith(kit.Context(t), cl)
 	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		t.Fatalf("%+v, %v", resp, err)
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 )
 
@@ -39,7 +39,7 @@ func play(t *testing.T, binary string, args ...string) (code int, out, temp stri
 
 func skipTutorial(t *testing.T) {
 	t.Helper()
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("a command of ours, which needs a shell")
 	}
 }
@@ -141,7 +141,7 @@ func newHome(t *testing.T) string {
 	t.Helper()
 	home := t.TempDir()
 	for _, dir := range []string{"bin", "config"} {
-		if err := os.CopyFS(filepath.Join(home, dir), os.DirFS(filepath.Join(server.Root(), dir))); err != nil {
+		if err := os.CopyFS(filepath.Join(home, dir), os.DirFS(filepath.Join(kit.Root(), dir))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -149,8 +149,8 @@ func newHome(t *testing.T) string {
 		t.Fatal(err)
 	}
 	to := filepath.Join(home, "build", "gregor")
-	if err := os.Link(server.Binary(t), to); err != nil { // on another file system
-		copyFile(t, server.Binary(t), to)
+	if err := os.Link(kit.Binary(t), to); err != nil { // on another file system
+		copyFile(t, kit.Binary(t), to)
 	}
 	return home
 }

@@ -13,8 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // lines is what a process has written so far.
@@ -41,7 +40,7 @@ func (l *lines) await(t *testing.T, from int, pattern string) int {
 	re := regexp.MustCompile(pattern)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for ctx := client.Context(t); ; {
+	for ctx := kit.Context(t); ; {
 		text := l.String()
 		if at := re.FindStringIndex(text[from:]); at != nil {
 			return from + at[1]
@@ -56,11 +55,11 @@ func (l *lines) await(t *testing.T, from int, pattern string) int {
 
 // TestUpCluster is three brokers in one terminal: their status, one that is killed and started again by hand, and Ctrl-C.
 func TestUpCluster(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command, by a signal")
 	}
 	data := t.TempDir()
-	up := exec.Command(server.Binary(t), "up", "--brokers", "3", "--data", data, "--port", "0")
+	up := exec.Command(kit.Binary(t), "up", "--brokers", "3", "--data", data, "--port", "0")
 	out := &lines{}
 	up.Stdout, up.Stderr = out, out
 	if err := up.Start(); err != nil {
@@ -84,7 +83,7 @@ func TestUpCluster(t *testing.T) {
 	onlyHere(t, seed)
 	tool := func(args ...string) string {
 		t.Helper()
-		r := server.Tool(client.Context(t), t, "", "topics", append([]string{"--bootstrap-server", seed}, args...)...)
+		r := kit.Tool(kit.Context(t), t, "", "topics", append([]string{"--bootstrap-server", seed}, args...)...)
 		if r.Code != 0 {
 			t.Errorf("topics %q: %s%s", args, r.Stdout, r.Stderr)
 		}
@@ -102,7 +101,7 @@ func TestUpCluster(t *testing.T) {
 	run(t, "kill", "-9", pid)
 	at = out.await(t, at, `Broker 2 ended \(signal: killed\)\. The other brokers keep running\. To restart it: \S*bin/kafka-server-start.sh `+regexp.QuoteMeta(file))
 	at = out.await(t, at, `brokers 1 3 of 3 \| topics 1 \| under-replicated 6\n`)
-	again := exec.Command(server.Binary(t), "server-start", file)
+	again := exec.Command(kit.Binary(t), "server-start", file)
 	if err := again.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -133,13 +132,13 @@ func TestUpCluster(t *testing.T) {
 // TestUpSecured is a secured cluster from nothing, twice: only who logs in is served, only on this machine, and the password is in no log
 // and no command line.
 func TestUpSecured(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command, by a signal")
 	}
 	data := t.TempDir()
 	admin := filepath.Join(data, "secure", "clients", "admin.properties")
 	for _, args := range [][]string{{"--secure", "--brokers", "2", "--port", "0"}, nil} {
-		up := exec.Command(server.Binary(t), append([]string{"up", "--data", data, "--log-level", "INFO"}, args...)...)
+		up := exec.Command(kit.Binary(t), append([]string{"up", "--data", data, "--log-level", "INFO"}, args...)...)
 		out := &lines{}
 		up.Stdout, up.Stderr = out, out
 		if err := up.Start(); err != nil {
@@ -157,7 +156,7 @@ func TestUpSecured(t *testing.T) {
 			if config != "" {
 				args = append(args, "--command-config", config)
 			}
-			if r := server.Tool(client.Context(t), t, "", "topics", args...); (r.Code == 0) != (want == "") || !strings.Contains(r.Stdout+r.Stderr, want) {
+			if r := kit.Tool(kit.Context(t), t, "", "topics", args...); (r.Code == 0) != (want == "") || !strings.Contains(r.Stdout+r.Stderr, want) {
 				t.Errorf("topics %q: exit code %d, %s%s", args, r.Code, r.Stdout, r.Stderr)
 			}
 		}
@@ -199,11 +198,11 @@ func onlyHere(t *testing.T, addr string) {
 
 // TestUpClusterEndsWithItsParent: brokers do not outlive an up that was killed. They stop cleanly, although nobody reads their logs.
 func TestUpClusterEndsWithItsParent(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command")
 	}
 	data := t.TempDir()
-	up := exec.Command(server.Binary(t), "up", "--brokers", "2", "--data", data, "--port", "0", "--log-level", "DEBUG")
+	up := exec.Command(kit.Binary(t), "up", "--brokers", "2", "--data", data, "--port", "0", "--log-level", "DEBUG")
 	out := &lines{}
 	up.Stdout = out
 	if err := up.Start(); err != nil {
@@ -213,7 +212,7 @@ func TestUpClusterEndsWithItsParent(t *testing.T) {
 	up.Process.Kill()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for ctx := client.Context(t); !exists(filepath.Join(data, "broker-1", ".kafka_cleanshutdown")) || !exists(filepath.Join(data, "broker-2", ".kafka_cleanshutdown")); <-tick.C {
+	for ctx := kit.Context(t); !exists(filepath.Join(data, "broker-1", ".kafka_cleanshutdown")) || !exists(filepath.Join(data, "broker-2", ".kafka_cleanshutdown")); <-tick.C {
 		if ctx.Err() != nil {
 			t.Fatal("the brokers live on, or did not stop cleanly")
 		}
@@ -223,6 +222,6 @@ func TestUpClusterEndsWithItsParent(t *testing.T) {
 
 func run(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	out, _ := exec.CommandContext(client.Context(t), name, args...).Output()
+	out, _ := exec.CommandContext(kit.Context(t), name, args...).Output()
 	return string(out)
 }

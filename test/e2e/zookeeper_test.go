@@ -13,8 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,20 +26,20 @@ import (
 const sessionTimeout = 2 * time.Second
 
 // startOnZooKeeper starts a ZooKeeper and three brokers on it.
-func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *server.Cluster) {
+func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *kit.Cluster) {
 	t.Helper()
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("a cluster of ours")
 	}
 	z := zookeeper.StartAny(t)
-	c := server.StartCluster(t, server.ClusterOptions{ZooKeeper: z.Connect, Extra: append([]string{
+	c := kit.StartCluster(t, kit.ClusterOptions{ZooKeeper: z.Connect, Extra: append([]string{
 		fmt.Sprintf("zookeeper.session.timeout.ms=%d", sessionTimeout.Milliseconds()), "zookeeper.connection.timeout.ms=20000",
 	}, extra...)})
 	return z, c
 }
 
 // controllerOf is the active controller, as a client is told.
-func controllerOf(t *testing.T, c *server.Cluster) int32 {
+func controllerOf(t *testing.T, c *kit.Cluster) int32 {
 	t.Helper()
 	cl := clusterClient(t, c)
 	defer cl.Close()
@@ -67,7 +66,7 @@ func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 }
 
 // change has the controller change something: it makes a topic.
-func change(t *testing.T, c *server.Cluster, topic string, through ...int32) {
+func change(t *testing.T, c *kit.Cluster, topic string, through ...int32) {
 	t.Helper()
 	addrs := c.Addrs()
 	if len(through) > 0 {
@@ -77,7 +76,7 @@ func change(t *testing.T, c *server.Cluster, topic string, through ...int32) {
 		}
 	}
 	// Not by the client's own routing, which goes to the controller that it knows, be it paused.
-	cl := client.New(t, addrs[0], kgo.SeedBrokers(addrs...), kgo.RequestTimeoutOverhead(time.Second))
+	cl := kit.Client(t, addrs[0], kgo.SeedBrokers(addrs...), kgo.RequestTimeoutOverhead(time.Second))
 	defer cl.Close()
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.TimeoutMillis = 3000
@@ -99,7 +98,7 @@ func change(t *testing.T, c *server.Cluster, topic string, through ...int32) {
 }
 
 // sameEverywhere waits until every broker knows the same topics, with the same leaders.
-func sameEverywhere(t *testing.T, c *server.Cluster) {
+func sameEverywhere(t *testing.T, c *kit.Cluster) {
 	t.Helper()
 	until(t, func() error {
 		first := ""
@@ -154,7 +153,7 @@ func TestZooKeeperControllerKilled(t *testing.T) {
 			t.Errorf("it took %v until the next controller, and %v until the next acknowledgement", took, gap)
 		}
 		c.Node(id).Restart(t)
-		until(t, func() error { return client.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
 	}
 	sameEverywhere(t, c)
 	l.check()
@@ -181,7 +180,7 @@ func TestZooKeeperAway(t *testing.T) {
 		change(t, c, fmt.Sprintf("after-%v", away))
 		l.more(20)
 	}
-	until(t, func() error { return client.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+	until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
 	sameEverywhere(t, c)
 	l.check()
 }
@@ -216,7 +215,7 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 		})
 		wake(t, c.Node(id))
 		change(t, c, fmt.Sprintf("through-%d", i), id)
-		until(t, func() error { return client.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
 		sameEverywhere(t, c)
 		for n := int32(1); n <= 3; n++ {
 			if now := controllerSeenBy(t, c, n, -1); now != next {
@@ -229,9 +228,9 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 }
 
 // controllerSeenBy is the active controller as one broker says, when it is another one than this.
-func controllerSeenBy(t *testing.T, c *server.Cluster, by, not int32) int32 {
+func controllerSeenBy(t *testing.T, c *kit.Cluster, by, not int32) int32 {
 	t.Helper()
-	cl := client.New(t, c.Node(by).Addr)
+	cl := kit.Client(t, c.Node(by).Addr)
 	defer cl.Close()
 	return controllerBut(t, cl, not)
 }
@@ -266,7 +265,7 @@ func TestZooKeeperAllRestart(t *testing.T) {
 		}
 		wg.Wait()
 		l.more(20)
-		until(t, func() error { return client.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
 		took := time.Since(began)
 		t.Logf("%s: ended within %v, everything is in sync %v after the start of the brokers", how, ended.Round(time.Millisecond), took.Round(time.Millisecond))
 		if took > failoverBound {
@@ -290,7 +289,7 @@ func TestZooKeeperWipedBroker(t *testing.T) {
 		l.more(20)
 		began := time.Now()
 		s.Restart(t)
-		until(t, func() error { return client.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
 		if took := time.Since(began); took > failoverBound {
 			t.Errorf("broker %d has everything again only after %v", id, took)
 		}
@@ -311,8 +310,8 @@ func TestZooKeeperSameID(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("broker.id=2", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", server.FreePort(t)), "log.dirs="+t.TempDir(), "zookeeper.connect="+z.Connect)
-	refused := server.Tool(client.Context(t), t, "", "server-start", file)
+	write("broker.id=2", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", kit.FreePort(t)), "log.dirs="+t.TempDir(), "zookeeper.connect="+z.Connect)
+	refused := kit.Tool(kit.Context(t), t, "", "server-start", file)
 	host, port, _ := net.SplitHostPort(first.Addr)
 	for _, want := range []string{"2", host + ":" + port, "its own id"} {
 		if text := refused.Stdout + refused.Stderr; refused.Code == 0 || !strings.Contains(text, want) {
@@ -325,7 +324,7 @@ func TestZooKeeperSameID(t *testing.T) {
 		t.Error(err)
 	}
 	write("broker.id=3", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port), "log.dirs="+s.Dir, "zookeeper.connect="+z.Connect+"/elsewhere")
-	refused = server.Tool(client.Context(t), t, "", "server-start", file)
+	refused = kit.Tool(kit.Context(t), t, "", "server-start", file)
 	if text := refused.Stdout + refused.Stderr; refused.Code == 0 || !strings.Contains(text, "has no cluster") || !strings.Contains(text, "correct zookeeper.connect") {
 		t.Errorf("another ZooKeeper: exit code %d\n%s", refused.Code, text)
 	}

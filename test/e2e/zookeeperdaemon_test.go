@@ -10,17 +10,16 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestZookeeperDaemon: a ZooKeeper server in the background serves when the script returns; a second one on its port, or
 // in its directory, is refused with the first one's process id; zookeeper-server-stop ends the one whose port it is given.
 func TestZookeeperDaemon(t *testing.T) {
-	if server.Apache() || runtime.GOOS == "windows" {
+	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our server, and needs a shell")
 	}
-	home, dir, port := newHome(t), t.TempDir(), server.FreePort(t)
+	home, dir, port := newHome(t), t.TempDir(), kit.FreePort(t)
 	write := func(name string, port int, data string) {
 		text := fmt.Sprintf("clientPort=%d\nclientPortAddress=localhost\ndataDir=%s\n", port, filepath.Join(dir, data))
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
@@ -29,9 +28,9 @@ func TestZookeeperDaemon(t *testing.T) {
 	}
 	write("first.properties", port, "data")
 	write("port.properties", port, "other")
-	write("dir.properties", server.FreePort(t), "data")
+	write("dir.properties", kit.FreePort(t), "data")
 	script := func(name string, args ...string) (string, error) {
-		cmd := exec.CommandContext(client.Context(t), filepath.Join(home, "bin", name), args...)
+		cmd := exec.CommandContext(kit.Context(t), filepath.Join(home, "bin", name), args...)
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
 		return string(out), err
@@ -75,7 +74,7 @@ func TestZookeeperDaemon(t *testing.T) {
 	stopped = true
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for ctx := client.Context(t); ; <-tick.C {
+	for ctx := kit.Context(t); ; <-tick.C {
 		log, err := os.ReadFile(filepath.Join(dir, "logs", "zookeeper.out"))
 		if err == nil && strings.Contains(string(log), "ZooKeeper server stopped") {
 			return

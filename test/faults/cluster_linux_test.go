@@ -19,8 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 )
 
@@ -155,10 +154,10 @@ func (c *cluster) start() {
 	for _, n := range c.nodes[1:] {
 		n.start(t)
 	}
-	c.client = client.New(t, "", c.options()...)
+	c.client = kit.Client(t, "", c.options()...)
 	c.admin = kadm.NewClient(c.client)
 	within(t, time.Minute, "the topic is created", func() bool {
-		_, err := c.admin.CreateTopic(client.Context(t), partitions, 3, nil, topic)
+		_, err := c.admin.CreateTopic(kit.Context(t), partitions, 3, nil, topic)
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	})
 	c.awaitWhole(time.Minute)
@@ -179,7 +178,7 @@ func (c *cluster) seeds() []string {
 
 // leader is who leads a partition, controller the active controller; 0 when nobody does.
 func (c *cluster) leader(partition int32) int {
-	m, err := c.admin.Metadata(client.Context(c.t), topic)
+	m, err := c.admin.Metadata(kit.Context(c.t), topic)
 	if err != nil {
 		return 0
 	}
@@ -194,7 +193,7 @@ func (c *cluster) controller() int {
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic, t.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(client.Context(c.t), c.client)
+	resp, err := req.RequestWith(kit.Context(c.t), c.client)
 	if err != nil || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
 		return 0
 	}
@@ -228,13 +227,13 @@ func (c *cluster) awaitWhole(d time.Duration) time.Duration {
 			c.t.Logf("the cluster is not whole: %v", err)
 		}
 	}()
-	within(c.t, d, "all replicas in sync", func() bool { err = client.Whole(client.Context(c.t), c.admin, brokers); return err == nil })
+	within(c.t, d, "all replicas in sync", func() bool { err = kit.Whole(kit.Context(c.t), c.admin, brokers); return err == nil })
 	return time.Since(began)
 }
 
 func (n *node) start(t testing.TB) {
 	t.Helper()
-	n.cmd = command(n.host, server.Binary(t), n.command, n.config)
+	n.cmd = command(n.host, kit.Binary(t), n.command, n.config)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
 	n.done = make(chan struct{})
 	if err := n.cmd.Start(); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // load is producers that never stop and a group that reads what they write.
@@ -61,14 +61,14 @@ func startLoad(t testing.TB, c *cluster) *load {
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	t.Cleanup(l.stop)
 	for id := range writersCount {
-		w := &writer{id: id, client: client.New(t, "", c.options(kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		w := &writer{id: id, client: kit.Client(t, "", c.options(kgo.RecordPartitioner(kgo.ManualPartitioner()),
 			kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0), kgo.RetryTimeout(10*time.Minute), kgo.RequestTimeoutOverhead(3*time.Second),
 			kgo.ConnIdleTimeout(time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF())...)}
 		l.writers = append(l.writers, w)
 		l.work.Go(func() { l.write(w) })
 	}
 	for range membersCount {
-		m := &member{seen: map[string]int{}, client: client.New(t, "", c.options(kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topic),
+		m := &member{seen: map[string]int{}, client: kit.Client(t, "", c.options(kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topic),
 			kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second),
 			kgo.FetchMaxWait(500*time.Millisecond), kgo.RequestTimeoutOverhead(3*time.Second))...)}
 		l.members = append(l.members, m)
@@ -166,7 +166,7 @@ func (l *load) readBack() (acknowledged []string) {
 			w.mu.Unlock()
 		}
 		there, last := map[ack]int64{}, map[int]int64{}
-		for _, r := range client.ReadPartition(t, "", topic, p, -1, l.c.options()...) {
+		for _, r := range kit.ReadPartition(t, "", topic, p, -1, l.c.options()...) {
 			id, n := parse(t, r.Value)
 			if before, twice := there[ack{id, n}]; twice {
 				t.Errorf("partition %d has %s twice, at offsets %d and %d", p, r.Value, before, r.Offset)
@@ -222,7 +222,7 @@ func (l *load) groupMoves(d time.Duration) { groupMoves(l.t, l.c, groupName, d) 
 func groupMoves(t testing.TB, c *cluster, group string, d time.Duration) {
 	t.Helper()
 	sum := func() (n int64) {
-		offsets, err := c.admin.FetchOffsets(client.Context(t), group)
+		offsets, err := c.admin.FetchOffsets(kit.Context(t), group)
 		if err != nil {
 			return -1
 		}

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var (
@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 			os.Exit(code)
 		}
 	}
-	server.Main(m)
+	kit.Main(m)
 }
 
 // needNamespaces skips a test where nothing asked for it, or where it cannot run.

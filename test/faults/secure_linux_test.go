@@ -2,8 +2,7 @@ package faults
 
 import (
 	"fmt"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,10 +23,10 @@ func startSecureCluster(t testing.TB) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, brokers)}
 	dir := filepath.Join(t.TempDir(), "secure")
-	server.MustTool(t, "secure", "--dir", dir, "--hosts", fmt.Sprintf("%s,%s,%s", address(1), address(2), address(3)))
+	kit.MustTool(t, "secure", "--dir", dir, "--hosts", fmt.Sprintf("%s,%s,%s", address(1), address(2), address(3)))
 	const nodeLogin = `.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="node-secret";`
 	c.configure(func(id int) []string {
-		return append(server.SecureSettings(t, dir, id),
+		return append(kit.SecureSettings(t, dir, id),
 			"listener.security.protocol.map=CLIENTS:SASL_SSL,BROKERS:SASL_SSL,CONTROLLER:SASL_SSL",
 			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "sasl.mechanism.controller.protocol=SCRAM-SHA-512",
 			"listener.name.brokers"+nodeLogin, "listener.name.controller"+nodeLogin,
@@ -35,21 +34,21 @@ func startSecureCluster(t testing.TB) *cluster {
 			"connections.max.reauth.ms=2000", "listener.name.clients.connections.max.reauth.ms=10000", "super.users=User:admin;User:node")
 	})
 	for _, n := range c.nodes[1:] {
-		server.MustTool(t, "storage", "format", "--config", n.config, "@"+filepath.Join(dir, "format.args"),
+		kit.MustTool(t, "storage", "format", "--config", n.config, "@"+filepath.Join(dir, "format.args"),
 			"--add-scram", "SCRAM-SHA-512=[name=node,password=node-secret]", "--add-scram", "SCRAM-SHA-512=[name=load,password=load-secret]")
 	}
-	c.login = client.Secured(t, dir, "admin", client.AdminPassword(t, dir))
+	c.login = kit.Secured(t, dir, "admin", kit.AdminPassword(t, dir))
 	c.start()
 	asAdmin := func(tool, args string) {
-		server.MustTool(t, tool, append(strings.Fields(args), "--bootstrap-server", c.seeds()[0], "--command-config", filepath.Join(dir, "clients", "admin.properties"))...)
+		kit.MustTool(t, tool, append(strings.Fields(args), "--bootstrap-server", c.seeds()[0], "--command-config", filepath.Join(dir, "clients", "admin.properties"))...)
 	}
 	asAdmin("acls", "--add --allow-principal User:load --producer --consumer --topic "+topic+" --group "+groupName)
 	asAdmin("configs", "--alter --entity-type users --entity-name load --add-config producer_byte_rate=1000000,consumer_byte_rate=10000000,request_percentage=50")
-	c.login = client.Secured(t, dir, "load", "load-secret")
-	load := client.New(t, "", c.options()...)
+	c.login = kit.Secured(t, dir, "load", "load-secret")
+	load := kit.Client(t, "", c.options()...)
 	for _, broker := range load.SeedBrokers() {
 		within(t, time.Minute, "each broker knows the ACLs", func() bool {
-			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(client.Context(t), broker)
+			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(kit.Context(t), broker)
 			return err == nil && len(resp.Topics) == 1
 		})
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // The topics and the group of the transactions.
@@ -80,7 +80,7 @@ func startTransactions(t testing.TB, c *cluster) *transactions {
 	t.Helper()
 	x := &transactions{t: t, c: c, outcomes: map[string]outcome{}, view: newView()}
 	within(t, time.Minute, "the topics are created", func() bool {
-		made, err := c.admin.CreateTopics(client.Context(t), partitions, 3, nil, inputTopic, outputTopic, accountsTopic)
+		made, err := c.admin.CreateTopics(kit.Context(t), partitions, 3, nil, inputTopic, outputTopic, accountsTopic)
 		if err == nil {
 			err = made.Error()
 		}
@@ -90,7 +90,7 @@ func startTransactions(t testing.TB, c *cluster) *transactions {
 	var ctx context.Context
 	ctx, x.stopWriter = context.WithCancel(x.ctx)
 	t.Cleanup(x.stop)
-	x.writer = client.New(t, "", x.options(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0))...)
+	x.writer = kit.Client(t, "", x.options(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0))...)
 	x.writing.Go(func() { x.write(ctx) })
 	for id := range copiersCount {
 		x.work.Go(func() { x.copier(fmt.Sprint("copier", id)) })
@@ -363,7 +363,7 @@ func (x *transactions) finish() {
 	visible, data := 0, 0
 	for _, topic := range []string{outputTopic, accountsTopic} {
 		for p := range int32(partitions) {
-			for _, r := range client.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
+			for _, r := range kit.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
 				if r.Attrs.IsControl() {
 					continue
 				}
@@ -372,7 +372,7 @@ func (x *transactions) finish() {
 					t.Errorf("at the end: %v", err)
 				}
 			}
-			for _, r := range client.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords())...) {
+			for _, r := range kit.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords())...) {
 				if !r.Attrs.IsControl() {
 					data++
 				}
@@ -400,8 +400,8 @@ func (x *transactions) finish() {
 // endAll ends what the clients left open when they were stopped, as their next ones would, rather than wait for the timeout.
 func (x *transactions) endAll() {
 	end := func(id string) {
-		cl := client.New(x.t, "", x.options(kgo.TransactionalID(id))...)
-		if _, _, err := cl.ProducerID(client.Context(x.t)); err != nil {
+		cl := kit.Client(x.t, "", x.options(kgo.TransactionalID(id))...)
+		if _, _, err := cl.ProducerID(kit.Context(x.t)); err != nil {
 			x.t.Errorf("the end of what %s left open: %v", id, err)
 		}
 	}
@@ -415,7 +415,7 @@ func (x *transactions) endAll() {
 
 // lag says where the group's offsets are not the end of the input.
 func (x *transactions) lag() error {
-	offsets, err := x.c.admin.FetchOffsets(client.Context(x.t), copyGroup)
+	offsets, err := x.c.admin.FetchOffsets(kit.Context(x.t), copyGroup)
 	if err != nil {
 		return err
 	}
@@ -429,7 +429,7 @@ func (x *transactions) lag() error {
 
 // open says where a transaction is still open: by the coordinators, or by a last stable offset below the high watermark.
 func (x *transactions) open() error {
-	ctx := client.Context(x.t)
+	ctx := kit.Context(x.t)
 	listed, err := x.c.admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
 	if err != nil {
 		return err

@@ -11,8 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/sharestate"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // underGroups is what happens to consumer, share and streams groups. Their coordinators share one partition, and so one broker.
@@ -95,10 +94,10 @@ func startGroups(t testing.TB, c *cluster) workload {
 		read: map[string]map[place]bool{consumerGroup: {}, streamsGroup: {}},
 	}
 	for _, addr := range c.seeds() { // a broker has the settings when it answers
-		server.MustTool(t, "configs", "--bootstrap-server", addr, "--alter", "--group", shareGroup,
+		kit.MustTool(t, "configs", "--bootstrap-server", addr, "--alter", "--group", shareGroup,
 			"--add-config", "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name="+deadLetters)
 	}
-	m, err := c.admin.Metadata(client.Context(t), topic)
+	m, err := c.admin.Metadata(kit.Context(t), topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +137,7 @@ func (g *groups) finish() {
 	var ends kadm.ListedOffsets
 	within(g.t, 2*time.Minute, "all groups are at the end", func() bool {
 		var err error
-		ends, err = g.c.admin.ListEndOffsets(client.Context(g.t), topic, deadLetters)
+		ends, err = g.c.admin.ListEndOffsets(kit.Context(g.t), topic, deadLetters)
 		return err == nil && ends.Error() == nil && g.areAt(ends[topic])
 	})
 	dead := g.deadLetters()
@@ -160,7 +159,7 @@ func (g *groups) finish() {
 func (g *groups) areAt(ends map[int32]kadm.ListedOffset) bool {
 	n := 0
 	for _, name := range []string{consumerGroup, streamsGroup} {
-		offsets, _ := g.c.admin.FetchOffsets(client.Context(g.t), name)
+		offsets, _ := g.c.admin.FetchOffsets(kit.Context(g.t), name)
 		for p, o := range offsets[topic] {
 			if o.At == ends[p].Offset {
 				n++
@@ -168,7 +167,7 @@ func (g *groups) areAt(ends map[int32]kadm.ListedOffset) bool {
 		}
 	}
 	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}}}
-	if resp, err := req.RequestWith(client.Context(g.t), g.c.client); err == nil && len(resp.Groups[0].Topics) == 1 {
+	if resp, err := req.RequestWith(kit.Context(g.t), g.c.client); err == nil && len(resp.Groups[0].Topics) == 1 {
 		for _, p := range resp.Groups[0].Topics[0].Partitions {
 			if p.StartOffset == ends[p.Partition].Offset && p.Lag == 0 {
 				n++
@@ -179,12 +178,12 @@ func (g *groups) areAt(ends map[int32]kadm.ListedOffset) bool {
 }
 
 func (g *groups) deadLetters() map[place]bool {
-	ends, err := g.c.admin.ListEndOffsets(client.Context(g.t), deadLetters)
+	ends, err := g.c.admin.ListEndOffsets(kit.Context(g.t), deadLetters)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	dead := map[place]bool{}
-	for _, r := range client.ReadPartition(g.t, g.c.seeds()[0], deadLetters, 0, ends[deadLetters][0].Offset) {
+	for _, r := range kit.ReadPartition(g.t, g.c.seeds()[0], deadLetters, 0, ends[deadLetters][0].Offset) {
 		var at place
 		if _, err := fmt.Sscan(string(r.Headers[1].Value)+" "+string(r.Headers[2].Value), &at.partition, &at.offset); err != nil {
 			g.t.Fatal(err)

@@ -3,7 +3,7 @@ package faults
 import (
 	"testing"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -20,7 +20,7 @@ var underTransactions = []fault{
 func (s *scene) coordinator(kind int8, key string) int {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorType, req.CoordinatorKey, req.CoordinatorKeys = kind, key, []string{key}
-	resp, err := req.RequestWith(client.Context(s.t), s.client)
+	resp, err := req.RequestWith(kit.Context(s.t), s.client)
 	switch {
 	case err != nil:
 		return 0

@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var noHiding = strings.NewReplacer()
@@ -19,7 +18,7 @@ var noHiding = strings.NewReplacer()
 // TestConsumersShareATopic has consumers come and go while a topic is filled. Every record is read, and in the end
 // everything is committed.
 func TestConsumersShareATopic(t *testing.T) {
-	b := server.Start(t, server.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
+	b := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
 	for name, balancer := range map[string]kgo.GroupBalancer{
 		"range": kgo.RangeBalancer(), "roundrobin": kgo.RoundRobinBalancer(), "cooperative": kgo.CooperativeStickyBalancer(),
 	} {
@@ -33,10 +32,10 @@ func TestConsumersShareATopic(t *testing.T) {
 
 func share(t *testing.T, addr, name string, balancer kgo.GroupBalancer, static bool) {
 	const records, partitions = 3000, 6
-	client.Create(t, addr, name, partitions)
-	ctx, cancel := context.WithTimeout(client.Context(t), client.Patience)
+	kit.CreateTopic(t, addr, name, partitions)
+	ctx, cancel := context.WithTimeout(kit.Context(t), kit.Patience)
 	defer cancel()
-	producer := client.New(t, addr)
+	producer := kit.Client(t, addr)
 	var mu sync.Mutex
 	read := map[string]int{}
 	all := make(chan struct{})
@@ -107,7 +106,7 @@ func share(t *testing.T, addr, name string, balancer kgo.GroupBalancer, static b
 	third()
 
 	admin := kadm.NewClient(producer)
-	lags, err := admin.Lag(client.Context(t), name)
+	lags, err := admin.Lag(kit.Context(t), name)
 	if err != nil {
 		t.Fatal(err)
 	}

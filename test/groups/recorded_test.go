@@ -17,8 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var kafka = flag.String("kafka", "", "address of an Apache Kafka 4.4.0 broker with the settings of epochSettings; rewrites testdata with its answers")
@@ -49,7 +48,7 @@ func TestRecordedAnswers(t *testing.T) {
 		playRecorded(t, *kafka, 1)
 		return
 	}
-	playRecorded(t, server.Start(t, server.Options{Ours: true, Extra: epochSettings}).Addr, 1)
+	playRecorded(t, kit.Start(t, kit.Options{Ours: true, Extra: epochSettings}).Addr, 1)
 }
 
 // TestRecordings checks that testdata is what Apache Kafka answers. On a busy machine Kafka sometimes answers otherwise: it finishes
@@ -58,20 +57,20 @@ func TestRecordings(t *testing.T) {
 	if os.Getenv("GREGOR_INTEROP") == "" {
 		t.Skip("run make interop")
 	}
-	playRecorded(t, server.Start(t, server.Options{Apache: true, Extra: epochSettings}).Addr, 3)
+	playRecorded(t, kit.Start(t, kit.Options{Apache: true, Extra: epochSettings}).Addr, 3)
 }
 
 func playRecorded(t *testing.T, addr string, tries int) {
-	admin := kadm.NewClient(client.New(t, addr))
+	admin := kadm.NewClient(kit.Client(t, addr))
 	// Kafka's coordinator hears of a topic later than its broker. This one is there before the coordinator is loaded.
-	client.Retry(t, func() error {
-		if _, err := admin.CreateTopic(client.Context(t), 4, 1, nil, "group-scenes"); !errors.Is(err, kerr.TopicAlreadyExists) {
+	kit.Retry(t, func() error {
+		if _, err := admin.CreateTopic(kit.Context(t), 4, 1, nil, "group-scenes"); !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
 		}
 		return nil
 	})
-	client.Retry(t, func() error {
-		_, err := admin.FetchOffsets(client.Context(t), "first")
+	kit.Retry(t, func() error {
+		_, err := admin.FetchOffsets(kit.Context(t), "first")
 		return err
 	})
 	for _, sc := range epochScenes() {
@@ -111,7 +110,7 @@ func quietly[R kmsg.Response](s *script, version int16, req kmsg.Request) R {
 // until repeats a step that depends on work in the background.
 func (s *script) until(what string, done func() bool) {
 	s.t.Helper()
-	client.Eventually(s.t, func() error {
+	kit.Eventually(s.t, func() error {
 		if !done() {
 			return fmt.Errorf("waiting for %s after\n%s", what, s.text.String())
 		}
@@ -122,7 +121,7 @@ func (s *script) until(what string, done func() bool) {
 // ownTopic replaces the topic that all scenes share.
 func (s *script) ownTopic(partitions int) {
 	s.topic = s.group + "-t"
-	client.Create(s.t, s.addr, s.topic, partitions)
+	kit.CreateTopic(s.t, s.addr, s.topic, partitions)
 	s.topicID = prepare(s.t, s, s.topic)
 	s.hide = strings.NewReplacer(s.group, "G", idText(s.topicID), `"topic-id"`)
 	s.settle()
@@ -130,7 +129,7 @@ func (s *script) ownTopic(partitions int) {
 
 // otherTopic makes a topic of one partition beside the scene's own.
 func (s *script) otherTopic(name string, config ...string) {
-	client.Create(s.t, s.addr, name, 1, config...)
+	kit.CreateTopic(s.t, s.addr, name, 1, config...)
 	prepare(s.t, s, name)
 	s.settle()
 }

@@ -6,13 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestGroupOutlivesTheBroker kills the broker under a stable group. The member goes on in its generation, without a
 // rebalance, and finds what it committed.
 func TestGroupOutlivesTheBroker(t *testing.T) {
-	b := server.Start(t, server.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
+	b := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
 	s := &script{open: func() *conn { return dial(t, b.Addr, quick) }, group: "survivors", topic: "group-scenes", calls: map[string]*conn{}}
 	s.uuids = map[string]string{}
 	s.hide = noHiding

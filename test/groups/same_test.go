@@ -15,8 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // Brokers that run already. Without them make interop starts both; else the comparison is skipped.
@@ -27,17 +26,17 @@ const (
 	keepEnv = "GREGOR_TRANSCRIPTS"
 )
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 func TestSameAnswersAsKafka(t *testing.T) {
 	reference := os.Getenv(referenceEnv)
 	switch {
 	case reference != "":
 	case os.Getenv("GREGOR_INTEROP") != "":
-		reference = server.Start(t, server.Options{Apache: true, Extra: []string{"offsets.topic.num.partitions=1"}}).Addr
-		admin := kadm.NewClient(client.New(t, reference)) // its coordinator comes to life with the first question
-		client.Retry(t, func() error {
-			_, err := admin.FetchOffsets(client.Context(t), "first")
+		reference = kit.Start(t, kit.Options{Apache: true, Extra: []string{"offsets.topic.num.partitions=1"}}).Addr
+		admin := kadm.NewClient(kit.Client(t, reference)) // its coordinator comes to life with the first question
+		kit.Retry(t, func() error {
+			_, err := admin.FetchOffsets(kit.Context(t), "first")
 			return err
 		})
 	default:
@@ -45,7 +44,7 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	}
 	ours := os.Getenv(oursEnv)
 	if ours == "" {
-		ours = server.Start(t, server.Options{Ours: true}).Addr
+		ours = kit.Start(t, kit.Options{Ours: true}).Addr
 	}
 	run := fmt.Sprint(time.Now().UnixNano())
 	for _, sc := range append(scenes(), slowScenes()...) {
@@ -64,7 +63,7 @@ func TestSameAnswersAsKafka(t *testing.T) {
 
 // TestScenesPlay plays the scenes against our broker alone, so that they are tried where there is no reference.
 func TestScenesPlay(t *testing.T) {
-	addr := server.Start(t, server.Options{Ours: true}).Addr
+	addr := kit.Start(t, kit.Options{Ours: true}).Addr
 	for _, sc := range scenes() {
 		t.Run(sc.name, func(t *testing.T) {
 			if text := perform(t, addr, sc, "1", quick); strings.Contains(text, `"ErrorCode":-1,`) {

@@ -2,12 +2,13 @@ package groups
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 type consumerBeat = kmsg.ConsumerGroupHeartbeatRequest
@@ -165,7 +166,7 @@ func consumerOffsets(s *script) {
 	s.fetchAs("stale", ptr("a"), old)
 	s.fetchAs("unknown", ptr("x"), a)
 	s.fetchAs("admin", nil, -1)
-	id, epoch, err := client.New(s.t, s.addr, kgo.TransactionalID(s.group)).ProducerID(client.Context(s.t))
+	id, epoch, err := kit.Client(s.t, s.addr, kgo.TransactionalID(s.group)).ProducerID(kit.Context(s.t))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -224,10 +225,10 @@ func otherKinds(s *script) {
 		},
 	}
 	base := s.group
-	for _, kind := range client.Sorted(joins) {
+	for _, kind := range slices.Sorted(maps.Keys(joins)) {
 		s.group = base + kind
 		joins[kind]()
-		for _, other := range client.Sorted(joins) {
+		for _, other := range slices.Sorted(maps.Keys(joins)) {
 			if other != kind {
 				joins[other]()
 			}

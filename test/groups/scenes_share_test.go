@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/sharestate"
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 func (s *script) describeShare() {
@@ -129,18 +129,18 @@ func shareDeadLetters(s *script) {
 	a.acknowledge("rejects one", acks(0, 1, reject, accept))
 	b.send("gets the last when its lock expires", b.request(5))
 	b.acknowledge("releases it", acks(2, 2, release))
-	for _, r := range client.ReadPartition(s.t, s.addr, queue, 0, 2) {
+	for _, r := range kit.ReadPartition(s.t, s.addr, queue, 0, 2) {
 		s.note("%s", s.hide.Replace(fmt.Sprintf("dead letter %s=%s %s", r.Key, r.Value, r.Headers)))
 	}
 }
 
 func shareIsolation(s *script) {
 	a, _ := s.queue([]string{"share.isolation.level=read_committed"})
-	producer := client.New(s.t, s.addr, kgo.TransactionalID(s.group))
+	producer := kit.Client(s.t, s.addr, kgo.TransactionalID(s.group))
 	for i := range 3 { // aborted, committed, open
 		err := producer.BeginTransaction()
-		if client.Produce(s.t, producer, &kgo.Record{Topic: s.topic}); i < 2 {
-			err = errors.Join(err, producer.EndTransaction(client.Context(s.t), i == 1))
+		if kit.Produce(s.t, producer, &kgo.Record{Topic: s.topic}); i < 2 {
+			err = errors.Join(err, producer.EndTransaction(kit.Context(s.t), i == 1))
 		}
 		if err != nil {
 			s.t.Fatal(err)

@@ -10,15 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/coordinator/sharestate"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // These tests of share groups have no counterpart in Apache Kafka, or restart the broker.
 
-func playOurs(t *testing.T, extra []string, play func(*script, *server.Server)) string {
+func playOurs(t *testing.T, extra []string, play func(*script, *kit.Server)) string {
 	t.Parallel()
-	broker := server.Start(t, server.Options{Ours: true, Extra: slices.Concat(epochSettings, extra)})
+	broker := kit.Start(t, kit.Options{Ours: true, Extra: slices.Concat(epochSettings, extra)})
 	return perform(t, broker.Addr, scene{"ours", func(s *script) { play(s, broker) }}, "1", quick)
 }
 
@@ -34,21 +33,21 @@ func (c *sharer) expect(want string) {
 	}
 }
 
-func (s *script) crash(broker *server.Server) {
+func (s *script) crash(broker *kit.Server) {
 	broker.Kill()
 	broker.Restart(s.t)
 	clear(s.calls)
 }
 
 func TestShareStateOutlastsPruningAndAKill(t *testing.T) {
-	playOurs(t, []string{"share.coordinator.state.topic.prune.interval.ms=50"}, func(s *script, broker *server.Server) {
+	playOurs(t, []string{"share.coordinator.state.topic.prune.interval.ms=50"}, func(s *script, broker *kit.Server) {
 		a, b := s.queue(nil, 5)
 		a.expect("0-4/1")
 		a.acknowledge("some", acks(0, 3, accept, release, accept, reject))
-		admin := kadm.NewClient(client.New(t, s.addr))
+		admin := kadm.NewClient(kit.Client(t, s.addr))
 		s.until("only a snapshot is left", func() bool {
-			start, _ := admin.ListStartOffsets(client.Context(t), sharestate.Topic)
-			end, _ := admin.ListEndOffsets(client.Context(t), sharestate.Topic)
+			start, _ := admin.ListStartOffsets(kit.Context(t), sharestate.Topic)
+			end, _ := admin.ListEndOffsets(kit.Context(t), sharestate.Topic)
 			return start[sharestate.Topic][0].Offset+1 == end[sharestate.Topic][0].Offset
 		})
 		s.crash(broker)
@@ -58,7 +57,7 @@ func TestShareStateOutlastsPruningAndAKill(t *testing.T) {
 
 // A group that starts at the latest offset must not choose it again after a crash.
 func TestLatestIsChosenOnce(t *testing.T) {
-	playOurs(t, nil, func(s *script, broker *server.Server) {
+	playOurs(t, nil, func(s *script, broker *kit.Server) {
 		a, b := s.queue(nil, 5)
 		s.configure("share.auto.offset.reset=latest")
 		s.until("the start is stored", func() bool {
@@ -66,14 +65,14 @@ func TestLatestIsChosenOnce(t *testing.T) {
 			s.lag()
 			return strings.HasSuffix(s.text.String(), "lag 0\n")
 		})
-		client.Produce(t, client.New(t, s.addr), &kgo.Record{Topic: s.topic})
+		kit.Produce(t, kit.Client(t, s.addr), &kgo.Record{Topic: s.topic})
 		s.crash(broker)
 		b.expect("5-5/1")
 	})
 }
 
 func TestLeaderSeesResetAndDeletion(t *testing.T) {
-	text := playOurs(t, nil, func(s *script, _ *server.Server) {
+	text := playOurs(t, nil, func(s *script, _ *kit.Server) {
 		a, _ := s.queue(nil, 5, 5)
 		for _, args := range [][]string{{"--delete"}, {"--reset-offsets", "--to-earliest", "--all-topics", "--execute"}, {"--delete-offsets", "--topic", s.topic}} {
 			a.expect("0-9/1")
@@ -81,12 +80,12 @@ func TestLeaderSeesResetAndDeletion(t *testing.T) {
 			a.acknowledge("again", acks(0, 9, accept))
 			a.close()
 			s.do("a", "leave", 1, s.shareBeat("a", -1))
-			server.MustTool(t, "share-groups", append(args, "--bootstrap-server", s.addr, "--group", s.group)...)
+			kit.MustTool(t, "share-groups", append(args, "--bootstrap-server", s.addr, "--group", s.group)...)
 			s.joinShare("a")
 		}
 		a.expect("0-9/1")
 		a.close()
-		if _, err := kadm.NewClient(client.New(t, s.addr)).DeleteRecords(client.Context(t), kadm.Offsets{s.topic: {0: {At: 7}}}); err != nil {
+		if _, err := kadm.NewClient(kit.Client(t, s.addr)).DeleteRecords(kit.Context(t), kadm.Offsets{s.topic: {0: {At: 7}}}); err != nil {
 			t.Fatal(err)
 		}
 		a.expect("7-9/2")
@@ -97,7 +96,7 @@ func TestLeaderSeesResetAndDeletion(t *testing.T) {
 }
 
 func TestLimitOfShareSessions(t *testing.T) {
-	text := playOurs(t, []string{"group.share.max.share.sessions=1"}, func(s *script, _ *server.Server) {
+	text := playOurs(t, []string{"group.share.max.share.sessions=1"}, func(s *script, _ *kit.Server) {
 		a, b := s.queue(nil, 1)
 		a.expect("0-0/1")
 		new(*b).send("is one too many", new(*b).request(1))
@@ -110,7 +109,7 @@ func TestLimitOfShareSessions(t *testing.T) {
 }
 
 func TestGroupOutgrowsLeftoverState(t *testing.T) {
-	playOurs(t, nil, func(s *script, _ *server.Server) {
+	playOurs(t, nil, func(s *script, _ *kit.Server) {
 		s.queue(nil)
 		s.group += "-again"
 		left := sharestate.Event{Op: sharestate.Initialize, Key: sharestate.Key{Group: s.group, TopicID: s.topicID}, State: sharestate.State{StateEpoch: 3}}

@@ -140,10 +140,6 @@ var keep = []struct {
 		"a client is for tools and tests; a broker's parts talk to each other over their own seams"},
 	{"github.com/spf13/cobra", []string{"cmd", "internal/cli"},
 		"command lines are parsed at the edge"},
-	{"text/template", []string{"test", "bench"},
-		"templates call methods by name, so the linker would keep all methods: 5 MB"},
-	{"html/template", []string{"test", "bench"},
-		"templates call methods by name, so the linker would keep all methods: 5 MB"},
 	{"flag", []string{"cmd", "internal/cli", "internal/metadata/gen", "test", "bench"},
 		"package flags are process-wide state, and two nodes run in one process"},
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestJavaClients runs Apache Kafka's producer, consumer and admin client through java/Clients.java.
@@ -18,7 +18,7 @@ func TestJavaClients(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := server.Start(t, server.Options{})
+	s := kit.Start(t, kit.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	out, err := k.Java(ctx, classes, "Clients", s.Addr).CombinedOutput()

@@ -13,8 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestJavaClientsOnCluster runs Apache Kafka's clients against three brokers. They are given one of them, so the others
@@ -26,7 +25,7 @@ func TestJavaClientsOnCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := server.StartCluster(t, server.ClusterOptions{})
+	c := kit.StartCluster(t, kit.ClusterOptions{})
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	out, err := k.Java(ctx, classes, "Clients", c.Node(2).Addr).CombinedOutput()
@@ -44,10 +43,10 @@ func TestJavaClientsThroughFailover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := server.StartCluster(t, server.ClusterOptions{})
-	admin := kadm.NewClient(client.New(t, c.Node(1).Addr))
+	c := kit.StartCluster(t, kit.ClusterOptions{})
+	admin := kadm.NewClient(kit.Client(t, c.Node(1).Addr))
 	minISR := "2"
-	if _, err := admin.CreateTopic(client.Context(t), 3, 3, map[string]*string{"min.insync.replicas": &minISR}, "failover"); err != nil {
+	if _, err := admin.CreateTopic(kit.Context(t), 3, 3, map[string]*string{"min.insync.replicas": &minISR}, "failover"); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
@@ -126,7 +125,7 @@ func awaitInSync(t *testing.T, admin *kadm.Client) {
 	t.Helper()
 	var err error
 	for deadline := time.Now().Add(time.Minute); ; {
-		if err = client.Whole(client.Context(t), admin, 3); err == nil {
+		if err = kit.Whole(kit.Context(t), admin, 3); err == nil {
 			return
 		}
 		if time.Now().After(deadline) {

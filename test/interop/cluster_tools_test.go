@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestClusterTools runs the scenarios of testdata/cluster on three brokers of ours, each a controller too, with two log
 // directories each. CONTROLLER stands for the address of a controller.
 func TestClusterTools(t *testing.T) {
-	if server.Apache() {
+	if kit.Apache() {
 		t.Skip("starts brokers of ours only")
 	}
-	c := server.StartCluster(t, server.ClusterOptions{Dirs: 2})
+	c := kit.StartCluster(t, kit.ClusterOptions{Dirs: 2})
 	p := newPair(t, c.Nodes[0])
 	p.words = []string{"CONTROLLER", c.Controllers[0]}
 	prepareCluster(t, p, c)
@@ -29,7 +29,7 @@ func TestClusterTools(t *testing.T) {
 }
 
 // prepareCluster writes the files that scenarios name below TMP, one for each tool: TMP/NAME-move.json.
-func prepareCluster(t *testing.T, p *pair, c *server.Cluster) {
+func prepareCluster(t *testing.T, p *pair, c *kit.Cluster) {
 	t.Helper()
 	for _, name := range []string{"ours", "them"} {
 		plan := func(file, partitions string) {

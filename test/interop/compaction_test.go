@@ -9,8 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // compacting makes a broker look for logs to compact all the time.
@@ -26,9 +25,9 @@ func TestCompactedDirectoryChangesHands(t *testing.T) {
 			want := map[string]string{}
 			round := 0
 			for _, apache := range []bool{first, !first, first} {
-				s := server.Start(t, server.Options{Dir: dir, Apache: apache, Extra: compacting})
+				s := kit.Start(t, kit.Options{Dir: dir, Apache: apache, Extra: compacting})
 				if round == 0 {
-					client.Create(t, s.Addr, "compacted", 1, "cleanup.policy", "compact", "segment.bytes", "1048576",
+					kit.CreateTopic(t, s.Addr, "compacted", 1, "cleanup.policy", "compact", "segment.bytes", "1048576",
 						"min.cleanable.dirty.ratio", "0.01", "delete.retention.ms", "0")
 				} else {
 					sameLast(t, s, want)
@@ -47,10 +46,10 @@ func TestCompactedDirectoryChangesHands(t *testing.T) {
 }
 
 // fillCompacted writes a few keys again and again: outside of transactions, and in some that commit or abort.
-func fillCompacted(t *testing.T, s *server.Server, want map[string]string, round int) {
+func fillCompacted(t *testing.T, s *kit.Server, want map[string]string, round int) {
 	t.Helper()
-	plain := client.New(t, s.Addr, kgo.DefaultProduceTopic("compacted"), kgo.ProducerBatchMaxBytes(20_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	txn := client.New(t, s.Addr, kgo.DefaultProduceTopic("compacted"), kgo.TransactionalID(fmt.Sprint("tx-", round)), kgo.ProducerBatchMaxBytes(20_000))
+	plain := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"), kgo.ProducerBatchMaxBytes(20_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	txn := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"), kgo.TransactionalID(fmt.Sprint("tx-", round)), kgo.ProducerBatchMaxBytes(20_000))
 	pad := strings.Repeat("x", 1000)
 	for i := range 30 {
 		var records []*kgo.Record
@@ -63,7 +62,7 @@ func fillCompacted(t *testing.T, s *server.Server, want map[string]string, round
 			records = append(records, r)
 			want[key] = string(r.Value)
 		}
-		client.Produce(t, plain, records...)
+		kit.Produce(t, plain, records...)
 		commit := i%2 == 0
 		if err := txn.BeginTransaction(); err != nil {
 			t.Fatal(err)
@@ -71,20 +70,20 @@ func fillCompacted(t *testing.T, s *server.Server, want map[string]string, round
 		for n := range 10 {
 			key := fmt.Sprint("txn-", n)
 			r := &kgo.Record{Key: []byte(key), Value: fmt.Appendf(nil, "%d %d %v", round, i, commit)}
-			client.Produce(t, txn, r)
+			kit.Produce(t, txn, r)
 			if commit {
 				want[key] = string(r.Value)
 			}
 		}
-		if err := txn.EndTransaction(client.Context(t), kgo.TransactionEndTry(commit)); err != nil {
+		if err := txn.EndTransaction(kit.Context(t), kgo.TransactionEndTry(commit)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	client.Produce(t, plain, &kgo.Record{Key: []byte("end"), Value: fmt.Append(nil, round)})
+	kit.Produce(t, plain, &kgo.Record{Key: []byte("end"), Value: fmt.Append(nil, round)})
 	want["end"] = fmt.Sprint(round)
 }
 
-func waitCompacted(t *testing.T, s *server.Server, want map[string]string) {
+func waitCompacted(t *testing.T, s *kit.Server, want map[string]string) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
 	for {
@@ -99,12 +98,12 @@ func waitCompacted(t *testing.T, s *server.Server, want map[string]string) {
 }
 
 // readToEnd reads what is committed up to the record of the key "end" with a value.
-func readToEnd(t *testing.T, s *server.Server, value string) (records []*kgo.Record) {
+func readToEnd(t *testing.T, s *kit.Server, value string) (records []*kgo.Record) {
 	t.Helper()
-	c := client.New(t, s.Addr, kgo.ConsumeTopics("compacted"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("compacted"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer c.Close()
 	for {
-		fetches := c.PollFetches(client.Context(t))
+		fetches := c.PollFetches(kit.Context(t))
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -118,7 +117,7 @@ func readToEnd(t *testing.T, s *server.Server, value string) (records []*kgo.Rec
 }
 
 // sameLast compares the last committed value of each key.
-func sameLast(t *testing.T, s *server.Server, want map[string]string) {
+func sameLast(t *testing.T, s *kit.Server, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
 	for _, r := range readToEnd(t, s, want["end"]) {

@@ -8,18 +8,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestGroupsWithMembers compares what is said of groups while members are in them.
 func TestGroupsWithMembers(t *testing.T) {
-	s := server.Start(t, server.Options{})
+	s := kit.Start(t, kit.Options{})
 	p := newPair(t, s)
-	client.Create(t, s.Addr, "watched", 3)
-	producer := client.New(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	kit.CreateTopic(t, s.Addr, "watched", 3)
+	producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for i := range int32(7) {
-		client.Produce(t, producer, &kgo.Record{Topic: "watched", Partition: i % 2, Value: []byte("v")})
+		kit.Produce(t, producer, &kgo.Record{Topic: "watched", Partition: i % 2, Value: []byte("v")})
 	}
 	member(t, s, kgo.ConsumerGroup("lively"), kgo.ClientID("first"))
 	member(t, s, kgo.ConsumerGroup("lively"), kgo.ClientID("second"), kgo.InstanceID("instance-2"))
@@ -48,9 +47,9 @@ func TestGroupsWithMembers(t *testing.T) {
 }
 
 // member joins a group and stays in it until the test ends.
-func member(t *testing.T, s *server.Server, options ...kgo.Opt) {
+func member(t *testing.T, s *kit.Server, options ...kgo.Opt) {
 	t.Helper()
-	c := client.New(t, s.Addr, append(options, kgo.ConsumeTopics("watched"), kgo.HeartbeatInterval(200*time.Millisecond),
+	c := kit.Client(t, s.Addr, append(options, kgo.ConsumeTopics("watched"), kgo.HeartbeatInterval(200*time.Millisecond),
 		kgo.Balancers(kgo.RangeBalancer()), kgo.AutoCommitInterval(200*time.Millisecond))...)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -64,10 +63,10 @@ func member(t *testing.T, s *server.Server, options ...kgo.Opt) {
 }
 
 // settled waits until a group is stable with that many members, all records are committed, and nothing moves any more.
-func settled(t *testing.T, s *server.Server, group string, members int) {
+func settled(t *testing.T, s *kit.Server, group string, members int) {
 	t.Helper()
-	ctx := client.Context(t)
-	admin := kadm.NewClient(client.New(t, s.Addr))
+	ctx := kit.Context(t)
+	admin := kadm.NewClient(kit.Client(t, s.Addr))
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {

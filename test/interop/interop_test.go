@@ -13,8 +13,8 @@ import (
 	"os"
 	"testing"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 func TestMain(m *testing.M) {
@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("needs Java, Maven and kcat: run make interop")
 		os.Exit(0)
 	}
-	server.Main(m)
+	kit.Main(m)
 }
 
 func kafka(t *testing.T) *reference.Kafka {

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestKcat uses kcat, and so librdkafka, in its four modes: list, produce, consume, group.
@@ -18,8 +19,8 @@ func TestKcat(t *testing.T) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		t.Fatal("kcat is not installed (Debian: apt-get install kcat)")
 	}
-	s := server.Start(t, server.Options{})
-	client.Create(t, s.Addr, "kcat", 2)
+	s := kit.Start(t, kit.Options{})
+	kit.CreateTopic(t, s.Addr, "kcat", 2)
 
 	if out := kcat(t, s, "", "-L"); !strings.Contains(out, "1 brokers:") || !strings.Contains(out, `topic "kcat" with 2 partitions:`) ||
 		!strings.Contains(out, "partition 1, leader 1, replicas: 1, isrs: 1") {
@@ -30,7 +31,7 @@ func TestKcat(t *testing.T) {
 	}
 
 	var want []string
-	for i, codec := range client.Sorted(client.Codecs) {
+	for i, codec := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		line := fmt.Sprintf("key-%d:value in %s", i, codec)
 		kcat(t, s, line+"\n", "-P", "-t", "kcat", "-p", "0", "-K:", "-z", codec, "-H", "codec="+codec)
 		want = append(want, fmt.Sprintf("%d codec=%s %s", i, codec, line))
@@ -69,7 +70,7 @@ func TestKcat(t *testing.T) {
 	}
 }
 
-func kcat(t *testing.T, s *server.Server, stdin string, args ...string) string {
+func kcat(t *testing.T, s *kit.Server, stdin string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -2,8 +2,7 @@ package interop
 
 import (
 	"fmt"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -20,7 +19,7 @@ type realm struct {
 
 func startRealm(t *testing.T) *realm {
 	r := &realm{dir: t.TempDir()}
-	conf, addr := r.file("krb5.conf"), fmt.Sprintf("127.0.0.1:%d", server.FreePort(t))
+	conf, addr := r.file("krb5.conf"), fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	r.env = []string{"KRB5_CONFIG=" + conf, "KRB5_KDC_PROFILE=" + conf, "KRB5CCNAME=" + r.file("tickets")}
 	writeLines(t, conf, "[libdefaults]", "default_realm = GREGOR.TEST", "dns_lookup_kdc = false", "dns_lookup_realm = false", "dns_canonicalize_hostname = false",
 		`qualify_shortname = ""`, "rdns = false", "udp_preference_limit = 1",
@@ -45,7 +44,7 @@ func startRealm(t *testing.T) *realm {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = kdc.Wait() })
-	client.Eventually(t, func() error { return command("kinit -k -t alice.keytab alice").Run() })
+	kit.Eventually(t, func() error { return command("kinit -k -t alice.keytab alice").Run() })
 	return r
 }
 
@@ -64,15 +63,15 @@ func (r *realm) login(name string) string {
 func TestKerberosBetweenNodes(t *testing.T) {
 	r := startRealm(t)
 	t.Setenv("JAVA_TOOL_OPTIONS", "-D"+r.config())
-	first, second, quorum := server.FreePort(t), server.FreePort(t), server.FreePort(t)
+	first, second, quorum := kit.FreePort(t), kit.FreePort(t), kit.FreePort(t)
 	settings := func(port int, more string) []string {
-		return []string{fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,BROKERS://localhost:%d%s", port, server.FreePort(t), more),
+		return []string{fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,BROKERS://localhost:%d%s", port, kit.FreePort(t), more),
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name=BROKERS",
 			"listener.name.brokers.gssapi." + r.login("kafka/localhost"), "listener.name.controller.gssapi." + r.login("kafka/localhost"), "connections.max.reauth.ms=2000"}
 	}
-	ours := server.Start(t, server.Options{Ours: true, Port: first, Env: []string{"KAFKA_OPTS=-D" + r.config()},
+	ours := kit.Start(t, kit.Options{Ours: true, Port: first, Env: []string{"KAFKA_OPTS=-D" + r.config()},
 		Dir: formatted(t, 1), Extra: append(controllerOf(1, first, quorum), settings(first, fmt.Sprintf(",CONTROLLER://localhost:%d", quorum))...)})
-	theirs := server.Start(t, server.Options{Apache: true, Port: second, Dir: formatted(t, 2), Extra: append(brokerOf(2, second, quorum), settings(second, "")...)})
+	theirs := kit.Start(t, kit.Options{Apache: true, Port: second, Dir: formatted(t, 2), Extra: append(brokerOf(2, second, quorum), settings(second, "")...)})
 	mixed(t, ours.Addr, theirs.Kill, func() { theirs.Restart(t) })
 }
 
@@ -80,6 +79,6 @@ func TestKerberosBetweenNodes(t *testing.T) {
 func formatted(t *testing.T, id int) string {
 	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "server.properties")
 	writeLines(t, file, fmt.Sprint("node.id=", id), "log.dirs="+dir)
-	server.MustTool(t, "storage", "format", "-c", file, "-t", "RefKafkaClusterId00000")
+	kit.MustTool(t, "storage", "format", "-c", file, "-t", "RefKafkaClusterId00000")
 	return dir
 }

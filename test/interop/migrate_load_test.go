@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // The topics of a migrationLoad, which also name their producers, and its group.
@@ -100,7 +100,7 @@ func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
 
 // client retries as Kafka's Java clients do, and reports a loss of records instead of continuing.
 func (l *migrationLoad) client(more ...kgo.Opt) *kgo.Client {
-	return client.New(l.t, "", append([]kgo.Opt{
+	return kit.Client(l.t, "", append([]kgo.Opt{
 		kgo.SeedBrokers(l.seeds...), kgo.WithContext(l.ctx), kgo.RequestRetries(1 << 20), kgo.RetryTimeout(5 * time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.StopProducerOnDataLossDetected(),
@@ -286,7 +286,7 @@ func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string)
 			}
 			sameRounds(t, fmt.Sprintf("the log of %s-%d", topic, id), stored, want)
 			sameRounds(t, fmt.Sprintf("the group's records of %s-%d", topic, id), read, want)
-			offsets, err := admin.FetchOffsets(client.Context(t), loadGroup)
+			offsets, err := admin.FetchOffsets(kit.Context(t), loadGroup)
 			if o, _ := offsets.Lookup(topic, id); err != nil || o.At != next {
 				t.Errorf("the group's offset of %s-%d is %d, want %d: %v", topic, id, o.At, next, err)
 			}
@@ -299,7 +299,7 @@ func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string)
 // stored returns the committed values of a partition, and the offset after the last one.
 func (l *migrationLoad) stored(t *testing.T, topic string, id int32) (values []string, next int64) {
 	t.Helper()
-	for _, r := range client.ReadPartition(t, "", topic, id, -1, kgo.SeedBrokers(l.seeds...), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
+	for _, r := range kit.ReadPartition(t, "", topic, id, -1, kgo.SeedBrokers(l.seeds...), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
 		if !r.Attrs.IsControl() {
 			values, next = append(values, string(r.Value)), r.Offset+1
 		}

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 const migratedClusterID = "MigratedKafkaCluster0A"
@@ -31,7 +31,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T, k *reference.Kafka, id int) *machine {
-	m := &machine{t: t, kafka: k, id: id, port: server.FreePort(t), dir: t.TempDir()}
+	m := &machine{t: t, kafka: k, id: id, port: kit.FreePort(t), dir: t.TempDir()}
 	t.Cleanup(func() {
 		m.stop(syscall.SIGKILL)
 		text, _ := os.ReadFile(filepath.Join(m.dir, "log"))
@@ -79,7 +79,7 @@ func (m *machine) start(program string) {
 	}
 	defer log.Close()
 	fmt.Fprintln(log, "=====", program, "starts at", time.Now().Format(time.StampMilli))
-	cmd := exec.Command(server.Binary(m.t), "server-start", m.file())
+	cmd := exec.Command(kit.Binary(m.t), "server-start", m.file())
 	if program == "apache" {
 		cmd = m.kafka.Java(context.Background(), "", "kafka.Kafka", m.file())
 	}
@@ -106,7 +106,7 @@ func migrate(t *testing.T, do func(action string, node int) bool, args ...string
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, server.Binary(t), append([]string{"migrate", "run", "--output", "json", "--interval-ms", "150"}, args...)...)
+	cmd := exec.CommandContext(ctx, kit.Binary(t), append([]string{"migrate", "run", "--output", "json", "--interval-ms", "150"}, args...)...)
 	var text bytes.Buffer
 	cmd.Stderr = &text
 	out, err := cmd.StdoutPipe()
@@ -140,7 +140,7 @@ func awaitTool(t *testing.T, pattern, name string, args ...string) []string {
 	t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-		out, err := exec.CommandContext(ctx, server.Binary(t), append([]string{name}, args...)...).CombinedOutput()
+		out, err := exec.CommandContext(ctx, kit.Binary(t), append([]string{name}, args...)...).CombinedOutput()
 		cancel()
 		if found := regexp.MustCompile(pattern).FindStringSubmatch(string(out)); err == nil && found != nil {
 			return found

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestMigration follows docs/migration.md: three nodes of Apache Kafka become gregor's under load, and go back.
@@ -28,7 +28,7 @@ func TestMigration(t *testing.T) {
 	}
 	cluster := "--bootstrap-server=" + strings.Join(seeds, ",")
 	awaitTool(t, `(?s)(yes\s+yes\s+Apache Kafka.*){3}No problem`, "migrate", "check", cluster)
-	server.MustTool(t, "migrate", "check", "--config", machines[1].file())
+	kit.MustTool(t, "migrate", "check", "--config", machines[1].file())
 	load := startMigrationLoad(t, seeds)
 
 	steps := 0
@@ -93,7 +93,7 @@ func TestMigrationToNewNodes(t *testing.T) {
 	write := func(value string) {
 		t.Helper()
 		written += value + `\n`
-		server.Tool(t.Context(), t, value+"\n", "console-producer", cluster, "--topic", "moved")
+		kit.Tool(t.Context(), t, value+"\n", "console-producer", cluster, "--topic", "moved")
 		awaitTool(t, written, "console-consumer", cluster, "--topic", "moved", "--partition", "0", "--offset", "earliest", "--max-messages", fmt.Sprint(strings.Count(written, `\n`)))
 	}
 	write("before")

@@ -25,9 +25,8 @@ import (
 	"gregor/internal/config"
 	journal "gregor/internal/journal/zk"
 	"gregor/internal/node"
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 	zk "gregor/test/zookeeper"
 )
 
@@ -38,9 +37,9 @@ func TestMigrateFromZooKeeper(t *testing.T) {
 	c := startZooKeeperCluster(t)
 	c.fill()
 	load := startMigrationLoad(t, c.seeds())
-	open := client.New(t, c.seeds()[0], kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
+	open := kit.Client(t, c.seeds()[0], kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
 	c.must(open.BeginTransaction())
-	client.Produce(t, open, &kgo.Record{Topic: "orders", Key: []byte("before")})
+	kit.Produce(t, open, &kgo.Record{Topic: "orders", Key: []byte("before")})
 	c.record(os.Getenv("GREGOR_ZNODES"))
 	c.migrate().awaitExit(0, "Nothing was changed")
 
@@ -79,15 +78,15 @@ func TestMigrateFromZooKeeper(t *testing.T) {
 	if id := c.newProducerID(); id/1000 <= oldID/1000 {
 		t.Errorf("producer id %d is not beyond the block of Apache Kafka's id %d", id, oldID)
 	}
-	client.Produce(t, open, &kgo.Record{Topic: "orders", Key: []byte("after")})
-	c.must(open.EndTransaction(client.Context(t), kgo.TryCommit))
-	if got := client.ReadPartition(t, c.seeds()[0], "orders", 0, 2, kgo.FetchIsolationLevel(kgo.ReadCommitted())); len(got) != 2 {
+	kit.Produce(t, open, &kgo.Record{Topic: "orders", Key: []byte("after")})
+	c.must(open.EndTransaction(kit.Context(t), kgo.TryCommit))
+	if got := kit.ReadPartition(t, c.seeds()[0], "orders", 0, 2, kgo.FetchIsolationLevel(kgo.ReadCommitted())); len(got) != 2 {
 		t.Errorf("the transaction that was open has %d records, want 2", len(got))
 	}
 	for _, login := range []scram.Auth{c.user, c.token} {
 		user := c.logIn(login)
-		client.Produce(t, user, &kgo.Record{Topic: "orders", Key: []byte("allowed")})
-		if err := user.ProduceSync(client.Context(t), &kgo.Record{Topic: "after-rollback"}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		kit.Produce(t, user, &kgo.Record{Topic: "orders", Key: []byte("allowed")})
+		if err := user.ProduceSync(kit.Context(t), &kgo.Record{Topic: "after-rollback"}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			t.Errorf("%s writes without an ACL: %v", login.User, err)
 		}
 	}
@@ -130,7 +129,7 @@ KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; 
 	for _, name := range []string{"KAFKA_OPTS", "JAVA_TOOL_OPTIONS"} {
 		t.Setenv(name, "-Djava.security.auth.login.config="+logins)
 	}
-	s := zk.Start(t, zk.Options{Apache: server.Apache(), Extra: []string{"maxSessionTimeout=60000", "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}})
+	s := zk.Start(t, zk.Options{Apache: kit.Apache(), Extra: []string{"maxSessionTimeout=60000", "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}})
 	return &zooKeeperCluster{apacheBrokers: startApacheBrokers(t, s.Addr+"/kafka", func(o *reference.BrokerOptions) {
 		o.Extra = append(o.Extra, fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", o.Port, o.Port+1),
 			"sasl.enabled.mechanisms=SCRAM-SHA-512", "delegation.token.secret.key=tokens", "zookeeper.set.acl=true",
@@ -153,11 +152,11 @@ func (c *zooKeeperCluster) file(id int) string {
 
 func (c *zooKeeperCluster) tool(name string, args ...string) string {
 	c.t.Helper()
-	return server.MustTool(c.t, name, append([]string{"--bootstrap-server", c.seeds()[0]}, args...)...)
+	return kit.MustTool(c.t, name, append([]string{"--bootstrap-server", c.seeds()[0]}, args...)...)
 }
 
 func (c *zooKeeperCluster) logIn(a scram.Auth) *kgo.Client {
-	return client.New(c.t, fmt.Sprintf("localhost:%d", c.options[0].Port+1), kgo.SASL(a.AsSha512Mechanism()))
+	return kit.Client(c.t, fmt.Sprintf("localhost:%d", c.options[0].Port+1), kgo.SASL(a.AsSha512Mechanism()))
 }
 
 // createTopic needs a controller.
@@ -169,7 +168,7 @@ func (c *zooKeeperCluster) createTopic(name string) {
 		}
 		return err
 	})
-	client.Produce(c.t, client.New(c.t, c.seeds()[0], kgo.UnknownTopicRetries(-1)), &kgo.Record{Topic: name})
+	kit.Produce(c.t, kit.Client(c.t, c.seeds()[0], kgo.UnknownTopicRetries(-1)), &kgo.Record{Topic: name})
 }
 
 func (c *zooKeeperCluster) newProducerID() (id int64) {
@@ -215,7 +214,7 @@ func (c *zooKeeperCluster) fill() {
 
 // describe returns what clients see of the metadata, as sorted lines.
 func (c *zooKeeperCluster) describe() string {
-	ctx, admin := client.Context(c.t), kadm.NewClient(client.New(c.t, c.seeds()[0]))
+	ctx, admin := kit.Context(c.t), kadm.NewClient(kit.Client(c.t, c.seeds()[0]))
 	var lines []string
 	add := func(values ...any) { lines = append(lines, fmt.Sprintln(values...)) }
 	m, err := admin.Metadata(ctx)
@@ -296,7 +295,7 @@ type watchedProcess struct {
 
 func (c *zooKeeperCluster) run(args ...string) *watchedProcess {
 	t := c.t
-	p := &watchedProcess{t, exec.CommandContext(t.Context(), server.Binary(t), args...), filepath.Join(t.TempDir(), "output"), make(chan struct{})}
+	p := &watchedProcess{t, exec.CommandContext(t.Context(), kit.Binary(t), args...), filepath.Join(t.TempDir(), "output"), make(chan struct{})}
 	out, err := os.Create(p.output)
 	c.must(err)
 	defer out.Close()

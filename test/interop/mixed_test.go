@@ -11,9 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller, then with theirs. Each
@@ -21,14 +20,14 @@ import (
 func TestMixedCluster(t *testing.T) {
 	k := kafka(t)
 	t.Run("our controller", func(t *testing.T) {
-		root, port, quorum := t.TempDir(), server.FreePort(t), server.FreePort(t)
-		ours := server.Start(t, server.Options{Ours: true, Dir: filepath.Join(root, "ours"), Port: port, Extra: controllerOf(1, port, quorum)})
-		admin := kadm.NewClient(client.New(t, ours.Addr))
-		m, err := admin.BrokerMetadata(client.Context(t))
+		root, port, quorum := t.TempDir(), kit.FreePort(t), kit.FreePort(t)
+		ours := kit.Start(t, kit.Options{Ours: true, Dir: filepath.Join(root, "ours"), Port: port, Extra: controllerOf(1, port, quorum)})
+		admin := kadm.NewClient(kit.Client(t, ours.Addr))
+		m, err := admin.BrokerMetadata(kit.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: server.FreePort(t), NodeID: 2, ClusterID: m.Cluster}
+		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: kit.FreePort(t), NodeID: 2, ClusterID: m.Cluster}
 		o.Extra = append(brokerOf(2, o.Port, quorum), "replica.lag.time.max.ms=3000", "log.initial.task.delay.ms=500")
 		var theirs *reference.Node
 		start := func() {
@@ -45,7 +44,7 @@ func TestMixedCluster(t *testing.T) {
 		mixed(t, ours.Addr, func() { theirs.Kill() }, start)
 	})
 	t.Run("Apache Kafka's controller", func(t *testing.T) {
-		root, port := t.TempDir(), server.FreePort(t)
+		root, port := t.TempDir(), kit.FreePort(t)
 		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: port, NodeID: 1, ClusterID: "RefKafkaClusterId00000",
 			Extra: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"}}
 		// A level of the metadata that we know, too.
@@ -70,13 +69,13 @@ func TestMixedCluster(t *testing.T) {
 				t.Logf("Apache Kafka wrote:\n%s", theirs.Log())
 			}
 		})
-		dir, ourPort := filepath.Join(root, "ours"), server.FreePort(t)
+		dir, ourPort := filepath.Join(root, "ours"), kit.FreePort(t)
 		extra := brokerOf(2, ourPort, port+1)
 		writeLines(t, file, append(extra, "log.dirs="+dir)...)
-		if out, err := exec.CommandContext(t.Context(), server.Binary(t), "storage", "format", "-t", o.ClusterID, "-c", file).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), kit.Binary(t), "storage", "format", "-t", o.ClusterID, "-c", file).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		ours := server.Start(t, server.Options{Ours: true, Dir: dir, Port: ourPort, Extra: extra})
+		ours := kit.Start(t, kit.Options{Ours: true, Dir: dir, Port: ourPort, Extra: extra})
 		mixed(t, theirs.Addr, ours.Kill, func() { ours.Restart(t) })
 	})
 }
@@ -105,7 +104,7 @@ func writeLines(t *testing.T, file string, lines ...string) {
 
 // mixed plays with a cluster of node 1 at an address, which has the controller, and node 2.
 func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
-	cl := client.New(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
+	cl := kit.Client(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
 	admin := kadm.NewClient(cl)
 	await := func(what string, holds func(kadm.TopicDetail) bool) {
 		t.Helper()
@@ -126,7 +125,7 @@ func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 			t.Fatalf("brokers %v, %v", m.Brokers, err)
 		}
 	}
-	if _, err := admin.CreateTopic(client.Context(t), 6, 2, nil, "mixed"); err != nil {
+	if _, err := admin.CreateTopic(kit.Context(t), 6, 2, nil, "mixed"); err != nil {
 		t.Fatal(err)
 	}
 	sent := 0
@@ -137,7 +136,7 @@ func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 			records = append(records, kgo.StringRecord(fmt.Sprint(sent)))
 			sent++
 		}
-		client.Produce(t, cl, records...)
+		kit.Produce(t, cl, records...)
 	}
 	inSync := func(n int) func(kadm.TopicDetail) bool {
 		return func(d kadm.TopicDetail) bool {
@@ -166,7 +165,7 @@ func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 	await("in sync again", inSync(2))
 	produce(300)
 	seen := map[string]int{}
-	for ctx := client.Context(t); len(seen) < sent; {
+	for ctx := kit.Context(t); len(seen) < sent; {
 		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err0(); err != nil {
 			t.Fatalf("%d of %d records were read: %v", len(seen), sent, err)

@@ -14,8 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // briskGroups are settings with which groups change, and lose a member, in a short time.
@@ -36,7 +35,7 @@ func TestJavaGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := server.StartCluster(t, server.ClusterOptions{Extra: briskGroups()})
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: briskGroups()})
 	if out, err := k.Java(t.Context(), classes, "NewGroups", strings.Join(c.Addrs(), ",")).CombinedOutput(); err != nil || !strings.Contains(string(out), "all groups work") {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -45,18 +44,18 @@ func TestJavaGroups(t *testing.T) {
 // TestConsumerProtocolOfOtherClients has librdkafka rebalance, and franz-go go on where it stopped. Debian's kcat is too old for KIP-848.
 func TestConsumerProtocolOfOtherClients(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Extra: briskGroups()})
-	client.Create(t, s.Addr, "words", 6)
+	s := kit.Start(t, kit.Options{Extra: briskGroups()})
+	kit.CreateTopic(t, s.Addr, "words", 6)
 	out, err := exec.CommandContext(t.Context(), pythonWith(t, "confluent-kafka", "2.12.2"), "python/consumer_protocol.py", s.Addr, "words").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "18 records") {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	franz := client.New(t, s.Addr, kgo.ConsumerGroup("words"), kgo.ConsumeTopics("words"), kgo.ServerSideBalancer())
-	client.Produce(t, franz, &kgo.Record{Topic: "words", Value: []byte("next")})
-	if got := franz.PollFetches(client.Context(t)).Records(); len(got) != 1 || string(got[0].Value) != "next" {
+	franz := kit.Client(t, s.Addr, kgo.ConsumerGroup("words"), kgo.ConsumeTopics("words"), kgo.ServerSideBalancer())
+	kit.Produce(t, franz, &kgo.Record{Topic: "words", Value: []byte("next")})
+	if got := franz.PollFetches(kit.Context(t)).Records(); len(got) != 1 || string(got[0].Value) != "next" {
 		t.Errorf("franz-go got %d records", len(got))
 	}
-	if list := server.MustTool(t, "groups", "--bootstrap-server", s.Addr, "--list"); !strings.Contains(list, "Consumer") {
+	if list := kit.MustTool(t, "groups", "--bootstrap-server", s.Addr, "--list"); !strings.Contains(list, "Consumer") {
 		t.Errorf("the group has another type:\n%s", list)
 	}
 }
@@ -64,14 +63,14 @@ func TestConsumerProtocolOfOtherClients(t *testing.T) {
 // TestGroupsChangeHands moves a directory with groups of all kinds to Apache Kafka and back. Their members stay members.
 func TestGroupsChangeHands(t *testing.T) {
 	t.Parallel()
-	o := server.Options{Dir: filepath.Join(t.TempDir(), "data"), Ours: true, Extra: briskGroups()}
+	o := kit.Options{Dir: filepath.Join(t.TempDir(), "data"), Ours: true, Extra: briskGroups()}
 	o.Extra = append(o.Extra, "group.consumer.session.timeout.ms=60000", "group.share.session.timeout.ms=60000", "group.streams.session.timeout.ms=60000")
 	before := ""
 	for turn := range 3 {
 		o.Apache = turn == 1
-		s := server.Start(t, o)
+		s := kit.Start(t, o)
 		tool := func(name string, args ...string) string {
-			return server.MustTool(t, name, append(args, "--bootstrap-server", s.Addr)...)
+			return kit.MustTool(t, name, append(args, "--bootstrap-server", s.Addr)...)
 		}
 		describe := func() (text string) {
 			for _, kind := range []string{"consumer", "share", "streams"} {
@@ -79,10 +78,10 @@ func TestGroupsChangeHands(t *testing.T) {
 			}
 			return strings.Join(slices.Sorted(strings.Lines(text+tool("groups", "--list"))), "")
 		}
-		cl := client.New(t, s.Addr)
+		cl := kit.Client(t, s.Addr)
 		if turn == 0 {
-			client.Create(t, s.Addr, "t", 1)
-			kadm.NewClient(cl).FindGroupCoordinators(client.Context(t), "share") // creates its topic
+			kit.CreateTopic(t, s.Addr, "t", 1)
+			kadm.NewClient(cl).FindGroupCoordinators(kit.Context(t), "share") // creates its topic
 			tool("configs", "--alter", "--group", "share", "--add-config", "share.auto.offset.reset=earliest")
 		} else if now := describe(); now != before {
 			t.Errorf("turn %d found\n%s\nwant\n%s", turn, now, before)
@@ -90,7 +89,7 @@ func TestGroupsChangeHands(t *testing.T) {
 		joinAll(t, cl, "", fmt.Sprint("member", turn), 0)
 		joinAll(t, cl, "-gone", "m", 0)
 		joinAll(t, cl, "-gone", "m", -1)
-		client.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Append(nil, turn)})
+		kit.Produce(t, cl, &kgo.Record{Topic: "t", Value: fmt.Append(nil, turn)})
 		for _, read := range [][]string{
 			{"console-share-consumer", "--group", "share"},
 			{"console-consumer", "--group", "reader", "--from-beginning", "--consumer-property", "group.protocol=consumer"},
@@ -99,7 +98,7 @@ func TestGroupsChangeHands(t *testing.T) {
 				t.Errorf("turn %d: %s printed %q", turn, read[0], got)
 			}
 		}
-		if gone, err := kadm.NewClient(cl).DeleteGroups(client.Context(t), "consumer-gone", "share-gone", "streams-gone"); err != nil || gone.Error() != nil {
+		if gone, err := kadm.NewClient(cl).DeleteGroups(kit.Context(t), "consumer-gone", "share-gone", "streams-gone"); err != nil || gone.Error() != nil {
 			t.Fatal(err, gone)
 		}
 		if before = describe(); strings.Contains(s.Log(), "ERROR org.apache.kafka.coordinator") {
@@ -123,8 +122,8 @@ func joinAll(t *testing.T, cl *kgo.Client, suffix, member string, epoch int32) {
 		&kmsg.ShareGroupHeartbeatRequest{GroupID: "share" + suffix, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics},
 		streams,
 	} {
-		client.Eventually(t, func() error {
-			resp, err := cl.Broker(1).Request(client.Context(t), req)
+		kit.Eventually(t, func() error {
+			resp, err := cl.Broker(1).Request(kit.Context(t), req)
 			if err != nil {
 				return err
 			}

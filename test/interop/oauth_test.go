@@ -15,8 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -65,8 +64,8 @@ func TestTokenLogins(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
 	provider := identityProvider(t)
-	port, signed, unsigned, passwords := server.FreePort(t), server.FreePort(t), server.FreePort(t), server.FreePort(t)
-	s := server.Start(t, server.Options{Port: port, Extra: []string{
+	port, signed, unsigned, passwords := kit.FreePort(t), kit.FreePort(t), kit.FreePort(t), kit.FreePort(t)
+	s := kit.Start(t, kit.Options{Port: port, Extra: []string{
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SIGNED://localhost:%d,UNSIGNED://localhost:%d,PASSWORDS://localhost:%d,CONTROLLER://localhost:%d", port, signed, unsigned, passwords, port+1),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SIGNED:SASL_PLAINTEXT,UNSIGNED:SASL_PLAINTEXT,PASSWORDS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"sasl.enabled.mechanisms=OAUTHBEARER", "listener.name.passwords.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", "delegation.token.secret.key=secret",
@@ -77,7 +76,7 @@ func TestTokenLogins(t *testing.T) {
 		`listener.name.passwords.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret";`,
 		`listener.name.passwords.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;`,
 	}})
-	client.Create(t, s.Addr, "secured", 1)
+	kit.CreateTopic(t, s.Addr, "secured", 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	login := func(mechanism string, lines ...string) string {
@@ -131,7 +130,7 @@ func TestTokenLogins(t *testing.T) {
 		if refused := strings.Contains(out, "SaslAuthenticationException"); err != nil || refused == test.ok {
 			t.Errorf("Java with %s: %v\n%s", test.name, err, out)
 		}
-		ours := server.Tool(ctx, t, "", "topics", "--bootstrap-server", fmt.Sprintf("localhost:%d", test.port), "--command-config", test.config, "--list")
+		ours := kit.Tool(ctx, t, "", "topics", "--bootstrap-server", fmt.Sprintf("localhost:%d", test.port), "--command-config", test.config, "--list")
 		if (ours.Code == 0) != test.ok || test.ok && !strings.Contains(ours.Stdout, "secured") {
 			t.Errorf("our tool with %s: %+v", test.name, ours)
 		}

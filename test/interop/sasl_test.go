@@ -2,10 +2,8 @@ package interop
 
 import (
 	"fmt"
-	"gregor/internal/auth/tls/tlstest"
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -16,7 +14,7 @@ import (
 // TestLogins has Java, librdkafka and franz-go (in our tools) log in with each mechanism, with and without TLS. Only alice may use the topic.
 func TestLogins(t *testing.T) {
 	t.Parallel()
-	realm, ca := startRealm(t), tlstest.NewAuthority(t)
+	realm, ca := startRealm(t), kit.NewAuthority(t)
 	runner, err := kafka(t).StartRunner(t.Context(), "-D"+realm.config())
 	if err != nil {
 		t.Fatal(err)
@@ -30,18 +28,18 @@ func TestLogins(t *testing.T) {
 		return r
 	}
 	const password, modules = "alice=, secret", "sasl.jaas.config=org.apache.kafka.common.security."
-	port := server.FreePort(t)
+	port := kit.FreePort(t)
 	listeners, addrs := fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", port), map[string]string{}
 	settings := []string{"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER,GSSAPI", realm.config(),
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + ca.Issue("broker", time.Now().Add(time.Hour)),
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"}
 	for _, protocol := range []string{"SASL_PLAINTEXT", "SASL_SSL"} {
-		addrs[protocol] = fmt.Sprintf("localhost:%d", server.FreePort(t))
+		addrs[protocol] = fmt.Sprintf("localhost:%d", kit.FreePort(t))
 		listeners += "," + protocol + "://" + addrs[protocol]
 		prefix := "listener.name." + strings.ToLower(protocol)
 		settings = append(settings, prefix+".plain."+modules+`plain.PlainLoginModule required user_alice="`+password+`";`, prefix+".gssapi."+realm.login("kafka/localhost"))
 	}
-	s := server.Start(t, server.Options{Ours: true, Port: port, Extra: append(settings, listeners)})
+	s := kit.Start(t, kit.Options{Ours: true, Port: port, Extra: append(settings, listeners)})
 	java("", "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:alice", "--producer", "--consumer", "--topic", "*", "--group", "*")
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} { // one request may name a user once
 		java("", "configs", "--bootstrap-server", s.Addr, "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", mechanism+"=[iterations=8192,password="+password+"]")
@@ -64,7 +62,7 @@ func TestLogins(t *testing.T) {
 	for protocol, addr := range addrs {
 		for i, l := range logins {
 			topic, file := fmt.Sprintf("%s-%s-%d", protocol, l.mechanism, i), filepath.Join(t.TempDir(), "client.properties")
-			client.Create(t, s.Addr, topic, 1)
+			kit.CreateTopic(t, s.Addr, topic, 1)
 			writeLines(t, file, "security.protocol="+protocol, "sasl.mechanism="+l.mechanism, l.jaas, "ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File, realm.config())
 			at := []string{"--bootstrap-server", addr, "--command-config", file, "--topic", topic}
 			librdkafka := func(stdin string, args ...string) (string, error) {
@@ -72,12 +70,12 @@ func TestLogins(t *testing.T) {
 					"enable.sasl.oauthbearer.unsecure.jwt=true", "sasl.kerberos.min.time.before.relogin=0", "fetch.wait.max.ms=10"} {
 					args = append(args, "-X", setting)
 				}
-				cmd := exec.CommandContext(client.Context(t), "kcat", append(args, "-b", addr, "-q", "-t", topic)...)
+				cmd := exec.CommandContext(kit.Context(t), "kcat", append(args, "-b", addr, "-q", "-t", topic)...)
 				cmd.Stdin, cmd.Env = strings.NewReader(stdin), append(cmd.Environ(), realm.env...)
 				out, err := cmd.Output()
 				return string(out), err
 			}
-			ours := server.Tool(client.Context(t), t, "franz-go\n", "console-producer", at...)
+			ours := kit.Tool(kit.Context(t), t, "franz-go\n", "console-producer", at...)
 			_, err := librdkafka("librdkafka\n", "-P")
 			if l.refused != "" {
 				theirs := java("", "topics", append(at, "--list")...)
@@ -93,7 +91,7 @@ func TestLogins(t *testing.T) {
 				continue
 			}
 			read := append(at, "--from-beginning", "--max-messages", "3", "--consumer-property", "fetch.max.wait.ms=10")
-			if ours, theirs := server.MustTool(t, "console-consumer", read...), java("", "console-consumer", read...); ours != want || !strings.HasSuffix(theirs.Stdout, want) {
+			if ours, theirs := kit.MustTool(t, "console-consumer", read...), java("", "console-consumer", read...); ours != want || !strings.HasSuffix(theirs.Stdout, want) {
 				t.Errorf("%s: franz-go reads %q, Java %+v", topic, ours, theirs)
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // A scenario is a text file of commands. Each command is run twice on one broker, by our tool and by Apache Kafka's, and
@@ -93,14 +93,14 @@ func words(s string) []string {
 type pair struct {
 	kafka  *reference.Kafka
 	runner *reference.Runner
-	server *server.Server
+	server *kit.Server
 	tmp    string
 	words  []string // more words and what they stand for, as strings.NewReplacer takes them
 }
 
 const toolTimeout = 40 * time.Second
 
-func newPair(t *testing.T, s *server.Server) *pair {
+func newPair(t *testing.T, s *kit.Server) *pair {
 	t.Helper()
 	p := &pair{kafka: kafka(t), server: s, tmp: t.TempDir()}
 	var err error
@@ -135,7 +135,7 @@ func (p *pair) ours(t *testing.T, name, stdin string, args []string) reference.R
 	tool, args := p.args(name, args)
 	ctx, cancel := context.WithTimeout(t.Context(), toolTimeout)
 	defer cancel()
-	result := server.Tool(ctx, t, stdin, tool, args...)
+	result := kit.Tool(ctx, t, stdin, tool, args...)
 	if ctx.Err() != nil {
 		t.Errorf("our %s %q did not end in %v", tool, args, toolTimeout)
 	}
@@ -173,7 +173,7 @@ func (p *pair) until(t *testing.T, st step) {
 	deadline := time.After(30 * time.Second)
 	for tick := time.Tick(20 * time.Millisecond); ; {
 		tool, args := p.args("ours", st.args[1:])
-		result := server.Tool(t.Context(), t, "", tool, args...)
+		result := kit.Tool(t.Context(), t, "", tool, args...)
 		if strings.Contains(result.Stdout, st.args[0]) {
 			return
 		}

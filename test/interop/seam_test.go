@@ -17,8 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // recorder passes connections on to an address, and keeps what both sides said.
@@ -105,10 +104,10 @@ func TestProtocolSeam(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir, root := t.TempDir(), t.TempDir()
-	quorum := server.FreePort(t)
+	quorum := kit.FreePort(t)
 	toController := record(t, dir, "controller", quorum)
-	node := func(id int) *server.Server {
-		port := server.FreePort(t)
+	node := func(id int) *kit.Server {
+		port := kit.FreePort(t)
 		advertised := record(t, dir, fmt.Sprint("broker", id), port).port
 		extra := []string{
 			fmt.Sprintf("node.id=%d", id), "controller.listener.names=CONTROLLER", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=1",
@@ -122,12 +121,12 @@ func TestProtocolSeam(t *testing.T) {
 			extra = append(extra, "process.roles=broker", fmt.Sprintf("controller.quorum.voters=1@localhost:%d", toController.port),
 				fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", port), fmt.Sprintf("advertised.listeners=PLAINTEXT://localhost:%d", advertised))
 		}
-		return server.Start(t, server.Options{Ours: true, Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, Extra: extra})
+		return kit.Start(t, kit.Options{Ours: true, Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, Extra: extra})
 	}
 	node(1)
 	second, third := node(2), node(3)
-	ctx := client.Context(t)
-	cl := client.New(t, second.Addr, kgo.DefaultProduceTopic("seam"))
+	ctx := kit.Context(t)
+	cl := kit.Client(t, second.Addr, kgo.DefaultProduceTopic("seam"))
 	admin := kadm.NewClient(cl)
 	// Broker 2 has to ask the controller for both.
 	create := kmsg.NewPtrCreateTopicsRequest()

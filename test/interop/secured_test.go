@@ -3,8 +3,7 @@ package interop
 import (
 	"errors"
 	"fmt"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -26,8 +25,8 @@ type securedFiles struct {
 
 func newSecuredFiles(t *testing.T) securedFiles {
 	f := securedFiles{t, filepath.Join(t.TempDir(), "secure")}
-	server.MustTool(t, "secure", "--dir", f.dir, "--data", t.TempDir(), "--port", fmt.Sprint(server.FreePorts(t, 6)))
-	server.MustTool(t, "secure", "--dir", f.dir, "--add-node", "localhost")
+	kit.MustTool(t, "secure", "--dir", f.dir, "--data", t.TempDir(), "--port", fmt.Sprint(kit.FreePorts(t, 6)))
+	kit.MustTool(t, "secure", "--dir", f.dir, "--add-node", "localhost")
 	return f
 }
 
@@ -35,7 +34,7 @@ func newSecuredFiles(t *testing.T) securedFiles {
 func (f securedFiles) format(id int, apache bool, more ...string) {
 	args := append([]string{"format", "-c", filepath.Join(f.dir, fmt.Sprintf("node-%d.properties", id)), "@" + filepath.Join(f.dir, "format.args")}, more...)
 	if !apache {
-		server.MustTool(f.t, "storage", args...)
+		kit.MustTool(f.t, "storage", args...)
 		return
 	}
 	cmd, err := kafka(f.t).Tool(f.t.Context(), "storage", args...)
@@ -47,16 +46,16 @@ func (f securedFiles) format(id int, apache bool, more ...string) {
 	}
 }
 
-func (f securedFiles) start(id int, apache bool) *server.Server {
-	lines := server.SecureSettings(f.t, f.dir, id)
+func (f securedFiles) start(id int, apache bool) *kit.Server {
+	lines := kit.SecureSettings(f.t, f.dir, id)
 	m := regexp.MustCompile(`(?s)CLIENTS://localhost:(\d+).*log.dirs=(\S+)`).FindStringSubmatch(strings.Join(lines, "\n"))
 	port, _ := strconv.Atoi(m[1])
-	return server.Start(f.t, server.Options{Apache: apache, Ours: !apache, Port: port, Dir: m[2], TLS: client.Trusting(f.t, filepath.Join(f.dir, "ca.pem")),
+	return kit.Start(f.t, kit.Options{Apache: apache, Ours: !apache, Port: port, Dir: m[2], TLS: kit.Trusting(f.t, filepath.Join(f.dir, "ca.pem")),
 		Extra: append(lines, "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000")})
 }
 
-func (f securedFiles) asAdmin(s *server.Server, tool, args string) string {
-	return server.MustTool(f.t, tool, append(strings.Fields(args), "--bootstrap-server", s.Addr, "--command-config", filepath.Join(f.dir, "clients", "admin.properties"))...)
+func (f securedFiles) asAdmin(s *kit.Server, tool, args string) string {
+	return kit.MustTool(f.t, tool, append(strings.Fields(args), "--bootstrap-server", s.Addr, "--command-config", filepath.Join(f.dir, "clients", "admin.properties"))...)
 }
 
 // TestSecuredMixedCluster is TestMixedCluster with the files of gregor secure. The controller must know for whom the other program's broker
@@ -70,12 +69,12 @@ func TestSecuredMixedCluster(t *testing.T) {
 			f.format(2, false)
 			controller, broker := f.start(1, theirs), f.start(2, !theirs)
 			f.asAdmin(broker, "acls", "--add --allow-principal User:ann --operation All --topic mixed --topic allowed")
-			ann := client.Secured(t, f.dir, "ann", "secret")
-			forwarder := client.New(t, broker.Addr, ann...).SeedBrokers()[0]
+			ann := kit.Secured(t, f.dir, "ann", "secret")
+			forwarder := kit.Client(t, broker.Addr, ann...).SeedBrokers()[0]
 			for topic, want := range map[string]error{"allowed": nil, "denied": kerr.TopicAuthorizationFailed} {
 				req := &kmsg.CreateTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
-				client.Eventually(t, func() error {
-					if resp, err := req.RequestWith(client.Context(t), forwarder); err != nil || kerr.ErrorForCode(resp.Topics[0].ErrorCode) != want {
+				kit.Eventually(t, func() error {
+					if resp, err := req.RequestWith(kit.Context(t), forwarder); err != nil || kerr.ErrorForCode(resp.Topics[0].ErrorCode) != want {
 						return fmt.Errorf("create topic %s: %+v, %v", topic, resp, err)
 					}
 					return nil
@@ -109,17 +108,17 @@ func TestSecuredDirectoryIsTakenOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = f.start(1, false)
-	if err := client.New(t, s.Addr, client.Secured(t, f.dir, "ann", "wrong")...).Ping(client.Context(t)); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+	if err := kit.Client(t, s.Addr, kit.Secured(t, f.dir, "ann", "wrong")...).Ping(kit.Context(t)); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		t.Errorf("a wrong password: %v", err)
 	}
 	var waited throttled
-	ann := client.New(t, s.Addr, append(client.Secured(t, f.dir, "ann", "secret"), kgo.WithHooks(&waited), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	ann := kit.Client(t, s.Addr, append(kit.Secured(t, f.dir, "ann", "secret"), kgo.WithHooks(&waited), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	for _, topic := range []string{"app-denied", "elsewhere", "other"} {
-		if err := ann.ProduceSync(client.Context(t), &kgo.Record{Topic: topic}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		if err := ann.ProduceSync(kit.Context(t), &kgo.Record{Topic: topic}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			t.Errorf("produce to %s: %v", topic, err)
 		}
 	}
-	client.Produce(t, ann, &kgo.Record{Topic: "app-open", Value: make([]byte, 20_000)})
+	kit.Produce(t, ann, &kgo.Record{Topic: "app-open", Value: make([]byte, 20_000)})
 	if !waited.Load() {
 		t.Error("the quota is not enforced")
 	}

@@ -2,10 +2,12 @@ package interop
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,13 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestOurSegmentsPassDumpLog has Apache Kafka's dump-log read every file that our broker wrote, opening every batch.
 func TestOurSegmentsPassDumpLog(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
+	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
 	fill(t, s)
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
@@ -87,23 +88,23 @@ var firstBatch = regexp.MustCompile(`Non-consecutive offsets in \S+\s+-1 is foll
 
 // TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records, groups, topics, configurations.
 func TestApacheServesOurDirectory(t *testing.T) {
-	handOver(t, server.Options{}, server.Options{Apache: true})
+	handOver(t, kit.Options{}, kit.Options{Apache: true})
 }
 
 // TestWeServeApachesDirectory is the other way round.
 func TestWeServeApachesDirectory(t *testing.T) {
-	handOver(t, server.Options{Apache: true}, server.Options{})
+	handOver(t, kit.Options{Apache: true}, kit.Options{})
 }
 
 // TestThereAndBack moves a directory to Apache Kafka and back, with records written at each stop.
 func TestThereAndBack(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
+	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
 	want := fill(t, s)
 	for _, apache := range []bool{true, false, true, false} {
 		if err := s.Stop(); err != nil {
 			t.Fatal(err)
 		}
-		s = server.Start(t, server.Options{Dir: s.Dir, Apache: apache, Extra: []string{"offsets.topic.num.partitions=3"}})
+		s = kit.Start(t, kit.Options{Dir: s.Dir, Apache: apache, Extra: []string{"offsets.topic.num.partitions=3"}})
 		check(t, s, want)
 		more(t, s, want)
 	}
@@ -114,16 +115,16 @@ func TestThereAndBack(t *testing.T) {
 	dumpLogPasses(t, s.Dir)
 }
 
-func handOver(t *testing.T, from, to server.Options) {
+func handOver(t *testing.T, from, to kit.Options) {
 	from.Dir = filepath.Join(t.TempDir(), "data")
 	from.Extra = []string{"offsets.topic.num.partitions=3"}
-	first := server.Start(t, from)
+	first := kit.Start(t, from)
 	want := fill(t, first)
 	if err := first.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	to.Dir, to.Extra = from.Dir, from.Extra
-	second := server.Start(t, to)
+	second := kit.Start(t, to)
 	check(t, second, want)
 	more(t, second, want)
 	check(t, second, want)
@@ -142,14 +143,14 @@ type content map[string]map[int32][]*kgo.Record
 const group = "kept-group"
 
 // fill creates topics of every kind that a directory can tell apart, and returns their content.
-func fill(t *testing.T, s *server.Server) content {
+func fill(t *testing.T, s *kit.Server) content {
 	t.Helper()
 	want := content{}
 	random := rand.New(rand.NewPCG(1, 2))
-	for i, codec := range client.Sorted(client.Codecs) {
+	for i, codec := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		topic := "kept-" + codec
-		client.Create(t, s.Addr, topic, 2, "segment.bytes", "1048576", "index.interval.bytes", "1000", "retention.ms", fmt.Sprint((i+1)*1_000_000_000_000))
-		c := client.New(t, s.Addr, kgo.ProducerBatchCompression(client.Codecs[codec]), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(50_000))
+		kit.CreateTopic(t, s.Addr, topic, 2, "segment.bytes", "1048576", "index.interval.bytes", "1000", "retention.ms", fmt.Sprint((i+1)*1_000_000_000_000))
+		c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kit.Codecs[codec]), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(50_000))
 		var records []*kgo.Record
 		for n := range 3000 {
 			value := make([]byte, random.IntN(2000))
@@ -165,14 +166,14 @@ func fill(t *testing.T, s *server.Server) content {
 			}
 			records = append(records, r)
 		}
-		client.Produce(t, c, records...)
+		kit.Produce(t, c, records...)
 		want.add(records...)
 	}
 	more(t, s, want)
 
 	// A log whose start was moved, and committed offsets.
-	admin := kadm.NewClient(client.New(t, s.Addr))
-	ctx := client.Context(t)
+	admin := kadm.NewClient(kit.Client(t, s.Addr))
+	ctx := kit.Context(t)
 	cut := kadm.Offsets{}
 	cut.Add(kadm.Offset{Topic: "kept-none", Partition: 1, At: 100})
 	if _, err := admin.DeleteRecords(ctx, cut); err != nil {
@@ -186,20 +187,20 @@ func fill(t *testing.T, s *server.Server) content {
 		}
 		commits.Add(kadm.Offset{Topic: topic, Partition: 1, At: int64(len(topic)), LeaderEpoch: 0, Metadata: "at " + topic})
 	}
-	client.Retry(t, func() error { return admin.CommitAllOffsets(ctx, group, commits) })
+	kit.Retry(t, func() error { return admin.CommitAllOffsets(ctx, group, commits) })
 	return want
 }
 
 // more adds records to a topic that is there, and to one that this creates.
-func more(t *testing.T, s *server.Server, want content) {
+func more(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
-	c := client.New(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	fresh := fmt.Sprintf("later-%d", len(want))
-	client.Create(t, s.Addr, fresh, 1)
+	kit.CreateTopic(t, s.Addr, fresh, 1)
 	for _, topic := range []string{"kept-zstd", fresh} {
 		for range 3 {
 			r := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "later %d", len(want[topic][0])), Timestamp: time.UnixMilli(1_750_000_000_000)}
-			client.Produce(t, c, r)
+			kit.Produce(t, c, r)
 			want.add(r)
 		}
 	}
@@ -215,17 +216,17 @@ func (c content) add(records ...*kgo.Record) {
 }
 
 // check reads everything and compares.
-func check(t *testing.T, s *server.Server, want content) {
+func check(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
-	ctx := client.Context(t)
-	admin := kadm.NewClient(client.New(t, s.Addr))
-	for _, topic := range client.Sorted(want) {
+	ctx := kit.Context(t)
+	admin := kadm.NewClient(kit.Client(t, s.Addr))
+	for _, topic := range slices.Sorted(maps.Keys(want)) {
 		for partition, records := range want[topic] {
-			client.Same(t, records, client.ReadPartition(t, s.Addr, topic, partition, -1))
+			kit.SameRecords(t, records, kit.ReadPartition(t, s.Addr, topic, partition, -1))
 		}
 	}
 	var committed kadm.OffsetResponses
-	client.Retry(t, func() (err error) {
+	kit.Retry(t, func() (err error) {
 		committed, err = admin.FetchOffsets(ctx, group)
 		return err
 	})
@@ -237,7 +238,7 @@ func check(t *testing.T, s *server.Server, want content) {
 			t.Errorf("the group's offset in %s-1 is %+v", topic, o)
 		}
 	}
-	for i, codec := range client.Sorted(client.Codecs) {
+	for i, codec := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		configs, err := admin.DescribeTopicConfigs(ctx, "kept-"+codec)
 		if err != nil {
 			t.Fatal(err)

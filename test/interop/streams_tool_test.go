@@ -10,29 +10,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestStreamsGroupsTool compares kafka-streams-groups. No tool can make a streams group, so the test sends the heartbeats.
 func TestStreamsGroupsTool(t *testing.T) {
-	s := server.Start(t, server.Options{Extra: []string{
+	s := kit.Start(t, kit.Options{Extra: []string{
 		"offsets.topic.num.partitions=1", "group.streams.initial.rebalance.delay.ms=0",
 		"group.streams.session.timeout.ms=600000", "group.streams.max.session.timeout.ms=600000",
 	}})
 	p := newPair(t, s)
-	client.Create(t, s.Addr, "words", 1)
-	c := client.New(t, s.Addr)
-	client.Produce(t, c, &kgo.Record{Topic: "words", Value: []byte("v")})
+	kit.CreateTopic(t, s.Addr, "words", 1)
+	c := kit.Client(t, s.Addr)
+	kit.Produce(t, c, &kgo.Record{Topic: "words", Value: []byte("v")})
 	joinWordsGroup(t, c, "live")
 	for _, group := range []string{"ours", "them"} {
 		coordinator := joinWordsGroup(t, c, group)
 		leave := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 		leave.Group, leave.MemberID, leave.MemberEpoch = group, "member", -1
-		_, err := leave.RequestWith(client.Context(t), coordinator)
+		_, err := leave.RequestWith(kit.Context(t), coordinator)
 		offsets := kadm.Offsets{}
 		offsets.AddOffset("words", 0, 0, -1)
-		if err := errors.Join(err, kadm.NewClient(c).CommitAllOffsets(client.Context(t), group, offsets)); err != nil {
+		if err := errors.Join(err, kadm.NewClient(c).CommitAllOffsets(kit.Context(t), group, offsets)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -43,7 +42,7 @@ func TestStreamsGroupsTool(t *testing.T) {
 // has its task.
 func joinWordsGroup(t *testing.T, c *kgo.Client, group string) *kgo.Broker {
 	t.Helper()
-	ctx := client.Context(t)
+	ctx := kit.Context(t)
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.ProcessID, req.RebalanceTimeoutMillis = group, "member", new("process"), 600_000
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestTLS has Java's tools, librdkafka and our tools connect to a listener that asks for certificates, each with the kind of stores that its
@@ -21,10 +21,10 @@ func TestTLS(t *testing.T) {
 	}
 	defer runner.Close()
 	store := func(name string) string {
-		return filepath.Join(server.Root(), "internal", "auth", "tls", "testdata", name)
+		return filepath.Join(kit.Root(), "internal", "auth", "tls", "testdata", name)
 	}
-	plain, safe := server.FreePort(t), server.FreePort(t)
-	s := server.Start(t, server.Options{Ours: true, Port: plain, Extra: []string{
+	plain, safe := kit.FreePort(t), kit.FreePort(t)
+	s := kit.Start(t, kit.Options{Ours: true, Port: plain, Extra: []string{
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SAFE://localhost:%d", plain, safe),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SAFE:SSL,CONTROLLER:PLAINTEXT", "ssl.client.auth=required",
 		"ssl.keystore.location=" + store("server.p12"), "ssl.keystore.password=secret",
@@ -53,7 +53,7 @@ func TestTLS(t *testing.T) {
 	librdkafka := []string{"-X", "security.protocol=ssl", "-X", "ssl.ca.location=" + store("ca.pem"), "-X", "ssl.certificate.location=" + store("server.pem"),
 		"-X", "ssl.key.location=" + store("server.pem"), "-t", "t"}
 	kcat(t, s, "from librdkafka\n", append(librdkafka, "-P")...)
-	if r := server.Tool(t.Context(), t, "from gregor\n", "console-producer", append(at, "--topic", "t")...); r.Code != 0 {
+	if r := kit.Tool(t.Context(), t, "from gregor\n", "console-producer", append(at, "--topic", "t")...); r.Code != 0 {
 		t.Errorf("our producer: %s", r.Stderr)
 	}
 	want := "from Java\nfrom librdkafka\nfrom gregor\n"
@@ -63,12 +63,12 @@ func TestTLS(t *testing.T) {
 	if got := java("", "console-consumer", "--topic", "t", "--from-beginning", "--max-messages", "3"); got != want {
 		t.Errorf("Java reads %q", got)
 	}
-	r := server.Tool(t.Context(), t, "", "console-consumer", append(at, "--topic", "t", "--from-beginning", "--max-messages", "3")...)
+	r := kit.Tool(t.Context(), t, "", "console-consumer", append(at, "--topic", "t", "--from-beginning", "--max-messages", "3")...)
 	if r.Stdout != want {
 		t.Errorf("our consumer reads %q\n%s", r.Stdout, r.Stderr)
 	}
 	// Without a certificate of its own a client is refused, and told why.
-	if r := server.Tool(t.Context(), t, "", "topics", "--list", "--bootstrap-server", s.Addr); r.Code == 0 {
+	if r := kit.Tool(t.Context(), t, "", "topics", "--list", "--bootstrap-server", s.Addr); r.Code == 0 {
 		t.Errorf("a client without TLS is served: %s", r.Stdout)
 	}
 }

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestTools runs every scenario of testdata on one broker and one JVM.
 func TestTools(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Extra: []string{"offsets.topic.num.partitions=1"}}) // one file to look at
+	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=1"}}) // one file to look at
 	p := newPair(t, s)
 	prepare(t, p)
 	files, err := filepath.Glob("testdata/*.txt")

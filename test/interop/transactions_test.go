@@ -20,19 +20,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // exactlyOnce is a cluster whose acknowledged records survive the death of a broker.
-var exactlyOnce = server.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6")}
+var exactlyOnce = kit.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6")}
 
 // createSafe makes a topic with three replicas, two of which acknowledge.
 func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...string) {
 	t.Helper()
 	minISR := "2"
-	made, err := admin.CreateTopics(client.Context(t), partitions, 3, map[string]*string{"min.insync.replicas": &minISR}, topics...)
+	made, err := admin.CreateTopics(kit.Context(t), partitions, 3, map[string]*string{"min.insync.replicas": &minISR}, topics...)
 	if err == nil {
 		err = made.Error()
 	}
@@ -44,8 +43,8 @@ func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...st
 // readCommitted reads a topic to the end that it has now, as read_committed.
 func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record)) {
 	t.Helper()
-	cl := client.New(t, addr, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	ends, err := kadm.NewClient(cl).ListCommittedOffsets(client.Context(t), topic)
+	cl := kit.Client(t, addr, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	ends, err := kadm.NewClient(cl).ListCommittedOffsets(kit.Context(t), topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,8 +158,8 @@ func wordCount(t *testing.T, protocol string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := server.StartCluster(t, exactlyOnce)
-	producer := client.New(t, c.Addrs()[0])
+	c := kit.StartCluster(t, exactlyOnce)
+	producer := kit.Client(t, c.Addrs()[0])
 	admin := kadm.NewClient(producer)
 	createSafe(t, admin, 3, "lines", "counts")
 	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
@@ -240,7 +239,7 @@ func wordCount(t *testing.T, protocol string) {
 
 // isSpread reports whether each of the four threads of WordCount has one or two active tasks, and none warms up.
 func isSpread(t *testing.T, cl *kgo.Client) bool {
-	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{"word-count"}}).RequestWith(client.Context(t), cl)
+	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{"word-count"}}).RequestWith(kit.Context(t), cl)
 	if err != nil || resp.Groups[0].State != "Stable" || len(resp.Groups[0].Members) != 4 {
 		return false
 	}
@@ -258,18 +257,18 @@ func isSpread(t *testing.T, cl *kgo.Client) bool {
 func TestTransactionalMessageCopier(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
-	c := server.StartCluster(t, exactlyOnce)
-	producer := client.New(t, c.Addrs()[0])
+	c := kit.StartCluster(t, exactlyOnce)
+	producer := kit.Client(t, c.Addrs()[0])
 	admin := kadm.NewClient(producer)
 	createSafe(t, admin, 2, "in", "out")
 	const records = 12000
 	for i := range records {
 		producer.Produce(t.Context(), &kgo.Record{Topic: "in", Value: fmt.Append(nil, i)}, nil)
 	}
-	if err := producer.Flush(client.Context(t)); err != nil {
+	if err := producer.Flush(kit.Context(t)); err != nil {
 		t.Fatal(err)
 	}
-	ends, err := admin.ListEndOffsets(client.Context(t), "in")
+	ends, err := admin.ListEndOffsets(kit.Context(t), "in")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +293,7 @@ func TestTransactionalMessageCopier(t *testing.T) {
 		close(over)
 	}()
 	written := func() int64 {
-		now, err := admin.ListEndOffsets(client.Context(t), "out")
+		now, err := admin.ListEndOffsets(kit.Context(t), "out")
 		if err != nil {
 			return 0
 		}
@@ -346,8 +345,8 @@ func TestTransactionLogFormatter(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		client.Create(t, addr, "t", 2)
-		p := client.New(t, addr, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		kit.CreateTopic(t, addr, "t", 2)
+		p := kit.Client(t, addr, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		for i, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort, kgo.TryCommit} {
 			if err := p.BeginTransaction(); err != nil {
 				t.Fatal(err)
@@ -359,7 +358,7 @@ func TestTransactionLogFormatter(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		adm := kadm.NewClient(client.New(t, addr))
+		adm := kadm.NewClient(kit.Client(t, addr))
 		for deadline := time.Now().Add(20 * time.Second); ; {
 			d, err := adm.DescribeTransactions(ctx, "app")
 			if err == nil && d["app"].State == "CompleteCommit" {
@@ -380,8 +379,8 @@ func TestTransactionLogFormatter(t *testing.T) {
 		text = regexp.MustCompile(`([pP]roducerId":)[0-9]+`).ReplaceAllString(text, "${1}P")
 		return strings.Split(strings.ReplaceAll(text, `}}{"key"`, "}}\n{\"key\""), "\n")
 	}
-	ours := leave(server.Start(t, server.Options{Ours: true}).Addr)
-	theirs := leave(server.Start(t, server.Options{Apache: true}).Addr)
+	ours := leave(kit.Start(t, kit.Options{Ours: true}).Addr)
+	theirs := leave(kit.Start(t, kit.Options{Apache: true}).Addr)
 	if len(theirs) < 10 || !slices.Equal(ours, theirs) {
 		t.Errorf("ours:\n%s\nApache Kafka's:\n%s", strings.Join(ours, "\n"), strings.Join(theirs, "\n"))
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 	"gregor/test/zookeeper"
 )
 
@@ -97,7 +97,7 @@ func awaitState(t *testing.T, events <-chan zk.Event, want zk.State) {
 // TestGoZooKeeper uses go-zookeeper, which our brokers use, as its users do: locks, multis, watches, and a session that
 // lives through a kill -9 of the server.
 func TestGoZooKeeper(t *testing.T) {
-	s := zookeeper.Start(t, zookeeper.Options{Apache: server.Apache()})
+	s := zookeeper.Start(t, zookeeper.Options{Apache: kit.Apache()})
 	a, events := goClient(t, s.Addr)
 	b, _ := goClient(t, s.Addr)
 	open := zk.WorldACL(zk.PermAll)

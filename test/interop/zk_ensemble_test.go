@@ -9,9 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // TestClusterOnEnsemble runs three of our brokers on an ensemble of three Apache ZooKeeper servers, which loses one and then
@@ -22,13 +21,13 @@ func TestClusterOnEnsemble(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: server.FreePorts(t, 9), Heap: "128m"})
+	e, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: kit.FreePorts(t, 9), Heap: "128m"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(e.Kill)
-	c := server.StartCluster(t, server.ClusterOptions{ZooKeeper: strings.Join(e.Addrs(), ",") + "/gregor", Extra: []string{"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000"}})
-	cl := client.New(t, "", kgo.SeedBrokers(c.Addrs()...))
+	c := kit.StartCluster(t, kit.ClusterOptions{ZooKeeper: strings.Join(e.Addrs(), ",") + "/gregor", Extra: []string{"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000"}})
+	cl := kit.Client(t, "", kgo.SeedBrokers(c.Addrs()...))
 	admin := kadm.NewClient(cl)
 	create := func(ctx context.Context, topic string) error {
 		resp, err := admin.CreateTopic(ctx, 6, 3, nil, topic)
@@ -70,6 +69,6 @@ func TestClusterOnEnsemble(t *testing.T) {
 	c.Node(2).Kill()
 	l.goesOn("a broker was killed")
 	c.Node(2).Restart(t)
-	await(t, "all replicas in sync", func(ctx context.Context) error { return client.Whole(ctx, admin, 3) })
+	await(t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, admin, 3) })
 	l.finish()
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 	zk "gregor/test/zookeeper"
 )
 
@@ -85,7 +85,7 @@ func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn)
 func TestZooKeeperFiles(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	start := func(apache bool) *zk.Server {
-		return zk.Start(t, zk.Options{Apache: apache || server.Apache(), Data: data, Extra: zkFilesOptions})
+		return zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: data, Extra: zkFilesOptions})
 	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -124,7 +124,7 @@ func TestZooKeeperDamage(t *testing.T) {
 		t.Run(map[bool]string{false: "written by ours", true: "written by Apache's"}[apache], func(t *testing.T) {
 			root := t.TempDir()
 			data := filepath.Join(root, "data")
-			s := zk.Start(t, zk.Options{Apache: apache || server.Apache(), Data: data, Extra: zkFilesOptions})
+			s := zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: data, Extra: zkFilesOptions})
 			zkHistory(t, s, 7, 1100)
 			s.Kill()
 			for _, damage := range []struct {
@@ -143,7 +143,7 @@ func TestZooKeeperDamage(t *testing.T) {
 						t.Fatal(err)
 					}
 					damage.do(filepath.Join(copied, "version-2"))
-					opened := zk.Start(t, zk.Options{Apache: apache || server.Apache(), Data: copied, Extra: zkFilesOptions})
+					opened := zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: copied, Extra: zkFilesOptions})
 					dumps[i] = zkDump(t, opened)
 					opened.Kill()
 				}

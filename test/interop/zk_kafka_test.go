@@ -13,9 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 	zk "gregor/test/zookeeper"
 )
 
@@ -38,7 +37,7 @@ func startApacheBrokers(t *testing.T, connect string, changes ...func(*reference
 	b := &apacheBrokers{t: t, kafka: k}
 	root := t.TempDir()
 	for id := range b.options {
-		port := server.FreePort(t)
+		port := kit.FreePort(t)
 		b.options[id] = reference.BrokerOptions{Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, ID: id, ZooKeeper: connect, Heap: "256m", Extra: []string{
 			"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3", "min.insync.replicas=2", "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000",
 			"log.cleaner.dedupe.buffer.size=10485760", "num.network.threads=1", "num.io.threads=2", "auto.create.topics.enable=false",
@@ -68,7 +67,7 @@ func startApacheBrokers(t *testing.T, connect string, changes ...func(*reference
 			t.Fatalf("broker %d: %v", id, err)
 		}
 	}
-	b.client = client.New(t, "", kgo.SeedBrokers(b.seeds()...))
+	b.client = kit.Client(t, "", kgo.SeedBrokers(b.seeds()...))
 	b.admin = kadm.NewClient(b.client)
 	await(b.t, "three brokers", func(ctx context.Context) error {
 		m, err := b.admin.Metadata(ctx)
@@ -93,7 +92,7 @@ func (b *apacheBrokers) restart(id int) {
 	if b.nodes[id], err = b.kafka.StartBroker(b.t.Context(), b.options[id]); err != nil {
 		b.t.Fatal(err)
 	}
-	await(b.t, "all replicas in sync", func(ctx context.Context) error { return client.Whole(ctx, b.admin, 3) })
+	await(b.t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, b.admin, 3) })
 }
 
 // controller is the broker that the node /controller names.
@@ -120,22 +119,22 @@ func (b *apacheBrokers) controller(s *zk.Server) (id int, err error) {
 // lost, and the group reads all of it. GREGOR_TARGET=apache has it all on Apache ZooKeeper.
 func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	ctx := t.Context()
-	s := zk.Start(t, zk.Options{Apache: server.Apache()})
+	s := zk.Start(t, zk.Options{Apache: kit.Apache()})
 	b := startApacheBrokers(t, s.Addr+"/kafka")
 
 	// Topics and configurations, as the tools do.
 	value := "2"
-	if _, err := b.admin.CreateTopic(client.Context(t), 6, 3, map[string]*string{"min.insync.replicas": &value}, "load"); err != nil {
+	if _, err := b.admin.CreateTopic(kit.Context(t), 6, 3, map[string]*string{"min.insync.replicas": &value}, "load"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.admin.CreateTopic(client.Context(t), 1, 3, nil, "short-lived"); err != nil {
+	if _, err := b.admin.CreateTopic(kit.Context(t), 1, 3, nil, "short-lived"); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.createPartitions("short-lived", 4); err != nil {
 		t.Fatal(err)
 	}
 	retention := "123456"
-	altered, err := b.admin.AlterTopicConfigs(client.Context(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: &retention}}, "load")
+	altered, err := b.admin.AlterTopicConfigs(kit.Context(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: &retention}}, "load")
 	if err == nil {
 		_, err = altered.On("load", nil)
 	}
@@ -211,12 +210,12 @@ func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	if after := b.registrations(s); after != before {
 		t.Errorf("sessions did not live through the restart: brokers were registered at\n%s and are at\n%s", before, after)
 	}
-	await(b.t, "all replicas in sync", func(ctx context.Context) error { return client.Whole(ctx, b.admin, 3) })
+	await(b.t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, b.admin, 3) })
 	l.finish()
 }
 
 func (b *apacheBrokers) createPartitions(topic string, n int) error {
-	resp, err := b.admin.UpdatePartitions(client.Context(b.t), n, topic)
+	resp, err := b.admin.UpdatePartitions(kit.Context(b.t), n, topic)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 )
 
 // await repeats something until it goes well.
@@ -53,9 +53,9 @@ func startNumbers(t *testing.T, seeds []string, topic string) *numbers {
 	l := &numbers{t: t, cancel: cancel, values: map[string]bool{}, read: map[string]bool{}}
 	t.Cleanup(func() { cancel(); l.work.Wait() })
 	dial := kgo.Dialer((&net.Dialer{Timeout: 2 * time.Second}).DialContext)
-	writer := client.New(t, "", kgo.SeedBrokers(seeds...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), dial,
+	writer := kit.Client(t, "", kgo.SeedBrokers(seeds...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), dial,
 		kgo.MaxBufferedRecords(100), kgo.RequestTimeoutOverhead(3*time.Second), kgo.RetryTimeout(5*time.Minute))
-	reader := client.New(t, "", kgo.SeedBrokers(seeds...), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic), dial, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+	reader := kit.Client(t, "", kgo.SeedBrokers(seeds...), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic), dial, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second), kgo.RequestTimeoutOverhead(3*time.Second), kgo.AutoCommitInterval(time.Second))
 	l.work.Go(func() {
 		tick := time.NewTicker(5 * time.Millisecond)

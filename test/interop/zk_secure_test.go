@@ -12,12 +12,11 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
-	"gregor/internal/auth/tls/tlstest"
 	zkclient "gregor/internal/zookeeper/client"
 	"gregor/internal/zookeeper/proto"
 	"gregor/internal/zookeeper/secure"
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 	zk "gregor/test/zookeeper"
 )
 
@@ -26,13 +25,13 @@ type secureZK struct {
 	*zk.Server
 	secure string // address for TLS
 	dir    string
-	ca     *tlstest.Authority
+	ca     *kit.Authority
 }
 
 func startSecureZK(t *testing.T, apache bool) *secureZK {
 	t.Helper()
-	port := server.FreePort(t)
-	z := &secureZK{secure: fmt.Sprintf("localhost:%d", port), dir: t.TempDir(), ca: tlstest.NewAuthority(t)}
+	port := kit.FreePort(t)
+	z := &secureZK{secure: fmt.Sprintf("localhost:%d", port), dir: t.TempDir(), ca: kit.NewAuthority(t)}
 	users := z.jaas(t, "Server", `user_super="super-secret" user_alice="alice-secret"`)
 	z.Server = zk.Start(t, zk.Options{Apache: apache, Java: []string{"java.security.auth.login.config=" + users}, Extra: []string{
 		fmt.Sprintf("secureClientPort=%d", port), "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
@@ -88,7 +87,7 @@ func TestZooKeeperSecure(t *testing.T) {
 			},
 			"our shell": func(options string, args ...string) string {
 				return output(t, func(ctx context.Context) ([]byte, error) {
-					cmd := exec.CommandContext(ctx, server.Binary(t), append([]string{"zookeeper-shell"}, args...)...)
+					cmd := exec.CommandContext(ctx, kit.Binary(t), append([]string{"zookeeper-shell"}, args...)...)
 					cmd.Env = append(os.Environ(), "KAFKA_OPTS="+options)
 					return cmd.CombinedOutput()
 				})
@@ -140,13 +139,13 @@ func TestZooKeeperSecureBrokers(t *testing.T) {
 	for _, apache := range []bool{true, false} {
 		z := startSecureZK(t, apache)
 		lines := append(z.tlsLines("kafka"), "zookeeper.set.acl=true")
-		n, err := k.StartBroker(t.Context(), reference.BrokerOptions{Dir: t.TempDir(), Port: server.FreePort(t), ID: 1, ZooKeeper: z.secure + "/apache", Heap: "256m", Extra: lines})
+		n, err := k.StartBroker(t.Context(), reference.BrokerOptions{Dir: t.TempDir(), Port: kit.FreePort(t), ID: 1, ZooKeeper: z.secure + "/apache", Heap: "256m", Extra: lines})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(n.Kill)
-		server.Start(t, server.Options{Ours: true, Extra: append(lines, "zookeeper.connect="+z.secure+"/ours")})
-		server.Start(t, server.Options{Ours: true, Env: []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" + z.jaas(t, "Client", `username="alice" password="alice-secret"`)},
+		kit.Start(t, kit.Options{Ours: true, Extra: append(lines, "zookeeper.connect="+z.secure+"/ours")})
+		kit.Start(t, kit.Options{Ours: true, Env: []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" + z.jaas(t, "Client", `username="alice" password="alice-secret"`)},
 			Extra: []string{"zookeeper.set.acl=true", "zookeeper.connect=" + z.Addr + "/login"}})
 
 		props := map[string]string{}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 )
 
@@ -39,7 +39,7 @@ const barrier = 1 << 29
 // zkPair starts our server and Apache's; with GREGOR_TARGET=apache both are Apache's.
 func zkPair(t *testing.T, o zookeeper.Options) (ours, apache *zookeeper.Server) {
 	t.Helper()
-	o.Apache = server.Apache()
+	o.Apache = kit.Apache()
 	ours = zookeeper.Start(t, o)
 	o.Apache, o.Dir, o.Port = true, "", 0
 	return ours, zookeeper.Start(t, o)

@@ -12,8 +12,7 @@ import (
 	"time"
 
 	"gregor/bench/load"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -78,9 +77,9 @@ func highest(t *testing.T, pid int) (stop func() int64) {
 // What a broker holds in memory: 40 MB at rest, and 100 MB under all that this machine can send it.
 func TestMemory(t *testing.T) {
 	const idleLimit, loadLimit = 40 << 20, 100 << 20
-	s := server.Start(t, server.Options{Ours: true, Extra: []string{
+	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{
 		"log.segment.bytes=16777216", "log.retention.bytes=134217728", "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=0"}})
-	client.Create(t, s.Addr, "t", 3)
+	kit.CreateTopic(t, s.Addr, "t", 3)
 	if got := anonymous(t, s.Pid()); got > idleLimit {
 		t.Errorf("idle: %d MB, the limit is %d MB", got>>20, idleLimit>>20)
 	} else {
@@ -136,7 +135,7 @@ const loadTime = time.Second
 func TestMemoryOfIdleConnections(t *testing.T) {
 	const n, limit = 2000, 10 << 10
 	// GOGC: what is allocated on the way and not collected yet is not the connections'.
-	s := server.Start(t, server.Options{Ours: true, Env: []string{"GOGC=50"}})
+	s := kit.Start(t, kit.Options{Ours: true, Env: []string{"GOGC=50"}})
 	before := anonymous(t, s.Pid())
 	for range n {
 		c, err := load.Dial(t.Context(), s.Addr)

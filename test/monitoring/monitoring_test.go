@@ -17,17 +17,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/auth/tls/tlstest"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 )
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // node is a broker with its HTTP address.
 type node struct {
-	*server.Server
+	*kit.Server
 	t *testing.T
 }
 
@@ -36,7 +34,7 @@ const anyPort = "web.listener=http://localhost:0"
 var servingAt = regexp.MustCompile(`(?s).*serving HTTP url=(\S+)`) // of the last start
 
 func (n node) url() (url string) {
-	client.Eventually(n.t, func() error {
+	kit.Eventually(n.t, func() error {
 		m := servingAt.FindStringSubmatch(n.Log())
 		if m == nil {
 			return errors.New("the node does not serve HTTP")
@@ -61,7 +59,7 @@ func get(c *http.Client, url string) string {
 // await waits until the answers of the nodes together match all patterns.
 func await(path string, nodes []node, patterns ...string) {
 	nodes[0].t.Helper()
-	client.Eventually(nodes[0].t, func() error {
+	kit.Eventually(nodes[0].t, func() error {
 		text := ""
 		for _, n := range nodes {
 			text += get(http.DefaultClient, n.url()+path)
@@ -79,20 +77,20 @@ const hostile = "a\"} 1\nkafka_fake{b=\"\\"
 
 // busyCluster has the topic orders with five records in each of three partitions, and a group with a hostile name that has read two of each.
 func busyCluster(t *testing.T) (nodes []node) {
-	c := server.StartCluster(t, server.ClusterOptions{Extra: []string{anyPort, "min.insync.replicas=2", "share.coordinator.state.topic.num.partitions=3"}})
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort, "min.insync.replicas=2", "share.coordinator.state.topic.num.partitions=3"}})
 	for _, s := range c.Nodes {
 		nodes = append(nodes, node{s, t})
 	}
-	cl := client.New(t, nodes[0].Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	cl := kit.Client(t, nodes[0].Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin, offsets := kadm.NewClient(cl), kadm.Offsets{}
-	if _, err := admin.CreateTopic(client.Context(t), 3, 3, map[string]*string{"flush.messages": new("1")}, "orders"); err != nil {
+	if _, err := admin.CreateTopic(kit.Context(t), 3, 3, map[string]*string{"flush.messages": new("1")}, "orders"); err != nil {
 		t.Fatal(err)
 	}
 	for i := range int32(15) {
-		client.Produce(t, cl, &kgo.Record{Topic: "orders", Partition: i % 3})
+		kit.Produce(t, cl, &kgo.Record{Topic: "orders", Partition: i % 3})
 		offsets.AddOffset("orders", i%3, 2, -1)
 	}
-	client.Retry(t, func() error { return admin.CommitAllOffsets(client.Context(t), hostile, offsets) })
+	kit.Retry(t, func() error { return admin.CommitAllOffsets(kit.Context(t), hostile, offsets) })
 	return nodes
 }
 
@@ -114,8 +112,8 @@ func TestMetricsOfACluster(t *testing.T) {
 	}
 	await("/metrics", nodes, used...)
 
-	client.ReadPartition(t, nodes[0].Addr, "orders", 0, 5)
-	server.MustTool(t, "share-groups", "--bootstrap-server", nodes[0].Addr, "--group", "queue", "--reset-offsets", "--topic", "orders", "--to-earliest", "--execute")
+	kit.ReadPartition(t, nodes[0].Addr, "orders", 0, 5)
+	kit.MustTool(t, "share-groups", "--bootstrap-server", nodes[0].Addr, "--group", "queue", "--reset-offsets", "--topic", "orders", "--to-earliest", "--execute")
 	for p := range 3 {
 		labels := regexp.QuoteMeta(fmt.Sprintf(`{consumergroup=%q,topic="orders",partition="%d"}`, hostile, p))
 		await("/metrics", nodes, "_lag"+labels+" 3$", "_lag_seconds"+labels+` [0.]*[1-9]`, fmt.Sprintf(`_lag\{consumergroup="queue".*"%d"\} 5$`, p))
@@ -135,7 +133,7 @@ func TestMetricsOfACluster(t *testing.T) {
 // A controller that is down has no replicas that could show it.
 func TestRestartWaitsForControllers(t *testing.T) {
 	t.Parallel()
-	c := server.StartCluster(t, server.ClusterOptions{Extra: []string{anyPort}})
+	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort}})
 	first := []node{{c.Node(1), t}}
 	await("/ready?restart", first, "^200")
 	c.Node(3).Kill()
@@ -146,24 +144,24 @@ func TestRestartWaitsForControllers(t *testing.T) {
 
 func TestClientsAndLimits(t *testing.T) {
 	t.Parallel()
-	n := []node{{server.Start(t, server.Options{Ours: true, Extra: []string{anyPort, "web.debug.enable=true"}}), t}}
+	n := []node{{kit.Start(t, kit.Options{Ours: true, Extra: []string{anyPort, "web.debug.enable=true"}}), t}}
 	tool := func(line string) {
 		w := strings.Fields(line)
-		server.MustTool(t, w[0], append(w[1:], "--bootstrap-server", n[0].Addr)...)
+		kit.MustTool(t, w[0], append(w[1:], "--bootstrap-server", n[0].Addr)...)
 	}
 	tool("topics --create --topic t")
 	tool("client-metrics --alter --name all --metrics org.apache. --interval 100")
 	tool("configs --alter --client greedy --add-config producer_byte_rate=10")
-	app := client.New(t, n[0].Addr, kgo.ClientID("app"))
-	client.Eventually(t, func() error { // it pushes only what has changed
-		client.Produce(t, app, &kgo.Record{Topic: "t"})
+	app := kit.Client(t, n[0].Addr, kgo.ClientID("app"))
+	kit.Eventually(t, func() error { // it pushes only what has changed
+		kit.Produce(t, app, &kgo.Record{Topic: "t"})
 		if !regexp.MustCompile(`\ngregor_client_metric\{client_id="app".*name="org.apache.kafka.producer.`).MatchString(get(http.DefaultClient, n[0].url()+"/metrics")) {
 			return errors.New("no metric of the client")
 		}
 		return nil
 	})
-	greedy := client.New(t, n[0].Addr, kgo.ClientID("greedy"), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	client.Produce(t, greedy, &kgo.Record{Topic: "t", Value: make([]byte, 10_000)})
+	greedy := kit.Client(t, n[0].Addr, kgo.ClientID("greedy"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	kit.Produce(t, greedy, &kgo.Record{Topic: "t", Value: make([]byte, 10_000)})
 	await("/metrics", n, `^gregor_throttled_responses_total 1$`, `^gregor_throttled_connections\{principal="User:ANONYMOUS"\} 1$`, `dropped_series 0$`)
 	tool("configs --alter --broker 1 --add-config metrics.max.series=0")
 	await("/metrics", n, `dropped_series [1-9]`, `leadercount 1$`, `# TYPE kafka_log_log_size gauge\n#`)
@@ -174,22 +172,22 @@ func TestClientsAndLimits(t *testing.T) {
 
 func TestHTTPS(t *testing.T) {
 	t.Parallel()
-	ca := tlstest.NewAuthority(t)
-	n := node{server.Start(t, server.Options{Ours: true, Extra: []string{
+	ca := kit.NewAuthority(t)
+	n := node{kit.Start(t, kit.Options{Ours: true, Extra: []string{
 		"web.listener=https://localhost:0", "ssl.keystore.type=PEM", "listener.name.web.ssl.keystore.location=" + ca.Issue("web", time.Now().Add(time.Hour)),
 	}}), t}
-	if got := get(&http.Client{Transport: &http.Transport{TLSClientConfig: client.Trusting(t, ca.File)}}, n.url()+"/health"); got != "200 ok\n" {
+	if got := get(&http.Client{Transport: &http.Transport{TLSClientConfig: kit.Trusting(t, ca.File)}}, n.url()+"/health"); got != "200 ok\n" {
 		t.Error(got)
 	}
 }
 
 func TestZooKeeper(t *testing.T) {
 	t.Parallel()
-	port := server.FreePort(t)
+	port := kit.FreePort(t)
 	z := zookeeper.Start(t, zookeeper.Options{Extra: []string{
 		"metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", "metricsProvider.httpHost=localhost", fmt.Sprint("metricsProvider.httpPort=", port),
 	}})
-	n := []node{{server.StartCluster(t, server.ClusterOptions{Nodes: 1, ZooKeeper: z.Addr, Extra: []string{anyPort}}).Node(1), t}}
+	n := []node{{kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, ZooKeeper: z.Addr, Extra: []string{anyPort}}).Node(1), t}}
 	await("/metrics", n, "activecontrollercount 1$")
 	await("/ready?restart", n, "^200")
 	if got := get(http.DefaultClient, fmt.Sprintf("http://localhost:%d/metrics", port)); !regexp.MustCompile(`(?s)\nglobal_sessions 1\n.*\nznode_count \d\d`).MatchString(got) {
@@ -199,10 +197,10 @@ func TestZooKeeper(t *testing.T) {
 
 // BenchmarkScrape scrapes a broker that leads 10,000 partitions.
 func BenchmarkScrape(b *testing.B) {
-	url := fmt.Sprint("http://localhost:", server.FreePort(b))
-	s := server.Start(b, server.Options{Ours: true, Extra: []string{"web.listener=" + url}})
+	url := fmt.Sprint("http://localhost:", kit.FreePort(b))
+	s := kit.Start(b, kit.Options{Ours: true, Extra: []string{"web.listener=" + url}})
 	for i := range 10 {
-		client.Create(b, s.Addr, fmt.Sprint("topic-", i), 1000)
+		kit.CreateTopic(b, s.Addr, fmt.Sprint("topic-", i), 1000)
 	}
 	for b.Loop() {
 		b.ReportMetric(float64(strings.Count(get(http.DefaultClient, url+"/metrics"), "\n")), "lines")

@@ -13,8 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestPrometheus lets Prometheus scrape a cluster with the alerts of config/prometheus-alerts.yml, without their waiting times.
@@ -30,7 +29,7 @@ func TestPrometheus(t *testing.T) {
 	alerts, err := os.ReadFile("../../config/prometheus-alerts.yml")
 	config := "global: {scrape_interval: 2s, evaluation_interval: 500ms}\nrule_files: [alerts.yml]\n" +
 		"scrape_configs: [{job_name: gregor, static_configs: [{targets: [" + strings.Join(targets, ", ") + "]}]}]\n"
-	addr := fmt.Sprint("localhost:", server.FreePort(t))
+	addr := fmt.Sprint("localhost:", kit.FreePort(t))
 	prometheus := exec.CommandContext(t.Context(), "prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+addr, "--log.level=warn")
 	prometheus.Dir, prometheus.Stderr = dir, os.Stderr
 	if err := errors.Join(err,
@@ -41,7 +40,7 @@ func TestPrometheus(t *testing.T) {
 	t.Cleanup(func() { _ = prometheus.Wait() })
 	holds := func(query string) {
 		t.Helper()
-		client.Eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			if got := get(http.DefaultClient, "http://"+addr+"/api/v1/query?query="+url.QueryEscape(query)); !strings.Contains(got, `"value"`) {
 				return fmt.Errorf("%s: %s\n%s", query, got, get(http.DefaultClient, "http://"+addr+"/api/v1/targets"))
 			}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 const platform = "-linux-" + runtime.GOARCH
@@ -69,7 +69,7 @@ func shared(path, script string) func(*testing.T) string {
 	run := sync.OnceValue(func() error {
 		cache, err := os.UserCacheDir()
 		if err == nil {
-			_, err = shell(scratch, script, server.Root(), filepath.Join(cache, "gregor"))
+			_, err = shell(scratch, script, kit.Root(), filepath.Join(cache, "gregor"))
 		}
 		return err
 	})
@@ -110,7 +110,7 @@ var nextRelease = shared("next/build/release/v999.0.0-rc.1", "mkdir next; cd nex
 
 const nextVersion = `gregor  999\.0\.0-rc\.1\n`
 
-func dist() string { return filepath.Join(server.Root(), "build", "dist") }
+func dist() string { return filepath.Join(kit.Root(), "build", "dist") }
 
 func artifact(t *testing.T, dir, suffix string) string {
 	t.Helper()

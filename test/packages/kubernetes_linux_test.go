@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"gregor/internal/properties"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 func TestManifests(t *testing.T) {
 	begin(t)
-	host(t, server.Root(), `helm template gregor packaging/helm/gregor | diff -B - packaging/kubernetes/gregor.yaml # make manifests writes it`)
+	host(t, kit.Root(), `helm template gregor packaging/helm/gregor | diff -B - packaging/kubernetes/gregor.yaml # make manifests writes it`)
 	chart := artifact(t, dist(), "-chart.tgz")
 	host(t, "", `helm lint --strict "$1"; helm template my "$1" -f testdata/values.yaml >"$4/all.yaml"
 		"$3/kubernetes-validate" --strict -k 1.30 -k 1.37 "$2" "$4/all.yaml"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // TestClone: another clone builds the same bytes, and installs itself.
@@ -14,7 +14,7 @@ func TestClone(t *testing.T) {
 	begin(t)
 	clone := t.TempDir()
 	host(t, clone, "umask 077\n"+cloneHere+`touch config/local.properties; TZ=Asia/Tokyo GO_LDFLAGS=-buildid=x make dist
-		cd "$1/build/dist"; sha256sum --check SHA256SUMS "$2/build/dist/SHA256SUMS"`, server.Root(), clone)
+		cd "$1/build/dist"; sha256sum --check SHA256SUMS "$2/build/dist/SHA256SUMS"`, kit.Root(), clone)
 	host(t, clone, `set -x; umask 077; prefix="$1/my programs"
 		tar -C build --strip-components=2 --touch --wildcards -xf build/dist/*.tar.gz '*/bin/gregor' # saves a build
 		make install PREFIX="$prefix"; make install PREFIX="$prefix"

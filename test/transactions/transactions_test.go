@@ -11,17 +11,17 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 var kafka = flag.String("kafka", "", "address of a new Apache Kafka 4.4.0 broker; rewrites testdata with its answers")
 
-func TestMain(m *testing.M) { server.Main(m) }
+func TestMain(m *testing.M) { kit.Main(m) }
 
 func TestSameAnswersAsKafka(t *testing.T) {
 	addr := *kafka
 	if addr == "" {
-		addr = server.Start(t, server.Options{Ours: true}).Addr
+		addr = kit.Start(t, kit.Options{Ours: true}).Addr
 	}
 	newScript(t, addr, "").warmUp()
 	for _, sc := range scenes {

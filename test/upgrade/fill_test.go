@@ -6,14 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,7 +51,7 @@ func fill(s *site) *data {
 
 // awaitFile waits until the first node has a file with a text.
 func (d *data) awaitFile(pattern, text string) {
-	client.Eventually(d.t, func() error {
+	kit.Eventually(d.t, func() error {
 		if !hasFile(d.nodes[0], pattern, text) {
 			return fmt.Errorf("the old version wrote no %s with %q", pattern, text)
 		}
@@ -59,7 +59,7 @@ func (d *data) awaitFile(pattern, text string) {
 	})
 }
 
-func hasFile(n *server.Server, pattern, text string) bool {
+func hasFile(n *kit.Server, pattern, text string) bool {
 	files, _ := filepath.Glob(filepath.Join(n.Dir, "*", pattern))
 	return slices.ContainsFunc(files, func(file string) bool {
 		content, err := os.ReadFile(file)
@@ -72,11 +72,11 @@ func (d *data) fillTopics() {
 	old := func(tool string, commands ...string) {
 		for _, args := range commands {
 			// A tool may ask a broker that has not heard of the previous change yet.
-			client.Eventually(d.t, func() error { return run("", released, append([]string{tool}, d.command(args)...)...) })
+			kit.Eventually(d.t, func() error { return run("", released, append([]string{tool}, d.command(args)...)...) })
 		}
 	}
 	old("topics", "--create --topic plain", "--create --topic deleted")
-	client.Produce(d.t, d.connect(), &kgo.Record{Topic: "plain", Value: []byte("of an earlier topic")}, &kgo.Record{Topic: "deleted"})
+	kit.Produce(d.t, d.connect(), &kgo.Record{Topic: "plain", Value: []byte("of an earlier topic")}, &kgo.Record{Topic: "deleted"})
 	old("topics", "--delete --topic plain", "--delete --topic deleted",
 		"--create --topic plain --partitions 2 --config segment.bytes=1048576 --config retention.ms=-1",
 		"--alter --topic plain --partitions 3",
@@ -86,7 +86,7 @@ func (d *data) fillTopics() {
 	old("configs", "--alter --topic once --add-config max.message.bytes=54321",
 		"--alter --broker 1 --add-config log.cleaner.threads=2",
 		"--alter --broker-defaults --add-config log.retention.ms=987654321")
-	_, err := kadm.NewClient(d.connect()).AlterClientQuotas(client.Context(d.t), []kadm.AlterClientQuotaEntry{{
+	_, err := kadm.NewClient(d.connect()).AlterClientQuotas(kit.Context(d.t), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("greedy")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4096}},
 	}})
 	must(d.t, err)
@@ -95,10 +95,10 @@ func (d *data) fillTopics() {
 
 // fillRecords leaves plain-0 with all codecs and a start inside a batch, plain-1 with several segments, and plain-2 empty.
 func (d *data) fillRecords() {
-	for i, name := range client.Sorted(client.Codecs) {
-		c := d.connect(kgo.ProducerBatchCompression(client.Codecs[name]))
+	for i, name := range slices.Sorted(maps.Keys(kit.Codecs)) {
+		c := d.connect(kgo.ProducerBatchCompression(kit.Codecs[name]))
 		at := time.UnixMilli(int64(1000 * (i + 1)))
-		client.Produce(d.t, c,
+		kit.Produce(d.t, c,
 			&kgo.Record{Topic: "plain", Timestamp: at, Key: []byte(name), Value: bytes.Repeat([]byte(name), 200)},
 			&kgo.Record{Topic: "plain", Timestamp: at, Value: []byte{}, Headers: []kgo.RecordHeader{{Key: "é", Value: []byte{0, 255}}, {Key: "null"}}},
 			&kgo.Record{Topic: "stamped", Key: []byte(name)})
@@ -106,13 +106,13 @@ func (d *data) fillRecords() {
 	}
 	c := d.connect(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for i := range byte(3) {
-		client.Produce(d.t, c, &kgo.Record{Topic: "plain", Partition: 1, Value: bytes.Repeat([]byte{i}, 400_000)})
+		kit.Produce(d.t, c, &kgo.Record{Topic: "plain", Partition: 1, Value: bytes.Repeat([]byte{i}, 400_000)})
 	}
 	admin := kadm.NewClient(c)
 	admin.SetTimeoutMillis(200)
-	client.Retry(d.t, func() error {
-		client.Produce(d.t, c, &kgo.Record{Topic: "plain"}) // the old version tells followers of a deletion only with a record
-		deleted, err := admin.DeleteRecords(client.Context(d.t), kadm.OffsetsList{{Topic: "plain", At: 1}}.Offsets())
+	kit.Retry(d.t, func() error {
+		kit.Produce(d.t, c, &kgo.Record{Topic: "plain"}) // the old version tells followers of a deletion only with a record
+		deleted, err := admin.DeleteRecords(kit.Context(d.t), kadm.OffsetsList{{Topic: "plain", At: 1}}.Offsets())
 		return errors.Join(err, deleted.Error())
 	})
 }
@@ -125,10 +125,10 @@ func (d *data) fillCompacted() {
 		kgo.KeyStringRecord("changed", "2"), {Key: []byte("removed")}, kgo.KeyStringRecord("last", "3"),
 	} {
 		r.Topic, r.Timestamp = "compacted", time.Now().Add(time.Duration(i-10)*time.Second) // each begins a segment
-		client.Produce(d.t, c, r)
+		kit.Produce(d.t, c, r)
 	}
 	for _, n := range d.nodes {
-		client.Eventually(d.t, func() error {
+		kit.Eventually(d.t, func() error {
 			if hasFile(n, "compacted-0/*.log", "overwritten") {
 				return fmt.Errorf("the replica in %s is not compacted", n.Dir)
 			}
@@ -138,7 +138,7 @@ func (d *data) fillCompacted() {
 }
 
 func (d *data) fillGroups() {
-	ctx := client.Context(d.t)
+	ctx := kit.Context(d.t)
 	member := d.connect(kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("stamped"), kgo.DisableAutoCommit())
 	must(d.t, member.CommitRecords(ctx, member.PollRecords(ctx, 1).Records()...))
 	member.Close()
@@ -156,12 +156,12 @@ func (d *data) fillGroups() {
 func (d *data) begin(id string) *kgo.Client {
 	c := d.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
 	must(d.t, c.BeginTransaction())
-	client.Produce(d.t, c, &kgo.Record{Topic: "transactions", Value: []byte(id)})
+	kit.Produce(d.t, c, &kgo.Record{Topic: "transactions", Value: []byte(id)})
 	return c
 }
 
 func (d *data) fillTransactions() {
-	ctx := client.Context(d.t)
+	ctx := kit.Context(d.t)
 	must(d.t, d.begin("aborted").EndTransaction(ctx, kgo.TryAbort))
 	must(d.t, d.begin("committed").EndTransaction(ctx, kgo.TryCommit))
 	d.open = d.begin("open")
@@ -173,7 +173,7 @@ func (d *data) fillTransactions() {
 	must(d.t, err)
 	req.TransactionalID, req.Group = "open", "manual"
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "plain", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 7}}}}
-	client.Retry(d.t, func() error {
+	kit.Retry(d.t, func() error {
 		resp, err := req.RequestWith(ctx, d.open)
 		if err != nil {
 			return err
@@ -184,7 +184,7 @@ func (d *data) fillTransactions() {
 
 func (d *data) fillProducer() {
 	var err error
-	d.producer, _, err = d.connect().ProducerID(client.Context(d.t))
+	d.producer, _, err = d.connect().ProducerID(kit.Context(d.t))
 	must(d.t, err)
 	d.send(0)
 	d.send(1)
@@ -199,9 +199,9 @@ func (d *data) send(sequence int32) {
 		NumRecords: 1, Records: (&kmsg.Record{Length: 6}).AppendTo(nil)}).AppendTo(nil)
 	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
 	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
-	c, ctx := d.connect(), client.Context(d.t)
+	c, ctx := d.connect(), kit.Context(d.t)
 	defer c.Close()
-	client.Retry(d.t, func() error {
+	kit.Retry(d.t, func() error {
 		topics, err := kadm.NewClient(c).ListTopics(ctx, "once")
 		must(d.t, err)
 		resp, err := (&kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{
@@ -218,7 +218,7 @@ func (d *data) send(sequence int32) {
 
 // carryOn finishes what the producers began on the old version, and remembers the result.
 func (d *data) carryOn() {
-	ctx := client.Context(d.t)
+	ctx := kit.Context(d.t)
 	d.send(2)
 	if id, _, err := d.connect().ProducerID(ctx); err != nil || id <= d.producer {
 		d.t.Errorf("a new producer got id %d, and an old one has %d: %v", id, d.producer, err)
@@ -226,7 +226,7 @@ func (d *data) carryOn() {
 	must(d.t, d.open.EndTransaction(ctx, kgo.TryCommit))
 	must(d.t, d.begin("abandoned").EndTransaction(ctx, kgo.TryCommit)) // aborts the transaction of its predecessor
 	var values []string
-	for _, r := range client.ReadPartition(d.t, d.nodes[0].Addr, "transactions", 0, 10, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()) {
+	for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, "transactions", 0, 10, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()) {
 		if !r.Attrs.IsControl() {
 			values = append(values, string(r.Value))
 		}

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -92,7 +92,7 @@ func (l *load) consume(ctx context.Context, member *kgo.Client) {
 		}
 		for r := range fetches.RecordsAll() {
 			if want := l.read[r.Partition].Add(1) - 1; string(r.Value) != fmt.Sprint(want) {
-				l.t.Errorf("the consumer expects number %d and gets %s", want, client.Show(r))
+				l.t.Errorf("the consumer expects number %d and gets %s", want, kit.ShowRecord(r))
 				return
 			}
 		}
@@ -111,7 +111,7 @@ func (l *load) awaitConsumer(ahead int64) {
 	for p := range want {
 		want[p] = l.sent[p].Load() + ahead
 	}
-	client.Eventually(l.t, func() error {
+	kit.Eventually(l.t, func() error {
 		if l.t.Failed() {
 			l.t.FailNow()
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/test/client"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +17,7 @@ import (
 // remember notes what clients see now.
 func (d *data) remember() {
 	d.t.Helper()
-	client.Eventually(d.t, func() (err error) {
+	kit.Eventually(d.t, func() (err error) {
 		d.seen, err = d.look()
 		return err
 	})
@@ -33,7 +33,7 @@ func (d *data) remember() {
 // verify checks that clients see what was remembered, and that a repeated batch is known.
 func (d *data) verify(when string) {
 	d.t.Helper()
-	client.Eventually(d.t, func() error {
+	kit.Eventually(d.t, func() error {
 		now, err := d.look()
 		if err == nil && !slices.Equal(d.seen, now) {
 			err = fmt.Errorf("lost:\n%s\nnew:\n%s", without(d.seen, now), without(now, d.seen))
@@ -67,7 +67,7 @@ func (s *survey) check(errs ...error) { s.err = errors.Join(append(errs, s.err).
 func (d *data) look() ([]string, error) {
 	c := d.connect()
 	defer c.Close()
-	s := &survey{Client: kadm.NewClient(c), ctx: client.Context(d.t)}
+	s := &survey{Client: kadm.NewClient(c), ctx: kit.Context(d.t)}
 	s.transactions() // first: nothing changes once their markers are written
 	topics := s.topics()
 	s.configs(topics.Names())
@@ -82,8 +82,8 @@ func (d *data) look() ([]string, error) {
 		return nil, s.err
 	}
 	read := func(what string, end kadm.ListedOffset, level kgo.IsolationLevel) {
-		for _, r := range client.ReadPartition(d.t, d.nodes[0].Addr, end.Topic, end.Partition, end.Offset, kgo.KeepControlRecords(), kgo.FetchIsolationLevel(level)) {
-			s.say("%s %s attributes=%v producer=%d/%d epoch=%d", what, client.Show(r), r.Attrs, r.ProducerID, r.ProducerEpoch, r.LeaderEpoch)
+		for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, end.Topic, end.Partition, end.Offset, kgo.KeepControlRecords(), kgo.FetchIsolationLevel(level)) {
+			s.say("%s %s attributes=%v producer=%d/%d epoch=%d", what, kit.ShowRecord(r), r.Attrs, r.ProducerID, r.ProducerEpoch, r.LeaderEpoch)
 		}
 	}
 	ends.Each(func(end kadm.ListedOffset) { read("record", end, kgo.ReadUncommitted()) })

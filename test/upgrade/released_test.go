@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"testing"
 
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // releasedCommit is the version whose data must open.
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	server.Main(m)
+	kit.Main(m)
 }
 
 // build returns the binary of a commit, from the cache if it is there.
@@ -49,8 +49,8 @@ func build(commit string) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(source)
-	if err := run(server.Root(), "git", "archive", "--output", filepath.Join(source, "source.tar"), commit); err != nil {
-		return "", fmt.Errorf("cannot read commit %.7s in %s. The test needs git and the history: use a clone, and in a shallow one run git fetch --unshallow.\n%w", commit, server.Root(), err)
+	if err := run(kit.Root(), "git", "archive", "--output", filepath.Join(source, "source.tar"), commit); err != nil {
+		return "", fmt.Errorf("cannot read commit %.7s in %s. The test needs git and the history: use a clone, and in a shallow one run git fetch --unshallow.\n%w", commit, kit.Root(), err)
 	}
 	if err := run(source, "tar", "-xf", "source.tar"); err != nil {
 		return "", err

@@ -10,8 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,7 +20,7 @@ import (
 // site is an installation. Its methods are what an operator does to it.
 type site struct {
 	t     *testing.T
-	nodes []*server.Server // each with two log directories
+	nodes []*kit.Server // each with two log directories
 	zoo   *zookeeper.Server
 }
 
@@ -41,25 +40,25 @@ func settings() []string {
 func startNode(t *testing.T) *site {
 	dir := filepath.Join(t.TempDir(), "node")
 	dirs := "log.dirs=" + filepath.Join(dir, "0") + "," + filepath.Join(dir, "1")
-	return &site{t: t, nodes: []*server.Server{server.Start(t, server.Options{Ours: true, Binary: released, Dir: dir, Extra: append(settings(), dirs)})}}
+	return &site{t: t, nodes: []*kit.Server{kit.Start(t, kit.Options{Ours: true, Binary: released, Dir: dir, Extra: append(settings(), dirs)})}}
 }
 
 func startCluster(t *testing.T, onZooKeeper bool) *site {
 	s := &site{t: t}
-	o := server.ClusterOptions{Binary: released, Dirs: 2, Extra: append(settings(), "min.insync.replicas=2")}
+	o := kit.ClusterOptions{Binary: released, Dirs: 2, Extra: append(settings(), "min.insync.replicas=2")}
 	if onZooKeeper {
 		s.zoo = zookeeper.Start(t, zookeeper.Options{Binary: released})
 		o.ZooKeeper = s.zoo.Addr
 	}
-	s.nodes = server.StartCluster(t, o).Nodes
+	s.nodes = kit.StartCluster(t, o).Nodes
 	s.awaitReplicas()
 	return s
 }
 
-func (s *site) addrs() []string { return (&server.Cluster{Nodes: s.nodes}).Addrs() }
+func (s *site) addrs() []string { return (&kit.Cluster{Nodes: s.nodes}).Addrs() }
 
 func (s *site) connect(options ...kgo.Opt) *kgo.Client {
-	return client.New(s.t, "", append(options, kgo.SeedBrokers(s.addrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	return kit.Client(s.t, "", append(options, kgo.SeedBrokers(s.addrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.AlwaysRetryEOF(), kgo.RequestRetries(1000))...)
 }
 
@@ -70,30 +69,30 @@ func (s *site) command(args string) []string {
 
 func (s *site) tool(name, args string) string {
 	s.t.Helper()
-	return server.MustTool(s.t, name, s.command(args)...)
+	return kit.MustTool(s.t, name, s.command(args)...)
 }
 
 // awaitReplicas waits until each node says that all replicas are in sync.
 func (s *site) awaitReplicas() {
 	s.t.Helper()
 	for _, n := range s.nodes {
-		client.Eventually(s.t, func() error {
-			c := client.New(s.t, n.Addr)
+		kit.Eventually(s.t, func() error {
+			c := kit.Client(s.t, n.Addr)
 			defer c.Close()
-			return client.Whole(client.Context(s.t), kadm.NewClient(c), len(s.nodes))
+			return kit.Whole(kit.Context(s.t), kadm.NewClient(c), len(s.nodes))
 		})
 	}
 }
 
 // replace is one step of a rolling restart.
-func (s *site) replace(n *server.Server, binary string) {
+func (s *site) replace(n *kit.Server, binary string) {
 	s.t.Helper()
 	must(s.t, n.Stop())
 	must(s.t, n.RestartAs(s.t, binary))
 	s.awaitReplicas()
 }
 
-func (s *site) onAll(do func(*server.Server) error) {
+func (s *site) onAll(do func(*kit.Server) error) {
 	s.t.Helper()
 	var wg sync.WaitGroup
 	errs := make([]error, len(s.nodes))
@@ -106,7 +105,7 @@ func (s *site) onAll(do func(*server.Server) error) {
 
 func (s *site) stop() {
 	s.t.Helper()
-	s.onAll((*server.Server).Stop)
+	s.onAll((*kit.Server).Stop)
 	if s.zoo != nil {
 		s.zoo.Stop(s.t)
 	}
@@ -117,7 +116,7 @@ func (s *site) start(binary string) {
 	if s.zoo != nil {
 		s.zoo.RestartAs(s.t, binary)
 	}
-	s.onAll(func(n *server.Server) error { return n.RestartAs(s.t, binary) })
+	s.onAll(func(n *kit.Server) error { return n.RestartAs(s.t, binary) })
 	s.awaitReplicas()
 }
 
@@ -131,7 +130,7 @@ func (s *site) backUp() (restore func()) {
 	}
 	for _, n := range s.nodes {
 		saved := save(n.Dir)
-		server.MustTool(s.t, "check", filepath.Join(saved, "0"), filepath.Join(saved, "1"))
+		kit.MustTool(s.t, "check", filepath.Join(saved, "0"), filepath.Join(saved, "1"))
 	}
 	if s.zoo != nil {
 		save(s.zoo.Data)
@@ -152,7 +151,7 @@ func (s *site) raiseFeatures(args string) {
 	s.t.Helper()
 	s.tool("features", args)
 	levels := regexp.MustCompile(`Feature: (\S+).*SupportedMaxVersion: (\S+)\s+FinalizedVersionLevel: (\S+)`)
-	client.Eventually(s.t, func() error {
+	kit.Eventually(s.t, func() error {
 		out := s.tool("features", "describe")
 		features := levels.FindAllStringSubmatch(out, -1)
 		for _, f := range features {

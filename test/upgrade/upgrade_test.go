@@ -6,8 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 func TestOneNode(t *testing.T) {
@@ -15,7 +14,7 @@ func TestOneNode(t *testing.T) {
 	for name, end := range map[string]func(*site){"stopped": (*site).stop, "killed": func(s *site) { s.nodes[0].Kill() }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			current := server.Binary(t)
+			current := kit.Binary(t)
 			d := fill(startNode(t))
 			restart := func(binary, step string) {
 				t.Helper()
@@ -41,7 +40,7 @@ func TestOneNode(t *testing.T) {
 }
 
 // wantRefusal checks that the old version does not start on a stopped node after the features were raised.
-func (s *site) wantRefusal(n *server.Server) {
+func (s *site) wantRefusal(n *kit.Server) {
 	s.t.Helper()
 	err := n.RestartAs(s.t, released)
 	if err == nil || !regexp.MustCompile(`server-start: .*(metadata.version 33|UNSUPPORTED_VERSION)`).MatchString(err.Error()) {
@@ -55,7 +54,7 @@ func onClusters(t *testing.T, test func(t *testing.T, d *data, current string)) 
 	for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, fill(startCluster(t, onZooKeeper)), server.Binary(t))
+			test(t, fill(startCluster(t, onZooKeeper)), kit.Binary(t))
 		})
 	}
 }
@@ -75,7 +74,7 @@ func TestRollingUpgrade(t *testing.T) {
 				l.awaitProgress()
 				d.verify(fmt.Sprintf("%s of node %d", step, i+1))
 				if mixed := i < len(d.nodes)-1; mixed {
-					if r := server.Tool(client.Context(t), t, "", "features", d.command(allFeatures)...); r.Code == 0 || !strings.Contains(r.Stdout+r.Stderr, "support") {
+					if r := kit.Tool(kit.Context(t), t, "", "features", d.command(allFeatures)...); r.Code == 0 || !strings.Contains(r.Stdout+r.Stderr, "support") {
 						t.Fatalf("features must not be raised while an old node runs: %+v", r)
 					}
 				}

@@ -10,8 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 
 	"github.com/go-zookeeper/zk"
@@ -27,10 +26,10 @@ func TestZooKeeper(t *testing.T) {
 	must(t, c.AddAuth("digest", []byte("alice:secret")))
 	session := c.SessionID()
 
-	for i, binary := range []string{server.Binary(t), released, server.Binary(t), released} {
+	for i, binary := range []string{kit.Binary(t), released, kit.Binary(t), released} {
 		root := fmt.Sprint("/round-", i)
 		fillTree(t, c, root)
-		client.Eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			if files, _ := filepath.Glob(filepath.Join(s.Data, "version-2", "snapshot.[1-9a-f]*")); len(files) == 0 {
 				return fmt.Errorf("%s has no snapshot", s.Data)
 			}
@@ -48,7 +47,7 @@ func TestZooKeeper(t *testing.T) {
 		s.RestartAs(t, binary)
 
 		var after []string
-		client.Eventually(t, func() (err error) {
+		kit.Eventually(t, func() (err error) {
 			after, err = tree(c, "/")
 			return err
 		})
@@ -65,7 +64,7 @@ func TestZooKeeper(t *testing.T) {
 			if e.Type != zk.EventNodeDataChanged {
 				t.Errorf("the watch reports %+v", e)
 			}
-		case <-time.After(client.Patience):
+		case <-time.After(kit.Patience):
 			t.Fatal("the watch was lost")
 		}
 	}

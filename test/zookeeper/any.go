@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // Any is the ZooKeeper that a suite of brokers runs on: ours, or what GREGOR_ZOOKEEPER says: "apache" is Apache's,
@@ -33,7 +33,7 @@ func StartAny(t testing.TB) *Any {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: server.FreePorts(t, 9), Heap: "128m"})
+		all, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: kit.FreePorts(t, 9), Heap: "128m"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	"gregor/test/reference"
-	"gregor/test/server"
 )
 
 // Options says how a server runs.
@@ -54,7 +54,7 @@ func Start(t testing.TB, o Options) *Server {
 		o.Dir = t.TempDir()
 	}
 	if o.Port == 0 {
-		o.Port = server.FreePort(t)
+		o.Port = kit.FreePort(t)
 	}
 	if o.Data == "" {
 		o.Data = filepath.Join(o.Dir, "data")
@@ -112,7 +112,7 @@ func (s *Server) startOurs(t testing.TB) error {
 	if err := errors.Join(os.MkdirAll(s.options.Dir, 0o755), os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)); err != nil {
 		return err
 	}
-	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, server.Binary(t)), "zookeeper-server-start", file)
+	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, kit.Binary(t)), "zookeeper-server-start", file)
 	s.cmd = exec.Command(line[0], line[1:]...)
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
 	done := make(chan struct{})

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/server/servertest"
+	"gregor/test/kit"
 )
 
 func props(pairs ...string) map[string]string {
@@ -145,7 +145,7 @@ func TestWrongSettings(t *testing.T) {
 	}
 }
 
-func mustServer(t *testing.T, log *servertest.Log, settings map[string]string) *Server {
+func mustServer(t *testing.T, log *kit.Buffer, settings map[string]string) *Server {
 	t.Helper()
 	s, err := NewServer(Properties(settings), slog.New(slog.NewTextHandler(log, nil)))
 	if err != nil {
@@ -166,7 +166,7 @@ func mustClient(t *testing.T, settings map[string]string) *Client {
 // A client that cannot connect is told the cause.
 func TestHandshakeErrors(t *testing.T) {
 	pem := props("ssl.keystore.location", file("server.pem"), "ssl.keystore.type", "PEM", "ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
-	server := mustServer(t, new(servertest.Log), pem)
+	server := mustServer(t, new(kit.Buffer), pem)
 	trust := props("ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
 	for _, c := range []struct {
 		name, host string
@@ -191,13 +191,13 @@ func TestHandshakeErrors(t *testing.T) {
 		for k, v := range pem {
 			required[k] = v
 		}
-		if serverErr, clientErr := handshake(t, mustServer(t, new(servertest.Log), required), mustClient(t, trust), "localhost"); serverErr == nil || clientErr == nil {
+		if serverErr, clientErr := handshake(t, mustServer(t, new(kit.Buffer), required), mustClient(t, trust), "localhost"); serverErr == nil || clientErr == nil {
 			t.Errorf("server: %v, client: %v", serverErr, clientErr)
 		}
 		// Before TLS 1.3 the refusal comes during the handshake.
 		older := props("ssl.enabled.protocols", "TLSv1.2", "ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
 		const want = "refuses the connection: handshake failure; it may want a certificate"
-		if _, err := handshake(t, mustServer(t, new(servertest.Log), required), mustClient(t, older), "localhost"); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := handshake(t, mustServer(t, new(kit.Buffer), required), mustClient(t, older), "localhost"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v; want %q", err, want)
 		}
 	})
@@ -217,7 +217,7 @@ func TestStoresChange(t *testing.T) {
 	}
 	now := time.Now()
 	write(read(t, "server.pem"), now)
-	var log servertest.Log
+	var log kit.Buffer
 	server := mustServer(t, &log, props("ssl.keystore.location", path, "ssl.keystore.type", "PEM"))
 	first := server.current.Load()
 	server.refresh(now)

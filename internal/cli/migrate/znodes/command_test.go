@@ -21,8 +21,7 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/node"
 	"gregor/internal/zookeeper"
-	"gregor/test/client"
-	"gregor/test/server"
+	"gregor/test/kit"
 )
 
 // site is the znodes and directories of two brokers of Apache Kafka that do not run.
@@ -47,7 +46,7 @@ func newSite(t *testing.T) *site {
 	}
 	s := &site{t: t, root: t.TempDir()}
 	for id := range s.addrs {
-		s.addrs[id] = fmt.Sprint("127.0.0.1:", server.FreePort(t))
+		s.addrs[id] = fmt.Sprint("127.0.0.1:", kit.FreePort(t))
 		s.write(id, "data/meta.properties", fmt.Sprintf("version=0\ncluster.id=abc\nbroker.id=%d\n", id))
 		s.write(id, "server.properties", fmt.Sprintf("zookeeper.connect=%s\nlisteners=PLAINTEXT://%s\nlog.dirs=%s\n", zoo.Addr(), s.addrs[id], filepath.ToSlash(s.path(id, "data"))))
 	}
@@ -71,7 +70,7 @@ func (s *site) migrate(ctx context.Context, args ...string) (says func(string)) 
 	}()
 	return func(want string) {
 		s.t.Helper()
-		client.Eventually(s.t, func() error {
+		kit.Eventually(s.t, func() error {
 			if text, _ := os.ReadFile(out.Name()); !strings.Contains(string(text), want) {
 				return fmt.Errorf("%q is missing in\n%s", want, text)
 			}
@@ -112,7 +111,7 @@ func TestStopAndContinue(t *testing.T) {
 	port, err := net.Listen("tcp", s.addrs[0])
 	must(t, err)
 	must(t, running.Close())
-	client.Eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		c, err := net.Dial("tcp", s.addrs[1])
 		if err != nil {
 			return err
@@ -121,7 +120,7 @@ func TestStopAndContinue(t *testing.T) {
 	})
 	interrupt()
 	says("--rollback goes back.\nexit 130")
-	client.Eventually(t, func() error { // Apache Kafka's broker can have its port again
+	kit.Eventually(t, func() error { // Apache Kafka's broker can have its port again
 		l, err := net.Listen("tcp", s.addrs[1])
 		if err != nil {
 			return err

@@ -1,11 +1,7 @@
-// Package server starts brokers as processes for tests: ours, or, with GREGOR_TARGET=apache, Apache Kafka in its place, so
-// that a suite can be shown to ask for nothing but what Kafka does.
-package server
+package kit
 
 import (
-	"bytes"
 	"cmp"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -16,8 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -47,9 +41,7 @@ type Server struct {
 
 	options Options
 	apache  *reference.Node
-	cmd     *exec.Cmd
-	done    chan struct{} // closed when the process has ended; err is set before
-	err     error
+	process *Process // nil for Apache Kafka
 }
 
 // Apache says whether the suite runs against Apache Kafka.
@@ -115,20 +107,15 @@ func (s *Server) startOurs(t testing.TB) error {
 	if err := os.WriteFile(config, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 		return err
 	}
-	log := &buffer{}
-	s.Log = log.String
-	s.cmd = exec.Command(cmp.Or(s.options.Binary, Binary(t)), "server-start", config)
-	s.cmd.Stdout, s.cmd.Stderr = log, log
-	s.cmd.Env = append(s.cmd.Environ(), s.options.Env...)
-	s.done = make(chan struct{})
-	if err := s.cmd.Start(); err != nil {
+	cmd := exec.Command(cmp.Or(s.options.Binary, Binary(t)), "server-start", config)
+	cmd.Env = append(cmd.Environ(), s.options.Env...)
+	process, err := startProcess(cmd)
+	if err != nil {
 		return err
 	}
-	go func() {
-		s.err = s.cmd.Wait()
-		close(s.done)
-	}()
-	if err := s.Ready(20 * time.Second); err != nil {
+	s.process = process
+	s.Log = process.Out.String
+	if err := s.Ready(Patience); err != nil {
 		s.Kill()
 		return fmt.Errorf("%w\n%s", err, s.Log())
 	}
@@ -140,6 +127,10 @@ func (s *Server) Ready(within time.Duration) error {
 	deadline := time.Now().Add(within)
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
+	var ended <-chan struct{}
+	if s.process != nil {
+		ended = s.process.Done()
+	}
 	for {
 		err := s.ask(deadline)
 		if err == nil {
@@ -149,8 +140,8 @@ func (s *Server) Ready(within time.Duration) error {
 			return fmt.Errorf("the broker did not answer within %v: %w", within, err)
 		}
 		select {
-		case <-s.done:
-			return fmt.Errorf("the broker ended before it answered: %v", s.err)
+		case <-ended:
+			return fmt.Errorf("the broker ended before it answered: %v", s.process.Cmd.ProcessState)
 		case <-tick.C:
 		}
 	}
@@ -193,7 +184,7 @@ func (s *Server) RestartAs(t testing.TB, binary string) error {
 		return err
 	}
 	before := s.Log()
-	s.apache, s.cmd, s.done, s.err = again.apache, again.cmd, again.done, nil
+	s.apache, s.process = again.apache, again.process
 	log := again.Log
 	s.Log = func() string { return before + log() }
 	return nil
@@ -205,31 +196,31 @@ func (s *Server) Kill() {
 		s.apache.Kill()
 		return
 	}
-	if s.cmd == nil || s.cmd.Process == nil {
-		return
+	if s.process != nil {
+		s.process.Kill()
 	}
-	_ = s.cmd.Process.Kill()
-	<-s.done
 }
 
-// Stop ends the process as a service manager does, and returns an error if it does not end cleanly within ten seconds.
+// Stop ends the process as a service manager does, and returns an error if it does not end cleanly: in the soak
+// within ten seconds.
 func (s *Server) Stop() error {
 	if s.apache != nil {
 		s.apache.Stop()
 		return nil
 	}
-	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := s.process.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
+	limit := Size(Patience, 10*time.Second)
 	select {
-	case <-s.done:
-		if s.err != nil {
-			return fmt.Errorf("the broker ended with %w\n%s", s.err, tail(s.Log(), 30))
+	case <-s.process.Done():
+		if state := s.process.Cmd.ProcessState; !state.Success() {
+			return fmt.Errorf("the broker ended with %v\n%s", state, tail(s.Log(), 30))
 		}
 		return nil
-	case <-time.After(10 * time.Second):
+	case <-time.After(limit):
 		s.Kill()
-		return fmt.Errorf("the broker did not end within 10 s of SIGTERM\n%s", tail(s.Log(), 30))
+		return fmt.Errorf("the broker did not end within %v of SIGTERM\n%s", limit, tail(s.Log(), 30))
 	}
 }
 
@@ -238,7 +229,7 @@ func (s *Server) Pid() int {
 	if s.apache != nil {
 		return s.apache.Pid()
 	}
-	return s.cmd.Process.Pid
+	return s.process.Cmd.Process.Pid
 }
 
 // ResidentBytes is the memory that the process holds. Zero where the system does not tell.
@@ -258,91 +249,8 @@ func (s *Server) ResidentBytes() int64 {
 	return pages * int64(os.Getpagesize())
 }
 
-// Root is the directory of the repository.
-func Root() string { return reference.Root() }
-
-var builtPath atomic.Pointer[string]
-
-var built = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv("GREGOR_BINARY"); path != "" {
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(Root(), path)
-		}
-		return path, nil
-	}
-	out := filepath.Join(os.TempDir(), fmt.Sprintf("gregor-test-%d", os.Getpid()))
-	build := exec.Command("sh", "cmd/gregor/build.sh", "-o", out)
-	build.Dir = Root()
-	if text, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the broker: %w\n%s", err, text)
-	}
-	builtPath.Store(&out)
-	return out, nil
-})
-
-// Binary is the gregor program: $GREGOR_BINARY (absolute, or below the repository), or one built from the sources as they are.
-func Binary(t testing.TB) string {
-	t.Helper()
-	path, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// Main runs a package's tests and removes the program that Binary built: func TestMain(m *testing.M) { server.Main(m) }.
-func Main(m *testing.M) {
-	code := m.Run()
-	if claim != nil {
-		_ = claim.Close()
-	}
-	if path := builtPath.Load(); path != nil {
-		os.Remove(*path)
-	}
-	os.Exit(code)
-}
-
-// Tool runs one of our tools to its end: Tool(ctx, t, stdin, "topics", "--list", ...).
-func Tool(ctx context.Context, t testing.TB, stdin, name string, args ...string) reference.Result {
-	t.Helper()
-	cmd := exec.CommandContext(ctx, Binary(t), append([]string{name}, args...)...)
-	var stdout, stderr bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
-	if err := cmd.Run(); err != nil && cmd.ProcessState == nil {
-		t.Fatalf("%s %q: %v", name, args, err)
-	}
-	return reference.Result{Code: cmd.ProcessState.ExitCode(), Stdout: stdout.String(), Stderr: stderr.String()}
-}
-
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *buffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *buffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
-}
-
 // tail is the end of a log, without the fifty lines that a start has of the coordinators.
 func tail(text string, lines int) string {
 	all := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.Contains(line, "coordinator loaded") })
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
-
-// MustTool is Tool for a call that must succeed. It returns the output.
-func MustTool(t testing.TB, name string, args ...string) string {
-	t.Helper()
-	r := Tool(t.Context(), t, "", name, args...)
-	if r.Code != 0 {
-		t.Fatalf("%s %q: exit code %d\n%s%s", name, args, r.Code, r.Stdout, r.Stderr)
-	}
-	return r.Stdout
 }

@@ -1,5 +1,4 @@
-// Package client holds what tests do with a franz-go client: create topics, fill them, read them back.
-package client
+package kit
 
 import (
 	"context"
@@ -7,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -17,11 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Patience is how long a test waits for what must happen.
-const Patience = 30 * time.Second
-
-// New connects to a broker until the test ends.
-func New(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
+// Client connects a franz-go client to a broker until the test ends.
+func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	options = append([]kgo.Opt{
 		kgo.SeedBrokers(addr),
@@ -50,22 +45,14 @@ func dialAgain(ctx context.Context, network, address string) (net.Conn, error) {
 	return conn, err
 }
 
-// Context ends with the test, or when its patience does.
-func Context(t testing.TB) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-// Create creates a topic with configurations key, value, key, value, ...
-func Create(t testing.TB, addr, topic string, partitions int, config ...string) {
+// CreateTopic creates a topic with configurations key, value, key, value, ...
+func CreateTopic(t testing.TB, addr, topic string, partitions int, config ...string) {
 	t.Helper()
 	configs := map[string]*string{}
 	for i := 0; i < len(config); i += 2 {
 		configs[config[i]] = &config[i+1]
 	}
-	c := New(t, addr)
+	c := Client(t, addr)
 	if _, err := kadm.NewClient(c).CreateTopic(Context(t), int32(partitions), 1, configs, topic); err != nil {
 		t.Fatalf("create topic %s: %v", topic, err)
 	}
@@ -84,7 +71,7 @@ func Produce(t testing.TB, c *kgo.Client, records ...*kgo.Record) {
 func ReadPartition(t testing.TB, addr, topic string, partition int32, end int64, options ...kgo.Opt) []*kgo.Record {
 	t.Helper()
 	ctx := Context(t)
-	c := New(t, addr, append([]kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}})}, options...)...)
+	c := Client(t, addr, append([]kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}})}, options...)...)
 	defer c.Close()
 	if end < 0 {
 		ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)
@@ -113,84 +100,10 @@ func ReadPartition(t testing.TB, addr, topic string, partition int32, end int64,
 	return records
 }
 
-// Retry repeats, while the test has patience, what fails with an error that Kafka calls retriable, such as of a coordinator that is still loading.
-func Retry(t testing.TB, f func() error) {
-	t.Helper()
-	ctx := Context(t)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	var before error
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		if !kerr.IsRetriable(err) || ctx.Err() != nil {
-			t.Fatalf("%v (before: %v)", err, before)
-		}
-		before = err
-		<-tick.C
-	}
-}
-
 // Codecs are the compression codecs by name.
 var Codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
-}
-
-// Show writes a record as one line of text, to compare and to print.
-func Show(r *kgo.Record) string {
-	text := fmt.Sprintf("%s-%d@%d time=%d key=%s value=%s", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli(), bytesOrNull(r.Key), bytesOrNull(r.Value))
-	for _, h := range r.Headers {
-		text += fmt.Sprintf(" %s:%s", h.Key, bytesOrNull(h.Value))
-	}
-	return text
-}
-
-func bytesOrNull(b []byte) string {
-	if b == nil {
-		return "null"
-	}
-	if len(b) > 100 {
-		return fmt.Sprintf("%.60q...(%d bytes, sum %x)", b, len(b), sum(b))
-	}
-	return fmt.Sprintf("%q", b)
-}
-
-func sum(b []byte) (s uint32) {
-	for _, c := range b {
-		s = s*31 + uint32(c)
-	}
-	return s
-}
-
-// Same reports the first difference between two lists of records.
-func Same(t testing.TB, want, got []*kgo.Record) {
-	t.Helper()
-	for i := range max(len(want), len(got)) {
-		switch {
-		case i >= len(got):
-			t.Errorf("record %d of %d is missing: %s", i, len(want), Show(want[i]))
-			return
-		case i >= len(want):
-			t.Errorf("a record more than the %d there should be: %s", len(want), Show(got[i]))
-			return
-		case Show(want[i]) != Show(got[i]):
-			t.Errorf("record %d: want %s\ngot %s", i, Show(want[i]), Show(got[i]))
-			return
-		}
-	}
-}
-
-// Sorted returns the names of a set of codecs, or the like, in order.
-func Sorted[V any](m map[string]V) []string {
-	var names []string
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }
 
 // Whole tells what a cluster of so many brokers lacks: a broker, a leader, a replica that is in sync; nil if nothing.
@@ -213,17 +126,4 @@ func Whole(ctx context.Context, admin *kadm.Client, brokers int) error {
 		}
 	}
 	return nil
-}
-
-// Eventually repeats f until it succeeds, while the test has patience.
-func Eventually(t testing.TB, f func() error) {
-	t.Helper()
-	ctx := Context(t)
-	for err := f(); err != nil; err = f() {
-		select {
-		case <-ctx.Done():
-			t.Fatal(err)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
 }

@@ -1,5 +1,4 @@
-// Package tlstest makes certificates for tests.
-package tlstest
+package kit
 
 import (
 	"crypto/x509/pkix"
@@ -19,6 +18,7 @@ type Authority struct {
 	pair *issue.Pair
 }
 
+// NewAuthority makes an authority that is valid from two days ago until in an hour.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	pair, err := issue.Authority("Test CA", time.Now().Add(-48*time.Hour), time.Now().Add(time.Hour))
@@ -33,7 +33,13 @@ func NewAuthority(t testing.TB) *Authority {
 // Issue writes a certificate for localhost, with its key, and returns the path of the file, a key store of type PEM.
 func (a *Authority) Issue(commonName string, until time.Time) string {
 	a.t.Helper()
-	pair, err := issue.Host(a.pair, pkix.Name{CommonName: commonName, Organization: []string{"Example"}}, []string{"localhost", "127.0.0.1"}, a.pair.Cert.NotBefore, until)
+	return a.IssueFor(commonName, until, "localhost", "127.0.0.1")
+}
+
+// IssueFor is Issue for other host names or addresses.
+func (a *Authority) IssueFor(commonName string, until time.Time, hosts ...string) string {
+	a.t.Helper()
+	pair, err := issue.Host(a.pair, pkix.Name{CommonName: commonName, Organization: []string{"Example"}}, hosts, a.pair.Cert.NotBefore, until)
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -1,11 +1,13 @@
-package client
+package kit
 
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,4 +38,14 @@ func AdminPassword(t testing.TB, dir string) string {
 func Secured(t testing.TB, dir, user, password string) []kgo.Opt {
 	t.Helper()
 	return []kgo.Opt{kgo.DialTLSConfig(Trusting(t, filepath.Join(dir, "ca.pem"))), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}
+}
+
+// SecureSettings returns the lines that gregor secure has written to dir for a node.
+func SecureSettings(t testing.TB, dir string, id int) []string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("node-%d.properties", id)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(string(text), "\n")
 }

@@ -1,0 +1,6 @@
+//go:build !race
+
+package kit
+
+// Race tells whether the race detector watches.
+const Race = false

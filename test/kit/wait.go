@@ -1,0 +1,94 @@
+package kit
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Patience is how long a test waits for what must happen. It only ends a test that hangs, so it is far longer than anything
+// takes on a busy machine.
+const Patience = 60 * time.Second
+
+// The pause between two tries begins short, for conditions in memory, and grows, for those that start a process.
+const (
+	firstPause   = time.Millisecond
+	longestPause = 25 * time.Millisecond
+)
+
+// Context ends with the test, or when its patience does.
+func Context(t testing.TB) context.Context {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// Poll repeats try until it succeeds, and returns its last error if the time is up first. Unlike the other functions here it
+// may be called from any goroutine.
+func Poll(within time.Duration, try func() error) error {
+	deadline := time.Now().Add(within)
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		err := try()
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
+
+// Eventually repeats try until it succeeds. When the patience is over, the test fails with the last error.
+func Eventually(t testing.TB, try func() error) {
+	t.Helper()
+	if err := Poll(Patience, try); err != nil {
+		t.Fatalf("still after %v: %v", Patience, err)
+	}
+}
+
+var errNotYet = errors.New("not yet")
+
+// Until waits until holds returns true. what completes the sentence "waited in vain until ...".
+func Until(t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	err := Poll(Patience, func() error {
+		if !holds() {
+			return errNotYet
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatalf("waited %v in vain until %s", Patience, what)
+	}
+}
+
+// Retry is Eventually for errors that Kafka calls retriable, such as that of a coordinator that is still loading. Any other
+// error fails the test at once.
+func Retry(t testing.TB, try func() error) {
+	t.Helper()
+	var before error
+	Eventually(t, func() error {
+		err := try()
+		if err != nil && !kerr.IsRetriable(err) {
+			t.Fatalf("%v (before: %v)", err, before)
+		}
+		before = err
+		return err
+	})
+}
+
+// Receive returns the next value of a channel. what completes the sentence "waited in vain for ...".
+func Receive[T any](t testing.TB, what string, from <-chan T) T {
+	t.Helper()
+	timeout := time.NewTimer(Patience)
+	defer timeout.Stop()
+	select {
+	case value := <-from:
+		return value
+	case <-timeout.C:
+		t.Fatalf("waited %v in vain for %s", Patience, what)
+		panic("unreachable")
+	}
+}

@@ -1,6 +1,0 @@
-//go:build !race
-
-package race
-
-// Detector tells whether the race detector watches.
-const Detector = false
