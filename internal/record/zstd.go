@@ -83,8 +83,8 @@ func (r *zstdReader) forget() {
 	r.all = nil
 }
 
-// appendZstd writes one frame. The levels are those of zstd, -131072 to 22; 0 is its default, 3. The library has four
-// levels and uses the nearest.
+// appendZstd writes one frame. The levels are those of zstd, -131072 to 22; 0 is its default, 3. The nearest of
+// the library's levels is used, but not its "ultra": that takes up to 40 times as long, on the way of a Produce request.
 func appendZstd(dst []byte, level int, src []byte) ([]byte, error) {
 	if level < zstdMinLevel || level > zstdMaxLevel {
 		return dst, fmt.Errorf("invalid zstd level %d, must be %d to %d", level, zstdMinLevel, zstdMaxLevel)
@@ -92,7 +92,7 @@ func appendZstd(dst []byte, level int, src []byte) ([]byte, error) {
 	if level == 0 {
 		level = 3
 	}
-	effort := zstd.EncoderLevelFromZstd(level)
+	effort := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	pool := &shared.zstd[effort]
 	w, ok := pool.Get().(*zstd.Encoder)
 	if !ok {
