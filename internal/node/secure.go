@@ -75,9 +75,14 @@ func (s *secure) listener(l config.Listener, port net.Listener) net.Listener {
 	if !usesTLS(l) {
 		return port
 	}
+	return tls.NewListener(port, s.server(l))
+}
+
+// server returns the TLS side of a listener that has been prepared.
+func (s *secure) server(l config.Listener) *tls.Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return tls.NewListener(port, s.servers[l.Name])
+	return s.servers[l.Name]
 }
 
 // Check tells whether the listeners could go on, and new ones be opened, with altered settings.

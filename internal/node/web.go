@@ -47,7 +47,10 @@ func (n *Node) listenWeb(ctx context.Context, v *config.Values) error {
 	if v.Bool("web.debug.enable") {
 		o.Logs = n.logs.Keep()
 	}
-	n.web = web.Serve(n.secure.listener(l, port), o)
+	if usesTLS(l) {
+		o.TLS = n.secure.server(l).HTTPS()
+	}
+	n.web = web.Serve(port, o)
 	return nil
 }
 

@@ -8,6 +8,8 @@ package web
 
 import (
 	"context"
+	"crypto/tls"
+	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -37,12 +39,15 @@ type Options struct {
 	// Logs returns the last lines of the log. nil: there is no /debug/.
 	Logs   func() []byte
 	Logger *slog.Logger
+	// TLS makes it an https listener. nil: plain HTTP.
+	TLS *tls.Config
 }
 
 // Limits, so that HTTP clients cannot take the broker's file descriptors and memory.
 const (
 	maxConnections = 100
-	maxPages       = 2 // of metrics, in memory at once
+	maxStreams     = 16 // requests at once on a connection with HTTP/2
+	maxPages       = 2  // of metrics, in memory at once
 	ioTimeout      = 10 * time.Second
 )
 
@@ -69,11 +74,16 @@ func Serve(l net.Listener, o Options) *Server {
 	mux.HandleFunc("/", s.other)
 	s.http = http.Server{
 		Handler: mux, ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
-		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
+		HTTP2:    &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReadFrameSize: 16 << 10, WriteByteTimeout: ioTimeout},
+		ErrorLog: log.New(errorLog{o.Logger}, "", 0),
+	}
+	l = netutil.LimitListener(l, maxConnections)
+	if o.TLS != nil {
+		l = tls.NewListener(l, o.TLS) // outermost, because package http speaks HTTP/2 only with a *tls.Conn
 	}
 	go func() {
 		defer close(s.served)
-		if err := s.http.Serve(netutil.LimitListener(l, maxConnections)); err != http.ErrServerClosed {
+		if err := s.http.Serve(l); err != http.ErrServerClosed {
 			o.Logger.Error("the HTTP listener has failed; restart the node to get metrics and health checks again", "error", err.Error())
 		}
 	}()

@@ -68,6 +68,7 @@ func send(w http.ResponseWriter, u update) error {
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx as a proxy
 	control := http.NewResponseController(w)
 	_ = control.SetWriteDeadline(time.Now().Add(patience))
+	defer control.SetWriteDeadline(time.Time{}) // HTTP/2 ends a stream at its deadline, also between two writes
 	if _, err := fmt.Fprintf(w, "data: %s\n\n", data); err != nil {
 		return err
 	}

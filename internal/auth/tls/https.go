@@ -1,0 +1,30 @@
+package tls
+
+import (
+	"crypto/tls"
+	"slices"
+	"strings"
+)
+
+// HTTPS returns the configuration for an HTTP server. It offers HTTP/2, and follows changes of the settings and stores.
+func (s *Server) HTTPS() *tls.Config {
+	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		current, err := s.outer.GetConfigForClient(hello)
+		if err != nil {
+			return nil, err
+		}
+		config := current.Clone()
+		// HTTP/2 ends a connection whose cipher suite it forbids. With such a suite in ssl.cipher.suites, clients get HTTP/1.1.
+		if !slices.ContainsFunc(config.CipherSuites, forbiddenInHTTP2) && slices.Contains(hello.SupportedProtos, "h2") {
+			config.NextProtos = []string{"h2"}
+		}
+		return config, nil
+	}}
+}
+
+// forbiddenInHTTP2 tells whether a suite of TLS 1.2 lacks an ephemeral key or authenticated encryption (RFC 9113, 9.2.2).
+func forbiddenInHTTP2(suite uint16) bool {
+	name := tls.CipherSuiteName(suite)
+	authenticated := strings.Contains(name, "_GCM_") || strings.Contains(name, "_CHACHA20_")
+	return !strings.HasPrefix(name, "TLS_ECDHE_") || !authenticated
+}
