@@ -25,7 +25,7 @@ func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Com
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
 			return c.Exec(ctx, argv[1:], io)
 		}
-		// Cobra would need a template for this text, which adds 5 MB to the binary (decision 22).
+		// Whatever follows is ignored. Cobra would refuse it.
 		if argv[0] == "--version" || argv[0] == "-v" {
 			fmt.Fprintln(io.Out, "gregor, with the tools and the protocol of Kafka", tool.KafkaVersion)
 			return 0

@@ -3,8 +3,6 @@
 // A page is data: sections with facts, tables and forms. All of it is plain text, and gomponents escapes it, so no caller can
 // make markup. Texts are cut and tables are paged here, which bounds the size of a page.
 //
-// Package html/template is not used: it would add 5 MB to the binary (decision 22).
-//
 // Where things are:
 //
 //	page.go       pages, sections and forms
