@@ -2,6 +2,8 @@
 
 GO          ?= go
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
+GOVULNCHECK ?= golang.org/x/vuln/cmd/govulncheck@v1.10.0
+SOAK        ?= 20m
 FUZZTIME    ?= 5s
 BENCHTIME   ?= 0.2s
 CRASHES     ?= 10
@@ -16,6 +18,9 @@ override GOFLAGS := $(shell cmd/gregor/build.sh flags) $(GOFLAGS)
 export GOFLAGS
 export CGO_ENABLED := 0
 
+# Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
+export RAPID_SEED ?= 1
+
 # Packages whose goroutines meet: they are tested with the race detector, the others without.
 RACE := ^gregor$$|internal/(fault|cli|log|replica|broker|server|coordinator|controller|journal|node|config|zookeeper)(/|$$)
 # Those of them that play thousands of crashes or worlds of one goroutine: all without it, and some of them with it.
@@ -23,7 +28,7 @@ BOTH := internal/(log|journal/raft)$$
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade test crash sim sim-mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -82,7 +87,7 @@ packages: dist
 	GREGOR_PACKAGES=1 $(GO) test ./test/packages -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
 
 # Tests that start a broker as a process start the one that was just built.
-test upgrade crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
+test soak upgrade crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
@@ -90,6 +95,16 @@ test: build
 	$(GO) test -vet=off -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -vE '$(RACE)') $$($(GO) list ./... | grep -E '$(BOTH)')
 	@race=-race; export CGO_ENABLED=1; why=$$($(GO) build -race runtime/cgo 2>&1) || { race= CGO_ENABLED=0; echo "The race detector needs cgo and a C compiler, so these tests run without it: $$why"; }; \
 	set -x; $(GO) test $$race -vet=off -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(RACE)')
+
+# The checks that are random, long or timed, for the time SOAK. ONLY is a regular expression for the names of the jobs.
+soak: build
+	$(GO) build -o build/soaker ./test/soak
+	build/soaker -for '$(SOAK)' -only '$(value ONLY)'
+
+# Known vulnerabilities in the code that the programs reach. It needs the internet, so it is not part of the gate.
+vuln:
+	$(GO) run $(GOVULNCHECK) ./...
+	$(GO) -C packaging run $(GOVULNCHECK) ./...
 
 # Upgrades from the released version, which is built from git, and rollbacks and restores.
 upgrade: build
@@ -124,6 +139,10 @@ sim:
 
 sim-mutants:
 	$(GO) test ./test/sim -count=1 -run TestMutants -timeout 60m -v -sim.mutants=$(MUTANTS)
+
+# Breaks the places that matter most for durability and permissions, one at a time, and looks whether a test notices.
+mutants:
+	$(GO) test ./test/mutants -count=1 -run TestMutants -timeout 60m -v -mutants $(TESTFLAGS)
 
 lint: fmt vet staticcheck imports shell
 
@@ -160,7 +179,7 @@ SECONDS ?= 3
 bench: build build/bench
 	build/bench -gregor build/gregor -guarded -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) $(BENCHFLAGS)
 
-# What CI runs: gregor beside the limit, in turn, about two minutes. A case whose processor time is more than a quarter worse
+# Part of the soak: gregor beside the limit, in turn, about two minutes. A case whose processor time is more than a quarter worse
 # against the limit's than bench/expect.json says, twice, is an error. When gregor has become faster, write down what it is now.
 bench-short: build build/bench
 	build/bench -gregor build/gregor -servers 'gregor|limit' -cases 'large|small|fetch' -rounds 8 -seconds 0.5 -warmup 0.2 -touch 1000 \

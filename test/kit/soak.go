@@ -42,9 +42,14 @@ func Seed() uint64 {
 	return seed
 }
 
-// Seeds yields n seeds from Seed on.
-func Seeds(n int) iter.Seq[uint64] {
+// Seeds yields the seeds that have found a bug before, and then n seeds from Seed on.
+func Seeds(n int, failedBefore ...uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
+		for _, seed := range failedBefore {
+			if !yield(seed) {
+				return
+			}
+		}
 		first := Seed()
 		for i := range uint64(n) {
 			if !yield(first + i) {

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// job is one check of the soak.
+type job struct {
+	name    string
+	kind    string // all kinds get the same share of the time
+	command string // for the shell
+	narrow  string // added to the command, with a pattern for %s, it runs only those tests; empty if it cannot
+	once    bool   // another seed would change nothing, so it does not run again in later rounds
+}
+
+const (
+	narrowGo   = " -run '%s'"
+	narrowMake = ` TESTFLAGS="-run '%s'"`
+)
+
+// suites are the jobs that have a target in the Makefile.
+var suites = []job{
+	{name: "faults", kind: "faults", command: "make -k faults"},
+	{name: "interop-clients", kind: "interop", command: "make interop-clients", narrow: narrowMake},
+	{name: "interop-answers", kind: "interop", command: "make interop-answers", narrow: narrowMake},
+	{name: "upgrade", kind: "releases", command: "make upgrade", narrow: narrowMake},
+	{name: "packages", kind: "releases", command: "make packages", narrow: narrowMake},
+	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
+	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
+	{name: "sim-mutants", kind: "mutants", command: "make sim-mutants", once: true},
+	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
+}
+
+// onlyInSuites are the packages that do nothing without the switches and flags of their targets in the Makefile.
+var onlyInSuites = []string{"test/faults", "test/interop", "test/upgrade", "test/packages", "test/console"}
+
+var (
+	// differsInSoak finds tests that take a seed, a size or a limit from test/kit, or that draw with rapid.
+	differsInSoak = regexp.MustCompile(`\b(kit\.(Soak|SoakOnly|Size|Seed|Seeds|AtMost)|rapid\.Check)[(\[]`)
+	fuzzTarget    = regexp.MustCompile(`(?m)^func Fuzz`)
+)
+
+// findJobs returns the suites, and a job for each package that has tests for the soak or fuzz targets. It reads the sources,
+// so that nobody can forget to list a package.
+func findJobs(root string) ([]job, error) {
+	found := map[string]job{}
+	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() && hasNoTests(path) {
+			return fs.SkipDir
+		}
+		if !strings.HasSuffix(path, "_test.go") {
+			return nil
+		}
+		source, err := os.ReadFile(filepath.Join(root, path))
+		if err != nil {
+			return err
+		}
+		for _, j := range jobsOf(filepath.ToSlash(filepath.Dir(path)), source) {
+			found[j.name] = j
+		}
+		return nil
+	})
+	jobs := slices.Clone(suites)
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		jobs = append(jobs, found[name])
+	}
+	return jobs, err
+}
+
+// hasNoTests tells whether a directory is one of those that builds and brokers write to, or is hidden.
+func hasNoTests(dir string) bool {
+	return slices.Contains([]string{"build", "data", "logs"}, dir) || dir != "." && strings.HasPrefix(dir, ".")
+}
+
+// jobsOf returns the jobs that one test file asks for.
+func jobsOf(pkg string, source []byte) (jobs []job) {
+	if differsInSoak.Match(source) && !slices.Contains(onlyInSuites, pkg) {
+		jobs = append(jobs, job{name: "test " + pkg, kind: "tests", command: "go test ./" + pkg + " -count=1 -timeout 20m", narrow: narrowGo})
+	}
+	if fuzzTarget.Match(source) {
+		jobs = append(jobs, job{name: "fuzz " + pkg, kind: "fuzz", command: "test/fuzz 2s ./" + pkg})
+	}
+	return jobs
+}

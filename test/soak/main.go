@@ -1,0 +1,55 @@
+// Command soak runs the checks that are random, long or timed, for a given time. `make soak` starts it in the root of the
+// repository. It goes on after a failure, and at the end lists each one with the command that replays it.
+//
+//	jobs.go      what there is to run
+//	schedule.go  in which order
+//	run.go       runs the jobs until the time is up
+//	report.go    what has failed, and what has not had its turn
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"regexp"
+	"slices"
+	"syscall"
+	"time"
+)
+
+func main() {
+	duration := flag.Duration("for", 20*time.Minute, "no job starts after this time")
+	only := flag.String("only", "", "a regular expression: run only the jobs with such a name")
+	logs := flag.String("logs", "build/soak", "the directory for the output of the jobs")
+	flag.Parse()
+	if err := soak(*duration, *only, *logs); err != nil {
+		fmt.Fprintln(os.Stderr, "soak:", err)
+		os.Exit(1)
+	}
+}
+
+func soak(duration time.Duration, only, logs string) error {
+	wanted, err := regexp.Compile(only)
+	if err != nil {
+		return fmt.Errorf("ONLY must be a regular expression: %w", err)
+	}
+	jobs, err := findJobs(".")
+	if err != nil {
+		return err
+	}
+	jobs = slices.DeleteFunc(jobs, func(j job) bool { return !wanted.MatchString(j.name) })
+	if len(jobs) == 0 {
+		return fmt.Errorf("no job has a name like %s; examples are faults, bench-short, test internal/log and fuzz internal/wire", only)
+	}
+	if err := os.MkdirAll(logs, 0o755); err != nil {
+		return err
+	}
+	// Ctrl-C also reaches the job that runs, because it is in the same process group.
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	r := runner{out: os.Stdout, logs: logs, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
+	return report(os.Stdout, jobs, r.run(interrupted, jobs, duration))
+}

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	failedTest   = regexp.MustCompile(`(?m)^--- FAIL: (\w+)`)
+	failingInput = regexp.MustCompile(`go test -run=\S+`) // Go's advice after it has written an input to testdata
+)
+
+// report prints each failure with the command that replays it, and the jobs that have not run. It returns an error unless
+// something has run, and all of that has passed.
+func report(out io.Writer, jobs []job, results []result) error {
+	ran := map[string]bool{}
+	failed := 0
+	for _, r := range results {
+		ran[r.job.name] = true
+		if r.err == nil {
+			continue
+		}
+		failed++
+		output, _ := os.ReadFile(r.log) // without it, the whole job is the replay
+		fmt.Fprintf(out, "\nFAILED: %s (%v)\n  output: %s\n", r.job.name, r.err, r.log)
+		for _, command := range replays(r, string(output)) {
+			fmt.Fprintf(out, "  replay: %s\n", command)
+		}
+	}
+	var left []string
+	for _, j := range jobs {
+		if !ran[j.name] {
+			left = append(left, j.name)
+		}
+	}
+	if len(left) > 0 {
+		fmt.Fprintf(out, "\nThere was no time for: %s.\nGive SOAK more time, or choose jobs with ONLY=PATTERN.\n", strings.Join(left, ", "))
+	}
+	fmt.Fprintf(out, "\n%d passed, %d failed\n", len(results)-failed, failed)
+	if len(results) == 0 {
+		return errors.New("no job has run")
+	}
+	if failed > 0 {
+		return errors.New("each failure is a bug: fix it, and put its seed or input into the gate (see CONTRIBUTING.md)")
+	}
+	return nil
+}
+
+// replays returns the commands that repeat a failure, for no more tests than necessary.
+func replays(r result, output string) (commands []string) {
+	if pkg, ok := strings.CutPrefix(r.job.name, "fuzz "); ok {
+		for _, advice := range failingInput.FindAllString(output, -1) {
+			commands = append(commands, advice+" ./"+pkg)
+		}
+	}
+	if len(commands) > 0 {
+		return commands
+	}
+	var tests []string
+	for _, match := range failedTest.FindAllStringSubmatch(output, -1) {
+		tests = append(tests, match[1])
+	}
+	if len(tests) == 0 || r.job.narrow == "" {
+		return []string{r.command}
+	}
+	slices.Sort(tests)
+	// \b ends the pattern, because make would read a dollar sign.
+	pattern := `^(` + strings.Join(slices.Compact(tests), "|") + `)\b`
+	return []string{r.command + fmt.Sprintf(r.job.narrow, pattern)}
+}

@@ -1,0 +1,100 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func testRunner(t *testing.T) runner {
+	return runner{out: t.Output(), logs: t.TempDir(), random: rand.New(rand.NewPCG(1, 2))}
+}
+
+// The soak goes on after a failure, and prints for each one a command with the seed that the job had.
+func TestFailuresAreListedWithTheirReplays(t *testing.T) {
+	jobs := []job{
+		{name: "test a", kind: "a", once: true, narrow: narrowGo, command: `sh -c 'echo "--- FAIL: TestSeed$GREGOR_SEED (0s)"; exit 1'`},
+		{name: "fuzz b", kind: "b", once: true, command: `sh -c 'echo "    go test -run=FuzzB/0a1b"; exit 1'`},
+		{name: "silent", kind: "c", once: true, narrow: narrowMake, command: "false"},
+		{name: "good", kind: "d", once: true, command: `sh -c 'test "$GREGOR_SOAK" = 1 && test "$RAPID_SEED" -gt 0'`},
+	}
+	var out strings.Builder
+	err := report(&out, jobs, testRunner(t).run(t.Context(), jobs, time.Hour))
+	if err == nil {
+		t.Error("got no error, want one because jobs have failed")
+	}
+	for _, want := range []string{"replay: go test -run=FuzzB/0a1b ./b\n", " false\n", "\n1 passed, 3 failed\n"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the report lacks %q:\n%s", want, &out)
+		}
+	}
+	seeds := regexp.MustCompile(`replay: GREGOR_SOAK=1 GREGOR_SEED=(\d+) .* -run '\^\(TestSeed(\d+)\)`).FindStringSubmatch(out.String())
+	if seeds == nil || seeds[1] != seeds[2] {
+		t.Errorf("want a replay of the failed test with the seed that it saw:\n%s", &out)
+	}
+}
+
+// A soak in which nothing has run does not pass, and names what it has left out.
+func TestNothingRunIsNoPass(t *testing.T) {
+	jobs := []job{{name: "good", command: "true"}}
+	interrupted, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	for name, results := range map[string][]result{
+		"no time":     testRunner(t).run(t.Context(), jobs, 0),
+		"interrupted": testRunner(t).run(interrupted, jobs, time.Hour),
+	} {
+		var out strings.Builder
+		err := report(&out, jobs, results)
+		if err == nil || !strings.Contains(out.String(), "There was no time for: good.") {
+			t.Errorf("%s: got error %v and the report %q, want an error and the job's name", name, err, &out)
+		}
+	}
+}
+
+// Quick jobs of one kind do not wait behind the slow jobs of another, each job runs before any runs again, and a job that no
+// seed changes is not repeated.
+func TestSchedule(t *testing.T) {
+	jobs := []job{{kind: "slow"}, {kind: "slow", once: true}, {kind: "quick"}, {kind: "quick"}, {kind: "quick"}}
+	s := newSchedule(jobs, rand.New(rand.NewPCG(1, 2)))
+	s.finished(jobs[2], time.Second)
+	var got []string
+	for range 13 {
+		j, _ := s.next()
+		s.finished(j, map[string]time.Duration{"slow": time.Hour, "quick": time.Second}[j.kind])
+		got = append(got, j.kind)
+	}
+	if want := strings.Fields("slow quick quick quick slow  quick quick quick slow  quick quick quick slow"); !slices.Equal(got, want) {
+		t.Errorf("got the order %v, want %v", got, want)
+	}
+}
+
+// The jobs are found in the sources, and each target that they name is in the Makefile.
+func TestFindJobs(t *testing.T) {
+	const root = "../.."
+	jobs, err := findJobs(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"test internal/log", "test internal/controller", "fuzz internal/wire", "faults"} {
+		if !slices.ContainsFunc(jobs, func(j job) bool { return j.name == want }) {
+			t.Errorf("there is no job %q", want)
+		}
+	}
+	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, j := range suites {
+		if !regexp.MustCompile(`(?m)^([\w-]+ )*` + j.name + `( [\w-]+)*:`).Match(makefile) {
+			t.Errorf("the Makefile has no target %s", j.name)
+		}
+	}
+}
