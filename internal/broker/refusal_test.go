@@ -1,40 +1,373 @@
 package broker
 
 import (
+	"bytes"
+	"fmt"
 	"net/netip"
+	"reflect"
+	"slices"
 	"testing"
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Whatever a client without any permission asks for, a refusal has an error code in each place where its API has one.
-func TestRefusalHasErrors(t *testing.T) {
-	b := new(Broker)
-	b.image = func() *metadata.Image { return metadata.NewImage("c") }
-	b.authorizer = acl.New(nil, false)
-	b.fillIn()
-	b.server = server.New(server.Options{Config: startBroker(t, nil).live, APIs: server.NewTable()})
-	t.Cleanup(func() { _ = b.server.Close(t.Context()) })
-	for _, row := range append(b.apis(), append(b.quorumAPIs(), new(controlPlane).apis()...)...) {
-		for v := row.Min; v <= row.Max; v++ {
-			req := row.Key.Request()
-			req.SetVersion(v)
-			c := caller{&b.node, acl.Client{Principal: "User:ann", Addr: netip.MustParseAddr("10.0.0.1")}, "/10.0.0.1", int16(row.Key)}
-			refusal, amend := row.needs(&c, req)
-			if amend != nil {
-				amend(req.ResponseKind()) // must take an answer that says nothing
-			}
-			if refusal == nil {
-				continue
-			}
-			refusal.SetVersion(v)
-			again := req.ResponseKind()
-			again.SetVersion(v)
-			if err := again.ReadFrom(refusal.AppendTo(nil)); err != nil {
-				t.Errorf("%s version %d: %v", row.Key.Name(), v, err)
+// refusedWith has the APIs that are refused because of a topic, a group or a transactional id.
+var refusedWith = map[*kerr.Error][]kmsg.Key{
+	kerr.TopicAuthorizationFailed: {
+		kmsg.ListOffsets, kmsg.DeleteRecords, kmsg.OffsetForLeaderEpoch, kmsg.DescribeProducers, kmsg.CreateTopics, kmsg.DeleteTopics,
+		kmsg.CreatePartitions, kmsg.DescribeConfigs, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
+	},
+	kerr.GroupAuthorizationFailed: {
+		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.OffsetDelete, kmsg.FindCoordinator, kmsg.JoinGroup, kmsg.Heartbeat, kmsg.LeaveGroup,
+		kmsg.SyncGroup, kmsg.DescribeGroups, kmsg.DeleteGroups, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.ShareFetch,
+		kmsg.ShareAcknowledge, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets, kmsg.StreamsGroupHeartbeat,
+		kmsg.StreamsGroupTopologyDescriptionUpdate,
+	},
+	kerr.TransactionalIDAuthorizationFailed: {
+		kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.TxnOffsetCommit, kmsg.DescribeTransactions,
+	},
+}
+
+// needsOnCluster has the APIs that need an operation on the cluster. WriteTxnMarkers takes either of two.
+var needsOnCluster = map[kmsg.ACLOperation][]kmsg.Key{
+	kmsg.ACLOperationAlter: {
+		kmsg.AlterReplicaLogDirs, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.CreateACLs, kmsg.DeleteACLs,
+		kmsg.AlterUserSCRAMCredentials, kmsg.UpdateFeatures, kmsg.UnregisterBroker, kmsg.UnregisterController, kmsg.AddRaftVoter,
+		kmsg.RemoveRaftVoter, kmsg.WriteTxnMarkers,
+	},
+	kmsg.ACLOperationDescribe: {
+		kmsg.DescribeLogDirs, kmsg.ListPartitionReassignments, kmsg.DescribeACLs, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeQuorum,
+	},
+	kmsg.ACLOperationAlterConfigs:    {kmsg.AlterClientQuotas},
+	kmsg.ACLOperationDescribeConfigs: {kmsg.ListConfigResources, kmsg.DescribeClientQuotas},
+	kmsg.ACLOperationClusterAction: {
+		kmsg.WriteTxnMarkers, kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState,
+		kmsg.ReadShareGroupStateSummary, kmsg.AlterPartition, kmsg.Envelope, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat,
+		kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.FetchSnapshot,
+		kmsg.ControllerRegistration, kmsg.UpdateRaftVoter,
+	},
+}
+
+// notRefusedByRule has the APIs whose rules let the request of every client through, with the reason.
+var notRefusedByRule = map[kmsg.Key]string{
+	kmsg.ApiVersions:               "it comes before the login",
+	kmsg.SASLHandshake:             "it is the login",
+	kmsg.SASLAuthenticate:          "it is the login",
+	kmsg.DescribeCluster:           "every client may know the nodes",
+	kmsg.GetTelemetrySubscriptions: "every client may push its metrics",
+	kmsg.PushTelemetry:             "every client may push its metrics",
+	kmsg.RenewDelegationToken:      "the controller checks whose token it is: TestSameTokensAsKafka in test/admin",
+	kmsg.ExpireDelegationToken:     "the controller checks whose token it is: TestSameTokensAsKafka in test/admin",
+	kmsg.CreateDelegationToken:     "the handler checks the owner: TestSameTokensAsKafka in test/admin",
+	kmsg.DescribeDelegationToken:   "the handler filters: TestSameTokensAsKafka in test/admin",
+	kmsg.ListGroups:                "the answer is filtered: TestListsHideWhatIsDenied",
+	kmsg.ListTransactions:          "the answer is filtered: TestListsHideWhatIsDenied",
+	kmsg.Produce:                   "the handler checks: TestHandlersRefuseTopics",
+	kmsg.Fetch:                     "the handler of a broker checks: TestHandlersRefuseTopics",
+	kmsg.Metadata:                  "the handler checks: TestHandlersRefuseTopics",
+	kmsg.DescribeTopicPartitions:   "the handler checks: TestHandlersRefuseTopics",
+	kmsg.ConsumerGroupDescribe:     "the handler checks: TestSamePermissionsAsKafka in test/admin",
+	kmsg.ShareGroupDescribe:        "the handler checks: TestSamePermissionsAsKafka in test/admin",
+	kmsg.StreamsGroupDescribe:      "the handler checks: TestSamePermissionsAsKafka in test/admin",
+	kmsg.DescribeShareGroupOffsets: "the handler checks: TestSamePermissionsAsKafka in test/admin",
+}
+
+// guardedName is the name of every topic, group and transactional id in a filled request.
+const guardedName = "orders"
+
+// servedVersion is one version of an API on one kind of listener.
+type servedVersion struct {
+	api
+	version    int16
+	controller bool
+}
+
+func (s servedVersion) String() string {
+	listener := "broker"
+	if s.controller {
+		listener = "controller"
+	}
+	return fmt.Sprintf("%s version %d on a %s", s.Key.Name(), s.version, listener)
+}
+
+func servedVersions() []servedVersion {
+	var all []servedVersion
+	add := func(rows []api, controller bool) {
+		for _, row := range rows {
+			for v := row.Min; v <= row.Max; v++ {
+				all = append(all, servedVersion{row, v, controller})
 			}
 		}
+	}
+	b := new(Broker)
+	add(slices.Concat(b.apis(), b.quorumAPIs(), new(controlPlane).apis()), false)
+	add(new(ControllerListener).apis(), true)
+	return all
+}
+
+// clusterOperations returns the operations on the cluster of which the API needs one; nil if it is about something else.
+func (s servedVersion) clusterOperations() []kmsg.ACLOperation {
+	if s.Key == kmsg.Fetch && s.controller || s.Key == kmsg.AddPartitionsToTxn && s.version >= 4 {
+		return []kmsg.ACLOperation{kmsg.ACLOperationClusterAction}
+	}
+	var ops []kmsg.ACLOperation
+	for op, keys := range needsOnCluster {
+		if slices.Contains(keys, s.Key) {
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+// denial returns the error for a client without permissions; nil if the lists above have none.
+func (s servedVersion) denial() *kerr.Error {
+	if s.clusterOperations() != nil {
+		return kerr.ClusterAuthorizationFailed
+	}
+	for err, keys := range refusedWith {
+		if slices.Contains(keys, s.Key) {
+			return err
+		}
+	}
+	return nil
+}
+
+// refusedWithoutCode reports whether the refusal is an empty response, because the version has no error code for the whole
+// request.
+func (s servedVersion) refusedWithoutCode() bool {
+	return s.Key == kmsg.DescribeLogDirs && s.version < 3 || s.Key == kmsg.Fetch && s.controller && s.version < 7
+}
+
+// filledRequest returns a request as a server reads it, with two items in each list and guardedName in each text.
+func filledRequest(t *testing.T, key kmsg.Key, version int16) kmsg.Request {
+	t.Helper()
+	req, read := key.Request(), key.Request()
+	fillFields(reflect.ValueOf(req).Elem())
+	req.SetVersion(version)
+	read.SetVersion(version)
+	if err := read.ReadFrom(req.AppendTo(nil)); err != nil {
+		t.Fatalf("%s version %d cannot be decoded: %v", key.Name(), version, err)
+	}
+	return read
+}
+
+func fillFields(v reflect.Value) {
+	switch field := v.Addr().Interface().(type) {
+	case *kmsg.Tags:
+	case *string:
+		*field = guardedName
+	case *[16]byte:
+		*field = topicID(guardedName)
+	case *kmsg.ConfigResourceType:
+		*field = kmsg.ConfigResourceTypeTopic
+	case interface{ Default() }:
+		field.Default()
+		for i := range v.NumField() {
+			fillFields(v.Field(i))
+		}
+	default:
+		switch v.Kind() {
+		case reflect.Pointer:
+			v.Set(reflect.New(v.Type().Elem()))
+			fillFields(v.Elem())
+		case reflect.Slice:
+			v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+			fillFields(v.Index(0))
+			fillFields(v.Index(1))
+		}
+	}
+}
+
+// refusesAll reports whether a response, or an item of it, has the error: either itself, or in each of its items.
+func refusesAll(v reflect.Value, want *kerr.Error) bool {
+	v = reflect.Indirect(v)
+	if code := v.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
+		return code.Int() == int64(want.Code)
+	}
+	items := 0
+	for i := range v.NumField() {
+		list := v.Field(i)
+		if list.Kind() != reflect.Slice || list.Type().Elem().Kind() != reflect.Struct {
+			continue
+		}
+		for j := range list.Len() {
+			if !refusesAll(list.Index(j), want) {
+				return false
+			}
+			items++
+		}
+	}
+	return items > 0
+}
+
+// allowACL returns an ACL that allows a principal one operation from every host.
+func allowACL(principal string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) *metadata.AccessControlEntryRecord {
+	return &metadata.AccessControlEntryRecord{
+		ID: metadata.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+		Principal: principal, Host: "*", Operation: int8(op), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
+	}
+}
+
+// addACLs gives an authorizer more ACLs.
+func addACLs(t *testing.T, a *acl.Authorizer, acls ...*metadata.AccessControlEntryRecord) {
+	t.Helper()
+	d := metadata.NewDelta(metadata.NewImage("cluster"))
+	for _, r := range acls {
+		if err := d.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.Publish(d, d.Image(0, 0))
+}
+
+// startGuardedBroker starts a broker that has an authorizer without ACLs, and the topic guardedName with two partitions.
+func startGuardedBroker(t *testing.T) *testBroker {
+	t.Helper()
+	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
+	tb.createTopic(guardedName, 2)
+	return tb
+}
+
+func callerNamed(tb *testBroker, principal string, key kmsg.Key) *caller {
+	return &caller{&tb.b.node, acl.Client{Principal: principal, Addr: netip.MustParseAddr("10.0.0.1")}, "/10.0.0.1", int16(key)}
+}
+
+// Whatever a client without any permission asks for, nothing of it reaches the handler, and the client reads the
+// authorization error of the API for all of it. The exceptions are notRefusedByRule and refusedWithoutCode.
+func TestRefusalHasErrors(t *testing.T) {
+	tb := startGuardedBroker(t)
+	for _, s := range servedVersions() {
+		req := filledRequest(t, s.Key, s.version)
+		resp, amend := s.needs(callerNamed(tb, "User:ann", s.Key), req)
+		want := s.denial()
+		if want == nil {
+			if reason := notRefusedByRule[s.Key]; reason == "" {
+				t.Errorf("%v is in none of the lists of this test", s)
+			} else if resp != nil {
+				t.Errorf("%v is refused, want it served because %s", s, reason)
+			}
+			continue
+		}
+		if resp == nil {
+			id, left := topicID(guardedName), req.AppendTo(nil)
+			if amend == nil || bytes.Contains(left, []byte(guardedName)) || bytes.Contains(left, id[:]) {
+				t.Errorf("%v reaches its handler as %+v, want %s", s, req, want.Message)
+				continue
+			}
+			resp = req.ResponseKind() // the handler's answer to a request without items
+			amend(resp)
+		}
+		resp.SetVersion(s.version)
+		read := req.ResponseKind()
+		if err := read.ReadFrom(resp.AppendTo(nil)); err != nil {
+			t.Errorf("%v: the refusal cannot be decoded: %v", s, err)
+		} else if s.refusedWithoutCode() {
+			if !bytes.Equal(read.AppendTo(nil), req.ResponseKind().AppendTo(nil)) {
+				t.Errorf("%v is answered with %+v, want an empty response", s, read)
+			}
+		} else if !refusesAll(reflect.ValueOf(read), want) {
+			t.Errorf("%v is answered with %+v, want %s (%d) for all of it", s, read, want.Message, want.Code)
+		}
+	}
+}
+
+// An API that needs an operation on the cluster is served with that operation or one that implies it, and with no other.
+func TestClusterAPIsNeedTheirOperation(t *testing.T) {
+	implies := map[kmsg.ACLOperation]kmsg.ACLOperation{
+		toRead: toDescribe, toWrite: toDescribe, toDelete: toDescribe, toAlter: toDescribe, toAlterConfigs: toDescribeConfigs,
+	}
+	tb := startGuardedBroker(t)
+	for op := kmsg.ACLOperationRead; op <= kmsg.ACLOperationIdempotentWrite; op++ {
+		principal := "User:" + op.String()
+		addACLs(t, tb.b.authorizer, allowACL(principal, op, kmsg.ACLResourceTypeCluster, acl.ClusterName))
+		for _, s := range servedVersions() {
+			needed := s.clusterOperations()
+			if needed == nil {
+				continue
+			}
+			refusal, _ := s.needs(callerNamed(tb, principal, s.Key), filledRequest(t, s.Key, s.version))
+			want := slices.Contains(needed, op) || slices.Contains(needed, implies[op])
+			if got := refusal == nil; got != want {
+				t.Errorf("%v with %v on the cluster: served is %v, want %v", s, op, got, want)
+			}
+		}
+	}
+}
+
+// The handlers that authorize by themselves refuse each topic and partition of a client without permissions, in every version.
+func TestHandlersRefuseTopics(t *testing.T) {
+	tb := startGuardedBroker(t)
+	c := tb.dial()
+	for _, s := range servedVersions() {
+		if s.controller {
+			continue
+		}
+		var reqs []kmsg.Request
+		switch s.Key {
+		case kmsg.Produce:
+			req := produceRequest(s.version, guardedName, 0, -1, batch("v"))
+			second := req.Topics[0].Partitions[0]
+			second.Partition = 1
+			req.Topics[0].Partitions = append(req.Topics[0].Partitions, second)
+			reqs = append(reqs, req)
+		case kmsg.Fetch:
+			follower := fetchRequest(s.version, guardedName, 0, 0)
+			follower.ReplicaID, follower.ReplicaState.ID = 2, 2
+			reqs = append(reqs, fetchRequest(s.version, guardedName, 0, 0), follower)
+		case kmsg.Metadata:
+			reqs = append(reqs, &kmsg.MetadataRequest{Version: s.version, Topics: []kmsg.MetadataRequestTopic{{Topic: new(guardedName)}}})
+		case kmsg.DescribeTopicPartitions:
+			reqs = append(reqs, &kmsg.DescribeTopicPartitionsRequest{
+				Version: s.version, Topics: []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: guardedName}}, ResponsePartitionLimit: 10,
+			})
+		}
+		for _, req := range reqs {
+			resp := do[kmsg.Response](c, req)
+			if m, ok := resp.(*kmsg.MetadataResponse); ok {
+				m.Brokers = nil // every client may know them
+			}
+			if !refusesAll(reflect.ValueOf(resp), kerr.TopicAuthorizationFailed) {
+				t.Errorf("%v is answered with %+v, want TOPIC_AUTHORIZATION_FAILED (%d) for all of it", s, resp, noTopic)
+			}
+		}
+	}
+}
+
+// Lists of groups, transactions and topics have only what the client may describe.
+func TestListsHideWhatIsDenied(t *testing.T) {
+	tb := startGuardedBroker(t)
+	tb.createTopic("open", 1)
+	for _, kind := range []kmsg.ACLResourceType{groups, transactionals, topics} {
+		addACLs(t, tb.b.authorizer, allowACL(server.Anonymous, toDescribe, kind, "open"))
+	}
+	filter := func(key kmsg.Key, resp kmsg.Response) {
+		if _, amend := tb.b.rules[int16(key)](callerNamed(tb, server.Anonymous, key), key.Request()); amend != nil {
+			amend(resp)
+		}
+	}
+	listed := &kmsg.ListGroupsResponse{Groups: []kmsg.ListGroupsResponseGroup{{Group: guardedName}, {Group: "open"}}}
+	filter(kmsg.ListGroups, listed)
+	if len(listed.Groups) != 1 || listed.Groups[0].Group != "open" {
+		t.Errorf("ListGroups has %+v, want only open", listed.Groups)
+	}
+	txns := &kmsg.ListTransactionsResponse{
+		TransactionStates: []kmsg.ListTransactionsResponseTransactionState{{TransactionalID: guardedName}, {TransactionalID: "open"}},
+	}
+	filter(kmsg.ListTransactions, txns)
+	if got := txns.TransactionStates; len(got) != 1 || got[0].TransactionalID != "open" {
+		t.Errorf("ListTransactions has %+v, want only open", got)
+	}
+	c := tb.dial()
+	if got := do[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 12}).Topics; len(got) != 1 || *got[0].Topic != "open" {
+		t.Errorf("Metadata has %+v, want only open", got)
+	}
+	all := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 10}
+	if got := do[*kmsg.DescribeTopicPartitionsResponse](c, all).Topics; len(got) != 1 || *got[0].Topic != "open" {
+		t.Errorf("DescribeTopicPartitions has %+v, want only open", got)
 	}
 }
