@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -365,6 +364,7 @@ func TestCloseIsQuickWithAClientThatPolls(t *testing.T) {
 	}
 }
 
+// A node that is given no Logs starts, stops, and writes its log nowhere.
 func TestLogsNothingWithoutLogs(t *testing.T) {
 	v := values(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir()})
 	n, err := Start(t.Context(), Options{Config: v})
@@ -372,5 +372,7 @@ func TestLogsNothingWithoutLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, n)
-	_ = io.Discard
+	if n.logs.out != (discard{}) {
+		t.Errorf("the node logs to a %T, want it to discard its log", n.logs.out)
+	}
 }

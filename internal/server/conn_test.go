@@ -1,15 +1,19 @@
 package server
 
 import (
+	"context"
 	"encoding/binary"
 	"math/rand/v2"
+	"net"
 	"runtime"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/wire"
 	"gregor/test/kit"
 
@@ -210,8 +214,25 @@ func TestRandomBytes(t *testing.T) {
 	kit.Until(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
 }
 
-// With connections.max.idle.ms=-1 a request may take any time to arrive.
+// With connections.max.idle.ms=-1 a connection may be idle, and a request may take any time to arrive.
 func TestNoIdleTimeout(t *testing.T) {
 	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
 	kit.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
+	synctest.Test(t, func(t *testing.T) {
+		answer := func(_ context.Context, r *Request) { r.Reply(r.Body.ResponseKind()) }
+		s := New(Options{Config: config.NewLive(ts.live.Load()), APIs: NewTable(API{Key: kmsg.Produce, Min: 3, Max: 13, Serve: answer})})
+		defer s.Close(t.Context())
+		l := make(pipes)
+		defer close(l)
+		go s.Serve("PLAINTEXT", l)
+		near, far := net.Pipe()
+		l <- far
+		c, req := kit.Over(t, near), produce(1<<20)
+		frame := c.Encode(req)
+		for _, half := range [][]byte{frame[:len(frame)/2], frame[len(frame)/2:]} {
+			time.Sleep(time.Hour)
+			c.Write(half)
+		}
+		c.Receive(req, c.Corr)
+	})
 }

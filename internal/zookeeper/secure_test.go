@@ -196,12 +196,15 @@ func TestPortUnification(t *testing.T) {
 	}
 }
 
-// TestOnlySecurePort: a server without clientPort.
+// A server without clientPort serves clients with TLS, and has no other port.
 func TestOnlySecurePort(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca, func(c *Config) { c.Secure.Only = true; c.Secure.SSL["ssl.clientAuth"] = "none" })
 	if _, err := connect(t, ts.Addr(), tlsDialer(t, ca.File, "")); err != nil {
 		t.Error(err)
+	}
+	if len(ts.ports) != 1 || ts.SecureAddr() == nil {
+		t.Errorf("the server has %d ports and requires TLS at %v, want one port that requires it", len(ts.ports), ts.SecureAddr())
 	}
 }
 

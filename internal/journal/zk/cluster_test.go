@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -182,9 +184,21 @@ func TestRegisterWaits(t *testing.T) {
 	if err := a.client.Register(t.Context(), BrokerInfo{ID: 1}); err != nil {
 		t.Fatal(err)
 	}
-	b := w.connect(1)
+	logged, o := new(kit.Buffer), w.options(newLink())
+	o.Logger = slog.New(slog.NewTextHandler(logged, nil))
+	b, err := Connect(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
 	done := make(chan error, 1)
-	go func() { done <- b.client.Register(t.Context(), BrokerInfo{ID: 1}) }()
+	go func() { done <- b.Register(t.Context(), BrokerInfo{ID: 1}) }()
+	kit.Until(t, "the second process waits or is done", func() bool {
+		return len(done) > 0 || strings.Contains(logged.String(), "waiting for the end of an earlier session")
+	})
+	if len(done) > 0 {
+		t.Fatalf("Register returned %v while the other session was alive, want it to wait", <-done)
+	}
 	a.client.Close()
 	if err := <-done; err != nil {
 		t.Fatal(err)
