@@ -1,18 +1,16 @@
 package sim
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"gregor/test/mutants"
 )
 
-var mutants = flag.Int("sim.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
+var mutantWorlds = flag.Int("sim.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
 
 // mutation is a mistake that somebody could make. The checkers have to find it, in worlds that ask for it.
 type mutation struct {
@@ -63,59 +61,38 @@ var mutations = []mutation{
 		"if errors.Is(err, log.ErrDirOffline) && len(m.o.Dirs.Offline()) == 0 {", "if false {", "-sim.power=2; -sim.faults=wipe"},
 }
 
+const moduleRoot = "../.."
+
+func (m mutation) change() mutants.Change {
+	return mutants.Change{File: m.file, Old: m.old, New: m.new}
+}
+
+// Each mutation still fits the source.
+func TestMutationsFit(t *testing.T) {
+	for _, m := range mutations {
+		if _, err := m.change().Apply(moduleRoot); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+}
+
 // TestMutants builds the simulation with one mistake at a time and looks whether it is found. It takes minutes.
 func TestMutants(t *testing.T) {
-	if *mutants == 0 {
+	if *mutantWorlds == 0 {
 		t.Skip("needs -sim.mutants=N")
 	}
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, m := range mutations {
-		t.Run(strings.ReplaceAll(m.name, " ", "_"), func(t *testing.T) {
-			out := mutated(t, root, m)
+		t.Run(m.name, func(t *testing.T) {
+			args := []string{"-run", "TestSeeds", "./test/sim", fmt.Sprintf("-sim.seeds=%d", *mutantWorlds)}
+			if m.args != "" {
+				args = append(args, strings.Split(m.args, "; ")...)
+			}
+			out, _ := mutants.GoTest(t, moduleRoot, m.change(), args...)
 			found := regexp.MustCompile(`seed \d+: .*|panic: .*`).FindString(out)
 			if found == "" {
-				t.Fatalf("not found in %d worlds:\n%s", *mutants, out)
+				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
 			}
 			t.Log(found)
 		})
 	}
-}
-
-// mutated runs the simulation with a mistake, and returns what it says.
-func mutated(t *testing.T, root string, m mutation) string {
-	path := filepath.Join(root, "internal", m.file)
-	source, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Count(string(source), m.old); n != 1 {
-		t.Fatalf("%s has this %d times, so the mutation does not fit any more: %s", m.file, n, m.old)
-	}
-	dir := t.TempDir()
-	mutant := filepath.Join(dir, "mutant.go")
-	if err := os.WriteFile(mutant, []byte(strings.Replace(string(source), m.old, m.new, 1)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{path: mutant}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(dir, "overlay.json")
-	if err := os.WriteFile(file, overlay, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	args := []string{"test", "-vet=off", "-overlay", file, "-run", "TestSeeds", "-failfast", "./test/sim", fmt.Sprintf("-sim.seeds=%d", *mutants)}
-	if m.args != "" {
-		args = append(args, strings.Split(m.args, "; ")...)
-	}
-	cmd := exec.Command("go", args...)
-	cmd.Dir = root
-	out, err := cmd.CombinedOutput()
-	if err != nil && !strings.Contains(string(out), "TestSeeds") {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return string(out)
 }
