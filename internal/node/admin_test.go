@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +19,7 @@ func at[R kmsg.Response](t *testing.T, c *kgo.Client, version int16, req kmsg.Re
 	t.Helper()
 	req.SetVersion(version)
 	// The client allows only this version, so it sends this one.
-	resp, err := c.Broker(1).Request(within(t), req)
+	resp, err := c.Broker(1).Request(kit.Context(t), req)
 	if err != nil {
 		t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)
 	}
@@ -32,9 +34,10 @@ func text(s *string) string {
 }
 
 func TestMetadataVersions(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir(), "auto.create.topics.enable=true", "num.partitions=2")
-	admin := kadm.NewClient(client(t, n))
-	if _, err := admin.CreateTopic(within(t), 3, 1, nil, "t"); err != nil {
+	admin := kadm.NewClient(kit.Client(t, n.Addr("")))
+	if _, err := admin.CreateTopic(kit.Context(t), 3, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	ask := func(version int16, names ...string) *kmsg.MetadataRequest {
@@ -71,7 +74,7 @@ func TestMetadataVersions(t *testing.T) {
 			t.Errorf("version %d: %+v", version, missing)
 		}
 		if version < 4 {
-			if _, err := admin.DeleteTopics(within(t), "no.such"); err != nil {
+			if _, err := admin.DeleteTopics(kit.Context(t), "no.such"); err != nil {
 				t.Fatal(err)
 			}
 		} else if missing.ErrorCode != kerr.UnknownTopicOrPartition.Code {
@@ -94,13 +97,14 @@ func TestMetadataVersions(t *testing.T) {
 // versioned returns a client that uses one version of one request.
 func versioned(t *testing.T, n *Node, key kmsg.Key, version int16) *kgo.Client {
 	t.Helper()
-	return client(t, n, kgo.WithHooks(), kgo.MaxVersions(versionsWith(key, version)))
+	return kit.Client(t, n.Addr(""), kgo.WithHooks(), kgo.MaxVersions(versionsWith(key, version)))
 }
 
 func TestMetadataByID(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir())
-	c := client(t, n)
-	created, err := kadm.NewClient(c).CreateTopic(within(t), 1, 1, nil, "t")
+	c := kit.Client(t, n.Addr(""))
+	created, err := kadm.NewClient(c).CreateTopic(kit.Context(t), 1, 1, nil, "t")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,8 +121,9 @@ func TestMetadataByID(t *testing.T) {
 }
 
 func TestAutoCreation(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir(), "num.partitions=4")
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = true
 	for _, name := range []string{"made", "__consumer_offsets"} {
@@ -133,7 +138,7 @@ func TestAutoCreation(t *testing.T) {
 	if len(resp.Topics[1].Partitions) != 3 || !resp.Topics[1].IsInternal {
 		t.Errorf("%+v", resp.Topics[1])
 	}
-	configs, err := kadm.NewClient(c).DescribeTopicConfigs(within(t), "__consumer_offsets")
+	configs, err := kadm.NewClient(c).DescribeTopicConfigs(kit.Context(t), "__consumer_offsets")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,13 +149,14 @@ func TestAutoCreation(t *testing.T) {
 	}
 
 	off := run(t, t.TempDir(), "auto.create.topics.enable=false")
-	resp = at[*kmsg.MetadataResponse](t, client(t, off), 12, req)
+	resp = at[*kmsg.MetadataResponse](t, kit.Client(t, off.Addr("")), 12, req)
 	if resp.Topics[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Errorf("auto.create.topics.enable=false: %+v", resp.Topics[0])
 	}
 }
 
 func TestListeners(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir(), "listeners=INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0", "listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
 		"inter.broker.listener.name=INSIDE", "advertised.listeners=INSIDE://127.0.0.1:0")
 	c, err := kgo.NewClient(kgo.SeedBrokers(n.bound[1].net.Addr().String()))
@@ -158,11 +164,11 @@ func TestListeners(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	if _, err := kadm.NewClient(client(t, n)).CreateTopic(within(t), 1, 1, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).CreateTopic(kit.Context(t), 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	// A client that connects to a listener that is not advertised is told that the leader has no address there.
-	resp, err := c.SeedBrokers()[0].Request(within(t), kmsg.NewPtrMetadataRequest())
+	resp, err := c.SeedBrokers()[0].Request(kit.Context(t), kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,9 +179,10 @@ func TestListeners(t *testing.T) {
 }
 
 func TestTopicConfigsTakeEffect(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	n := run(t, t.TempDir(), "log.retention.hours=2")
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	admin := kadm.NewClient(c)
 	if _, err := admin.CreateTopic(ctx, 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
@@ -242,10 +249,11 @@ func TestTopicConfigsTakeEffect(t *testing.T) {
 }
 
 func TestAlterBroker(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	dir := t.TempDir()
 	n := run(t, dir)
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	alter := func(kind kmsg.ConfigResourceType, name, key, value string, op kmsg.IncrementalAlterConfigOp) *kmsg.IncrementalAlterConfigsResponseResource {
 		t.Helper()
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -313,8 +321,9 @@ func TestAlterBroker(t *testing.T) {
 }
 
 func TestDescribeConfigs(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir(), "ssl.key.password=secret", "some.plugin=secret")
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	ask := func(version int16, kind kmsg.ConfigResourceType, name string, keys ...string) *kmsg.DescribeConfigsResponseResource {
 		t.Helper()
 		req := kmsg.NewPtrDescribeConfigsRequest()
@@ -359,10 +368,11 @@ func TestDescribeConfigs(t *testing.T) {
 }
 
 func TestDescribeTopicPartitions(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir())
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	for _, name := range []string{"a", "b", "c"} {
-		if _, err := kadm.NewClient(c).CreateTopic(within(t), 3, 1, nil, name); err != nil {
+		if _, err := kadm.NewClient(c).CreateTopic(kit.Context(t), 3, 1, nil, name); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -401,9 +411,10 @@ func TestDescribeTopicPartitions(t *testing.T) {
 }
 
 func TestDescribeClusterAndDirs(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir())
-	c := client(t, n)
-	if _, err := kadm.NewClient(c).CreateTopic(within(t), 2, 1, nil, "t"); err != nil {
+	c := kit.Client(t, n.Addr(""))
+	if _, err := kadm.NewClient(c).CreateTopic(kit.Context(t), 2, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	for version := int16(0); version <= 2; version++ {

@@ -1,13 +1,13 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +16,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,10 +31,10 @@ func (c *cluster) refused(id int, extra []string, want ...string) {
 		select {
 		case <-n.Failed():
 			err = n.Err()
-		case <-time.After(10 * time.Second):
+		case <-time.After(kit.Patience):
 			c.t.Errorf("node %d with %q was not refused", id, extra)
 		}
-		c.stopNode(n)
+		stop(c.t, n)
 	}
 	for _, w := range want {
 		if err != nil && !strings.Contains(err.Error(), w) {
@@ -44,10 +45,11 @@ func (c *cluster) refused(id int, extra []string, want ...string) {
 
 // TestNodeIDInUse: a second process with the id of a running node is refused, and the first one continues.
 func TestNodeIDInUse(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.run()
 	elsewhere := func(name string) []string {
-		return []string{"log.dirs=" + filepath.Join(c.dir, name), fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", freePort(t), freePort(t))}
+		return []string{"log.dirs=" + filepath.Join(c.dir, name), fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", kit.FreePort(t), kit.FreePort(t))}
 	}
 	c.refused(2, elsewhere("a"), "node.id=2 belongs to another process", fmt.Sprintf("127.0.0.1:%d", c.ports[1]))
 	// A node that is only a broker is detected when it registers.
@@ -56,12 +58,12 @@ func TestNodeIDInUse(t *testing.T) {
 		servers = append(servers, fmt.Sprintf("127.0.0.1:%d", p))
 	}
 	broker := append(elsewhere("b"), "process.roles=broker", "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+strings.Join(servers, ","))
-	broker[1] = fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d", freePort(t))
+	broker[1] = fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d", kit.FreePort(t))
 	for id := 1; id <= 3; id++ { // one of them is the active controller
 		broker[0] = "log.dirs=" + t.TempDir()
 		c.refused(id, broker, fmt.Sprintf("node.id=%d belongs to another process", id), fmt.Sprintf("127.0.0.1:%d", c.clients[id-1]))
 	}
-	if _, err := kadm.NewClient(c.client()).CreateTopic(within(t), 3, 3, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(c.client()).CreateTopic(kit.Context(t), 3, 3, nil, "t"); err != nil {
 		t.Error(err)
 	}
 }
@@ -69,6 +71,7 @@ func TestNodeIDInUse(t *testing.T) {
 // TestOtherClustersVoter: a node whose directories belong to another cluster is refused. The message has both cluster
 // ids.
 func TestOtherClustersVoter(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.run()
 	id := c.nodes[0].ClusterID()
@@ -84,7 +87,8 @@ func TestOtherClustersVoter(t *testing.T) {
 // TestWipedVoter: a voter restarts with an empty disk. It copies everything from the others, no data is lost, and it
 // becomes a voter again.
 func TestWipedVoter(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	c := newCluster(t, 3)
 	c.run()
 	cl := c.client(kgo.RequiredAcks(kgo.AllISRAcks()))
@@ -113,13 +117,17 @@ func TestWipedVoter(t *testing.T) {
 			t.Fatalf("node %d belongs to cluster %s", node, got)
 		}
 		produce()
-		awaitISR(t, adm, "before", 3)
+		kit.Until(t, "all replicas are in sync", func() bool {
+			topics, err := adm.ListTopics(ctx, "before")
+			partitions := topics["before"].Partitions.Sorted()
+			return err == nil && len(partitions) == 3 && !slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return len(p.ISR) < 3 })
+		})
 	}
 	c.stop(3)
 	if _, err := adm.CreateTopic(ctx, 1, 2, nil, "after"); err != nil {
 		t.Errorf("cannot change the metadata with two voters on new disks: %v", err)
 	}
-	eventually(t, func() error { // the other broker may not have the new topic yet
+	kit.Eventually(t, func() error { // the other broker may not have the new topic yet
 		if topics, err := adm.ListTopics(ctx); err != nil || !topics.Has("before") || !topics.Has("after") {
 			return fmt.Errorf("topics %v, %v", topics.Names(), err)
 		}
@@ -133,76 +141,25 @@ func TestWipedVoter(t *testing.T) {
 	}
 }
 
-func awaitISR(t *testing.T, adm *kadm.Client, topic string, n int) {
-	t.Helper()
-	for ctx := within(t); ; {
-		topics, err := adm.ListTopics(ctx, topic)
-		missing := 0
-		for _, p := range topics[topic].Partitions {
-			if len(p.ISR) < n {
-				missing++
-			}
-		}
-		if err == nil && missing == 0 {
-			return
-		}
-		if !pause(ctx, 10*time.Millisecond) {
-			t.Fatalf("%d partitions without a full ISR, %v", missing, err)
-		}
-	}
-}
-
-// lockedBuffer is a log that a test can read while a node writes to it.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) await(t *testing.T, texts ...string) {
-	t.Helper()
-	for ctx := within(t); ; {
-		b.mu.Lock()
-		log := b.b.String()
-		b.mu.Unlock()
-		missing := ""
-		for _, text := range texts {
-			if !strings.Contains(log, text) {
-				missing = text
-			}
-		}
-		if missing == "" {
-			return
-		}
-		if !pause(ctx, 5*time.Millisecond) {
-			t.Fatalf("%q is not in the log:\n%s", missing, log)
-		}
-	}
-}
-
 // TestAdvertisedListener: the broker connects to its advertised address. It warns if nobody answers, and stops if
 // another broker answers.
 func TestAdvertisedListener(t *testing.T) {
-	start := func(advertised string) (*Node, *lockedBuffer, error) {
-		out := &lockedBuffer{}
+	t.Parallel()
+	start := func(advertised string) (*Node, *kit.Buffer, error) {
+		out := &kit.Buffer{}
 		v := values(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir(), "advertised.listeners": advertised})
-		n, err := Start(within(t), Options{Config: v, Logs: NewLogs(out, slog.LevelInfo)})
+		n, err := Start(kit.Context(t), Options{Config: v, Logs: NewLogs(out, slog.LevelInfo)})
 		if err == nil {
 			t.Cleanup(func() { n.Close(context.Background()) })
 		}
 		return n, out, err
 	}
-	gone := fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", freePort(t))
+	gone := fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", kit.FreePort(t))
 	n, out, err := start(gone)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out.await(t, "WARN", "advertised.listeners", gone, "connection refused")
+	kit.AwaitText(t, out.String, "WARN", "advertised.listeners", gone, "connection refused")
 	if err := n.Err(); err != nil {
 		t.Errorf("the node stopped: %v", err)
 	}
@@ -213,7 +170,7 @@ func TestAdvertisedListener(t *testing.T) {
 		select {
 		case <-n.Failed():
 			err = n.Err()
-		case <-within(t).Done():
+		case <-kit.Context(t).Done():
 		}
 	}
 	if !errors.Is(err, ErrIdentity) || !strings.Contains(err.Error(), "advertised.listeners") || !strings.Contains(err.Error(), "node 5") {
@@ -223,8 +180,9 @@ func TestAdvertisedListener(t *testing.T) {
 
 // TestClockAnHourOff: a node whose clock is wrong by an hour works, and logs a warning.
 func TestClockAnHourOff(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
-	out := &lockedBuffer{}
+	out := &kit.Buffer{}
 	var wg sync.WaitGroup
 	for id := 1; id <= 2; id++ {
 		wg.Go(func() {
@@ -234,26 +192,26 @@ func TestClockAnHourOff(t *testing.T) {
 				return
 			}
 			c.nodes[id-1] = n
-			t.Cleanup(func() { c.stopNode(n) })
+			t.Cleanup(func() { stop(c.t, n) })
 		})
 	}
 	m := map[string]string{}
 	if err := config.Override(m, c.props(3)); err != nil {
 		t.Fatal(err)
 	}
-	n, err := Start(within(t), Options{Config: values(t, m), Logs: NewLogs(out, slog.LevelInfo), Now: func() time.Time { return time.Now().Add(-time.Hour) }})
+	n, err := Start(kit.Context(t), Options{Config: values(t, m), Logs: NewLogs(out, slog.LevelInfo), Now: func() time.Time { return time.Now().Add(-time.Hour) }})
 	wg.Wait()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.stopNode(n) })
-	out.await(t, "clocks differ", "1h0m0s ahead of", "NTP")
+	t.Cleanup(func() { stop(c.t, n) })
+	kit.AwaitText(t, out.String, "clocks differ", "1h0m0s ahead of", "NTP")
 	cl := c.client(kgo.RequiredAcks(kgo.AllISRAcks()))
-	if _, err := kadm.NewClient(cl).CreateTopic(within(t), 3, 3, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(cl).CreateTopic(kit.Context(t), 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	for range 20 {
-		if err := cl.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
+		if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"gregor/internal/config"
 	"gregor/test/kit"
@@ -34,17 +33,11 @@ func newCluster(t *testing.T, n int, extra ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, dir: t.TempDir(), extra: extra, nodes: make([]*Node, n)}
 	for range n {
-		c.ports = append(c.ports, freePort(t))
-		c.clients = append(c.clients, freePort(t))
+		port := kit.FreePort(t)
+		c.ports = append(c.ports, port)
+		c.clients = append(c.clients, port+1)
 	}
 	return c
-}
-
-// freePort returns a free port and never returns the same one twice. A port chosen by the system could be chosen
-// again, or be taken by a client, before it is used.
-func freePort(t *testing.T) int {
-	t.Helper()
-	return kit.FreePort(t)
 }
 
 func (c *cluster) props(id int) []string {
@@ -71,7 +64,7 @@ func (c *cluster) start(id int, extra ...string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(c.t.Context(), kit.Patience)
 	defer cancel()
 	return Start(ctx, Options{Config: v, Logs: NewLogs(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo)})
 }
@@ -91,7 +84,7 @@ func (c *cluster) run() {
 				return
 			}
 			c.nodes[i] = n
-			c.t.Cleanup(func() { c.stopNode(n) })
+			c.t.Cleanup(func() { stop(c.t, n) })
 		})
 	}
 	wg.Wait()
@@ -100,16 +93,8 @@ func (c *cluster) run() {
 	}
 }
 
-func (c *cluster) stopNode(n *Node) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	if err := n.Close(ctx); err != nil {
-		c.t.Error(err)
-	}
-}
-
 func (c *cluster) stop(id int) {
-	c.stopNode(c.nodes[id-1])
+	stop(c.t, c.nodes[id-1])
 	c.nodes[id-1] = nil
 }
 
@@ -139,7 +124,8 @@ func (p prefixed) Write(b []byte) (int, error) {
 // TestThreeNodes starts a cluster with empty directories. The nodes agree on a cluster id, replicate records, and
 // continue without one of them.
 func TestThreeNodes(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	c := newCluster(t, 3)
 	c.run()
 	for _, n := range c.nodes {
@@ -178,7 +164,8 @@ func TestThreeNodes(t *testing.T) {
 
 // TestDedicatedRoles has three controllers and three brokers, which know only some of the controllers' addresses.
 func TestDedicatedRoles(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	c := newCluster(t, 6)
 	var voters, servers []string
 	for i := range 3 {

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
+
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,22 +15,23 @@ import (
 // TestInternalTopicsStaySmall commits offsets and ends transactions repeatedly, with small segments. The internal
 // topics are compacted, survive a restart, and are compacted afterwards too.
 func TestInternalTopicsStaySmall(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	props := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"log.cleaner.backoff.ms=20", "log.cleaner.delete.retention.ms=1", "log.segment.delete.delay.ms=1"}
 	n := run(t, dir, props...)
-	admin := kadm.NewClient(client(t, n))
-	if _, err := admin.CreateTopic(within(t), 1, 1, nil, "t"); err != nil {
+	admin := kadm.NewClient(kit.Client(t, n.Addr("")))
+	if _, err := admin.CreateTopic(kit.Context(t), 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	work := func(from int64) {
 		t.Helper()
-		txn := client(t, n, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("t"))
-		admin := kadm.NewClient(client(t, n))
+		txn := kit.Client(t, n.Addr(""), kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("t"))
+		admin := kadm.NewClient(kit.Client(t, n.Addr("")))
 		for at := from; at < from+150; at++ {
 			offsets := kadm.Offsets{}
 			offsets.Add(kadm.Offset{Topic: "t", Partition: 0, At: at, LeaderEpoch: -1})
-			if err := admin.CommitAllOffsets(within(t), "g", offsets); err != nil {
+			if err := admin.CommitAllOffsets(kit.Context(t), "g", offsets); err != nil {
 				t.Fatal(err)
 			}
 			if at%5 != 0 {
@@ -37,10 +40,10 @@ func TestInternalTopicsStaySmall(t *testing.T) {
 			if err := txn.BeginTransaction(); err != nil {
 				t.Fatal(err)
 			}
-			if err := txn.ProduceSync(within(t), kgo.StringRecord("x")).FirstErr(); err != nil {
+			if err := txn.ProduceSync(kit.Context(t), kgo.StringRecord("x")).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			if err := txn.EndTransaction(within(t), kgo.TryCommit); err != nil {
+			if err := txn.EndTransaction(kit.Context(t), kgo.TryCommit); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -49,7 +52,7 @@ func TestInternalTopicsStaySmall(t *testing.T) {
 		t.Helper()
 		size := "4096"
 		for _, topic := range []string{"__consumer_offsets", "__transaction_state"} {
-			altered, err := admin.AlterTopicConfigs(within(t), []kadm.AlterConfig{{Name: "internal.segment.bytes", Value: &size}}, topic)
+			altered, err := admin.AlterTopicConfigs(kit.Context(t), []kadm.AlterConfig{{Name: "internal.segment.bytes", Value: &size}}, topic)
 			if err == nil {
 				_, err = altered.On(topic, func(r *kadm.AlterConfigsResponse) error { return r.Err })
 			}
@@ -61,13 +64,12 @@ func TestInternalTopicsStaySmall(t *testing.T) {
 	small := func() {
 		t.Helper()
 		for _, topic := range []string{"__consumer_offsets-0", "__transaction_state-0"} {
-			deadline := time.Now().Add(20 * time.Second)
-			for size := int64(1 << 62); size > 3*4096; {
-				if time.Now().After(deadline) {
-					t.Fatalf("%s has %d bytes", topic, size)
+			kit.Eventually(t, func() error {
+				if size := segmentBytes(t, filepath.Join(dir, topic)); size > 3*4096 {
+					return fmt.Errorf("%s has %d bytes, want at most three segments", topic, size)
 				}
-				size = segmentBytes(t, filepath.Join(dir, topic))
-			}
+				return nil
+			})
 		}
 	}
 	work(0)
@@ -78,7 +80,7 @@ func TestInternalTopicsStaySmall(t *testing.T) {
 	n = run(t, dir, props...)
 	work(300)
 	small()
-	got, err := kadm.NewClient(client(t, n)).FetchOffsets(within(t), "g")
+	got, err := kadm.NewClient(kit.Client(t, n.Addr(""))).FetchOffsets(kit.Context(t), "g")
 	if o, ok := got.Lookup("t", 0); err != nil || !ok || o.At != 449 {
 		t.Fatalf("the group's offset is %+v, %v", o, err)
 	}

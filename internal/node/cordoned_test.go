@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,11 +17,12 @@ import (
 // A cordoned directory keeps its replicas and gets no new ones, whether it was cordoned at the start or later. If all
 // directories are cordoned, the controller places no replicas on this broker (KIP-1066).
 func TestCordonedDirectories(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	root := t.TempDir()
 	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
 	n := run(t, root, "log.dirs="+a+","+b, "cordoned.log.dirs="+a)
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	adm := kadm.NewClient(c)
 	count := func(dir, topic string) int {
 		found, _ := filepath.Glob(filepath.Join(dir, topic+"-*"))
@@ -45,7 +48,7 @@ func TestCordonedDirectories(t *testing.T) {
 	if err := cordon(b); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() error { // with the next heartbeat
+	kit.Eventually(t, func() error { // with the next heartbeat
 		if known := n.ctrl.Image().Broker(1).CordonedDirs; len(known) != 1 || known[0] != n.dirs.Cordoned()[0] {
 			return fmt.Errorf("the controller knows the cordoned directories %v", known)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -17,6 +18,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/peer"
+	"gregor/test/kit"
 )
 
 // greeted opens a listener with a greeter and returns its port.
@@ -31,7 +33,7 @@ func greeted(t *testing.T, who func() peer.Identity) (*greeter, int) {
 	return g, l.Addr().(*net.TCPAddr).Port
 }
 
-func finder(self func() peer.Identity, out *bytes.Buffer) *discovery {
+func finder(self func() peer.Identity, out io.Writer) *discovery {
 	return &discovery{asker: asker{self: self}, log: slog.New(slog.NewTextHandler(out, nil)), now: time.Now}
 }
 
@@ -48,7 +50,7 @@ func TestDiscoveryAgrees(t *testing.T) {
 	for i := range ids {
 		wg.Go(func() {
 			var out bytes.Buffer
-			v, err := finder(func() peer.Identity { return *ids[i].Load() }, &out).voter(within(t), false, voters)
+			v, err := finder(func() peer.Identity { return *ids[i].Load() }, &out).voter(kit.Context(t), false, voters)
 			if err != nil || v.joining {
 				t.Errorf("voter %d: %+v, %v", i+1, v, err)
 			}
@@ -69,23 +71,23 @@ func TestDiscoveryAgrees(t *testing.T) {
 
 // A voter that cannot be reached is named in the log and the error, and waiting ends with the context.
 func TestDiscoverySaysWhoIsMissing(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := l.Addr().(*net.TCPAddr).Port
-	l.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), helloPatience+500*time.Millisecond)
+	t.Parallel()
+	port := kit.FreePort(t)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var out bytes.Buffer
+	var out kit.Buffer
 	self := func() peer.Identity { return peer.Identity{NodeID: 1, Controller: true} }
-	_, err = finder(self, &out).voter(ctx, false, []config.Voter{{ID: 1}, {ID: 2, Host: "127.0.0.1", Port: port}})
+	ended := make(chan error, 1)
+	go func() {
+		_, err := finder(self, &out).voter(ctx, false, []config.Voter{{ID: 1}, {ID: 2, Host: "127.0.0.1", Port: port}})
+		ended <- err
+	}()
 	missing := fmt.Sprintf("2@127.0.0.1:%d", port)
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), missing) {
-		t.Errorf("error: %v", err)
-	}
-	if log := out.String(); !strings.Contains(log, missing) || !strings.Contains(log, "refused") || !strings.Contains(log, "kafka-storage format") {
-		t.Errorf("log: %s", log)
+	kit.AwaitText(t, out.String, missing, "refused", "kafka-storage format")
+	cancel()
+	err := kit.Receive(t, "the end of the search", ended)
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), missing) {
+		t.Errorf("got %v, want the context's error and %s", err, missing)
 	}
 }
 
@@ -96,7 +98,7 @@ func TestObserverTakesTheClusterID(t *testing.T) {
 	})
 	var out bytes.Buffer
 	d := finder(func() peer.Identity { return peer.Identity{NodeID: 9} }, &out)
-	id, err := d.observer(within(t), []string{fmt.Sprintf("127.0.0.1:%d", undecided), fmt.Sprintf("127.0.0.1:%d", decided)})
+	id, err := d.observer(kit.Context(t), []string{fmt.Sprintf("127.0.0.1:%d", undecided), fmt.Sprintf("127.0.0.1:%d", decided)})
 	if id != "c" || err != nil {
 		t.Errorf("%q, %v", id, err)
 	}
@@ -116,7 +118,7 @@ func TestOwnVoterAddress(t *testing.T) {
 		_, port := greeted(t, func() peer.Identity { return other })
 		var out bytes.Buffer
 		d := finder(func() peer.Identity { return self }, &out)
-		err := d.checkOwnVoter(within(t), []config.Voter{{ID: 1, Host: "127.0.0.1", Port: port}})
+		err := d.checkOwnVoter(kit.Context(t), []config.Voter{{ID: 1, Host: "127.0.0.1", Port: port}})
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
@@ -158,20 +160,11 @@ func TestGreeterHostile(t *testing.T) {
 	g, port := greeted(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
 	for _, b := range [][]byte{{0, 0, 0, 2, 1, 1}, {0x7f, 0xff, 0xff, 0xff}, {0xff, 0xff, 0xff, 0xff}, []byte("GET / HTTP/1.1\r\n\r\n"),
 		{0, 0, 0, 10, 0, 3, 0, 9, 0, 0, 0, 1, 0xff, 0xff}, {0, 0, 0, 12, 0x67, 0x73, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff}} {
-		c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.SetDeadline(time.Now().Add(10 * time.Second))
-		if _, err := c.Write(b); err != nil {
-			t.Fatal(err)
-		}
-		if n, err := c.Read(make([]byte, 1)); n > 0 || errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%x was answered", b)
-		}
-		c.Close()
+		c := kit.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
+		c.Write(b)
+		c.Ended()
 	}
-	if id, err := (asker{self: g.who}).hello(within(t), fmt.Sprintf("127.0.0.1:%d", port)); err != nil || id.NodeID != 3 {
+	if id, err := (asker{self: g.who}).hello(kit.Context(t), fmt.Sprintf("127.0.0.1:%d", port)); err != nil || id.NodeID != 3 {
 		t.Errorf("afterwards: %+v, %v", id, err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -16,7 +17,8 @@ import (
 // Controllers that were formatted without voters are observers until they are added. The quorum works on without the
 // first controller.
 func TestDynamicQuorum(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	c := newCluster(t, 3, "controller.quorum.voters=")
 	c.own = map[int][]string{}
 	for id := 1; id <= 3; id++ {
@@ -65,7 +67,8 @@ func TestDynamicQuorum(t *testing.T) {
 // TestStartsCluster starts the configuration that comes with Apache Kafka, in an empty directory. It has only the
 // node itself as bootstrap server, so the node starts a new cluster. After a restart it is the same cluster.
 func TestStartsCluster(t *testing.T) {
-	ctx := within(t)
+	t.Parallel()
+	ctx := kit.Context(t)
 	c := newCluster(t, 1, "controller.quorum.voters=")
 	c.own = map[int][]string{1: {fmt.Sprintf("controller.quorum.bootstrap.servers=127.0.0.1:%d", c.ports[0]), "offsets.topic.replication.factor=1"}}
 	c.run()

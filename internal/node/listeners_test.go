@@ -1,12 +1,12 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"strings"
 	"testing"
-	"time"
+
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,11 +15,12 @@ import (
 // Listeners open and close while the broker runs. Clients can use the new ones, and they are open again after a
 // restart.
 func TestListenersAtRunTime(t *testing.T) {
-	ctx := within(t)
-	first, second := fmt.Sprintf("127.0.0.1:%d", freePort(t)), fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	t.Parallel()
+	ctx := kit.Context(t)
+	first, second := fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t)), fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	dir := t.TempDir()
 	n := run(t, dir, "node.id=1", "listeners=PLAINTEXT://"+first)
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	admin := kadm.NewClient(c)
 	if _, err := admin.CreateTopic(ctx, 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
@@ -41,24 +42,11 @@ func TestListenersAtRunTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	produce := func(addr string) error {
-		asking, cancel := context.WithTimeout(ctx, 2*time.Second)
-		defer cancel()
-		c, err := kgo.NewClient(kgo.SeedBrokers(addr))
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := kit.Client(t, addr)
 		defer c.Close()
-		return c.ProduceSync(asking, &kgo.Record{Topic: "t", Value: []byte("a")}).FirstErr()
+		return c.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte("a")}).FirstErr()
 	}
-	until := func(what string, ok func() bool) {
-		t.Helper()
-		for !ok() {
-			if !pause(ctx, 10*time.Millisecond) {
-				t.Fatalf("timed out while waiting until %s", what)
-			}
-		}
-	}
-	until("clients can use the new listener", func() bool { return produce(second) == nil })
+	kit.Until(t, "clients can use the new listener", func() bool { return produce(second) == nil })
 
 	for _, tc := range []struct{ listeners, why string }{
 		{"EXTRA://" + second, "cannot be removed"},
@@ -74,11 +62,11 @@ func TestListenersAtRunTime(t *testing.T) {
 	// It is open again after a restart.
 	stop(t, n)
 	n = run(t, dir, "node.id=1", "listeners=PLAINTEXT://"+first)
-	until("the listener is open after a start", func() bool { return produce(second) == nil })
+	kit.Until(t, "the listener is open after a start", func() bool { return produce(second) == nil })
 	if err := alter("listeners", "PLAINTEXT://"+first); err != nil {
 		t.Fatal(err)
 	}
-	until("the listener is closed", func() bool {
+	kit.Until(t, "the listener is closed", func() bool {
 		c, err := net.Dial("tcp", second)
 		if err == nil {
 			_ = c.Close()

@@ -1,16 +1,14 @@
 package node
 
 import (
-	"encoding/binary"
 	"errors"
-	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
 	authsasl "gregor/internal/auth/sasl"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,22 +34,19 @@ func runSASL(t *testing.T, props ...string) *Node {
 // produce writes a record as a client that logs in, and returns why it could not.
 func produce(t *testing.T, n *Node, with sasl.Mechanism) error {
 	t.Helper()
-	c := client(t, n, kgo.SASL(with), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("secured"), kgo.RetryTimeout(5*time.Second))
+	c := kit.Client(t, n.Addr(""), kgo.SASL(with), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("secured"))
 	defer c.Close()
-	if err := c.Ping(within(t)); err != nil {
+	if err := c.Ping(kit.Context(t)); err != nil {
 		return err
 	}
-	return c.ProduceSync(within(t), kgo.StringRecord("hello")).FirstErr()
+	return c.ProduceSync(kit.Context(t), kgo.StringRecord("hello")).FirstErr()
 }
 
 func TestLogin(t *testing.T) {
+	t.Parallel()
 	n := runSASL(t)
-	admin, err := kgo.NewClient(kgo.SeedBrokers(n.Addr("PLAINTEXT")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer admin.Close()
-	results, err := kadm.NewClient(admin).AlterUserSCRAMs(within(t), nil, []kadm.UpsertSCRAM{
+	admin := kit.Client(t, n.Addr("PLAINTEXT"))
+	results, err := kadm.NewClient(admin).AlterUserSCRAMs(kit.Context(t), nil, []kadm.UpsertSCRAM{
 		{User: "carol", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "carol-secret"},
 		{User: "dave, =x", Mechanism: kadm.ScramSha512, Iterations: 8192, Password: "dave-secret"},
 	})
@@ -80,95 +75,43 @@ func TestLogin(t *testing.T) {
 }
 
 // raw is a connection to the listener with SASL, for what no client does.
-type raw struct {
-	t    *testing.T
-	conn net.Conn
-	id   int32
-}
+type raw struct{ *kit.Conn }
 
 func dialRaw(t *testing.T, n *Node) *raw {
 	t.Helper()
-	conn, err := net.Dial("tcp", n.Addr("SASL_PLAINTEXT"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
-	return &raw{t: t, conn: conn}
-}
-
-// read returns the next frame, or an error when the broker has closed the connection.
-func (r *raw) read() ([]byte, error) {
-	var size [4]byte
-	if _, err := io.ReadFull(r.conn, size[:]); err != nil {
-		return nil, err
-	}
-	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-	_, err := io.ReadFull(r.conn, frame)
-	return frame, err
-}
-
-func (r *raw) send(b []byte) {
-	r.t.Helper()
-	if _, err := r.conn.Write(binary.BigEndian.AppendUint32(nil, uint32(len(b)))); err != nil {
-		r.t.Fatal(err)
-	}
-	if _, err := r.conn.Write(b); err != nil {
-		r.t.Fatal(err)
-	}
-}
-
-// exchange sends a request whose version is not flexible. ok is false when the broker closes the connection instead of answering.
-func exchange[R kmsg.Response](r *raw, req kmsg.Request) (resp R, ok bool) {
-	r.t.Helper()
-	r.id++
-	if _, err := r.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("raw")).AppendRequest(nil, req, r.id)); err != nil {
-		r.t.Fatal(err)
-	}
-	frame, err := r.read()
-	if err != nil {
-		return resp, false
-	}
-	resp = req.ResponseKind().(R)
-	if err := resp.ReadFrom(frame[4:]); err != nil {
-		r.t.Fatal(err)
-	}
-	return resp, true
+	return &raw{kit.Dial(t, n.Addr("SASL_PLAINTEXT"))}
 }
 
 func (r *raw) handshake(version int16, mechanism string) *kmsg.SASLHandshakeResponse {
-	r.t.Helper()
+	r.T.Helper()
 	req := kmsg.NewPtrSASLHandshakeRequest()
 	req.Version, req.Mechanism = version, mechanism
-	resp, ok := exchange[*kmsg.SASLHandshakeResponse](r, req)
-	if !ok {
-		r.t.Fatal("SaslHandshake is not answered")
-	}
-	return resp
+	return kit.Do[*kmsg.SASLHandshakeResponse](r.Conn, req)
 }
 
 func (r *raw) authenticate(message string) *kmsg.SASLAuthenticateResponse {
-	r.t.Helper()
+	r.T.Helper()
 	req := kmsg.NewPtrSASLAuthenticateRequest()
 	req.Version, req.SASLAuthBytes = 1, []byte(message)
-	resp, ok := exchange[*kmsg.SASLAuthenticateResponse](r, req)
-	if !ok {
-		r.t.Fatal("SaslAuthenticate is not answered")
-	}
-	return resp
+	return kit.Do[*kmsg.SASLAuthenticateResponse](r.Conn, req)
 }
 
+// metadata tells whether the broker answers a Metadata request, or closes the connection.
 func (r *raw) metadata() bool {
-	r.t.Helper()
-	_, ok := exchange[*kmsg.MetadataResponse](r, kmsg.NewPtrMetadataRequest())
-	return ok
+	r.T.Helper()
+	req := kmsg.NewPtrMetadataRequest()
+	r.Send(req)
+	_, err := r.TryReceive(req, r.Corr)
+	if err != nil && !errors.Is(err, kit.ErrClosed) {
+		r.T.Fatal(err)
+	}
+	return err == nil
 }
 
 func TestNothingBeforeLogin(t *testing.T) {
+	t.Parallel()
 	n := runSASL(t, "sasl.server.max.receive.size=1000", "connection.failed.authentication.delay.ms=1")
-	if _, ok := exchange[*kmsg.ApiVersionsResponse](dialRaw(t, n), kmsg.NewPtrApiVersionsRequest()); !ok {
-		t.Error("ApiVersions is not answered")
-	}
+	dialRaw(t, n).Ask(0, kmsg.NewPtrApiVersionsRequest())
 	if dialRaw(t, n).metadata() {
 		t.Error("Metadata is answered without a login")
 	}
@@ -178,36 +121,31 @@ func TestNothingBeforeLogin(t *testing.T) {
 		t.Error("Metadata is answered during a login")
 	}
 	large := dialRaw(t, n)
-	large.send(make([]byte, 1001))
-	if _, err := large.read(); err == nil {
-		t.Error("a request of more than sasl.server.max.receive.size is answered")
-	}
+	large.Write(kit.Frame(make([]byte, 1001)...))
+	large.Ended()
 	unknown := dialRaw(t, n)
 	if resp := unknown.handshake(1, "GSSAPI"); resp.ErrorCode != kerr.UnsupportedSaslMechanism.Code || len(resp.SupportedMechanisms) != 3 {
 		t.Errorf("%+v", resp)
 	}
-	if _, err := unknown.read(); err == nil {
-		t.Error("the connection goes on after an unknown mechanism")
-	}
+	unknown.Ended()
 	wrong := dialRaw(t, n)
 	wrong.handshake(1, "PLAIN")
 	if resp := wrong.authenticate("\x00alice\x00wrong"); resp.ErrorCode != kerr.SaslAuthenticationFailed.Code || *resp.ErrorMessage != "Authentication failed: Invalid username or password" {
 		t.Errorf("%+v", resp)
 	}
-	if _, err := wrong.read(); err == nil {
-		t.Error("the connection goes on after a wrong password")
-	}
+	wrong.Ended()
 }
 
 // Clients from before Kafka 1.0 send their messages without requests around them.
 func TestOldClientsLogin(t *testing.T) {
+	t.Parallel()
 	n := runSASL(t, "connection.failed.authentication.delay.ms=1")
 	c := dialRaw(t, n)
 	if resp := c.handshake(0, "PLAIN"); resp.ErrorCode != 0 {
 		t.Fatalf("%+v", resp)
 	}
-	c.send([]byte("\x00alice\x00alice-secret"))
-	if answer, err := c.read(); len(answer) != 0 || err != nil {
+	c.Write(kit.Frame([]byte("\x00alice\x00alice-secret")...))
+	if answer, err := c.ReadFrame(); len(answer) != 0 || err != nil {
 		t.Fatalf("%q, %v", answer, err)
 	}
 	if !c.metadata() {
@@ -215,15 +153,14 @@ func TestOldClientsLogin(t *testing.T) {
 	}
 	c = dialRaw(t, n)
 	c.handshake(0, "PLAIN")
-	c.send([]byte("\x00alice\x00wrong"))
-	if answer, err := c.read(); err == nil {
-		t.Errorf("a wrong password is answered with %q", answer)
-	}
+	c.Write(kit.Frame([]byte("\x00alice\x00wrong")...))
+	c.Ended()
 }
 
 // A session ends after connections.max.reauth.ms, unless the client logs in again, as the same user (KIP-368).
 func TestLoginAgain(t *testing.T) {
-	n := runSASL(t, "connections.max.reauth.ms=1500", "connection.failed.authentication.delay.ms=1")
+	t.Parallel()
+	n := runSASL(t, "connections.max.reauth.ms=3000", "connection.failed.authentication.delay.ms=1")
 	login := func(c *raw, user string) *kmsg.SASLAuthenticateResponse {
 		t.Helper()
 		if resp := c.handshake(1, "PLAIN"); resp.ErrorCode != 0 {
@@ -233,12 +170,11 @@ func TestLoginAgain(t *testing.T) {
 	}
 	stays, leaves, changes := dialRaw(t, n), dialRaw(t, n), dialRaw(t, n)
 	for _, c := range []*raw{stays, leaves, changes} {
-		if resp := login(c, "alice"); resp.ErrorCode != 0 || resp.SessionLifetimeMillis != 1500 {
+		if resp := login(c, "alice"); resp.ErrorCode != 0 || resp.SessionLifetimeMillis != 3000 {
 			t.Fatalf("%+v", resp)
 		}
 	}
-	for leaves.metadata() { // until its session ends
-	}
+	kit.Until(t, "the session ends", func() bool { return !leaves.metadata() })
 	if resp := login(stays, "alice"); resp.ErrorCode != 0 {
 		t.Errorf("%+v", resp)
 	}
@@ -251,6 +187,7 @@ func TestLoginAgain(t *testing.T) {
 }
 
 func TestWrongLoginSettingsStopTheStart(t *testing.T) {
+	t.Parallel()
 	for want, props := range map[string][]string{
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config is not set": {"sasl.enabled.mechanisms=PLAIN"},
 		"sasl.enabled.mechanisms has GSSAPI":                             nil,
@@ -264,6 +201,7 @@ func TestWrongLoginSettingsStopTheStart(t *testing.T) {
 // The nodes of a cluster log in at each other, controllers before they have any metadata. Records that all replicas must have show that
 // brokers do too.
 func TestNodesLogIn(t *testing.T) {
+	t.Parallel()
 	props, secured := stores(t)
 	secured.Certificates = nil // ssl.client.auth does not count where clients log in
 	for _, test := range []struct{ mechanism, module, brokers, controllers string }{
@@ -285,7 +223,7 @@ func TestNodesLogIn(t *testing.T) {
 				}
 				opts = append(opts, kgo.DialTLSConfig(secured), kgo.SASL(with))
 			}
-			if err := c.client(opts...).ProduceSync(within(t), kgo.StringRecord("hello")).FirstErr(); err != nil {
+			if err := c.client(opts...).ProduceSync(kit.Context(t), kgo.StringRecord("hello")).FirstErr(); err != nil {
 				t.Error(err)
 			}
 		})
@@ -294,6 +232,7 @@ func TestNodesLogIn(t *testing.T) {
 
 // TestUsersOfFormat: the users that a directory was formatted with can log in from the start, and still after it.
 func TestUsersOfFormat(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c, err := authsasl.NewScramCredential(authsasl.ScramSHA512, "admin-secret", []byte("salt"), 4096)
 	if err != nil {
@@ -317,6 +256,6 @@ func TestUsersOfFormat(t *testing.T) {
 		if level := n.ctrl.Image().Features()[metadata.MetadataVersionFeature]; level != metadata.MaxMetadataVersion {
 			t.Errorf("metadata.version %d", level)
 		}
-		n.Close(within(t))
+		n.Close(kit.Context(t))
 	}
 }

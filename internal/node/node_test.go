@@ -19,6 +19,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/log"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,52 +37,23 @@ func run(t *testing.T, dir string, props ...string) *Node {
 
 func start(t *testing.T, dir string, props ...string) (*Node, error) {
 	t.Helper()
-	m := map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": dir, "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3"}
-	if err := config.Override(m, props); err != nil {
-		t.Fatal(err)
-	}
-	v, _, err := config.ParseBroker(m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err := Start(t.Context(), Options{Config: v, Logs: NewLogs(t.Output(), slog.LevelInfo)})
-	if err == nil {
-		t.Cleanup(func() { stop(t, n) })
-	}
-	return n, err
+	return startOver(t, nil, dir, props...)
 }
 
 func stop(t *testing.T, n *Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Error(err)
 	}
 }
 
-func within(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-func client(t *testing.T, n *Node, opts ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.Addr(""))}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return c
-}
-
 // TestProduceAndConsume: records can be consumed after a restart, and a group continues at its committed offset.
 func TestProduceAndConsume(t *testing.T) {
-	dir, ctx := t.TempDir(), within(t)
+	dir, ctx := t.TempDir(), kit.Context(t)
 	n := run(t, dir)
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	if _, err := kadm.NewClient(c).CreateTopic(ctx, 3, 1, map[string]*string{"retention.ms": kadm.StringPtr("100000000")}, "t"); err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +78,7 @@ func TestProduceAndConsume(t *testing.T) {
 	if n.NodeID() != id || n.ClusterID() != cluster {
 		t.Errorf("node %d of cluster %s, before the restart node %d of cluster %s", n.NodeID(), n.ClusterID(), id, cluster)
 	}
-	c = client(t, n)
+	c = kit.Client(t, n.Addr(""))
 	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte("after")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
@@ -118,8 +90,8 @@ func TestProduceAndConsume(t *testing.T) {
 // readGroup reads count records as a group and commits their offsets.
 func readGroup(t *testing.T, n *Node, count int) []string {
 	t.Helper()
-	ctx := within(t)
-	c := client(t, n, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	ctx := kit.Context(t)
+	c := kit.Client(t, n.Addr(""), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer c.Close()
 	var values []string
 	for len(values) < count {
@@ -151,7 +123,7 @@ func TestSecondStartIsRefused(t *testing.T) {
 		t.Errorf("start with the same directory: %v", err)
 	}
 	// The first node still works.
-	if _, err := kadm.NewClient(client(t, n)).ListBrokers(within(t)); err != nil {
+	if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).ListBrokers(kit.Context(t)); err != nil {
 		t.Error(err)
 	}
 }
@@ -207,29 +179,29 @@ func tree(t *testing.T, dir string) (files []string) {
 }
 
 func TestTwoNodesInOneProcess(t *testing.T) {
-	ctx := within(t)
+	ctx := kit.Context(t)
 	a, b := run(t, t.TempDir(), "node.id=1"), run(t, t.TempDir(), "node.id=2")
 	for _, n := range []*Node{a, b} {
 		name := fmt.Sprintf("only-on-%d", n.NodeID())
-		if _, err := kadm.NewClient(client(t, n)).CreateTopic(ctx, 1, 1, nil, name); err != nil {
+		if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).CreateTopic(ctx, 1, 1, nil, name); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if a.ClusterID() == b.ClusterID() {
 		t.Error("two independent nodes have the same cluster id")
 	}
-	topics, err := kadm.NewClient(client(t, a)).ListTopics(ctx)
+	topics, err := kadm.NewClient(kit.Client(t, a.Addr(""))).ListTopics(ctx)
 	if err != nil || !slices.Equal(topics.Names(), []string{"only-on-1"}) {
 		t.Errorf("topics %v, %v", topics.Names(), err)
 	}
 }
 
 func TestSeveralDirectories(t *testing.T) {
-	ctx := within(t)
+	ctx := kit.Context(t)
 	root := t.TempDir()
 	a, b, m := filepath.Join(root, "a"), filepath.Join(root, "b"), filepath.Join(root, "meta")
 	n := run(t, root, "log.dirs="+a+","+b, "metadata.log.dir="+m)
-	if _, err := kadm.NewClient(client(t, n)).CreateTopic(ctx, 4, 1, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).CreateTopic(ctx, 4, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{a, b} {
@@ -248,12 +220,12 @@ func TestSeveralDirectories(t *testing.T) {
 func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	dir, killed := t.TempDir(), t.TempDir()
 	n := run(t, dir)
-	c := client(t, n)
+	c := kit.Client(t, n.Addr(""))
 	adm := kadm.NewClient(c)
-	if _, err := adm.CreateTopic(within(t), 1, 1, nil, "t"); err != nil {
+	if _, err := adm.CreateTopic(kit.Context(t), 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	if err := adm.CommitAllOffsets(within(t), "g", kadm.OffsetsFromRecords(kgo.Record{Topic: "t"})); err != nil {
+	if err := adm.CommitAllOffsets(kit.Context(t), "g", kadm.OffsetsFromRecords(kgo.Record{Topic: "t"})); err != nil {
 		t.Fatal(err)
 	}
 	copyLogs(t, dir, killed) // the files that a killed broker leaves
@@ -311,7 +283,7 @@ func TestStartIsQuick(t *testing.T) {
 	for range 3 {
 		began := time.Now()
 		n := run(t, t.TempDir())
-		if _, err := kadm.NewClient(client(t, n)).ListBrokers(within(t)); err != nil {
+		if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).ListBrokers(kit.Context(t)); err != nil {
 			t.Fatal(err)
 		}
 		took := time.Since(began)
@@ -320,48 +292,48 @@ func TestStartIsQuick(t *testing.T) {
 		}
 		stop(t, n)
 	}
-	t.Logf("from the start to the first answer: %v", best)
-	if best > time.Second {
-		t.Errorf("%v from the start to the first answer", best)
-	}
+	kit.AtMost(t, "the way from the start to the first answer", best, time.Second)
 }
 
 func TestNoGoroutineIsLeft(t *testing.T) {
 	before := runtime.NumGoroutine()
 	n := run(t, t.TempDir())
-	c := client(t, n, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.AllowAutoTopicCreation())
-	if err := c.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr(); err != nil {
+	c := kit.Client(t, n.Addr(""), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.AllowAutoTopicCreation())
+	if err := c.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	if f := c.PollFetches(within(t)); f.Err() != nil {
+	if f := c.PollFetches(kit.Context(t)); f.Err() != nil {
 		t.Fatal(f.Err())
 	}
 	stop(t, n) // while a client is connected and polls
 	c.Close()
-	deadline := time.Now().Add(5 * time.Second)
-	for runtime.NumGoroutine() > before && time.Now().Before(deadline) {
-		runtime.Gosched()
-	}
-	if after := runtime.NumGoroutine(); after > before {
-		buf := make([]byte, 1<<20)
-		t.Errorf("%d goroutines, %d before\n%s", after, before, buf[:runtime.Stack(buf, true)])
-	}
+	awaitGoroutines(t, before)
+}
+
+// awaitGoroutines waits until the process has no more than so many goroutines.
+func awaitGoroutines(t *testing.T, want int) {
+	t.Helper()
+	kit.Eventually(t, func() error {
+		if got := runtime.NumGoroutine(); got > want {
+			stacks := make([]byte, 1<<20)
+			return fmt.Errorf("%d goroutines, want %d\n%s", got, want, stacks[:runtime.Stack(stacks, true)])
+		}
+		return nil
+	})
 }
 
 func TestCloseIsQuickWithAClientThatPolls(t *testing.T) {
 	n := run(t, t.TempDir())
-	c := client(t, n, kgo.ConsumeTopics("t"), kgo.AllowAutoTopicCreation(), kgo.FetchMaxWait(30*time.Second))
-	if err := c.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr(); err != nil {
+	c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"), kgo.AllowAutoTopicCreation(), kgo.FetchMaxWait(time.Hour))
+	if err := c.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	if f := c.PollFetches(within(t)); f.Err() != nil {
+	if f := c.PollFetches(kit.Context(t)); f.Err() != nil {
 		t.Fatal(f.Err())
 	}
 	began := time.Now()
 	stop(t, n)
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("Close took %v", took)
-	}
+	kit.AtMost(t, "Close", time.Since(began), 3*time.Second)
 }
 
 // A node that is given no Logs starts, stops, and writes its log nowhere.

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,6 +25,7 @@ func unsignedToken(user string, expires time.Time) string {
 
 // A client logs in with a token, and may stay until the token expires.
 func TestOAuthLogin(t *testing.T) {
+	t.Parallel()
 	n := runSASL(t, "sasl.enabled.mechanisms=OAUTHBEARER", "connection.failed.authentication.delay.ms=1",
 		"listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;")
 	if err := produce(t, n, oauth.Auth{Token: unsignedToken("alice", time.Now().Add(time.Hour))}.AsMechanism()); err != nil {
@@ -39,11 +42,10 @@ func TestOAuthLogin(t *testing.T) {
 		return c.authenticate("n,,\x01auth=Bearer " + unsignedToken(user, expires) + "\x01\x01")
 	}
 	c := dialRaw(t, n)
-	if resp := login(c, "alice", time.Now().Add(1500*time.Millisecond)); resp.ErrorCode != 0 || resp.SessionLifetimeMillis <= 0 || resp.SessionLifetimeMillis > 1500 {
+	if resp := login(c, "alice", time.Now().Add(3*time.Second)); resp.ErrorCode != 0 || resp.SessionLifetimeMillis <= 0 || resp.SessionLifetimeMillis > 3000 {
 		t.Errorf("%+v", resp)
 	}
-	for c.metadata() { // until the token expires
-	}
+	kit.Until(t, "the token expires", func() bool { return !c.metadata() })
 	c = dialRaw(t, n)
 	if resp := login(c, "alice", time.Now().Add(-time.Second)); resp.ErrorCode != 0 || string(resp.SASLAuthBytes) != `{"status":"invalid_token"}` {
 		t.Errorf("%+v", resp)
@@ -55,10 +57,11 @@ func TestOAuthLogin(t *testing.T) {
 
 // Who has a delegation token logs in with it as its owner, until it is removed.
 func TestDelegationTokenLogin(t *testing.T) {
+	t.Parallel()
 	n := runSASL(t, "delegation.token.secret.key=secret")
-	alice := client(t, n, kgo.SASL(plain.Auth{User: "alice", Pass: "alice-secret"}.AsMechanism()))
+	alice := kit.Client(t, n.Addr(""), kgo.SASL(plain.Auth{User: "alice", Pass: "alice-secret"}.AsMechanism()))
 	defer alice.Close()
-	made, err := kmsg.NewPtrCreateDelegationTokenRequest().RequestWith(within(t), alice)
+	made, err := kmsg.NewPtrCreateDelegationTokenRequest().RequestWith(kit.Context(t), alice)
 	if err != nil || made.ErrorCode != 0 {
 		t.Fatalf("%+v, %v", made, err)
 	}
@@ -77,7 +80,7 @@ func TestDelegationTokenLogin(t *testing.T) {
 	}
 	expire := kmsg.NewPtrExpireDelegationTokenRequest()
 	expire.HMAC, expire.ExpiryPeriodMillis = made.HMAC, -1
-	if resp, err := expire.RequestWith(within(t), alice); err != nil || resp.ErrorCode != 0 {
+	if resp, err := expire.RequestWith(kit.Context(t), alice); err != nil || resp.ErrorCode != 0 {
 		t.Fatalf("%+v, %v", resp, err)
 	}
 	if err := produce(t, n, auth.AsSha256Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) {

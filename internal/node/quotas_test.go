@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -19,17 +21,14 @@ func (t *throttled) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bo
 
 // The quota of a user who logs in holds as soon as it is set, for all clients of the user, and for nobody else.
 func TestQuotaOfUser(t *testing.T) {
+	t.Parallel()
 	for name, props := range map[string][]string{"controller": nil, "ZooKeeper": {startZooKeeper(t).connect(), "broker.id=1", "offsets.topic.replication.factor=1"}} {
 		t.Run(name, func(t *testing.T) {
 			n := runSASL(t, append(props, "quota.window.num=2")...)
-			admin, err := kgo.NewClient(kgo.SeedBrokers(n.Addr("PLAINTEXT")))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer admin.Close()
+			admin := kit.Client(t, n.Addr("PLAINTEXT"))
 			quota := func(remove bool) {
 				alice := "alice"
-				set, err := kadm.NewClient(admin).AlterClientQuotas(within(t), []kadm.AlterClientQuotaEntry{{
+				set, err := kadm.NewClient(admin).AlterClientQuotas(kit.Context(t), []kadm.AlterClientQuotaEntry{{
 					Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &alice}},
 					Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000, Remove: remove}},
 				}})
@@ -39,10 +38,10 @@ func TestQuotaOfUser(t *testing.T) {
 			}
 			waits := func(user string) time.Duration {
 				var told throttled
-				c := client(t, n, kgo.SASL(plain.Auth{User: user, Pass: user + "-secret"}.AsMechanism()), kgo.WithHooks(&told), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"),
+				c := kit.Client(t, n.Addr(""), kgo.SASL(plain.Auth{User: user, Pass: user + "-secret"}.AsMechanism()), kgo.WithHooks(&told), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"),
 					kgo.ProducerBatchCompression(kgo.NoCompression()))
 				defer c.Close()
-				if err := c.ProduceSync(within(t), kgo.SliceRecord(make([]byte, 1500))).FirstErr(); err != nil {
+				if err := c.ProduceSync(kit.Context(t), kgo.SliceRecord(make([]byte, 1500))).FirstErr(); err != nil {
 					t.Fatal(err)
 				}
 				return time.Duration(told.Load())

@@ -2,13 +2,12 @@ package node
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,30 +20,27 @@ func stores(t *testing.T) (props []string, client *tls.Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "server.pem"), filepath.Join(dir, "server.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
+	client = kit.Trusting(t, filepath.Join(dir, "ca.pem"))
+	client.Certificates = []tls.Certificate{pair}
 	return []string{
 		"ssl.keystore.location=" + filepath.Join(dir, "server.p12"), "ssl.keystore.password=secret", "ssl.keystore.type=PKCS12",
 		"ssl.truststore.location=" + filepath.Join(dir, "trust.jks"), "ssl.truststore.password=secret",
-	}, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}
+	}, client
 }
 
 // Three nodes whose clients, brokers and controllers all have to show certificates.
 func TestClusterWithTLS(t *testing.T) {
+	t.Parallel()
 	props, secured := stores(t)
 	c := newCluster(t, 3, append(props, "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL", "ssl.client.auth=required",
 		"default.replication.factor=3", "min.insync.replicas=2")...)
 	c.run()
 	client := c.client(kgo.DialTLSConfig(secured), kgo.AllowAutoTopicCreation())
-	ctx := within(t)
+	ctx := kit.Context(t)
 	if err := client.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte("over TLS")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
@@ -64,6 +60,7 @@ func TestClusterWithTLS(t *testing.T) {
 
 // What is wrong with a listener's certificate is said before the port is open.
 func TestListenerWithoutCertificate(t *testing.T) {
+	t.Parallel()
 	_, err := start(t, t.TempDir(), "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")
 	if err == nil || !strings.Contains(err.Error(), "ssl.keystore.location") {
 		t.Error(err)
@@ -72,16 +69,17 @@ func TestListenerWithoutCertificate(t *testing.T) {
 
 // A broker's certificate is replaced while it runs. One that cannot be used is refused.
 func TestStoreChangesAtRunTime(t *testing.T) {
+	t.Parallel()
 	props, secured := stores(t)
 	n := run(t, t.TempDir(), append(props, "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")...)
-	admin := kadm.NewClient(client(t, n, kgo.DialTLSConfig(secured)))
+	admin := kadm.NewClient(kit.Client(t, n.Addr(""), kgo.DialTLSConfig(secured)))
 	alter := func(configs map[string]string) error {
 		t.Helper()
 		var all []kadm.AlterConfig
 		for name, value := range configs {
 			all = append(all, kadm.AlterConfig{Op: kadm.SetConfig, Name: "listener.name.safe." + name, Value: &value})
 		}
-		rs, err := admin.AlterBrokerConfigs(within(t), all, n.NodeID())
+		rs, err := admin.AlterBrokerConfigs(kit.Context(t), all, n.NodeID())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,9 +103,5 @@ func TestStoreChangesAtRunTime(t *testing.T) {
 	if err := alter(map[string]string{"ssl.keystore.location": filepath.Join(dir, "renewed.pem"), "ssl.keystore.type": "PEM"}); err != nil && err.Error() != "" {
 		t.Fatal(err)
 	}
-	for ctx := within(t); serial() != "2"; {
-		if !pause(ctx, 10*time.Millisecond) {
-			t.Fatal("the new certificate is not used")
-		}
-	}
+	kit.Until(t, "the new certificate is used", func() bool { return serial() == "2" })
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,7 +25,7 @@ var transactionVersions = map[string][]kgo.Opt{
 
 func makeTopic(t *testing.T, cl *kgo.Client, partitions int32, replicas int16, topics ...string) {
 	t.Helper()
-	made, err := kadm.NewClient(cl).CreateTopics(within(t), partitions, replicas, nil, topics...)
+	made, err := kadm.NewClient(cl).CreateTopics(kit.Context(t), partitions, replicas, nil, topics...)
 	if err == nil {
 		err = made.Error()
 	}
@@ -39,11 +41,11 @@ func endWith(t *testing.T, cl *kgo.Client, topic string, commit bool, values ...
 		t.Fatal(err)
 	}
 	for i, v := range values {
-		if err := cl.ProduceSync(within(t), &kgo.Record{Topic: topic, Partition: int32(i % 2), Value: []byte(v)}).FirstErr(); err != nil {
+		if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: topic, Partition: int32(i % 2), Value: []byte(v)}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := cl.EndTransaction(within(t), kgo.TransactionEndTry(commit)); err != nil {
+	if err := cl.EndTransaction(kit.Context(t), kgo.TransactionEndTry(commit)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -51,7 +53,7 @@ func endWith(t *testing.T, cl *kgo.Client, topic string, commit bool, values ...
 // committed reads n records with isolation.level=read_committed.
 func committed(t *testing.T, cl *kgo.Client, n int) (values []string) {
 	t.Helper()
-	ctx := within(t)
+	ctx := kit.Context(t)
 	for len(values) < n {
 		fs := cl.PollFetches(ctx)
 		if err := fs.Err(); err != nil {
@@ -64,15 +66,16 @@ func committed(t *testing.T, cl *kgo.Client, n int) (values []string) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	for name, opts := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
 			n := run(t, t.TempDir())
-			makeTopic(t, client(t, n), 2, 1, "t")
-			p := client(t, n, append([]kgo.Opt{kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)...)
+			makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
+			p := kit.Client(t, n.Addr(""), append([]kgo.Opt{kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)...)
 			endWith(t, p, "t", true, "a", "b", "c")
 			endWith(t, p, "t", false, "not", "to", "be", "seen")
 			endWith(t, p, "t", true, "d", "e")
-			c := client(t, n, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			if got := committed(t, c, 5); !slices.Equal(got, []string{"a", "b", "c", "d", "e"}) {
 				t.Errorf("read %q", got)
 			}
@@ -82,24 +85,25 @@ func TestTransactions(t *testing.T) {
 
 // A second producer with the same transactional id fences the first one, whose open transaction is aborted.
 func TestFencing(t *testing.T) {
+	t.Parallel()
 	for name, opts := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
 			n := run(t, t.TempDir())
-			makeTopic(t, client(t, n), 2, 1, "t")
+			makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
 			opts = append([]kgo.Opt{kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)
-			zombie := client(t, n, opts...)
+			zombie := kit.Client(t, n.Addr(""), opts...)
 			if err := zombie.BeginTransaction(); err != nil {
 				t.Fatal(err)
 			}
-			if err := zombie.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("zombie")}).FirstErr(); err != nil {
+			if err := zombie.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("zombie")}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			endWith(t, client(t, n, opts...), "t", true, "a")
-			err := zombie.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("late")}).FirstErr()
+			endWith(t, kit.Client(t, n.Addr(""), opts...), "t", true, "a")
+			err := zombie.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("late")}).FirstErr()
 			if !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced) {
 				t.Errorf("the first producer got %v", err)
 			}
-			c := client(t, n, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			if got := committed(t, c, 1); got[0] != "a" {
 				t.Errorf("read %q", got)
 			}
@@ -108,53 +112,41 @@ func TestFencing(t *testing.T) {
 }
 
 func TestTransactionThatTakesTooLong(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir(), "transaction.abort.timed.out.transaction.cleanup.interval.ms=50")
-	makeTopic(t, client(t, n), 2, 1, "t")
-	p := client(t, n, kgo.TransactionalID("app"), kgo.TransactionTimeout(100*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
+	p := kit.Client(t, n.Addr(""), kgo.TransactionalID("app"), kgo.TransactionTimeout(2*time.Second), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := p.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("slow")}).FirstErr(); err != nil {
+	if err := p.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("slow")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	adm := kadm.NewClient(client(t, n))
-	until(t, "the transaction is aborted", func() bool {
-		d, err := adm.DescribeTransactions(within(t), "app")
+	adm := kadm.NewClient(kit.Client(t, n.Addr("")))
+	kit.Until(t, "the transaction is aborted", func() bool {
+		d, err := adm.DescribeTransactions(kit.Context(t), "app")
 		return err == nil && d["app"].State == "CompleteAbort"
 	})
-	if err := p.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("late")}).FirstErr(); err == nil {
+	if err := p.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("late")}).FirstErr(); err == nil {
 		t.Error("a record was accepted after its transaction had been aborted")
 	}
-	if err := p.EndTransaction(within(t), kgo.TryCommit); err == nil {
+	if err := p.EndTransaction(kit.Context(t), kgo.TryCommit); err == nil {
 		t.Error("a transaction could be committed after it had been aborted")
-	}
-}
-
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	ctx := within(t)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("timed out while waiting until %s", what)
-		}
 	}
 }
 
 // Offsets sent in a transaction take effect when it commits, not when it aborts.
 func TestOffsetsInTransactions(t *testing.T) {
+	t.Parallel()
 	for name, opts := range transactionVersions {
 		t.Run(name, func(t *testing.T) {
 			n := run(t, t.TempDir())
-			makeTopic(t, client(t, n), 1, 1, "in", "out")
-			in := client(t, n)
+			makeTopic(t, kit.Client(t, n.Addr("")), 1, 1, "in", "out")
+			in := kit.Client(t, n.Addr(""))
 			for i := range 100 {
 				in.Produce(t.Context(), &kgo.Record{Topic: "in", Value: fmt.Append(nil, i)}, nil)
 			}
-			if err := in.Flush(within(t)); err != nil {
+			if err := in.Flush(kit.Context(t)); err != nil {
 				t.Fatal(err)
 			}
 			opts = append([]kgo.Opt{
@@ -165,7 +157,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 			for round := 0; done < 100; round++ {
 				done += transformOnce(t, n, opts, round%2 == 1)
 			}
-			c := client(t, n, kgo.ConsumeTopics("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			got := committed(t, c, 100)
 			if len(slices.Compact(got)) != 100 {
 				t.Errorf("not exactly once: %q", got)
@@ -183,7 +175,7 @@ func transformOnce(t *testing.T, n *Node, opts []kgo.Opt, abort bool) int {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	fs := s.PollFetches(within(t))
+	fs := s.PollFetches(kit.Context(t))
 	if err := fs.Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +187,7 @@ func transformOnce(t *testing.T, n *Node, opts []kgo.Opt, abort bool) int {
 		count++
 		s.Produce(t.Context(), &kgo.Record{Value: r.Value}, nil)
 	})
-	ok, err := s.End(within(t), kgo.TransactionEndTry(!abort))
+	ok, err := s.End(kit.Context(t), kgo.TransactionEndTry(!abort))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,16 +199,17 @@ func transformOnce(t *testing.T, n *Node, opts []kgo.Opt, abort bool) int {
 
 // TestTransactionsSurviveMoves runs a producer and consumers while the brokers are restarted one after the other.
 func TestTransactionsSurviveMoves(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, "offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2",
 		"transaction.state.log.num.partitions=3", "min.insync.replicas=2", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
 	c.run()
 	makeTopic(t, c.client(), 2, 3, "t")
-	p := c.client(kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionTimeout(20*time.Second))
+	p := c.client(kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionTimeout(kit.Patience))
 	var want []string
 	for round := range 3 {
 		for i := range 10 {
 			v := fmt.Sprintf("%d-%02d", round, i)
-			ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
 			if err := p.BeginTransaction(); err != nil {
 				t.Fatal(err)
 			}
@@ -247,22 +240,23 @@ func TestTransactionsSurviveMoves(t *testing.T) {
 }
 
 func TestListAndDescribeTransactions(t *testing.T) {
+	t.Parallel()
 	n := run(t, t.TempDir())
-	makeTopic(t, client(t, n), 2, 1, "t")
-	p := client(t, n, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
+	p := kit.Client(t, n.Addr(""), kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := p.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.ProduceSync(within(t), &kgo.Record{Topic: "t", Partition: 1, Value: []byte("x")}).FirstErr(); err != nil {
+	if err := p.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Partition: 1, Value: []byte("x")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	cl := client(t, n)
+	cl := kit.Client(t, n.Addr(""))
 	adm := kadm.NewClient(cl)
-	d, err := adm.DescribeTransactions(within(t), "app")
+	d, err := adm.DescribeTransactions(kit.Context(t), "app")
 	if got := d["app"]; err != nil || got.State != "Ongoing" || fmt.Sprint(got.Topics) != "map[t:map[1:{}]]" || got.TimeoutMillis != 40_000 {
 		t.Errorf("%+v, %v", d, err)
 	}
-	active, err := adm.DescribeProducers(within(t), kadm.TopicsSet{"t": {1: {}}})
+	active, err := adm.DescribeProducers(kit.Context(t), kadm.TopicsSet{"t": {1: {}}})
 	if err != nil || len(active["t"].Partitions[1].ActiveProducers) != 1 {
 		t.Errorf("%+v, %v", active, err)
 	}
@@ -281,12 +275,12 @@ func TestListAndDescribeTransactions(t *testing.T) {
 	} {
 		req := kmsg.NewPtrListTransactionsRequest()
 		c.req(req)
-		resp, err := req.RequestWith(within(t), cl.Broker(int(n.NodeID())))
+		resp, err := req.RequestWith(kit.Context(t), cl.Broker(int(n.NodeID())))
 		if err != nil || resp.ErrorCode != 0 || len(resp.TransactionStates) != c.want {
 			t.Errorf("%+v: %+v, %v", req, resp, err)
 		}
 	}
-	if err := p.EndTransaction(within(t), kgo.TryCommit); err != nil {
+	if err := p.EndTransaction(kit.Context(t), kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,8 +25,8 @@ func TestOrdersInZooKeeper(t *testing.T) {
 		run(t, t.TempDir(), z.connect(), "broker.id=0", "auto.leader.rebalance.enable=false"),
 		run(t, t.TempDir(), z.connect(), "broker.id=1", "auto.leader.rebalance.enable=false"),
 	}
-	ctx := within(t)
-	adm := kadm.NewClient(client(t, nodes[0], kgo.MetadataMinAge(10*time.Millisecond)))
+	ctx := kit.Context(t)
+	adm := kadm.NewClient(kit.Client(t, nodes[0].Addr(""), kgo.MetadataMinAge(10*time.Millisecond)))
 	for _, name := range []string{"moved", "old"} {
 		if _, err := adm.CreateTopic(ctx, 1, 2, nil, name); err != nil {
 			t.Fatal(err)
@@ -40,7 +42,7 @@ func TestOrdersInZooKeeper(t *testing.T) {
 		if _, err := conn.Create(path, []byte(data), 0, gozk.WorldACL(gozk.PermAll)); err != nil {
 			t.Fatalf("%s: %v", path, err)
 		}
-		eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			if there, _, err := conn.Exists(path); there || err != nil {
 				return fmt.Errorf("%s is still there (%v)", path, err)
 			}
@@ -51,7 +53,7 @@ func TestOrdersInZooKeeper(t *testing.T) {
 	moved := func(what string, holds func(p kadm.PartitionDetail) bool) kadm.PartitionDetail {
 		t.Helper()
 		var p kadm.PartitionDetail
-		eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			topics, err := adm.ListTopics(ctx, "moved")
 			if err == nil {
 				if p = topics["moved"].Partitions[0]; !holds(p) {
@@ -79,7 +81,7 @@ func TestOrdersInZooKeeper(t *testing.T) {
 
 	order("/admin/delete_topics/old", "")
 	order("/admin/delete_topics/never-there", "")
-	eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		topics, err := adm.ListTopics(ctx)
 		if err == nil && (topics.Has("old") || !topics.Has("moved")) {
 			err = fmt.Errorf("topics %v", topics.Names())

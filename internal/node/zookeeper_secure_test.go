@@ -68,6 +68,7 @@ func (z *secureKeeper) tls(commonName string) []string {
 // TestBrokersOwnTheirZnodes: brokers with a certificate or a login, and zookeeper.set.acl, serve as others do. Nobody
 // else can change their znodes, or read the secret ones.
 func TestBrokersOwnTheirZnodes(t *testing.T) {
+	t.Parallel()
 	for _, by := range []string{"certificate", "login"} {
 		t.Run(by, func(t *testing.T) {
 			z := startSecureZooKeeper(t)
@@ -81,11 +82,11 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 				props[len(props)-1] = fmt.Sprintf("broker.id=%d", i)
 				nodes = append(nodes, run(t, t.TempDir(), props...))
 			}
-			cl := client(t, nodes[1])
-			if _, err := kadm.NewClient(cl).CreateTopic(within(t), 1, 2, nil, "t"); err != nil {
+			cl := kit.Client(t, nodes[1].Addr(""))
+			if _, err := kadm.NewClient(cl).CreateTopic(kit.Context(t), 1, 2, nil, "t"); err != nil {
 				t.Fatal(err)
 			}
-			if err := cl.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
+			if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 			other, err := zkclient.Dial(t.Context(), z.Addr().String(), 10*time.Second, new(zksecure.Dialer).Dial, func(zkclient.Event) {})
@@ -93,8 +94,8 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer other.Close()
-			eventually(t, func() error { // the copy for people is written later
-				_, err := other.Call(within(t), &proto.GetDataRequest{Path: "/brokers/topics/t"})
+			kit.Eventually(t, func() error { // the copy for people is written later
+				_, err := other.Call(kit.Context(t), &proto.GetDataRequest{Path: "/brokers/topics/t"})
 				return err
 			})
 			for _, c := range []struct {
@@ -107,7 +108,7 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 				{&proto.SetDataRequest{Path: "/controller", Version: -1}, proto.NoAuth},
 				{&proto.CreateRequest{Type: proto.OpCreate, Path: "/consumers/old", ACL: proto.OpenACL()}, nil},
 			} {
-				if _, err := other.Call(within(t), c.req); !errors.Is(err, c.want) {
+				if _, err := other.Call(kit.Context(t), c.req); !errors.Is(err, c.want) {
 					t.Errorf("%s %+v by another client: %v, want %v", c.req.Op(), c.req, err, c.want)
 				}
 			}
@@ -120,6 +121,7 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 
 // TestZooKeeperRefusesBroker: a broker that cannot connect says why, and does not wait for ever.
 func TestZooKeeperRefusesBroker(t *testing.T) {
+	t.Parallel()
 	z := startSecureZooKeeper(t)
 	foreign := kit.NewAuthority(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
@@ -148,7 +150,7 @@ func TestZooKeeperRefusesBroker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
 			defer cancel()
 			_, err := startOver(t, nil, t.TempDir(), append(c.props, "broker.id=1", "zookeeper.connection.timeout.ms=1000")...)
 			if err == nil || !strings.Contains(err.Error(), c.want) || ctx.Err() != nil {

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/peer"
 	"gregor/internal/zookeeper"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -37,7 +38,7 @@ type keeper struct {
 
 func startZooKeeper(t *testing.T) *keeper {
 	t.Helper()
-	z := &keeper{t: t, dir: t.TempDir()}
+	z := &keeper{t: t, dir: t.TempDir(), port: kit.FreePort(t)}
 	z.start()
 	t.Cleanup(z.end)
 	return z
@@ -54,7 +55,7 @@ func (z *keeper) start() {
 }
 
 func (z *keeper) end() {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	if err := z.Close(ctx); err != nil {
 		z.t.Error(err)
@@ -124,32 +125,17 @@ func startOver(t *testing.T, c *cable, dir string, props ...string) (*Node, erro
 	return n, err
 }
 
-// eventually calls ask until it returns no error.
-func eventually(t *testing.T, ask func() error) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for ctx := within(t); ; <-tick.C {
-		err := ask()
-		if err == nil {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // TestThreeBrokersOnZooKeeper: a cluster without a controller quorum. Clients are told which broker is the
 // controller. The requests of a quorum are not served. Brokers reach the controller at its own listener.
 func TestThreeBrokersOnZooKeeper(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	var nodes []*Node
 	for i := range 3 {
 		nodes = append(nodes, run(t, t.TempDir(), z.connect(), fmt.Sprintf("broker.id=%d", i)))
 	}
-	ctx := within(t)
-	cl := client(t, nodes[2], kgo.RequiredAcks(kgo.AllISRAcks()))
+	ctx := kit.Context(t)
+	cl := kit.Client(t, nodes[2].Addr(""), kgo.RequiredAcks(kgo.AllISRAcks()))
 	adm := kadm.NewClient(cl)
 	if _, err := adm.CreateTopic(ctx, 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)
@@ -200,14 +186,15 @@ func TestThreeBrokersOnZooKeeper(t *testing.T) {
 
 // TestStockPropertiesServe: with the server.properties of Apache Kafka 3.9, one broker can serve a group.
 func TestStockPropertiesServe(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	n := run(t, t.TempDir(), z.connect(), "broker.id=0", "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
 		"transaction.state.log.min.isr=1", "zookeeper.connection.timeout.ms=18000")
-	cl := client(t, n)
-	if _, err := kadm.NewClient(cl).CreateTopic(within(t), 1, 1, nil, "t"); err != nil {
+	cl := kit.Client(t, n.Addr(""))
+	if _, err := kadm.NewClient(cl).CreateTopic(kit.Context(t), 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	if err := cl.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
+	if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	if got := readGroup(t, n, 1); len(got) != 1 {
@@ -217,6 +204,7 @@ func TestStockPropertiesServe(t *testing.T) {
 
 // TestBrokerIDIsGenerated: brokers without an id get one above reserved.broker.max.id and keep it.
 func TestBrokerIDIsGenerated(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	dirs := []string{t.TempDir(), t.TempDir()}
 	for round := range 2 {
@@ -237,6 +225,7 @@ func TestBrokerIDIsGenerated(t *testing.T) {
 // TestDirectoryOfAnotherZooKeeper: a directory that belongs to another cluster than the one in ZooKeeper is refused
 // and not changed. So is a directory that belongs to any cluster if ZooKeeper is empty.
 func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	dir := t.TempDir()
 	first := run(t, dir, z.connect(), "broker.id=0")
@@ -265,6 +254,7 @@ func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
 
 // TestStartsBeforeZooKeeper: a broker waits for ZooKeeper for up to zookeeper.connection.timeout.ms.
 func TestStartsBeforeZooKeeper(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	z.end()
 	began := time.Now()
@@ -272,22 +262,15 @@ func TestStartsBeforeZooKeeper(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") || !strings.Contains(err.Error(), fmt.Sprint(z.port)) {
 		t.Errorf("no ZooKeeper: %v", err)
 	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("the failed start took %v", took)
-	}
+	kit.AtMost(t, "the failed start", time.Since(began), 5*time.Second)
 	started, dir, connect := make(chan error, 1), t.TempDir(), z.connect()
 	go func() {
-		_, err := start(t, dir, connect, "broker.id=0", "zookeeper.connection.timeout.ms=20000")
+		_, err := start(t, dir, connect, "broker.id=0", "zookeeper.connection.timeout.ms=60000")
 		started <- err
 	}()
 	z.start()
-	select {
-	case err := <-started:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-within(t).Done():
-		t.Error("the broker did not start after ZooKeeper had started")
+	if err := kit.Receive(t, "the start of the broker", started); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -295,18 +278,19 @@ func TestStartsBeforeZooKeeper(t *testing.T) {
 // takes over. The old one does not know yet, but cannot change anything, and becomes a follower when it finds out.
 // Producers continue all the time.
 func TestControllerLosesZooKeeper(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	cables := make([]*cable, 3)
 	nodes := make([]*Node, 3)
 	for i := range nodes {
 		cables[i] = &cable{}
 		var err error
-		if nodes[i], err = startOver(t, cables[i], t.TempDir(), z.connect(), fmt.Sprintf("broker.id=%d", i), "zookeeper.session.timeout.ms=1000"); err != nil {
+		if nodes[i], err = startOver(t, cables[i], t.TempDir(), z.connect(), fmt.Sprintf("broker.id=%d", i), "zookeeper.session.timeout.ms=3000"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	ctx := within(t)
-	cl := client(t, nodes[0], kgo.RequiredAcks(kgo.AllISRAcks()))
+	ctx := kit.Context(t)
+	cl := kit.Client(t, nodes[0].Addr(""), kgo.RequiredAcks(kgo.AllISRAcks()))
 	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
@@ -319,7 +303,7 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 	produce()
 	addr := strings.TrimPrefix(z.connect(), "zookeeper.connect=")
 	cables[0].pull(addr)
-	eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		produce()
 		for i, n := range nodes[1:] {
 			if leader := n.ctrl.Leader(); leader == 0 || leader < 0 {
@@ -336,18 +320,18 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 		t.Error("a controller created a topic after its session had expired")
 	}
 	cables[0].pull("")
-	eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		produce()
 		if leader := nodes[0].ctrl.Leader(); leader != nodes[1].ctrl.Leader() {
 			return fmt.Errorf("the controller is %d here, %d there", leader, nodes[1].ctrl.Leader())
 		}
 		return nil
 	})
-	if _, err := kadm.NewClient(client(t, nodes[0])).CreateTopic(ctx, 1, 3, nil, "u"); err != nil {
+	if _, err := kadm.NewClient(kit.Client(t, nodes[0].Addr(""))).CreateTopic(ctx, 1, 3, nil, "u"); err != nil {
 		t.Error(err)
 	}
-	eventually(t, func() error {
-		topics, err := kadm.NewClient(client(t, nodes[1])).ListTopics(ctx)
+	kit.Eventually(t, func() error {
+		topics, err := kadm.NewClient(kit.Client(t, nodes[1].Addr(""))).ListTopics(ctx)
 		if topics.Has("never") || !topics.Has("u") {
 			err = fmt.Errorf("topics %v, %w", topics.Names(), err)
 		}
@@ -359,7 +343,8 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 // metadata, so it is fenced and leads nothing until it has reconnected. If all brokers lose ZooKeeper together, none
 // is fenced, then or later.
 func TestBrokerLosesZooKeeper(t *testing.T) {
-	const session = 1500 * time.Millisecond
+	t.Parallel()
+	const session = 3 * time.Second
 	z := startZooKeeper(t)
 	cables := make([]*cable, 3)
 	nodes := make([]*Node, 3)
@@ -370,8 +355,8 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx := within(t)
-	cl := client(t, nodes[0], kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MetadataMinAge(10*time.Millisecond))
+	ctx := kit.Context(t)
+	cl := kit.Client(t, nodes[0].Addr(""), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MetadataMinAge(10*time.Millisecond))
 	adm := kadm.NewClient(cl)
 	if _, err := adm.CreateTopic(ctx, 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)
@@ -392,12 +377,12 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	}
 	produce := func() {
 		t.Helper()
-		if err := cl.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
+		if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	produce()
-	eventually(t, func() error { // all brokers have the topic
+	kit.Eventually(t, func() error { // all brokers have the topic
 		for _, n := range nodes {
 			if o := n.ctrl.Image().Offset(); o != nodes[0].ctrl.Image().Offset() {
 				return fmt.Errorf("broker %d has read the metadata up to %d", n.NodeID(), o)
@@ -409,11 +394,12 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	before := epochs()
 	z.end()
 	began := time.Now()
-	for time.Since(began) < 2*session {
+	kit.Until(t, "two session timeouts have passed", func() bool {
 		produce()
-	}
+		return time.Since(began) >= 2*session
+	})
 	z.start()
-	if _, err := adm.CreateTopic(within(t), 1, 3, nil, "u"); err != nil {
+	if _, err := adm.CreateTopic(kit.Context(t), 1, 3, nil, "u"); err != nil {
 		t.Fatal(err)
 	}
 	if after := epochs(); after != before {
@@ -421,7 +407,7 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	}
 	// One broker loses ZooKeeper.
 	cables[1].pull(strings.TrimPrefix(z.connect(), "zookeeper.connect="))
-	eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		if b := nodes[0].ctrl.Image().Broker(1); !b.Fenced {
 			return errors.New("broker 1 is not fenced")
 		}
@@ -436,7 +422,7 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 		produce()
 	}
 	cables[1].pull("")
-	eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		for _, p := range nodes[0].ctrl.Image().Topic("t").Partitions {
 			if len(p.ISR) != 3 {
 				return errors.New(epochs())
@@ -448,6 +434,7 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 
 // TestControlPlaneListener: if control.plane.listener.name is set, the controller answers brokers only there.
 func TestControlPlaneListener(t *testing.T) {
+	t.Parallel()
 	z := startZooKeeper(t)
 	props := func(id int) []string {
 		return []string{z.connect(), fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://127.0.0.1:0,CONTROL://127.0.0.1:0",
@@ -455,15 +442,15 @@ func TestControlPlaneListener(t *testing.T) {
 	}
 	first := run(t, t.TempDir(), props(0)...)
 	second := run(t, t.TempDir(), props(1)...)
-	if _, err := kadm.NewClient(client(t, second)).CreateTopic(within(t), 1, 2, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(kit.Client(t, second.Addr(""))).CreateTopic(kit.Context(t), 1, 2, nil, "t"); err != nil {
 		t.Error(err)
 	}
 	for name, served := range map[string]bool{"PLAINTEXT": false, "CONTROL": true} {
-		c, err := peer.Dial(within(t), peer.Options{Addr: first.Addr(name), ClientID: "test"})
+		c, err := peer.Dial(kit.Context(t), peer.Options{Addr: first.Addr(name), ClientID: "test"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = c.Do(within(t), &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: -5})
+		_, err = c.Do(kit.Context(t), &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: -5})
 		if (err == nil) != served {
 			t.Errorf("a heartbeat at %s: %v", name, err)
 		}
@@ -483,14 +470,6 @@ func TestClosesWithoutZooKeeper(t *testing.T) {
 	z.end()
 	began := time.Now()
 	stop(t, n)
-	if took := time.Since(began); took > 4*time.Second {
-		t.Errorf("Close took %v", took)
-	}
-	eventually(t, func() error {
-		if now := runtime.NumGoroutine(); now > before {
-			buf := make([]byte, 1<<20)
-			return fmt.Errorf("%d goroutines before, %d after\n%s", before, now, buf[:runtime.Stack(buf, true)])
-		}
-		return nil
-	})
+	kit.AtMost(t, "Close", time.Since(began), 4*time.Second)
+	awaitGoroutines(t, before)
 }
