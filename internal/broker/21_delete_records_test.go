@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -35,11 +37,11 @@ func TestDeleteRecordsOfAnIdlePartition(t *testing.T) {
 		}
 	}
 	for _, del := range []struct{ offset, want int64 }{{2, 2}, {-1, 5}, {5, 5}} {
-		eventually(t, "the partition is idle", func() bool { return leader.idle(2) })
+		kit.Until(t, "the partition is idle", func() bool { return leader.idle(2) })
 		req := kmsg.NewPtrDeleteRecordsRequest()
 		req.Version, req.TimeoutMillis = 2, 20_000
 		req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: del.offset}}}}
-		got := do[*kmsg.DeleteRecordsResponse](client, req).Topics[0].Partitions[0]
+		got := kit.Do[*kmsg.DeleteRecordsResponse](client.Conn, req).Topics[0].Partitions[0]
 		if got.ErrorCode != 0 || got.LowWatermark != del.want {
 			t.Errorf("records before %d: %v, low watermark %d", del.offset, kerr.ErrorForCode(got.ErrorCode), got.LowWatermark)
 		}

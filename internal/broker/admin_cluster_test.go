@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,7 +51,7 @@ func TestMetadataOfManyBrokers(t *testing.T) {
 		req := kmsg.NewPtrMetadataRequest()
 		req.SetVersion(version)
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-		resp := do[*kmsg.MetadataResponse](c, req)
+		resp := kit.Do[*kmsg.MetadataResponse](c.Conn, req)
 		var ids []int32
 		for _, b := range resp.Brokers {
 			ids = append(ids, b.NodeID)
@@ -78,7 +79,7 @@ func TestDescribeEligibleLeaders(t *testing.T) {
 	c := worldOf(t).dial()
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.Topics, req.ResponsePartitionLimit = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: "t"}}, 10
-	resp := do[*kmsg.DescribeTopicPartitionsResponse](c, req)
+	resp := kit.Do[*kmsg.DescribeTopicPartitionsResponse](c.Conn, req)
 	for i, want := range [][2][]int32{{{3}, {}}, {{3}, {3}}, {{}, {}}, {{}, {}}} {
 		p := resp.Topics[0].Partitions[i]
 		if !slices.Equal(p.EligibleLeaderReplicas, want[0]) || !slices.Equal(p.LastKnownELR, want[1]) || p.EligibleLeaderReplicas == nil || p.LastKnownELR == nil {
@@ -94,7 +95,7 @@ func TestDescribeClusterOfManyBrokers(t *testing.T) {
 		req := kmsg.NewPtrDescribeClusterRequest()
 		req.SetVersion(2)
 		req.IncludeFencedBrokers = fenced
-		resp := do[*kmsg.DescribeClusterResponse](c, req)
+		resp := kit.Do[*kmsg.DescribeClusterResponse](c.Conn, req)
 		var got []string
 		for _, b := range resp.Brokers {
 			got = append(got, fmt.Sprint(b.NodeID, b.IsFenced))
@@ -146,7 +147,7 @@ func TestDescribeClientQuotas(t *testing.T) {
 		req := kmsg.NewPtrDescribeClientQuotasRequest()
 		req.SetVersion(1)
 		req.Components, req.Strict = test.components, test.strict
-		resp := do[*kmsg.DescribeClientQuotasResponse](c, req)
+		resp := kit.Do[*kmsg.DescribeClientQuotasResponse](c.Conn, req)
 		var got []float64
 		for _, e := range resp.Entries {
 			got = append(got, e.Values[0].Value)
@@ -169,7 +170,7 @@ func TestApiVersionsOfAnUpgradedQuorum(t *testing.T) {
 			tb.image = metadata.NewImage("cluster")
 			tb.mu.Unlock()
 		}
-		r := do[*kmsg.ApiVersionsResponse](tb.dial(), apiVersions(4))
+		r := kit.Do[*kmsg.ApiVersionsResponse](tb.dial().Conn, apiVersions(4))
 		var got []string
 		for _, f := range r.FinalizedFeatures {
 			got = append(got, fmt.Sprint(f.Name, " ", f.MaxVersionLevel))

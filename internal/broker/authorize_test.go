@@ -7,6 +7,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,7 +32,7 @@ func TestDenialsAreLogged(t *testing.T) {
 	req.Group = "orders"
 	c := tb.dial()
 	for range 3 {
-		if got := do[*kmsg.HeartbeatResponse](c, req).ErrorCode; got != kerr.GroupAuthorizationFailed.Code {
+		if got := kit.Do[*kmsg.HeartbeatResponse](c.Conn, req).ErrorCode; got != kerr.GroupAuthorizationFailed.Code {
 			t.Errorf("answered %v", kerr.ErrorForCode(got))
 		}
 	}
@@ -82,7 +83,7 @@ func TestEnvelopeIsAuthorized(t *testing.T) {
 		"both":            {[]string{server.Anonymous, "User:ann"}, nil, 1},
 	} {
 		h := startAuthorizedController(t, loaded(c.superUsers...))
-		resp := do[*kmsg.EnvelopeResponse](h.dial(), e)
+		resp := kit.Do[*kmsg.EnvelopeResponse](h.dial().Conn, e)
 		if got := kerr.ErrorForCode(resp.ErrorCode); got != error(nil) && c.envelope == nil || c.envelope != nil && resp.ErrorCode != c.envelope.Code {
 			t.Errorf("%s: the Envelope is answered with %v", name, got)
 		}
@@ -111,7 +112,7 @@ func TestPrivateRequestsAreAuthorized(t *testing.T) {
 	c.Send(&secretRequest{text: "hello"})
 	c.Ended()
 	h = startAuthorizedController(t, loaded(server.Anonymous))
-	if got := do[*secretResponse](h.dial(), &secretRequest{text: "hello"}).text; got != "got hello" {
+	if got := kit.Do[*secretResponse](h.dial().Conn, &secretRequest{text: "hello"}).text; got != "got hello" {
 		t.Errorf("answered %q", got)
 	}
 }

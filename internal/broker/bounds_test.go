@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,7 +25,7 @@ func TestRepeatedNames(t *testing.T) {
 		topic.TopicID = topicID("t")
 		meta.Topics = append(meta.Topics, topic)
 	}
-	if got := do[*kmsg.MetadataResponse](c, meta); len(got.Topics) != 1 || got.Topics[0].ErrorCode != 0 || len(got.Topics[0].Partitions) != 3 {
+	if got := kit.Do[*kmsg.MetadataResponse](c.Conn, meta); len(got.Topics) != 1 || got.Topics[0].ErrorCode != 0 || len(got.Topics[0].Partitions) != 3 {
 		t.Errorf("metadata: %d topics", len(got.Topics))
 	}
 	configs := kmsg.NewPtrDescribeConfigsRequest()
@@ -33,7 +35,7 @@ func TestRepeatedNames(t *testing.T) {
 		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeBroker, "1"
 		configs.Resources = append(configs.Resources, r)
 	}
-	if got := do[*kmsg.DescribeConfigsResponse](c, configs); len(got.Resources) != 1 || got.Resources[0].ErrorCode != 0 || len(got.Resources[0].Configs) == 0 {
+	if got := kit.Do[*kmsg.DescribeConfigsResponse](c.Conn, configs); len(got.Resources) != 1 || got.Resources[0].ErrorCode != 0 || len(got.Resources[0].Configs) == 0 {
 		t.Errorf("configurations: %d resources", len(got.Resources))
 	}
 	fetch := fetchRequest(11, "t", 0)
@@ -42,12 +44,12 @@ func TestRepeatedNames(t *testing.T) {
 	fetch.Topics[1].Partitions[0].Partition = 1
 	fetch.Topics[1].Partitions[1].FetchOffset = 5 // the last entry counts, and its offset is out of range
 	fetch.Topics = fetch.Topics[:2]
-	if got := do[*kmsg.FetchResponse](c, fetch).Topics; len(got) != 1 || len(got[0].Partitions) != 2 || got[0].Partitions[0].ErrorCode != kerr.OffsetOutOfRange.Code || got[0].Partitions[1].Partition != 1 {
+	if got := kit.Do[*kmsg.FetchResponse](c.Conn, fetch).Topics; len(got) != 1 || len(got[0].Partitions) != 2 || got[0].Partitions[0].ErrorCode != kerr.OffsetOutOfRange.Code || got[0].Partitions[1].Partition != 1 {
 		t.Errorf("fetch: %+v", got)
 	}
 	producers := kmsg.NewPtrDescribeProducersRequest()
 	producers.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 0, 1}}, {Topic: "t", Partitions: []int32{1, 2}}}
-	if got := do[*kmsg.DescribeProducersResponse](c, producers).Topics; len(got[0].Partitions) != 2 || len(got[1].Partitions) != 1 || got[1].Partitions[0].Partition != 2 {
+	if got := kit.Do[*kmsg.DescribeProducersResponse](c.Conn, producers).Topics; len(got[0].Partitions) != 2 || len(got[1].Partitions) != 1 || got[1].Partitions[0].Partition != 2 {
 		t.Errorf("producers: %+v", got)
 	}
 }
@@ -61,7 +63,7 @@ func TestLongErrorMessages(t *testing.T) {
 	for _, kind := range []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker} {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
 	}
-	for _, r := range do[*kmsg.DescribeConfigsResponse](c, req).Resources {
+	for _, r := range kit.Do[*kmsg.DescribeConfigsResponse](c.Conn, req).Resources {
 		if r.ResourceName != name || r.ErrorCode == 0 || len(*r.ErrorMessage) == 0 {
 			t.Errorf("resource of type %d: error %d", r.ResourceType, r.ErrorCode)
 		}
@@ -86,12 +88,12 @@ func TestManyNames(t *testing.T) {
 		meta.Topics = append(meta.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 		res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &name})
 	}
-	if got := do[*kmsg.MetadataResponse](c, meta); len(got.Topics) != len(meta.Topics) {
+	if got := kit.Do[*kmsg.MetadataResponse](c.Conn, meta); len(got.Topics) != len(meta.Topics) {
 		t.Errorf("%d topics", len(got.Topics))
 	}
 	res.ResourceType, res.ResourceName = 99, "x"
 	alter.Resources = append(alter.Resources, res)
-	if got := do[*kmsg.IncrementalAlterConfigsResponse](c, alter).Resources[0]; got.ErrorCode != kerr.InvalidRequest.Code {
+	if got := kit.Do[*kmsg.IncrementalAlterConfigsResponse](c.Conn, alter).Resources[0]; got.ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("configurations: error %d", got.ErrorCode)
 	}
 	if after, _ := cpuTime(); after-before > 20*time.Second {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/config"
@@ -115,7 +114,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 		tb.publish(tb.registration, &metadata.FeatureLevelRecord{Name: "metadata.version", FeatureLevel: 25})
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 		defer cancel()
 		if err := tb.b.Close(ctx); err != nil {
 			t.Error(err)
@@ -230,17 +229,6 @@ func (tb *testBroker) connections(key kmsg.Key) <-chan *server.Conn {
 	return conns
 }
 
-// do sends a request and reads its response.
-func do[R kmsg.Response](c *client, req kmsg.Request) R {
-	c.T.Helper()
-	return kit.Do[R](c.Conn, req)
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	kit.Until(t, what, ok)
-}
-
 // batch returns one record batch with these values.
 func batch(values ...string) []byte {
 	b := record.NewBuilder(record.BuilderOptions{})
@@ -252,7 +240,7 @@ func batch(values ...string) []byte {
 
 func produceRequest(version int16, topic string, partition int32, acks int16, records []byte) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = version, acks, 5000
+	req.Version, req.Acks, req.TimeoutMillis = version, acks, int32(kit.Patience.Milliseconds())
 	t := kmsg.NewProduceRequestTopic()
 	t.Topic, t.TopicID = topic, topicID(topic)
 	p := kmsg.NewProduceRequestTopicPartition()

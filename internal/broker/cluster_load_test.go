@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -19,11 +20,8 @@ func TestLeaderChangesUnderLoad(t *testing.T) {
 	c := startCluster(t, 3, 2*time.Second)
 	const partitions = 4
 	c.createTopic("t", partitions, 1, 2, 3)
-	changes := 40
-	if testing.Short() {
-		changes = 10
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	changes := kit.Size(12, 40)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	seeds := kgo.SeedBrokers(c.brokers[0].addr, c.brokers[1].addr, c.brokers[2].addr)
 	pause := kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond })
@@ -51,10 +49,11 @@ func TestLeaderChangesUnderLoad(t *testing.T) {
 			})
 		}
 	}()
-	rnd := rand.New(rand.NewPCG(1, 2))
+	t.Logf("seed %d", kit.Seed())
+	rnd := rand.New(rand.NewPCG(kit.Seed(), 2))
 	for i := range changes {
 		// One leader change at a time, so that the producer makes progress between them.
-		eventually(t, "records are acknowledged", func() bool { return acked.Load() >= int64(200*i) })
+		kit.Until(t, "records are acknowledged", func() bool { return acked.Load() >= int64(200*i) })
 		c.mu.Lock()
 		r := metadata.NewPartitionChangeRecord()
 		r.TopicID, r.PartitionID = topicID("t"), int32(rnd.IntN(partitions))

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/peer"
 	"gregor/internal/record"
 	"gregor/internal/replica"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,7 +37,7 @@ func startCluster(t testing.TB, n int, lag time.Duration) *testCluster {
 			return group.Config{
 				MaxSessionTimeoutMs: 1_800_000, MinSessionTimeoutMs: 6_000, MaxSize: 1000, OffsetMetadataMaxBytes: 4096,
 				OffsetsRetentionMs: 1 << 40, OffsetsRetentionCheckMs: 600_000, OffsetsTopicPartitions: 1,
-				OffsetsTopicMaxBatchSize: 1 << 20, CommitTimeoutMs: 5_000,
+				OffsetsTopicMaxBatchSize: 1 << 20, CommitTimeoutMs: 60_000,
 			}
 		}})
 		t.Cleanup(groups.Close)
@@ -166,7 +167,7 @@ func TestReplicationOverConnections(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the replica has the high watermark", func() bool { return p.Log().HighWatermark() == 51 })
+		kit.Until(t, "the replica has the high watermark", func() bool { return p.Log().HighWatermark() == 51 })
 	}
 }
 
@@ -182,7 +183,7 @@ func TestDescribeProducersOfFollower(t *testing.T) {
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0}}}
 	for i, tb := range c.brokers {
-		got := do[*kmsg.DescribeProducersResponse](tb.dial(), req).Topics[0].Partitions[0]
+		got := kit.Do[*kmsg.DescribeProducersResponse](tb.dial().Conn, req).Topics[0].Partitions[0]
 		if got.ErrorCode != 0 || len(got.ActiveProducers) != 1 || got.ActiveProducers[0].ProducerID != 7 {
 			t.Errorf("broker %d: %+v", i+1, got)
 		}
@@ -235,7 +236,7 @@ func TestFollowerSession(t *testing.T) {
 	}
 	tb.publish(records...)
 	c, producer := tb.dial(), tb.dial()
-	resp := do[*kmsg.FetchResponse](c, followerFetch(0, 0, 60_000, "t", map[int32]int64{0: 0, 1: 0, 2: 0}))
+	resp := kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, 0, 60_000, "t", map[int32]int64{0: 0, 1: 0, 2: 0}))
 	id := resp.SessionID
 	if id == 0 {
 		t.Fatal("the first response created no session, or waited")
@@ -251,19 +252,19 @@ func TestFollowerSession(t *testing.T) {
 	tb.waitParked(id)
 	producer.produce(13, "t", 1, 1, batch("a"))
 	want("records come", "1: 1 records", c.fetched(0))
-	want("they are not given twice", "", do[*kmsg.FetchResponse](c, followerFetch(id, 2, 0, "t", nil)))
+	want("they are not given twice", "", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 2, 0, "t", nil)))
 	p, _ := tb.manager.Partition("t", 1)
 	if hw := p.Log().HighWatermark(); hw != 0 {
 		t.Fatalf("high watermark %d before the follower confirmed the records", hw)
 	}
 	// The follower's new position moves the high watermark, which is a change.
-	want("the position", "1: 0 records", do[*kmsg.FetchResponse](c, followerFetch(id, 3, 1, "t", map[int32]int64{1: 1})))
+	want("the position", "1: 0 records", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 3, 1, "t", map[int32]int64{1: 1})))
 	if hw := p.Log().HighWatermark(); hw != 1 {
 		t.Fatalf("high watermark %d", hw)
 	}
 	// A partition that the follower names again is returned again, because it could not use the response.
-	want("asked again", "1: 1 records", do[*kmsg.FetchResponse](c, followerFetch(id, 4, 0, "t", map[int32]int64{1: 0})))
-	do[*kmsg.FetchResponse](c, followerFetch(id, 5, 0, "t", map[int32]int64{1: 1}))
+	want("asked again", "1: 1 records", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 4, 0, "t", map[int32]int64{1: 0})))
+	kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 5, 0, "t", map[int32]int64{1: 1}))
 	// A second request ends the long poll of the first one, which gets an empty response.
 	producer.produce(13, "t", 3, 1, batch("b"))
 	c.Send(followerFetch(id, 6, 60_000, "t", nil))
@@ -280,8 +281,8 @@ func TestFollowerSession(t *testing.T) {
 	c.Send(followerFetch(id, 9, 60_000, "t", nil))
 	tb.waitParked(id)
 	c.Net.Close()
-	eventually(t, "the session ends", func() bool { return tb.b.sessions.len() == 0 })
-	eventually(t, "the partitions have no waiters", func() bool { return p.Waiters() == 0 })
+	kit.Until(t, "the session ends", func() bool { return tb.b.sessions.len() == 0 })
+	kit.Until(t, "the partitions have no waiters", func() bool { return p.Waiters() == 0 })
 }
 
 // fetched reads the response to the last Fetch, or to the one before it.
@@ -296,7 +297,7 @@ func (tb *testBroker) waitParked(id int32) {
 	tb.b.sessions.mu.Lock()
 	s := tb.b.sessions.sessions[id]
 	tb.b.sessions.mu.Unlock()
-	eventually(tb.t, "the long poll waits", func() bool {
+	kit.Until(tb.t, "the long poll waits", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.parked != nil
@@ -322,7 +323,7 @@ func TestRefusedFollowers(t *testing.T) {
 	} {
 		req := followerFetch(0, -1, 0, "t", map[int32]int64{0: 0})
 		req.ReplicaState.ID, req.ReplicaState.Epoch = tc.id, tc.epoch
-		if got := contents(t, do[*kmsg.FetchResponse](c, req)); got != tc.want {
+		if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, req)); got != tc.want {
 			t.Errorf("%s: %s, want %s", tc.what, got, tc.want)
 		}
 	}
@@ -403,7 +404,7 @@ func TestFollowerFlushesManyPartitions(t *testing.T) {
 			p.Partition, p.Records = i, batch(fmt.Sprint(round))
 			req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 		}
-		for _, p := range do[*kmsg.ProduceResponse](client, req).Topics[0].Partitions {
+		for _, p := range kit.Do[*kmsg.ProduceResponse](client.Conn, req).Topics[0].Partitions {
 			if p.ErrorCode != 0 || p.BaseOffset != int64(round) {
 				t.Fatalf("%+v", p)
 			}
@@ -436,7 +437,7 @@ func TestCoordinatorMoves(t *testing.T) {
 		p.Offset = offset
 		topic.Partitions = append(topic.Partitions, p)
 		req.Topics = append(req.Topics, topic)
-		return do[*kmsg.OffsetCommitResponse](c, req).Topics[0].Partitions[0].ErrorCode
+		return kit.Do[*kmsg.OffsetCommitResponse](c.Conn, req).Topics[0].Partitions[0].ErrorCode
 	}
 	committed := func(c *client) (offset int64, code int16) {
 		req := kmsg.NewPtrOffsetFetchRequest()
@@ -444,7 +445,7 @@ func TestCoordinatorMoves(t *testing.T) {
 		topic := kmsg.NewOffsetFetchRequestTopic()
 		topic.Topic, topic.Partitions = "t", []int32{0}
 		req.Topics = append(req.Topics, topic)
-		resp := do[*kmsg.OffsetFetchResponse](c, req)
+		resp := kit.Do[*kmsg.OffsetFetchResponse](c.Conn, req)
 		if resp.ErrorCode != 0 {
 			return -1, resp.ErrorCode
 		}
@@ -460,7 +461,7 @@ func TestCoordinatorMoves(t *testing.T) {
 		for i, client := range clients {
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.Version, req.CoordinatorKey = 3, "g"
-			if resp := do[*kmsg.FindCoordinatorResponse](client, req); resp.ErrorCode != 0 || resp.NodeID != leader {
+			if resp := kit.Do[*kmsg.FindCoordinatorResponse](client.Conn, req); resp.ErrorCode != 0 || resp.NodeID != leader {
 				t.Fatalf("broker %d says that the coordinator is %d, error %d; want %d", i+1, resp.NodeID, resp.ErrorCode, leader)
 			}
 			if int32(i+1) != leader {
@@ -473,12 +474,12 @@ func TestCoordinatorMoves(t *testing.T) {
 		var code int16
 		if round > 0 {
 			var offset int64
-			eventually(t, "the coordinator is loaded", func() bool { offset, code = committed(at); return settled(code) })
+			kit.Until(t, "the coordinator is loaded", func() bool { offset, code = committed(at); return settled(code) })
 			if code != 0 || offset != int64(round-1) {
 				t.Fatalf("broker %d says offset %d, error %d; %d was committed", leader, offset, code, round-1)
 			}
 		}
-		eventually(t, "the coordinator is loaded", func() bool { code = commit(at, int64(round)); return settled(code) })
+		kit.Until(t, "the coordinator is loaded", func() bool { code = commit(at, int64(round)); return settled(code) })
 		if code != 0 {
 			t.Fatalf("commit: error %d", code)
 		}

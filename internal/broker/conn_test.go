@@ -29,7 +29,7 @@ func apiVersions(version int16) *kmsg.ApiVersionsRequest {
 // alive checks that the broker serves a new client.
 func (tb *testBroker) alive() {
 	tb.t.Helper()
-	if r := do[*kmsg.ApiVersionsResponse](tb.dial(), apiVersions(3)); r.ErrorCode != 0 {
+	if r := kit.Do[*kmsg.ApiVersionsResponse](tb.dial().Conn, apiVersions(3)); r.ErrorCode != 0 {
 		tb.t.Fatalf("error %d", r.ErrorCode)
 	}
 }
@@ -70,7 +70,7 @@ func TestApiVersions(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
 	for v := int16(0); v <= 4; v++ {
-		r := do[*kmsg.ApiVersionsResponse](c, apiVersions(v))
+		r := kit.Do[*kmsg.ApiVersionsResponse](c.Conn, apiVersions(v))
 		if r.ErrorCode != 0 || len(r.ApiKeys) != len(tb.b.table.Public()) {
 			t.Fatalf("version %d: error %d, %d APIs", v, r.ErrorCode, len(r.ApiKeys))
 		}
@@ -97,7 +97,7 @@ func TestApiVersions(t *testing.T) {
 	}
 	bad := apiVersions(3)
 	bad.ClientSoftwareName = "no spaces"
-	if r := do[*kmsg.ApiVersionsResponse](c, bad); r.ErrorCode != kerr.InvalidRequest.Code {
+	if r := kit.Do[*kmsg.ApiVersionsResponse](c.Conn, bad); r.ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("software name: error %d", r.ErrorCode)
 	}
 }
@@ -108,7 +108,7 @@ func TestPipelinedRequests(t *testing.T) {
 	tb.createTopic("t", 1)
 	c := tb.dial()
 	poll := fetchRequest(12, "t", 0)
-	poll.MaxWaitMillis = 20_000
+	poll.MaxWaitMillis = 3_600_000
 	var reqs []kmsg.Request
 	reqs = append(reqs, poll)
 	for i := range 20 {
@@ -126,9 +126,7 @@ func TestPipelinedRequests(t *testing.T) {
 			}
 		}
 	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Fatalf("took %v", took)
-	}
+	kit.AtMost(t, "answering all requests", time.Since(began), 10*time.Second)
 }
 
 // Many clients send pipelined requests at the same time, and each gets its responses in order.
@@ -186,11 +184,7 @@ func TestSlowReader(t *testing.T) {
 		}
 	}()
 	tb.alive()
-	select {
-	case <-done:
-	case <-time.After(20 * time.Second):
-		t.Fatal("the slow reader is still connected")
-	}
+	kit.Receive(t, "the end of the slow reader's connection", done)
 	if !strings.Contains(tb.logged.String(), "does not read its responses") {
 		t.Error(tb.logged.String())
 	}
@@ -213,6 +207,7 @@ func TestIdleConnections(t *testing.T) {
 
 // Waiting polls use no CPU time.
 func TestLongPollsDoNotSpin(t *testing.T) {
+	kit.SoakOnly(t)
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 10)
 	poll := fetchRequest(12, "t", 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)
@@ -230,10 +225,9 @@ func TestLongPollsDoNotSpin(t *testing.T) {
 	}
 	began := time.Now()
 	clients[0].Receive(poll, clients[0].Corr)
-	used, waited := 0*time.Second, time.Since(began)
-	if after, _ := cpuTime(); true {
-		used = after - before
-	}
+	waited := time.Since(began)
+	after, _ := cpuTime()
+	used := after - before
 	if waited > 500*time.Millisecond && used > waited/4 {
 		t.Errorf("%v of CPU time in %v of waiting", used, waited)
 	}
@@ -258,15 +252,13 @@ func TestCloseLeavesNothing(t *testing.T) {
 	}
 	half := tb.dial() // a client that stops in the middle of a frame
 	half.Write([]byte{0, 0, 1, 0, 1, 2, 3})
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	began := time.Now()
 	if err := tb.b.Close(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("Close took %v", took)
-	}
+	kit.AtMost(t, "Close", time.Since(began), 5*time.Second)
 	for _, c := range clients {
 		if p := c.Receive(poll, 2).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != 0 {
 			t.Errorf("%+v", p)
@@ -274,7 +266,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 		c.Ended()
 	}
 	half.Ended()
-	eventually(t, "no goroutine is left", func() bool { return runtime.NumGoroutine() <= before })
+	kit.Until(t, "no goroutine is left", func() bool { return runtime.NumGoroutine() <= before })
 	if t.Failed() {
 		b := make([]byte, 1<<16)
 		os.Stderr.Write(b[:runtime.Stack(b, true)])

@@ -90,7 +90,7 @@ func startAuthorizedController(t testing.TB, authorizer *acl.Authorizer) *contro
 	served := make(chan error, 1)
 	go func() { served <- h.l.Serve("CONTROLLER", l) }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 		defer cancel()
 		if err := errors.Join(h.l.Close(ctx), <-served); err != nil {
 			t.Error(err)
@@ -277,7 +277,7 @@ func (q *testQuorum) ChangeVoters(context.Context, journal.VoterChange) error { 
 
 func TestControllerListenerServes(t *testing.T) {
 	h := startController(t)
-	resp := do[*kmsg.ApiVersionsResponse](h.dial(), apiVersions(4))
+	resp := kit.Do[*kmsg.ApiVersionsResponse](h.dial().Conn, apiVersions(4))
 	var keys []int
 	for _, k := range resp.ApiKeys {
 		keys = append(keys, int(k.ApiKey))
@@ -315,7 +315,7 @@ func TestBrokerListenerHasNoControllerRequests(t *testing.T) {
 func TestPrivateRequests(t *testing.T) {
 	h := startController(t)
 	c := h.dial()
-	if got := do[*secretResponse](c, &secretRequest{text: "hello"}).text; got != "got hello" {
+	if got := kit.Do[*secretResponse](c.Conn, &secretRequest{text: "hello"}).text; got != "got hello" {
 		t.Errorf("answered %q", got)
 	}
 	c.Send(&secretRequest{text: "bad"})
@@ -341,7 +341,7 @@ func TestFetchMetadata(t *testing.T) {
 	h.quorum.log, h.quorum.snapEnd = "--cdef", 2
 	c := h.dial()
 	for v := int16(4); v <= 18; v++ {
-		resp := do[*kmsg.FetchResponse](c, metadataFetch(v, 3, 0))
+		resp := kit.Do[*kmsg.FetchResponse](c.Conn, metadataFetch(v, 3, 0))
 		if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 			t.Fatalf("version %d: %+v", v, resp)
 		}
@@ -417,7 +417,7 @@ func TestFetchMetadata(t *testing.T) {
 	} {
 		req := metadataFetch(17, 3, 0)
 		c1.change(req)
-		resp := do[*kmsg.FetchResponse](c, req)
+		resp := kit.Do[*kmsg.FetchResponse](c.Conn, req)
 		var p *kmsg.FetchResponseTopicPartition
 		if len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {
 			p = &resp.Topics[0].Partitions[0]
@@ -432,12 +432,12 @@ func TestFetchMetadataWaits(t *testing.T) {
 	h := startController(t)
 	c := h.dial()
 	began := time.Now()
-	if p := do[*kmsg.FetchResponse](c, metadataFetch(17, 0, 50)).Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) > 0 || time.Since(began) < 50*time.Millisecond {
+	if p := kit.Do[*kmsg.FetchResponse](c.Conn, metadataFetch(17, 0, 50)).Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) > 0 || time.Since(began) < 50*time.Millisecond {
 		t.Errorf("after %s: %+v", time.Since(began), p)
 	}
 	req := metadataFetch(17, 0, 60_000)
 	c.Send(req)
-	eventually(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
+	kit.Until(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
 	h.quorum.change(func() { h.quorum.log = "ab" })
 	if p := c.Receive(req, c.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]; string(p.RecordBatches) != "ab" {
 		t.Errorf("%+v", p)
@@ -445,7 +445,7 @@ func TestFetchMetadataWaits(t *testing.T) {
 	// A new leader ends the wait. The response names the new leader and its address.
 	req = metadataFetch(17, 2, 60_000)
 	c.Send(req)
-	eventually(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
+	kit.Until(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
 	h.quorum.change(func() { h.quorum.status.Leader = 3001 })
 	resp := c.Receive(req, c.Corr).(*kmsg.FetchResponse)
 	if p := resp.Topics[0].Partitions[0]; p.ErrorCode != kerr.NotLeaderForPartition.Code || p.CurrentLeader.LeaderID != 3001 || len(resp.Brokers) != 1 || resp.Brokers[0].Host != "c1" || resp.Brokers[0].Port != 9094 {
@@ -455,9 +455,9 @@ func TestFetchMetadataWaits(t *testing.T) {
 	h.quorum.change(func() { h.quorum.status.Leader = testController2 })
 	gone := h.dial()
 	gone.Send(metadataFetch(17, 2, 600_000))
-	eventually(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
+	kit.Until(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
 	_ = gone.Net.Close()
-	eventually(t, "no fetch waits", func() bool { return h.quorum.waiting.Load() == 0 })
+	kit.Until(t, "no fetch waits", func() bool { return h.quorum.waiting.Load() == 0 })
 }
 
 func TestFetchSnapshot(t *testing.T) {
@@ -472,7 +472,7 @@ func TestFetchSnapshot(t *testing.T) {
 		tp := kmsg.NewFetchSnapshotRequestTopic()
 		tp.Topic, tp.Partitions = metadataLog, append(tp.Partitions, p)
 		req.Topics = append(req.Topics, tp)
-		return do[*kmsg.FetchSnapshotResponse](h.dial(), req)
+		return kit.Do[*kmsg.FetchSnapshotResponse](h.dial().Conn, req)
 	}
 	for name, c := range map[string]struct {
 		change func(*kmsg.FetchSnapshotRequest, *kmsg.FetchSnapshotRequestTopicPartition)
@@ -521,7 +521,7 @@ func TestEnvelope(t *testing.T) {
 		e.ClientHostAddress = []byte{10, 1, 2, 3}
 		return e
 	}
-	resp := do[*kmsg.EnvelopeResponse](c, wrap(inner))
+	resp := kit.Do[*kmsg.EnvelopeResponse](c.Conn, wrap(inner))
 	if resp.ErrorCode != 0 || len(resp.ResponseData) < 5 || resp.ResponseData[3] != 42 {
 		t.Fatalf("%+v", resp)
 	}
@@ -545,7 +545,7 @@ func TestEnvelope(t *testing.T) {
 		"a private request":  {wrap(&secretRequest{text: "x"}), kerr.InvalidRequest},
 		"a future version":   {wrap(future), kerr.UnsupportedVersion},
 	} {
-		if resp := do[*kmsg.EnvelopeResponse](c, bad.e); resp.ErrorCode != bad.code.Code {
+		if resp := kit.Do[*kmsg.EnvelopeResponse](c.Conn, bad.e); resp.ErrorCode != bad.code.Code {
 			t.Errorf("%s: %v, want %v", name, kerr.ErrorForCode(resp.ErrorCode), bad.code)
 		}
 	}
@@ -555,7 +555,7 @@ func TestEnvelope(t *testing.T) {
 	h.ctl.isActive.Store(false)
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	inner.Topics = append(inner.Topics, topic)
-	if resp := do[*kmsg.EnvelopeResponse](c, wrap(inner)); resp.ErrorCode != kerr.NotController.Code || resp.ResponseData != nil {
+	if resp := kit.Do[*kmsg.EnvelopeResponse](c.Conn, wrap(inner)); resp.ErrorCode != kerr.NotController.Code || resp.ResponseData != nil {
 		t.Errorf("a controller that is not active answers %+v", resp)
 	}
 }
@@ -564,12 +564,12 @@ func TestDescribeControllers(t *testing.T) {
 	h := startController(t)
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.Version, req.EndpointType = 2, 2
-	resp := do[*kmsg.DescribeClusterResponse](h.dial(), req)
+	resp := kit.Do[*kmsg.DescribeClusterResponse](h.dial().Conn, req)
 	if resp.ErrorCode != 0 || resp.ClusterID != "cluster" || resp.ControllerID != testController2 || resp.EndpointType != 2 || len(resp.Brokers) != 2 || resp.Brokers[0].Host != "c0" || resp.Brokers[1].Port != 9094 {
 		t.Errorf("%+v", resp)
 	}
 	req.EndpointType = 1
-	if resp := do[*kmsg.DescribeClusterResponse](h.dial(), req); resp.ErrorCode != kerr.MismatchedEndpointType.Code {
+	if resp := kit.Do[*kmsg.DescribeClusterResponse](h.dial().Conn, req); resp.ErrorCode != kerr.MismatchedEndpointType.Code {
 		t.Errorf("a controller was asked for brokers: %+v", resp)
 	}
 }
@@ -587,7 +587,7 @@ func (c *clusterController) mustLose(t *testing.T, ids ...int32) {
 		select {
 		case id := <-c.lost:
 			got = append(got, id)
-		case <-time.After(15 * time.Second):
+		case <-time.After(kit.Patience):
 			t.Fatalf("lost brokers %v, want %v", got, ids)
 		}
 	}
@@ -601,8 +601,8 @@ func TestEndedBrokerProcess(t *testing.T) {
 	h := startController(t)
 	h.register(1, 2, 3)
 	c, other := h.dial(), h.dial()
-	do[*kmsg.BrokerHeartbeatResponse](c, heartbeatOf(1))
-	do[*kmsg.BrokerHeartbeatResponse](other, heartbeatOf(2))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](c.Conn, heartbeatOf(1))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](other.Conn, heartbeatOf(2))
 	_ = c.Net.Close()
 	h.ctl.mustLose(t, 1)
 
@@ -637,12 +637,12 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 	}
 	// Broker 1 accepts every probe. 2 does not answer. 3 has reconnected. The controller of 4 is not active.
 	c1, c2, c3, c3again, c4 := h.dial(), h.dial(), h.dial(), h.dial(), h.dial()
-	do[*kmsg.BrokerHeartbeatResponse](c1, heartbeatOf(1))
-	do[*kmsg.BrokerHeartbeatResponse](c2, heartbeatOf(2))
-	do[*kmsg.BrokerHeartbeatResponse](c3, heartbeatOf(3))
-	do[*kmsg.BrokerHeartbeatResponse](c3again, heartbeatOf(3))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](c1.Conn, heartbeatOf(1))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](c2.Conn, heartbeatOf(2))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](c3.Conn, heartbeatOf(3))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](c3again.Conn, heartbeatOf(3))
 	h.ctl.isActive.Store(false)
-	do[*kmsg.BrokerHeartbeatResponse](c4, heartbeatOf(4))
+	kit.Do[*kmsg.BrokerHeartbeatResponse](c4.Conn, heartbeatOf(4))
 	_ = c4.Net.Close()
 	h.ctl.isActive.Store(true)
 	_ = c3.Net.Close()
@@ -653,7 +653,7 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 		select {
 		case addr := <-probed:
 			seen[addr]++
-		case <-time.After(15 * time.Second):
+		case <-time.After(kit.Patience):
 			t.Fatalf("probed %v", seen)
 		}
 	}
@@ -681,7 +681,7 @@ func TestProbeBrokers(t *testing.T) {
 	h.image = d.Image(h.image.Offset()+1, 1)
 	h.mu.Unlock()
 	h.ctl.lost = make(chan int32, len(ids))
-	do[*kmsg.BrokerHeartbeatResponse](h.dial(), heartbeatOf(5)) // this broker is connected, so it is not probed
+	kit.Do[*kmsg.BrokerHeartbeatResponse](h.dial().Conn, heartbeatOf(5)) // this broker is connected, so it is not probed
 	h.l.ProbeBrokers(h.image)
 	h.ctl.mustLose(t, slices.DeleteFunc(ids, func(id int32) bool { return id == 5 || id == 7 })...)
 }

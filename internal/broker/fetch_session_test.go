@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -62,7 +64,7 @@ func TestFetchSession(t *testing.T) {
 			var id int32
 			step := func(what string, req *kmsg.FetchRequest, want string) {
 				t.Helper()
-				resp := do[*kmsg.FetchResponse](c, req)
+				resp := kit.Do[*kmsg.FetchResponse](c.Conn, req)
 				if got := contents(t, resp); got != want {
 					t.Fatalf("%s: %q, want %q", what, got, want)
 				}
@@ -114,8 +116,8 @@ func TestFetchSessionKeepsItsKind(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
 	c := tb.dial()
-	resp := do[*kmsg.FetchResponse](c, sessionFetch(12, 0, 0, "t", map[int32]int64{0: 0}))
-	if got := contents(t, do[*kmsg.FetchResponse](c, sessionFetch(13, resp.SessionID, 1, "t", nil))); got != "FETCH_SESSION_TOPIC_ID_ERROR" {
+	resp := kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(12, 0, 0, "t", map[int32]int64{0: 0}))
+	if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(13, resp.SessionID, 1, "t", nil))); got != "FETCH_SESSION_TOPIC_ID_ERROR" {
 		t.Error(got)
 	}
 }
@@ -124,12 +126,12 @@ func TestFetchSessionKeepsItsKind(t *testing.T) {
 func TestFetchSessionResolvesLate(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
-	resp := do[*kmsg.FetchResponse](c, sessionFetch(17, 0, 0, "t", map[int32]int64{0: 0}))
+	resp := kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(17, 0, 0, "t", map[int32]int64{0: 0}))
 	if got := contents(t, resp); got != "0: UNKNOWN_TOPIC_ID" {
 		t.Fatal(got)
 	}
 	tb.createTopic("t", 1)
-	if got := contents(t, do[*kmsg.FetchResponse](c, sessionFetch(17, resp.SessionID, 1, "t", nil))); got != "0: 0 records" {
+	if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(17, resp.SessionID, 1, "t", nil))); got != "0: 0 records" {
 		t.Fatal(got)
 	}
 }
@@ -146,13 +148,13 @@ func TestFetchSessionIsFair(t *testing.T) {
 	}
 	req := sessionFetch(12, 0, 0, "t", map[int32]int64{0: 0, 1: 0, 2: 0, 3: 0})
 	req.MaxBytes = 1
-	resp := do[*kmsg.FetchResponse](c, req)
+	resp := kit.Do[*kmsg.FetchResponse](c.Conn, req)
 	var order []int32
 	offsets := map[int32]int64{0: 1}
 	for epoch := int32(1); epoch <= 8; epoch++ {
 		req := sessionFetch(12, resp.SessionID, epoch, "t", offsets)
 		req.MaxBytes = 1
-		got := do[*kmsg.FetchResponse](c, req)
+		got := kit.Do[*kmsg.FetchResponse](c.Conn, req)
 		for _, p := range got.Topics[0].Partitions {
 			if len(p.RecordBatches) > 0 {
 				order = append(order, p.Partition)

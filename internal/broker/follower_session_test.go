@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,7 +23,7 @@ func startLeader(t *testing.T) *testBroker {
 func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()
-	id := do[*kmsg.FetchResponse](c, followerFetch(0, 0, 0, "t", map[int32]int64{0: 0})).SessionID
+	id := kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, 0, 0, "t", map[int32]int64{0: 0})).SessionID
 	request := func(epoch int32, offsets map[int32]int64) *fetchState {
 		req := followerFetch(id, epoch, 0, "t", offsets)
 		s, _, err := tb.b.sessions.begin(req)
@@ -48,13 +49,13 @@ func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
 func TestSessionAfterReregistration(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()
-	id := do[*kmsg.FetchResponse](c, followerFetch(0, 0, 0, "t", map[int32]int64{0: 0})).SessionID
-	do[*kmsg.FetchResponse](c, followerFetch(id, 1, 0, "t", nil))
+	id := kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, 0, 0, "t", map[int32]int64{0: 0})).SessionID
+	kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 1, 0, "t", nil))
 	anew := followerFetch(id, 2, 0, "t", nil)
 	anew.ReplicaState.Epoch = 9
-	do[*kmsg.FetchResponse](c, anew)
+	kit.Do[*kmsg.FetchResponse](c.Conn, anew)
 	// The leader now refuses the old epoch, which shows that it knows the new one.
-	if got := contents(t, do[*kmsg.FetchResponse](c, followerFetch(0, -1, 0, "t", map[int32]int64{0: 0}))); got != "0: NOT_LEADER_FOR_PARTITION" {
+	if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, -1, 0, "t", map[int32]int64{0: 0}))); got != "0: NOT_LEADER_FOR_PARTITION" {
 		t.Errorf("a fetch with the old broker epoch: %s", got)
 	}
 }

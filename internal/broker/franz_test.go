@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -15,7 +16,7 @@ import (
 func TestFranzGo(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	want := make(map[string]bool)
 	for name, codec := range map[string]kgo.CompressionCodec{

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -37,14 +38,14 @@ func TestParkedJoinHoldsNoBudget(t *testing.T) {
 	describe := kmsg.NewPtrDescribeGroupsRequest()
 	describe.Version, describe.Groups = 5, []string{"g"}
 	c := tb.dial()
-	members := func() int { return len(do[*kmsg.DescribeGroupsResponse](c, describe).Groups[0].Members) }
+	members := func() int { return len(kit.Do[*kmsg.DescribeGroupsResponse](c.Conn, describe).Groups[0].Members) }
 	for i := range 3 {
 		join := kmsg.NewPtrJoinGroupRequest()
 		join.Version, join.Group, join.ProtocolType = 3, "g", "consumer"
 		join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 60_000, 3_600_000
 		join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 150_000)}}
 		tb.dial().Send(join)
-		eventually(t, "the member waits", func() bool { return members() == i+1 })
+		kit.Until(t, "the member waits", func() bool { return members() == i+1 })
 	}
 	tb.createTopic("t", 1, "max.message.bytes", "1000000")
 	if p := tb.dial().produce(9, "t", 0, -1, batch(strings.Repeat("x", 150_000))); p.ErrorCode != 0 { // there is memory for it

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/record"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,14 +18,14 @@ import (
 // produce sends one batch and returns the response for its partition.
 func (c *client) produce(version int16, topic string, partition int32, acks int16, records []byte) kmsg.ProduceResponseTopicPartition {
 	c.T.Helper()
-	resp := do[*kmsg.ProduceResponse](c, produceRequest(version, topic, partition, acks, records))
+	resp := kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(version, topic, partition, acks, records))
 	return resp.Topics[0].Partitions[0]
 }
 
 // fetch reads the partitions from 0 on, starting at these offsets.
 func (c *client) fetch(version int16, topic string, offsets ...int64) []kmsg.FetchResponseTopicPartition {
 	c.T.Helper()
-	resp := do[*kmsg.FetchResponse](c, fetchRequest(version, topic, offsets...))
+	resp := kit.Do[*kmsg.FetchResponse](c.Conn, fetchRequest(version, topic, offsets...))
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 {
 		c.T.Fatalf("fetch: error %d, %d topics", resp.ErrorCode, len(resp.Topics))
 	}
@@ -124,7 +125,7 @@ func TestProduceErrors(t *testing.T) {
 		t.Errorf("bytes behind a batch: %v", got)
 	}
 	for _, v := range []int16{9, 10, 12} {
-		resp := do[*kmsg.ProduceResponse](c, produceRequest(v, "elsewhere", 0, 1, batch("x")))
+		resp := kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(v, "elsewhere", 0, 1, batch("x")))
 		leader := resp.Topics[0].Partitions[0].CurrentLeader
 		if want := v >= 10; (leader.LeaderID == 2 && leader.LeaderEpoch == 4) != want {
 			t.Errorf("version %d: current leader %+v", v, leader)
@@ -143,7 +144,7 @@ func TestProduceToSeveralPartitions(t *testing.T) {
 	req.Topics[0].Partitions = append(req.Topics[0].Partitions, more.Topics[0].Partitions...)
 	req.Topics = append(req.Topics, produceRequest(9, "nope", 0, -1, batch("x")).Topics...)
 	req.Topics = append(req.Topics, produceRequest(9, "b", 0, -1, batch("b0", "b1")).Topics...)
-	resp := do[*kmsg.ProduceResponse](c, req)
+	resp := kit.Do[*kmsg.ProduceResponse](c.Conn, req)
 	var got []string
 	for _, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
@@ -209,7 +210,7 @@ func TestIdempotentProducer(t *testing.T) {
 	}
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 1}}}
-	resp := do[*kmsg.DescribeProducersResponse](c, req)
+	resp := kit.Do[*kmsg.DescribeProducersResponse](c.Conn, req)
 	p := resp.Topics[0].Partitions[0]
 	if p.ErrorCode != 0 || len(p.ActiveProducers) != 1 || p.ActiveProducers[0].ProducerID != 7 || p.ActiveProducers[0].ProducerEpoch != 2 || p.ActiveProducers[0].LastSequence != 1 {
 		t.Errorf("producers: %+v", p)
@@ -248,7 +249,7 @@ func TestFetchLimits(t *testing.T) {
 		for i := range req.Topics[0].Partitions {
 			req.Topics[0].Partitions[i].PartitionMaxBytes = int32(tc.partitionMax)
 		}
-		resp := do[*kmsg.FetchResponse](c, req)
+		resp := kit.Do[*kmsg.FetchResponse](c.Conn, req)
 		var got []int
 		for _, p := range resp.Topics[0].Partitions {
 			got = append(got, len(values(t, p.RecordBatches)))
@@ -293,7 +294,7 @@ func TestFetchErrors(t *testing.T) {
 		if tc.change != nil {
 			tc.change(req)
 		}
-		p := do[*kmsg.FetchResponse](c, req).Topics[0].Partitions[0]
+		p := kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[0]
 		want := int16(0)
 		if tc.want != nil {
 			want = tc.want.Code
@@ -308,7 +309,7 @@ func TestFetchErrors(t *testing.T) {
 	// KIP-595: this log does not know epoch 1, so its records end where the log starts.
 	req := fetchRequest(12, "t", 2)
 	req.Topics[0].Partitions[0].LastFetchedEpoch = 3
-	if p := do[*kmsg.FetchResponse](c, req).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.DivergingEpoch.Epoch != -1 {
+	if p := kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.DivergingEpoch.Epoch != -1 {
 		t.Errorf("same epoch: %+v", p)
 	}
 }
@@ -320,19 +321,20 @@ func TestLongPoll(t *testing.T) {
 	consumer, producer := tb.dial(), tb.dial()
 
 	req := fetchRequest(12, "t", 0, 0)
-	req.MaxWaitMillis, req.MinBytes = 20_000, 1
+	req.MaxWaitMillis, req.MinBytes = 3_600_000, 1
 	began := time.Now()
 	consumer.Send(req)
 	producer.produce(9, "t", 1, 1, batch("a"))
 	resp := consumer.Receive(req, consumer.Corr).(*kmsg.FetchResponse)
-	if got := values(t, resp.Topics[0].Partitions[1].RecordBatches); !reflect.DeepEqual(got, []string{"0:a"}) || time.Since(began) > 10*time.Second {
+	if got := values(t, resp.Topics[0].Partitions[1].RecordBatches); !reflect.DeepEqual(got, []string{"0:a"}) {
 		t.Fatalf("%v after %v", got, time.Since(began))
 	}
+	kit.AtMost(t, "the long poll", time.Since(began), 10*time.Second)
 
 	// The minimum needs two batches, on two partitions.
 	size := len(batch("a"))
 	req = fetchRequest(12, "t", 0, 1)
-	req.MaxWaitMillis, req.MinBytes = 20_000, int32(2*size)
+	req.MaxWaitMillis, req.MinBytes = 3_600_000, int32(2*size)
 	consumer.Send(req)
 	producer.produce(9, "t", 0, 1, batch("b"))
 	producer.produce(9, "t", 1, 1, batch("c"))
@@ -344,7 +346,7 @@ func TestLongPoll(t *testing.T) {
 	req = fetchRequest(12, "t", 1)
 	req.MaxWaitMillis = 50
 	began = time.Now()
-	if p := do[*kmsg.FetchResponse](consumer, req).Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) != 0 || p.HighWatermark != 1 {
+	if p := kit.Do[*kmsg.FetchResponse](consumer.Conn, req).Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) != 0 || p.HighWatermark != 1 {
 		t.Fatalf("%+v", p)
 	}
 	if took := time.Since(began); took < 50*time.Millisecond {
@@ -352,13 +354,14 @@ func TestLongPoll(t *testing.T) {
 	}
 
 	// Deleting the topic ends the wait.
-	req.MaxWaitMillis = 20_000
+	req.MaxWaitMillis = 3_600_000
 	consumer.Send(req)
 	began = time.Now()
 	tb.publish(&metadata.RemoveTopicRecord{TopicID: topicID("t")})
-	if p := consumer.Receive(req, consumer.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != kerr.UnknownTopicOrPartition.Code || time.Since(began) > 10*time.Second {
+	if p := consumer.Receive(req, consumer.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Fatalf("%+v after %v", p, time.Since(began))
 	}
+	kit.AtMost(t, "the long poll", time.Since(began), 10*time.Second)
 }
 
 // A long poll may time out while it is still being added to its partitions. It must leave no waiter there.
@@ -372,13 +375,13 @@ func TestLongPollsLeaveNoWaiters(t *testing.T) {
 	}
 	req.MaxWaitMillis = 1
 	for range 10 {
-		do[*kmsg.FetchResponse](c, req)
+		kit.Do[*kmsg.FetchResponse](c.Conn, req)
 	}
 	p, err := tb.manager.Partition("t", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "no waiter is left", func() bool { return p.Waiters() == 0 })
+	kit.Until(t, "no waiter is left", func() bool { return p.Waiters() == 0 })
 }
 
 func TestListOffsets(t *testing.T) {
@@ -392,7 +395,7 @@ func TestListOffsets(t *testing.T) {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Timestamp = timestamp
 		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-		got := do[*kmsg.ListOffsetsResponse](c, req).Topics[0].Partitions[0]
+		got := kit.Do[*kmsg.ListOffsetsResponse](c.Conn, req).Topics[0].Partitions[0]
 		if got.ErrorCode != 0 {
 			return kerr.ErrorForCode(got.ErrorCode).(*kerr.Error).Message
 		}
@@ -418,7 +421,7 @@ func TestListOffsets(t *testing.T) {
 	p := kmsg.NewListOffsetsRequestTopicPartition()
 	p.Timestamp = -1
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p, p}}, {Topic: "nope", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	resp := do[*kmsg.ListOffsetsResponse](c, req)
+	resp := kit.Do[*kmsg.ListOffsetsResponse](c.Conn, req)
 	if a, b := resp.Topics[0].Partitions, resp.Topics[1].Partitions; len(a) != 1 || a[0].ErrorCode != kerr.InvalidRequest.Code || b[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Errorf("answers %+v and %+v", a, b)
 	}
@@ -439,7 +442,7 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 		p := kmsg.NewDeleteRecordsRequestTopicPartition()
 		p.Offset = offset
 		req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{p}}}
-		got := do[*kmsg.DeleteRecordsResponse](c, req).Topics[0].Partitions[0]
+		got := kit.Do[*kmsg.DeleteRecordsResponse](c.Conn, req).Topics[0].Partitions[0]
 		return got.LowWatermark, got.ErrorCode
 	}
 	for _, tc := range []struct {
@@ -471,7 +474,7 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 		p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 		p.LeaderEpoch, p.CurrentLeaderEpoch = asked, current
 		req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
-		got := do[*kmsg.OffsetForLeaderEpochResponse](c, req).Topics[0].Partitions[0]
+		got := kit.Do[*kmsg.OffsetForLeaderEpochResponse](c.Conn, req).Topics[0].Partitions[0]
 		return fmt.Sprintf("error %d epoch %d end %d", got.ErrorCode, got.LeaderEpoch, got.EndOffset)
 	}
 	for _, tc := range []struct {
@@ -487,7 +490,7 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 	}
 	req := fetchRequest(12, "t", 9)
 	req.Topics[0].Partitions[0].LastFetchedEpoch = 3
-	if p := do[*kmsg.FetchResponse](c, req).Topics[0].Partitions[0]; p.DivergingEpoch.Epoch != 3 || p.DivergingEpoch.EndOffset != 8 {
+	if p := kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[0]; p.DivergingEpoch.Epoch != 3 || p.DivergingEpoch.EndOffset != 8 {
 		t.Errorf("a reader at 9 with epoch 3: %+v", p.DivergingEpoch)
 	}
 }
@@ -498,7 +501,7 @@ func TestInitProducerID(t *testing.T) {
 	ask := func(version int16, transactional *string) *kmsg.InitProducerIDResponse {
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.Version, req.TransactionalID = version, transactional
-		return do[*kmsg.InitProducerIDResponse](c, req)
+		return kit.Do[*kmsg.InitProducerIDResponse](c.Conn, req)
 	}
 	seen := make(map[int64]bool)
 	tb.ctl.mu.Lock()

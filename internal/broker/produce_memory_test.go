@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/internal/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -34,7 +35,7 @@ func TestOneGoroutineForAConnection(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "a goroutine for each connection", func() bool { return runtime.NumGoroutine() <= before+conns })
+	kit.Until(t, "a goroutine for each connection", func() bool { return runtime.NumGoroutine() <= before+conns })
 }
 
 // A slow request does not delay the responses to earlier requests that arrived with it.

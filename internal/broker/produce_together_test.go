@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,7 +67,7 @@ func TestTogetherAsAlone(t *testing.T) {
 		}
 		together, c := tb.atOnce(requests(fmt.Sprint("a", seed))...), tb.dial()
 		for i, req := range requests(fmt.Sprint("b", seed)) {
-			if got, want := show(together[i]), show(do[kmsg.Response](c, req)); got != want {
+			if got, want := show(together[i]), show(kit.Do[kmsg.Response](c.Conn, req)); got != want {
 				t.Fatalf("seed %d, request %d: %s, alone %s", seed, i, got, want)
 			}
 		}
@@ -102,7 +103,7 @@ func TestTogetherNeedsEachPermission(t *testing.T) {
 
 	c := tb.dial()
 	write := func() int16 {
-		return do[*kmsg.ProduceResponse](c, produceRequest(9, "open", 0, 1, batch("a"))).Topics[0].Partitions[0].ErrorCode
+		return kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(9, "open", 0, 1, batch("a"))).Topics[0].Partitions[0].ErrorCode
 	}
 	before, d := write(), metadata.NewDelta(image)
 	if err := d.Apply(&metadata.RemoveAccessControlEntryRecord{ID: id}); err != nil {

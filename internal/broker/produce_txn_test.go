@@ -7,6 +7,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/record"
 	"gregor/internal/replica"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -146,7 +147,7 @@ func TestClientDisconnectsWhileItsBatchIsVerified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the batch is written", func() bool { return p.Log().EndOffset() == 1 })
+	kit.Until(t, "the batch is written", func() bool { return p.Log().EndOffset() == 1 })
 }
 
 // A read_committed consumer sees only finished transactions, gets a list of the aborted ones, and is woken by the
@@ -172,7 +173,7 @@ func TestReadCommitted(t *testing.T) {
 	req.IsolationLevel = 1
 	fetch := func() kmsg.FetchResponseTopicPartition {
 		t.Helper()
-		return do[*kmsg.FetchResponse](consumer, req).Topics[0].Partitions[0]
+		return kit.Do[*kmsg.FetchResponse](consumer.Conn, req).Topics[0].Partitions[0]
 	}
 	offset := func(isolation int8, timestamp int64) int64 {
 		list := kmsg.NewPtrListOffsetsRequest()
@@ -183,7 +184,7 @@ func TestReadCommitted(t *testing.T) {
 		p.Timestamp = timestamp
 		topic.Partitions = append(topic.Partitions, p)
 		list.Topics = append(list.Topics, topic)
-		return do[*kmsg.ListOffsetsResponse](c, list).Topics[0].Partitions[0].Offset
+		return kit.Do[*kmsg.ListOffsetsResponse](c.Conn, list).Topics[0].Partitions[0].Offset
 	}
 	got := fetch()
 	if got.HighWatermark != 3 || got.LastStableOffset != 1 || len(got.AbortedTransactions) != 1 || got.AbortedTransactions[0].FirstOffset != 0 || len(values(t, got.RecordBatches)) != 1 {
@@ -205,7 +206,7 @@ func TestReadCommitted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the consumer waits", func() bool { return p.Waiters() > 0 })
+	kit.Until(t, "the consumer waits", func() bool { return p.Waiters() > 0 })
 	produce(3, "open") // offset 3; does not wake the consumer
 	tb.mark(log.Marker{ProducerID: 2, Commit: true})
 	got = consumer.Receive(req, consumer.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]

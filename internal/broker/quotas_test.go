@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -32,7 +33,7 @@ func near(t *testing.T, what string, got int32, want time.Duration) {
 func takesAtLeast(t *testing.T, c *client, least time.Duration) {
 	t.Helper()
 	began := time.Now()
-	do[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
+	kit.Do[*kmsg.ApiVersionsResponse](c.Conn, kmsg.NewPtrApiVersionsRequest())
 	if took := time.Since(began); took < least {
 		t.Errorf("the next request took %v, want at least %v", took, least)
 	}
@@ -48,7 +49,7 @@ func TestProducerQuota(t *testing.T) {
 			c.Send(req)
 			return nil
 		}
-		resp := do[*kmsg.ProduceResponse](c, req)
+		resp := kit.Do[*kmsg.ProduceResponse](c.Conn, req)
 		if code := resp.Topics[0].Partitions[0].ErrorCode; code != 0 {
 			t.Fatalf("error %d", code)
 		}
@@ -59,7 +60,7 @@ func TestProducerQuota(t *testing.T) {
 	}
 	tb.quota("producer_byte_rate", 10_000)
 	near(t, "too much", send(1).ThrottleMillis, 200*time.Millisecond)
-	do[*kmsg.ApiVersionsResponse](other, kmsg.NewPtrApiVersionsRequest()) // not muted
+	kit.Do[*kmsg.ApiVersionsResponse](other.Conn, kmsg.NewPtrApiVersionsRequest()) // not muted
 	takesAtLeast(t, c, 100*time.Millisecond)
 	send(0) // there is no response, but the client waits
 	takesAtLeast(t, c, 500*time.Millisecond)
@@ -75,7 +76,7 @@ func TestConsumerQuota(t *testing.T) {
 	tb.createTopic("t", 1)
 	producer := tb.dial()
 	for range 3 {
-		do[*kmsg.ProduceResponse](producer, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 7_000))))
+		kit.Do[*kmsg.ProduceResponse](producer.Conn, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 7_000))))
 	}
 	tb.quota("consumer_byte_rate", 10_000)
 	c := tb.dial()
@@ -85,7 +86,7 @@ func TestConsumerQuota(t *testing.T) {
 		if req.SessionID, req.SessionEpoch = session, epoch; len(offsets) == 0 {
 			req.Topics = nil
 		}
-		resp := do[*kmsg.FetchResponse](c, req)
+		resp := kit.Do[*kmsg.FetchResponse](c.Conn, req)
 		if resp.ErrorCode != 0 {
 			t.Fatalf("error %d", resp.ErrorCode)
 		}
@@ -118,9 +119,9 @@ func TestConsumerQuotaBelowBatch(t *testing.T) {
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
 	c := tb.dial()
-	do[*kmsg.ProduceResponse](c, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 15_000))))
+	kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 15_000))))
 	tb.quota("consumer_byte_rate", 10_000)
-	resp := do[*kmsg.FetchResponse](c, fetchRequest(12, "t", 0))
+	resp := kit.Do[*kmsg.FetchResponse](c.Conn, fetchRequest(12, "t", 0))
 	if n := len(values(t, resp.Topics[0].Partitions[0].RecordBatches)); n != 1 {
 		t.Errorf("%d records", n)
 	}
@@ -132,28 +133,28 @@ func TestRequestQuota(t *testing.T) {
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
 	c := tb.dial()
-	do[*kmsg.ProduceResponse](c, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 15_000))))
+	kit.Do[*kmsg.ProduceResponse](c.Conn, produceRequest(9, "t", 0, 1, batch(strings.Repeat("x", 15_000))))
 	tb.quota("request_percentage", 1e-6)
 	tb.quota("consumer_byte_rate", 1)
 	follower := fetchRequest(12, "t", 0)
 	follower.ReplicaID = 2
-	if resp := do[*kmsg.FetchResponse](c, follower); resp.ThrottleMillis != 0 || len(resp.Topics) == 0 {
+	if resp := kit.Do[*kmsg.FetchResponse](c.Conn, follower); resp.ThrottleMillis != 0 || len(resp.Topics) == 0 {
 		t.Errorf("a follower: throttle time %d ms, %d topics", resp.ThrottleMillis, len(resp.Topics))
 	}
 	markers := kmsg.NewPtrWriteTxnMarkersRequest()
 	markers.Version = 1
-	do[*kmsg.WriteTxnMarkersResponse](c, markers)
+	kit.Do[*kmsg.WriteTxnMarkersResponse](c.Conn, markers)
 	tb.quota("consumer_byte_rate", 0)
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 9
-	if ms := do[*kmsg.MetadataResponse](c, req).ThrottleMillis; ms != 1000 { // no longer than a sample
+	if ms := kit.Do[*kmsg.MetadataResponse](c.Conn, req).ThrottleMillis; ms != 1000 { // no longer than a sample
 		t.Errorf("Metadata: throttle time %d ms", ms)
 	}
 	other := tb.dial()
-	if resp := do[*kmsg.FetchResponse](other, fetchRequest(12, "t", 0)); resp.ThrottleMillis != 1000 || len(resp.Topics) > 0 {
+	if resp := kit.Do[*kmsg.FetchResponse](other.Conn, fetchRequest(12, "t", 0)); resp.ThrottleMillis != 1000 || len(resp.Topics) > 0 {
 		t.Errorf("Fetch: throttle time %d ms, %d topics", resp.ThrottleMillis, len(resp.Topics))
 	}
-	if ms := do[*kmsg.ProduceResponse](tb.dial(), produceRequest(9, "t", 0, 1, batch("x"))).ThrottleMillis; ms != 1000 {
+	if ms := kit.Do[*kmsg.ProduceResponse](tb.dial().Conn, produceRequest(9, "t", 0, 1, batch("x"))).ThrottleMillis; ms != 1000 {
 		t.Errorf("Produce: throttle time %d ms", ms)
 	}
 	takesAtLeast(t, other, 500*time.Millisecond)

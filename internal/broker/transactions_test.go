@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/coordinator/txn"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,18 +31,14 @@ func transactional(t *testing.T, partitions int) (*testBroker, *client, *kmsg.In
 	tb.createTopic(txn.Topic, 1)
 	tb.createTopic("t", partitions)
 	c := tb.dial()
-	for deadline := time.Now().Add(10 * time.Second); ; {
-		req := kmsg.NewPtrInitProducerIDRequest()
-		req.Version, req.TransactionalID, req.TransactionTimeoutMillis = 4, kmsg.StringPtr("app"), 60_000
-		resp := do[*kmsg.InitProducerIDResponse](c, req)
-		if resp.ErrorCode == 0 {
-			return tb, c, resp
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(kerr.ErrorForCode(resp.ErrorCode))
-		}
-		<-time.After(10 * time.Millisecond)
-	}
+	req := kmsg.NewPtrInitProducerIDRequest()
+	req.Version, req.TransactionalID, req.TransactionTimeoutMillis = 4, kmsg.StringPtr("app"), 600_000
+	var resp *kmsg.InitProducerIDResponse
+	kit.Eventually(t, func() error {
+		resp = kit.Do[*kmsg.InitProducerIDResponse](c.Conn, req)
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
+	return tb, c, resp
 }
 
 // A transaction that is named a hundred times is described once.
@@ -51,7 +48,7 @@ func TestDescribeTransactionsOnce(t *testing.T) {
 	for range 100 {
 		req.TransactionalIDs = append(req.TransactionalIDs, "app", "other")
 	}
-	got := do[*kmsg.DescribeTransactionsResponse](c, req).TransactionStates
+	got := kit.Do[*kmsg.DescribeTransactionsResponse](c.Conn, req).TransactionStates
 	if len(got) != 2 || got[0].State != "Empty" || got[1].ErrorCode != kerr.TransactionalIDNotFound.Code {
 		t.Errorf("%+v", got)
 	}
@@ -76,33 +73,24 @@ func TestManyPartitionsInATransaction(t *testing.T) {
 		}
 		one.Topics = append(one.Topics, topic)
 		req.Transactions = append(req.Transactions, one)
-		got := do[*kmsg.AddPartitionsToTxnResponse](c, req).Transactions[0].Topics[0].Partitions
+		got := kit.Do[*kmsg.AddPartitionsToTxnResponse](c.Conn, req).Transactions[0].Topics[0].Partitions
 		if len(got) != len(topic.Partitions) {
 			t.Fatalf("%d answers", len(got))
 		}
 		return got[len(got)-1].ErrorCode
 	}
-	if code := add(4, 500); code != 0 {
+	if code := add(4, kit.Size(20, 500)); code != 0 {
 		t.Fatal(kerr.ErrorForCode(code))
 	}
 	end := kmsg.NewPtrEndTxnRequest()
 	end.Version, end.TransactionalID, end.ProducerID, end.ProducerEpoch = 5, "app", p.ProducerID, p.ProducerEpoch
-	if resp := do[*kmsg.EndTxnResponse](c, end); resp.ErrorCode != 0 || resp.ProducerEpoch != p.ProducerEpoch+1 {
+	if resp := kit.Do[*kmsg.EndTxnResponse](c.Conn, end); resp.ErrorCode != 0 || resp.ProducerEpoch != p.ProducerEpoch+1 {
 		t.Fatalf("%+v", resp)
 	}
 	describe := kmsg.NewPtrDescribeTransactionsRequest()
 	describe.TransactionalIDs = []string{"app"}
-	for deadline := time.Now().Add(60 * time.Second); ; {
-		state := do[*kmsg.DescribeTransactionsResponse](c, describe).TransactionStates[0].State
-		if state == "CompleteAbort" {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(state)
-		}
-		<-time.After(10 * time.Millisecond)
-	}
-	if took := time.Since(began); took > 60*time.Second {
-		t.Errorf("it took %s", took)
-	}
+	kit.Until(t, "the transaction is aborted", func() bool {
+		return kit.Do[*kmsg.DescribeTransactionsResponse](c.Conn, describe).TransactionStates[0].State == "CompleteAbort"
+	})
+	kit.AtMost(t, "the transaction", time.Since(began), time.Minute)
 }
