@@ -86,11 +86,8 @@ func TestBadInputIsLoggedOnce(t *testing.T) {
 // Half-open connections, in the middle of a length or of a frame, use little memory and are closed when they were idle
 // for too long.
 func TestHalfOpenConnections(t *testing.T) {
-	n := 2000
-	if testing.Short() {
-		n = 200
-	}
-	ts := start(t, map[string]string{"connections.max.idle.ms": "20000"}) // enough time to open all of them
+	n := kit.Size(300, 2000)
+	ts := start(t, map[string]string{"connections.max.idle.ms": "3600000"}) // enough time to open all of them
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -167,7 +164,7 @@ func TestHalfFramesReleaseTheBudget(t *testing.T) {
 		return used > 150_000
 	})
 	c := ts.dial()
-	if err := c.Net.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := c.Net.SetDeadline(time.Now().Add(kit.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	req := produce(150_000)

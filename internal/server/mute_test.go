@@ -24,7 +24,7 @@ func (ts *testServer) only() (c *Conn) {
 	return c
 }
 
-// Requests of a muted client wait, also those that were already read. Others are served.
+// Requests of a muted client wait, also those that were already read.
 func TestMute(t *testing.T) {
 	ts := start(t, nil)
 	muted := ts.dial()
@@ -35,10 +35,6 @@ func TestMute(t *testing.T) {
 	ts.only().Mute(pause / 100) // a shorter time changes nothing
 	first, last := kmsg.NewPtrMetadataRequest(), kmsg.NewPtrMetadataRequest()
 	muted.Send(first, last)
-	ask(ts.dial())
-	if time.Since(began) >= pause {
-		t.Skip("this machine is too slow")
-	}
 	muted.Receive(first, muted.Corr-1)
 	if took := time.Since(began); took < pause {
 		t.Errorf("served after %v", took)
@@ -46,8 +42,19 @@ func TestMute(t *testing.T) {
 	muted.Receive(last, muted.Corr)
 	began = time.Now()
 	ask(muted)
-	if took := time.Since(began); took > pause {
-		t.Errorf("the next request took %v", took)
+	kit.AtMost(t, "the next request", time.Since(began), pause)
+}
+
+// While one client is muted, others are served.
+func TestMuteSparesOthers(t *testing.T) {
+	ts := start(t, nil)
+	muted := ts.dial()
+	ask(muted)
+	ts.only().Mute(time.Hour)
+	muted.Send(kmsg.NewPtrMetadataRequest())
+	ask(ts.dial())
+	if !muted.Silent(time.Millisecond) {
+		t.Error("the muted client was answered or disconnected, want it to wait")
 	}
 }
 
@@ -114,9 +121,7 @@ type slow struct{ on bool }
 
 func (s *slow) IsOn() bool { return s.on }
 
-func (s *slow) Count(_ *Request, took time.Duration) time.Duration {
-	return max(took, 100*time.Millisecond)
-}
+func (s *slow) Count(*Request, time.Duration) time.Duration { return 100 * time.Millisecond }
 
 // The throttle time of a response is the longest that applies, and the connection is muted for it.
 func TestThrottleTime(t *testing.T) {
@@ -138,13 +143,14 @@ func TestThrottleTime(t *testing.T) {
 		throttle, quota.on = tc.own, tc.on
 		req := kmsg.NewPtrMetadataRequest()
 		req.Version = 9
+		asked := time.Now()
 		got := kit.Do[*kmsg.MetadataResponse](c, req).ThrottleMillis
-		answered := time.Now()
-		if got < tc.want || got > tc.want+50 {
+		if got != tc.want {
 			t.Errorf("%+v: throttle time %d", tc, got)
 		}
 		quota.on = false
-		if ask(c); time.Since(answered) < time.Duration(got)*time.Millisecond/2 {
+		ask(c)
+		if time.Since(asked) < time.Duration(got)*time.Millisecond {
 			t.Errorf("%+v: the next request was served at once", tc)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"gregor/internal/config"
 	"gregor/test/kit"
@@ -51,7 +50,7 @@ func start(t testing.TB, props map[string]string) *testServer {
 	})
 	ts.addr = ts.listen("PLAINTEXT")
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 		defer cancel()
 		if err := ts.Close(ctx); err != nil {
 			t.Error(err)
