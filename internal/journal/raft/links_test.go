@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -218,7 +219,7 @@ type voterProcess struct {
 // until waits for a condition on what one of several was told.
 func until(t *testing.T, what string, nodes []*voterProcess, holds func(p *voterProcess) bool) *voterProcess {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
+	deadline := time.After(kit.Patience)
 	for {
 		var news []chan struct{}
 		for _, p := range nodes {

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/journal"
+	"gregor/test/kit"
 )
 
 // startMember starts a node that follows the log until it is made a voter.
@@ -38,8 +38,7 @@ func (p *voterProcess) voter() journal.Voter {
 // change asks whoever leads for a change of the voters.
 func change(t *testing.T, nodes []*voterProcess, c journal.VoterChange) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
+	ctx := kit.Context(t)
 	for {
 		p := leaderOf(t, nodes)
 		err := p.e.ChangeVoters(ctx, c)
@@ -53,24 +52,6 @@ func change(t *testing.T, nodes []*voterProcess, c journal.VoterChange) {
 	}
 }
 
-// eventually is for what nobody tells of.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	every, deadline := time.NewTicker(5*time.Millisecond), time.After(20*time.Second)
-	defer every.Stop()
-	for {
-		err := check()
-		if err == nil {
-			return
-		}
-		select {
-		case <-every.C:
-		case <-deadline:
-			t.Fatal(err)
-		}
-	}
-}
-
 func (p *voterProcess) has(t *testing.T, at int64) {
 	t.Helper()
 	until(t, fmt.Sprintf("offset %d at node %d", at, p.o.NodeID), []*voterProcess{p}, func(p *voterProcess) bool { return p.end > at })
@@ -78,6 +59,7 @@ func (p *voterProcess) has(t *testing.T, at int64) {
 
 // A quorum of one grows to three while it runs, loses the first, which goes on as an observer, and gets it back.
 func TestQuorumGrowsAndShrinks(t *testing.T) {
+	t.Parallel()
 	nodes := cluster(t, 3)
 	for _, p := range nodes {
 		p.o.Voters = nil
@@ -105,7 +87,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 	at, _ = write(t, nodes, "three voters")
 	for _, p := range nodes {
 		p.has(t, at)
-		eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			if ids := p.e.Status().Voters; !slices.Equal(ids, []int32{0, 1, 2}) {
 				return fmt.Errorf("node %d knows voters %v", p.o.NodeID, ids)
 			}
@@ -119,7 +101,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 		t.Fatal("who was removed leads")
 	}
 	first.has(t, at) // as an observer
-	eventually(t, func() error {
+	kit.Eventually(t, func() error {
 		if e, o := first.e.(*Member).now(); e != nil || o == nil {
 			return errors.New("who was removed is not an observer")
 		}
@@ -150,7 +132,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 	at, _ = write(t, nodes, "again")
 	for _, p := range nodes {
 		p.has(t, at)
-		eventually(t, func() error {
+		kit.Eventually(t, func() error {
 			if q := p.e.Describe(); len(q.Voters) != 3 || q.KRaftVersion != 1 {
 				return fmt.Errorf("%+v", q)
 			}

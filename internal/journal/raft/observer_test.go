@@ -13,6 +13,7 @@ import (
 	"gregor/internal/journal"
 	"gregor/internal/record"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -126,23 +127,18 @@ func (w *watcher) until(t *testing.T, want []string) {
 
 func (w *watcher) await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
-	for {
+	kit.Eventually(t, func() error {
 		w.mu.Lock()
-		ok, news, failed := holds(), w.news, w.failed
+		ok, state, failed := holds(), slices.Clone(w.state), w.failed
 		w.mu.Unlock()
 		if ok {
-			return
+			return nil
 		}
 		if failed != nil {
 			t.Fatal(failed)
 		}
-		select {
-		case <-news:
-		case <-deadline:
-			t.Fatalf("the observer has %v at %+v, not %s", w.state, w.e.Status(), what)
-		}
-	}
+		return fmt.Errorf("the observer has %v at %+v, not %s", state, w.e.Status(), what)
+	})
 }
 
 func TestObserverFollows(t *testing.T) {
@@ -338,11 +334,7 @@ func TestObserverSurvivesBadAnswers(t *testing.T) {
 			}
 			nodes[0].s.mu.Unlock()
 			write(t, nodes, "b")
-			select {
-			case <-thrice:
-			case <-time.After(20 * time.Second):
-				t.Fatalf("it asked %d times, want 3: it does not try again", times.Load())
-			}
+			kit.Receive(t, "the observer's third try", thrice)
 			nodes[0].s.mu.Lock()
 			nodes[0].s.spoil = nil
 			nodes[0].s.mu.Unlock()
@@ -385,22 +377,15 @@ func TestObserverOfOtherHistory(t *testing.T) {
 			}
 			w.o.Bootstrap = []string{fresh[0].s.l.Addr().String()}
 			w.start(t)
-			deadline := time.After(20 * time.Second)
-			for {
+			var failed error
+			kit.Until(t, "the observer fails", func() bool {
 				w.mu.Lock()
-				failed, news := w.failed, w.news
-				w.mu.Unlock()
-				if failed != nil {
-					if !errors.Is(failed, journal.ErrCorrupt) || !strings.Contains(failed.Error(), "delete "+w.e.dir) {
-						t.Errorf("it says %v", failed)
-					}
-					break
-				}
-				select {
-				case <-news:
-				case <-deadline:
-					t.Fatal("it goes on with a log of its own")
-				}
+				defer w.mu.Unlock()
+				failed = w.failed
+				return failed != nil
+			})
+			if !errors.Is(failed, journal.ErrCorrupt) || !strings.Contains(failed.Error(), "delete "+w.e.dir) {
+				t.Errorf("it says %v", failed)
 			}
 			if slices.Contains(w.state, "b") {
 				t.Error("it mixed the two")
@@ -440,6 +425,7 @@ func TestObserverKeepsWhereControllersAre(t *testing.T) {
 // A leader that stands still takes connections and answers nothing. The observer goes to the one that the others elect,
 // although they name the old one for a while, and does not wait for the old one again and again.
 func TestObserverOfLeaderThatHangs(t *testing.T) {
+	t.Parallel()
 	nodes := cluster(t, 3)
 	for _, p := range nodes {
 		p.start(t)
@@ -455,9 +441,7 @@ func TestObserverOfLeaderThatHangs(t *testing.T) {
 	_, next := write(t, rest, "b")
 	began := time.Now()
 	w.until(t, []string{"a", "b"})
-	if took := time.Since(began); took > w.e.o.FetchWait+w.e.o.FetchLimit+time.Second {
-		t.Errorf("the observer found the new leader after %s", took)
-	}
+	kit.AtMost(t, "finding the new leader", time.Since(began), w.e.o.FetchWait+w.e.o.FetchLimit+time.Second)
 	if s := w.e.Status(); s.Leader != next.o.NodeID {
 		t.Errorf("it follows %d, not %d", s.Leader, next.o.NodeID)
 	}

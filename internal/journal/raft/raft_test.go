@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/journal"
+	"gregor/test/kit"
 )
 
 // follower collects what a journal tells.
@@ -68,7 +69,7 @@ func start(t *testing.T, o Options) (*Engine, *follower, int64) {
 		return e, f, next
 	case err := <-f.failed:
 		t.Fatal(err)
-	case <-time.After(10 * time.Second):
+	case <-time.After(kit.Patience):
 		t.Fatal("no leader")
 	}
 	return nil, nil, 0

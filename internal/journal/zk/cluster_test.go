@@ -214,7 +214,7 @@ func TestAway(t *testing.T) {
 	a.link.set(true, false)
 	b.link.set(true, false)
 	last := l.mustAppend("while it is away")
-	w.until("both know", func() bool {
+	kit.Until(w.t, "both know", func() bool {
 		for _, m := range []*member{a, b} {
 			m.client.mu.Lock()
 			connected := m.client.current != nil && m.client.current.connected
@@ -242,7 +242,7 @@ func TestAway(t *testing.T) {
 	l.mustAppend("lost or not")
 	a.link.set(false, false)
 	b.link.set(false, false)
-	w.until("both have new sessions", func() bool {
+	kit.Until(w.t, "both have new sessions", func() bool {
 		return w.settled(a, b).engine.Status().Epoch > before.Epoch
 	})
 	w.check()

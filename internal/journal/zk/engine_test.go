@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/journal"
+	"gregor/test/kit"
 )
 
 func TestOneNode(t *testing.T) {
@@ -65,7 +66,7 @@ func TestThreeNodes(t *testing.T) {
 		}
 		w.all(last, members...)
 		for _, m := range without(l, members...) {
-			w.until("all know the leader", func() bool { return m.engine.Status().Leader == l.id })
+			kit.Until(w.t, "all know the leader", func() bool { return m.engine.Status().Leader == l.id })
 			if addr, ok := m.engine.Endpoint(l.id); !ok || addr != fmt.Sprintf("host%d:9092", l.id) {
 				t.Errorf("endpoint of %d on %d: %q", l.id, m.id, addr)
 			}

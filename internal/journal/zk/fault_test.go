@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/journal"
+	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -33,11 +34,11 @@ func TestSessionExpires(t *testing.T) {
 		epoch := l.engine.Status().Epoch
 		registered := w.stat(brokerPath(l.id))
 		l.expire()
-		w.until("the leader knows", func() bool {
+		kit.Until(w.t, "the leader knows", func() bool {
 			_, err := l.append("after")
 			return isNotLeader(err)
 		})
-		w.until("registered again", func() bool {
+		kit.Until(w.t, "registered again", func() bool {
 			found, stat, _ := w.plain.Exists(w.path(brokerPath(l.id)))
 			return found && stat.EphemeralOwner != registered.EphemeralOwner
 		})
@@ -68,7 +69,7 @@ func TestExpiredAtOnce(t *testing.T) {
 	if err := a.engine.Append(epoch, 0, 1, [][]byte{{1}}); err != nil {
 		t.Fatal(err)
 	}
-	w.until("the engine hands it over", func() bool { return a.engine.Status().Committed == 1 })
+	kit.Until(w.t, "the engine hands it over", func() bool { return a.engine.Status().Committed == 1 })
 	a.client.mu.Lock()
 	s := a.client.current
 	a.client.mu.Unlock()
@@ -115,7 +116,7 @@ func TestPausedLeader(t *testing.T) {
 				}
 				a.mustAppend("more")
 				a.link.set(false, false)
-				w.until("the old leader follows", func() bool { return !a.leads() && a.engine.Status().Leader == l.id })
+				kit.Until(w.t, "the old leader follows", func() bool { return !a.leads() && a.engine.Status().Leader == l.id })
 				last := l.mustAppend("after")
 				w.all(last, members...)
 				if v := a.value(lost); strings.Contains(v, "held up") {
@@ -175,7 +176,7 @@ func TestDeadLeader(t *testing.T) {
 	w.leader(a)
 	b := w.join(2)
 	w.all(a.mustAppend("of the first"), a, b)
-	w.until("the leader is known", func() bool { return b.engine.Status().Leader == 1 })
+	kit.Until(w.t, "the leader is known", func() bool { return b.engine.Status().Leader == 1 })
 	b.engine.PeerEnded(2)
 	b.engine.PeerEnded(7)
 	b.engine.Campaign()
@@ -227,7 +228,7 @@ func TestHeadGoesBack(t *testing.T) {
 	}
 	_, _ = l.append("on what is gone")
 	for _, m := range []*member{a, b} {
-		w.until("an end", func() bool { return m.failure() != nil })
+		kit.Until(w.t, "an end", func() bool { return m.failure() != nil })
 		if err := m.failure(); !is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "is older than before") {
 			t.Errorf("failed with %v", err)
 		}
@@ -252,14 +253,14 @@ func TestOperator(t *testing.T) {
 			t.Fatal(err)
 		}
 		// A batch appended now may be lost if the election was disturbed.
-		w.until(fmt.Sprintf("meddling %d is over", i), func() bool {
+		kit.Until(w.t, fmt.Sprintf("meddling %d is over", i), func() bool {
 			l := w.leader(members...)
 			turns := l.turns()
 			last, err := l.append(fmt.Sprint("meddled ", i))
 			if err != nil {
 				return false
 			}
-			w.until("an outcome", func() bool { return l.has(last) || !l.leads() || l.turns() != turns })
+			kit.Until(w.t, "an outcome", func() bool { return l.has(last) || !l.leads() || l.turns() != turns })
 			return l.has(last)
 		})
 		if now := w.leader(members...).engine.Status().Epoch; now < epoch {
@@ -274,7 +275,7 @@ func TestOperator(t *testing.T) {
 	}
 	_, _ = w.leader(members...).append("into the void")
 	for _, m := range members {
-		w.until("the end", func() bool {
+		kit.Until(w.t, "the end", func() bool {
 			_ = w.plain.Delete(w.path(controllerPath), -1)
 			return m.failure() != nil
 		})
@@ -330,20 +331,14 @@ func TestResign(t *testing.T) {
 // TestFaults causes random faults, chosen by a seed: connections break or pause, sessions expire, processes are
 // reported as dead, /controller is deleted, nodes stop and start.
 func TestFaults(t *testing.T) {
-	seed := rand.Uint64()
-	if s := testSeed(); s != 0 {
-		seed = s
-	}
+	seed := kit.Seed()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 1))
 	w := newWorld(t)
 	members := []*member{w.join(1), w.join(2), w.join(3)}
 	written := map[int64]string{} // batches that a leader reported as committed
 	next := 0
-	steps := 60
-	if testing.Short() {
-		steps = 20
-	}
+	steps := kit.Size(30, 60)
 	for step := range steps {
 		m := members[r.IntN(len(members))]
 		switch r.IntN(14) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/zookeeper"
+	"gregor/test/kit"
 )
 
 // lagging is a server of an ensemble that has fallen behind. A new session there reads old data until a sync request.
@@ -188,12 +189,12 @@ func TestLaggingServer(t *testing.T) {
 	follower.link.mu.Unlock()
 	registered := w.stat(brokerPath(follower.id))
 	follower.expire()
-	w.until("registered again", func() bool {
+	kit.Until(w.t, "registered again", func() bool {
 		found, stat, _ := w.plain.Exists(w.path(brokerPath(follower.id)))
 		return found && stat.EphemeralOwner != registered.EphemeralOwner || follower.failure() != nil
 	})
 	latest := leader.mustAppend("latest")
-	w.until("the follower has it", func() bool { return follower.has(latest) || follower.failure() != nil })
+	kit.Until(w.t, "the follower has it", func() bool { return follower.has(latest) || follower.failure() != nil })
 	if err := follower.failure(); err != nil {
 		t.Fatal(err)
 	}

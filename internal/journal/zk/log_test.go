@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // large returns a batch of about 8 MB.
@@ -45,7 +46,7 @@ func TestLargeBatch(t *testing.T) {
 	whole := w.stat(logPath).NumChildren
 	last := l.mustAppend(large("lost")...)
 	other := without(l, a, b)[0]
-	w.until("the parts", func() bool { return w.stat(logPath).NumChildren >= whole+31 })
+	kit.Until(w.t, "the parts", func() bool { return w.stat(logPath).NumChildren >= whole+31 })
 	l.kill()
 	other.engine.PeerEnded(l.id)
 	w.leader(other)
@@ -238,7 +239,7 @@ func TestDamage(t *testing.T) {
 			a.close()
 			named := damage(w)
 			b := w.join(2)
-			w.until("an end", func() bool { return b.failure() != nil })
+			kit.Until(w.t, "an end", func() bool { return b.failure() != nil })
 			if err := b.failure(); !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), named) {
 				t.Errorf("failed with %v, which is not corrupt or does not name %s", err, named)
 			}

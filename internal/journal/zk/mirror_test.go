@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 )
 
 // cluster is an image that grows by records, with a mirror of it.
@@ -39,7 +40,7 @@ func (c *cluster) apply(records ...metadata.Record) {
 // settle waits until the mirror has written the newest image.
 func (c *cluster) settle() {
 	c.t.Helper()
-	c.until("the mirror has the newest image", func() bool {
+	kit.Until(c.t, "the mirror has the newest image", func() bool {
 		c.mirror.mu.Lock()
 		defer c.mirror.mu.Unlock()
 		return c.mirror.settled == c.image
@@ -288,7 +289,7 @@ func TestMirrorOfMany(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.mirror.Publish(delta, d.image)
-	w.until("the leader is known", func() bool { return b.engine.Status().Leader == 1 })
+	kit.Until(w.t, "the leader is known", func() bool { return b.engine.Status().Leader == 1 })
 	a.link.set(false, true)
 	b.engine.PeerEnded(1)
 	w.leader(b)
@@ -298,7 +299,7 @@ func TestMirrorOfMany(t *testing.T) {
 	want := w.dump()
 	c.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{0: 1, 1: 9}}) // on a node that still believes to be the leader
 	a.link.set(false, false)
-	w.until("the old leader knows", func() bool { return !a.leads() })
+	kit.Until(w.t, "the old leader knows", func() bool { return !a.leads() })
 	w.all(b.mustAppend("on"), a, b)
 	if got := w.dump(); got != want {
 		t.Errorf("a former controller changed the znodes: %s", difference(got, want))

@@ -11,6 +11,8 @@ import (
 	"testing/iotest"
 	"time"
 
+	"gregor/test/kit"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -69,7 +71,7 @@ func TestWatchesFireAfterAReconnect(t *testing.T) {
 		if event.Type != gozk.EventNodeDataChanged {
 			t.Errorf("the watch reports %v, want a change of the data", event)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(kit.Patience):
 		t.Error("the watch did not fire")
 	}
 }

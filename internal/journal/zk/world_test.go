@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/zookeeper"
+	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -318,20 +318,6 @@ func (m *member) kill() {
 	m.client.Close()
 }
 
-const patience = 30 * time.Second
-
-// until waits for a condition.
-func (w *world) until(what string, holds func() bool) {
-	w.t.Helper()
-	deadline := time.Now().Add(patience)
-	for !holds() {
-		if time.Now().After(deadline) {
-			w.t.Fatalf("timed out after %v while waiting for: %s", patience, what)
-		}
-		wait(w.t.Context(), time.Millisecond)
-	}
-}
-
 // wait lets other goroutines run.
 func wait(ctx context.Context, d time.Duration) {
 	select {
@@ -344,7 +330,7 @@ func wait(ctx context.Context, d time.Duration) {
 func (w *world) leader(members ...*member) *member {
 	w.t.Helper()
 	var found *member
-	w.until("a leader", func() bool {
+	kit.Until(w.t, "a leader", func() bool {
 		i := slices.IndexFunc(members, (*member).leads)
 		if i >= 0 {
 			found = members[i]
@@ -358,14 +344,14 @@ func (w *world) leader(members ...*member) *member {
 func (w *world) settled(members ...*member) *member {
 	w.t.Helper()
 	var l *member
-	w.until("one leader that all know and that writes", func() bool {
+	kit.Until(w.t, "one leader that all know and that writes", func() bool {
 		l = w.leader(members...)
 		turns := l.turns()
 		last, err := l.append("settled?")
 		if err != nil {
 			return false
 		}
-		w.until("an outcome", func() bool { return l.has(last) || !l.leads() || l.turns() != turns })
+		kit.Until(w.t, "an outcome", func() bool { return l.has(last) || !l.leads() || l.turns() != turns })
 		return l.has(last) && !slices.ContainsFunc(members, func(m *member) bool { return m.engine.Status().Leader != l.id || !m.has(last) })
 	})
 	return l
@@ -432,7 +418,7 @@ func (m *member) value(offset int64) string {
 func (w *world) all(offset int64, members ...*member) {
 	w.t.Helper()
 	for _, m := range members {
-		w.until(fmt.Sprintf("offset %d on node %d", offset, m.id), func() bool { return m.has(offset) })
+		kit.Until(w.t, fmt.Sprintf("offset %d on node %d", offset, m.id), func() bool { return m.has(offset) })
 	}
 }
 
@@ -458,10 +444,4 @@ func is(err, target error) bool { return errors.Is(err, target) }
 func firstServer(w *world) string {
 	addr, _, _ := strings.Cut(w.servers, ",")
 	return addr
-}
-
-// testSeed returns the seed to replay, or a new one.
-func testSeed() uint64 {
-	seed, _ := strconv.ParseUint(os.Getenv("GREGOR_ZOOKEEPER_SEED"), 10, 64)
-	return seed
 }
