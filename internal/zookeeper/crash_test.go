@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // TestKill ends the server under load, again and again, by turns alone and with the power: nothing that was acknowledged is lost.
@@ -58,7 +59,7 @@ func TestKill(t *testing.T) {
 				}
 			})
 		}
-		eventually(t, "the clients write", func() bool { return wrote.Load() > 200 })
+		kit.Until(t, "the clients write", func() bool { return wrote.Load() > 200 })
 		if round%2 == 0 {
 			ts.kill()
 		} else {
@@ -141,7 +142,7 @@ func TestNothingLeavesBeforeTheDisk(t *testing.T) {
 	writer.send(setData("/a", "new"))
 	<-entered
 	reader.send(&proto.GetDataRequest{Path: "/a"})
-	eventually(t, "the reader's request is there", func() bool { return ts.gate.waiting() == 2 })
+	kit.Until(t, "the reader's request is there", func() bool { return ts.gate.waiting() == 2 })
 	if n := ts.counters.sent.Load(); n != 4 { // two sessions, two answers
 		t.Errorf("%d answers have left", n)
 	}
@@ -275,7 +276,7 @@ func TestLinearizable(t *testing.T) {
 				}
 			})
 		}
-		eventually(t, "the clients work", func() bool { return done.Load() > 150 })
+		kit.Until(t, "the clients work", func() bool { return done.Load() > 150 })
 		if round%2 == 0 {
 			ts.kill()
 		} else {
@@ -291,7 +292,7 @@ func TestLinearizable(t *testing.T) {
 		out.version = d.Stat().Version
 		history = append(history, porcupine.Operation{ClientId: clients, Input: registerInput{node: n}, Call: call, Output: out, Return: int64(time.Since(began))})
 	}
-	if res := porcupine.CheckOperationsTimeout(register, history, patience); res != porcupine.Ok {
+	if res := porcupine.CheckOperationsTimeout(register, history, kit.Patience); res != porcupine.Ok {
 		t.Errorf("%d operations: %v", len(history), res)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // TestEveryChangeOfTheDisk cuts the power at every change of the disk of a server that is written to, takes snapshots and
@@ -36,7 +37,7 @@ func TestEveryChangeOfTheDisk(t *testing.T) {
 // clients have seen of the second is there with the third.
 func killAt(t *testing.T, n int) {
 	t.Helper()
-	ts := &testServer{t: t, cfg: testConfig(), logs: &logBuffer{}}
+	ts := &testServer{t: t, cfg: testConfig(), logs: &kit.Buffer{}}
 	ts.powered(vfs.NewMem(nil))
 	ts.cfg.SnapCount, ts.cfg.PreAllocBytes = 20, -1
 	whole := ts.fs
@@ -92,10 +93,10 @@ func crashAt(t *testing.T, n int, rnd *rand.Rand) int {
 	cfg := testConfig()
 	cfg.SnapCount, cfg.PurgeInterval = 20, time.Millisecond
 	acked := map[string]string{}
-	logs := &logBuffer{}
+	logs := &kit.Buffer{}
 	if s, err := start(context.Background(), cfg, slog.New(slog.NewTextHandler(logs, nil)), fsys); err == nil {
 		churn(s, acked)
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 		defer cancel()
 		_ = s.Close(ctx)
 	}
@@ -110,7 +111,7 @@ func crashAt(t *testing.T, n int, rnd *rand.Rand) int {
 	ts := &testServer{Server: after, t: t}
 	defer ts.stop()
 	if after.counters.digestMismatches.Load() > 0 {
-		t.Fatalf("change %d: digests differ\n%s", n, logs.b.String())
+		t.Fatalf("change %d: digests differ\n%s", n, logs.String())
 	}
 	p := ts.session(60000)
 	defer p.Close()
@@ -134,7 +135,7 @@ func churn(s *Server, acked map[string]string) {
 		return
 	}
 	defer nc.Close()
-	_ = nc.SetDeadline(time.Now().Add(patience))
+	_ = nc.SetDeadline(time.Now().Add(kit.Patience))
 	p := &peer{Conn: nc}
 	hello := (&proto.ConnectRequest{TimeoutMs: 60000, Password: make([]byte, 16)}).Append(nil)
 	if _, err := nc.Write(append([]byte{0, 0, 0, byte(len(hello))}, hello...)); err != nil {

@@ -8,8 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,10 +16,8 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
-
-// patience is how long a test waits for what must come.
-const patience = 30 * time.Second
 
 // testServer is a server on a disk in memory.
 type testServer struct {
@@ -32,24 +28,7 @@ type testServer struct {
 	off  *atomic.Bool // the disk has no power
 	slow atomic.Bool  // a sync takes a millisecond
 	cfg  Config
-	logs *logBuffer
-}
-
-type logBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *logBuffer) has(s string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Contains(l.b.String(), s)
+	logs *kit.Buffer
 }
 
 func testConfig() Config {
@@ -58,7 +37,7 @@ func testConfig() Config {
 }
 
 func newServer(t *testing.T, change ...func(*Config)) *testServer {
-	ts := &testServer{t: t, cfg: testConfig(), logs: &logBuffer{}}
+	ts := &testServer{t: t, cfg: testConfig(), logs: &kit.Buffer{}}
 	ts.powered(vfs.NewMem(nil))
 	for _, f := range change {
 		f(&ts.cfg)
@@ -79,7 +58,7 @@ func (ts *testServer) start() {
 
 func (ts *testServer) stop() error {
 	ts.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	return ts.Close(ctx)
 }
@@ -136,7 +115,7 @@ func (ts *testServer) client(timeout time.Duration) *zk.Conn {
 		ts.t.Fatal(err)
 	}
 	ts.t.Cleanup(c.Close)
-	deadline := time.After(patience)
+	deadline := time.After(kit.Patience)
 	for {
 		select {
 		case e := <-events:
@@ -170,7 +149,7 @@ func (ts *testServer) dial() *peer {
 		ts.t.Fatal(err)
 	}
 	ts.t.Cleanup(func() { _ = nc.Close() })
-	_ = nc.SetDeadline(time.Now().Add(patience))
+	_ = nc.SetDeadline(time.Now().Add(kit.Patience))
 	return &peer{Conn: nc, t: ts.t}
 }
 
@@ -201,7 +180,7 @@ func (p *peer) connect(r proto.ConnectRequest) proto.ConnectResponse {
 
 func (p *peer) frame(b []byte) {
 	p.t.Helper()
-	if _, err := p.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...)); err != nil {
+	if _, err := p.Write(kit.Frame(b...)); err != nil {
 		p.t.Fatal(err)
 	}
 }
@@ -293,17 +272,6 @@ func exists(path string, watch bool) *proto.ExistsRequest {
 
 func setData(path, data string) *proto.SetDataRequest {
 	return &proto.SetDataRequest{Path: path, Data: []byte(data), Version: -1}
-}
-
-// eventually waits for a condition.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-		<-time.After(2 * time.Millisecond)
-	}
 }
 
 // word asks a four-letter word.

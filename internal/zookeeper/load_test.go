@@ -14,6 +14,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // TestPipelining sends a thousand requests before it reads an answer.
@@ -110,7 +111,7 @@ func TestClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Close()
-	eventually(t, "the ephemeral node goes with its session", func() bool {
+	kit.Until(t, "the ephemeral node goes with its session", func() bool {
 		kids, _, err := other.Children("/c")
 		return err == nil && len(kids) == 0
 	})
@@ -141,7 +142,7 @@ func TestManySessions(t *testing.T) {
 	for _, p := range all {
 		p.receive()
 	}
-	eventually(t, "the connections end", func() bool { return len(ts.connections()) <= 1 })
+	kit.Until(t, "the connections end", func() bool { return len(ts.connections()) <= 1 })
 	if got := ts.word("mntr"); !strings.Contains(got, "zk_ephemerals_count\t0\n") || !strings.Contains(got, "zk_global_sessions\t0\n") {
 		t.Fatal(got)
 	}
@@ -242,7 +243,7 @@ func TestDeafWatcher(t *testing.T) {
 	other := ts.session(60000)
 	long := "/" + strings.Repeat("n", 10_000)
 	other.must(create(long, ""))
-	for round := 0; !ts.logs.has("does not read its watch events"); round++ {
+	for round := 0; !strings.Contains(ts.logs.String(), "does not read its watch events"); round++ {
 		if round == 200 {
 			t.Fatal("it is still there")
 		}
@@ -316,7 +317,7 @@ func TestHostileFrames(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "the connections end", func() bool { return len(ts.connections()) == 2 })
+	kit.Until(t, "the connections end", func() bool { return len(ts.connections()) == 2 })
 	waiting := ts.gate.waiting()
 	if waiting != 0 {
 		t.Errorf("%d requests wait for ever", waiting)
@@ -332,7 +333,7 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 	}
 	ts.dial().closed()
 	_ = all[0].Close()
-	eventually(t, "there is room again", func() bool { return len(ts.connections()) == 2 })
+	kit.Until(t, "there is room again", func() bool { return len(ts.connections()) == 2 })
 	ts.session(60000).must(create("/a", ""))
 }
 
@@ -402,5 +403,5 @@ func TestNothingIsLeft(t *testing.T) {
 	if err := ts.stop(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "no goroutine is left", func() bool { return runtime.NumGoroutine() <= before })
+	kit.Until(t, "no goroutine is left", func() bool { return runtime.NumGoroutine() <= before })
 }

@@ -55,7 +55,7 @@ func connect(t *testing.T, addr net.Addr, d *secure.Dialer) (*zk.Conn, error) {
 	_, port, _ := net.SplitHostPort(addr.String())
 	c, events, err := zk.Connect([]string{"localhost:" + port}, 20*time.Second, zk.WithLogger(quiet{}), zk.WithLogInfo(false),
 		zk.WithDialer(func(_, addr string, _ time.Duration) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 			defer cancel()
 			c, err := d.Dial(ctx, addr)
 			if err != nil {
@@ -68,7 +68,7 @@ func connect(t *testing.T, addr net.Addr, d *secure.Dialer) (*zk.Conn, error) {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	deadline := time.After(patience)
+	deadline := time.After(kit.Patience)
 	for {
 		select {
 		case e := <-events:
@@ -155,27 +155,22 @@ func TestBadTLSClients(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), c.client) {
 			t.Errorf("%s: the client is told %v", c.client, err)
 		}
-		ts.awaitLog(c.server)
+		kit.AwaitText(t, ts.logs.String, c.server)
 	}
 	if _, err := connect(t, ts.SecureAddr(), &secure.Dialer{}); err == nil {
 		t.Error("a client without TLS is accepted")
 	}
-	ts.awaitLog("it must do so at secureClientPort")
+	kit.AwaitText(t, ts.logs.String, "it must do so at secureClientPort")
 	if _, err := connect(t, ts.Addr(), tlsDialer(t, ca.File, good)); err == nil || !strings.Contains(err.Error(), "connect to its secureClientPort") {
 		t.Errorf("TLS at the other port: %v", err)
 	}
-	_ = stalled.SetReadDeadline(time.Now().Add(patience))
+	_ = stalled.SetReadDeadline(time.Now().Add(kit.Patience))
 	if _, err := stalled.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("a client that sends nothing: %v", err)
 	}
 	if _, err := connect(t, ts.SecureAddr(), tlsDialer(t, ca.File, good)); err != nil {
 		t.Errorf("a good client after them: %v", err)
 	}
-}
-
-func (ts *testServer) awaitLog(want string) {
-	ts.t.Helper()
-	eventually(ts.t, "the log says "+want, func() bool { return ts.logs.has(want) })
 }
 
 // TestPortUnification: one port serves clients with TLS and without, and four-letter words.
@@ -223,7 +218,7 @@ func TestRenewedStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the new certificate is in use", func() bool {
+	kit.Until(t, "the new certificate is in use", func() bool {
 		_, err := connect(t, ts.SecureAddr(), tlsDialer(t, next.File, app))
 		return err == nil
 	})
@@ -258,7 +253,7 @@ func TestLogin(t *testing.T) {
 	if _, err := connect(t, ts.Addr(), as("alice", "wrong")); err == nil || !strings.Contains(err.Error(), "user alice cannot log in at ZooKeeper: wrong user or password") {
 		t.Errorf("a wrong password: %v", err)
 	}
-	ts.awaitLog("a client cannot log in")
+	kit.AwaitText(t, ts.logs.String, "a client cannot log in")
 	if _, err := connect(t, newServer(t).Addr(), as("alice", "alice-secret")); err == nil || !strings.Contains(err.Error(), "the server has no logins") {
 		t.Errorf("a server without users: %v", err)
 	}
@@ -270,7 +265,7 @@ func TestRequiredLogin(t *testing.T) {
 	if _, _, err := ts.client(time.Minute).Get("/"); err == nil {
 		t.Error("a client without a login may read")
 	}
-	ts.awaitLog("the client has not authenticated")
+	kit.AwaitText(t, ts.logs.String, "the client has not authenticated")
 	alice, err := connect(t, ts.Addr(), &secure.Dialer{Login: &sasl.Credentials{User: "alice", Password: "alice-secret"}})
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // TestInUse refuses a second server on the same port or directory, and says who is there.
@@ -85,7 +86,7 @@ func TestSnapshots(t *testing.T) {
 			}
 		}
 		names := func() []string { return append(ts.files("/zk/version-2"), ts.files("/zklog/version-2")...) }
-		eventually(t, "old files are purged", func() bool {
+		kit.Until(t, "old files are purged", func() bool {
 			n := names()
 			return gzip || !slices.Contains(n, "log.1") && !slices.Contains(n, "snapshot.0")
 		})
@@ -128,13 +129,13 @@ func TestContainers(t *testing.T) {
 	ttl.Type, ttl.Flags, ttl.TTLMs = proto.OpCreateTTL, proto.ModePersistentTTL, 30
 	p.must(ttl)
 	p.must(create("/c/child", ""))
-	eventually(t, "the node's time is over", func() bool {
+	kit.Until(t, "the node's time is over", func() bool {
 		h, _ := p.do(exists("/ttl", false))
 		return h.Err == proto.NoNode
 	})
 	p.must(exists("/c", false))
 	p.must(&proto.DeleteRequest{Path: "/c/child", Version: -1})
-	eventually(t, "the empty container goes", func() bool {
+	kit.Until(t, "the empty container goes", func() bool {
 		h, _ := p.do(exists("/c", false))
 		return h.Err == proto.NoNode
 	})
@@ -198,7 +199,7 @@ func TestLargeThings(t *testing.T) {
 	p.must(create(paths[0], ""))
 	p.must(create(paths[1], strings.Repeat("d", 4<<20)))
 	p.must(create(paths[2], ""))
-	eventually(t, "a snapshot is written", func() bool { return ts.counters.snapshots.Load() > 0 })
+	kit.Until(t, "a snapshot is written", func() bool { return ts.counters.snapshots.Load() > 0 })
 	p.must(create("/last", strings.Repeat("l", 5<<20)))
 	for _, restart := range []func(){ts.crash, ts.restart} {
 		restart()
@@ -211,7 +212,7 @@ func TestLargeThings(t *testing.T) {
 		if got := proto.NewDecoder(p.must(&proto.GetDataRequest{Path: "/last"})).Buffer(); len(got) != 5<<20 {
 			t.Error(len(got))
 		}
-		if ts.logs.has("cannot be used") {
+		if strings.Contains(ts.logs.String(), "cannot be used") {
 			t.Error("the snapshot was not read")
 		}
 	}

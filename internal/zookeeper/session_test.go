@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // TestPassword has a password that Apache ZooKeeper 3.8.4 gave.
@@ -99,7 +100,7 @@ func TestExpiry(t *testing.T) {
 	}
 	silent.closed()
 	began := time.Now()
-	eventually(t, "the session without a connection ends", func() bool {
+	kit.Until(t, "the session without a connection ends", func() bool {
 		pinging.must(&proto.PingRequest{})
 		h, _ := watcher.do(exists("/gone", false))
 		return h.Err == proto.NoNode && time.Since(began) > 4*time.Second
@@ -124,7 +125,7 @@ func TestSessionsLiveOn(t *testing.T) {
 		next.must(exists("/a", false))
 		a = next
 	}
-	eventually(t, "the other session ends", func() bool {
+	kit.Until(t, "the other session ends", func() bool {
 		h, _ := a.do(exists("/b", false))
 		return h.Err == proto.NoNode
 	})

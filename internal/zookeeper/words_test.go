@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // TestWords compares the answers with those of Apache ZooKeeper 3.8.4, but for figures that differ from run to run.
@@ -48,7 +49,7 @@ func TestWords(t *testing.T) {
 		if got := ts.word(word); !regexp.MustCompile(`^` + want + `$`).MatchString(got) {
 			t.Errorf("%s:\n%s\nwant\n%s", word, got, want)
 		}
-		eventually(t, "the connection ends", func() bool { return len(ts.connections()) == 1 })
+		kit.Until(t, "the connection ends", func() bool { return len(ts.connections()) == 1 })
 	}
 	if got := ts.word("mntr"); !strings.Contains(got, "zk_watch_count\t2\n") || !strings.Contains(got, "zk_znode_count\t7\n") {
 		t.Error(got)

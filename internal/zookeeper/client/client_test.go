@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strconv"
 	"strings"
@@ -12,40 +13,31 @@ import (
 	"gregor/internal/zookeeper"
 	"gregor/internal/zookeeper/proto"
 	"gregor/internal/zookeeper/secure"
+	"gregor/test/kit"
 )
 
 // events keeps what a watcher was told.
 type events struct {
-	mu   sync.Mutex
-	all  []string
-	more chan struct{}
+	mu  sync.Mutex
+	all []string
 }
-
-func newEvents() *events { return &events{more: make(chan struct{}, 100)} }
 
 func (e *events) add(v Event) {
 	e.mu.Lock()
 	e.all = append(e.all, strings.TrimPrefix(v.String(), "WatchedEvent "))
 	e.mu.Unlock()
-	e.more <- struct{}{}
 }
 
 func (e *events) await(t *testing.T, want string) {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
-	for {
+	kit.Eventually(t, func() error {
 		e.mu.Lock()
-		got := strings.Join(e.all, "\n")
-		e.mu.Unlock()
-		if strings.HasSuffix(got, want) {
-			return
+		defer e.mu.Unlock()
+		if got := strings.Join(e.all, "\n"); !strings.HasSuffix(got, want) {
+			return fmt.Errorf("events\n%s\nwant at last\n%s", got, want)
 		}
-		select {
-		case <-e.more:
-		case <-deadline:
-			t.Fatalf("events\n%s\nwant at last\n%s", got, want)
-		}
-	}
+		return nil
+	})
 }
 
 func startServer(t *testing.T, dir string, port int) *zookeeper.Server {
@@ -63,7 +55,7 @@ func TestClientReconnects(t *testing.T) {
 	s := startServer(t, dir, 0)
 	_, text, _ := net.SplitHostPort(s.Addr().String())
 	port, _ := strconv.Atoi(text)
-	events := newEvents()
+	events := new(events)
 	c, err := Dial(t.Context(), "localhost:"+text, 30*time.Second, new(secure.Dialer).Dial, events.add)
 	if err != nil {
 		t.Fatal(err)
