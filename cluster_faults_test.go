@@ -31,12 +31,7 @@ func inject(t *testing.T, c *gregor.Cluster, f gregor.Fault) *gregor.Injection {
 
 func awaitHit(t *testing.T, i *gregor.Injection) {
 	t.Helper()
-	kit.Eventually(t, func() error {
-		if i.Hits() == 0 {
-			return errors.New("the fault does not happen")
-		}
-		return nil
-	})
+	kit.Until(t, "the fault happens", func() bool { return i.Hits() > 0 })
 }
 
 func leaderOf(t *testing.T, c *gregor.Cluster) *gregor.Node {
@@ -182,7 +177,7 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 
 func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, gregor.ClusterConfig{Properties: map[string]string{"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}})
+	c := startCluster(t, gregor.ClusterConfig{Properties: map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "200"}})
 	produce(t, connect(t, c))
 	careless := connect(t, c, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
 	produce(t, careless)

@@ -2,17 +2,18 @@ package cli_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"gregor"
 	"gregor/internal/cli"
 	"gregor/internal/cli/tool"
+	"gregor/test/kit"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -77,21 +78,14 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: until pattern command [args...]")
 	}
 	pattern := regexp.MustCompile(args[0])
-	deadline := time.After(30 * time.Second)
-	again := time.NewTicker(20 * time.Millisecond)
-	defer again.Stop()
-	for {
+	ts.Check(kit.Poll(kit.Patience, func() error {
 		err := ts.Exec(args[1], args[2:]...)
 		out := ts.ReadFile("stdout")
-		if err == nil && pattern.MatchString(out) {
-			return
+		if err != nil || !pattern.MatchString(out) {
+			return fmt.Errorf("%s never printed %s; at last (error %v):\n%s", strings.Join(args[1:], " "), pattern, err, out)
 		}
-		select {
-		case <-deadline:
-			ts.Fatalf("%s never printed %s; at last:\n%s", strings.Join(args[1:], " "), pattern, out)
-		case <-again.C:
-		}
-	}
+		return nil
+	}))
 }
 
 // begin begins a transaction and leaves it open, with a record in each partition 0: begin TRANSACTIONALID TOPICS...
@@ -99,7 +93,7 @@ func begin(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: begin id topic...")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(ts.Getenv("BROKER")), kgo.TransactionalID(args[0]), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	ts.Check(err)

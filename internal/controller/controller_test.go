@@ -8,6 +8,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/journal/raft"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,7 +23,7 @@ func openAt(t *testing.T, dir string) *Controller {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	c, err := Open(ctx, Options{NodeID: 1, ClusterID: "test", Journal: j, Config: config.NewLive(values)})
 	if err != nil {
@@ -42,7 +43,7 @@ func do[R kmsg.Response](t *testing.T, c *Controller, req kmsg.Request) R {
 	select {
 	case r := <-answer:
 		return r.(R)
-	case <-time.After(10 * time.Second):
+	case <-time.After(kit.Patience):
 		t.Fatalf("no answer to %T", req)
 	}
 	panic("unreachable")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 func compactDirs(t *testing.T, path string, threads int) *Dirs {
@@ -29,20 +30,6 @@ func compactDirs(t *testing.T, path string, threads int) *Dirs {
 		t.Fatal(err)
 	}
 	return d
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(30 * time.Second)
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("it did not come to this: %s", what)
-		}
-	}
 }
 
 // TestCompactionBesideAppendsAndReads writes the same few keys for long, in transactions and without, to several logs that
@@ -96,7 +83,7 @@ func TestCompactionBesideAppendsAndReads(t *testing.T) {
 	}
 	writers.Wait()
 	for _, l := range logs {
-		eventually(t, "what could be compacted is", func() bool {
+		kit.Until(t, "what could be compacted is", func() bool {
 			dirt, err := l.dirtiness(l.Config(), l.now())
 			return err == nil && !dirt.due(l.Config()) && !l.compaction.running.Load()
 		})
@@ -181,7 +168,7 @@ func TestDamagedLogIsNotCompacted(t *testing.T) {
 	for p := range int32(2) {
 		d.Get("t", p).SetHighWatermark(300)
 	}
-	eventually(t, "one is compacted, the other given up", func() bool {
+	kit.Until(t, "one is compacted, the other given up", func() bool {
 		return d.Get("t", 1).compaction.upTo.Load() > 0 && len(d.Uncleanable()) == 1
 	})
 	if d.Uncleanable()[0] != (Name{"t", 0}) {

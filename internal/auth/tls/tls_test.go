@@ -39,7 +39,7 @@ func handshake(t *testing.T, server *Server, client *Client, host string) (serve
 	near, far := net.Pipe()
 	defer near.Close()
 	defer far.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {
