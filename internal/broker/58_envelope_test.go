@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,7 +24,7 @@ func TestEnvelopeIsJudgedByTheHostOfItsClient(t *testing.T) {
 		fromHost.Host = host
 		addACLs(t, authorizer, fromHost)
 		h := startAuthorizedController(t, authorizer)
-		do[*kmsg.EnvelopeResponse](h.dial(), e)
+		kit.Do[*kmsg.EnvelopeResponse](h.dial().Conn, e)
 		got := 0
 		_, reqs := h.ctl.received()
 		for _, req := range reqs {

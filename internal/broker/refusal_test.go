@@ -11,6 +11,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -327,7 +328,7 @@ func TestHandlersRefuseTopics(t *testing.T) {
 			})
 		}
 		for _, req := range reqs {
-			resp := do[kmsg.Response](c, req)
+			resp := kit.Do[kmsg.Response](c.Conn, req)
 			if m, ok := resp.(*kmsg.MetadataResponse); ok {
 				m.Brokers = nil // every client may know them
 			}
@@ -363,11 +364,11 @@ func TestListsHideWhatIsDenied(t *testing.T) {
 		t.Errorf("ListTransactions has %+v, want only open", got)
 	}
 	c := tb.dial()
-	if got := do[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 12}).Topics; len(got) != 1 || *got[0].Topic != "open" {
+	if got := kit.Do[*kmsg.MetadataResponse](c.Conn, &kmsg.MetadataRequest{Version: 12}).Topics; len(got) != 1 || *got[0].Topic != "open" {
 		t.Errorf("Metadata has %+v, want only open", got)
 	}
 	all := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 10}
-	if got := do[*kmsg.DescribeTopicPartitionsResponse](c, all).Topics; len(got) != 1 || *got[0].Topic != "open" {
+	if got := kit.Do[*kmsg.DescribeTopicPartitionsResponse](c.Conn, all).Topics; len(got) != 1 || *got[0].Topic != "open" {
 		t.Errorf("DescribeTopicPartitions has %+v, want only open", got)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // A member that subscribes with a regular expression is not assigned the topics that it may not describe.
 func TestPatternLeavesOutDeniedTopics(t *testing.T) {
 	n := run(t, t.TempDir(), "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
-	c, ctx := client(t, n), kit.Context(t)
+	c, ctx := kit.Client(t, n.Addr("")), kit.Context(t)
 	admin := kadm.NewClient(c)
 	created, err := admin.CreateTopics(ctx, 1, 1, nil, "t-open", "t-secret")
 	if err != nil || created.Error() != nil {

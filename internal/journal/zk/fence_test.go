@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // A leader commits nothing after /controller_epoch has changed, also if nobody has touched the log. That is how a
@@ -18,7 +20,7 @@ func TestNewControllerEpochFencesTheLeader(t *testing.T) {
 	}
 	offset := a.mustAppend("of the fenced leader")
 	a.link.set(false, false)
-	w.until("the batch is committed or the leader steps down", func() bool { return a.has(offset) || !a.leads() || a.turns() != turns })
+	kit.Until(w.t, "the batch is committed or the leader steps down", func() bool { return a.has(offset) || !a.leads() || a.turns() != turns })
 	if got := a.value(offset); strings.Contains(got, "of the fenced leader") {
 		t.Errorf("offset %d is %q, want nothing of epoch %d there", offset, got, epoch)
 	}
