@@ -148,7 +148,7 @@ func (l *Log) clean(ctx context.Context, d dirtiness, o cleanOptions) (cleaned, 
 	l.mu.Lock()
 	c.truncations = l.truncations
 	err := l.usable()
-	if err == nil && c.truncations != d.truncations {
+	if err == nil && (c.truncations != d.truncations || c.cfg.provisional) {
 		err = errCleanStopped
 	}
 	l.mu.Unlock()

@@ -37,6 +37,9 @@ func (c *cleanCrash) open(fsys vfs.FS) (*Dirs, error) {
 	if err == nil {
 		d.background.stop() // so that each run does the same operations
 		d.background.ctx = context.Background()
+		for l := range d.All() {
+			l.SetConfig(cfg)
+		}
 	}
 	return d, err
 }

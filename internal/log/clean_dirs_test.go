@@ -29,6 +29,9 @@ func compactDirs(t *testing.T, path string, threads int) *Dirs {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for l := range d.All() {
+		l.SetConfig(cfg)
+	}
 	return d
 }
 

@@ -108,7 +108,7 @@ func (p *cleanerPool) dirtiest() (*Log, dirtiness) {
 	for _, placed := range d.current() {
 		l := placed.l
 		cfg, state := l.Config(), &l.compaction
-		if !cfg.CleanupCompact || l.Segments() == 1 || l.Err() != nil ||
+		if cfg.provisional || !cfg.CleanupCompact || l.Segments() == 1 || l.Err() != nil ||
 			state.running.Load() || state.uncleanable.Load() || state.retryAtMs.Load() > now.UnixMilli() {
 			continue
 		}

@@ -34,7 +34,25 @@ type Config struct {
 	FlushMs           int64 // flush.ms: longest time between two fsyncs
 	FileDeleteDelayMs int64 // file.delete.delay.ms
 	Preallocate       bool  // preallocate: a new segment file gets its full size at once
+
+	provisional bool // see Provisional
 }
+
+// Provisional returns a copy of c for a log whose topic's settings are not known for certain. Such a log can be read and
+// written, but the background work removes nothing from it: no segment by retention, no record by compaction, and no idle
+// producer.
+//
+// Every log that is loaded from disk begins like this, because its directory does not say how long its records must be kept.
+// Only SetConfig ends it. So a log keeps its records while the broker waits for the metadata, and for good if the metadata never
+// names it.
+func (c *Config) Provisional() *Config {
+	p := *c
+	p.provisional = true
+	return &p
+}
+
+// IsProvisional reports whether c comes from Provisional.
+func (c *Config) IsProvisional() bool { return c.provisional }
 
 // DefaultConfig is Kafka's default for a topic.
 func DefaultConfig() *Config {

@@ -24,11 +24,10 @@ type DirsOptions struct {
 	// writes it.
 	ZooKeeper bool
 
-	Config      *Config                    // the broker's defaults
-	TopicConfig func(topic string) *Config // a topic's effective configuration at load; nil: Config
-	Clock       func() time.Time
-	FS          vfs.FS
-	Logger      *slog.Logger
+	Config *Config // the broker's defaults; logs are loaded with a provisional copy, see Config.Provisional
+	Clock  func() time.Time
+	FS     vfs.FS
+	Logger *slog.Logger
 
 	RecoveryThreads         int                  // num.recovery.threads.per.data.dir; 0: 2
 	ProducerExpirationMs    int64                // producer.id.expiration.ms
@@ -80,6 +79,7 @@ type Dirs struct {
 	brokerEpoch atomic.Int64
 	lastEpoch   int64
 	files       openFiles
+	loadConfig  *Config // of logs that are loaded from disk; provisional
 
 	moving sync.RWMutex // Create holds it for reading, Delete and MarkStray for writing
 

@@ -23,6 +23,8 @@ type background struct {
 	tooManyFiles chan struct{} // for the sweeper
 
 	periodic []*periodic // when stepped
+
+	provisional int // logs without their topics' settings at the last retention check; only that check uses it
 }
 
 // periodic is a task that [Dirs.Step] repeats.
@@ -163,15 +165,23 @@ func (b *background) checkpoint(write func(*logDir) error) {
 }
 
 func (b *background) retention() {
+	provisional := 0
 	for _, p := range b.d.list(nil) {
 		l := p.l
 		if b.ctx.Err() != nil {
 			return
 		}
+		if l.Config().provisional {
+			provisional++
+		}
 		if _, err := l.DeleteOldSegments(); err != nil && !errors.Is(err, ErrDirOffline) && !errors.Is(err, ErrClosed) {
 			b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
 		}
 	}
+	if provisional > 0 && provisional != b.provisional {
+		b.d.slog.Info("retention and compaction wait for the settings of topics", "logs", provisional)
+	}
+	b.provisional = provisional
 }
 
 // minIdle is the shortest time after which a segment counts as idle. An idle one is synced and closed, and its next reader verifies it

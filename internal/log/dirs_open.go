@@ -13,14 +13,15 @@ import (
 )
 
 // OpenDirs locks the directories, formats new ones and loads all logs in parallel. A directory that cannot be read goes
-// offline, as long as another one works. For a log that cannot be opened see Dirs.Broken.
+// offline, as long as another one works. For a log that cannot be opened see Dirs.Broken. Nothing is deleted from a loaded
+// log, and it is not compacted, until the caller gives it its topic's settings with Log.SetConfig.
 //
 // Errors: ErrLocked with the process that uses a directory; ErrInconsistent if a directory belongs to another cluster or node;
 // the last directory's error if all fail.
 func OpenDirs(o DirsOptions) (*Dirs, error) {
 	o.setDefaults()
 	d := &Dirs{o: o, fs: o.FS, slog: o.Logger, logs: map[partitionKey]placed{}, broken: map[partitionKey]brokenLog{},
-		futures: map[partitionKey]placed{}, making: map[partitionKey]*logDir{}, lastEpoch: -1}
+		futures: map[partitionKey]placed{}, making: map[partitionKey]*logDir{}, lastEpoch: -1, loadConfig: o.Config.Provisional()}
 	d.brokerEpoch.Store(-1)
 	d.files.limit = o.MaxOpenFiles
 	if err := d.takeDirs(); err != nil {
@@ -75,9 +76,6 @@ func (o *DirsOptions) setDefaults() {
 	}
 	if o.Stepped {
 		o.RecoveryThreads = 1
-	}
-	if o.TopicConfig == nil {
-		o.TopicConfig = func(string) *Config { return o.Config }
 	}
 }
 
@@ -333,7 +331,7 @@ func (d *Dirs) loadLogs(dir *logDir) (int, error) {
 	}
 	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
 		key := keys[i]
-		o := d.options(dir, filepath.Join(dir.path, PartitionDirName(key.topic, key.partition)), key, [16]byte{}, d.o.TopicConfig(key.topic))
+		o := d.options(dir, filepath.Join(dir.path, PartitionDirName(key.topic, key.partition)), key, [16]byte{}, d.loadConfig)
 		o.RecoveryPoint, o.LogStartOffset, o.HighWatermark, o.CleanShutdown = points[key], starts[key], marks[key], dir.clean
 		o.SameBoot, o.PagesLost = dir.boot, dir.pagesLost
 		l, err := Open(o)
@@ -343,7 +341,7 @@ func (d *Dirs) loadLogs(dir *logDir) (int, error) {
 		d.loaded(dir, key, o.Dir, l, err, checkpointsOf(key, points, starts, marks, cleaned))
 	})
 	for key, path := range futures {
-		o := d.options(dir, path, key, [16]byte{}, d.o.TopicConfig(key.topic))
+		o := d.options(dir, path, key, [16]byte{}, d.loadConfig)
 		o.RecoveryPoint, o.LogStartOffset, o.HighWatermark, o.CleanShutdown = points[key], starts[key], marks[key], dir.clean
 		o.SameBoot, o.PagesLost = dir.boot, dir.pagesLost
 		l, err := Open(o)

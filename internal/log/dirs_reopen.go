@@ -46,7 +46,7 @@ func (d *Dirs) Reopen(topic string, partition int32) (*Log, error) {
 		return nil, err
 	}
 	key := partitionKey{topic, partition}
-	o := d.options(b.dir, b.path, key, [16]byte{}, d.o.TopicConfig(topic))
+	o := d.options(b.dir, b.path, key, [16]byte{}, d.loadConfig)
 	o.RecoveryPoint, o.LogStartOffset, o.HighWatermark = max(b.offsets[recoveryPointCheckpoint], 0), max(b.offsets[logStartCheckpoint], 0), max(b.offsets[highWatermarkCheckpoint], 0)
 	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.here
 	o.PagesLost = b.dir.pagesLost && !b.here

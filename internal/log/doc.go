@@ -6,7 +6,8 @@
 // come from any goroutine. Appends to one log exclude each other; reads do not wait. A Slice that Read returned keeps its file open,
 // even a deleted one, until it is closed.
 //
-// Dirs holds all logs of one node, and does the background work: flushes, retention, checkpoints, delayed deletion.
+// Dirs holds all logs of one node, and does the background work: flushes, retention, checkpoints, delayed deletion. Retention and
+// compaction leave a loaded log alone until it has its topic's settings, see Config.Provisional.
 //
 // # After a crash
 //

@@ -62,7 +62,7 @@ type Log struct {
 // of the file system.
 func Open(o Options) (*Log, error) {
 	if o.Config == nil {
-		o.Config = DefaultConfig()
+		o.Config = DefaultConfig().Provisional()
 	}
 	if o.Clock == nil {
 		o.Clock = time.Now
@@ -193,8 +193,12 @@ func (l *Log) Producers() []ProducerState {
 	return l.producers.list()
 }
 
-// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms.
+// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms, unless the configuration is
+// provisional.
 func (l *Log) ExpireProducers() {
+	if l.config.Load().provisional {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.producers.expire(l.now().UnixMilli() - l.o.ProducerExpirationMs)

@@ -23,7 +23,7 @@ type Options struct {
 	Partition int32
 	TopicID   [16]byte // zero if unknown; else kept in partition.metadata and compared with it
 
-	Config *Config          // nil: DefaultConfig
+	Config *Config          // nil: DefaultConfig, provisional
 	Clock  func() time.Time // nil: time.Now
 	FS     vfs.FS           // nil: the operating system's
 	Logger *slog.Logger     // nil: none

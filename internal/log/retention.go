@@ -68,7 +68,7 @@ func (l *Log) moveStart(offset int64) bool {
 
 // DeleteOldSegments deletes old segments from the beginning of the log: those beyond retention.ms or retention.bytes, and those
 // below the log start, but no record at or above the high watermark. It returns how many. If all are deleted, an empty one
-// remains.
+// remains. It deletes nothing while the configuration is provisional.
 func (l *Log) DeleteOldSegments() (n int, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -96,6 +96,9 @@ func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil {
 		return nil, nil, err
+	}
+	if cfg.provisional {
+		return nil, nil, nil
 	}
 	n, err := l.countDeletable(cfg)
 	if n == 0 || err != nil {

@@ -88,7 +88,8 @@ func (n *Node) openController(ctx context.Context, values *config.Values, joinin
 			return err
 		}
 	}
-	if err := n.ctrl.AddPublisher(ctx, &configPublisher{node: n.id.nodeID, live: n.live, log: n.logs.Part("config")}); err != nil {
+	n.dynamicConfig = &configPublisher{node: n.id.nodeID, live: n.live, log: n.logs.Part("config")}
+	if err := n.ctrl.AddPublisher(ctx, n.dynamicConfig); err != nil {
 		return err
 	}
 	if err := n.ctrl.AddPublisher(ctx, effectPublisher{n.logs.Part("config")}); err != nil {

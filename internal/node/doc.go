@@ -19,6 +19,7 @@
 //	dirs.go, format.go          log directories
 //	brokerside.go, transactions.go, links.go  what replicas and coordinators need from other brokers
 //	publishers.go, withouteffect.go           what changes when the metadata changes
+//	dynamicconfig.go                          settings that change at run time, and the order in which logs get them
 //	cachedconfig.go, topicconfig.go           settings in the form that the parts use
 //	groupconfig.go, shares.go                 settings of groups, and the parts for share groups
 //	web.go, readiness.go, metrics.go, console.go  the HTTP listener

@@ -75,6 +75,7 @@ type Node struct {
 	authorizer    *acl.Authorizer                  // nil: everybody may do everything
 	ctlSrv        atomic.Pointer[controllerServer] // serves requests to the controller; with ZooKeeper it is brk
 	fwd           *forward.Forwarder
+	dynamicConfig *configPublisher
 	repl          *replica.Manager
 	group         *group.Service
 	groupConfig   *groupConfig
@@ -337,12 +338,10 @@ func (n *Node) serveListener(b *bound) {
 // newReplicas creates the manager of this broker's partitions.
 func (n *Node) newReplicas() {
 	n.repl = replica.NewManager(replica.Options{
-		NodeID: n.id.nodeID,
-		Dirs:   n.dirs,
-		TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
-			return topicConfig(n.live.Load(), overrides)
-		},
-		Logger: n.logs.Part("replica"),
+		NodeID:      n.id.nodeID,
+		Dirs:        n.dirs,
+		TopicConfig: n.dynamicConfig.topicConfig,
+		Logger:      n.logs.Part("replica"),
 		OnLeader: func(topic string, partition, epoch int32, p *replica.Partition) {
 			switch topic {
 			case group.Topic:
@@ -374,16 +373,18 @@ func (n *Node) newReplicas() {
 		Verify:      n.txns.verify,
 		Verified:    func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
 	})
-	n.live.Subscribe(func(_, _ *config.Values) { n.repl.Reconfigure() })
 }
 
 // openReplicas subscribes the parts to the metadata. The order matters: a partition is opened with the configuration
 // of the same metadata image, and the coordinators are told about partitions that exist.
+//
+// Retention and compaction begin here, so the broker must have caught up with its own registration. An older image, such as the
+// node's own copy of the metadata log, may lack a setting that keeps records.
 func (n *Node) openReplicas(ctx context.Context) error {
 	for _, p := range []metadata.Publisher{
 		n.groupConfig,
 		n.txns,
-		n.repl,
+		replicaPublisher{n.id.nodeID, n.repl},
 		&groupPublisher{groups: n.group},
 		markersPublisher{n.txns},
 		quotaPublisher{n.brk},

@@ -2,32 +2,12 @@ package node
 
 import (
 	"log/slog"
-	"strconv"
 
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/telemetry"
 )
-
-// configPublisher applies settings that were changed at run time.
-type configPublisher struct {
-	node int32
-	live *config.Live
-	log  *slog.Logger
-}
-
-func (p *configPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
-	own := strconv.Itoa(int(p.node))
-	if !delta.ConfigChanged(metadata.BrokerConfig, "") && !delta.ConfigChanged(metadata.BrokerConfig, own) {
-		return
-	}
-	if err := p.live.Update(image.Config(metadata.BrokerConfig, ""), image.Config(metadata.BrokerConfig, own)); err != nil {
-		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
-		return
-	}
-	p.log.Info("configuration changed", "cluster_overrides", len(image.Config(metadata.BrokerConfig, "")), "broker_overrides", len(image.Config(metadata.BrokerConfig, own)))
-}
 
 // quotaPublisher passes the quotas of clients to a server.
 type quotaPublisher struct {

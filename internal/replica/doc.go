@@ -15,6 +15,7 @@
 // Where things are:
 //
 //	manager.go                                       follows the metadata
+//	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role
 //	append.go, read.go, offsets.go, delete.go        requests of clients
 //	acks.go, waiters.go                              requests that wait: acks=all, long polls

@@ -48,7 +48,8 @@ type Logs interface {
 type Options struct {
 	NodeID int32
 	Dirs   Logs
-	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and the defaults are used.
+	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and nothing is deleted from
+	// the topic's logs until there is a valid configuration.
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)
 	Logger      *slog.Logger
 
@@ -230,50 +231,6 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 }
 
-// configure applies changed topic configurations to their logs. For changes of the brokers' defaults, the caller uses
-// Reconfigure.
-func (m *Manager) configure(delta *metadata.Delta, image *metadata.Image) {
-	for r := range delta.Configs() {
-		if r.Kind == metadata.TopicConfig {
-			if t := m.topics[r.Name]; t != nil {
-				m.setConfig(t, image)
-			}
-		}
-	}
-}
-
-// Reconfigure updates the configuration of every topic after the broker's own defaults have changed.
-func (m *Manager) Reconfigure() {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
-	m.setRates()
-	for _, t := range m.topics {
-		m.setConfig(t, m.image)
-	}
-}
-
-func (m *Manager) setConfig(t *topic, image *metadata.Image) {
-	c, err := m.o.TopicConfig(t.name, image.Config(metadata.TopicConfig, t.name))
-	if err != nil {
-		m.logger.Error("invalid topic configuration; keeping the previous one", "topic", t.name, "error", err.Error())
-		if t.config != nil {
-			return
-		}
-		if c, err = m.o.TopicConfig(t.name, nil); err != nil {
-			c = TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}
-		}
-	}
-	t.config = &c
-	for _, p := range t.partitions {
-		if p != nil {
-			p.config.Store(&c)
-			if l := p.log.Load(); l != nil {
-				l.SetConfig(c.Log)
-			}
-		}
-	}
-}
-
 // step is a partition that gets the role in the metadata.
 type step struct {
 	topic *topic
@@ -377,7 +334,7 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// findLog returns the log of a partition, with the partition's configuration.
+// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use.
 func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
 	l := m.o.Dirs.Get(p.topic, p.index)
 	if l != nil && metadata.UUID(l.TopicID()) != p.id && !metadata.UUID(l.TopicID()).IsZero() {
@@ -405,7 +362,7 @@ func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 			m.logger.Warn("cannot write the topic id of a log", "dir", l.Dir(), "error", err.Error())
 		}
 	}
-	l.SetConfig(p.config.Load().Log)
+	l.SetConfig(p.config.Load().Log.Provisional())
 	return l, nil
 }
 
@@ -433,14 +390,6 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 		l, err = m.o.Dirs.Create(p.topic, p.id, p.index, metadata.DirUnassigned, p.config.Load().Log)
 	}
 	return l, err
-}
-
-// use sets the replica's log.
-func (p *Partition) use(l *log.Log) {
-	if !p.manager.o.Inline {
-		l.OnFlushed(p.flushed)
-	}
-	p.log.Store(l)
 }
 
 func (m *Manager) deleteTopic(mt *metadata.Topic) {

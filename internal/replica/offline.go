@@ -31,7 +31,7 @@ func (m *Manager) DirsFailed() {
 func (m *Manager) offline(p *Partition) {
 	r := p.role.Load()
 	p.resign(m, &role{leaderID: r.leaderID, leaderEpoch: r.leaderEpoch, offline: true})
-	p.log.Store(nil)
+	p.releaseLog()
 	p.advanced()
 }
 

@@ -20,7 +20,8 @@ type Partition struct {
 	manager *Manager
 	traffic *Traffic
 
-	config atomic.Pointer[TopicConfig]
+	configMu sync.Mutex // held to change config or log, so that the log has the newest config
+	config   atomic.Pointer[TopicConfig]
 
 	roleMu  sync.RWMutex // held for reading by an append, for writing by a change of role
 	role    atomic.Pointer[role]

@@ -231,16 +231,14 @@ func (p *process) open() (err error) {
 	topicConfig := func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
 		return c.topicConfig(values, overrides)
 	}
+	defaults, err := c.topicConfig(values, nil)
+	if err != nil {
+		return err
+	}
 	if p.dirs, err = log.OpenDirs(log.DirsOptions{
 		Paths: []string{dataDir}, ClusterID: clusterID, NodeID: n.id, Stepped: true,
 		Clock: n.now, FS: n.disk, Logger: logger, HighWatermarkInterval: time.Second, CheckpointInterval: 3 * time.Second,
-		TopicConfig: func(topic string) *log.Config {
-			tc, err := topicConfig(topic, nil)
-			if err != nil {
-				panic(err)
-			}
-			return tc.Log
-		},
+		Config: defaults.Log,
 	}); err != nil {
 		return err
 	}

@@ -1,0 +1,91 @@
+package replica
+
+import (
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
+
+// This file gives logs their topics' settings. Retention and compaction act on these settings, so a log has them only while its
+// partition uses it and passes every change on. At all other times its configuration is provisional, and nothing is deleted from
+// it (see [log.Config.Provisional]).
+
+// configure applies changed topic configurations to their logs. For changes of the brokers' defaults, the caller uses
+// Reconfigure.
+func (m *Manager) configure(delta *metadata.Delta, image *metadata.Image) {
+	for r := range delta.Configs() {
+		if r.Kind == metadata.TopicConfig {
+			if t := m.topics[r.Name]; t != nil {
+				m.setConfig(t, image)
+			}
+		}
+	}
+}
+
+// Reconfigure updates the configuration of every topic after the broker's own defaults have changed. The caller first publishes
+// the image that has changed them: new defaults with the overrides of an older image are settings that nobody has chosen.
+func (m *Manager) Reconfigure() {
+	m.publishing.Lock()
+	defer m.publishing.Unlock()
+	m.setRates()
+	for _, t := range m.topics {
+		m.setConfig(t, m.image)
+	}
+}
+
+func (m *Manager) setConfig(t *topic, image *metadata.Image) {
+	c, err := m.o.TopicConfig(t.name, image.Config(metadata.TopicConfig, t.name))
+	if err != nil {
+		m.logger.Error("invalid topic configuration; keeping the previous one, without retention and compaction until it is corrected",
+			"topic", t.name, "error", err.Error())
+		c = m.fallbackConfig(t)
+		c.Log = c.Log.Provisional()
+	}
+	t.config = &c
+	for _, p := range t.partitions {
+		if p != nil {
+			p.setConfig(&c)
+		}
+	}
+}
+
+// fallbackConfig returns the previous configuration of a topic, or else the defaults.
+func (m *Manager) fallbackConfig(t *topic) TopicConfig {
+	if t.config != nil {
+		return *t.config
+	}
+	c, err := m.o.TopicConfig(t.name, nil)
+	if err != nil {
+		return TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}
+	}
+	return c
+}
+
+// setConfig replaces the configuration of the replica and of its log.
+func (p *Partition) setConfig(c *TopicConfig) {
+	p.configMu.Lock()
+	defer p.configMu.Unlock()
+	p.config.Store(c)
+	if l := p.log.Load(); l != nil {
+		l.SetConfig(c.Log)
+	}
+}
+
+// use sets the replica's log, and gives it the current configuration: that may have changed while the log was moved or created.
+func (p *Partition) use(l *log.Log) {
+	if !p.manager.o.Inline {
+		l.OnFlushed(p.flushed)
+	}
+	p.configMu.Lock()
+	defer p.configMu.Unlock()
+	l.SetConfig(p.config.Load().Log)
+	p.log.Store(l)
+}
+
+// releaseLog leaves the replica without a log. That log no longer learns of changed settings, so it stops acting on the old ones.
+func (p *Partition) releaseLog() {
+	p.configMu.Lock()
+	defer p.configMu.Unlock()
+	if l := p.log.Swap(nil); l != nil {
+		l.SetConfig(l.Config().Provisional())
+	}
+}

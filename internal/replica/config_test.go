@@ -1,0 +1,28 @@
+package replica
+
+import (
+	"testing"
+
+	"gregor/internal/metadata"
+)
+
+// A log acts on its topic's settings only while they are valid, and while its replica passes changes on to it.
+func TestLogIsProvisionalWithoutValidSettings(t *testing.T) {
+	f := newFixture(t)
+	expect := func(when string, want bool) {
+		t.Helper()
+		if got := f.dirs.Get("t", 0).Config().IsProvisional(); got != want {
+			t.Errorf("%s provisional is %v, want %v", when, got, want)
+		}
+	}
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), config("t", "min.insync.replicas", "nonsense"))
+	expect("with invalid first settings", true)
+	f.publish(config("t", "min.insync.replicas", "1"))
+	expect("with valid settings", false)
+	f.publish(config("t", "min.insync.replicas", "nonsense"))
+	expect("after an invalid change", true)
+	f.publish(config("t", "min.insync.replicas", "1"))
+	expect("after the correction", false)
+	f.manager.offline(f.partition("t", 0))
+	expect("while the replica is offline", true)
+}
