@@ -10,6 +10,7 @@
 //
 //	raft.go, loop.go                                              the engine: a voter, and its goroutine
 //	member.go, observer.go, observer_fetch.go, observer_route.go  a node that may vote, or only follows
+//	observer_takeover.go, observer_aside.go                       an observer that starts with the log of a voter
 //	elect.go, join.go                                             elections; a voter whose disk was replaced
 //	voters.go, change.go                                          who votes, and changes of that
 //	links.go, message.go, send.go, receive.go                     messages between voters

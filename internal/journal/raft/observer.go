@@ -26,7 +26,7 @@ type ObserverOptions struct {
 
 // Observer is a node's part of the metadata log when it does not vote. Like Apache Kafka's brokers it fetches committed records
 // from the active controller (KIP-595). It stores them as a voter does. Everything in its log is committed, so it can start
-// without a controller.
+// without a controller. A log that it takes over from a voter is first compared with a leader's, see takeover.
 //
 // One goroutine owns the log. Connections and answers reach it through a queue.
 type Observer struct {
@@ -56,6 +56,8 @@ type Observer struct {
 	applied uint64 // Raft index of the last batch that was handed over
 	route   route
 	fetch   *fetching // a snapshot on its way
+
+	takeover *takeover // nil if the whole log is known to be committed
 }
 
 // task is work for the goroutine. An error of do stops the observer. If it has already stopped, drop is called instead, unless
@@ -84,39 +86,17 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 	var err error
 	if e.log, err = openLog(o.FS, e.dir, o.SegmentBytes, voterSet{voters: sorted(slices.Clone(o.Voters))}, o.Logger); err != nil {
 		if errors.Is(err, journal.ErrCorrupt) {
-			err = fmt.Errorf("%w; this node does not vote: delete %s, and it fetches the log from the controllers", err, e.dir)
+			err = fmt.Errorf("%w; this node does not vote: if the controllers work, delete %s, and it fetches the log from them", err, e.dir)
 		}
 		return nil, err
 	}
-	if err := e.takeOver(); err != nil {
+	if err := e.openTakeover(); err != nil {
 		e.log.close()
 		return nil, err
 	}
 	e.applied, e.epoch = e.log.first-1, e.log.lastEpoch()
 	e.setStatus()
 	return e, nil
-}
-
-// takeOver removes records from the log that may not be committed, and notes in quorum-state that this is done. A voter's log
-// may end with such records; they are fetched again. The note also says that this node has not lost its votes, if it becomes a
-// voter later.
-func (e *Observer) takeOver() error {
-	state, found, err := readQuorumState(e.o.FS, e.dir)
-	if err != nil || state.Observer {
-		return err
-	}
-	committed := max(e.o.committed, e.log.snapshot.end)
-	if end := e.log.endOffset(); end > committed {
-		e.o.Logger.Info("this node is no longer a voter: it fetches records again that may not be committed", "offset", committed, "end", end)
-		if err := e.log.truncate(committed); err != nil {
-			return err
-		}
-	}
-	if !found {
-		state.ClusterID, state.LeaderEpoch = e.o.ClusterID, e.log.lastEpoch()
-	}
-	state.Observer, state.Joining = true, nil
-	return state.write(e.o.FS, e.dir)
 }
 
 // Start implements journal.Journal. The handler gets the log on disk before the first fetch.
@@ -186,6 +166,7 @@ func (e *Observer) begin() error {
 		return err
 	}
 	e.handler.Follow(e.epoch, -1)
+	e.remindOfTakeover(takeoverPatience)
 	e.connect()
 	return nil
 }
@@ -209,12 +190,13 @@ func (e *Observer) load() error {
 // maxHandOver limits the bytes that the handler gets in one call.
 const maxHandOver = 16 << 20
 
-// handOver passes new batches of the log to the handler.
+// handOver passes new committed batches of the log to the handler.
 func (e *Observer) handOver() error {
-	for e.applied < e.log.lastIndex() {
+	last := e.log.indexUpTo(e.committedEnd())
+	for e.applied < last {
 		var batches []journal.Batch
 		index := e.applied
-		for size := 0; index < e.log.lastIndex() && size < maxHandOver; {
+		for size := 0; index < last && size < maxHandOver; {
 			index++
 			b, err := e.log.batch(index)
 			if err != nil {
@@ -255,10 +237,9 @@ func (l *metaLog) batch(index uint64) (journal.Batch, error) {
 }
 
 func (e *Observer) setStatus() {
-	end := e.log.endOffset()
 	s := journal.Status{
-		Leader: e.leader, Epoch: e.epoch, Voters: e.log.voters().ids(),
-		StartOffset: e.log.startOffset(), EndOffset: end, Committed: end, Snapshot: e.log.snapshot.end,
+		Leader: e.shownLeader(), Epoch: e.epoch, Voters: e.log.voters().ids(),
+		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: e.committedEnd(), Snapshot: e.log.snapshot.end,
 		KRaftVersion: e.log.voters().version,
 	}
 	e.mu.Lock()
@@ -273,7 +254,7 @@ func (e *Observer) follow(epoch, leader int32) {
 	}
 	e.epoch, e.leader = epoch, leader
 	e.setStatus()
-	e.handler.Follow(epoch, leader)
+	e.handler.Follow(epoch, e.shownLeader())
 }
 
 // Append implements journal.Journal: an observer never leads.

@@ -27,7 +27,11 @@ func (e *Observer) request() *kmsg.FetchRequest {
 	if e.leader < 0 {
 		wait = 0 // the answer names the leader, which a starting node needs
 	}
-	return fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: e.log.endOffset(), LastEpoch: e.log.lastEpoch()}, wait)
+	from := journal.FetchPosition{Offset: e.log.endOffset(), LastEpoch: e.log.lastEpoch()}
+	if e.takeover != nil {
+		from, wait = e.takeover.from, 0 // the node waits for the comparison, also if there are no records to send
+	}
+	return fetchRequest(&e.o.Options, e.epoch, from, wait)
 }
 
 // fetchRequest is a fetch from the leader of an epoch.
@@ -84,6 +88,9 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 			e.ask()
 			return nil
 		}
+		if p.ErrorCode == kerr.UnknownLeaderEpoch.Code && e.takeover != nil {
+			e.logOnce("a controller is behind the metadata log of this node; was it formatted again, or restored from an old copy?", to, kerr.UnknownLeaderEpoch)
+		}
 		e.redirect(p.CurrentLeader.LeaderEpoch, p.CurrentLeader.LeaderID)
 		return nil
 	case kerr.OffsetOutOfRange.Code:
@@ -97,6 +104,8 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	switch {
 	case p.DivergingEpoch.EndOffset >= 0:
 		return e.otherLog(fmt.Sprintf("they differ from offset %d on", p.DivergingEpoch.EndOffset))
+	case e.takeover != nil:
+		return e.compare(conn, to, p)
 	case p.SnapshotID.EndOffset >= 0:
 		return e.startSnapshot(to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch})
 	}
@@ -111,11 +120,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })
 	if len(batches) == 0 && len(p.RecordBatches) > 0 {
-		e.later(minLook, func() { // the records are not yet committed
-			if conn == e.route.conn {
-				e.ask()
-			}
-		})
+		e.askLater(conn, minLook) // the records are not yet committed
 		return nil
 	}
 	if len(batches) > 0 {
@@ -128,6 +133,15 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	e.ask()
 	return nil
+}
+
+// askLater sends the next fetch after a pause, unless the connection is lost meanwhile.
+func (e *Observer) askLater(conn *peer.Conn, pause time.Duration) {
+	e.later(pause, func() {
+		if conn == e.route.conn {
+			e.ask()
+		}
+	})
 }
 
 // leads stores that a controller answers as the leader.
@@ -150,6 +164,11 @@ func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
 // otherLog returns the error for a log that differs from the controllers'. It stops the observer, which has already used these
 // records.
 func (e *Observer) otherLog(how string) error {
+	if e.takeover != nil {
+		return fmt.Errorf("%w: the metadata log in %s differs from that of the controllers: %s. It is unchanged, and may be the only copy of the cluster's metadata. "+
+			"If this node was a voter, start it with its previous process.roles and controller.quorum.voters. "+
+			"If the controllers are right, move %s out of %s, and this node fetches the log from them", journal.ErrCorrupt, e.dir, how, TopicDir, e.o.Dir)
+	}
 	return fmt.Errorf("%w: the metadata log in %s differs from that of the controllers: %s. Were the controllers formatted again, or restored from an old copy? "+
 		"If the controllers are right, delete %s, and this node fetches the log from them", journal.ErrCorrupt, e.dir, how, e.dir)
 }

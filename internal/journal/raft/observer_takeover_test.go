@@ -1,0 +1,189 @@
+package raft
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"gregor/internal/journal"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// soleVoter starts a quorum of one and writes values. Its directory begins as a copy of another one, unless that is empty.
+func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
+	t.Helper()
+	nodes := cluster(t, 1)
+	p := nodes[0]
+	p.o.Voters = nil
+	if copyOf != "" {
+		if err := os.CopyFS(filepath.Join(p.o.Dir, TopicDir), os.DirFS(copyOf)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.start(t)
+	leaderOf(t, nodes)
+	for _, v := range values {
+		write(t, nodes, v)
+	}
+	return p
+}
+
+// stoppedLog ends a voter, and returns the directory of its log.
+func stoppedLog(p *voterProcess) string {
+	p.kill()
+	return filepath.Join(p.o.Dir, TopicDir)
+}
+
+// observeFrom starts an observer on the log that a voter has left.
+func observeFrom(t *testing.T, log string, leader *voterProcess) *watcher {
+	t.Helper()
+	w := &watcher{o: ObserverOptions{
+		Options: Options{Dir: filepath.Dir(log), NodeID: 100, ClusterID: "c"}, Bootstrap: []string{leader.s.l.Addr().String()},
+	}}
+	w.start(t)
+	return w
+}
+
+// durableFiles returns the content of the files of a log that cannot be rebuilt.
+func durableFiles(t *testing.T, log string) map[string]string {
+	t.Helper()
+	entries, err := os.ReadDir(log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{}
+	for _, e := range entries {
+		if ext := filepath.Ext(e.Name()); ext != ".log" && ext != ".checkpoint" && e.Name() != quorumStateFile {
+			continue
+		}
+		content, err := os.ReadFile(filepath.Join(log, e.Name()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[e.Name()] = string(content)
+	}
+	return files
+}
+
+func expectDurableFiles(t *testing.T, log string, want map[string]string) {
+	t.Helper()
+	if got := durableFiles(t, log); !maps.Equal(got, want) {
+		t.Errorf("%s has the files %q, want %q", log, got, want)
+	}
+}
+
+func copiesOf(t *testing.T, log string, want int) []string {
+	t.Helper()
+	found, err := filepath.Glob(log + ".*-stray")
+	if err != nil || len(found) != want {
+		t.Fatalf("the copies that were set aside are %v (%v), want %d", found, err, want)
+	}
+	return found
+}
+
+// A former voter changes nothing, hands over nothing and names no leader while no leader can confirm its log.
+func TestFormerVoterWaitsForConfirmation(t *testing.T) {
+	for name, prepare := range map[string]func(t *testing.T) (log string, leader *voterProcess){
+		"a leader of another cluster": func(t *testing.T) (string, *voterProcess) {
+			other := cluster(t, 1)[0]
+			other.o.Voters, other.o.ClusterID = nil, "other"
+			other.start(t)
+			return stoppedLog(soleVoter(t, "", "a", "b")), other
+		},
+		"a leader without records": func(t *testing.T) (string, *voterProcess) {
+			return stoppedLog(soleVoter(t, "", "a", "b")), soleVoter(t, "")
+		},
+		"a leader of an older epoch": func(t *testing.T) (string, *voterProcess) {
+			restarted := soleVoter(t, stoppedLog(soleVoter(t, "", "a")), "b")
+			return stoppedLog(restarted), soleVoter(t, "", "x", "y", "z")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			log, leader := prepare(t)
+			before := durableFiles(t, log)
+			answers := make(chan struct{}, 1)
+			leader.s.mu.Lock()
+			leader.s.spoil = func(*kmsg.FetchRequest, *kmsg.FetchResponse) { wakeUp(answers) }
+			leader.s.mu.Unlock()
+			w := observeFrom(t, log, leader)
+			for range 3 {
+				kit.Receive(t, "a fetch of the observer", answers)
+			}
+			if s := w.e.Status(); s.Leader != -1 || s.Committed != 0 {
+				t.Errorf("the status is %+v, want no leader and nothing committed", s)
+			}
+			_ = w.e.Close()
+			if len(w.state) != 0 || w.failed != nil {
+				t.Errorf("the handler got %v and the error %v, want neither", w.state, w.failed)
+			}
+			expectDurableFiles(t, log, before)
+		})
+	}
+}
+
+// A former voter stops, with its log unchanged, if a leader with its cluster id has another history. That holds even if all
+// offsets and epochs are the same.
+func TestFormerVoterRefusesOtherHistory(t *testing.T) {
+	for name, leader := range map[string]func(t *testing.T) *voterProcess{
+		"shorter":              func(t *testing.T) *voterProcess { return soleVoter(t, "", "x") },
+		"longer":               func(t *testing.T) *voterProcess { return soleVoter(t, "", "x", "y", "z") },
+		"the same first batch": func(t *testing.T) *voterProcess { return soleVoter(t, "", "a", "y", "z") },
+		"a later epoch":        func(t *testing.T) *voterProcess { return soleVoter(t, stoppedLog(soleVoter(t, "")), "x") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			log := stoppedLog(soleVoter(t, "", "a", "b"))
+			before := durableFiles(t, log)
+			w := observeFrom(t, log, leader(t))
+			w.await(t, "an error, or records", func() bool { return w.failed != nil || len(w.state) > 0 })
+			_ = w.e.Close()
+			if !errors.Is(w.failed, journal.ErrCorrupt) || len(w.state) != 0 {
+				t.Errorf("the handler got %v and the error %v, want no records and %v", w.state, w.failed, journal.ErrCorrupt)
+			}
+			expectDurableFiles(t, log, before)
+		})
+	}
+}
+
+// A former voter whose records the leader has follows it without a copy, and starts without a leader afterwards.
+func TestFormerVoterFollowsTheSameHistory(t *testing.T) {
+	log := stoppedLog(soleVoter(t, "", "a", "b"))
+	leader := soleVoter(t, log, "c")
+	w := observeFrom(t, log, leader)
+	w.until(t, []string{"a", "b", "c"})
+	if got := w.e.Status().Leader; got != leader.o.NodeID {
+		t.Errorf("the observer names the leader %d, want %d", got, leader.o.NodeID)
+	}
+	copiesOf(t, log, 0)
+	leader.kill()
+	_ = w.e.Close()
+	w.start(t)
+	w.until(t, []string{"a", "b", "c"})
+}
+
+// A former voter whose last records a later leader has replaced follows that leader. It sets its log aside first, and a voter can
+// start from that copy.
+func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
+	for name, snapshot := range map[string]bool{"by records": false, "by a snapshot": true} {
+		t.Run(name, func(t *testing.T) {
+			common := stoppedLog(soleVoter(t, "", "a"))
+			log := stoppedLog(soleVoter(t, common, "replaced"))
+			before := durableFiles(t, log)
+			leader := soleVoter(t, stoppedLog(soleVoter(t, common)), "b", "c")
+			if snapshot {
+				leader.save(t)
+			}
+			w := observeFrom(t, log, leader)
+			w.until(t, []string{"a", "b", "c"})
+			aside := copiesOf(t, log, 1)[0]
+			expectDurableFiles(t, aside, before)
+			if got, want := soleVoter(t, aside).state, []string{"a", "replaced"}; !slices.Equal(got, want) {
+				t.Errorf("a voter on the copy has %v, want %v", got, want)
+			}
+		})
+	}
+}
