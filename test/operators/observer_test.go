@@ -1,0 +1,123 @@
+package operators
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// metadataFiles returns the content of the node's metadata segments, snapshots and quorum-state.
+func (n *node) metadataFiles() map[string]string {
+	n.t.Helper()
+	dir := filepath.Join(n.dataDir(), "__cluster_metadata-0")
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	files := map[string]string{}
+	for _, e := range entries {
+		if ext := filepath.Ext(e.Name()); ext != ".log" && ext != ".checkpoint" && e.Name() != "quorum-state" {
+			continue
+		}
+		content, err := os.ReadFile(filepath.Join(dir, e.Name()))
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		files[e.Name()] = string(content)
+	}
+	return files
+}
+
+func (n *node) expectMetadataFiles(want map[string]string) {
+	n.t.Helper()
+	got := n.metadataFiles()
+	for name, content := range want {
+		if got[name] != content {
+			n.t.Fatalf("%s of node %d has changed: it has %d bytes, and had %d", name, n.id, len(got[name]), len(content))
+		}
+	}
+}
+
+// Voters that all start as observers, because controller.quorum.voters was replaced by controller.quorum.bootstrap.servers, say
+// what they wait for and keep their metadata logs. With the old setting the cluster has all its records.
+func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	var addrs []string
+	for _, n := range nodes {
+		n.start(combined, voters(nodes...))
+		addrs = append(addrs, n.controllerAddr)
+	}
+	awaitWhole(t, nodes...)
+	want := fill(t, nodes, "orders", 0, nil)
+	stop(nodes...)
+
+	var before []map[string]string
+	for _, n := range nodes {
+		before = append(before, n.metadataFiles())
+		n.start(combined, "controller.quorum.bootstrap.servers="+strings.Join(addrs, ","))
+	}
+	for _, n := range nodes {
+		n.await(`waiting for a leader that confirms this node's metadata log|no longer a voter`)
+	}
+	stop(nodes...)
+	for i, n := range nodes {
+		n.expectMetadataFiles(before[i])
+		n.start(combined, voters(nodes...))
+	}
+	awaitWhole(t, nodes...)
+	expectRecords(t, nodes[0], want)
+}
+
+// A single node that is made the broker of a new controller is refused, also if that controller was formatted with the same
+// cluster id. It keeps its metadata log, and has all its records with the old properties.
+func TestSingleNodeBecomesBrokerOfNewController(t *testing.T) {
+	t.Parallel()
+	const ownID, otherID = "T3BlcmF0b3JDaGVja3MwMQ", "T3BlcmF0b3JDaGVja3MwMg"
+	for name, c := range map[string]struct{ clusterID, refusal string }{
+		"another cluster id":  {otherID, `belongs to cluster`},
+		"the same cluster id": {ownID, `differs from that of the controllers| started .*node_id=`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := newNodes(t, 2)
+			single, fresh := nodes[0], nodes[1]
+			kit.MustTool(t, "storage", "format", "-t", ownID, "-c", single.configure(combined, voters(single)))
+			single.start(combined, voters(single))
+			awaitWhole(t, single)
+			want := fill(t, nodes[:1], "orders", 0, nil)
+			stop(single)
+			before := single.metadataFiles()
+
+			kit.MustTool(t, "storage", "format", "-t", c.clusterID, "-c", fresh.configure(controller, voters(fresh)))
+			fresh.start(controller, voters(fresh))
+			fresh.await(` started .*node_id=`)
+			single.start(broker, voters(fresh))
+			single.await(c.refusal)
+			stop(nodes...)
+			single.expectMetadataFiles(before)
+
+			single.start(combined, voters(single))
+			awaitWhole(t, single)
+			expectRecords(t, single, want)
+		})
+	}
+}
+
+// A controller that becomes a broker only, in a cluster whose other voters go on, follows them and serves its records.
+func TestVoterBecomesBrokerOfItsCluster(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	for _, n := range nodes {
+		n.start(combined, voters(nodes...))
+	}
+	awaitWhole(t, nodes...)
+	want := fill(t, nodes, "orders", 0, nil)
+	stop(nodes[2])
+	nodes[2].start(broker, voters(nodes[:2]...))
+	awaitWhole(t, nodes...)
+	expectRecords(t, nodes[2], want)
+}
