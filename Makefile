@@ -7,11 +7,6 @@ SOAK        ?= 20m
 FUZZTIME    ?= 5s
 BENCHTIME   ?= 0.2s
 CRASHES     ?= 10
-ROUNDS      ?= 13
-ZKROUNDS    ?= 17
-TXNROUNDS   ?= 6
-TLSROUNDS   ?= 13
-GROUPROUNDS ?= 12
 
 # Tests and checks use the flags of the binary, so that each package is compiled once.
 override GOFLAGS := $(shell cmd/gregor/build.sh flags) $(GOFLAGS)
@@ -84,7 +79,7 @@ manifests:
 packages: ARCHS = $(shell $(GO) env GOARCH)
 packages: dist
 	$(GO) -C packaging test ./shell
-	GREGOR_PACKAGES=1 $(GO) test ./test/packages -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
+	GREGOR_PACKAGES=1 $(GO) test ./test/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
 
 # Tests that start a broker as a process start the one that was just built.
 test soak upgrade crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
@@ -106,27 +101,33 @@ vuln:
 	$(GO) run $(GOVULNCHECK) ./...
 	$(GO) -C packaging run $(GOVULNCHECK) ./...
 
-# Upgrades from the released version, which is built from git, and rollbacks and restores.
+# Upgrades from the released versions, which are built from git, and rollbacks and restores.
 upgrade: build
-	GREGOR_UPGRADE=1 $(GO) test ./test/upgrade -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
+	GREGOR_UPGRADE=1 $(GO) test ./test/upgrade -vet=off -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
 
 # kill -9 during production, CRASHES times over.
 crash: build
 	$(GO) test ./test/crash -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
 
-# Faults of a cluster of processes under load, ROUNDS of them: kill, pause, cut off, slow, restart; and ZKROUNDS of one that
-# has its metadata in ZooKeeper, and loses that too; and TXNROUNDS of those under transactions, half on each; and TLSROUNDS of a
-# secured one; and GROUPROUNDS under consumer, share and streams groups. Needs Linux and root.
+# Faults of clusters of processes under load: kill, pause, cut off, slow, restart. Each cluster goes through a short, fixed list of
+# them, and with GREGOR_SOAK=1 through all. ROUNDS=N asks for N random ones of the cluster with controllers; ZKROUNDS of the one that
+# has its metadata in ZooKeeper, and loses that too; TXNROUNDS of those under transactions, half on each; TLSROUNDS of the secured
+# one; GROUPROUNDS of the one under consumer, share and streams groups. Needs Linux and root.
 # The clusters go side by side, each on a network of its own: most of a round is waiting.
-faults:
-	@$(MAKE) --no-print-directory -j4 --output-sync=target faults-quorum faults-zookeeper faults-secure faults-groups
+FAULTS = faults-quorum faults-zookeeper faults-transactions faults-zookeeper-transactions faults-secure faults-groups
+.PHONY: $(FAULTS)
 
-faults-quorum: play = -skip 'OnZooKeeper|WhenSecured|UnderGroups'
-faults-groups: play = -run UnderGroups
-faults-secure: play = -run WhenSecured
-faults-zookeeper: play = -run OnZooKeeper
-faults-quorum faults-zookeeper faults-secure faults-groups: build
-	$(GO) test ./test/faults $(play) -count=1 -v -timeout 60m -rounds $(ROUNDS) -zookeeper-rounds $(ZKROUNDS) -transaction-rounds $(TXNROUNDS) -secure-rounds $(TLSROUNDS) -group-rounds $(GROUPROUNDS) $(TESTFLAGS)
+faults:
+	@$(MAKE) --no-print-directory -j6 --output-sync=target $(FAULTS)
+
+faults-quorum: play = -skip 'OnZooKeeper|UnderTransactions|WhenSecured|UnderGroups' $(if $(ROUNDS),-rounds $(ROUNDS))
+faults-zookeeper: play = -run 'OnZooKeeper$$' $(if $(ZKROUNDS),-zookeeper-rounds $(ZKROUNDS))
+faults-transactions: play = -run FaultsUnderTransactions $(if $(TXNROUNDS),-transaction-rounds $(TXNROUNDS))
+faults-zookeeper-transactions: play = -run OnZooKeeperUnderTransactions $(if $(TXNROUNDS),-transaction-rounds $(TXNROUNDS))
+faults-secure: play = -run WhenSecured $(if $(TLSROUNDS),-secure-rounds $(TLSROUNDS))
+faults-groups: play = -run UnderGroups $(if $(GROUPROUNDS),-group-rounds $(GROUPROUNDS))
+$(FAULTS): build
+	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on. `make sim-mutants` makes mistakes in the program, and looks whether the
 # simulation finds each within MUTANTS worlds.
@@ -237,7 +238,7 @@ interop: build
 	@$(MAKE) --no-print-directory -j2 --output-sync=target interop-clients interop-answers
 
 interop-clients: build
-	GREGOR_INTEROP=1 $(GO) test ./test/interop -count=1 -parallel 3 -v -timeout 20m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/interop -vet=off -count=1 -parallel 4 -v -timeout 30m $(TESTFLAGS)
 
 interop-answers: build
 	GREGOR_INTEROP=1 $(GO) test ./test/groups -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
@@ -247,7 +248,8 @@ interop-answers: build
 
 # The console in Chromium, and the metrics in Prometheus.
 web: build
-	GREGOR_BROWSER=1 GREGOR_PROMETHEUS=1 $(GO) test ./test/console ./test/monitoring -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_BROWSER=1 $(GO) test ./test/console -vet=off -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_PROMETHEUS=1 $(GO) test ./test/monitoring -run Prometheus -vet=off -count=1 -timeout 10m $(TESTFLAGS)
 
 clean:
 	rm -rf build

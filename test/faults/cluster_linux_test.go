@@ -1,15 +1,12 @@
 package faults
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -55,9 +52,8 @@ type node struct {
 	host    *host
 	command string
 	config  string
-	log     *lockedBuffer
-	cmd     *exec.Cmd
-	done    chan struct{}
+	log     kit.Buffer // of all its starts
+	process *kit.Process
 }
 
 // startCluster starts brokers that are controllers, too.
@@ -88,14 +84,14 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, zooKeeperHost)}
 	dir := t.TempDir()
-	z := &node{id: zooKeeperHost, host: c.net.hosts[zooKeeperHost], command: "zookeeper-server-start", config: filepath.Join(dir, "zookeeper.properties"), log: &lockedBuffer{}}
+	z := &node{id: zooKeeperHost, host: c.net.hosts[zooKeeperHost], command: "zookeeper-server-start", config: filepath.Join(dir, "zookeeper.properties")}
 	if err := os.WriteFile(z.config, []byte("tickTime=500\nclientPort=2181\nmaxClientCnxns=0\ndataDir="+filepath.Join(dir, "data")+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	c.zooKeeper = z
 	t.Cleanup(func() {
-		if z.kill(); t.Failed() {
-			t.Logf("log of ZooKeeper:\n%s", z.log.tail(80))
+		if t.Failed() {
+			t.Logf("log of ZooKeeper:\n%s", z.lastLines())
 		}
 	})
 	c.configure(func(id int) []string {
@@ -117,7 +113,7 @@ func (c *cluster) configure(lines func(id int) []string) {
 	t.Helper()
 	dir := t.TempDir()
 	for id := 1; id <= brokers; id++ {
-		n := &node{id: id, host: c.net.hosts[id], command: "server-start", config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id)), log: &lockedBuffer{}}
+		n := &node{id: id, host: c.net.hosts[id], command: "server-start", config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id))}
 		all := append(lines(id),
 			"log.dirs="+filepath.Join(dir, fmt.Sprintf("data%d", id)),
 			// Short, so that a round is: what is paused or cut off must be found out by its silence.
@@ -145,9 +141,8 @@ func (c *cluster) start() {
 	t.Helper()
 	t.Cleanup(func() {
 		for _, n := range c.nodes[1:] {
-			n.kill()
 			if t.Failed() {
-				t.Logf("log of node %d:\n%s", n.id, n.log.tail(80))
+				t.Logf("log of node %d:\n%s", n.id, n.lastLines())
 			}
 		}
 	})
@@ -156,11 +151,11 @@ func (c *cluster) start() {
 	}
 	c.client = kit.Client(t, "", c.options()...)
 	c.admin = kadm.NewClient(c.client)
-	within(t, time.Minute, "the topic is created", func() bool {
+	kit.Until(t, "the topic is created", func() bool {
 		_, err := c.admin.CreateTopic(kit.Context(t), partitions, 3, nil, topic)
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	})
-	c.awaitWhole(time.Minute)
+	c.awaitWhole()
 }
 
 // options are those that a client needs for this cluster, and more.
@@ -218,69 +213,31 @@ func (c *cluster) controllerByZooKeeper() int {
 	return id
 }
 
-func (c *cluster) awaitWhole(d time.Duration) time.Duration {
+// awaitWhole waits until all replicas are in sync, and returns how long that took.
+func (c *cluster) awaitWhole() time.Duration {
 	c.t.Helper()
 	began := time.Now()
-	var err error
-	defer func() {
-		if c.t.Failed() {
-			c.t.Logf("the cluster is not whole: %v", err)
-		}
-	}()
-	within(c.t, d, "all replicas in sync", func() bool { err = kit.Whole(kit.Context(c.t), c.admin, brokers); return err == nil })
+	kit.Eventually(c.t, func() error { return kit.Whole(kit.Context(c.t), c.admin, brokers) })
 	return time.Since(began)
 }
 
 func (n *node) start(t testing.TB) {
 	t.Helper()
-	n.cmd = command(n.host, kit.Binary(t), n.command, n.config)
-	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
-	n.done = make(chan struct{})
-	if err := n.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		_ = n.cmd.Wait()
-		close(n.done)
-	}()
+	cmd := command(n.host, kit.Binary(t), n.command, n.config)
+	cmd.Stdout, cmd.Stderr = &n.log, &n.log
+	n.process = kit.StartProcess(t, cmd)
 }
 
-func (n *node) signal(s syscall.Signal) { _ = n.cmd.Process.Signal(s) }
-
-func (n *node) kill() {
-	if n.cmd == nil {
-		return
-	}
-	n.signal(syscall.SIGKILL)
-	<-n.done
-}
+func (n *node) signal(s syscall.Signal) { _ = n.process.Cmd.Process.Signal(s) }
 
 // stop ends the process as a service manager does.
 func (n *node) stop(t testing.TB) {
 	t.Helper()
 	n.signal(syscall.SIGTERM)
-	select {
-	case <-n.done:
-	case <-time.After(time.Minute):
-		t.Fatalf("node %d does not end within a minute of SIGTERM", n.id)
-	}
+	n.process.Wait(t)
 }
 
-// lockedBuffer is what a process wrote.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) tail(n int) string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	lines := strings.Split(b.b.String(), "\n")
-	return strings.Join(lines[max(0, len(lines)-n):], "\n")
+func (n *node) lastLines() string {
+	lines := strings.Split(n.log.String(), "\n")
+	return strings.Join(lines[max(0, len(lines)-80):], "\n")
 }

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 // fault is something that happens to a cluster. It returns when it is over, or, with heal, when it has begun.
@@ -22,11 +24,12 @@ type scene struct {
 
 // workload is what goes on while faults happen, and is checked.
 type workload interface {
-	done() int64                                     // how many of its records are acknowledged
-	progress(n int64, d time.Duration) time.Duration // waits for n more
-	groupMoves(d time.Duration)                      // waits until its group commits
-	check()                                          // what can be checked while it runs
-	finish()                                         // ends it, and checks everything
+	done() int64                    // how many of its records are acknowledged
+	progress(n int64) time.Duration // waits for n more
+	groupMoves()                    // waits until its group commits
+	check()                         // what can be checked while it runs
+	finish()                        // ends it, and checks everything
+	stop()                          // ends it
 }
 
 // A little longer than the session: what is silent for so long is fenced.
@@ -41,7 +44,7 @@ var faults = []fault{
 			n.signal(syscall.SIGKILL)
 		}
 		for _, n := range s.nodes[1:] {
-			<-n.done
+			n.process.Wait(s.t)
 			n.start(s.t)
 		}
 	}},
@@ -94,46 +97,34 @@ var faults = []fault{
 		for _, n := range s.nodes[1:] {
 			n.stop(s.t)
 			n.start(s.t)
-			s.awaitWhole(time.Minute)
+			s.awaitWhole()
 		}
 	}},
 }
 
-// TestFaults plays the faults in random order, each of them before any a second time.
+// TestFaults plays faults on a cluster whose brokers are controllers, too.
 func TestFaults(t *testing.T) {
-	needNamespaces(t)
-	playRounds(t, *rounds, faults, startCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
+	playRounds(t, plan{
+		faults: faults, rounds: *rounds, soakRounds: 26,
+		gate: []string{"kill a leader", "pause the controller", "cut off a leader", "kill everybody", "cut one direction", "rolling restart"},
+	}, startCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }
 
-func playRounds(t *testing.T, rounds int, faults []fault, start func(testing.TB) *cluster, work func(testing.TB, *cluster) workload) {
-	used := *seed
-	if used == 0 {
-		used = uint64(time.Now().UnixNano())
-	}
-	t.Logf("-seed %d", used)
+func playRounds(t *testing.T, p plan, start func(testing.TB) *cluster, work func(testing.TB, *cluster) workload) {
+	needNamespaces(t)
+	t.Logf("GREGOR_SEED=%d", kit.Seed())
+	order := p.order(t)
 	c := start(t)
-	s := &scene{cluster: c, load: work(t, c), random: rand.New(rand.NewPCG(used, 0))}
-	s.load.progress(500, time.Minute)
-	var order []int
-	for round := range rounds {
-		if len(order) == 0 {
-			order = s.random.Perm(len(faults))
-		}
-		f := faults[order[0]]
-		order = order[1:]
-		if *only != "" && f.name != *only {
-			for _, other := range faults {
-				if other.name == *only {
-					f = other
-				}
-			}
-		}
+	s := &scene{cluster: c, load: work(t, c), random: rand.New(rand.NewPCG(kit.Seed(), 0))}
+	defer s.load.stop()
+	s.load.progress(kit.Size[int64](200, 500))
+	for round, f := range order {
 		before, began := s.load.done(), time.Now()
 		f.play(s)
 		during, took := s.load.done()-before, time.Since(began)
-		next := s.load.progress(100, time.Minute)
-		whole := s.awaitWhole(time.Minute)
-		s.load.groupMoves(time.Minute)
+		next := s.load.progress(100)
+		whole := s.awaitWhole()
+		s.load.groupMoves()
 		t.Logf("%3d %-34s %5d acknowledged in %5.1fs; after it the next 100 in %v, whole in %v", round+1, f.name, during, took.Seconds(), next.Round(time.Millisecond), whole.Round(time.Millisecond))
 		if round%10 == 9 {
 			s.load.check()
@@ -164,8 +155,8 @@ func (s *scene) killed(id int) {
 	if id == 0 {
 		id = s.any()
 	}
-	s.nodes[id].kill()
-	s.load.progress(50, time.Minute)
+	s.nodes[id].process.Kill()
+	s.load.progress(50)
 	s.nodes[id].start(s.t)
 }
 

@@ -3,6 +3,8 @@ package faults
 import (
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 // resumesWithin bounds how long writes rest after the network is whole again. TCP by itself sends what was lost again only when
@@ -49,7 +51,7 @@ func (s *scene) cutFromNodes(id int) {
 }
 
 // everyPartitionMoves waits until something is acknowledged in each partition that was not before.
-func (l *load) everyPartitionMoves(d time.Duration) time.Duration {
+func (l *load) everyPartitionMoves() time.Duration {
 	l.t.Helper()
 	count := func() (n [partitions]int) {
 		for _, w := range l.writers {
@@ -62,7 +64,7 @@ func (l *load) everyPartitionMoves(d time.Duration) time.Duration {
 		return n
 	}
 	began, before := time.Now(), count()
-	within(l.t, d, "acknowledgements in every partition", func() bool {
+	kit.Until(l.t, "records are acknowledged in every partition", func() bool {
 		for p, n := range count() {
 			if n <= before[p] {
 				return false
@@ -73,31 +75,34 @@ func (l *load) everyPartitionMoves(d time.Duration) time.Duration {
 	return time.Since(began)
 }
 
-func playInARow(t *testing.T, c *cluster) {
+func playInARow(t *testing.T, start func(testing.TB) *cluster) {
+	needNamespaces(t)
+	order := kit.Size(named(inARow, "one node cut off, then another"), inARow)
+	if *only != "" {
+		order = named(inARow, *only)
+	}
+	if len(order) == 0 {
+		t.Skip("the flags leave no fault for this cluster")
+	}
+	c := start(t)
 	l := startLoad(t, c)
+	defer l.stop()
 	s := &scene{cluster: c, load: l}
-	l.progress(500, time.Minute)
-	for _, f := range inARow {
+	l.progress(kit.Size[int64](200, 500))
+	for _, f := range order {
 		f.play(s)
 		s.net.heal()
-		took := l.everyPartitionMoves(time.Minute)
-		whole := s.awaitWhole(time.Minute)
-		t.Logf("%-38s writes go on after %v, whole after %v more", f.name, took.Round(time.Millisecond), whole.Round(time.Millisecond))
-		if took > resumesWithin {
-			t.Errorf("%s: writes rested for %v after the network was whole again; at most %v is wanted", f.name, took.Round(time.Millisecond), resumesWithin)
-		}
+		kit.AtMost(t, f.name+": the first writes after the network was whole again", l.everyPartitionMoves(), resumesWithin)
+		t.Logf("%s: whole after %v more", f.name, s.awaitWhole().Round(time.Millisecond))
 	}
 	l.finish()
 }
 
-// TestFaultsInARow measures how soon writes go on when the network is back.
-func TestFaultsInARow(t *testing.T) {
-	needNamespaces(t)
-	playInARow(t, startCluster(t))
-}
+// TestFaultsInARow checks that writes go on when the network is back, and in the soak how soon.
+func TestFaultsInARow(t *testing.T) { playInARow(t, startCluster) }
 
 // TestFaultsInARowOnZooKeeper is the same with the metadata in ZooKeeper.
 func TestFaultsInARowOnZooKeeper(t *testing.T) {
-	needNamespaces(t)
-	playInARow(t, startClusterOnZooKeeper(t))
+	kit.SoakOnly(t)
+	playInARow(t, startClusterOnZooKeeper)
 }

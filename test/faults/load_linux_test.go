@@ -52,14 +52,16 @@ const (
 	writersCount = 3
 	membersCount = 2
 	inFlight     = 200 // records of a writer that wait for their acknowledgement
-	pause        = 3 * time.Millisecond
 )
 
+// pause is the time between two records of a writer.
+var pause = kit.Size(10*time.Millisecond, 3*time.Millisecond)
+
+// startLoad starts the clients. The caller must stop them while the brokers run, because the members leave their group.
 func startLoad(t testing.TB, c *cluster) *load {
 	t.Helper()
 	l := &load{t: t, c: c}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	t.Cleanup(l.stop)
 	for id := range writersCount {
 		w := &writer{id: id, client: kit.Client(t, "", c.options(kgo.RecordPartitioner(kgo.ManualPartitioner()),
 			kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0), kgo.RetryTimeout(10*time.Minute), kgo.RequestTimeoutOverhead(3*time.Second),
@@ -119,16 +121,19 @@ func (l *load) read(m *member) {
 func (l *load) done() int64 { return l.total.Load() }
 
 // progress waits until n more records are acknowledged.
-func (l *load) progress(n int64, d time.Duration) time.Duration {
+func (l *load) progress(n int64) time.Duration {
 	l.t.Helper()
 	began, goal := time.Now(), l.total.Load()+n
-	within(l.t, d, "acknowledgements", func() bool { return l.total.Load() >= goal })
+	kit.Until(l.t, "more records are acknowledged", func() bool { return l.total.Load() >= goal })
 	return time.Since(began)
 }
 
 func (l *load) stop() {
 	l.cancel()
 	l.work.Wait()
+	for _, m := range l.members {
+		m.client.Close()
+	}
 }
 
 // finish ends the load and checks the whole history.
@@ -137,12 +142,12 @@ func (l *load) finish() {
 	t.Helper()
 	// The writers stop first, then what is under way is acknowledged, then the group catches up.
 	for _, w := range l.writers {
-		ctx, cancel := context.WithTimeout(l.ctx, time.Minute)
+		ctx, cancel := context.WithTimeout(l.ctx, kit.Patience)
 		_ = w.client.Flush(ctx)
 		cancel()
 	}
 	written := l.readBack()
-	within(t, time.Minute, "the group has read everything", func() bool { return l.unread(written) == "" })
+	kit.Until(t, "the group has read everything", func() bool { return l.unread(written) == "" })
 	l.stop()
 }
 
@@ -216,10 +221,10 @@ func (l *load) unread(values []string) string {
 	return values[i]
 }
 
-func (l *load) groupMoves(d time.Duration) { groupMoves(l.t, l.c, groupName, d) }
+func (l *load) groupMoves() { groupMoves(l.t, l.c, groupName) }
 
 // groupMoves waits until the group's committed offsets have moved.
-func groupMoves(t testing.TB, c *cluster, group string, d time.Duration) {
+func groupMoves(t testing.TB, c *cluster, group string) {
 	t.Helper()
 	sum := func() (n int64) {
 		offsets, err := c.admin.FetchOffsets(kit.Context(t), group)
@@ -230,6 +235,6 @@ func groupMoves(t testing.TB, c *cluster, group string, d time.Duration) {
 		return n
 	}
 	before := int64(-1)
-	within(t, d, "an answer about the group", func() bool { before = sum(); return before >= 0 })
-	within(t, d, "commits of the group", func() bool { return sum() > before })
+	kit.Until(t, "a broker knows the offsets of the group", func() bool { before = sum(); return before >= 0 })
+	kit.Until(t, "the group commits", func() bool { return sum() > before })
 }

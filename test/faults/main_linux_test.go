@@ -2,26 +2,32 @@ package faults
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 
 	"gregor/test/kit"
 )
 
+// Without one of these flags a cluster goes through the faults of the gate, or of the soak. With it, through random ones.
 var (
-	rounds       = flag.Int("rounds", 0, "how many faults the cluster goes through; 0 skips the test")
-	zkRounds     = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through; -1: as many")
-	txRounds     = flag.Int("transaction-rounds", -1, "how many clusters under transactions go through, half with a quorum and half on ZooKeeper; -1: as many")
-	secureRounds = flag.Int("secure-rounds", 0, "how many a cluster with TLS, logins, ACLs and quotas goes through")
-	groupRounds  = flag.Int("group-rounds", 0, "how many a cluster with consumer, share and streams groups goes through")
-	seed         = flag.Uint64("seed", 0, "of the random choices; 0: a new one")
-	only         = flag.String("only", "", "play this fault alone")
+	rounds       = flag.Int("rounds", -1, "how many faults a cluster with controllers goes through")
+	zkRounds     = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through")
+	txRounds     = flag.Int("transaction-rounds", -1, "how many clusters under transactions go through, half with a quorum and half on ZooKeeper")
+	secureRounds = flag.Int("secure-rounds", -1, "how many a cluster with TLS, logins, ACLs and quotas goes through")
+	groupRounds  = flag.Int("group-rounds", -1, "how many a cluster with consumer, share and streams groups goes through")
+	only         = flag.String("only", "", "play the fault of this name alone, on the clusters that have it")
 )
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if *rounds > 0 {
+	if *only != "" && named(slices.Concat(faults, onZooKeeper, underTransactions, underGroups, inARow), *only) == nil {
+		fmt.Fprintf(os.Stderr, "-only: no fault has the name %q\n", *only)
+		os.Exit(2)
+	}
+	if wanted() {
 		if code, ok := enterNamespace(); ok {
 			os.Exit(code)
 		}
@@ -29,11 +35,14 @@ func TestMain(m *testing.M) {
 	kit.Main(m)
 }
 
+// wanted reports whether the tests were asked for.
+func wanted() bool { return os.Getenv("GREGOR_FAULTS") != "" || *rounds > 0 }
+
 // needNamespaces skips a test where nothing asked for it, or where it cannot run.
 func needNamespaces(t *testing.T) {
 	t.Helper()
 	switch {
-	case *rounds == 0:
+	case !wanted():
 		t.Skip("run make faults")
 	case os.Getenv(privateEnv) == "":
 		t.Skip("network namespaces cannot be made here: run make faults on Linux, as root, with unshare, nsenter and ip installed")

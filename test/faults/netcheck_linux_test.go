@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 // TestNetwork makes sure that the network does what the other tests rely on.
@@ -44,27 +46,18 @@ func TestNetwork(t *testing.T) {
 	}
 	// One direction is enough: the answer does not come.
 	w.set(condition{cut: true}, link{0, 1})
-	conn := make(chan error, 1)
-	cmd := command(w.hosts[1], "bash", "-c", "exec 3<>/dev/tcp/"+w.hosts[0].addr.String()+"/"+port)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() { conn <- cmd.Wait() }()
+	waiting := kit.StartProcess(t, command(w.hosts[1], "bash", "-c", "exec 3<>/dev/tcp/"+w.hosts[0].addr.String()+"/"+port))
 	select {
-	case err := <-conn:
-		t.Fatal("a cut link: the connection was made:", err)
+	case <-waiting.Done():
+		t.Fatal("a cut link: the attempt to connect has ended:", waiting.Cmd.ProcessState)
 	case <-time.After(500 * time.Millisecond):
 	}
 	w.heal()
-	select {
-	case err := <-conn: // by TCP's second attempt
-		if err != nil {
-			t.Fatal("a healed link:", err)
-		}
-	case <-time.After(10 * time.Second):
-		_ = cmd.Process.Kill()
-		t.Fatal("a healed link: no connection within 10 s")
+	healed := time.Now()
+	if code := waiting.Wait(t); code != 0 { // by TCP's second attempt
+		t.Fatalf("a healed link: exit code %d, want 0\n%s", code, &waiting.Out)
 	}
+	kit.AtMost(t, "a connection over a healed link", time.Since(healed), 10*time.Second)
 	if _, err := os.Stat("/proc/self/ns/net"); errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"gregor/test/kit"
 )
 
 // privateEnv is set in the process that runs in a network namespace of its own.
@@ -139,7 +141,7 @@ func (w *network) awaitNamespace(pid int) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	within(w.t, 10*time.Second, "a namespace", func() bool {
+	kit.Until(w.t, "the process has its own namespace", func() bool {
 		its, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", pid))
 		return err == nil && its != own
 	})
@@ -275,18 +277,4 @@ func (w *network) close() {
 		_ = h.tun.Close()
 	}
 	w.carried.Wait()
-}
-
-// within waits for a condition.
-func within(t testing.TB, d time.Duration, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(d)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, d)
-		}
-		<-tick.C
-	}
 }

@@ -28,6 +28,7 @@ type reader struct {
 	*groups
 	group, id string
 	fate      *atomic.Int32
+	random    *rand.Rand
 
 	conns       [brokers + 1]*raw.Conn
 	sessions    [brokers + 1]int32 // the next epoch of each share session
@@ -93,7 +94,7 @@ func ask[R kmsg.Response](r *reader, id int32, req kmsg.Request) (resp R) {
 
 // locate believes any broker, also one that is cut off. So requests also go to former coordinators and leaders.
 func (r *reader) locate() {
-	id := 1 + rand.Int32N(brokers)
+	id := 1 + r.random.Int32N(brokers)
 	found := ask[*kmsg.FindCoordinatorResponse](r, id, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: r.group})
 	if found == nil {
 		return

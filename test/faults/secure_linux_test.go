@@ -2,19 +2,21 @@ package faults
 
 import (
 	"fmt"
-	"gregor/test/kit"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // TestFaultsWhenSecured plays the faults on a cluster with everything switched on.
 func TestFaultsWhenSecured(t *testing.T) {
-	needNamespaces(t)
-	playRounds(t, *secureRounds, faults, startSecureCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
+	playRounds(t, plan{
+		faults: faults, rounds: *secureRounds, soakRounds: len(faults),
+		gate: []string{"kill the controller", "pause a leader", "cut off the controller", "rolling restart"},
+	}, startSecureCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }
 
 // startSecureCluster starts the cluster of gregor secure. Its nodes also log in at each other, and their sessions expire within each
@@ -47,7 +49,7 @@ func startSecureCluster(t testing.TB) *cluster {
 	c.login = kit.Secured(t, dir, "load", "load-secret")
 	load := kit.Client(t, "", c.options()...)
 	for _, broker := range load.SeedBrokers() {
-		within(t, time.Minute, "each broker knows the ACLs", func() bool {
+		kit.Until(t, "each broker knows the ACLs", func() bool {
 			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(kit.Context(t), broker)
 			return err == nil && len(resp.Topics) == 1
 		})

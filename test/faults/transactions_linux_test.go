@@ -33,6 +33,9 @@ const (
 	outcomeWithin = time.Minute
 )
 
+// In the soak the tellers work as fast as they can.
+var betweenTransfers = kit.Size(25*time.Millisecond, 0)
+
 // transactions is a workload of two parts.
 //
 // Copiers consume a topic that an idempotent producer writes, and produce each record again, to the same partition of another,
@@ -79,7 +82,7 @@ const (
 func startTransactions(t testing.TB, c *cluster) *transactions {
 	t.Helper()
 	x := &transactions{t: t, c: c, outcomes: map[string]outcome{}, view: newView()}
-	within(t, time.Minute, "the topics are created", func() bool {
+	kit.Until(t, "the topics are created", func() bool {
 		made, err := c.admin.CreateTopics(kit.Context(t), partitions, 3, nil, inputTopic, outputTopic, accountsTopic)
 		if err == nil {
 			err = made.Error()
@@ -89,14 +92,13 @@ func startTransactions(t testing.TB, c *cluster) *transactions {
 	x.ctx, x.cancel = context.WithCancel(context.Background())
 	var ctx context.Context
 	ctx, x.stopWriter = context.WithCancel(x.ctx)
-	t.Cleanup(x.stop)
 	x.writer = kit.Client(t, "", x.options(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0))...)
 	x.writing.Go(func() { x.write(ctx) })
 	for id := range copiersCount {
 		x.work.Go(func() { x.copier(fmt.Sprint("copier", id)) })
 	}
 	for id := range tellersCount {
-		x.work.Go(func() { x.teller(fmt.Sprint("teller", id), uint64(id)) })
+		x.work.Go(func() { x.teller(fmt.Sprint("teller", id), kit.Seed()+uint64(id)) })
 	}
 	x.work.Go(x.watch)
 	return x
@@ -237,6 +239,7 @@ func (x *transactions) teller(id string, seed uint64) {
 		for err == nil && x.ctx.Err() == nil {
 			attempt++
 			err = x.transfer(p, random, fmt.Sprintf("%s/%d", id, attempt), attempt)
+			<-time.After(betweenTransfers)
 		}
 		p.Close()
 	}
@@ -300,14 +303,14 @@ func (x *transactions) watch() {
 func (x *transactions) done() int64 { return x.copied.Load() + x.moved.Load() }
 
 // progress waits until both parts have gone on, the copiers by n records.
-func (x *transactions) progress(n int64, d time.Duration) time.Duration {
+func (x *transactions) progress(n int64) time.Duration {
 	x.t.Helper()
 	began, copied, moved := time.Now(), x.copied.Load()+n, x.moved.Load()+n/10
-	within(x.t, d, "transactions", func() bool { return x.copied.Load() >= copied && x.moved.Load() >= moved })
+	kit.Until(x.t, "more transactions are committed", func() bool { return x.copied.Load() >= copied && x.moved.Load() >= moved })
 	return time.Since(began)
 }
 
-func (x *transactions) groupMoves(d time.Duration) { groupMoves(x.t, x.c, copyGroup, d) }
+func (x *transactions) groupMoves() { groupMoves(x.t, x.c, copyGroup) }
 
 func (x *transactions) stop() {
 	x.stopWriter()
@@ -328,7 +331,7 @@ func (x *transactions) check() {
 		}
 	}
 	x.mu.Unlock()
-	within(t, time.Minute, "the reader has seen what is committed", func() bool {
+	kit.Until(t, "the reader has seen what is committed", func() bool {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		return x.view.missing(names) == ""
@@ -347,17 +350,16 @@ func (x *transactions) finish() {
 	t.Helper()
 	x.stopWriter()
 	x.writing.Wait()
-	ctx, cancel := context.WithTimeout(x.ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(x.ctx, kit.Patience)
 	defer cancel()
 	if err := x.writer.Flush(ctx); err != nil {
 		t.Fatal(err)
 	}
-	var behind error
-	within(t, time.Minute, "the group has copied everything", func() bool { behind = x.lag(); return behind == nil })
+	kit.Eventually(t, x.lag)
 	x.check()
 	x.stop()
 	x.endAll()
-	within(t, time.Minute, "no transaction is open", func() bool { behind = x.open(); return behind == nil })
+	kit.Eventually(t, x.open)
 
 	end := newView()
 	visible, data := 0, 0

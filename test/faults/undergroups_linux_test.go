@@ -1,11 +1,12 @@
 package faults
 
 import (
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,8 +46,10 @@ func (s *scene) members(fate int32) {
 // TestFaultsUnderGroups checks that no partition has two owners in one epoch, that each group gets each record, and that each shared
 // record is accepted once or reaches the dead-letter queue.
 func TestFaultsUnderGroups(t *testing.T) {
-	needNamespaces(t)
-	playRounds(t, *groupRounds, underGroups, func(t testing.TB) *cluster {
+	playRounds(t, plan{
+		faults: underGroups, rounds: *groupRounds, soakRounds: len(underGroups),
+		gate: []string{"kill the group coordinator", "cut off a share coordinator", "kill a leader", "pause members"},
+	}, func(t testing.TB) *cluster {
 		extra := []string{
 			"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=3", "share.coordinator.state.topic.prune.interval.ms=3000",
 			"group.streams.initial.rebalance.delay.ms=0", "errors.deadletterqueue.auto.create.topics.enable=true", "group.share.record.lock.duration.ms=2000",
@@ -93,6 +96,7 @@ func startGroups(t testing.TB, c *cluster) workload {
 		load: startLoad(t, c), owners: map[ownership]string{}, accepted: map[place]int{}, commits: map[string]int{},
 		read: map[string]map[place]bool{consumerGroup: {}, streamsGroup: {}},
 	}
+	t.Cleanup(g.stop)                // if the start fails
 	for _, addr := range c.seeds() { // a broker has the settings when it answers
 		kit.MustTool(t, "configs", "--bootstrap-server", addr, "--alter", "--group", shareGroup,
 			"--add-config", "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name="+deadLetters)
@@ -106,9 +110,10 @@ func startGroups(t testing.TB, c *cluster) workload {
 	t.Cleanup(running.Wait)
 	for host := range memberHosts {
 		for _, name := range []string{consumerGroup, streamsGroup, shareGroup} {
+			random := rand.New(rand.NewPCG(kit.Seed(), uint64(host)))
 			running.Go(func() {
 				for life := 0; t.Context().Err() == nil; life++ {
-					(&reader{groups: g, group: name, id: fmt.Sprint("m", host, "-", life), fate: &g.fates[host]}).live()
+					(&reader{groups: g, group: name, id: fmt.Sprint("m", host, "-", life), fate: &g.fates[host], random: random}).live()
 				}
 			})
 		}
@@ -122,10 +127,10 @@ func (g *groups) locked(f func()) {
 	f()
 }
 
-func (g *groups) groupMoves(d time.Duration) {
+func (g *groups) groupMoves() {
 	g.locked(func() { clear(g.commits) })
 	for _, name := range []string{consumerGroup, streamsGroup, shareGroup} {
-		within(g.t, d, "group "+name+" goes on", func() (ok bool) {
+		kit.Until(g.t, "group "+name+" goes on", func() (ok bool) {
 			g.locked(func() { ok = g.commits[name] > 0 })
 			return ok
 		})
@@ -135,11 +140,17 @@ func (g *groups) groupMoves(d time.Duration) {
 func (g *groups) finish() {
 	g.load.finish()
 	var ends kadm.ListedOffsets
-	within(g.t, 2*time.Minute, "all groups are at the end", func() bool {
-		var err error
+	err := kit.Poll(2*kit.Patience, func() (err error) {
 		ends, err = g.c.admin.ListEndOffsets(kit.Context(g.t), topic, deadLetters)
-		return err == nil && ends.Error() == nil && g.areAt(ends[topic])
+		err = errors.Join(err, ends.Error())
+		if err == nil && !g.areAt(ends[topic]) {
+			err = errors.New("a group is not at the end of the topic")
+		}
+		return err
 	})
+	if err != nil {
+		g.t.Fatal(err)
+	}
 	dead := g.deadLetters()
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -1,11 +1,12 @@
 package faults
 
 import (
+	"slices"
 	"testing"
 
-	"gregor/test/kit"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // underTransactions is what happens to a cluster under transactions, beside what happens to any. Short runs begin with these.
@@ -30,30 +31,33 @@ func (s *scene) coordinator(kind int8, key string) int {
 	return max(0, int(resp.NodeID))
 }
 
-// transactionRounds is how many rounds there are on each of the two kinds of clusters.
+// transactionRounds is how many rounds the flag asks for on each of the two kinds of clusters.
 func transactionRounds() (quorum, zooKeeper int) {
 	n := *txRounds
 	if n < 0 {
-		n = *rounds
+		return n, n
 	}
 	return n - n/2, n / 2
 }
 
 // TestFaultsUnderTransactions plays faults while records are copied and money is moved in transactions.
 func TestFaultsUnderTransactions(t *testing.T) {
-	needNamespaces(t)
 	n, _ := transactionRounds()
-	all := append(append([]fault{}, underTransactions...), faults...)
-	if n < len(all)/2 {
+	all := slices.Concat(underTransactions, faults)
+	if n < len(all)/2 && *only == "" {
 		all = underTransactions
 	}
-	playRounds(t, n, all, startCluster, func(t testing.TB, c *cluster) workload { return startTransactions(t, c) })
+	playRounds(t, plan{
+		faults: all, rounds: n, soakRounds: len(underTransactions),
+		gate: []string{"kill a transaction coordinator", "kill the group's coordinator", "cut off a transaction coordinator"},
+	}, startCluster, func(t testing.TB, c *cluster) workload { return startTransactions(t, c) })
 }
 
 // TestFaultsOnZooKeeperUnderTransactions is the same with the metadata in ZooKeeper, and takes that away, too.
 func TestFaultsOnZooKeeperUnderTransactions(t *testing.T) {
-	needNamespaces(t)
 	_, n := transactionRounds()
-	all := append(append([]fault{}, onZooKeeper...), underTransactions...)
-	playRounds(t, n, all, startClusterOnZooKeeper, func(t testing.TB, c *cluster) workload { return startTransactions(t, c) })
+	playRounds(t, plan{
+		faults: slices.Concat(onZooKeeper, underTransactions), rounds: n, soakRounds: 4,
+		gate: []string{"kill ZooKeeper and the controller"},
+	}, startClusterOnZooKeeper, func(t testing.TB, c *cluster) workload { return startTransactions(t, c) })
 }

@@ -9,8 +9,8 @@ import (
 // onZooKeeper is what happens to a cluster whose metadata is in ZooKeeper, beside what happens to any.
 var onZooKeeper = []fault{
 	{"kill ZooKeeper", func(s *scene) {
-		s.zooKeeper.kill()
-		s.load.progress(100, time.Minute) // brokers go on with what they lead
+		s.zooKeeper.process.Kill()
+		s.load.progress(100) // brokers go on with what they lead
 		s.zooKeeper.start(s.t)
 	}},
 	{"kill the controller", func(s *scene) { s.killed(s.controller()) }},
@@ -20,10 +20,10 @@ var onZooKeeper = []fault{
 			id = s.any()
 		}
 		s.zooKeeper.signal(syscall.SIGKILL)
-		s.nodes[id].kill()
-		<-s.zooKeeper.done
+		s.nodes[id].process.Kill()
+		s.zooKeeper.process.Wait(s.t)
 		s.zooKeeper.start(s.t)
-		s.load.progress(50, time.Minute)
+		s.load.progress(50)
 		s.nodes[id].start(s.t)
 	}},
 	{"kill a leader while ZooKeeper is away", func(s *scene) {
@@ -32,11 +32,11 @@ var onZooKeeper = []fault{
 		if id == 0 {
 			id = s.any()
 		}
-		s.zooKeeper.kill()
-		s.nodes[id].kill()
+		s.zooKeeper.process.Kill()
+		s.nodes[id].process.Kill()
 		s.wait(time.Second)
 		s.zooKeeper.start(s.t)
-		s.load.progress(50, time.Minute)
+		s.load.progress(50)
 		s.nodes[id].start(s.t)
 	}},
 	{"kill everybody", func(s *scene) {
@@ -46,7 +46,7 @@ var onZooKeeper = []fault{
 		}
 		s.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 		for _, n := range all {
-			<-n.done
+			n.process.Wait(s.t)
 			n.start(s.t)
 		}
 	}},
@@ -88,7 +88,7 @@ var onZooKeeper = []fault{
 		for _, n := range s.nodes[1:] {
 			n.stop(s.t)
 			n.start(s.t)
-			s.awaitWhole(time.Minute)
+			s.awaitWhole()
 		}
 	}},
 }
@@ -117,10 +117,8 @@ func (s *scene) cutFromBrokers(id int) {
 
 // TestFaultsOnZooKeeper plays a cluster on a ZooKeeper server of ours, and takes away the server, brokers, and links.
 func TestFaultsOnZooKeeper(t *testing.T) {
-	needNamespaces(t)
-	n := *zkRounds
-	if n < 0 {
-		n = *rounds
-	}
-	playRounds(t, n, onZooKeeper, startClusterOnZooKeeper, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
+	playRounds(t, plan{
+		faults: onZooKeeper, rounds: *zkRounds, soakRounds: len(onZooKeeper),
+		gate: []string{"kill ZooKeeper and the controller", "pause the controller", "cut everybody off from ZooKeeper", "cut a leader off from brokers", "kill everybody"},
+	}, startClusterOnZooKeeper, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }
