@@ -167,6 +167,8 @@ func Fetch(ctx context.Context, version string, more ...string) (*Kafka, error) 
 func (k *Kafka) ClassPath() string { return filepath.Join(k.dir, "libs", "*") }
 
 // Java is a command that runs a main class on the release's class path, with classes (from Compile) before it.
+// Most such processes live for seconds, so the options are those that start fast. Not verifying the bytecode saves a fifth of a tool's
+// processor time.
 func (k *Kafka) Java(ctx context.Context, classes, main string, args ...string) *exec.Cmd {
 	cp := k.ClassPath()
 	if classes != "" {
@@ -182,6 +184,7 @@ func (k *Kafka) Java(ctx context.Context, classes, main string, args ...string) 
 	}
 	return exec.CommandContext(ctx, "java", append([]string{
 		"-Xmx" + heap, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
+		"-XX:-UsePerfData", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=" + level,
 		"-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory",
 		"-cp", cp, main}, args...)...)
@@ -190,7 +193,8 @@ func (k *Kafka) Java(ctx context.Context, classes, main string, args ...string) 
 // fast are the options of Kafka's own scripts, which undo those of Java: a process that is measured has the second compiler
 // and the collector that it has at its users'.
 var fast = []string{"-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-	"-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true"}
+	"-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true",
+	"-XX:+UsePerfData", "-XX:+BytecodeVerificationRemote"}
 
 // FastTool is Tool as Kafka's scripts start one, with their options of Java; heap is "256M" for most, "512M" for perf tests.
 func (k *Kafka) FastTool(ctx context.Context, heap, name string, args ...string) (*exec.Cmd, error) {
