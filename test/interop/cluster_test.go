@@ -1,13 +1,12 @@
 package interop
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 // TestJavaClientsOnCluster runs Apache Kafka's clients against three brokers. They are given one of them, so the others
 // are found by what it says of them.
 func TestJavaClientsOnCluster(t *testing.T) {
+	kit.SoakOnly(t)
 	t.Parallel()
 	k := kafka(t)
 	classes, err := k.Compile(t.Context(), filepath.Join("java", "Clients.java"))
@@ -36,8 +36,9 @@ func TestJavaClientsOnCluster(t *testing.T) {
 }
 
 // TestJavaClientsThroughFailover kills every broker in turn under Apache Kafka's producer and consumer group, and ends
-// each once as a service manager does.
+// each once as a service manager does. The gate kills one broker, and ends one.
 func TestJavaClientsThroughFailover(t *testing.T) {
+	t.Parallel()
 	k := kafka(t)
 	classes, err := k.Compile(t.Context(), filepath.Join("java", "Failover.java"))
 	if err != nil {
@@ -49,59 +50,40 @@ func TestJavaClientsThroughFailover(t *testing.T) {
 	if _, err := admin.CreateTopic(kit.Context(t), 3, 3, map[string]*string{"min.insync.replicas": &minISR}, "failover"); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	defer cancel()
-	cmd := k.Java(ctx, classes, "Failover", strings.Join(c.Addrs(), ","), "failover")
+	cmd := k.Java(t.Context(), classes, "Failover", strings.Join(c.Addrs(), ","), "failover")
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd.Stderr = cmd.Stdout
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	var acknowledged, seen atomic.Int64
-	var result strings.Builder
-	read := make(chan struct{})
-	go func() {
-		defer close(read)
-		for lines := bufio.NewScanner(stdout); lines.Scan(); {
-			var a, s int64
-			if n, _ := fmt.Sscanf(lines.Text(), "acknowledged %d seen %d", &a, &s); n == 2 {
-				acknowledged.Store(a)
-				seen.Store(s)
-			} else {
-				fmt.Fprintln(&result, lines.Text())
-			}
+	clients := kit.StartProcess(t, cmd)
+	report := regexp.MustCompile(`acknowledged \d+ seen \d+\n`)
+	result := func() string { return report.ReplaceAllString(clients.Out.String(), "") }
+	counts := func() (acknowledged, seen int) {
+		if all := report.FindAllString(clients.Out.String(), -1); all != nil {
+			_, _ = fmt.Sscanf(all[len(all)-1], "acknowledged %d seen %d", &acknowledged, &seen)
 		}
-	}()
+		return acknowledged, seen
+	}
 	goOn := func(what string) {
 		t.Helper()
-		began, a, s := time.Now(), acknowledged.Load()+300, seen.Load()+300
-		for acknowledged.Load() < a || seen.Load() < s {
-			select {
-			case <-read:
-				t.Fatalf("the clients ended\n%s", result.String())
-			case <-time.After(20 * time.Millisecond):
+		began := time.Now()
+		acknowledged, seen := counts()
+		kit.Eventually(t, func() error {
+			if a, s := counts(); a < acknowledged+300 || s < seen+300 {
+				return fmt.Errorf("%s: %d more are acknowledged and %d more seen, want 300\n%s", what, a-acknowledged, s-seen, result())
 			}
-			if time.Since(began) > time.Minute {
-				t.Fatalf("%s: within a minute acknowledged %d of %d, seen %d of %d", what, acknowledged.Load(), a, seen.Load(), s)
-			}
-		}
+			return nil
+		})
 		t.Logf("%s: 300 more acknowledged and seen after %v", what, time.Since(began).Round(time.Millisecond))
 	}
 	goOn("start")
-	for id := int32(1); id <= 3; id++ {
+	for _, id := range kit.Size([]int32{1}, []int32{1, 2, 3}) {
 		c.Node(id).Kill()
 		goOn(fmt.Sprintf("node %d was killed", id))
 		c.Node(id).Restart(t)
 		awaitInSync(t, admin)
 	}
-	for id := int32(1); id <= 3; id++ {
+	for _, id := range kit.Size([]int32{2}, []int32{1, 2, 3}) {
 		if err := c.Node(id).Stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -112,25 +94,15 @@ func TestJavaClientsThroughFailover(t *testing.T) {
 	if _, err := io.WriteString(stdin, "\n"); err != nil {
 		t.Fatal(err)
 	}
-	<-read
-	err = cmd.Wait()
-	t.Logf("%s", result.String())
-	if err != nil || !strings.Contains(result.String(), "nothing is lost") {
-		t.Error("Apache Kafka's clients lost something:", err)
+	code := clients.Wait(t)
+	t.Log(result())
+	if code != 0 || !strings.Contains(result(), "nothing is lost") {
+		t.Error("Apache Kafka's clients lost something: exit code", code)
 	}
 }
 
-// awaitInSync waits until every partition has all of its replicas in sync.
+// awaitInSync waits until a cluster has its three brokers, and every partition has all of its replicas in sync.
 func awaitInSync(t *testing.T, admin *kadm.Client) {
 	t.Helper()
-	var err error
-	for deadline := time.Now().Add(time.Minute); ; {
-		if err = kit.Whole(kit.Context(t), admin, 3); err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
+	await(t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, admin, 3) })
 }

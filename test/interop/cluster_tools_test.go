@@ -12,6 +12,7 @@ import (
 // TestClusterTools runs the scenarios of testdata/cluster on three brokers of ours, each a controller too, with two log
 // directories each. CONTROLLER stands for the address of a controller.
 func TestClusterTools(t *testing.T) {
+	t.Parallel()
 	if kit.Apache() {
 		t.Skip("starts brokers of ours only")
 	}

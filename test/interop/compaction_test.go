@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,7 +18,8 @@ var compacting = []string{"log.cleaner.backoff.ms=200", "offsets.topic.num.parti
 // TestCompactedDirectoryChangesHands: what one broker has compacted, with transactions, the other goes on with and compacts
 // again, and dump-log reads every file in between.
 func TestCompactedDirectoryChangesHands(t *testing.T) {
-	for _, first := range []bool{false, true} {
+	t.Parallel()
+	for _, first := range kit.Size([]bool{false}, []bool{false, true}) {
 		t.Run(map[bool]string{false: "ours first", true: "apache first"}[first], func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
 			want := map[string]string{}
@@ -85,16 +85,12 @@ func fillCompacted(t *testing.T, s *kit.Server, want map[string]string, round in
 
 func waitCompacted(t *testing.T, s *kit.Server, want map[string]string) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for {
-		n := len(readToEnd(t, s, want["end"]))
-		if n < 3000 {
-			return
+	kit.Eventually(t, func() error {
+		if n := len(readToEnd(t, s, want["end"])); n >= 3000 {
+			return fmt.Errorf("%d records are left, want less than 3000", n)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d records are left", n)
-		}
-	}
+		return nil
+	})
 }
 
 // readToEnd reads what is committed up to the record of the key "end" with a value.
@@ -160,7 +156,7 @@ func dumpCompacted(t *testing.T, dir string) {
 		default:
 			continue
 		}
-		result, err := runner.Run(toolTimeout, "", "dump-log", append([]string{"--files", file}, flags...)...)
+		result, err := runner.Run(kit.Patience, "", "dump-log", append([]string{"--files", file}, flags...)...)
 		if err != nil {
 			t.Fatal(err)
 		}

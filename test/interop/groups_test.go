@@ -2,6 +2,7 @@ package interop
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 // TestGroupsWithMembers compares what is said of groups while members are in them.
 func TestGroupsWithMembers(t *testing.T) {
+	t.Parallel()
 	s := kit.Start(t, kit.Options{})
 	p := newPair(t, s)
 	kit.CreateTopic(t, s.Addr, "watched", 3)
@@ -67,20 +69,12 @@ func settled(t *testing.T, s *kit.Server, group string, members int) {
 	t.Helper()
 	ctx := kit.Context(t)
 	admin := kadm.NewClient(kit.Client(t, s.Addr))
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	kit.Eventually(t, func() error {
 		lags, err := admin.Lag(ctx, group)
-		if err == nil {
-			l := lags[group]
-			if l.State == "Stable" && len(l.Members) == members && l.Error() == nil && l.Lag.Total() == 0 {
-				return
-			}
+		l := lags[group]
+		if err != nil || l.State != "Stable" || len(l.Members) != members || l.Error() != nil || l.Lag.Total() != 0 {
+			return fmt.Errorf("group %s has not settled: %+v, %v", group, l, err)
 		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("group %s did not settle: %+v %v", group, lags[group], err)
-		case <-tick.C:
-		}
-	}
+		return nil
+	})
 }

@@ -2,6 +2,8 @@
 // broker, our tools' output beside theirs, and data directories that change hands. They need Java, Maven and kcat, and
 // run with `make interop` only.
 //
+// The gate has each kind of comparison once. The soak (GREGOR_SOAK=1) adds the long variants, more rounds, and second directions.
+//
 // Two variables choose what is compared, to find out on which side a difference is:
 //
 //	GREGOR_TARGET=apache  the broker is Apache Kafka

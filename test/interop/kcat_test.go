@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"gregor/test/kit"
 )
 
 // TestKcat uses kcat, and so librdkafka, in its four modes: list, produce, consume, group.
 func TestKcat(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("kcat"); err != nil {
 		t.Fatal("kcat is not installed (Debian: apt-get install kcat)")
 	}
@@ -72,11 +72,11 @@ func TestKcat(t *testing.T) {
 
 func kcat(t *testing.T, s *kit.Server, stdin string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	// -q: no word about an end of a partition among the errors.
-	cmd := exec.CommandContext(ctx, "kcat", append([]string{"-b", s.Addr, "-q", "-m", "10"}, args...)...)
+	cmd := exec.CommandContext(ctx, "kcat", append([]string{"-b", s.Addr, "-q", "-m", "50"}, args...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 	if err := cmd.Run(); err != nil {
 		t.Errorf("kcat %q: %v\n%s", args, err, stderr.String())

@@ -39,11 +39,7 @@ func startRealm(t *testing.T) *realm {
 			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
 	}
-	kdc := command("krb5kdc -n")
-	if err := kdc.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = kdc.Wait() })
+	kit.StartProcess(t, command("krb5kdc -n"))
 	kit.Eventually(t, func() error { return command("kinit -k -t alice.keytab alice").Run() })
 	return r
 }

@@ -27,15 +27,15 @@ type machine struct {
 	id, port int // the controller has the next port
 	dir      string
 	program  string // "gregor" or "apache", as in --to
-	process  *exec.Cmd
+	process  *kit.Process
+	log      kit.Buffer // of all its starts
 }
 
 func newMachine(t *testing.T, k *reference.Kafka, id int) *machine {
 	m := &machine{t: t, kafka: k, id: id, port: kit.FreePort(t), dir: t.TempDir()}
 	t.Cleanup(func() {
-		m.stop(syscall.SIGKILL)
-		text, _ := os.ReadFile(filepath.Join(m.dir, "log"))
-		if fault := regexp.MustCompile(`.*(Encountered .* fault|Unexpected error .* response).*`).Find(text); fault != nil {
+		text := m.log.String()
+		if fault := regexp.MustCompile(`.*(Encountered .* fault|Unexpected error .* response).*`).FindString(text); fault != "" {
 			t.Errorf("node %d logged: %s", id, fault)
 		}
 		if t.Failed() {
@@ -73,31 +73,19 @@ func (m *machine) format(args ...string) {
 }
 
 func (m *machine) start(program string) {
-	log, err := os.OpenFile(filepath.Join(m.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	defer log.Close()
-	fmt.Fprintln(log, "=====", program, "starts at", time.Now().Format(time.StampMilli))
+	fmt.Fprintln(&m.log, "=====", program, "starts at", time.Now().Format(time.StampMilli))
 	cmd := exec.Command(kit.Binary(m.t), "server-start", m.file())
 	if program == "apache" {
 		cmd = m.kafka.Java(context.Background(), "", "kafka.Kafka", m.file())
 	}
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		m.t.Fatal(err)
-	}
-	m.program, m.process = program, cmd
+	cmd.Stdout, cmd.Stderr = &m.log, &m.log
+	m.program, m.process = program, kit.StartProcess(m.t, cmd)
 }
 
 func (m *machine) stop(signal syscall.Signal) {
-	if p := m.process; p != nil {
-		m.process = nil
-		late := time.AfterFunc(time.Minute, func() { _ = p.Process.Kill() })
-		_ = p.Process.Signal(signal)
-		if _ = p.Wait(); !late.Stop() {
-			m.t.Errorf("%s on node %d did not stop within a minute", m.program, m.id)
-		}
+	if m.process != nil {
+		_ = m.process.Cmd.Process.Signal(signal) // it may have ended already
+		m.process.Wait(m.t)
 	}
 }
 
@@ -136,17 +124,15 @@ func migrate(t *testing.T, do func(action string, node int) bool, args ...string
 }
 
 // awaitTool repeats one of our tools until it succeeds with an output that matches, and returns the match and its groups.
-func awaitTool(t *testing.T, pattern, name string, args ...string) []string {
+func awaitTool(t *testing.T, pattern, name string, args ...string) (found []string) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-		out, err := exec.CommandContext(ctx, kit.Binary(t), append([]string{name}, args...)...).CombinedOutput()
-		cancel()
-		if found := regexp.MustCompile(pattern).FindStringSubmatch(string(out)); err == nil && found != nil {
-			return found
+	await(t, fmt.Sprintf("%s %v prints %s", name, args, pattern), func(ctx context.Context) error {
+		r := kit.Tool(ctx, t, "", name, args...)
+		found = regexp.MustCompile(pattern).FindStringSubmatch(r.Stdout + r.Stderr)
+		if r.Code != 0 || found == nil {
+			return fmt.Errorf("exit code %d\n%s%s", r.Code, r.Stdout, r.Stderr)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s %v does not print %s: %v\n%s", name, args, pattern, err, out)
-		}
-	}
+		return nil
+	})
+	return found
 }

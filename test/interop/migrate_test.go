@@ -14,6 +14,7 @@ import (
 
 // TestMigration follows docs/migration.md: three nodes of Apache Kafka become gregor's under load, and go back.
 func TestMigration(t *testing.T) {
+	kit.SoakOnly(t)
 	k := kafka(t)
 	machines := map[int]*machine{}
 	var voters, seeds []string
@@ -64,15 +65,13 @@ func TestMigration(t *testing.T) {
 	switchTo("apache", 6)
 
 	pause, phase := load.finish(t)
-	t.Logf("the longest pause of a producer: %v, in %s", pause, phase)
-	if pause > 5*time.Second {
-		t.Error("that is more than 5 s")
-	}
+	kit.AtMost(t, "the longest pause of a producer, in "+phase+",", pause, 5*time.Second)
 	awaitTool(t, `(?s)(step-\d.*){6}`, "topics", cluster, "--list")
 }
 
 // TestMigrationToNewNodes moves the partitions to a new broker and back, and changes the voters of a mixed quorum.
 func TestMigrationToNewNodes(t *testing.T) {
+	kit.SoakOnly(t)
 	k := kafka(t)
 	t.Parallel()
 	old, second, third, broker := newMachine(t, k, 1), newMachine(t, k, 2), newMachine(t, k, 3), newMachine(t, k, 11)

@@ -41,33 +41,33 @@ func TestMigrateFromZooKeeper(t *testing.T) {
 	c.must(open.BeginTransaction())
 	kit.Produce(t, open, &kgo.Record{Topic: "orders", Key: []byte("before")})
 	c.record(os.Getenv("GREGOR_ZNODES"))
-	c.migrate().awaitExit(0, "Nothing was changed")
+	wantExit(t, c.migrate(), 0, "Nothing was changed")
 
 	load.phase("going back")
 	first := c.migrate("--execute")
-	first.awaitText("Step 2 of 5")
+	kit.AwaitText(t, first.Out.String, "Step 2 of 5")
 	standbys := c.startStandbys()
-	first.awaitText("Step 3 of 5")
+	kit.AwaitText(t, first.Out.String, "Step 3 of 5")
 	load.progress()
-	c.must(first.cmd.Process.Kill())
-	c.migrate("--rollback").awaitExit(0, "nothing of gregor is in ZooKeeper")
+	first.Kill()
+	wantExit(t, c.migrate("--rollback"), 0, "nothing of gregor is in ZooKeeper")
 	for _, p := range standbys {
-		p.awaitExit(1, "rolled back")
+		wantExit(t, p, 1, "rolled back")
 	}
 	c.createTopic("after-rollback")
 	awaitInSync(t, c.admin)
 
 	load.phase("migration")
 	second := c.migrate("--execute")
-	second.awaitText("Step 2 of 5")
+	kit.AwaitText(t, second.Out.String, "Step 2 of 5")
 	standbys = c.startStandbys()
-	second.awaitText("Step 3 of 5")
+	kit.AwaitText(t, second.Out.String, "Step 3 of 5")
 	before, oldID := c.describe(), c.newProducerID()
 	for _, n := range c.nodes {
 		c.must(n.Signal(syscall.SIGTERM))
 	}
-	second.awaitExit(0, "Done.")
-	t.Log("\n" + second.text())
+	wantExit(t, second, 0, "Done.")
+	t.Log("\n" + second.Out.String())
 	load.progress()
 
 	load.phase("afterwards")
@@ -91,11 +91,11 @@ func TestMigrateFromZooKeeper(t *testing.T) {
 		}
 	}
 	c.createTopic("after-migration")
-	c.migrate("--rollback").awaitExit(1, "already belongs to gregor")
+	wantExit(t, c.migrate("--rollback"), 1, "already belongs to gregor")
 
 	load.phase("Apache Kafka is started by mistake")
-	c.must(standbys[0].cmd.Process.Signal(syscall.SIGTERM))
-	standbys[0].awaitExit(0, "stopped")
+	c.must(standbys[0].Cmd.Process.Signal(syscall.SIGTERM))
+	wantExit(t, standbys[0], 0, "stopped")
 	if n, err := c.kafka.StartBroker(t.Context(), c.options[0]); err == nil {
 		n.Kill()
 		t.Fatal("Apache Kafka starts after the migration")
@@ -105,10 +105,7 @@ func TestMigrateFromZooKeeper(t *testing.T) {
 	c.run("server-start", c.file(0))
 	awaitInSync(t, c.admin)
 	pause, phase := load.finish(t)
-	t.Logf("the longest pause in production: %v, in phase %s", pause, phase)
-	if pause > 5*time.Second {
-		t.Error("the pause is longer than 5 s")
-	}
+	kit.AtMost(t, "the longest pause of a producer, in phase "+phase+",", pause, 5*time.Second)
 }
 
 // zooKeeperCluster is the cluster that is migrated. Each broker has a second listener with SCRAM.
@@ -274,68 +271,32 @@ func (c *zooKeeperCluster) record(file string) {
 	c.must(os.WriteFile(file, text, 0o644))
 }
 
-func (c *zooKeeperCluster) migrate(args ...string) *watchedProcess {
+func (c *zooKeeperCluster) migrate(args ...string) *kit.Process {
 	return c.run(append([]string{"migrate", "zookeeper", "--config", c.file(0)}, args...)...)
 }
 
-func (c *zooKeeperCluster) startStandbys() (all []*watchedProcess) {
+func (c *zooKeeperCluster) startStandbys() (all []*kit.Process) {
 	for id := range c.options {
 		all = append(all, c.run("server-start", c.file(id)))
 	}
 	return all
 }
 
-// watchedProcess is a run of gregor whose output the test follows.
-type watchedProcess struct {
-	t      *testing.T
-	cmd    *exec.Cmd
-	output string
-	done   chan struct{}
-}
-
-func (c *zooKeeperCluster) run(args ...string) *watchedProcess {
-	t := c.t
-	p := &watchedProcess{t, exec.CommandContext(t.Context(), kit.Binary(t), args...), filepath.Join(t.TempDir(), "output"), make(chan struct{})}
-	out, err := os.Create(p.output)
-	c.must(err)
-	defer out.Close()
-	p.cmd.Stdout, p.cmd.Stderr = out, out
-	c.must(p.cmd.Start())
-	go func() {
-		_ = p.cmd.Wait()
-		close(p.done)
-	}()
-	t.Cleanup(func() {
-		if <-p.done; t.Failed() {
-			t.Logf("gregor %v wrote:\n%s", args, p.text())
+// run starts gregor beside the test.
+func (c *zooKeeperCluster) run(args ...string) *kit.Process {
+	p := kit.StartProcess(c.t, exec.Command(kit.Binary(c.t), args...))
+	c.t.Cleanup(func() {
+		if c.t.Failed() {
+			c.t.Logf("gregor %v wrote:\n%s", args, &p.Out)
 		}
 	})
 	return p
 }
 
-func (p *watchedProcess) text() string {
-	text, _ := os.ReadFile(p.output)
-	return string(text)
-}
-
-func (p *watchedProcess) awaitText(want string) {
-	p.t.Helper()
-	await(p.t, want, func(context.Context) error {
-		if !strings.Contains(p.text(), want) {
-			return errors.New("it is not in the output")
-		}
-		return nil
-	})
-}
-
-func (p *watchedProcess) awaitExit(code int, want string) {
-	p.t.Helper()
-	select {
-	case <-p.done:
-	case <-time.After(2 * time.Minute):
-		p.t.Fatalf("%v does not end", p.cmd.Args)
-	}
-	if got := p.cmd.ProcessState.ExitCode(); got != code || !strings.Contains(p.text(), want) {
-		p.t.Fatalf("%v ended with %d, want %d and %q", p.cmd.Args, got, code, want)
+// wantExit waits for the end of a process, and checks its exit code and output.
+func wantExit(t *testing.T, p *kit.Process, code int, want string) {
+	t.Helper()
+	if got := p.Wait(t); got != code || !strings.Contains(p.Out.String(), want) {
+		t.Fatalf("%v ended with %d, want %d and %q", p.Cmd.Args, got, code, want)
 	}
 }

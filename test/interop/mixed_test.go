@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,6 +17,7 @@ import (
 // TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller, then with theirs. Each
 // follows the other's partitions, takes them over when the other is killed, and gives them back.
 func TestMixedCluster(t *testing.T) {
+	t.Parallel()
 	k := kafka(t)
 	t.Run("our controller", func(t *testing.T) {
 		root, port, quorum := t.TempDir(), kit.FreePort(t), kit.FreePort(t)
@@ -44,6 +44,7 @@ func TestMixedCluster(t *testing.T) {
 		mixed(t, ours.Addr, func() { theirs.Kill() }, start)
 	})
 	t.Run("Apache Kafka's controller", func(t *testing.T) {
+		kit.SoakOnly(t) // the gate has it in TestSecuredMixedCluster
 		root, port := t.TempDir(), kit.FreePort(t)
 		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: port, NodeID: 1, ClusterID: "RefKafkaClusterId00000",
 			Extra: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"}}
@@ -106,25 +107,22 @@ func writeLines(t *testing.T, file string, lines ...string) {
 func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 	cl := kit.Client(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
 	admin := kadm.NewClient(cl)
-	await := func(what string, holds func(kadm.TopicDetail) bool) {
+	awaitTopic := func(what string, holds func(kadm.TopicDetail) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; {
+		kit.Eventually(t, func() error {
 			topics, err := admin.ListTopics(t.Context(), "mixed")
-			if err == nil && holds(topics["mixed"]) {
-				return
+			if err != nil || !holds(topics["mixed"]) {
+				return fmt.Errorf("not %s: %+v, %v", what, topics["mixed"], err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("not %s: %+v, %v", what, topics["mixed"], err)
-			}
-		}
+			return nil
+		})
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if m, err := admin.Metadata(t.Context()); err == nil && len(m.Brokers) == 2 {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatalf("brokers %v, %v", m.Brokers, err)
+	kit.Eventually(t, func() error {
+		if m, err := admin.Metadata(t.Context()); err != nil || len(m.Brokers) != 2 {
+			return fmt.Errorf("the brokers are %v, want two: %v", m.Brokers, err)
 		}
-	}
+		return nil
+	})
 	if _, err := admin.CreateTopic(kit.Context(t), 6, 2, nil, "mixed"); err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +148,7 @@ func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 			return len(d.Partitions) == 6 && (n == 1 || len(leaders) > 0)
 		}
 	}
-	await("led by both", func(d kadm.TopicDetail) bool {
+	awaitTopic("led by both", func(d kadm.TopicDetail) bool {
 		leaders := map[int32]bool{}
 		for _, p := range d.Partitions {
 			leaders[p.Leader] = true
@@ -159,10 +157,10 @@ func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 	})
 	produce(300)
 	kill()
-	await("led by node 1 alone", inSync(1))
+	awaitTopic("led by node 1 alone", inSync(1))
 	produce(300)
 	restart()
-	await("in sync again", inSync(2))
+	awaitTopic("in sync again", inSync(2))
 	produce(300)
 	seen := map[string]int{}
 	for ctx := kit.Context(t); len(seen) < sent; {

@@ -98,8 +98,6 @@ type pair struct {
 	words  []string // more words and what they stand for, as strings.NewReplacer takes them
 }
 
-const toolTimeout = 40 * time.Second
-
 func newPair(t *testing.T, s *kit.Server) *pair {
 	t.Helper()
 	p := &pair{kafka: kafka(t), server: s, tmp: t.TempDir()}
@@ -133,11 +131,11 @@ func (p *pair) ours(t *testing.T, name, stdin string, args []string) reference.R
 		return p.run(t, name, stdin, args)
 	}
 	tool, args := p.args(name, args)
-	ctx, cancel := context.WithTimeout(t.Context(), toolTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
 	defer cancel()
 	result := kit.Tool(ctx, t, stdin, tool, args...)
 	if ctx.Err() != nil {
-		t.Errorf("our %s %q did not end in %v", tool, args, toolTimeout)
+		t.Errorf("our %s %q did not end in %v", tool, args, kit.Patience)
 	}
 	return result
 }
@@ -145,9 +143,9 @@ func (p *pair) ours(t *testing.T, name, stdin string, args []string) reference.R
 func (p *pair) run(t *testing.T, name, stdin string, args []string) reference.Result {
 	t.Helper()
 	tool, args := p.args(name, args)
-	result, err := p.runner.Run(toolTimeout, stdin, tool, args...)
+	result, err := p.runner.Run(kit.Patience, stdin, tool, args...)
 	if errors.Is(err, reference.ErrTimeout) {
-		t.Errorf("Apache Kafka's %s %q did not end in %v", tool, args, toolTimeout)
+		t.Errorf("Apache Kafka's %s %q did not end in %v", tool, args, kit.Patience)
 	} else if err != nil {
 		t.Fatal(err)
 	}
@@ -170,20 +168,13 @@ func (p *pair) compare(t *testing.T, st step) {
 // until runs our tool until it prints the step's first word.
 func (p *pair) until(t *testing.T, st step) {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
-	for tick := time.Tick(20 * time.Millisecond); ; {
-		tool, args := p.args("ours", st.args[1:])
-		result := kit.Tool(t.Context(), t, "", tool, args...)
-		if strings.Contains(result.Stdout, st.args[0]) {
-			return
+	tool, args := p.args("ours", st.args[1:])
+	kit.Eventually(t, func() error {
+		if r := kit.Tool(t.Context(), t, "", tool, args...); !strings.Contains(r.Stdout, st.args[0]) {
+			return fmt.Errorf("line %d: %s does not print %q:\n%s%s", st.line, tool, st.args[0], r.Stdout, r.Stderr)
 		}
-		select {
-		case <-deadline:
-			t.Errorf("line %d: %s never printed %q; at last:\n%s%s", st.line, tool, st.args[0], result.Stdout, result.Stderr)
-			return
-		case <-tick:
-		}
-	}
+		return nil
+	})
 }
 
 func (p *pair) diff(t *testing.T, st step, ours, theirs reference.Result) {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -98,6 +97,7 @@ func (r *recorder) pass(ctx context.Context, t *testing.T, c net.Conn) {
 // TestProtocolSeam decodes with Apache Kafka's classes what our nodes say to each other: brokers to the controller, and to
 // other brokers, and the metadata log and its snapshot as they are fetched.
 func TestProtocolSeam(t *testing.T) {
+	t.Parallel()
 	k := kafka(t)
 	classes, err := k.Compile(t.Context(), filepath.Join("java", "Seam.java"))
 	if err != nil {
@@ -163,11 +163,7 @@ func TestProtocolSeam(t *testing.T) {
 		}
 		return n == 6
 	}
-	for deadline := time.Now().Add(time.Minute); !inSync(); {
-		if time.Now().After(deadline) {
-			t.Fatal("broker 3 does not come back into the ISRs")
-		}
-	}
+	kit.Until(t, "broker 3 is back in the ISRs", inSync)
 	node(4) // after a snapshot, so it takes that
 	second.Kill()
 

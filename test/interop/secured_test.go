@@ -61,8 +61,12 @@ func (f securedFiles) asAdmin(s *kit.Server, tool, args string) string {
 // TestSecuredMixedCluster is TestMixedCluster with the files of gregor secure. The controller must know for whom the other program's broker
 // forwards a request.
 func TestSecuredMixedCluster(t *testing.T) {
+	t.Parallel()
 	for name, theirs := range map[string]bool{"our controller": false, "Apache Kafka's controller": true} {
 		t.Run(name, func(t *testing.T) {
+			if !theirs {
+				kit.SoakOnly(t) // the gate has our controller in TestMixedCluster and TestKerberosBetweenNodes
+			}
 			t.Parallel()
 			f := newSecuredFiles(t)
 			f.format(1, false, "--add-scram", "SCRAM-SHA-512=[name=ann,password=secret]")

@@ -20,6 +20,7 @@ import (
 
 // TestOurSegmentsPassDumpLog has Apache Kafka's dump-log read every file that our broker wrote, opening every batch.
 func TestOurSegmentsPassDumpLog(t *testing.T) {
+	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
 	fill(t, s)
 	if err := s.Stop(); err != nil {
@@ -63,7 +64,7 @@ func dumpLogPasses(t *testing.T, dir string) {
 			continue
 		}
 		count[kind]++
-		result, err := runner.Run(toolTimeout, "", "dump-log", append([]string{"--files", file}, flags...)...)
+		result, err := runner.Run(kit.Patience, "", "dump-log", append([]string{"--files", file}, flags...)...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,16 +89,20 @@ var firstBatch = regexp.MustCompile(`Non-consecutive offsets in \S+\s+-1 is foll
 
 // TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records, groups, topics, configurations.
 func TestApacheServesOurDirectory(t *testing.T) {
+	t.Parallel()
 	handOver(t, kit.Options{}, kit.Options{Apache: true})
 }
 
 // TestWeServeApachesDirectory is the other way round.
 func TestWeServeApachesDirectory(t *testing.T) {
+	t.Parallel()
 	handOver(t, kit.Options{Apache: true}, kit.Options{})
 }
 
 // TestThereAndBack moves a directory to Apache Kafka and back, with records written at each stop.
 func TestThereAndBack(t *testing.T) {
+	kit.SoakOnly(t)
+	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
 	want := fill(t, s)
 	for _, apache := range []bool{true, false, true, false} {
@@ -146,13 +151,18 @@ const group = "kept-group"
 func fill(t *testing.T, s *kit.Server) content {
 	t.Helper()
 	want := content{}
-	random := rand.New(rand.NewPCG(1, 2))
+	t.Logf("GREGOR_SEED=%d", kit.Seed())
+	random := rand.New(rand.NewPCG(kit.Seed(), 2))
 	for i, codec := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		topic := "kept-" + codec
 		kit.CreateTopic(t, s.Addr, topic, 2, "segment.bytes", "1048576", "index.interval.bytes", "1000", "retention.ms", fmt.Sprint((i+1)*1_000_000_000_000))
 		c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kit.Codecs[codec]), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(50_000))
 		var records []*kgo.Record
-		for n := range 3000 {
+		count := 3000 // more than one segment in each partition
+		if codec != "none" {
+			count = kit.Size(300, count)
+		}
+		for n := range count {
 			value := make([]byte, random.IntN(2000))
 			for j := range value {
 				value[j] = byte(random.IntN(256))

@@ -3,7 +3,6 @@ package interop
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +14,7 @@ import (
 
 // TestStreamsGroupsTool compares kafka-streams-groups. No tool can make a streams group, so the test sends the heartbeats.
 func TestStreamsGroupsTool(t *testing.T) {
+	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{
 		"offsets.topic.num.partitions=1", "group.streams.initial.rebalance.delay.ms=0",
 		"group.streams.session.timeout.ms=600000", "group.streams.max.session.timeout.ms=600000",
@@ -40,7 +40,7 @@ func TestStreamsGroupsTool(t *testing.T) {
 
 // joinWordsGroup joins a streams group that reads "words" into one store. It returns the coordinator when the member
 // has its task.
-func joinWordsGroup(t *testing.T, c *kgo.Client, group string) *kgo.Broker {
+func joinWordsGroup(t *testing.T, c *kgo.Client, group string) (coordinator *kgo.Broker) {
 	t.Helper()
 	ctx := kit.Context(t)
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
@@ -49,25 +49,25 @@ func joinWordsGroup(t *testing.T, c *kgo.Client, group string) *kgo.Broker {
 	req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
 		SubtopologyID: "0", SourceTopics: []string{"words"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: group + "-counts-changelog"}},
 	}}}
-	for tick := time.Tick(50 * time.Millisecond); ; <-tick {
+	kit.Until(t, "the member of group "+group+" has its task", func() bool {
 		// The first search for a coordinator creates __consumer_offsets.
 		found := kadm.NewClient(c).FindGroupCoordinators(ctx, group)[group]
 		if kerr.IsRetriable(found.Err) {
-			continue
+			return false
 		}
-		coordinator := c.Broker(int(found.NodeID))
+		coordinator = c.Broker(int(found.NodeID))
 		resp, err := req.RequestWith(ctx, coordinator)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
-		switch {
-		case kerr.IsRetriable(err):
-		case err != nil:
-			t.Fatalf("the member of group %s got no task: %v", group, err)
-		case len(resp.ActiveTasks) > 0:
-			return coordinator
-		default:
-			req.MemberEpoch, req.Topology = resp.MemberEpoch, nil
+		if kerr.IsRetriable(err) {
+			return false
 		}
-	}
+		if err != nil {
+			t.Fatalf("the member of group %s got no task: %v", group, err)
+		}
+		req.MemberEpoch, req.Topology = resp.MemberEpoch, nil
+		return len(resp.ActiveTasks) > 0
+	})
+	return coordinator
 }

@@ -1,8 +1,8 @@
 package interop
 
 import (
-	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,7 +26,8 @@ import (
 )
 
 // exactlyOnce is a cluster whose acknowledged records survive the death of a broker.
-var exactlyOnce = kit.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6")}
+var exactlyOnce = kit.ClusterOptions{Extra: append(briskGroups(), "transaction.state.log.num.partitions=6",
+	"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")}
 
 // createSafe makes a topic with three replicas, two of which acknowledge.
 func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...string) {
@@ -40,110 +42,74 @@ func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...st
 	}
 }
 
-// readCommitted reads a topic to the end that it has now, as read_committed.
+// readCommitted reads a topic as read_committed up to the end that it has now. So it waits for the transactions that are open.
 func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record)) {
 	t.Helper()
-	cl := kit.Client(t, addr, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	ends, err := kadm.NewClient(cl).ListCommittedOffsets(kit.Context(t), topic)
-	if err != nil {
-		t.Fatal(err)
-	}
-	left := map[int32]int64{}
-	ends.Each(func(o kadm.ListedOffset) {
-		if o.Offset > 0 {
-			left[o.Partition] = o.Offset
-		}
+	cl := kit.Client(t, addr)
+	defer cl.Close()
+	var ends kadm.ListedOffsets
+	kit.Eventually(t, func() (err error) {
+		ends, err = kadm.NewClient(cl).ListEndOffsets(kit.Context(t), topic)
+		return errors.Join(err, ends.Error())
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	// The end may be a marker, which is never given to a reader: reading is over when nothing comes any more.
-	quiet := 0
-	for len(left) > 0 && quiet < 20 {
-		poll, end := context.WithTimeout(ctx, 200*time.Millisecond)
-		fs := cl.PollFetches(poll)
-		end()
-		if ctx.Err() != nil {
-			t.Fatalf("%s is not read: left %v", topic, left)
-		}
-		quiet++
-		fs.EachRecord(func(r *kgo.Record) {
-			quiet = 0
-			f(r)
-			if r.Offset+1 >= left[r.Partition] {
-				delete(left, r.Partition)
+	for partition, end := range ends[topic] {
+		// The last record may be a marker.
+		for _, r := range kit.ReadPartition(t, addr, topic, partition, end.Offset, kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
+			if !r.Attrs.IsControl() {
+				f(r)
 			}
-		})
+		}
 	}
 }
 
-// streams is a process of WordCount.
+// streams is a process of WordCount. It ends when its standard input does.
 type streams struct {
-	cmd   *exec.Cmd
-	stdin io.WriteCloser
-	done  chan struct{}
-
-	mu      sync.Mutex
-	running bool
-	text    strings.Builder
+	*kit.Process
+	stdin io.Closer
 }
 
-func startStreams(ctx context.Context, t *testing.T, k *reference.Kafka, classes string, args ...string) *streams {
+func startStreams(t *testing.T, cmd *exec.Cmd) *streams {
 	t.Helper()
-	s := &streams{cmd: k.Java(ctx, classes, "WordCount", args...), done: make(chan struct{})}
-	var err error
-	if s.stdin, err = s.cmd.StdinPipe(); err != nil {
-		t.Fatal(err)
-	}
-	out, err := s.cmd.StdoutPipe()
+	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.cmd.Stderr = s.cmd.Stdout
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(s.done)
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			s.mu.Lock()
-			s.running = lines.Text() == "running" || s.running && lines.Text() != "error"
-			fmt.Fprintln(&s.text, lines.Text())
-			s.mu.Unlock()
-		}
-	}()
+	s := &streams{kit.StartProcess(t, cmd), stdin}
 	t.Cleanup(func() {
-		_ = s.cmd.Process.Kill()
-		<-s.done
-		_ = s.cmd.Wait()
 		if t.Failed() {
-			t.Log(s.text.String())
+			t.Log(s.Out.String())
 		}
 	})
-	s.await(t, 2*time.Minute, "it runs", func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.running
-	})
+	s.await(t, "it runs", func() bool { return slices.Contains(strings.Split(s.Out.String(), "\n"), "running") })
 	return s
 }
 
-func (s *streams) await(t *testing.T, within time.Duration, what string, ok func() bool) {
+// await waits for a condition while Streams runs. It has twice the patience, because the session and the transactions of a process that
+// was killed must time out first.
+func (s *streams) await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(within); !ok(); {
+	err := kit.Poll(2*kit.Patience, func() error {
 		select {
-		case <-s.done:
+		case <-s.Done():
 			t.Fatalf("Streams ended before %s", what)
-		case <-time.After(100 * time.Millisecond):
+		default:
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain until %s", what)
+		if !holds() {
+			return fmt.Errorf("waited in vain until %s", what)
 		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
 // TestStreamsWordCount has Kafka Streams count words with exactly_once_v2 while it is killed and started again, and brokers
 // are. Every word's counts must come out one after the other: 1, 2, 3, up to as often as it was written.
-func TestStreamsWordCount(t *testing.T) { wordCount(t, "classic") }
+func TestStreamsWordCount(t *testing.T) {
+	kit.SoakOnly(t)
+	wordCount(t, "classic")
+}
 
 // TestStreamsProtocol is the same in a streams group. At the end a second process warms up, and takes over tasks.
 func TestStreamsProtocol(t *testing.T) { wordCount(t, "streams") }
@@ -182,27 +148,31 @@ func wordCount(t *testing.T, protocol string) {
 		}
 	}
 	begin := func() *streams {
-		return startStreams(ctx, t, k, classes, strings.Join(c.Addrs(), ","), "lines", "counts", t.TempDir(), protocol)
+		return startStreams(t, k.Java(ctx, classes, "WordCount", strings.Join(c.Addrs(), ","), "lines", "counts", t.TempDir(), protocol))
 	}
-	counted := func() (last int) {
-		readCommitted(t, c.Addrs()[0], "counts", func(r *kgo.Record) {
-			if string(r.Key) == "all" {
-				last, _ = strconv.Atoi(string(r.Value))
+	// One reader follows the counts, so that a look at them costs nothing.
+	var last atomic.Int64
+	reader := kit.Client(t, c.Addrs()[0], kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	var reading sync.WaitGroup
+	t.Cleanup(reading.Wait)
+	reading.Go(func() {
+		for ctx.Err() == nil {
+			for r := range reader.PollFetches(ctx).RecordsAll() {
+				if n, err := strconv.ParseInt(string(r.Value), 10, 64); err == nil && string(r.Key) == "all" {
+					last.Store(n)
+				}
 			}
-		})
-		return last
-	}
+		}
+	})
+	counted := func() int { return int(last.Load()) }
 
 	write(500)
 	s := begin()
-	for round := range 3 {
+	for round := range kit.Size(1, 3) {
 		before := counted()
 		write(1000)
-		s.await(t, 2*time.Minute, "it counts", func() bool { return counted() > before })
-		if err := s.cmd.Process.Kill(); err != nil { // in the middle of its work
-			t.Fatal(err)
-		}
-		<-s.done
+		s.await(t, "it counts", func() bool { return counted() > before })
+		s.Kill() // in the middle of its work
 		s = begin()
 		c.Node(int32(round + 1)).Kill()
 		write(300)
@@ -211,12 +181,12 @@ func wordCount(t *testing.T, protocol string) {
 	}
 	if protocol == "streams" {
 		second := begin()
-		second.await(t, time.Minute, "the tasks are spread", func() bool { return isSpread(t, producer) })
+		second.await(t, "the tasks are spread", func() bool { return isSpread(t, producer) })
 		write(300)
 	}
-	s.await(t, 2*time.Minute, "everything is counted", func() bool { return counted() == written })
+	s.await(t, "everything is counted", func() bool { return counted() == written })
 	_ = s.stdin.Close()
-	<-s.done
+	s.Wait(t)
 
 	got := map[string][]int{}
 	readCommitted(t, c.Addrs()[0], "counts", func(r *kgo.Record) {
@@ -261,7 +231,7 @@ func TestTransactionalMessageCopier(t *testing.T) {
 	producer := kit.Client(t, c.Addrs()[0])
 	admin := kadm.NewClient(producer)
 	createSafe(t, admin, 2, "in", "out")
-	const records = 12000
+	records := kit.Size(3000, 12000)
 	for i := range records {
 		producer.Produce(t.Context(), &kgo.Record{Topic: "in", Value: fmt.Append(nil, i)}, nil)
 	}
@@ -340,6 +310,7 @@ func TestTransactionalMessageCopier(t *testing.T) {
 // TestTransactionLogFormatter reads __transaction_state with Apache Kafka's formatter and console consumer, and compares what
 // a producer leaves there with what it leaves in Apache Kafka's.
 func TestTransactionLogFormatter(t *testing.T) {
+	t.Parallel()
 	k := kafka(t)
 	leave := func(addr string) []string {
 		t.Helper()
@@ -359,22 +330,28 @@ func TestTransactionLogFormatter(t *testing.T) {
 			}
 		}
 		adm := kadm.NewClient(kit.Client(t, addr))
-		for deadline := time.Now().Add(20 * time.Second); ; {
-			d, err := adm.DescribeTransactions(ctx, "app")
-			if err == nil && d["app"].State == "CompleteCommit" {
-				break
+		kit.Eventually(t, func() error {
+			if d, err := adm.DescribeTransactions(ctx, "app"); err != nil || d["app"].State != "CompleteCommit" {
+				return fmt.Errorf("the last transaction is not complete: %+v, %v", d, err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%+v, %v", d, err)
-			}
-			<-time.After(50 * time.Millisecond)
-		}
-		cmd, err := k.Tool(ctx, "console-consumer", "--bootstrap-server", addr, "--topic", "__transaction_state", "--from-beginning", "--timeout-ms", "8000",
+			return nil
+		})
+		var ends kadm.ListedOffsets
+		kit.Eventually(t, func() (err error) {
+			ends, err = adm.ListEndOffsets(ctx, "__transaction_state")
+			return errors.Join(err, ends.Error())
+		})
+		var records int64
+		ends.Each(func(end kadm.ListedOffset) { records += end.Offset })
+		cmd, err := k.Tool(ctx, "console-consumer", "--bootstrap-server", addr, "--topic", "__transaction_state", "--from-beginning", "--max-messages", fmt.Sprint(records),
 			"--formatter", "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter")
 		if err != nil {
 			t.Fatal(err)
 		}
-		out, _ := cmd.Output() // it ends with a timeout
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", cmd, err, out)
+		}
 		text := regexp.MustCompile(`(Timestamp(Ms)?":)[0-9]+`).ReplaceAllString(string(out), "${1}N")
 		text = regexp.MustCompile(`([pP]roducerId":)[0-9]+`).ReplaceAllString(text, "${1}P")
 		return strings.Split(strings.ReplaceAll(text, `}}{"key"`, "}}\n{\"key\""), "\n")

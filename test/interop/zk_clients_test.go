@@ -50,6 +50,7 @@ func pythonWith(t *testing.T, name, version string) string {
 
 // TestKazoo runs kazoo's recipes against our server and Apache's, and compares what they print.
 func TestKazoo(t *testing.T) {
+	t.Parallel()
 	python := pythonWith(t, "kazoo", kazooVersion)
 	ours, apache := zkPair(t, zookeeper.Options{})
 	run := func(s *zookeeper.Server) []string {
@@ -82,14 +83,9 @@ func (silent) Printf(string, ...any) {}
 
 func awaitState(t *testing.T, events <-chan zk.Event, want zk.State) {
 	t.Helper()
-	for deadline := time.After(30 * time.Second); ; {
-		select {
-		case e := <-events:
-			if e.Type == zk.EventSession && e.State == want {
-				return
-			}
-		case <-deadline:
-			t.Fatalf("%v does not come", want)
+	for {
+		if e := kit.Receive(t, want.String(), events); e.Type == zk.EventSession && e.State == want {
+			return
 		}
 	}
 }
@@ -97,6 +93,7 @@ func awaitState(t *testing.T, events <-chan zk.Event, want zk.State) {
 // TestGoZooKeeper uses go-zookeeper, which our brokers use, as its users do: locks, multis, watches, and a session that
 // lives through a kill -9 of the server.
 func TestGoZooKeeper(t *testing.T) {
+	t.Parallel()
 	s := zookeeper.Start(t, zookeeper.Options{Apache: kit.Apache()})
 	a, events := goClient(t, s.Addr)
 	b, _ := goClient(t, s.Addr)
@@ -164,39 +161,22 @@ func TestGoZooKeeper(t *testing.T) {
 	if a.SessionID() != session {
 		t.Errorf("the session was %#x and is %#x", session, a.SessionID())
 	}
-	change := func(f func() error) {
-		t.Helper()
-		for deadline := time.Now().Add(30 * time.Second); ; {
-			err := f()
-			if err == nil {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatal(err)
-			}
-			<-time.After(20 * time.Millisecond)
-		}
-	}
-	change(func() error { _, stat, err := b.Exists("/go/e"); _ = stat; return err })
+	kit.Eventually(t, func() error { _, _, err := b.Exists("/go/e"); return err })
 	if ok, stat, err := b.Exists("/go/e"); err != nil || !ok || stat.EphemeralOwner != session {
 		t.Errorf("the session's node: %v, %+v, %v", ok, stat, err)
 	}
-	change(func() error { _, err := b.Set("/go/m", []byte("after"), -1); return err })
-	change(func() error { _, err := b.Create("/go/later", nil, 0, open); return err })
+	kit.Eventually(t, func() error { _, err := b.Set("/go/m", []byte("after"), -1); return err })
+	kit.Eventually(t, func() error { _, err := b.Create("/go/later", nil, 0, open); return err })
 	var heard []string
 	for _, ch := range []<-chan zk.Event{there, children, notThere} {
-		select {
-		case e := <-ch:
-			heard = append(heard, fmt.Sprint(e.Type, " ", e.Path))
-		case <-time.After(30 * time.Second):
-			t.Fatalf("a watch did not fire; heard %q", heard)
-		}
+		e := kit.Receive(t, fmt.Sprintf("a watch after %q", heard), ch)
+		heard = append(heard, fmt.Sprint(e.Type, " ", e.Path))
 	}
 	if want := []string{"EventNodeDataChanged /go/m", "EventNodeChildrenChanged /go", "EventNodeCreated /go/later"}; !slices.Equal(heard, want) {
 		t.Errorf("heard %q, want %q", heard, want)
 	}
 	a.Close()
-	change(func() error {
+	kit.Eventually(t, func() error {
 		ok, _, err := b.Exists("/go/e")
 		if err == nil && ok {
 			err = fmt.Errorf("the node outlived its session")

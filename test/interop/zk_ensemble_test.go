@@ -17,6 +17,7 @@ import (
 // two of the three. With two of three everything works; with one the brokers go on with what they lead, and nothing about
 // topics can be changed until a second is back. Nothing acknowledged is lost.
 func TestClusterOnEnsemble(t *testing.T) {
+	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +70,6 @@ func TestClusterOnEnsemble(t *testing.T) {
 	c.Node(2).Kill()
 	l.goesOn("a broker was killed")
 	c.Node(2).Restart(t)
-	await(t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, admin, 3) })
+	awaitInSync(t, admin)
 	l.finish()
 }

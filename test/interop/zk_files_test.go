@@ -83,16 +83,17 @@ func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn)
 // TestZooKeeperFiles has a data directory change hands between our server and Apache's after kill -9, again and again.
 // Each finds what the other left: every node with its stat, and the sessions.
 func TestZooKeeperFiles(t *testing.T) {
+	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	start := func(apache bool) *zk.Server {
 		return zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: data, Extra: zkFilesOptions})
 	}
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := kit.Seed()
+	t.Logf("GREGOR_SEED=%d", seed)
 	var before []string
 	var session *zk.Conn
 	apache := false
-	for round := range uint64(5) {
+	for round := range kit.Size[uint64](3, 5) {
 		s := start(apache)
 		if before != nil {
 			zkSame(t, fmt.Sprintf("round %d, opened by Apache: %v", round, apache), before, zkDump(t, s))
@@ -120,12 +121,14 @@ func TestZooKeeperFiles(t *testing.T) {
 
 // TestZooKeeperDamage damages a data directory, and has both open a copy: they find the same.
 func TestZooKeeperDamage(t *testing.T) {
-	for _, apache := range []bool{false, true} {
+	t.Parallel()
+	t.Logf("GREGOR_SEED=%d", kit.Seed())
+	for _, apache := range kit.Size([]bool{true}, []bool{false, true}) {
 		t.Run(map[bool]string{false: "written by ours", true: "written by Apache's"}[apache], func(t *testing.T) {
 			root := t.TempDir()
 			data := filepath.Join(root, "data")
 			s := zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: data, Extra: zkFilesOptions})
-			zkHistory(t, s, 7, 1100)
+			zkHistory(t, s, kit.Seed()+7, 1100)
 			s.Kill()
 			for _, damage := range []struct {
 				name string

@@ -16,6 +16,7 @@ import (
 // TestZooKeeperHostile sends what no client sends, and compares what becomes of the connection. A client that was there
 // before goes on.
 func TestZooKeeperHostile(t *testing.T) {
+	t.Parallel()
 	ours, apache := zkPair(t, zk.Options{})
 	length := func(n int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(n)) }
 	framed := func(b []byte) []byte { return append(length(int32(len(b))), b...) }

@@ -18,6 +18,7 @@ var zkClientVaries = regexp.MustCompile(`(0x[0-9a-f]{2,}|localhost:\d+|[A-Z][a-z
 // TestZooKeeperJava runs Apache ZooKeeper's client and its shell against our server and Apache's, and compares what they
 // print.
 func TestZooKeeperJava(t *testing.T) {
+	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 	if err != nil {
 		t.Fatal(err)

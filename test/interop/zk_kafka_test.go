@@ -92,7 +92,7 @@ func (b *apacheBrokers) restart(id int) {
 	if b.nodes[id], err = b.kafka.StartBroker(b.t.Context(), b.options[id]); err != nil {
 		b.t.Fatal(err)
 	}
-	await(b.t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, b.admin, 3) })
+	awaitInSync(b.t, b.admin)
 }
 
 // controller is the broker that the node /controller names.
@@ -116,8 +116,10 @@ func (b *apacheBrokers) controller(s *zk.Server) (id int, err error) {
 
 // TestApacheKafkaOnOurZooKeeper runs three brokers of Apache Kafka 3.9 on our ZooKeeper server, under load: topics and their
 // configurations, the loss of a broker, of the controller, and of the ZooKeeper server itself. Nothing acknowledged is
-// lost, and the group reads all of it. GREGOR_TARGET=apache has it all on Apache ZooKeeper.
+// lost, and the group reads all of it. GREGOR_TARGET=apache has it all on Apache ZooKeeper. In the gate
+// TestMigrateFromZooKeeper runs such brokers on our server.
 func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
+	kit.SoakOnly(t)
 	ctx := t.Context()
 	s := zk.Start(t, zk.Options{Apache: kit.Apache()})
 	b := startApacheBrokers(t, s.Addr+"/kafka")
@@ -210,7 +212,7 @@ func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	if after := b.registrations(s); after != before {
 		t.Errorf("sessions did not live through the restart: brokers were registered at\n%s and are at\n%s", before, after)
 	}
-	await(b.t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, b.admin, 3) })
+	awaitInSync(b.t, b.admin)
 	l.finish()
 }
 

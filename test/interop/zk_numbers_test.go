@@ -15,24 +15,20 @@ import (
 	"gregor/test/kit"
 )
 
-// await repeats something until it goes well.
-func await(t *testing.T, what string, f func(context.Context) error) time.Duration {
+// await repeats a request to a cluster that loses nodes until it succeeds, and returns how long that took. Unlike kit.Eventually it gives
+// up an attempt that gets no answer, and has the patience for a failover of Apache Kafka.
+func await(t *testing.T, what string, attempt func(context.Context) error) time.Duration {
 	t.Helper()
 	began := time.Now()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		err := f(ctx)
-		cancel()
-		if err == nil {
-			return time.Since(began)
-		}
-		if time.Since(began) > 90*time.Second {
-			t.Fatalf("not within 90 s: %s: %v", what, err)
-		}
-		<-tick.C
+	err := kit.Poll(2*kit.Patience, func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		return attempt(ctx)
+	})
+	if err != nil {
+		t.Fatalf("waited in vain: %s: %v", what, err)
 	}
+	return time.Since(began)
 }
 
 // numbers writes numbers to a topic, and has a group read them.

@@ -7,18 +7,16 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
+	"gregor/test/kit"
 	zk "gregor/test/zookeeper"
 )
 
 // TestZooKeeperRandom sends both servers the same random operations of three clients, and compares all that they say.
 // GREGOR_SEED plays one history again, GREGOR_OPS says how long it is.
 func TestZooKeeperRandom(t *testing.T) {
-	seed, ops := uint64(time.Now().UnixNano()), 3000
-	if s := os.Getenv("GREGOR_SEED"); s != "" {
-		seed, _ = strconv.ParseUint(s, 10, 64)
-	}
+	t.Parallel()
+	seed, ops := kit.Seed(), kit.Size(1000, 3000)
 	if s := os.Getenv("GREGOR_OPS"); s != "" {
 		ops, _ = strconv.Atoi(s)
 	}

@@ -40,6 +40,7 @@ var zkScripts = []struct {
 // TestZooKeeperSays sends the same operations to our server and to Apache's, and compares every reply, error code, stat,
 // zxid and watch event, and their order.
 func TestZooKeeperSays(t *testing.T) {
+	t.Parallel()
 	ours, apache := zkPair(t, zk.Options{Extra: []string{"extendedTypesEnabled=true"}})
 	for _, script := range zkScripts {
 		t.Run(strings.ReplaceAll(script.name, " ", "_"), func(t *testing.T) { compare(t, ours, apache, script.play) })
@@ -533,17 +534,17 @@ func scriptSessions(s *side) {
 
 func scriptExpiry(s *side) {
 	s.connect("a", 10_000)
-	s.connect("b", 1000)
+	s.connect("b", 3000)
 	s.do("a", create("/expiry"))
 	s.do("b", createOf("/expiry/e", zk.Ephemeral))
 	s.do("a", zk.Read(zk.OpExists, "/expiry/e", true))
 	s.drop("b")
-	s.await("a") // nobody is heard of for a second
+	s.await("a") // nobody is heard of for three seconds
 	s.do("a", list("/expiry"))
 	s.resume("b", nil)
 	s.do("a", create("/expiry/e")) // the end of the session took one zxid
 	// A connection whose client is silent ends as well.
-	s.connect("c", 1000)
+	s.connect("c", 3000)
 	s.do("c", createOf("/expiry/c", zk.Ephemeral))
 	s.do("a", zk.Read(zk.OpExists, "/expiry/c", true))
 	silent := s.conns["c"]

@@ -69,6 +69,7 @@ var zkACL = regexp.MustCompile(`'(?:x509|sasl|digest|world|ip),.*\n: \w+`)
 
 // TestZooKeeperSecure lets Apache's shell and ours use Apache's server and ours, with a certificate and with a login.
 func TestZooKeeperSecure(t *testing.T) {
+	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 	if err != nil {
 		t.Fatal(err)
@@ -93,6 +94,9 @@ func TestZooKeeperSecure(t *testing.T) {
 				})
 			},
 		} {
+			if apache && shell == "Apache's shell" && !kit.Soak() {
+				continue // Apache's shell on Apache's server checks only this test
+			}
 			name := strings.Fields(shell)[0]
 			for _, c := range []struct{ what, options, server, id string }{
 				{"tls", "-Xmx64m", z.secure, "'x509,'CN=app%2CO=Example\n: cdrwa"},
@@ -130,13 +134,14 @@ func output(t *testing.T, run func(context.Context) ([]byte, error)) string {
 }
 
 // TestZooKeeperSecureBrokers starts a broker of ours and one of Apache Kafka 3.9 with zookeeper.set.acl on Apache's server
-// and on ours, and compares the ACLs of their znodes.
+// and on ours, and compares the ACLs of their znodes. The gate uses only our server.
 func TestZooKeeperSecureBrokers(t *testing.T) {
+	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, apache := range []bool{true, false} {
+	for _, apache := range kit.Size([]bool{false}, []bool{true, false}) {
 		z := startSecureZK(t, apache)
 		lines := append(z.tlsLines("kafka"), "zookeeper.set.acl=true")
 		n, err := k.StartBroker(t.Context(), reference.BrokerOptions{Dir: t.TempDir(), Port: kit.FreePort(t), ID: 1, ZooKeeper: z.secure + "/apache", Heap: "256m", Extra: lines})

@@ -284,6 +284,20 @@ func (s *side) await(name string) {
 	s.settle()
 }
 
+// cause does an operation, and hears so many events of another connection, however soon or late they come.
+func (s *side) cause(name string, r zookeeper.Request, watcher string, events int) {
+	s.say("> %s %s, and %s waits", name, r.Text, watcher)
+	s.send(name, r)
+	for s.conns[name].Conn != nil && s.hear(name) != reply {
+	}
+	for range events {
+		if s.conns[watcher].Conn != nil {
+			s.hear(watcher)
+		}
+	}
+	s.settle()
+}
+
 // sortEvents sorts what one connection was told in a row, from a line on: Apache's server deletes the nodes of a session
 // that ends in the order of a hash table.
 func (s *side) sortEvents(from int) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	zk "gregor/test/zookeeper"
 )
 
@@ -88,6 +89,7 @@ func zkSortBlocks(lines []string) []string {
 
 // TestZooKeeperWords compares the answers to four-letter words, line by line.
 func TestZooKeeperWords(t *testing.T) {
+	t.Parallel()
 	words := []string{"ruok", "srvr", "stat", "mntr", "conf", "cons", "dump", "envi", "isro", "wchs", "wchc", "wchp", "crst", "srst", "nope", "ruok\n", "ruo"}
 	t.Run("all", func(t *testing.T) {
 		ours, apache := zkPair(t, zk.Options{})
@@ -96,7 +98,7 @@ func TestZooKeeperWords(t *testing.T) {
 				scriptWords(s, word)
 			}
 			s.connect("a", 10_000)
-			s.connect("b", 5000)
+			s.connect("b", 9000)
 			s.do("a", create("/words"))
 			s.do("a", createOf("/words/e1", zk.Ephemeral))
 			s.do("a", createOf("/words/e2", zk.Ephemeral))
@@ -105,7 +107,7 @@ func TestZooKeeperWords(t *testing.T) {
 			s.do("b", watch("/words"))
 			s.do("b", zk.Read(zk.OpGetChildren, "/words", true))
 			s.do("b", zk.Read(zk.OpExists, "/words/none", true))
-			s.connect("c", 2000)
+			s.connect("c", 8000)
 			s.do("c", zk.Numbered(zk.OpAddWatch, "/words", zk.WatchPersistentRecur))
 			for _, word := range words {
 				if word == "ruo" {
@@ -134,7 +136,7 @@ func TestZooKeeperWords(t *testing.T) {
 				for _, p := range pieces {
 					_, _ = c.Write([]byte(p))
 				}
-				_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+				_ = c.SetReadDeadline(time.Now().Add(kit.Patience))
 				b := make([]byte, 100)
 				n, _ := c.Read(b)
 				s.say("%q: %q", pieces, b[:n])

@@ -603,7 +603,7 @@ public final class Clients {
     }
 
     private static long deadline() {
-        return System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+        return System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
     }
 
     private static void before(long deadline, String what) {
