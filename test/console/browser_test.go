@@ -3,12 +3,10 @@ package console
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -40,6 +38,7 @@ func newBrowser(t *testing.T) *browser {
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU,
+		chromedp.WSURLReadTimeout(kit.Patience),
 		chromedp.Flag("disable-lcd-text", true), chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1"))...)
 	t.Cleanup(cancel)
@@ -61,17 +60,9 @@ func withConsole(extra ...string) []string {
 	}, extra...)
 }
 
-func consoleURL(t *testing.T, s *kit.Server) (address string) {
+func consoleURL(t *testing.T, s *kit.Server) string {
 	t.Helper()
-	kit.Eventually(t, func() error {
-		m := regexp.MustCompile(`serving HTTP.*(http://localhost:\d+)`).FindStringSubmatch(s.Log())
-		if m == nil {
-			return errors.New("the broker has not logged its HTTP address")
-		}
-		address = m[1]
-		return nil
-	})
-	return address
+	return kit.AwaitMatch(t, s.Log, `serving HTTP.*(http://localhost:\d+)`)[1]
 }
 
 // start starts one broker, and a browser for its console.

@@ -31,19 +31,8 @@ type node struct {
 
 const anyPort = "web.listener=http://localhost:0"
 
-var servingAt = regexp.MustCompile(`(?s).*serving HTTP url=(\S+)`) // of the last start
-
-func (n node) url() (url string) {
-	kit.Eventually(n.t, func() error {
-		m := servingAt.FindStringSubmatch(n.Log())
-		if m == nil {
-			return errors.New("the node does not serve HTTP")
-		}
-		url = m[1]
-		return nil
-	})
-	return url
-}
+// url is that of the node's last start.
+func (n node) url() string { return kit.AwaitMatch(n.t, n.Log, `(?s).*serving HTTP url=(\S+)`)[1] }
 
 // get returns the status, a blank and the body, or the error.
 func get(c *http.Client, url string) string {

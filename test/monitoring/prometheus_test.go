@@ -30,14 +30,14 @@ func TestPrometheus(t *testing.T) {
 	config := "global: {scrape_interval: 2s, evaluation_interval: 500ms}\nrule_files: [alerts.yml]\n" +
 		"scrape_configs: [{job_name: gregor, static_configs: [{targets: [" + strings.Join(targets, ", ") + "]}]}]\n"
 	addr := fmt.Sprint("localhost:", kit.FreePort(t))
-	prometheus := exec.CommandContext(t.Context(), "prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+addr, "--log.level=warn")
+	prometheus := exec.Command("prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+addr, "--log.level=warn")
 	prometheus.Dir, prometheus.Stderr = dir, os.Stderr
 	if err := errors.Join(err,
 		os.WriteFile(filepath.Join(dir, "alerts.yml"), regexp.MustCompile(`for: \w+`).ReplaceAll(alerts, []byte("for: 0s")), 0o644),
-		os.WriteFile(filepath.Join(dir, "config.yml"), []byte(config), 0o644), prometheus.Start()); err != nil {
+		os.WriteFile(filepath.Join(dir, "config.yml"), []byte(config), 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = prometheus.Wait() })
+	kit.StartProcess(t, prometheus)
 	holds := func(query string) {
 		t.Helper()
 		kit.Eventually(t, func() error {
