@@ -1,16 +1,17 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -20,7 +21,8 @@ type Mem struct {
 	mu    sync.Mutex
 	root  *memNode
 	now   func() time.Time
-	locks map[string]bool
+	files map[*memFile]bool // the files that the process has open
+	locks map[*memNode]*memLock
 	boot  int
 	limit int64 // bytes; 0: no limit
 	used  int64
@@ -35,6 +37,9 @@ type memNode struct {
 	data, syncedData []byte
 	size, syncedSize int64
 	lost             []span // of data: marked as clean by a sync that failed, but not on disk; see LostSync
+	opened           int    // how many of Mem.files refer to it
+	removed          bool   // it has no name, so its space is freed when it is no longer open
+	freed            bool   // its content no longer counts in Mem.used
 
 	entries, syncedEntries map[string]*memNode // a directory
 	renamed                map[string]string   // names that were renamed since the last SyncDir, and names of the same renames
@@ -66,7 +71,7 @@ func NewMem(now func() time.Time) *Mem {
 	if now == nil {
 		now = time.Now
 	}
-	return &Mem{root: newMemDir(now()), now: now, locks: map[string]bool{}}
+	return &Mem{root: newMemDir(now()), now: now, files: map[*memFile]bool{}, locks: map[*memNode]*memLock{}}
 }
 
 func newMemDir(now time.Time) *memNode {
@@ -193,15 +198,34 @@ func split(name string) []string {
 	return slices.DeleteFunc(parts, func(p string) bool { return p == "" || p == "." })
 }
 
-// find gives the node of a path, or nil.
-func (m *Mem) find(name string) *memNode {
+// find gives the node of a path.
+func (m *Mem) find(op, name string) (*memNode, error) {
 	n := m.root
 	for _, p := range split(name) {
-		if n = n.entries[p]; n == nil {
-			return nil
+		if !n.dir {
+			return nil, pathError(op, name, syscall.ENOTDIR)
+		}
+		n = n.entries[p]
+		if n == nil {
+			return nil, pathError(op, name, fs.ErrNotExist)
 		}
 	}
-	return n
+	return n, nil
+}
+
+// findDir is find for a directory.
+func (m *Mem) findDir(op, name string) (*memNode, error) {
+	n, err := m.find(op, name)
+	if err == nil && !n.dir {
+		return nil, pathError(op, name, syscall.ENOTDIR)
+	}
+	return n, err
+}
+
+// isBelow reports whether a path lies inside a directory.
+func isBelow(name, dir string) bool {
+	inner, outer := split(name), split(dir)
+	return len(inner) > len(outer) && slices.Equal(inner[:len(outer)], outer)
 }
 
 // parent gives the directory that holds a path's last element.
@@ -212,8 +236,12 @@ func (m *Mem) parent(op, name string) (*memNode, string, error) {
 	}
 	n := m.root
 	for _, p := range parts[:len(parts)-1] {
-		if n = n.entries[p]; n == nil || !n.dir {
+		n = n.entries[p]
+		if n == nil {
 			return nil, "", pathError(op, name, fs.ErrNotExist)
+		}
+		if !n.dir {
+			return nil, "", pathError(op, name, syscall.ENOTDIR)
 		}
 	}
 	return n, parts[len(parts)-1], nil
@@ -234,17 +262,63 @@ func (m *Mem) open(name string, create, truncate, write bool) (File, error) {
 		n = &memNode{mod: m.now()}
 		dir.entries[base] = n
 	case n.dir:
-		return nil, pathError("open", name, fs.ErrInvalid)
+		return nil, pathError("open", name, syscall.EISDIR)
 	}
 	if truncate {
 		m.truncate(n, 0)
 	}
-	return &memFile{m: m, n: n, name: name, write: write}, nil
+	f := &memFile{m: m, n: n, name: name, write: write}
+	m.files[f] = true
+	n.opened++
+	return f, nil
+}
+
+// release takes a file from the process, which has closed it or has ended.
+func (m *Mem) release(f *memFile) {
+	if m.files[f] {
+		delete(m.files, f)
+		f.n.opened--
+		m.freeIfUnused(f.n)
+	}
+}
+
+// freeIfUnused frees the space of a file that has no name and is not open.
+func (m *Mem) freeIfUnused(n *memNode) {
+	if n.removed && n.opened == 0 {
+		m.count(n, -int64(len(n.data)))
+		n.freed = true
+	}
+}
+
+// count notes that the content of a file has grown or shrunk.
+func (m *Mem) count(n *memNode, bytes int64) {
+	if !n.freed {
+		m.used += bytes
+	}
+}
+
+// write puts bytes into a file without regard to the limit.
+func (m *Mem) write(n *memNode, p []byte, off int64) {
+	if len(p) == 0 {
+		return
+	}
+	end := off + int64(len(p))
+	if off < int64(len(n.data)) {
+		n.data = slices.Clone(n.data) // what was synced stays as it was
+	}
+	if grow := end - int64(len(n.data)); grow > 0 {
+		m.count(n, grow)
+		n.data = append(n.data, make([]byte, grow)...)
+	}
+	copy(n.data[off:], p)
+	n.clean(off, end)
+	n.size = max(n.size, end)
+	n.mod = m.now()
 }
 
 func (m *Mem) truncate(n *memNode, size int64) {
 	if size < int64(len(n.data)) {
-		m.used -= int64(len(n.data)) - size
+		m.count(n, size-int64(len(n.data)))
 		n.data = n.data[:size:size] // capped: syncedData may share the array
 	}
 	n.size = size
@@ -277,9 +351,9 @@ func (m *Mem) Remove(name string) error {
 		return pathError("remove", name, fs.ErrNotExist)
 	}
 	if n.dir && len(n.entries) > 0 {
-		return pathError("remove", name, fs.ErrExist)
+		return pathError("remove", name, syscall.ENOTEMPTY)
 	}
-	m.used -= int64(len(n.data))
+	m.forget(n)
 	delete(dir.entries, base)
 	return nil
 }
@@ -289,8 +363,11 @@ func (m *Mem) RemoveAll(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	dir, base, err := m.parent("remove", name)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 	if n := dir.entries[base]; n != nil {
 		m.forget(n)
@@ -299,8 +376,10 @@ func (m *Mem) RemoveAll(name string) error {
 	return nil
 }
 
+// forget notes that a file or a tree has lost its name.
 func (m *Mem) forget(n *memNode) {
-	m.used -= int64(len(n.data))
+	n.removed = true
+	m.freeIfUnused(n)
 	for _, c := range n.entries {
 		m.forget(c)
 	}
@@ -322,10 +401,19 @@ func (m *Mem) Rename(oldName, newName string) error {
 	if n == nil {
 		return pathError("rename", oldName, fs.ErrNotExist)
 	}
-	if old := to.entries[newBase]; old != nil && old != n {
-		if old.dir {
-			return pathError("rename", newName, fs.ErrExist)
-		}
+	switch old := to.entries[newBase]; {
+	case isBelow(newName, oldName):
+		return pathError("rename", newName, syscall.EINVAL)
+	case isBelow(oldName, newName):
+		return pathError("rename", newName, syscall.ENOTEMPTY)
+	case old == nil || old == n:
+	case n.dir && !old.dir:
+		return pathError("rename", newName, syscall.ENOTDIR)
+	case !n.dir && old.dir:
+		return pathError("rename", newName, syscall.EISDIR)
+	case len(old.entries) > 0:
+		return pathError("rename", newName, syscall.ENOTEMPTY)
+	default:
 		m.forget(old)
 	}
 	delete(from.entries, oldBase)
@@ -348,7 +436,7 @@ func (m *Mem) MkdirAll(name string) error {
 			n.entries[p] = c
 		}
 		if !c.dir {
-			return pathError("mkdir", name, fs.ErrExist)
+			return pathError("mkdir", name, syscall.ENOTDIR)
 		}
 		n = c
 	}
@@ -359,9 +447,9 @@ func (m *Mem) MkdirAll(name string) error {
 func (m *Mem) ReadDir(name string) ([]fs.DirEntry, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := m.find(name)
-	if n == nil || !n.dir {
-		return nil, pathError("open", name, fs.ErrNotExist)
+	n, err := m.findDir("open", name)
+	if err != nil {
+		return nil, err
 	}
 	var list []fs.DirEntry
 	for _, base := range slices.Sorted(maps.Keys(n.entries)) {
@@ -374,9 +462,9 @@ func (m *Mem) ReadDir(name string) ([]fs.DirEntry, error) {
 func (m *Mem) Stat(name string) (fs.FileInfo, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := m.find(name)
-	if n == nil {
-		return nil, pathError("stat", name, fs.ErrNotExist)
+	n, err := m.find("stat", name)
+	if err != nil {
+		return nil, err
 	}
 	return memInfo(filepath.Base(name), n), nil
 }
@@ -385,36 +473,23 @@ func (m *Mem) Stat(name string) (fs.FileInfo, error) {
 func (m *Mem) SyncDir(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := m.find(name)
-	if n == nil || !n.dir {
-		return pathError("sync", name, fs.ErrNotExist)
+	n, err := m.findDir("sync", name)
+	if err != nil {
+		return err
 	}
 	n.syncedEntries, n.renamed = maps.Clone(n.entries), nil
 	return nil
 }
 
-// Lock implements FS.
-func (m *Mem) Lock(name string) (Lock, error) {
-	f, err := m.OpenWrite(name)
-	if err != nil {
-		return nil, err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.locks[name] {
-		return nil, &LockedError{Path: name}
-	}
-	m.locks[name] = true
-	l := &memLock{m: m, name: name, f: f.(*memFile)}
-	l.note(decodeOwner(l.f.n.data).BootID)
-	return l, nil
-}
-
-// Kill is the file system after the process ended: everything written is there, and no lock is held.
+// Kill is the file system after the process ended: everything written is there, no lock is held, and removed files
+// take no space.
 func (m *Mem) Kill() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.locks)
+	for f := range m.files {
+		m.release(f)
+	}
 }
 
 // BootID implements FS: each Crash is another boot.
@@ -422,40 +497,13 @@ func (m *Mem) BootID() string { return m.bootID() }
 
 func (m *Mem) bootID() string { return "boot-" + strconv.Itoa(m.boot) }
 
-type memLock struct {
-	m    *Mem
-	name string
-	f    *memFile
-}
-
-// note writes the owner. The file system's mutex is held.
-func (l *memLock) note(boot string) {
-	n := l.f.n
-	l.m.used -= int64(len(n.data))
-	n.data = Owner{os.Getpid(), boot}.encode()
-	n.size = int64(len(n.data))
-	l.m.used += n.size
-}
-
-// NoteBoot implements Lock.
-func (l *memLock) NoteBoot(id string) error {
-	l.m.mu.Lock()
-	defer l.m.mu.Unlock()
-	l.note(id)
-	return nil
-}
-
-func (l *memLock) Close() error {
-	l.m.mu.Lock()
-	delete(l.m.locks, l.name)
-	l.m.mu.Unlock()
-	return l.f.Close()
-}
-
 // FreeBytes implements FS.
-func (m *Mem) FreeBytes(string) (free, total int64, err error) {
+func (m *Mem) FreeBytes(name string) (free, total int64, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if _, err := m.find("statfs", name); err != nil {
+		return 0, 0, err
+	}
 	total = m.limit
 	if total == 0 {
 		total = 1 << 40
@@ -471,20 +519,25 @@ type memFile struct {
 	closed bool
 }
 
-func (f *memFile) check(op string, write bool) error {
+func (f *memFile) check(op string) error {
 	if f.closed {
 		return pathError(op, f.name, fs.ErrClosed)
-	}
-	if write && !f.write {
-		return pathError(op, f.name, fs.ErrPermission)
 	}
 	return nil
 }
 
+var errNegativeOffset = errors.New("negative offset")
+
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
+	if off < 0 {
+		return 0, pathError("read", f.name, errNegativeOffset)
+	}
+	if len(p) == 0 {
+		return 0, nil
+	}
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.check("read", false); err != nil {
+	if err := f.check("read"); err != nil {
 		return 0, err
 	}
 	if off >= f.n.size {
@@ -502,37 +555,40 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
+	if off < 0 {
+		return 0, pathError("write", f.name, errNegativeOffset)
+	}
+	if len(p) == 0 {
+		return 0, nil
+	}
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.check("write", true); err != nil {
+	if err := f.check("write"); err != nil {
 		return 0, err
 	}
-	n, end := f.n, off+int64(len(p))
+	if !f.write {
+		return 0, pathError("write", f.name, syscall.EBADF)
+	}
 	var full error
-	if grow := end - int64(len(n.data)); grow > 0 && f.m.limit > 0 && f.m.used+grow > f.m.limit {
-		p = p[:max(int64(len(p))-(f.m.used+grow-f.m.limit), 0)]
-		end = off + int64(len(p))
-		full = pathError("write", f.name, ErrNoSpace)
+	if f.m.limit > 0 {
+		// Bytes that the file already has can be replaced also if the disk holds more than its limit.
+		fits := int64(len(f.n.data)) + max(f.m.limit-f.m.used, 0) - off
+		if fits < int64(len(p)) {
+			p, full = p[:max(fits, 0)], pathError("write", f.name, ErrNoSpace)
+		}
 	}
-	if off < int64(len(n.data)) {
-		n.data = slices.Clone(n.data) // what was synced stays as it was
-	}
-	if grow := end - int64(len(n.data)); grow > 0 && len(p) > 0 {
-		f.m.used += grow
-		n.data = append(n.data, make([]byte, grow)...)
-	}
-	copy(n.data[min(off, int64(len(n.data))):], p)
-	n.clean(off, end)
-	n.size = max(n.size, end)
-	n.mod = f.m.now()
+	f.m.write(f.n, p, off)
 	return len(p), full
 }
 
 func (f *memFile) Truncate(size int64) error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.check("truncate", true); err != nil {
+	if err := f.check("truncate"); err != nil {
 		return err
+	}
+	if !f.write || size < 0 {
+		return pathError("truncate", f.name, syscall.EINVAL)
 	}
 	f.m.truncate(f.n, size)
 	return nil
@@ -541,7 +597,7 @@ func (f *memFile) Truncate(size int64) error {
 func (f *memFile) Sync() error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.check("sync", false); err != nil {
+	if err := f.check("sync"); err != nil {
 		return err
 	}
 	data := f.n.written()
@@ -552,7 +608,7 @@ func (f *memFile) Sync() error {
 func (f *memFile) Size() (int64, error) {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.check("stat", false); err != nil {
+	if err := f.check("stat"); err != nil {
 		return 0, err
 	}
 	return f.n.size, nil
@@ -561,10 +617,11 @@ func (f *memFile) Size() (int64, error) {
 func (f *memFile) Close() error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if err := f.check("close", false); err != nil {
+	if err := f.check("close"); err != nil {
 		return err
 	}
 	f.closed = true
+	f.m.release(f)
 	return nil
 }
 

@@ -5,7 +5,12 @@ import "maps"
 type memDisk struct{ m *Mem }
 
 // OpenDisk gives the one disk that there is.
-func (m *Mem) OpenDisk(string) (Disk, error) { return memDisk{m}, nil }
+func (m *Mem) OpenDisk(name string) (Disk, error) {
+	if _, err := m.Stat(name); err != nil {
+		return nil, err
+	}
+	return memDisk{m}, nil
+}
 
 func (d memDisk) Sync() error {
 	d.m.mu.Lock()

@@ -61,14 +61,21 @@ func newFileLock(f *os.File) (Lock, error) {
 	return fileLock{f}, nil
 }
 
+// ownerText names this process in a lock file of a size. It is padded to cover the old text.
+func ownerText(boot string, size int64) []byte {
+	b := Owner{os.Getpid(), boot}.encode()
+	for int64(len(b)) < min(size, maxOwnerBytes) {
+		b = append(b, ' ')
+	}
+	return b
+}
+
 // writeOwner replaces the content with one write, so that the end of the process leaves the old one or the new one.
 func writeOwner(f *os.File, boot string) error {
-	b := Owner{os.Getpid(), boot}.encode()
+	size := int64(0)
 	if info, err := f.Stat(); err == nil {
-		for int64(len(b)) < min(info.Size(), maxOwnerBytes) {
-			b = append(b, ' ')
-		}
+		size = info.Size()
 	}
-	_, err := f.WriteAt(b, 0)
+	_, err := f.WriteAt(ownerText(boot, size), 0)
 	return err
 }

@@ -1,8 +1,3 @@
-// Package vfs is the small part of a file system that the log needs, so that a test can put another one underneath:
-// Mem keeps on a crash only what was synced, Fault fails the nth write, runs out of space, or gives I/O errors.
-//
-// Names are ordinary paths of the operating system. Errors are those of package os (fs.ErrNotExist and so on are found
-// with errors.Is).
 package vfs
 
 import (

@@ -1,0 +1,149 @@
+package vfs
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// outcomes returns the different states that many power failures leave, sorted.
+func outcomes(crash func(*rand.Rand) *Mem) []string {
+	rnd, seen := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
+	for range 150 {
+		seen[tree(crash(rnd), "/")] = true
+	}
+	return slices.Sorted(maps.Keys(seen))
+}
+
+// TestCrashLosesWhatWasNotSynced checks that power failures leave each of the listed states and no other. Each history begins with
+// the durable file f. The first state is the one with nothing but what was synced.
+func TestCrashLosesWhatWasNotSynced(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		history func(m *Mem, f File)
+		want    []string
+	}{
+		{"an append", func(_ *Mem, f File) { must(f.WriteAt([]byte("12"), 3)) }, []string{"f=old", "f=old1", "f=old12", "f=old\x00\x00"}},
+		{"an overwrite", func(_ *Mem, f File) { must(f.WriteAt([]byte("new"), 0)) }, []string{"f=old", "f=new"}},
+		{"a truncation", func(_ *Mem, f File) { check(f.Truncate(1)) }, []string{"f=old", "f=o"}},
+		{"an extension", func(_ *Mem, f File) { check(f.Truncate(4)) }, []string{"f=old", "f=old\x00"}},
+		{"a synced overwrite", func(m *Mem, _ File) { check(WriteFile(m, "f", []byte("new"), true)) }, []string{"f=new"}},
+		{"a synced file in an unsynced directory", func(m *Mem, _ File) {
+			check(WriteFile(m, "g", []byte("x"), true))
+		}, []string{"f=old", "f=old g=x"}},
+		{"an unsynced file in a synced directory", func(m *Mem, _ File) {
+			check(WriteFile(m, "g", []byte("x"), false))
+			check(m.SyncDir("/"))
+		}, []string{"f=old g=", "f=old g=x", "f=old g=\x00"}},
+		{"a synced directory in an unsynced one", func(m *Mem, _ File) {
+			check(m.MkdirAll("d"))
+			check(ReplaceFile(m, "d/g", []byte("x"), true))
+		}, []string{"f=old", "d/ d/g=x f=old"}},
+		{"a removal", func(m *Mem, _ File) { check(m.Remove("f")) }, []string{"f=old", ""}},
+		{"a synced removal", func(m *Mem, _ File) {
+			check(m.Remove("f"))
+			check(m.SyncDir("/"))
+		}, []string{""}},
+		{"a creation and then a removal", func(m *Mem, _ File) {
+			check(WriteFile(m, "g", []byte("x"), true))
+			check(m.Remove("f"))
+		}, []string{"f=old", "f=old g=x", "g=x", ""}},
+		{"a rename", func(m *Mem, _ File) { check(m.Rename("f", "g")) }, []string{"f=old", "g=old"}},
+		{"two renames", func(m *Mem, _ File) {
+			check(m.Rename("f", "g"))
+			check(m.Rename("g", "h"))
+		}, []string{"f=old", "h=old"}},
+		{"changes of two names after their rename was synced", func(m *Mem, _ File) {
+			check(m.Rename("f", "g"))
+			check(m.SyncDir("/"))
+			check(WriteFile(m, "f", []byte("x"), true))
+			check(m.Remove("g"))
+		}, []string{"g=old", "f=x g=old", "f=x", ""}},
+		{"a rename into another directory", func(m *Mem, _ File) {
+			check(m.MkdirAll("d"))
+			check(m.SyncDir("/"))
+			check(m.Rename("f", "d/f"))
+		}, []string{"d/ f=old", "d/ d/f=old", "d/ d/f=old f=old", "d/"}},
+		{"a replacement without syncs", func(m *Mem, _ File) {
+			check(ReplaceFile(m, "f", []byte("x"), false))
+		}, []string{"f=old", "f=x", "f=", "f=\x00"}},
+		{"a replacement with syncs", func(m *Mem, _ File) { check(ReplaceFile(m, "f", []byte("x"), true)) }, []string{"f=x"}},
+		{"a sync of the disk", func(m *Mem, _ File) {
+			check(m.MkdirAll("d"))
+			check(WriteFile(m, "d/g", []byte("x"), false))
+			check(m.Remove("f"))
+			check(must(m.OpenDisk("d")).Sync())
+		}, []string{"d/ d/g=x"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m, f := memWith("f", "old")
+			c.history(m, f)
+			wantEqual(t, "the state with only what was synced", tree(m.Crash(nil), "/"), c.want[0])
+			if got, want := outcomes(m.Crash), slices.Sorted(slices.Values(c.want)); !slices.Equal(got, want) {
+				t.Errorf("power failures left %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// TestCrashKeepsBlocksInAnyOrder checks that each of two overwritten blocks survives as a whole, and independently of the other.
+func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
+	for block, crash := range map[int]func(*Mem, *rand.Rand) *Mem{64: (*Mem).Crash, 512: (*Mem).CrashSectors} {
+		a, b := strings.Repeat("a", block), strings.Repeat("b", block)
+		m, f := memWith("f", a+a)
+		must(f.WriteAt([]byte(b+b), 0))
+		got := outcomes(func(rnd *rand.Rand) *Mem { return crash(m, rnd) })
+		if want := []string{"f=" + a + a, "f=" + a + b, "f=" + b + a, "f=" + b + b}; !slices.Equal(got, want) {
+			t.Errorf("with blocks of %d bytes power failures left %q, want %q", block, got, want)
+		}
+	}
+}
+
+// TestCrashRepeatsWithItsSeed checks that a seed decides what survives, so that a failed test can be replayed.
+func TestCrashRepeatsWithItsSeed(t *testing.T) {
+	m := NewMem(nil)
+	for _, name := range strings.Fields("a b c d e f g h i j k l") {
+		check(WriteFile(m, name, []byte("content"), false))
+	}
+	after := func() string { return tree(m.Crash(rand.New(rand.NewPCG(7, 7))), "/") }
+	first := after()
+	for range 5 {
+		wantEqual(t, "the state after the same power failure", after(), first)
+	}
+}
+
+// TestCrashGivesAnotherMachine checks that the result of a crash is durable, has another boot id and no locks, and shares nothing
+// with the file system before.
+func TestCrashGivesAnotherMachine(t *testing.T) {
+	m, f := memWith("f", "old")
+	must(m.Lock("lock"))
+	after := m.Crash(nil)
+	must(f.WriteAt([]byte("one"), 0))
+	wantEqual(t, "the used bytes", after.Used(), 3)
+	must(must(after.Reopen("f")).WriteAt([]byte("two"), 0))
+	wantEqual(t, "the file before the crash", content(m, "f"), "one")
+	wantEqual(t, "the state after a second crash", tree(after.Crash(nil), "/"), "f=old")
+	_, err := after.Lock("lock")
+	wantError(t, "taking the lock after the crash", err, nil)
+	if a, b, c := m.BootID(), after.BootID(), after.Crash(nil).BootID(); a == "" || a == b || b == c || a == c {
+		t.Errorf("three boots have the ids %q, %q and %q, want different ones", a, b, c)
+	}
+}
+
+// TestKillKeepsWhatWasWritten checks that the end of a process frees its locks, and neither loses nor syncs anything.
+func TestKillKeepsWhatWasWritten(t *testing.T) {
+	m, f := memWith("f", "old")
+	boot, lock := m.BootID(), must(m.Lock("lock"))
+	must(f.WriteAt([]byte("new"), 0))
+	m.Kill()
+	wantEqual(t, "the file", content(m, "f"), "new")
+	wantEqual(t, "the boot id", m.BootID(), boot)
+	wantEqual(t, "the state after a power failure", tree(m.Crash(nil), "/"), "f=old")
+	_, err := m.Lock("lock")
+	wantError(t, "taking the lock of the killed process", err, nil)
+	check(lock.Close())
+	_, err = m.Lock("lock")
+	wantLocked(t, err, "lock")
+}

@@ -1,0 +1,121 @@
+package vfs
+
+import (
+	"fmt"
+	"io/fs"
+	"testing"
+)
+
+// failing returns a hook that fails one kind of operation.
+func failing(kind Op, err error) func(Op, string) error {
+	return func(op Op, _ string) error {
+		if op == kind {
+			return err
+		}
+		return nil
+	}
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// TestFaultAsksBeforeEachOperation checks that the hook is asked once with the kind and the name, that its error prevents the
+// operation, and that the operation is done as without Fault otherwise.
+func TestFaultAsksBeforeEachOperation(t *testing.T) {
+	for _, c := range []struct {
+		op      Op
+		name    string
+		changes bool
+		do      func(FS, File, Lock) error
+	}{
+		{OpOpen, "f", false, func(s FS, _ File, _ Lock) error { return errorOf(s.Open("f")) }},
+		{OpOpen, "f", false, func(s FS, _ File, _ Lock) error { return errorOf(s.Reopen("f")) }},
+		{OpOpen, "f", false, func(s FS, _ File, _ Lock) error { return errorOf(s.OpenWrite("f")) }},
+		{OpCreate, "g", true, func(s FS, _ File, _ Lock) error { return errorOf(s.OpenWrite("g")) }},
+		{OpCreate, "f", true, func(s FS, _ File, _ Lock) error { return errorOf(s.Create("f")) }},
+		{OpRemove, "f", true, func(s FS, _ File, _ Lock) error { return s.Remove("f") }},
+		{OpRemove, "f", true, func(s FS, _ File, _ Lock) error { return s.RemoveAll("f") }},
+		{OpRename, "f", true, func(s FS, _ File, _ Lock) error { return s.Rename("f", "g") }},
+		{OpMkdir, "d", true, func(s FS, _ File, _ Lock) error { return s.MkdirAll("d") }},
+		{OpSyncDir, "/", true, func(s FS, _ File, _ Lock) error { return s.SyncDir("/") }},
+		{OpRead, "f", false, func(_ FS, f File, _ Lock) error { return errorOf(f.ReadAt(make([]byte, 1), 0)) }},
+		{OpWrite, "f", true, func(_ FS, f File, _ Lock) error { return errorOf(f.WriteAt([]byte("x"), 0)) }},
+		{OpTruncate, "f", true, func(_ FS, f File, _ Lock) error { return f.Truncate(1) }},
+		{OpSync, "f", true, func(_ FS, f File, _ Lock) error { return f.Sync() }},
+		{OpWrite, "lock", true, func(_ FS, _ File, l Lock) error { return l.NoteBoot("boot") }},
+	} {
+		t.Run(string(c.op), func(t *testing.T) {
+			state := func(m *Mem) string { return tree(m, "/") + ", synced: " + tree(m.Crash(nil), "/") }
+			m, f := memWith("f", "old")
+			must(f.WriteAt([]byte("new"), 0))
+			plain, plainFile := memWith("f", "old")
+			must(plainFile.WriteAt([]byte("new"), 0))
+			check(c.do(plain, plainFile, must(plain.Lock("lock"))))
+
+			var asked string
+			var answer error
+			fault := &Fault{FS: m, Hook: func(op Op, name string) error {
+				asked += fmt.Sprintln(op, name)
+				return answer
+			}}
+			f = must(fault.Reopen("f"))
+			lock, before := must(fault.Lock("lock")), state(m)
+			asked, answer = "", ErrFault
+			wantError(t, "the refused operation", c.do(fault, f, lock), ErrFault)
+			wantEqual(t, "the questions to the hook", asked, fmt.Sprintln(c.op, c.name))
+			wantEqual(t, "the state after the refused operation", state(m), before)
+
+			answer = nil
+			wantError(t, "the allowed operation", c.do(fault, f, lock), nil)
+			wantEqual(t, "the state after the allowed operation", state(m), state(plain))
+			wantEqual(t, "whether the state has changed", state(m) != before, c.changes)
+			wantEqual(t, "Changes", c.op.Changes(), c.changes)
+		})
+	}
+}
+
+// TestFaultPassesErrorsOn checks that the caller gets the errors of the file system below.
+func TestFaultPassesErrorsOn(t *testing.T) {
+	fault := &Fault{FS: NewMem(nil), Hook: failing("", nil)}
+	wantError(t, "opening a missing file", errorOf(fault.Open("f")), fs.ErrNotExist)
+	must(fault.Lock("lock"))
+	wantLocked(t, errorOf(fault.Lock("lock")), "lock")
+}
+
+// TestShortWrite checks that the first bytes reach the file, and that the caller learns their number and the error.
+func TestShortWrite(t *testing.T) {
+	for n, want := range map[int]string{0: "ab", 2: "a12", 9: "a123"} {
+		m, _ := memWith("f", "ab")
+		f := must((&Fault{FS: m, Hook: failing(OpWrite, &ShortWrite{n, ErrNoSpace})}).Reopen("f"))
+		got, err := f.WriteAt([]byte("123"), 1)
+		wantError(t, "the write", err, ErrNoSpace)
+		wantEqual(t, "the text of the error", err.Error(), "write f: no space left on device")
+		wantEqual(t, "the written bytes", got, min(n, 3))
+		wantEqual(t, "the file", content(m, "f"), want)
+	}
+}
+
+// TestSyncAfterAFailedSync checks that after a LostSync only bytes that are written again reach the disk, and after another error all do.
+func TestSyncAfterAFailedSync(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		failure error
+		repair  func(File) error
+		want    string
+	}{
+		{"a plain error", ErrFault, File.Sync, "f=o1234"},
+		{"a lost sync", &LostSync{ErrFault}, File.Sync, "f=old\x00\x00"},
+		{"a part is written again", &LostSync{ErrFault}, func(f File) error { return Rewrite(f, 2, 4) }, "f=ol23\x00"},
+		{"all is written again", &LostSync{ErrFault}, func(f File) error { return Rewrite(f, 0, 5) }, "f=o1234"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m, f := memWith("f", "old")
+			must(f.WriteAt([]byte("1234"), 1))
+			err := must((&Fault{FS: m, Hook: failing(OpSync, c.failure)}).Reopen("f")).Sync()
+			wantError(t, "the first sync", err, ErrFault)
+			wantEqual(t, "the text of the error", err.Error(), "sync f: input/output error (injected)")
+			check(c.repair(f))
+			wantEqual(t, "the file while the machine runs", content(m, "f"), "o1234")
+			wantEqual(t, "the state after a power failure", tree(m.Crash(nil), "/"), c.want)
+		})
+	}
+}

@@ -1,0 +1,81 @@
+package vfs
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// failer is a test of package testing or of rapid.
+type failer interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
+// must panics, and so fails the test with the place of the call, if a step fails that only prepares what is tested.
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+// check is must for a step without a result.
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func wantError(t failer, what string, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Fatalf("%s: got the error %v, want %v", what, got, want)
+	}
+}
+
+func wantEqual[T comparable](t failer, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("%s:\n got %#v\nwant %#v", what, got, want)
+	}
+}
+
+func content(fsys FS, name string) string {
+	f := must(fsys.Open(name))
+	defer f.Close()
+	return string(must(io.ReadAll(io.NewSectionReader(f, 0, must(f.Size())))))
+}
+
+// tree describes all that is below a directory, as in "d/ d/f=content".
+func tree(fsys FS, root string) string {
+	var all []string
+	var walk func(dir string)
+	walk = func(dir string) {
+		for _, e := range must(fsys.ReadDir(filepath.Join(root, dir))) {
+			name := dir + e.Name()
+			if e.IsDir() {
+				all = append(all, name+"/")
+				walk(name + "/")
+			} else {
+				all = append(all, fmt.Sprintf("%s=%s", name, content(fsys, filepath.Join(root, name))))
+			}
+		}
+	}
+	walk("")
+	return strings.Join(all, " ")
+}
+
+// onBoth runs a test in an empty directory of the operating system, and in one in memory.
+func onBoth(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
+	t.Run("OS", func(t *testing.T) { test(t, OS{}, t.TempDir()) })
+	t.Run("Mem", func(t *testing.T) { test(t, NewMem(nil), "/") })
+}
+
+// memWith returns a file system with one durable file, which is open for writing.
+func memWith(name, text string) (*Mem, File) {
+	m := NewMem(nil)
+	check(ReplaceFile(m, name, []byte(text), true))
+	return m, must(m.Reopen(name))
+}

@@ -1,0 +1,80 @@
+package vfs
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// TestDescriptorServesSendfile checks that the descriptor of a removed file can be sent from, and that no child process inherits it.
+func TestDescriptorServesSendfile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "f")
+	check(WriteFile(OS{}, name, []byte("0123456789"), false))
+	f := must(OS{}.Open(name))
+	defer f.Close()
+	check(os.Remove(name))
+	fd, ok := f.Fd()
+	wantEqual(t, "whether the file has a descriptor", ok, true)
+	wantEqual(t, "the flags of the descriptor", must(unix.FcntlInt(fd, unix.F_GETFD, 0)), unix.FD_CLOEXEC)
+
+	pair := must(unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0))
+	in := os.NewFile(uintptr(pair[0]), "socket")
+	defer in.Close()
+	must(unix.Sendfile(pair[1], int(fd), new(int64(2)), 5))
+	check(unix.Close(pair[1]))
+	wantEqual(t, "the bytes that were sent", string(must(io.ReadAll(in))), "23456")
+}
+
+// TestLockConflictsWithJava checks that our lock and a POSIX lock, which Apache Kafka takes, exclude each other.
+func TestLockConflictsWithJava(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "lock")
+	java := must(os.Create(name))
+	defer java.Close()
+	posix := func(kind int16) error { return unix.FcntlFlock(java.Fd(), unix.F_SETLK, &unix.Flock_t{Type: kind}) }
+
+	lock := must(OS{}.Lock(name))
+	wantError(t, "a POSIX lock beside ours", posix(unix.F_WRLCK), unix.EAGAIN)
+	check(lock.Close())
+	check(posix(unix.F_WRLCK))
+	wantLocked(t, errorOf(OS{}.Lock(name)), name)
+}
+
+// TestSyncReachesTheKernel checks that Sync and SyncDir make their system calls, which a pipe refuses, and report the error.
+func TestSyncReachesTheKernel(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "pipe")
+	check(unix.Mkfifo(name, 0o600))
+	f := must(OS{}.Reopen(name))
+	defer f.Close()
+	wantError(t, "Sync", f.Sync(), unix.EINVAL)
+	wantError(t, "SyncDir", OS{}.SyncDir(name), unix.EINVAL)
+}
+
+// TestDiskSyncReachesTheKernel checks that the sync of a disk makes its system call and reports the error. It uses /proc, since the
+// sync of a real disk would wait for the writes of all other tests.
+func TestDiskSyncReachesTheKernel(t *testing.T) {
+	d := must(OS{}.OpenDisk("/proc"))
+	wantEqual(t, "whether a file system that is not known to report errors is reliable", d.Reliable(), false)
+	wantError(t, "the sync", d.Sync(), nil)
+	check(d.Close())
+	wantError(t, "the sync of a closed disk", d.Sync(), unix.EBADF)
+}
+
+// TestKernelRelease checks that releases are compared by number, and that an unreadable one counts as old.
+func TestKernelRelease(t *testing.T) {
+	for release, want := range map[string]bool{
+		"5.8.0": true, "5.10.0-generic": true, "6.1.0-13-amd64": true, "10.0": true, "5.7.19": false, "4.18.0-553.el8": false, "6": false, "": false,
+	} {
+		wantEqual(t, "whether "+release+" is at least 5.8", atLeast(release, 5, 8), want)
+	}
+}
+
+// TestBootID checks that the boot id is the kernel's UUID without the end of its line, so that it comes back the same from a lock file.
+func TestBootID(t *testing.T) {
+	if id := (OS{}).BootID(); !regexp.MustCompile(`^[0-9a-f-]{36}$`).MatchString(id) {
+		t.Errorf("got the boot id %q, want a UUID", id)
+	}
+}

@@ -1,0 +1,58 @@
+package vfs
+
+import (
+	"io/fs"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// TestOpenFileOutlastsItsName checks on every system that a file can be renamed and removed while it is read, as segments are.
+func TestOpenFileOutlastsItsName(t *testing.T) {
+	onBoth(t, func(t *testing.T, fsys FS, dir string) {
+		name := filepath.Join(dir, "f")
+		check(WriteFile(fsys, name, []byte("abc"), false))
+		f := must(fsys.Open(name))
+		defer f.Close()
+		wantError(t, "the rename", fsys.Rename(name, name+".deleted"), nil)
+		wantError(t, "the removal", fsys.Remove(name+".deleted"), nil)
+		p := make([]byte, 3)
+		must(f.ReadAt(p, 0))
+		wantEqual(t, "the content", string(p), "abc")
+		wantError(t, "opening the old name", errorOf(fsys.Reopen(name)), fs.ErrNotExist)
+	})
+}
+
+// TestFreeBytes checks that the free space is a part of the whole.
+func TestFreeBytes(t *testing.T) {
+	onBoth(t, func(t *testing.T, fsys FS, dir string) {
+		if free, total, err := fsys.FreeBytes(dir); err != nil || free <= 0 || free > total {
+			t.Errorf("got %d of %d bytes free and the error %v, want some and at most all", free, total, err)
+		}
+	})
+}
+
+// TestMemIsStricter checks the two refusals that the package comment lists, and that nobody gets a descriptor for sendfile.
+func TestMemIsStricter(t *testing.T) {
+	m, f := memWith("f", "")
+	check(m.MkdirAll("d"))
+	wantEqual(t, "whether Open accepts a directory", errorOf(m.Open("d")) == nil, false)
+	wantEqual(t, "whether SyncDir accepts a file", m.SyncDir("f") == nil, false)
+	_, ok := f.Fd()
+	wantEqual(t, "whether a file has a descriptor", ok, false)
+}
+
+// TestTimedReportsEachSync checks that each way to open a file for writing reports its syncs, and passes their errors on.
+func TestTimedReportsEachSync(t *testing.T) {
+	syncs := 0
+	fsys, name := Timed{Synced: func(time.Duration) { syncs++ }}, filepath.Join(t.TempDir(), "f")
+	wantError(t, "opening a missing file", errorOf(fsys.Reopen(name)), fs.ErrNotExist)
+	for _, open := range []func(string) (File, error){fsys.Create, fsys.OpenWrite, fsys.Reopen} {
+		syncs = 0
+		f := must(open(name))
+		check(f.Sync())
+		check(f.Close())
+		wantEqual(t, "the reported syncs", syncs, 1)
+		wantEqual(t, "whether the sync of a closed file succeeds", f.Sync() == nil, false)
+	}
+}
