@@ -113,6 +113,9 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 			w.log.Warn("broker process has ended, fencing the broker: its connection was lost and its address refuses connections", "broker", b.ID, "address", addr)
 			w.lost(b.ID, b.Epoch)
 			return
+		case peer.IsReset(err):
+			// The host had accepted the connection, and then the listener was closed: the process is probably ending
+			// right now. That is no proof yet, but the next attempt is refused.
 		case err != nil:
 			w.log.Info("broker unreachable: it will be fenced unless it sends a heartbeat before its session expires", "broker", b.ID, "address", addr, "error", err.Error())
 			return

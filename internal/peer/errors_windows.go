@@ -13,6 +13,7 @@ func IsRefused(err error) bool {
 	return errors.Is(err, windows.WSAECONNREFUSED) || errors.Is(err, syscall.ECONNREFUSED)
 }
 
-func isReset(err error) bool {
+// IsReset reports whether the other side has broken off a connection, which a process that ends does with all of them.
+func IsReset(err error) bool {
 	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.WSAECONNABORTED) || errors.Is(err, syscall.ECONNRESET)
 }
