@@ -50,6 +50,10 @@ var ownRange = sync.OnceValues(func() (int, error) {
 // claim is the lock of the range, held until Main ends.
 var claim io.Closer
 
+// reserved has the ports of the tests that are running. Nobody listens on the port of a broker that is being restarted, but a test
+// that runs beside it must not get that port.
+var reserved sync.Map
+
 // FreePort returns a port that nobody listens on, and that the next is free on as well.
 func FreePort(t testing.TB) int {
 	t.Helper()
@@ -57,10 +61,17 @@ func FreePort(t testing.TB) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range rangeSize / 2 {
-		// A long run comes round to ports that its first brokers have given back.
-		port := base + int(nextPort.Add(1)-1)%(rangeSize/2)*2
+	// A long run comes round to ports that its first brokers have given back. Only the second round takes a reserved port: one
+	// test may use the whole range, one port after the other.
+	const round = rangeSize / 2
+	for try := range 2 * round {
+		port := base + int(nextPort.Add(1)-1)%round*2
+		if _, taken := reserved.Load(port); taken && try < round {
+			continue
+		}
 		if free(port) && free(port+1) {
+			reserved.Store(port, true)
+			t.Cleanup(func() { reserved.Delete(port) })
 			return port
 		}
 	}

@@ -64,7 +64,7 @@ type Process struct {
 // StartProcess starts a command, and kills it when the test ends.
 func StartProcess(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
-	p, err := startProcess(cmd)
+	p, err := TryStartProcess(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,8 @@ func StartProcess(t testing.TB, cmd *exec.Cmd) *Process {
 	return p
 }
 
-func startProcess(cmd *exec.Cmd) (*Process, error) {
+// TryStartProcess starts a command that the caller must end.
+func TryStartProcess(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{Cmd: cmd, done: make(chan struct{})}
 	if cmd.Stdout == nil {
 		cmd.Stdout = &p.Out

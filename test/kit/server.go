@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -109,7 +108,7 @@ func (s *Server) startOurs(t testing.TB) error {
 	}
 	cmd := exec.Command(cmp.Or(s.options.Binary, Binary(t)), "server-start", config)
 	cmd.Env = append(cmd.Environ(), s.options.Env...)
-	process, err := startProcess(cmd)
+	process, err := TryStartProcess(cmd)
 	if err != nil {
 		return err
 	}
@@ -233,21 +232,7 @@ func (s *Server) Pid() int {
 }
 
 // ResidentBytes is the memory that the process holds. Zero where the system does not tell.
-func (s *Server) ResidentBytes() int64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.Pid()))
-	if err != nil {
-		return 0
-	}
-	fields := strings.Fields(string(text))
-	if len(fields) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(fields[1], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
-}
+func (s *Server) ResidentBytes() int64 { return ResidentBytes(s.Pid()) }
 
 // tail is the end of a log, without the fifty lines that a start has of the coordinators.
 func tail(text string, lines int) string {

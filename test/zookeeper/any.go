@@ -1,12 +1,10 @@
 package zookeeper
 
 import (
-	"context"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"gregor/test/kit"
 	"gregor/test/reference"
@@ -21,19 +19,19 @@ type Any struct {
 	all *reference.Ensemble
 }
 
-// StartAny starts it; it ends with the test.
-func StartAny(t testing.TB) *Any {
+// StartAny starts it with extra key=value lines in its configuration; it ends with the test.
+func StartAny(t testing.TB, extra ...string) *Any {
 	t.Helper()
 	switch which := os.Getenv("GREGOR_ZOOKEEPER"); which {
 	case "", "apache":
-		one := Start(t, Options{Apache: which == "apache"})
+		one := Start(t, Options{Apache: which == "apache", Extra: extra})
 		return &Any{Connect: one.Addr, one: one}
 	case "ensemble":
 		k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: kit.FreePorts(t, 9), Heap: "128m"})
+		all, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: kit.FreePorts(t, 9), Heap: "128m", Extra: extra})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,21 +64,9 @@ func (a *Any) Restart(t testing.TB) {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
+	ctx := kit.Context(t)
 	for _, addr := range a.all.Addrs() {
-		for {
-			answer, err := reference.FourLetterWord(ctx, addr, "srvr")
-			if err == nil && strings.Contains(answer, "Mode: ") {
-				break
-			}
-			if ctx.Err() != nil {
-				t.Fatalf("%s does not serve: %q, %v", addr, answer, err)
-			}
-			<-tick.C
-		}
+		kit.Eventually(t, func() error { return serves(ctx, addr) })
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"gregor/test/kit"
 )
 
 // Conn is a connection with a session. It keeps no books: requests and replies are the caller's to match.
@@ -26,9 +28,6 @@ type Hello struct {
 	Session   int64  // 0: a new one
 	Password  []byte // nil: sixteen zeros
 }
-
-// readTimeout bounds the wait for a frame.
-const readTimeout = 30 * time.Second
 
 // ErrSessionExpired is the answer to a session that is no longer there.
 var ErrSessionExpired = errors.New("session expired")
@@ -82,7 +81,7 @@ func (c *Conn) WriteFrame(b []byte) error {
 
 // ReadFrame reads one message.
 func (c *Conn) ReadFrame() ([]byte, error) {
-	if err := c.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(kit.Patience)); err != nil {
 		return nil, err
 	}
 	var head [4]byte

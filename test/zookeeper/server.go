@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,9 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -41,10 +38,8 @@ type Server struct {
 
 	options Options
 	apache  *reference.Node
-	cmd     *exec.Cmd
-	done    chan struct{} // closed when the process has ended; err is set before
-	err     error
-	log     *text
+	process *kit.Process // nil for Apache's
+	log     kit.Buffer   // of all starts
 }
 
 // Start starts a server that ends with the test, and returns when it serves.
@@ -59,9 +54,10 @@ func Start(t testing.TB, o Options) *Server {
 	if o.Data == "" {
 		o.Data = filepath.Join(o.Dir, "data")
 	}
-	s := &Server{Addr: fmt.Sprintf("localhost:%d", o.Port), Data: o.Data, options: o, log: &text{}}
+	s := &Server{Addr: fmt.Sprintf("localhost:%d", o.Port), Data: o.Data, options: o}
 	t.Cleanup(func() {
-		if s.Kill(); t.Failed() {
+		s.Kill()
+		if t.Failed() {
 			t.Logf("log of the server at %s (Apache's: %v):\n%s", s.Addr, o.Apache, tail(s.Log(), 40))
 		}
 	})
@@ -113,17 +109,13 @@ func (s *Server) startOurs(t testing.TB) error {
 		return err
 	}
 	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, kit.Binary(t)), "zookeeper-server-start", file)
-	s.cmd = exec.Command(line[0], line[1:]...)
-	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
-	done := make(chan struct{})
-	s.done = done
-	if err := s.cmd.Start(); err != nil {
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Stdout, cmd.Stderr = &s.log, &s.log
+	process, err := kit.TryStartProcess(cmd) // the test that restarts the server may end before the one that has started it
+	if err != nil {
 		return err
 	}
-	go func() {
-		s.err = s.cmd.Wait()
-		close(done)
-	}()
+	s.process = process
 	if s.options.Before != nil {
 		return nil // it may be anywhere
 	}
@@ -131,23 +123,31 @@ func (s *Server) startOurs(t testing.TB) error {
 }
 
 func (s *Server) ready() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		answer, err := reference.FourLetterWord(ctx, s.Addr, "srvr")
-		if err == nil && strings.Contains(answer, "Mode: ") {
-			return nil
-		}
+	var ended error
+	err := kit.Poll(kit.Patience, func() error {
 		select {
-		case <-s.done:
-			return fmt.Errorf("ZooKeeper ended before it served: %v\n%s", s.err, s.Log())
-		case <-ctx.Done():
-			return fmt.Errorf("ZooKeeper does not serve: %q, %v\n%s", answer, err, s.Log())
-		case <-tick.C:
+		case <-s.process.Done():
+			ended = fmt.Errorf("the process has ended: %v", s.process.Cmd.ProcessState)
+			return nil // there is nothing to wait for
+		default:
+			return serves(ctx, s.Addr)
 		}
+	})
+	if err := errors.Join(ended, err); err != nil {
+		return fmt.Errorf("ZooKeeper does not serve: %w\n%s", err, s.Log())
 	}
+	return nil
+}
+
+// serves returns nil if the server at an address takes sessions.
+func serves(ctx context.Context, addr string) error {
+	answer, err := reference.FourLetterWord(ctx, addr, "srvr")
+	if err == nil && !strings.Contains(answer, "Mode: ") {
+		return fmt.Errorf("%s answers %q", addr, answer)
+	}
+	return err
 }
 
 // Kill ends the process at once, as a crash does.
@@ -156,11 +156,9 @@ func (s *Server) Kill() {
 		s.apache.Kill()
 		return
 	}
-	if s.cmd == nil || s.cmd.Process == nil {
-		return
+	if s.process != nil {
+		s.process.Kill()
 	}
-	_ = s.cmd.Process.Kill()
-	<-s.done
 }
 
 // Stop ends the process as a service manager does.
@@ -170,14 +168,9 @@ func (s *Server) Stop(t testing.TB) {
 		s.apache.Stop()
 		return
 	}
-	_ = s.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-s.done:
-		if s.err != nil {
-			t.Fatalf("ZooKeeper ended with %v\n%s", s.err, tail(s.Log(), 30))
-		}
-	case <-time.After(30 * time.Second):
-		t.Fatal("ZooKeeper does not end within 30 s of SIGTERM")
+	s.Signal(syscall.SIGTERM)
+	if code := s.process.Wait(t); code != 0 {
+		t.Fatalf("ZooKeeper ended with %v\n%s", s.process.Cmd.ProcessState, tail(s.Log(), 30))
 	}
 }
 
@@ -187,7 +180,7 @@ func (s *Server) Signal(sig syscall.Signal) {
 		_ = s.apache.Signal(sig)
 		return
 	}
-	_ = s.cmd.Process.Signal(sig)
+	_ = s.process.Cmd.Process.Signal(sig)
 }
 
 // Word is the answer to a four-letter word.
@@ -205,37 +198,14 @@ func (s *Server) Pid() int {
 	if s.apache != nil {
 		return s.apache.Pid()
 	}
-	return s.cmd.Process.Pid
+	return s.process.Cmd.Process.Pid
 }
 
 // ResidentBytes is the memory that the process holds; zero where the system does not tell.
-func (s *Server) ResidentBytes() int64 {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.Pid()))
-	if err != nil {
-		return 0
-	}
-	if fields := strings.Fields(string(b)); len(fields) > 1 {
-		pages, _ := strconv.ParseInt(fields[1], 10, 64)
-		return pages * int64(os.Getpagesize())
-	}
-	return 0
-}
+func (s *Server) ResidentBytes() int64 { return kit.ResidentBytes(s.Pid()) }
 
 // CPU is how long the process has worked; zero where the system does not tell.
-func (s *Server) CPU() time.Duration {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.Pid()))
-	if err != nil {
-		return 0
-	}
-	_, rest, _ := strings.Cut(string(b), ") ") // the name may hold blanks
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0
-	}
-	user, _ := strconv.ParseInt(fields[11], 10, 64)
-	system, _ := strconv.ParseInt(fields[12], 10, 64)
-	return time.Duration(user+system) * 10 * time.Millisecond // USER_HZ is 100
-}
+func (s *Server) CPU() time.Duration { return kit.CPU(s.Pid()) }
 
 // Log is what the process wrote.
 func (s *Server) Log() string {
@@ -243,24 +213,6 @@ func (s *Server) Log() string {
 		return s.apache.Log()
 	}
 	return s.log.String()
-}
-
-// text is what a process wrote.
-type text struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *text) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *text) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }
 
 func tail(s string, n int) string {
