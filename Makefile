@@ -240,11 +240,13 @@ interop: build
 interop-clients: build
 	GREGOR_INTEROP=1 $(GO) test ./test/interop -vet=off -count=1 -parallel 4 -v -timeout 30m $(TESTFLAGS)
 
+# Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
+# ZooKeeper.
 interop-answers: build
 	GREGOR_INTEROP=1 $(GO) test ./test/groups -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
 	GREGOR_INTEROP=1 $(GO) test ./test/datapath -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper' -count=1 -timeout 10m $(TESTFLAGS)
+	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
+	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
 
 # The console in Chromium, and the metrics in Prometheus.
 web: build

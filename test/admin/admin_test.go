@@ -29,7 +29,10 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	}
 	for _, sc := range scenes {
 		t.Run(sc.name, func(t *testing.T) {
-			s := &script{conn: dial(t, addr), ids: map[string]string{}}
+			s := newScript(t, addr, map[string]string{})
+			if sc.name == "throttling" && *kafka == "" {
+				s = withLongQuotaWindows(t)
+			}
 			sc.play(s)
 			got := s.text.String()
 			file := filepath.Join("testdata", sc.name+".txt")

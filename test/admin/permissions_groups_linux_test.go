@@ -15,7 +15,7 @@ func groupQuestions(s *script) []question {
 	}
 	topology := &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: t}}}
 	describe := func(int16) kmsg.Request {
-		s.ask(1, &kmsg.ConsumerGroupHeartbeatRequest{Group: "pm-c", MemberID: "m", SubscribedTopicNames: t, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})
+		s.Ask(1, &kmsg.ConsumerGroupHeartbeatRequest{Group: "pm-c", MemberID: "m", SubscribedTopicNames: t, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})
 		return &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"pm-c"}, IncludeAuthorizedOperations: true}
 	}
 	all := []question{

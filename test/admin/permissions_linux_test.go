@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -40,6 +41,9 @@ func TestSamePermissionsAsKafka(t *testing.T) {
 //
 //	GREGOR_INTEROP=1 go test ./test/admin -run PermissionRecordings -rewrite
 func TestPermissionRecordings(t *testing.T) {
+	if !*rewrite {
+		kit.SoakOnly(t) // it compares Apache Kafka only with itself
+	}
 	t.Parallel() // Java takes its time to start
 	if os.Getenv("GREGOR_INTEROP") == "" {
 		t.Skipf("run make interop to compare with Apache Kafka %s", reference.Version)
@@ -90,7 +94,7 @@ type question struct {
 
 // permissions asks each question without a permission, with wrong ones and with the right ones.
 func permissions(t *testing.T, addr string) string {
-	s := &script{conn: dial(t, addr), ids: map[string]string{}}
+	s := newScript(t, addr, map[string]string{})
 	s.grant("127.0.0.1", "TOPIC * ALL", "GROUP * ALL", "CLUSTER kafka-cluster ALL", "TRANSACTIONAL_ID * ALL", "USER * ALL", "DELEGATION_TOKEN * ALL")
 	s.have(newTopic("pm-t", 1, 1), newTopic("pm-u", 1, 1))
 	s.warmUpCoordinators()
@@ -100,8 +104,7 @@ func permissions(t *testing.T, addr string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.Close() })
-	client := &script{conn: &conn{t: t, net: c, addr: addr}, ids: s.ids}
+	client := &script{Conn: kit.Over(t, c), t: t, addr: addr, ids: s.ids}
 	for _, q := range append(questions(s), groupQuestions(s)...) {
 		for _, grants := range append([]string{""}, q.grants...) {
 			what := "without permission"
@@ -129,7 +132,7 @@ func (s *script) grant(host string, grants ...string) {
 	for _, g := range grants {
 		req.Creations = append(req.Creations, grant(g).binding(host))
 	}
-	for _, r := range s.ask(3, req).(*kmsg.CreateACLsResponse).Results {
+	for _, r := range s.Ask(3, req).(*kmsg.CreateACLsResponse).Results {
 		if r.ErrorCode != 0 {
 			s.t.Fatalf("%s: %s", grants, *r.ErrorMessage)
 		}
@@ -145,7 +148,7 @@ func (s *script) revoke() {
 	f.ResourceType, f.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	f.Operation, f.PermissionType, f.Host = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny, p(clientHost)
 	req.Filters = append(req.Filters, f)
-	s.ask(3, req)
+	s.Ask(3, req)
 	s.settleACLs(clientHost, 0)
 }
 
@@ -154,37 +157,33 @@ func (s *script) settleACLs(host string, want int) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType, req.Host = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny, &host
-	got := -1
-	for range 10_000 {
-		got = 0
-		for _, r := range s.ask(3, req).(*kmsg.DescribeACLsResponse).Resources {
+	kit.Eventually(s.t, func() error {
+		got := 0
+		for _, r := range s.Ask(3, req).(*kmsg.DescribeACLsResponse).Resources {
 			got += len(r.ACLs)
 		}
-		if got == want {
-			return
+		if got != want {
+			return fmt.Errorf("the broker knows %d ACLs of %s, want %d", got, host, want)
 		}
-	}
-	s.t.Fatalf("the broker knows %d ACLs of %s, want %d", got, host, want)
+		return nil
+	})
 }
 
 // warmUpCoordinators waits until groups and transactions have their coordinators.
 func (s *script) warmUpCoordinators() {
 	s.t.Helper()
-	for range 10_000 {
+	kit.Until(s.t, "there are coordinators", func() bool {
 		for kind, key := range map[int8]string{0: "pm-g", 1: "pm-x"} {
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.CoordinatorType, req.CoordinatorKeys = kind, []string{key}
-			s.ask(4, req)
+			s.Ask(4, req)
 		}
 		groups := kmsg.NewPtrDescribeGroupsRequest()
 		groups.Groups = []string{"pm-g"}
 		ids := kmsg.NewPtrDescribeTransactionsRequest()
 		ids.TransactionalIDs = []string{"pm-x"}
 		const notFound, noTransaction = 69, 105
-		if s.ask(6, groups).(*kmsg.DescribeGroupsResponse).Groups[0].ErrorCode == notFound &&
-			s.ask(0, ids).(*kmsg.DescribeTransactionsResponse).TransactionStates[0].ErrorCode == noTransaction {
-			return
-		}
-	}
-	s.t.Fatal("there is no coordinator")
+		return s.Ask(6, groups).(*kmsg.DescribeGroupsResponse).Groups[0].ErrorCode == notFound &&
+			s.Ask(0, ids).(*kmsg.DescribeTransactionsResponse).TransactionStates[0].ErrorCode == noTransaction
+	})
 }

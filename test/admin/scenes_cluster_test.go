@@ -154,11 +154,11 @@ func features(s *script) {
 
 // greetings says which cluster and node the client wants to reach.
 func greetings(s *script) {
-	id := s.ask(0, kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse).ClusterID
+	id := s.Ask(0, kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse).ClusterID
 	for i, cluster := range []*string{nil, &id, p("another"), p("")} {
 		for _, node := range []int32{-1, 1, 2, -2} {
 			req := &kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1", ClusterID: cluster, NodeID: node}
-			resp := s.ask(5, req).(*kmsg.ApiVersionsResponse)
+			resp := s.Ask(5, req).(*kmsg.ApiVersionsResponse)
 			fmt.Fprintf(&s.text, "cluster %s, node %d\n  error %d\n", []string{"null", "right", "wrong", "empty"}[i], node, resp.ErrorCode)
 			if len(resp.ApiKeys) > 0 {
 				fmt.Fprintf(&s.text, "  Produce from version %d\n", resp.ApiKeys[0].MinVersion)

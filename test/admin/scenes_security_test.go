@@ -1,6 +1,12 @@
 package admin
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
+)
 
 // acls asks a broker without an authorizer about access control lists.
 func acls(s *script) {
@@ -109,12 +115,9 @@ func scram(s *script) {
 // settleUsers waits until the broker knows of so many users: Kafka's hear of them a moment after its controller has answered.
 func (s *script) settleUsers(n int) {
 	s.t.Helper()
-	for range 1000 {
-		if r := s.ask(0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()).(*kmsg.DescribeUserSCRAMCredentialsResponse); len(r.Results) == n {
-			return
-		}
-	}
-	s.t.Fatalf("there are never %d users", n)
+	kit.Until(s.t, fmt.Sprintf("there are %d users", n), func() bool {
+		return len(s.Ask(0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()).(*kmsg.DescribeUserSCRAMCredentialsResponse).Results) == n
+	})
 }
 
 // sasl wants to authenticate where nobody does.

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // scene is a sequence of requests on one connection. Topics that it makes have its name in theirs.
@@ -61,22 +63,20 @@ func create(topics ...kmsg.CreateTopicsRequestTopic) *kmsg.CreateTopicsRequest {
 // have makes topics without a word about it, and gives their ids names.
 func (s *script) have(topics ...kmsg.CreateTopicsRequestTopic) {
 	s.t.Helper()
-	for _, t := range s.ask(7, create(topics...)).(*kmsg.CreateTopicsResponse).Topics {
+	for _, t := range s.Ask(7, create(topics...)).(*kmsg.CreateTopicsResponse).Topics {
 		s.ids[hex.EncodeToString(t.TopicID[:])] = "id of " + t.Topic
 	}
 	// Kafka's brokers hear of a new topic a moment after its controller has answered.
 	for _, t := range topics {
-		for {
-			m := s.ask(12, metadataOf(t.Topic)).(*kmsg.MetadataResponse)
-			if m.Topics[0].ErrorCode == 0 && len(m.Topics[0].Partitions) > 0 && m.Topics[0].Partitions[0].Leader >= 0 {
-				break
-			}
-		}
+		kit.Until(s.t, t.Topic+" has a leader", func() bool {
+			m := s.Ask(12, metadataOf(t.Topic)).(*kmsg.MetadataResponse).Topics[0]
+			return m.ErrorCode == 0 && len(m.Partitions) > 0 && m.Partitions[0].Leader >= 0
+		})
 	}
 }
 
 func (s *script) idOf(topic string) (id [16]byte) {
-	m := s.ask(12, metadataOf(topic)).(*kmsg.MetadataResponse)
+	m := s.Ask(12, metadataOf(topic)).(*kmsg.MetadataResponse)
 	return m.Topics[0].TopicID
 }
 
@@ -324,14 +324,12 @@ func alterConfigs(s *script) {
 		s.say("group, out of range", v, inc(group, "ac-g", set, "consumer.session.timeout.ms", p("1")))
 		s.say("group, unknown key", v, inc(group, "ac-g", set, "no.such", p("1")))
 		s.say("client metrics", v, inc(metrics, "ac-m", set, "interval.ms", p("1000")))
-		for range 10_000 { // Kafka's broker hears of the change after it has answered
-			configs := s.ask(4, describe(metrics, "ac-m")).(*kmsg.DescribeConfigsResponse).Resources[0].Configs
-			if slices.ContainsFunc(configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+		kit.Until(s.t, "the broker knows the setting", func() bool { // Kafka's broker hears of the change after it has answered
+			configs := s.Ask(4, describe(metrics, "ac-m")).(*kmsg.DescribeConfigsResponse).Resources[0].Configs
+			return slices.ContainsFunc(configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 				return c.Source != kmsg.ConfigSourceDefaultConfig
-			}) {
-				break
-			}
-		}
+			})
+		})
 		s.say("what was set of client metrics", 4, describe(metrics, "ac-m"))
 		s.say("what was set of the group", 4, describe(group, "ac-g", "consumer.session.timeout.ms"))
 		s.say("client metrics, unknown key", v, inc(metrics, "ac-m", set, "no.such", p("1")))
@@ -355,8 +353,8 @@ func alterConfigs(s *script) {
 		s.say("logger", v, old(logger, "1", "root", p("INFO")))
 		s.say("another broker", v, old(broker, "2", "log.cleaner.threads", p("1")))
 	}
-	s.ask(1, inc(broker, "1", del, "log.cleaner.threads", nil))
-	s.ask(1, inc(broker, "", del, "log.cleaner.threads", nil))
+	s.Ask(1, inc(broker, "1", del, "log.cleaner.threads", nil))
+	s.Ask(1, inc(broker, "", del, "log.cleaner.threads", nil))
 }
 
 func cluster(s *script) {
@@ -414,12 +412,10 @@ func logDirs(s *script) {
 	s.have(newTopic("ld-a", 2, 1))
 	all := kmsg.NewPtrDescribeLogDirsRequest()
 	all.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "ld-a", Partitions: []int32{0, 1}}}
-	for {
-		dirs := s.ask(4, all).(*kmsg.DescribeLogDirsResponse).Dirs
-		if len(dirs[0].Topics) == 1 && len(dirs[0].Topics[0].Partitions) == 2 {
-			break
-		}
-	}
+	kit.Until(s.t, "both partitions have a log", func() bool {
+		dirs := s.Ask(4, all).(*kmsg.DescribeLogDirsResponse).Dirs
+		return len(dirs[0].Topics) == 1 && len(dirs[0].Topics[0].Partitions) == 2
+	})
 	for v := int16(1); v <= 5; v++ {
 		req := kmsg.NewPtrDescribeLogDirsRequest()
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "ld-a", Partitions: []int32{0, 1, 7}}, {Topic: "ld-none", Partitions: []int32{0}}}
@@ -436,7 +432,7 @@ func moveDirs(s *script) {
 	for dir == "" {
 		all := kmsg.NewPtrDescribeLogDirsRequest()
 		all.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "mv-a", Partitions: []int32{0, 1}}}
-		if d := s.ask(4, all).(*kmsg.DescribeLogDirsResponse).Dirs[0]; len(d.Topics) == 1 && len(d.Topics[0].Partitions) == 2 {
+		if d := s.Ask(4, all).(*kmsg.DescribeLogDirsResponse).Dirs[0]; len(d.Topics) == 1 && len(d.Topics[0].Partitions) == 2 {
 			dir = d.Dir
 		}
 	}

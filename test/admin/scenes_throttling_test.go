@@ -3,11 +3,23 @@ package admin
 import (
 	"fmt"
 	"strings"
+	"testing"
 
 	"gregor/internal/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
+
+// withLongQuotaWindows starts a broker whose quota windows last 100 seconds in place of one. The scene then divides its rates and
+// the throttle times by 100, so the answers are the recorded ones, and a stall of some seconds between two steps changes none.
+func withLongQuotaWindows(t *testing.T) *script {
+	broker := kit.Start(t, kit.Options{Ours: true, Extra: []string{"quota.window.size.seconds=100", "controller.quota.window.size.seconds=100"}})
+	s := newScript(t, broker.Addr, map[string]string{})
+	s.stretch = 100
+	return s
+}
 
 // throttling exceeds the quotas of this client. Each step has a connection of its own, because the one before is muted. A throttle time is
 // a little shorter than planned, because time passes, so it is written in whole seconds, rounded up.
@@ -62,35 +74,36 @@ func (s *script) limit(quotas ...any) {
 	want := 0
 	for i := 0; i < len(quotas); i += 2 {
 		value := quotas[i+1].(int)
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: quotas[i].(string), Value: float64(value), Remove: value == 0})
+		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: quotas[i].(string), Value: float64(value) / float64(s.stretch), Remove: value == 0})
 		if value > 0 {
 			want++
 		}
 	}
 	req.Entries = append(req.Entries, entry)
-	s.conn = dial(s.t, s.addr)
-	if e := s.ask(1, req).(*kmsg.AlterClientQuotasResponse).Entries[0]; e.ErrorCode != 0 {
+	s.Conn = kit.Dial(s.t, s.addr)
+	if e := s.Ask(1, req).(*kmsg.AlterClientQuotasResponse).Entries[0]; e.ErrorCode != 0 {
 		s.t.Fatalf("error %d", e.ErrorCode)
 	}
 	// Kafka's brokers hear of it a moment after its controller has answered.
 	describe := kmsg.NewPtrDescribeClientQuotasRequest()
 	describe.Strict = true
 	describe.Components = []kmsg.DescribeClientQuotasRequestComponent{{EntityType: "client-id", MatchType: kmsg.QuotasMatchTypeExact, Match: p("test")}}
-	for have := -1; have != want; {
-		have = 0
-		for _, e := range s.ask(1, describe).(*kmsg.DescribeClientQuotasResponse).Entries {
+	kit.Until(s.t, "the broker knows the quotas", func() bool {
+		have := 0
+		for _, e := range s.Ask(1, describe).(*kmsg.DescribeClientQuotasResponse).Entries {
 			have += len(e.Values)
 		}
-	}
+		return have == want
+	})
 }
 
 // wait sends a request on a new connection, and writes down how long the client must wait, and the answers.
 func (s *script) wait(what string, version int16, req kmsg.Request) {
 	s.t.Helper()
-	s.conn = dial(s.t, s.addr)
-	resp := s.ask(version, req)
+	s.Conn = kit.Dial(s.t, s.addr)
+	resp := s.Ask(version, req)
 	ms, _ := resp.(kmsg.ThrottleResponse).Throttle()
-	fmt.Fprintf(&s.text, "%s v%d %s\n  wait %d s\n", kmsg.NameForKey(req.Key()), version, what, (ms+999)/1000)
+	fmt.Fprintf(&s.text, "%s v%d %s\n  wait %d s\n", kmsg.NameForKey(req.Key()), version, what, (int(ms)/s.stretch+999)/1000)
 	switch resp := resp.(type) {
 	case *kmsg.FetchResponse:
 		fmt.Fprintf(&s.text, "  %d topics\n", len(resp.Topics))

@@ -60,6 +60,9 @@ func TestSameTokensAsKafka(t *testing.T) {
 //
 //	GREGOR_INTEROP=1 go test ./test/admin -run TokenRecordings -rewrite
 func TestTokenRecordings(t *testing.T) {
+	if !*rewrite {
+		kit.SoakOnly(t) // it compares Apache Kafka only with itself
+	}
 	t.Parallel()
 	if os.Getenv("GREGOR_INTEROP") == "" {
 		t.Skipf("run make interop to compare with Apache Kafka %s", reference.Version)
@@ -94,7 +97,7 @@ func TestTokenRecordings(t *testing.T) {
 func playTokens(t *testing.T, start func(port, secured int, secret string) string) string {
 	secured := kit.FreePort(t)
 	start(kit.FreePort(t), secured, "")
-	without := &script{conn: dial(t, net.JoinHostPort("localhost", strconv.Itoa(secured))), ids: map[string]string{}}
+	without := newScript(t, net.JoinHostPort("localhost", strconv.Itoa(secured)), map[string]string{})
 	without.logIn(exchange.Plain, exchange.Credentials{User: "ann", Password: "secret"})
 	for v := int16(1); v <= 3; v++ {
 		without.say("without a secret key", v, newToken("", ""))
@@ -106,9 +109,9 @@ func playTokens(t *testing.T, start func(port, secured int, secret string) strin
 	}
 
 	secured = kit.FreePort(t)
-	admin := &script{conn: dial(t, start(kit.FreePort(t), secured, tokenSecret)), ids: map[string]string{}}
+	admin := newScript(t, start(kit.FreePort(t), secured, tokenSecret), map[string]string{})
 	as := func(user string) *script {
-		s := &script{conn: dial(t, net.JoinHostPort("localhost", strconv.Itoa(secured))), ids: admin.ids}
+		s := newScript(t, net.JoinHostPort("localhost", strconv.Itoa(secured)), admin.ids)
 		s.logIn(exchange.Plain, exchange.Credentials{User: user, Password: "secret"})
 		return s
 	}
@@ -122,12 +125,8 @@ func playTokens(t *testing.T, start func(port, secured int, secret string) strin
 			}
 			name := fmt.Sprintf("token %d", len(admin.ids)/2)
 			admin.ids[made.TokenID], admin.ids[base64.StdEncoding.EncodeToString(made.HMAC)] = name, "HMAC of "+name
-			for { // Kafka's brokers hear of a new token a moment after its controller has answered
-				all := admin.tokensOf(s)
-				if strings.Contains(all, made.TokenID) {
-					break
-				}
-			}
+			// Kafka's brokers hear of a new token a moment after its controller has answered.
+			kit.Until(t, "the broker knows the token", func() bool { return strings.Contains(admin.tokensOf(s), made.TokenID) })
 		}
 		text := s.text.String()
 		s.text.Reset()
@@ -179,9 +178,7 @@ func playTokens(t *testing.T, start func(port, secured int, secret string) strin
 
 	admin.permit("User:ann", kmsg.ACLResourceTypeUser, "User:dan", kmsg.ACLOperationCreateTokens)
 	admin.permit("User:ann", kmsg.ACLResourceTypeUser, "User:dan", kmsg.ACLOperationDescribeTokens)
-	for denied := true; denied; {
-		_, denied = ann.denied(newToken("User", "dan", "Group:x"))
-	}
+	kit.Until(t, "ann may have tokens of dan", func() bool { return !ann.denied(newToken("User", "dan", "Group:x")) })
 	ofDan := say(ann, "ann, who may have tokens of dan", "one for dan", 3, newToken("User", "dan"))
 	say(ann, "ann, who may have tokens of dan", "of dan", 3, describe("dan"))
 	say(dan, "dan", "all", 3, kmsg.NewPtrDescribeDelegationTokenRequest())
@@ -189,7 +186,7 @@ func playTokens(t *testing.T, start func(port, secured int, secret string) strin
 	// A client that has logged in with a token may not get another one.
 	made := ofDan.(*kmsg.CreateDelegationTokenResponse)
 	for _, mechanism := range []string{exchange.ScramSHA256, exchange.ScramSHA512} {
-		c := &script{conn: dial(t, net.JoinHostPort("localhost", strconv.Itoa(secured))), ids: admin.ids}
+		c := newScript(t, net.JoinHostPort("localhost", strconv.Itoa(secured)), admin.ids)
 		c.logIn(mechanism, exchange.Credentials{User: made.TokenID, Password: base64.StdEncoding.EncodeToString(made.HMAC), Token: true})
 		say(c, "with the token", "one", 3, newToken("", ""))
 		say(c, "with the token", "all", 3, kmsg.NewPtrDescribeDelegationTokenRequest())
@@ -214,22 +211,22 @@ func newToken(ownerType, owner string, renewers ...string) *kmsg.CreateDelegatio
 }
 
 // logIn logs in on a new connection.
-func (c *conn) logIn(mechanism string, who exchange.Credentials) {
-	c.t.Helper()
+func (s *script) logIn(mechanism string, who exchange.Credentials) {
+	s.t.Helper()
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Mechanism = mechanism
-	c.ask(1, hello)
+	s.Ask(1, hello)
 	client, err := exchange.NewClient(mechanism, who, "nonce")
 	if err != nil {
-		c.t.Fatal(err)
+		s.t.Fatal(err)
 	}
 	message, _, err := client.Next(nil)
 	for err == nil && message != nil {
 		step := kmsg.NewPtrSASLAuthenticateRequest()
 		step.SASLAuthBytes = message
-		r := c.ask(2, step).(*kmsg.SASLAuthenticateResponse)
+		r := s.Ask(2, step).(*kmsg.SASLAuthenticateResponse)
 		if r.ErrorCode != 0 {
-			c.t.Fatalf("%s with %s: %s", who.User, mechanism, *r.ErrorMessage)
+			s.t.Fatalf("%s with %s: %s", who.User, mechanism, *r.ErrorMessage)
 		}
 		if mechanism == exchange.Plain {
 			return
@@ -237,23 +234,22 @@ func (c *conn) logIn(mechanism string, who exchange.Credentials) {
 		message, _, err = client.Next(r.SASLAuthBytes)
 	}
 	if err != nil {
-		c.t.Fatal(err)
+		s.t.Fatal(err)
 	}
 }
 
 // tokensOf are the ids of the tokens that a client sees.
 func (s *script) tokensOf(client *script) string {
 	var ids []string
-	for _, d := range client.ask(3, kmsg.NewPtrDescribeDelegationTokenRequest()).(*kmsg.DescribeDelegationTokenResponse).TokenDetails {
+	for _, d := range client.Ask(3, kmsg.NewPtrDescribeDelegationTokenRequest()).(*kmsg.DescribeDelegationTokenResponse).TokenDetails {
 		ids = append(ids, d.TokenID)
 	}
 	return strings.Join(ids, " ")
 }
 
 // denied reports whether the broker refuses a new token for lack of permission.
-func (s *script) denied(req *kmsg.CreateDelegationTokenRequest) (code int16, denied bool) {
-	code = s.ask(3, req).(*kmsg.CreateDelegationTokenResponse).ErrorCode
-	return code, code == 65
+func (s *script) denied(req *kmsg.CreateDelegationTokenRequest) bool {
+	return s.Ask(3, req).(*kmsg.CreateDelegationTokenResponse).ErrorCode == 65
 }
 
 func (s *script) permit(principal string, kind kmsg.ACLResourceType, name string, op kmsg.ACLOperation) {
@@ -263,7 +259,7 @@ func (s *script) permit(principal string, kind kmsg.ACLResourceType, name string
 	c.ResourceType, c.ResourceName, c.ResourcePatternType = kind, name, kmsg.ACLResourcePatternTypeLiteral
 	c.Principal, c.Host, c.Operation, c.PermissionType = principal, "*", op, kmsg.ACLPermissionTypeAllow
 	req.Creations = append(req.Creations, c)
-	if r := s.ask(3, req).(*kmsg.CreateACLsResponse).Results[0]; r.ErrorCode != 0 {
+	if r := s.Ask(3, req).(*kmsg.CreateACLsResponse).Results[0]; r.ErrorCode != 0 {
 		s.t.Fatal(*r.ErrorMessage)
 	}
 }

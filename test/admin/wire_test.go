@@ -1,90 +1,48 @@
 package admin
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
-
-// conn sends requests in exactly the version that the test says, which no client library does.
-type conn struct {
-	t    *testing.T
-	net  net.Conn
-	addr string
-	next int32
-}
-
-func dial(t *testing.T, addr string) *conn {
-	t.Helper()
-	c, err := net.Dial("tcp", addr)
-	// Kafka opens its listeners one after the other, and only the first has been waited for.
-	for end := time.Now().Add(30 * time.Second); err != nil && time.Now().Before(end); {
-		time.Sleep(50 * time.Millisecond)
-		c, err = net.Dial("tcp", addr)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	return &conn{t: t, net: c, addr: addr}
-}
-
-func (c *conn) ask(version int16, req kmsg.Request) kmsg.Response {
-	c.t.Helper()
-	req.SetVersion(version)
-	c.next++
-	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, req, c.next)
-	_ = c.net.SetDeadline(time.Now().Add(20 * time.Second))
-	if _, err := c.net.Write(frame); err != nil {
-		c.t.Fatal(err)
-	}
-	var head [4]byte
-	if _, err := io.ReadFull(c.net, head[:]); err != nil {
-		c.t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)
-	}
-	body := make([]byte, binary.BigEndian.Uint32(head[:]))
-	if _, err := io.ReadFull(c.net, body); err != nil {
-		c.t.Fatal(err)
-	}
-	resp := req.ResponseKind()
-	resp.SetVersion(version)
-	r := kbin.Reader{Src: body}
-	if id := r.Int32(); id != c.next {
-		c.t.Fatalf("correlation id %d, want %d", id, c.next)
-	}
-	if resp.IsFlexible() && req.Key() != kmsg.ApiVersions.Int16() {
-		kmsg.SkipTags(&r)
-	}
-	if err := resp.ReadFrom(r.Src); err != nil {
-		c.t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)
-	}
-	return resp
-}
 
 // script plays a scene and writes down the answers.
 type script struct {
-	*conn
+	*kit.Conn
+	t    *testing.T
+	addr string
 	text strings.Builder
 	ids  map[string]string // topic ids by their hex form
+	// stretch is how many times longer than by default the broker's quota windows are.
+	stretch int
+}
+
+// newScript connects to a broker. Scripts that share ids give the same names to what they see.
+func newScript(t *testing.T, addr string, ids map[string]string) *script {
+	t.Helper()
+	var conn net.Conn
+	kit.Eventually(t, func() (err error) { // Kafka opens its listeners one after the other, and only the first has been waited for
+		conn, err = net.Dial("tcp", addr)
+		return err
+	})
+	return &script{Conn: kit.Over(t, conn), t: t, addr: addr, ids: ids, stretch: 1}
 }
 
 // say asks and writes the answer down.
 func (s *script) say(what string, version int16, req kmsg.Request) kmsg.Response {
 	s.t.Helper()
-	resp := s.ask(version, req)
+	resp := s.Ask(version, req)
 	fmt.Fprintf(&s.text, "%s v%d %s\n", kmsg.NameForKey(req.Key()), version, what)
 	for _, line := range lines(s.t, tidy(toAny(s.t, resp)).(map[string]any)) {
 		fmt.Fprintf(&s.text, "  %s\n", s.hide(line))
@@ -99,11 +57,21 @@ func (s *script) hide(text string) string {
 	for id, name := range s.ids {
 		text = strings.ReplaceAll(text, id, name)
 	}
-	text = regexp.MustCompile(`"TopicID":"[0-9a-f]{32}"`).ReplaceAllString(text, `"TopicID":"new"`)
-	text = regexp.MustCompile(`"ClusterID":"[^"]{22}"`).ReplaceAllString(text, `"ClusterID":"C"`)
-	text = regexp.MustCompile(`"Dir":"[^"]*"`).ReplaceAllString(text, `"Dir":"D"`)
-	text = regexp.MustCompile(`"(TotalBytes|UsableBytes)":[0-9]{3,}`).ReplaceAllString(text, `"$1":N`)
+	for _, h := range hidden {
+		text = h.pattern.ReplaceAllString(text, h.with)
+	}
 	return text
+}
+
+// hidden are the fields that differ between any two brokers.
+var hidden = []struct {
+	pattern *regexp.Regexp
+	with    string
+}{
+	{regexp.MustCompile(`"TopicID":"[0-9a-f]{32}"`), `"TopicID":"new"`},
+	{regexp.MustCompile(`"ClusterID":"[^"]{22}"`), `"ClusterID":"C"`},
+	{regexp.MustCompile(`"Dir":"[^"]*"`), `"Dir":"D"`},
+	{regexp.MustCompile(`"(TotalBytes|UsableBytes)":[0-9]{3,}`), `"$1":N`},
 }
 
 // lines writes an answer with each element of its lists, and of their lists of configurations, on a line of its own.

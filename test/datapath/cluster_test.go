@@ -41,6 +41,7 @@ func TestSameAnswersInCluster(t *testing.T) {
 }
 
 func TestRecordingsInCluster(t *testing.T) {
+	skipRecordings(t)
 	t.Parallel() // Java takes its time to start
 	ports, extra := pair(t)
 	k := kafka(t)
@@ -63,8 +64,8 @@ var clusterFile = filepath.Join("testdata", "cluster.txt")
 func playCluster(t *testing.T, addrs [2]string) string {
 	t.Helper()
 	one, two := newScript(t, addrs[0], "cluster", "run-"), newScript(t, addrs[1], "cluster", "run-")
-	one.until("there are two brokers", func() bool {
-		return len(one.ask(12, kmsg.NewPtrMetadataRequest()).(*kmsg.MetadataResponse).Brokers) == 2
+	kit.Until(one.t, "there are two brokers", func() bool {
+		return len(one.Ask(12, kmsg.NewPtrMetadataRequest()).(*kmsg.MetadataResponse).Brokers) == 2
 	})
 	topic := one.replicated("t")
 	two.ids, two.text = one.ids, one.text
@@ -137,7 +138,7 @@ func (s *script) replicated(name string) string {
 	t.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Partition: 0, Replicas: []int32{1, 2}}}
 	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: kmsg.StringPtr("-1")}}
 	create.Topics = append(create.Topics, t)
-	made := s.ask(7, create).(*kmsg.CreateTopicsResponse).Topics[0]
+	made := s.Ask(7, create).(*kmsg.CreateTopicsResponse).Topics[0]
 	if made.ErrorCode != 0 {
 		s.t.Fatalf("create %s: %s %s", name, code(made.ErrorCode), text(made.ErrorMessage))
 	}
@@ -155,24 +156,24 @@ func (s *script) move(topic string, leader int32) {
 	p.Replicas = []int32{leader, 3 - leader}
 	t.Topic, t.Partitions = topic, append(t.Partitions, p)
 	assign.Topics = append(assign.Topics, t)
-	if r := s.ask(0, assign).(*kmsg.AlterPartitionAssignmentsResponse); r.ErrorCode != 0 || r.Topics[0].Partitions[0].ErrorCode != 0 {
+	if r := s.Ask(0, assign).(*kmsg.AlterPartitionAssignmentsResponse); r.ErrorCode != 0 || r.Topics[0].Partitions[0].ErrorCode != 0 {
 		s.t.Fatalf("move %s: %+v", topic, r)
 	}
 	elect := kmsg.NewPtrElectLeadersRequest()
 	elect.TimeoutMillis = 10_000
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
-	s.until(fmt.Sprintf("%d leads", leader), func() bool {
-		s.ask(2, elect)
+	kit.Until(s.t, fmt.Sprintf("%d leads", leader), func() bool {
+		s.Ask(2, elect)
 		m := kmsg.NewPtrMetadataRequest()
 		m.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-		return s.ask(12, m).(*kmsg.MetadataResponse).Topics[0].Partitions[0].Leader == leader
+		return s.Ask(12, m).(*kmsg.MetadataResponse).Topics[0].Partitions[0].Leader == leader
 	})
 }
 
 // leads waits until both brokers know that s leads, and that the records up to end are committed.
 func (s *script) leads(follower *script, topic string, end int64) {
 	s.t.Helper()
-	s.until("both know the leader and the committed records", func() bool {
+	kit.Until(s.t, "both know the leader and the committed records", func() bool {
 		return s.hasLeaders(topic, 1) && !follower.hasLeaders(topic, 1) && s.followed(topic) == end && follower.followed(topic) == end
 	})
 }
@@ -180,7 +181,7 @@ func (s *script) leads(follower *script, topic string, end int64) {
 // followed is the high watermark that a broker tells whoever reads from the nearest replica; -1 if it has none.
 func (s *script) followed(topic string) int64 {
 	s.t.Helper()
-	p := s.ask(12, s.fetchRequest(from{topic: topic})).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+	p := s.Ask(12, s.fetchRequest(from{topic: topic})).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 	if p.ErrorCode != 0 {
 		return -1
 	}

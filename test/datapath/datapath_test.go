@@ -1,5 +1,5 @@
 // Package datapath produces, fetches, looks for offsets and deletes records in every version of every request, and compares
-// the answers with those of Apache Kafka 4.4.0, which are in testdata. make interop starts Apache Kafka and compares its
+// the answers with those of Apache Kafka 4.4.0, which are in testdata. The soak starts Apache Kafka and compares its
 // answers with testdata too. To write testdata anew:
 //
 //	GREGOR_INTEROP=1 go test ./test/datapath -run Recordings -rewrite
@@ -46,8 +46,17 @@ func TestSameAnswersAsKafka(t *testing.T) {
 
 // TestRecordings shows that Apache Kafka still answers as testdata says.
 func TestRecordings(t *testing.T) {
+	skipRecordings(t)
 	t.Parallel() // Java takes its time to start
 	playAll(t, apache(t), recorded)
+}
+
+// skipRecordings leaves a test to the soak that only compares Apache Kafka with its own recorded answers.
+func skipRecordings(t *testing.T) {
+	t.Helper()
+	if !*rewrite {
+		kit.SoakOnly(t)
+	}
 }
 
 // recorded compares Apache Kafka's answers with the file, or writes them there.

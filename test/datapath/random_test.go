@@ -14,19 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var (
-	seed  = flag.Uint64("seed", 0, "of the random requests; 0: another one each time")
-	steps = flag.Int("steps", 1000, "how many random requests")
-)
+var steps = flag.Int("steps", kit.Size(500, 1000), "how many random requests")
 
 // TestRandom asks both brokers the same at random. What it finds belongs into a scene.
 func TestRandom(t *testing.T) {
 	t.Parallel() // Java takes its time to start
 	theirs := apache(t)
 	ours := kit.Start(t, kit.Options{Ours: true, Extra: settings}).Addr
-	if *seed == 0 {
-		*seed = uint64(time.Now().UnixNano())
-	}
 	run := func(addr string) *script {
 		s := newScript(t, addr, "random", fmt.Sprintf("run%d-", time.Now().UnixNano()))
 		s.warmUp()
@@ -35,14 +29,14 @@ func TestRandom(t *testing.T) {
 	t.Run("requests", func(t *testing.T) {
 		play := func(addr string) []string {
 			s := run(addr)
-			s.random(*seed, *steps)
+			s.random(kit.Seed(), *steps)
 			return strings.Split(s.text.String(), "\n")
 		}
 		want, got := play(theirs), play(ours)
 		for i := range want {
 			if want[i] != got[i] {
 				// What follows may differ because of it.
-				t.Fatalf("-seed %d\nkafka %s\nours  %s", *seed, want[i], got[i])
+				t.Fatalf("GREGOR_SEED=%d\nkafka %s\nours  %s", kit.Seed(), want[i], got[i])
 			}
 		}
 	})
@@ -52,7 +46,7 @@ func TestRandom(t *testing.T) {
 // brokenPayloads changes one byte of records and makes the checksum fit. Our broker must not write what Kafka refuses: Java's
 // consumers would fail on it. It may refuse more, since Kafka skips over much of what is compressed.
 func brokenPayloads(t *testing.T, theirs, ours *script) {
-	r := rand.New(rand.NewPCG(*seed, 1))
+	r := rand.New(rand.NewPCG(kit.Seed(), 1))
 	there, here := theirs.topic("broken", 1), ours.topic("broken", 1)
 	taken := 0
 	for range *steps {
@@ -63,7 +57,7 @@ func brokenPayloads(t *testing.T, theirs, ours *script) {
 		if answer := ours.produce(produceTo, -1, to{here, 0, b}); strings.Contains(answer, " ok ") {
 			taken++
 			if answer := theirs.produce(produceTo, -1, to{there, 0, b}); !strings.Contains(answer, " ok ") {
-				t.Fatalf("-seed %d: ours took what Kafka refuses with %s: %v\n%x", *seed, answer, codec, []byte(b))
+				t.Fatalf("GREGOR_SEED=%d: ours took what Kafka refuses with %s: %v\n%x", kit.Seed(), answer, codec, []byte(b))
 			}
 		}
 	}

@@ -89,7 +89,7 @@ func (s *script) produceAs(version int16, req *kmsg.ProduceRequest) string {
 func (s *script) fill(topic string, partition int32, batches ...record.Batch) {
 	s.t.Helper()
 	for _, b := range batches {
-		r := s.ask(9, s.produceRequest(9, -1, to{topic, partition, b})).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		r := s.Ask(9, s.produceRequest(9, -1, to{topic, partition, b})).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if r.ErrorCode != 0 {
 			s.t.Fatalf("produce to %s-%d: %s %s", topic, partition, code(r.ErrorCode), text(r.ErrorMessage))
 		}

@@ -27,7 +27,7 @@ func manySessions(s *script) {
 		s.t.Helper()
 		req := s.fetchRequest(parts...)
 		req.SessionEpoch = 0
-		return s.ask(v, req).(*kmsg.FetchResponse)
+		return s.Ask(v, req).(*kmsg.FetchResponse)
 	}
 	var open []int32
 	refused := 0
@@ -48,7 +48,7 @@ func manySessions(s *script) {
 	for _, id := range open {
 		req := s.fetchRequest()
 		req.SessionID = id
-		s.ask(12, req)
+		s.Ask(12, req)
 	}
 	s.every(7, fetchTo, "Fetch begins a session when there is room", func(v int16) string {
 		clear(s.sessions)

@@ -107,7 +107,7 @@ func fetchLimits(s *script) {
 
 // fetchWaits asks for records that are not there yet.
 func fetchWaits(s *script) {
-	const short, long = 50 * time.Millisecond, 20 * time.Second
+	const short, long = 50 * time.Millisecond, time.Hour
 	topic := s.topic("t", fetchTo+1)
 	size := int32(len(plain(1)))
 	with := func(what string, wait time.Duration, minBytes int32, parts ...from) {
@@ -177,8 +177,7 @@ func fetchSessions(s *script) {
 			if change != nil {
 				change(req)
 			}
-			s.send(v, req)
-			resp := s.must(req).(*kmsg.FetchResponse)
+			resp := s.Ask(v, req).(*kmsg.FetchResponse)
 			s.say("Fetch %s: %s", what, s.fetched(resp))
 			if resp.ErrorCode == 0 && req.SessionEpoch >= 0 && resp.SessionID != 0 {
 				id, epoch = resp.SessionID, epoch+1
@@ -248,13 +247,4 @@ func fetchSessions(s *script) {
 		epoch = -1
 		step("closes that", nil)
 	})
-}
-
-func (s *script) must(req kmsg.Request) kmsg.Response {
-	s.t.Helper()
-	resp, err := s.receive(req)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return resp
 }

@@ -119,5 +119,5 @@ func (s *script) idOf(topic string) [16]byte {
 	t := kmsg.NewMetadataRequestTopic()
 	t.Topic = &topic
 	req.Topics = append(req.Topics, t)
-	return s.ask(12, req).(*kmsg.MetadataResponse).Topics[0].TopicID
+	return s.Ask(12, req).(*kmsg.MetadataResponse).Topics[0].TopicID
 }

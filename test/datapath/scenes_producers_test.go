@@ -6,6 +6,8 @@ import (
 	"gregor/internal/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // producer is a producer id and epoch, and its transactional id if it has one.
@@ -25,8 +27,8 @@ func (s *script) newProducer(txn string) producer {
 		req.TransactionalID = &txn
 	}
 	var r *kmsg.InitProducerIDResponse
-	s.until("there is a producer id", func() bool { // while a transaction ends there is none
-		r = s.ask(4, req).(*kmsg.InitProducerIDResponse)
+	kit.Until(s.t, "there is a producer id", func() bool { // while a transaction ends there is none
+		r = s.Ask(4, req).(*kmsg.InitProducerIDResponse)
 		return r.ErrorCode == 0
 	})
 	label(s.producers, r.ProducerID, "P")
@@ -90,8 +92,8 @@ func (s *script) addToTxn(p producer, topic string) {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch = *p.txn, p.id, p.epoch
 	req.Topics = append(req.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topic, Partitions: []int32{0}})
-	s.until("the partition is in the transaction", func() bool {
-		return s.ask(3, req).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
+	kit.Until(s.t, "the partition is in the transaction", func() bool {
+		return s.Ask(3, req).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 }
 
@@ -100,14 +102,14 @@ func (s *script) endTxn(p producer, commit bool, topic string, end int64) {
 	s.t.Helper()
 	req := kmsg.NewPtrEndTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = *p.txn, p.id, p.epoch, commit
-	if r := s.ask(3, req).(*kmsg.EndTxnResponse); r.ErrorCode != 0 {
+	if r := s.Ask(3, req).(*kmsg.EndTxnResponse); r.ErrorCode != 0 {
 		s.t.Fatal(code(r.ErrorCode))
 	}
-	s.until("the marker is there", func() bool {
+	kit.Until(s.t, "the marker is there", func() bool {
 		list := kmsg.NewPtrListOffsetsRequest()
 		list.ReplicaID = -1
 		list.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1, CurrentLeaderEpoch: -1}}}}
-		return s.ask(4, list).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset == end
+		return s.Ask(4, list).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset == end
 	})
 }
 
@@ -133,7 +135,7 @@ func isolation(s *script) {
 		s.t.Helper()
 		req := s.produceRequest(9, -1, to{topic, 0, p.batch(2, sequence)})
 		req.TransactionID = p.txn
-		if r := s.ask(9, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; r.ErrorCode != 0 {
+		if r := s.Ask(9, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; r.ErrorCode != 0 {
 			s.t.Fatalf("%s %s", code(r.ErrorCode), text(r.ErrorMessage))
 		}
 	}

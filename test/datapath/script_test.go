@@ -1,19 +1,23 @@
 package datapath
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // script plays a scene and writes the answers down.
 type script struct {
-	*conn
+	*kit.Conn
+	t     *testing.T
+	addr  string
 	scene string
 	run   string // what the names of this run's topics begin with; not written down
 	text  *strings.Builder
@@ -25,8 +29,33 @@ type script struct {
 }
 
 func newScript(t *testing.T, addr, scene, run string) *script {
-	return &script{conn: dial(t, addr), scene: scene, run: run, own: -1, text: &strings.Builder{},
+	return &script{Conn: kit.Dial(t, addr), t: t, addr: addr, scene: scene, run: run, own: -1, text: &strings.Builder{},
 		ids: map[string][16]byte{}, sessions: map[int32]string{}, producers: map[int64]string{}}
+}
+
+// errClosed is what a scene writes down when the broker closes the connection in place of an answer.
+var errClosed = errors.New("closes the connection")
+
+// send sends a request in a version.
+func (s *script) send(version int16, req kmsg.Request) {
+	s.t.Helper()
+	req.SetVersion(version)
+	s.Send(req)
+}
+
+// receive reads the answer to the last request. After errClosed there is a new connection.
+func (s *script) receive(req kmsg.Request) (kmsg.Response, error) {
+	s.t.Helper()
+	resp, err := s.TryReceive(req, s.Corr)
+	if errors.Is(err, kit.ErrClosed) {
+		_ = s.Net.Close()
+		s.Conn = kit.Dial(s.t, s.addr)
+		return nil, errClosed
+	}
+	if err != nil {
+		s.t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), req.GetVersion(), err)
+	}
+	return resp, nil
 }
 
 // every asks in each version from low to high, and writes down the answers: those of versions that answer the same as one.
@@ -111,12 +140,12 @@ func (s *script) topic(name string, partitions int32, configs ...string) string 
 		t.Configs = append(t.Configs, c)
 	}
 	create.Topics = append(create.Topics, t)
-	made := s.ask(7, create).(*kmsg.CreateTopicsResponse).Topics[0]
+	made := s.Ask(7, create).(*kmsg.CreateTopicsResponse).Topics[0]
 	if made.ErrorCode != 0 {
 		s.t.Fatalf("create %s: %s %s", name, code(made.ErrorCode), text(made.ErrorMessage))
 	}
 	s.ids[name] = made.TopicID
-	s.until(name+" has leaders", func() bool { return s.hasLeaders(name, partitions) })
+	kit.Until(s.t, name+" has leaders", func() bool { return s.hasLeaders(name, partitions) })
 	return name
 }
 
@@ -132,23 +161,12 @@ func (s *script) hasLeaders(topic string, partitions int32) bool {
 		t.Partitions = append(t.Partitions, p)
 	}
 	req.Topics = append(req.Topics, t)
-	for _, p := range s.ask(4, req).(*kmsg.ListOffsetsResponse).Topics[0].Partitions {
+	for _, p := range s.Ask(4, req).(*kmsg.ListOffsetsResponse).Topics[0].Partitions {
 		if p.ErrorCode != 0 {
 			return false
 		}
 	}
 	return true
-}
-
-func (s *script) until(what string, ok func() bool) {
-	s.t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("waited in vain until %s", what)
-		}
-	}
 }
 
 // unknownID is the id of no topic.
@@ -210,16 +228,16 @@ func join(answers []string) string {
 // warmUp waits until there are coordinators of transactions and groups.
 func (s *script) warmUp() {
 	s.t.Helper()
-	s.until("there are coordinators", func() bool {
+	kit.Until(s.t, "there are coordinators", func() bool {
 		for kind := range int8(2) {
 			find := kmsg.NewPtrFindCoordinatorRequest()
 			find.CoordinatorType, find.CoordinatorKey = kind, s.run
-			if s.ask(3, find).(*kmsg.FindCoordinatorResponse).ErrorCode != 0 {
+			if s.Ask(3, find).(*kmsg.FindCoordinatorResponse).ErrorCode != 0 {
 				return false
 			}
 		}
 		producer := kmsg.NewPtrInitProducerIDRequest()
 		producer.TransactionalID, producer.TransactionTimeoutMillis = &s.run, 60_000
-		return s.ask(4, producer).(*kmsg.InitProducerIDResponse).ErrorCode == 0
+		return s.Ask(4, producer).(*kmsg.InitProducerIDResponse).ErrorCode == 0
 	})
 }

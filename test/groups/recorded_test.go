@@ -52,8 +52,10 @@ func TestRecordedAnswers(t *testing.T) {
 }
 
 // TestRecordings checks that testdata is what Apache Kafka answers. On a busy machine Kafka sometimes answers otherwise: it finishes
-// work in the background, and no request shows when. So it may play a scene again. A wrong recording differs each time.
+// work in the background, and no request shows when. So it may play a scene again, and only the soak runs it. A wrong recording
+// differs each time.
 func TestRecordings(t *testing.T) {
+	kit.SoakOnly(t)
 	if os.Getenv("GREGOR_INTEROP") == "" {
 		t.Skip("run make interop")
 	}

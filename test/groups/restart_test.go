@@ -2,8 +2,8 @@ package groups
 
 import (
 	"testing"
-	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/test/kit"
@@ -19,7 +19,6 @@ func TestGroupOutlivesTheBroker(t *testing.T) {
 	s.topicID = prepare(t, s, s.topic)
 
 	join := func(o joinOptions) *kmsg.JoinGroupResponse {
-		o.session = 30_000
 		return s.do("a", "join", 9, s.join(o)).(*kmsg.JoinGroupResponse)
 	}
 	id := join(joinOptions{}).MemberID
@@ -40,19 +39,14 @@ func TestGroupOutlivesTheBroker(t *testing.T) {
 		clear(s.calls)
 		prepare(t, s, s.topic)
 		// The partition is read back after the broker has begun to answer.
-		deadline := time.Now().Add(patience)
-		for {
-			r := s.do("a", "fetch", 9, s.fetch(9, s.topic, noID, 0, 1)).(*kmsg.OffsetFetchResponse)
-			if r.Groups[0].ErrorCode == 0 {
-				for _, p := range r.Groups[0].Topics[0].Partitions {
-					if p.Offset != at || p.Metadata == nil || *p.Metadata != "m" {
-						t.Fatalf("after restart %d: partition %d has %+v", at, p.Partition, p)
-					}
-				}
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("still not loaded: error %d", r.Groups[0].ErrorCode)
+		var fetched kmsg.OffsetFetchResponseGroup
+		kit.Eventually(t, func() error {
+			fetched = s.do("a", "fetch", 9, s.fetch(9, s.topic, noID, 0, 1)).(*kmsg.OffsetFetchResponse).Groups[0]
+			return kerr.ErrorForCode(fetched.ErrorCode)
+		})
+		for _, p := range fetched.Topics[0].Partitions {
+			if p.Offset != at || p.Metadata == nil || *p.Metadata != "m" {
+				t.Fatalf("after restart %d: partition %d has %+v", at, p.Partition, p)
 			}
 		}
 		if r := s.do("a", "heartbeat", 4, s.heartbeat(id, 1, nil)).(*kmsg.HeartbeatResponse); r.ErrorCode != 0 {

@@ -51,7 +51,7 @@ func TestSameAnswersAsKafka(t *testing.T) {
 		t.Run(sc.name, func(t *testing.T) {
 			t.Parallel() // most of a scene is waiting for what does not come
 			theirs, mine := performBoth(t, reference, ours, sc, run, quick)
-			if theirs != mine {
+			if theirs != mine && strings.HasPrefix(sc.name, "random ") {
 				// A real difference comes again. One that a stalled machine made, whose late reply was taken for none,
 				// does not come with ten times the time.
 				theirs, mine = performBoth(t, reference, ours, sc, run+"again", slow)
@@ -115,8 +115,8 @@ func prepare(t *testing.T, s *script, name string) [16]byte {
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 4, 1
 	create.Topics = append(create.Topics, topic)
 	c.send(5, create).reply()
-	deadline := time.Now().Add(patience)
-	for {
+	var id [16]byte
+	kit.Eventually(t, func() error {
 		find := kmsg.NewPtrFindCoordinatorRequest()
 		find.CoordinatorKey = s.group
 		list := c.send(3, find).reply().(*kmsg.FindCoordinatorResponse)
@@ -126,13 +126,13 @@ func prepare(t *testing.T, s *script, name string) [16]byte {
 		mt.Topic = &name
 		meta.Topics = append(meta.Topics, mt)
 		m := c.send(12, meta).reply().(*kmsg.MetadataResponse)
-		if list.ErrorCode == 0 && loading.ErrorCode == 0 && m.Topics[0].ErrorCode == 0 && m.Topics[0].TopicID != noID {
-			return m.Topics[0].TopicID
+		id = m.Topics[0].TopicID
+		if list.ErrorCode != 0 || loading.ErrorCode != 0 || m.Topics[0].ErrorCode != 0 || id == noID {
+			return fmt.Errorf("the broker is not ready: %+v, list %d, %+v", list, loading.ErrorCode, m.Topics)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the broker is not ready: %+v, list %d, %+v", list, loading.ErrorCode, m.Topics)
-		}
-	}
+		return nil
+	})
+	return id
 }
 
 func keep(t *testing.T, scene, who, text string) {

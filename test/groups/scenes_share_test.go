@@ -72,7 +72,7 @@ func shareSessions(s *script) {
 	b.send("again", briefly(b.request(5)))
 	a.close()
 	b.send("gets what a had", b.request(5))
-	_ = s.as("b").net.Close()
+	_ = s.as("b").Net.Close()
 	a.send("gets what b had", a.request(5))
 	a.send("forgets", with(briefly(a.request(5, acks(0, 1, release))), func(r *fetch) {
 		r.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: s.topicID, Partitions: []int32{0}}}

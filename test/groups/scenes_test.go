@@ -3,9 +3,10 @@ package groups
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // scene is one thing to ask both brokers.
@@ -40,10 +41,11 @@ func scenes() []scene {
 	}
 }
 
-// slowScenes are played only to compare.
+// slowScenes are played only to compare. The random ones are left to the soak: they take a reply that is late for one that does
+// not come, and go on in another way.
 func slowScenes() []scene {
 	all := []scene{{"silence", silence}}
-	for seed := range uint64(6) {
+	for seed := range kit.Seeds(kit.Size(0, 6)) {
 		all = append(all, scene{fmt.Sprintf("random %d", seed), random(seed)})
 	}
 	return all
@@ -81,13 +83,7 @@ func silence(s *script) {
 	req := s.sync(id, 1, id, "all")
 	req.InstanceID = o.instance
 	s.do("a", "sync", 5, req)
-	for {
-		r := s.as("a").send(5, s.describe(s.group)).reply().(*kmsg.DescribeGroupsResponse)
-		if r.Groups[0].State != "Stable" {
-			break
-		}
-		time.Sleep(quick)
-	}
+	s.until("the end of the session", func() bool { return s.state() != "Stable" })
 	s.do("a", "describe", 6, s.describe(s.group))
 	s.do("a", "heartbeat", 4, s.heartbeat(id, 1, o.instance))
 	s.do("a", "join again", 9, s.join(joinOptions{member: id, instance: o.instance}))
@@ -164,7 +160,7 @@ func badJoins(s *script) {
 func twoMembers(s *script) {
 	a := s.stable("a")
 	p, b := s.member("b")
-	s.note("b waits: %v", p.waits())
+	s.joinWaits(p)
 	s.do("a", "heartbeat", 4, s.heartbeat(a, 1, nil))
 	s.do("a", "sync while preparing", 5, s.sync(a, 1))
 	s.do("a", "commit while preparing", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{0: 5}, nil))
@@ -211,7 +207,7 @@ func joinAgain(s *script) {
 	s.finish("sync b", q)
 	s.do("b", "join unchanged while stable", 9, s.join(joinOptions{member: b}))
 	p = s.as("b").send(9, s.join(joinOptions{member: b, metadata: consumer(s.topic, "other")}))
-	s.note("b waits: %v", p.waits())
+	s.joinWaits(p)
 	s.finish("leader joins", s.as("a").send(9, s.join(joinOptions{member: a})))
 	s.finish("join b", p)
 	q = s.as("b").send(5, s.sync(b, 3))
@@ -290,7 +286,7 @@ func staticLeader(s *script) {
 	r := s.do("a", "join a", 9, s.join(joinOptions{instance: i})).(*kmsg.JoinGroupResponse)
 	a := r.MemberID
 	p := s.as("b").send(9, s.join(joinOptions{instance: j}))
-	s.note("b waits: %v", p.waits())
+	s.joinWaits(p)
 	q := s.as("c").send(9, s.join(joinOptions{instance: j}))
 	s.finish("join b, replaced while joining", p)
 	s.finish("join a", s.as("a").send(9, s.join(joinOptions{member: a, instance: i})))
@@ -371,7 +367,7 @@ func leaving(s *script) {
 	s.do("a", "it joins after that", 9, s.join(joinOptions{member: r.MemberID}))
 	a := s.stable("a")
 	p, b := s.member("b")
-	s.note("b waits: %v", p.waits())
+	s.joinWaits(p)
 	s.do("c", "b leaves while it joins", 5, s.leave(who(b, nil)))
 	s.finish("join b", p)
 	s.do("c", "describe", 6, s.describe(s.group))
@@ -469,22 +465,18 @@ func deletedTopic(s *script) {
 	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, 1, 1
 	create.Topics = append(create.Topics, t)
 	s.as("a").send(5, create).reply()
-	for { // until the broker knows the topic
+	s.until("the topic", func() bool {
 		r := s.as("a").send(9, s.commit("", -1, topic, noID, map[int32]int64{0: 1}, nil)).reply().(*kmsg.OffsetCommitResponse)
-		if r.Topics[0].Partitions[0].ErrorCode == 0 {
-			break
-		}
-	}
+		return r.Topics[0].Partitions[0].ErrorCode == 0
+	})
 	s.do("a", "fetch", 9, s.fetch(9, topic, noID, 0))
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	del.TimeoutMillis, del.TopicNames = 10_000, []string{topic}
 	s.as("a").send(5, del).reply()
-	for {
+	s.until("the deletion of the offset", func() bool {
 		r := s.as("a").send(9, s.fetch(9, topic, noID, 0)).reply().(*kmsg.OffsetFetchResponse)
-		if r.Groups[0].Topics[0].Partitions[0].Offset == -1 {
-			break
-		}
-	}
+		return r.Groups[0].Topics[0].Partitions[0].Offset == -1
+	})
 	s.do("a", "fetch", 9, s.fetch(9, topic, noID, 0))
 	s.do("a", "fetch all", 9, s.fetch(9, "", noID))
 	s.do("a", "describe", 6, s.describe(s.group))

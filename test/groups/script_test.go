@@ -63,7 +63,7 @@ func (s *script) join(o joinOptions) *kmsg.JoinGroupRequest {
 	if o.kind != "" {
 		req.ProtocolType = o.kind
 	}
-	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 10_000, 10_000
+	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 300_000, 300_000 // longer than any scene
 	if o.session != 0 {
 		req.SessionTimeoutMillis = o.session
 	}
@@ -194,6 +194,19 @@ func (s *script) member(actor string, protocols ...string) (call, string) {
 	r := s.as(actor).send(9, s.join(joinOptions{protocols: protocols})).reply().(*kmsg.JoinGroupResponse)
 	s.reply("invite "+actor, r)
 	return s.as(actor).send(9, s.join(joinOptions{member: r.MemberID, protocols: protocols})), r.MemberID
+}
+
+// joinWaits writes down whether the join of b waits, once the broker has acted on it. Requests on other connections cannot
+// overtake it then.
+func (s *script) joinWaits(join call) {
+	s.t.Helper()
+	s.until("the rebalance", func() bool { return s.state() == "PreparingRebalance" })
+	s.note("b waits: %v", join.waits())
+}
+
+// state is that of the scene's group.
+func (s *script) state() string {
+	return quietly[*kmsg.DescribeGroupsResponse](s, 5, s.describe(s.group)).Groups[0].State
 }
 
 // stable brings about a stable generation 1 of one member.

@@ -34,7 +34,7 @@ type sharer struct {
 func (c *sharer) request(maxRecords int32, list ...ack) *kmsg.ShareFetchRequest {
 	c.epoch++
 	return &kmsg.ShareFetchRequest{
-		GroupID: &c.s.group, MemberID: &c.id, ShareSessionEpoch: c.epoch - 1, MaxWaitMillis: 10_000, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: maxRecords, BatchSize: maxRecords,
+		GroupID: &c.s.group, MemberID: &c.id, ShareSessionEpoch: c.epoch - 1, MaxWaitMillis: 30_000, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: maxRecords, BatchSize: maxRecords,
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: c.s.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{AcknowledgementBatches: list}}}},
 	}
 }

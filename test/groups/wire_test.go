@@ -1,11 +1,8 @@
 package groups
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,101 +10,52 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
-// patience is how long a reply may take. quick is how long one is waited for that should not come yet; slow is the same on
-// a machine that had no time for the broker: whoever judges by quick alone takes a late reply for none.
+// quick is how long a reply is waited for that should not come yet. A late reply is taken for none, so only the scenes of the soak
+// may depend on the outcome. slow is for their second try.
 const (
-	patience = 20 * time.Second
-	quick    = 150 * time.Millisecond
-	slow     = 10 * quick
+	quick = 150 * time.Millisecond
+	slow  = 10 * quick
 )
 
-// conn is one connection, which sends requests in the version asked for, without the help that a client library gives.
+// conn is the connection of an actor.
 type conn struct {
-	t      testing.TB
-	net    net.Conn
-	format *kmsg.RequestFormatter
-	id     int32
-	quick  time.Duration
+	*kit.Conn
+	quick time.Duration
 }
 
 func dial(t testing.TB, addr string, quick time.Duration) *conn {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", addr, patience)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	return &conn{t: t, net: c, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("c")), quick: quick}
+	c := kit.Dial(t, addr)
+	c.ClientID = "c"
+	return &conn{Conn: c, quick: quick}
 }
 
 // call is a request whose reply is awaited.
 type call struct {
 	c    *conn
-	resp kmsg.Response
+	req  kmsg.Request
+	corr int32
 }
 
 // send writes a request.
 func (c *conn) send(version int16, req kmsg.Request) call {
-	c.t.Helper()
+	c.T.Helper()
 	req.SetVersion(version)
-	c.id++
-	_ = c.net.SetWriteDeadline(time.Now().Add(patience))
-	if _, err := c.net.Write(c.format.AppendRequest(nil, req, c.id)); err != nil {
-		c.t.Fatalf("send %T v%d: %v", req, version, err)
-	}
-	return call{c, req.ResponseKind()}
+	c.Send(req)
+	return call{c, req, c.Corr}
 }
 
 // waits tells whether there is no reply yet.
-func (p call) waits() bool {
-	_ = p.c.net.SetReadDeadline(time.Now().Add(p.c.quick))
-	var size [4]byte
-	n, err := io.ReadFull(p.c.net, size[:])
-	if err == nil || n > 0 {
-		p.c.net = &prefixed{Conn: p.c.net, head: size[:n]}
-		return false
-	}
-	return true
-}
-
-// prefixed gives back what was read too early.
-type prefixed struct {
-	net.Conn
-	head []byte
-}
-
-func (p *prefixed) Read(b []byte) (int, error) {
-	if len(p.head) > 0 {
-		n := copy(b, p.head)
-		p.head = p.head[n:]
-		return n, nil
-	}
-	return p.Conn.Read(b)
-}
+func (p call) waits() bool { return p.c.Silent(p.c.quick) }
 
 // reply reads the reply.
 func (p call) reply() kmsg.Response {
-	t := p.c.t
-	t.Helper()
-	_ = p.c.net.SetReadDeadline(time.Now().Add(patience))
-	var size [4]byte
-	if _, err := io.ReadFull(p.c.net, size[:]); err != nil {
-		t.Fatalf("no reply %T v%d: %v", p.resp, p.resp.GetVersion(), err)
-	}
-	body := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(p.c.net, body); err != nil {
-		t.Fatalf("short reply %T: %v", p.resp, err)
-	}
-	body = body[4:]
-	if p.resp.IsFlexible() {
-		body = body[1:] // no tags in the header
-	}
-	if err := p.resp.ReadFrom(body); err != nil {
-		t.Fatalf("reply %T v%d: %v", p.resp, p.resp.GetVersion(), err)
-	}
-	return p.resp
+	p.c.T.Helper()
+	return p.c.Receive(p.req, p.corr)
 }
 
 var uuid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}`)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
 )
 
 // membersScene commits offsets, outside a transaction and in one, as every kind of member to a group in every state.
@@ -77,7 +79,7 @@ func (s *script) join(group, member string, instance *string) string {
 	protocol := kmsg.NewJoinGroupRequestProtocol()
 	protocol.Name, protocol.Metadata = "range", []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 	req.Protocols = append(req.Protocols, protocol)
-	r := s.ask(5, req).(*kmsg.JoinGroupResponse)
+	r := s.Ask(5, req).(*kmsg.JoinGroupResponse)
 	if code(r.ErrorCode) == "MEMBER_ID_REQUIRED" {
 		return s.join(group, r.MemberID, instance)
 	}
@@ -90,7 +92,7 @@ func (s *script) join(group, member string, instance *string) string {
 // invite has a new member join without waiting for the others: the group rebalances until they have joined again.
 func (s *script) invite(group string) {
 	s.t.Helper()
-	other := newScript(s.t, s.net.RemoteAddr().String(), s.name)
+	other := kit.Dial(s.t, s.Net.RemoteAddr().String())
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.SetVersion(3) // which need not come back with an id
 	req.Group, req.ProtocolType = group, "consumer"
@@ -98,13 +100,11 @@ func (s *script) invite(group string) {
 	protocol := kmsg.NewJoinGroupRequestProtocol()
 	protocol.Name, protocol.Metadata = "range", []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 	req.Protocols = append(req.Protocols, protocol)
-	if _, err := other.net.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, req, 1000)); err != nil {
-		s.t.Fatal(err)
-	}
-	s.until(group+" rebalances", func() bool {
+	other.Send(req)
+	kit.Until(s.t, group+" rebalances", func() bool {
 		req := kmsg.NewPtrDescribeGroupsRequest()
 		req.Groups = []string{group}
-		return s.ask(5, req).(*kmsg.DescribeGroupsResponse).Groups[0].State == "PreparingRebalance"
+		return s.Ask(5, req).(*kmsg.DescribeGroupsResponse).Groups[0].State == "PreparingRebalance"
 	})
 }
 
@@ -113,7 +113,7 @@ func (s *script) sync(group, member string, instance *string) {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation, req.InstanceID = group, member, 1, instance
 	req.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: member}}
-	if c := s.ask(3, req).(*kmsg.SyncGroupResponse).ErrorCode; c != 0 {
+	if c := s.Ask(3, req).(*kmsg.SyncGroupResponse).ErrorCode; c != 0 {
 		s.t.Fatal(code(c))
 	}
 }
@@ -122,7 +122,7 @@ func (s *script) leave(group, member string) {
 	s.t.Helper()
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group, req.MemberID = group, member
-	if c := s.ask(1, req).(*kmsg.LeaveGroupResponse).ErrorCode; c != 0 {
+	if c := s.Ask(1, req).(*kmsg.LeaveGroupResponse).ErrorCode; c != 0 {
 		s.t.Fatal(code(c))
 	}
 }
@@ -135,7 +135,7 @@ func (s *script) commitAs(group, member string, generation int32, instance *stri
 	rp.Offset = 7
 	rt.Topic, rt.Partitions = topic, append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
-	return code(s.ask(8, req).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+	return code(s.Ask(8, req).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
 func (s *script) txnCommitAs(group, member string, generation int32, instance *string, topic string, p producer) string {
@@ -147,5 +147,5 @@ func (s *script) txnCommitAs(group, member string, generation int32, instance *s
 	rp.Offset = 7
 	rt.Topic, rt.Partitions = topic, append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
-	return code(s.ask(5, req).(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+	return code(s.Ask(5, req).(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 }

@@ -76,7 +76,7 @@ func addScene(s *script) {
 	}
 	empty := kmsg.NewPtrAddPartitionsToTxnRequest()
 	empty.ProducerID, empty.Topics = 5, []kmsg.AddPartitionsToTxnRequestTopic{{Topic: t, Partitions: []int32{0}}}
-	s.step(3, empty, "empty id", code(s.ask(3, empty).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode))
+	s.step(3, empty, "empty id", code(s.Ask(3, empty).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode))
 	for v := int16(0); v <= 4; v++ {
 		id := fmt.Sprint("offsets", v)
 		p := s.begin(id)
@@ -323,7 +323,7 @@ func markersScene(s *script) {
 	s.mark(1, "earlier epoch there", producer{1 << 41, 2}, 0, true, 0, "__consumer_offsets", 3)
 	s.mark(1, "missing partition there", producer{1 << 41, 3}, 0, true, 0, "__consumer_offsets", 99)
 	none := kmsg.NewPtrWriteTxnMarkersRequest()
-	s.step(1, none, "nothing", fmt.Sprint(len(s.ask(1, none).(*kmsg.WriteTxnMarkersResponse).Markers)))
+	s.step(1, none, "nothing", fmt.Sprint(len(s.Ask(1, none).(*kmsg.WriteTxnMarkersResponse).Markers)))
 }
 
 func lookScene(s *script) {
@@ -339,7 +339,7 @@ func lookScene(s *script) {
 	list := func(version int16, what string, f func(*kmsg.ListTransactionsRequest)) {
 		req := kmsg.NewPtrListTransactionsRequest()
 		f(req)
-		r := s.ask(version, req).(*kmsg.ListTransactionsResponse)
+		r := s.Ask(version, req).(*kmsg.ListTransactionsResponse)
 		var found []string
 		for _, x := range r.TransactionStates {
 			if strings.HasPrefix(x.TransactionalID, s.name+"-") {

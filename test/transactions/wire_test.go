@@ -2,28 +2,24 @@ package transactions
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // script plays a scene over one connection, each request in the version that the scene says, and writes down the answers.
 type script struct {
+	*kit.Conn
 	t    *testing.T
 	name string
-	net  net.Conn
-	next int32
 	text strings.Builder
 	ids  map[int64]string // producer ids, by the order in which they came
 }
@@ -40,17 +36,12 @@ var nobody = producer{-1, -1}
 
 func newScript(t *testing.T, addr, name string) *script {
 	t.Helper()
-	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	s := &script{t: t, name: name, net: c, ids: map[int64]string{}}
-	s.until("there are coordinators", func() bool {
+	s := &script{Conn: kit.Dial(t, addr), t: t, name: name, ids: map[int64]string{}}
+	kit.Until(s.t, "there are coordinators", func() bool {
 		for kind, key := range []string{"g", "id"} {
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.CoordinatorType, req.CoordinatorKey = int8(kind), key
-			if s.ask(3, req).(*kmsg.FindCoordinatorResponse).ErrorCode != 0 {
+			if s.Ask(3, req).(*kmsg.FindCoordinatorResponse).ErrorCode != 0 {
 				return false
 			}
 		}
@@ -65,53 +56,14 @@ func (s *script) warmUp() {
 	// Kafka's brokers find out one after the other that they lead the partitions of these topics.
 	for i := range 200 {
 		id := fmt.Sprint("warm", i)
-		s.until("each coordinator is ready", func() bool {
+		kit.Until(s.t, "each coordinator is ready", func() bool {
 			producer := kmsg.NewPtrInitProducerIDRequest()
 			producer.TransactionalID, producer.TransactionTimeoutMillis = &id, 60_000
 			group := kmsg.NewPtrOffsetFetchRequest()
 			group.Group = id
-			return s.ask(4, producer).(*kmsg.InitProducerIDResponse).ErrorCode == 0 && s.ask(7, group).(*kmsg.OffsetFetchResponse).ErrorCode == 0
+			return s.Ask(4, producer).(*kmsg.InitProducerIDResponse).ErrorCode == 0 && s.Ask(7, group).(*kmsg.OffsetFetchResponse).ErrorCode == 0
 		})
 	}
-}
-
-func (s *script) until(what string, ok func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("waited in vain until %s", what)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-}
-
-func (s *script) ask(version int16, req kmsg.Request) kmsg.Response {
-	s.t.Helper()
-	req.SetVersion(version)
-	s.next++
-	_ = s.net.SetDeadline(time.Now().Add(20 * time.Second))
-	if _, err := s.net.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, req, s.next)); err != nil {
-		s.t.Fatal(err)
-	}
-	var head [4]byte
-	if _, err := io.ReadFull(s.net, head[:]); err != nil {
-		s.t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)
-	}
-	body := make([]byte, binary.BigEndian.Uint32(head[:]))
-	if _, err := io.ReadFull(s.net, body); err != nil {
-		s.t.Fatal(err)
-	}
-	resp := req.ResponseKind()
-	resp.SetVersion(version)
-	r := kbin.Reader{Src: body}
-	r.Int32()
-	if resp.IsFlexible() {
-		kmsg.SkipTags(&r)
-	}
-	if err := resp.ReadFrom(r.Src); err != nil {
-		s.t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)
-	}
-	return resp
 }
 
 func (s *script) say(format string, args ...any) { fmt.Fprintf(&s.text, format+"\n", args...) }
@@ -147,13 +99,13 @@ func (s *script) topic(name string, partitions int32) string {
 	ct := kmsg.NewCreateTopicsRequestTopic()
 	ct.Topic, ct.NumPartitions, ct.ReplicationFactor = name, partitions, 1
 	req.Topics = append(req.Topics, ct)
-	if c := s.ask(7, req).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode; c != 0 {
+	if c := s.Ask(7, req).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode; c != 0 {
 		s.t.Fatal(code(c))
 	}
-	s.until(name+" has leaders", func() bool {
+	kit.Until(s.t, name+" has leaders", func() bool {
 		m := kmsg.NewPtrMetadataRequest()
 		m.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(name)}}
-		r := s.ask(9, m).(*kmsg.MetadataResponse).Topics[0]
+		r := s.Ask(9, m).(*kmsg.MetadataResponse).Topics[0]
 		if r.ErrorCode != 0 || len(r.Partitions) != int(partitions) {
 			return false
 		}
@@ -163,7 +115,7 @@ func (s *script) topic(name string, partitions int32) string {
 			}
 			req := kmsg.NewPtrDescribeProducersRequest()
 			req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: name, Partitions: []int32{p.Partition}}}
-			if s.ask(0, req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0].ErrorCode != 0 {
+			if s.Ask(0, req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0].ErrorCode != 0 {
 				return false
 			}
 		}
@@ -182,7 +134,7 @@ func (s *script) init(version int16, what string, id *string, timeoutMs int32, a
 	s.t.Helper()
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID, req.TransactionTimeoutMillis, req.ProducerID, req.ProducerEpoch = id, timeoutMs, as.id, as.epoch
-	r := s.ask(version, req).(*kmsg.InitProducerIDResponse)
+	r := s.Ask(version, req).(*kmsg.InitProducerIDResponse)
 	got := producer{r.ProducerID, r.ProducerEpoch}
 	s.step(version, req, what, code(r.ErrorCode)+", "+s.who(got))
 	return got
@@ -205,7 +157,7 @@ func (s *script) add(version int16, what, id string, p producer, topics ...any) 
 		req.Topics = append(req.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topics[i].(string), Partitions: []int32{int32(topics[i+1].(int))}})
 	}
 	var all []string
-	for _, t := range s.ask(version, req).(*kmsg.AddPartitionsToTxnResponse).Topics {
+	for _, t := range s.Ask(version, req).(*kmsg.AddPartitionsToTxnResponse).Topics {
 		for _, p := range t.Partitions {
 			all = append(all, fmt.Sprintf("%s-%d %s", t.Topic, p.Partition, code(p.ErrorCode)))
 		}
@@ -232,7 +184,7 @@ func (s *script) addAll(version int16, what string, all ...adding) {
 		}
 		req.Transactions = append(req.Transactions, one)
 	}
-	r := s.ask(version, req).(*kmsg.AddPartitionsToTxnResponse)
+	r := s.Ask(version, req).(*kmsg.AddPartitionsToTxnResponse)
 	answers := map[string][]string{}
 	for _, one := range r.Transactions {
 		for _, t := range one.Topics {
@@ -252,7 +204,7 @@ func (s *script) addOffsets(version int16, what, id string, p producer, group st
 	s.t.Helper()
 	req := kmsg.NewPtrAddOffsetsToTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = *s.id(id), p.id, p.epoch, group
-	s.step(version, req, what, code(s.ask(version, req).(*kmsg.AddOffsetsToTxnResponse).ErrorCode))
+	s.step(version, req, what, code(s.Ask(version, req).(*kmsg.AddOffsetsToTxnResponse).ErrorCode))
 }
 
 func (s *script) commitOffset(version int16, what, id string, p producer, group, topic string, partition int32, more ...func(*kmsg.TxnOffsetCommitRequest)) {
@@ -268,7 +220,7 @@ func (s *script) commitOffset(version int16, what, id string, p producer, group,
 		f(req)
 	}
 	var b strings.Builder
-	for _, t := range s.ask(version, req).(*kmsg.TxnOffsetCommitResponse).Topics {
+	for _, t := range s.Ask(version, req).(*kmsg.TxnOffsetCommitResponse).Topics {
 		if t.TopicID == rt.TopicID {
 			t.Topic = "id of " + topic
 		}
@@ -283,7 +235,7 @@ func (s *script) commitOffset(version int16, what, id string, p producer, group,
 func (s *script) topicID(name string) [16]byte {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	return cmp.Or(s.ask(12, req).(*kmsg.MetadataResponse).Topics[0].TopicID, [16]byte{7})
+	return cmp.Or(s.Ask(12, req).(*kmsg.MetadataResponse).Topics[0].TopicID, [16]byte{7})
 }
 
 func (s *script) fetchOffset(version int16, what, group, topic string, stable bool) {
@@ -291,7 +243,7 @@ func (s *script) fetchOffset(version int16, what, group, topic string, stable bo
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group, req.RequireStable = group, stable
 	req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: []int32{0}})
-	r := s.ask(version, req).(*kmsg.OffsetFetchResponse)
+	r := s.Ask(version, req).(*kmsg.OffsetFetchResponse)
 	p := r.Topics[0].Partitions[0]
 	s.step(version, req, what, fmt.Sprintf("%s, offset %d %s", code(r.ErrorCode), p.Offset, code(p.ErrorCode)))
 }
@@ -300,7 +252,7 @@ func (s *script) end(version int16, what, id string, p producer, commit bool) pr
 	s.t.Helper()
 	req := kmsg.NewPtrEndTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = *s.id(id), p.id, p.epoch, commit
-	r := s.ask(version, req).(*kmsg.EndTxnResponse)
+	r := s.Ask(version, req).(*kmsg.EndTxnResponse)
 	text := code(r.ErrorCode)
 	if version >= 5 {
 		text += ", " + s.who(producer{r.ProducerID, r.ProducerEpoch})
@@ -317,13 +269,13 @@ func (s *script) describeOne(id string) kmsg.DescribeTransactionsResponseTransac
 	s.t.Helper()
 	req := kmsg.NewPtrDescribeTransactionsRequest()
 	req.TransactionalIDs = []string{id}
-	return s.ask(0, req).(*kmsg.DescribeTransactionsResponse).TransactionStates[0]
+	return s.Ask(0, req).(*kmsg.DescribeTransactionsResponse).TransactionStates[0]
 }
 
 // settle waits until the markers of an id's transaction are written.
 func (s *script) settle(id string) {
 	s.t.Helper()
-	s.until("the markers of "+id+" are written", func() bool { return !strings.HasPrefix(s.describeOne(*s.id(id)).State, "Prepare") })
+	kit.Until(s.t, "the markers of "+id+" are written", func() bool { return !strings.HasPrefix(s.describeOne(*s.id(id)).State, "Prepare") })
 }
 
 func (s *script) describe(id string) {
@@ -352,7 +304,7 @@ func (s *script) produce(version int16, what, id string, p producer, sequence in
 	rp.Partition, rp.Records = partition, b.Build()
 	rt.Topic, rt.Partitions = topic, append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
-	r := s.ask(version, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	r := s.Ask(version, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	text := code(r.ErrorCode)
 	if r.ErrorMessage != nil {
 		text += fmt.Sprintf(" %q", *r.ErrorMessage)
@@ -368,7 +320,7 @@ func (s *script) mark(version int16, what string, p producer, coordinatorEpoch i
 	m.Topics = append(m.Topics, kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: topic, Partitions: []int32{partition}})
 	req.Markers = append(req.Markers, m)
 	text := ""
-	for _, m := range s.ask(version, req).(*kmsg.WriteTxnMarkersResponse).Markers {
+	for _, m := range s.Ask(version, req).(*kmsg.WriteTxnMarkersResponse).Markers {
 		for _, t := range m.Topics {
 			for _, q := range t.Partitions {
 				text += fmt.Sprintf("%s-%d %s", t.Topic, q.Partition, code(q.ErrorCode))
@@ -383,7 +335,7 @@ func (s *script) producers(topic string, partition int32) {
 	s.t.Helper()
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: topic, Partitions: []int32{partition}}}
-	r := s.ask(0, req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
+	r := s.Ask(0, req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
 	text := code(r.ErrorCode)
 	for _, p := range r.ActiveProducers {
 		text += fmt.Sprintf(", %s last sequence %d, coordinator %d, open %v", s.who(producer{p.ProducerID, int16(p.ProducerEpoch)}), p.LastSequence,
