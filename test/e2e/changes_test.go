@@ -11,6 +11,7 @@ import (
 )
 
 func TestNextCommandFindsChangeOnEveryBroker(t *testing.T) {
+	parallelInGate(t)
 	ctx := kit.Context(t)
 	c, err := gregor.StartCluster(ctx, gregor.ClusterConfig{Nodes: 3, Dir: t.TempDir()})
 	if err != nil {

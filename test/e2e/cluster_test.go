@@ -15,8 +15,11 @@ import (
 )
 
 // failoverBound is how long it may take from kill -9 of a leader to the first new acknowledgement. What is aimed at is
-// below one second; a busy machine gets more.
+// below one second. The soak checks it.
 const failoverBound = 5 * time.Second
+
+// endlessBrokerSession is for tests that show that nobody waits until a session expires: such a wait would make them hang.
+const endlessBrokerSession = "broker.session.timeout.ms=3600000"
 
 func startCluster(t *testing.T, extra ...string) *kit.Cluster {
 	t.Helper()
@@ -66,8 +69,9 @@ func TestClusterFromEmptyDirectories(t *testing.T) {
 // TestFailover kills the leader of a partition and measures how long nothing is acknowledged: a node that is only a
 // leader, then the active controller, then every node in turn. What was acknowledged is there afterwards, once.
 func TestFailover(t *testing.T) {
-	const partitions = 1000
-	c := startCluster(t)
+	parallelInGate(t)
+	partitions := kit.Size[int32](30, 1000)
+	c := startCluster(t, endlessBrokerSession)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
@@ -79,9 +83,7 @@ func TestFailover(t *testing.T) {
 	awaitInSync(t, adm, "t", 3)
 	acked := map[int32]int{} // by partition
 	produce := func(partition int32) {
-		if err := p.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: partition, Value: fmt.Append(nil, acked[partition])}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		kit.Produce(t, p, &kgo.Record{Topic: "t", Partition: partition, Value: fmt.Append(nil, acked[partition])})
 		acked[partition]++
 	}
 	for _, round := range []string{"a leader", "the controller", "node 1", "node 2", "node 3", "the controller"} {
@@ -101,11 +103,7 @@ func TestFailover(t *testing.T) {
 		c.Node(node).Kill()
 		began := time.Now()
 		produce(partition)
-		took := time.Since(began)
-		t.Logf("%s, node %d, was killed; acknowledged again after %v", round, node, took.Round(time.Millisecond))
-		if took > failoverBound {
-			t.Errorf("nothing was acknowledged for %v", took)
-		}
+		kit.AtMost(t, fmt.Sprintf("the failover from %s (node %d)", round, node), time.Since(began), failoverBound)
 		for range 20 {
 			produce(partition)
 		}
@@ -129,58 +127,58 @@ func TestFailover(t *testing.T) {
 }
 
 // activeController is the node that leads the metadata log.
-func activeController(t *testing.T, cl *kgo.Client) int32 {
+func activeController(t *testing.T, cl *kgo.Client) (node int32) {
 	t.Helper()
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic = "__cluster_metadata"
 	topic.Partitions = []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	req.Topics = append(req.Topics, topic)
-	for ctx := kit.Context(t); ; {
+	ctx := kit.Context(t)
+	kit.Eventually(t, func() error {
 		resp, err := req.RequestWith(ctx, cl)
-		if err == nil && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 && resp.Topics[0].Partitions[0].LeaderID > 0 {
-			return resp.Topics[0].Partitions[0].LeaderID
+		if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].LeaderID <= 0 {
+			return fmt.Errorf("nobody leads the quorum: %+v, %v", resp, err)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("nobody leads the quorum: %v", err)
-		}
-	}
+		node = resp.Topics[0].Partitions[0].LeaderID
+		return nil
+	})
+	return node
 }
 
 // ledBy returns a partition that a node leads.
-func ledBy(t *testing.T, adm *kadm.Client, topic string, node int32) int32 {
+func ledBy(t *testing.T, adm *kadm.Client, topic string, node int32) (partition int32) {
 	t.Helper()
-	for ctx := kit.Context(t); ; {
+	ctx := kit.Context(t)
+	kit.Eventually(t, func() error {
 		topics, err := adm.ListTopics(ctx, topic)
 		for _, p := range topics[topic].Partitions.Sorted() {
 			if p.Leader == node {
-				return p.Partition
+				partition = p.Partition
+				return nil
 			}
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("node %d leads nothing: %v", node, err)
-		}
-	}
+		return fmt.Errorf("node %d leads nothing: %v", node, err)
+	})
+	return partition
 }
 
 // awaitInSync returns when every partition has so many replicas in sync.
 func awaitInSync(t *testing.T, adm *kadm.Client, topic string, replicas int) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for ctx := kit.Context(t); ; <-tick.C {
+	ctx := kit.Context(t)
+	kit.Eventually(t, func() error {
 		topics, err := adm.ListTopics(ctx, topic)
+		partitions := topics[topic].Partitions
 		behind := 0
-		for _, p := range topics[topic].Partitions {
+		for _, p := range partitions {
 			if len(p.ISR) < replicas {
 				behind++
 			}
 		}
-		if err == nil && behind == 0 && len(topics[topic].Partitions) > 0 {
-			return
+		if err != nil || behind > 0 || len(partitions) == 0 {
+			return fmt.Errorf("%d of %d partitions of %s are behind, %v", behind, len(partitions), topic, err)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("%d partitions of %s are behind, %v", behind, topic, err)
-		}
-	}
+		return nil
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"gregor/test/kit"
 
@@ -58,21 +57,17 @@ func TestDaemon(t *testing.T) {
 		t.Errorf("stop: %v\n%s", err, out)
 	}
 	stopped = true
-	deadline := time.After(10 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		log, err := os.ReadFile(filepath.Join(dir, "logs", "kafkaServer.out"))
+	kit.AwaitText(t, textOf(t, filepath.Join(dir, "logs", "kafkaServer.out")), "[node] stopped")
+}
+
+// textOf returns a function that reads a file, such as the log of a process in the background.
+func textOf(t *testing.T, path string) func() string {
+	return func() string {
+		t.Helper()
+		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(string(log), "[node] stopped") {
-			break
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("the broker does not end:\n%s", log)
-		}
+		return string(text)
 	}
 }

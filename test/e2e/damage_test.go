@@ -53,22 +53,16 @@ func damageFile(t *testing.T, path string) (before []byte) {
 
 func awaitFile(t *testing.T, path string, want []byte) {
 	t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(30 * time.Second); ; <-tick.C {
+	kit.Until(t, path+" is repaired", func() bool {
 		got, err := os.ReadFile(path)
-		if err == nil && bytes.Equal(got, want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s is not repaired: %v", path, err)
-		}
-	}
+		return err == nil && bytes.Equal(got, want)
+	})
 }
 
 // TestDamageIsRepaired: bits flip in segments of a leader and of a follower, while the process runs and while it is stopped.
 // Consumers read what was written, the files are whole again, and gregor check agrees.
 func TestDamageIsRepaired(t *testing.T) {
+	parallelInGate(t)
 	c := startCluster(t, "log.scrub.interval.ms=500", "unclean.leader.election.enable=false")
 	h := newHeavyTopic(t, c)
 	h.produce(60)
@@ -79,7 +73,7 @@ func TestDamageIsRepaired(t *testing.T) {
 		path := sealed(t, c.Node(id), "t-0")[1]
 		want := damageFile(t, path)
 		awaitFile(t, path, want)
-		awaitLog(t, c.Node(id), "damaged records copied from another replica") // told after the file is whole
+		kit.AwaitText(t, c.Node(id).Log, "damaged records copied from another replica") // told after the file is whole
 	}
 	h.check()
 	// While one is stopped: what reads it first finds it.
@@ -120,12 +114,13 @@ func TestDamageOfTheOnlyReplica(t *testing.T) {
 		t.Errorf("behind the damage: %d records, %v", got.NumRecords(), got.Err())
 	}
 	first := kit.Client(t, s.Addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(0)}}))
-	last, deadline := int64(-1), time.Now().Add(20*time.Second)
-	for !strings.Contains(s.Log(), "damaged records found") && time.Now().Before(deadline) {
+	last := int64(-1)
+	kit.Until(t, "the broker has found the damage", func() bool {
 		polling, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // nothing comes of what is damaged
+		defer cancel()
 		first.PollRecords(polling, 10).EachRecord(func(r *kgo.Record) { last = r.Offset })
-		cancel()
-	}
+		return strings.Contains(s.Log(), "damaged records found")
+	})
 	if text := s.Log(); !strings.Contains(text, filepath.Base(path)) || !strings.Contains(text, "damaged records found") {
 		t.Error("the log does not tell the place")
 	}

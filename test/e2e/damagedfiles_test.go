@@ -52,6 +52,7 @@ func seenOf(t *testing.T, s *kit.Server) string {
 // TestDamagedFiles: of a broker that does not run, each kind of file beside the segments is lost, cut, or full of garbage. After
 // the start clients see what they saw before.
 func TestDamagedFiles(t *testing.T) {
+	parallelInGate(t)
 	if kit.Apache() {
 		t.Skip("a broker of ours")
 	}

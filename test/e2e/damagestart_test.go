@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -61,17 +60,6 @@ func segmentsOf(t *testing.T, s *kit.Server, partition string) []string {
 	return files
 }
 
-func awaitLog(t *testing.T, s *kit.Server, text string) {
-	t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(kit.Patience); !strings.Contains(s.Log(), text); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("the log does not say %q", text)
-		}
-	}
-}
-
 // damageDone is what is done to a file of a broker that is not running, and how its process ended.
 type damageDone struct {
 	name   string
@@ -92,6 +80,7 @@ var damages = []damageDone{
 // whole and serves nobody until it is repaired from another one; then it is in sync again, all records are there, and gregor
 // check agrees.
 func TestDamageAtTheStart(t *testing.T) {
+	parallelInGate(t)
 	c := startCluster(t, "unclean.leader.election.enable=false")
 	damageAtTheStart(t, c, damages)
 }
@@ -119,7 +108,7 @@ func damageAtTheStart(t *testing.T, c *kit.Cluster, damages []damageDone) {
 		flipAt(t, path, d.place(at))
 		h.produce(1)
 		node.Restart(t)
-		awaitLog(t, node, "damaged replica repaired")
+		kit.AwaitText(t, node.Log, "damaged replica repaired")
 		h.awaitInSync()
 		got, err := os.ReadFile(path)
 		if err != nil || len(got) < len(want) || string(got[:len(want)]) != string(want) {

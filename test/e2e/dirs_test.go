@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -62,7 +61,7 @@ func placedOn(t *testing.T, s *kit.Server, topic string) placement {
 func nodeOf(t *testing.T, cl *kgo.Client, s *kit.Server) int {
 	t.Helper()
 	var id int
-	until(t, func() error {
+	kit.Eventually(t, func() error {
 		m, err := kadm.NewClient(cl).Metadata(kit.Context(t))
 		for _, b := range m.Brokers {
 			if fmt.Sprintf("%s:%d", b.Host, b.Port) == s.Addr {
@@ -73,24 +72,6 @@ func nodeOf(t *testing.T, cl *kgo.Client, s *kit.Server) int {
 		return fmt.Errorf("no broker listens at %s: %w", s.Addr, err)
 	})
 	return id
-}
-
-// until asks again and again, until there is no error.
-func until(t *testing.T, ask func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	var before error
-	for ctx := kit.Context(t); ; <-tick.C {
-		err := ask()
-		if err == nil {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("%v (before: %v)", err, before)
-		}
-		before = err
-	}
 }
 
 // move asks a node to move its replica of a partition to a directory.
@@ -115,6 +96,7 @@ func move(t *testing.T, s *kit.Server, topic string, partition int32, dir string
 // TestLogDirectoryVanishes removes a log directory under a broker. Its replicas are led by others at once and everything
 // stays writable; the broker goes on with its other directories. Restarted with a new disk it has all replicas again.
 func TestLogDirectoryVanishes(t *testing.T) {
+	parallelInGate(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("files in use cannot be removed")
 	}
@@ -150,8 +132,8 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	if len(lost) != partitions/3 {
 		t.Fatalf("partitions %v are in one of three directories", lost)
 	}
-	until(t, func() error { return os.RemoveAll(filepath.Join(s.Dir, "2")) }) // the broker may create a file meanwhile
-	until(t, func() error {
+	kit.Eventually(t, func() error { return os.RemoveAll(filepath.Join(s.Dir, "2")) }) // the broker may create a file meanwhile
+	kit.Eventually(t, func() error {
 		topics, err := adm.ListTopics(kit.Context(t), "t")
 		if err != nil {
 			return err
@@ -191,6 +173,7 @@ func TestLogDirectoryVanishes(t *testing.T) {
 // TestMoveBetweenDirectories moves the replica of a partition that is written to, with a limit that makes it slow, kills
 // the broker in the middle, and lifts the limit: the move goes on by itself and nothing is lost.
 func TestMoveBetweenDirectories(t *testing.T) {
+	parallelInGate(t)
 	if kit.Apache() {
 		t.Skip("a cluster of ours")
 	}
@@ -247,7 +230,7 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	produce(100)
 	s.Restart(t)
 	limit("9223372036854775807")
-	until(t, func() error {
+	kit.Eventually(t, func() error {
 		if got := placedOn(t, s, "t"); got.dirs[0] != to || len(got.future) != 0 {
 			return fmt.Errorf("after the move: %+v, want directory %d", got, to)
 		}

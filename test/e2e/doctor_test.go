@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"fmt"
 	"io/fs"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -38,17 +37,9 @@ func TestDoctorIsContentWithUp(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("of our command")
 	}
-	up, out := exec.Command(kit.Binary(t), "up", "--data", t.TempDir(), "--port", "0"), &lines{}
-	up.Stdout, up.Stderr = out, out
-	if err := up.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		up.Process.Kill()
-		up.Wait()
-	}()
-	out.await(t, 0, "Ctrl-C ends")
-	addr := regexp.MustCompile(`--bootstrap-server (\S+)`).FindStringSubmatch(out.String())[1]
+	up := startUp(t, "--data", t.TempDir(), "--port", "0")
+	kit.AwaitText(t, up.Out.String, "Ctrl-C ends")
+	addr := kit.AwaitMatch(t, up.Out.String, `--bootstrap-server (\S+)`)[1]
 	kit.CreateTopic(t, addr, "t", 1)
 	var patterns []string
 	for check := range strings.FieldsSeq("listeners fenced-brokers quorum health offline-partitions replicas min-insync-replicas groups transactions settings clocks") {

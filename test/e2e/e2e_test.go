@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,7 +21,20 @@ import (
 	"gregor/test/kit"
 )
 
-func TestMain(m *testing.M) { kit.Main(m) }
+// TestMain lets more tests run at once than there are processors, because most of their time is waiting. -parallel overrides it.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "10"); err != nil {
+		panic(err)
+	}
+	kit.Main(m)
+}
+
+// parallelInGate lets a test run beside others, except in the soak, where it checks times.
+func parallelInGate(t *testing.T) {
+	if !kit.Soak() {
+		t.Parallel()
+	}
+}
 
 // TestProduceAndConsume writes with every codec, restarts the broker, and reads the same records.
 func TestProduceAndConsume(t *testing.T) {
@@ -70,7 +84,7 @@ func TestLargeRecords(t *testing.T) {
 func TestLongPoll(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "polled", 1)
-	consumer := kit.Client(t, s.Addr, kgo.ConsumeTopics("polled"), kgo.FetchMaxWait(20*time.Second), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	consumer := kit.Client(t, s.Addr, kgo.ConsumeTopics("polled"), kgo.FetchMaxWait(time.Hour), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	producer := kit.Client(t, s.Addr)
 	ctx := kit.Context(t)
 	start := time.Now()
@@ -81,9 +95,7 @@ func TestLongPoll(t *testing.T) {
 			t.Fatalf("poll %d: %d records, %v", i, len(records), ctx.Err())
 		}
 	}
-	if took := time.Since(start); took > 10*time.Second {
-		t.Errorf("20 records took %v: a waiting fetch is not woken", took)
-	}
+	kit.AtMost(t, "sending and receiving 20 records", time.Since(start), 10*time.Second)
 }
 
 // TestGroup lets members join and leave while records flow: every record is consumed, and after an orderly end none twice.
@@ -99,7 +111,7 @@ func TestGroup(t *testing.T) {
 			producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0
 			send := func() {
-				for range 300 {
+				for range kit.Size(60, 300) {
 					kit.Produce(t, producer, &kgo.Record{Topic: "shared", Value: fmt.Append(nil, sent)})
 					sent++
 				}
@@ -140,11 +152,10 @@ func TestGroup(t *testing.T) {
 type gathering struct {
 	mu   sync.Mutex
 	seen map[string]int
-	more chan struct{}
 }
 
 func newGathering() *gathering {
-	return &gathering{seen: map[string]int{}, more: make(chan struct{}, 1)}
+	return &gathering{seen: map[string]int{}}
 }
 
 func (g *gathering) member(t *testing.T, addr string, options ...kgo.Opt) (stop func()) {
@@ -162,16 +173,12 @@ func (g *gathering) member(t *testing.T, addr string, options ...kgo.Opt) (stop 
 			}
 			g.mu.Unlock()
 			c.MarkCommitRecords(records...)
-			select {
-			case g.more <- struct{}{}:
-			default:
-			}
 		}
 	}()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		<-done
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 		defer cancel()
 		if err := c.CommitMarkedOffsets(ctx); err != nil {
 			t.Errorf("commit: %v", err)
@@ -184,20 +191,14 @@ func (g *gathering) member(t *testing.T, addr string, options ...kgo.Opt) (stop 
 
 func (g *gathering) wait(t *testing.T, want int) {
 	t.Helper()
-	ctx := kit.Context(t)
-	for {
+	kit.Eventually(t, func() error {
 		g.mu.Lock()
-		have := len(g.seen)
-		g.mu.Unlock()
-		if have == want {
-			return
+		defer g.mu.Unlock()
+		if len(g.seen) != want {
+			return fmt.Errorf("consumed %d of %d records", len(g.seen), want)
 		}
-		select {
-		case <-g.more:
-		case <-ctx.Done():
-			t.Fatalf("consumed %d of %d records", have, want)
-		}
-	}
+		return nil
+	})
 }
 
 // TestAutomaticTopic writes to a topic that nobody created.
@@ -221,18 +222,14 @@ func TestRetention(t *testing.T) {
 	}
 	admin := kadm.NewClient(c)
 	ctx := kit.Context(t)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	kit.Until(t, "the log starts at offset 20 or later", func() bool {
 		starts, err := admin.ListStartOffsets(ctx, "short")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if o, _ := starts.Lookup("short", 0); o.Offset >= 20 {
-			break
-		}
-		<-tick.C
-	}
+		start, _ := starts.Lookup("short", 0)
+		return start.Offset >= 20
+	})
 	if got := kit.ReadPartition(t, s.Addr, "short", 0, -1); got[len(got)-1].Offset != 39 {
 		t.Errorf("the last record has offset %d", got[len(got)-1].Offset)
 	}

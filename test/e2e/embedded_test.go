@@ -1,8 +1,8 @@
 package e2e
 
 import (
+	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,27 +45,19 @@ func TestEmbedded(t *testing.T) {
 			if err := b.Close(); err != nil {
 				t.Error(err)
 			}
-			if took := time.Since(start); took > 3*time.Second {
-				t.Errorf("the end of a broker took %v", took)
-			}
+			kit.AtMost(t, "the end of a broker", time.Since(start), 3*time.Second)
 		}
 	}
 	// Goroutines of the brokers; clients of this test may still be on their way out.
-	var left []string
-	for end := time.Now().Add(5 * time.Second); ; runtime.Gosched() {
-		stacks := make([]byte, 1<<20)
-		stacks = stacks[:runtime.Stack(stacks, true)]
-		left = slices.DeleteFunc(strings.Split(string(stacks), "\n\n"), func(s string) bool { return !strings.Contains(s, "gregor/internal") })
-		if len(left) == 0 {
-			return
+	stacks := make([]byte, 1<<20)
+	kit.Eventually(t, func() error {
+		for stack := range strings.SplitSeq(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
+			if strings.Contains(stack, "gregor/internal") {
+				return fmt.Errorf("a goroutine outlives its broker:\n%s", stack)
+			}
 		}
-		if time.Now().After(end) {
-			break
-		}
-	}
-	for _, stack := range left {
-		t.Errorf("a goroutine outlives its broker:\n%s", stack)
-	}
+		return nil
+	})
 }
 
 // TestEmbeddedRefusesBadSettings checks that nothing is written before the settings are known to be good.

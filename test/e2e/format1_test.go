@@ -14,7 +14,7 @@ import (
 // TestDirectoryOfFormat1 starts from data that commit 6450c97 wrote as a single node: the topic orders with retention.ms=-1 and the
 // records a, b and c, and the classic group billing, which has read a and b.
 func TestDirectoryOfFormat1(t *testing.T) {
-	t.Parallel()
+	parallelInGate(t)
 	archive, err := zip.OpenReader("testdata/format1.zip")
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -103,20 +102,28 @@ func TestFullDisk(t *testing.T) {
 	}
 	s.Restart(t)
 	read("after a start on a full disk")
-	deadline := time.Now().Add(kit.Patience)
-	for err = produce(); !errors.Is(err, kerr.KafkaStorageError); err = produce() { // connections that broke first
-		if err == nil || time.Now().After(deadline) {
-			t.Fatalf("a record for a full disk: %v", err)
+	kit.Eventually(t, func() error { // connections that broke fail first
+		err := produce()
+		if err == nil {
+			t.Fatal("a record for a full disk was acknowledged")
 		}
-	}
+		if errors.Is(err, kerr.KafkaStorageError) {
+			return nil
+		}
+		return fmt.Errorf("a record for a full disk: %w", err)
+	})
 
 	if err := os.Remove(filepath.Join(dir, "rest")); err != nil {
 		t.Fatal(err)
 	}
-	for before := acked; acked < before+5; {
-		if err := produce(); err != nil && (!errors.Is(err, kerr.KafkaStorageError) || time.Now().After(deadline)) {
-			t.Fatalf("production does not go on: %v", err)
-		}
+	for range 5 {
+		kit.Eventually(t, func() error {
+			err := produce()
+			if err != nil && !errors.Is(err, kerr.KafkaStorageError) {
+				t.Fatalf("production does not go on: %v", err)
+			}
+			return err
+		})
 	}
 	read("there is room again")
 }

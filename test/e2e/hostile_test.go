@@ -2,7 +2,7 @@ package e2e
 
 import (
 	"bytes"
-	"compress/gzip"
+	"compress/flate"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -27,10 +27,12 @@ import (
 // TestBadInput sends what no client should, on connections of its own, while a well-behaved producer and consumer work
 // on: they must not notice, the process must not end, and its memory must stay within bounds.
 func TestBadInput(t *testing.T) {
+	parallelInGate(t)
 	s := kit.Start(t, kit.Options{Extra: []string{"queued.max.request.bytes=134217728"}})
 	kit.CreateTopic(t, s.Addr, "calm", 1)
 	kit.CreateTopic(t, s.Addr, "target", 1)
 	bystander := standBy(t, s.Addr)
+	t.Logf("GREGOR_SEED=%d", kit.Seed())
 
 	t.Run("frames", func(t *testing.T) { badFrames(t, s) })
 	t.Run("random bytes", func(t *testing.T) { randomBytes(t, s) })
@@ -72,7 +74,9 @@ func standBy(t *testing.T, addr string) *bystander {
 	c := kit.Client(t, addr, kgo.ConsumeTopics("calm"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithHooks(b),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.ConnIdleTimeout(15*time.Minute))
 	b.done.Go(func() {
-		for ctx.Err() == nil {
+		tick := time.NewTicker(writeInterval)
+		defer tick.Stop()
+		for ; ctx.Err() == nil; <-tick.C {
 			n := b.count.Load()
 			if err := c.ProduceSync(ctx, &kgo.Record{Topic: "calm", Value: fmt.Append(nil, n)}).FirstErr(); err != nil {
 				if ctx.Err() == nil {
@@ -106,39 +110,23 @@ func standBy(t *testing.T, addr string) *bystander {
 
 func (b *bystander) end(t *testing.T) {
 	t.Helper()
+	kit.Until(t, "the other client has written and read a record", func() bool { return b.count.Load() > 0 })
 	b.cancel()
 	broken := b.broken.Load()
 	b.done.Wait()
 	if b.err != nil || broken != 0 {
 		t.Errorf("another client was disturbed: %v, %d of its connections were closed", b.err, broken)
 	}
-	if b.count.Load() == 0 {
-		t.Error("another client came to nothing")
-	}
 	t.Logf("another client wrote and read %d records meanwhile", b.count.Load())
-}
-
-func dial(t *testing.T, s *kit.Server) net.Conn {
-	t.Helper()
-	c, err := net.Dial("tcp", s.Addr)
-	if err != nil {
-		t.Fatal("the broker takes no connections:", err)
-	}
-	t.Cleanup(func() { c.Close() })
-	return c
 }
 
 // closed checks that the broker ends a connection by itself.
 func closed(t *testing.T, c net.Conn, after string) {
 	t.Helper()
-	c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	c.SetReadDeadline(time.Now().Add(kit.Patience))
 	if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("after %s the connection is still open", after)
 	}
-}
-
-func frame(body []byte) []byte {
-	return append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
 }
 
 func header(key, version int16, correlation int32, flexible bool) []byte {
@@ -161,11 +149,11 @@ func badFrames(t *testing.T, s *kit.Server) {
 		"a length of zero":       {0, 0, 0, 0},
 		"a length of three":      {0, 0, 0, 3, 0, 18, 0},
 		"half a header":          {0, 0, 0, 6, 0, 18, 0, 3, 0, 0},
-		"a long client id":       frame(append(binary.BigEndian.AppendUint64(nil, 0x0012000000000001), 0x7f, 0xff)),
+		"a long client id":       kit.Frame(append(binary.BigEndian.AppendUint64(nil, 0x0012000000000001), 0x7f, 0xff)...),
 		"a TLS greeting":         {0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc, 0x03, 0x03},
 		"a request of a browser": []byte("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"),
 	} {
-		c := dial(t, s)
+		c := kit.Dial(t, s.Addr).Net
 		if _, err := c.Write(bytes); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -173,23 +161,23 @@ func badFrames(t *testing.T, s *kit.Server) {
 	}
 	// A peer that goes away in the middle of a frame.
 	for n := range 30 {
-		c := dial(t, s)
-		request := frame(append(header(0, 9, 1, true), make([]byte, 60)...))
+		c := kit.Dial(t, s.Addr).Net
+		request := kit.Frame(append(header(0, 9, 1, true), make([]byte, 60)...)...)
 		c.Write(request[:n])
 		c.Close()
 	}
 }
 
 func randomBytes(t *testing.T, s *kit.Server) {
-	random := rand.New(rand.NewPCG(1, 1))
+	random := rand.New(rand.NewPCG(kit.Seed()+1, 1))
 	for range 200 {
-		c := dial(t, s)
+		c := kit.Dial(t, s.Addr).Net
 		garbage := make([]byte, random.IntN(2000))
 		for i := range garbage {
 			garbage[i] = byte(random.Uint32())
 		}
 		if random.IntN(2) == 0 {
-			garbage = frame(garbage)
+			garbage = kit.Frame(garbage...)
 		}
 		c.Write(garbage)
 		c.Close()
@@ -198,7 +186,7 @@ func randomBytes(t *testing.T, s *kit.Server) {
 
 // mutatedRequests takes valid requests of every key and version and changes a few bytes of each.
 func mutatedRequests(t *testing.T, s *kit.Server) {
-	random := rand.New(rand.NewPCG(2, 2))
+	random := rand.New(rand.NewPCG(kit.Seed()+2, 2))
 	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID("mutant"))
 	var mutants [][]byte
 	for key := int16(0); key <= kmsg.MaxKey; key++ {
@@ -220,7 +208,7 @@ func mutatedRequests(t *testing.T, s *kit.Server) {
 					}
 				}
 				if random.IntN(4) == 0 {
-					mutant = frame(mutant[4 : 4+random.IntN(len(mutant)-4)])
+					mutant = kit.Frame(mutant[4 : 4+random.IntN(len(mutant)-4)]...)
 				}
 				mutants = append(mutants, mutant)
 			}
@@ -273,11 +261,11 @@ func lyingCounts(t *testing.T, s *kit.Server) {
 		"delete records v2":     append(header(21, 2, 1, true), compactMany...),
 		"negative array length": append(header(3, 1, 1, false), 0x80, 0, 0, 1),
 	} {
-		c := dial(t, s)
-		if _, err := c.Write(frame(body)); err != nil {
+		c := kit.Dial(t, s.Addr).Net
+		if _, err := c.Write(kit.Frame(body...)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		c.SetReadDeadline(time.Now().Add(10 * time.Second))
+		c.SetReadDeadline(time.Now().Add(kit.Patience))
 		if _, err := io.ReadFull(c, make([]byte, 4)); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%s: neither an answer nor the end of the connection", name)
 		}
@@ -317,7 +305,7 @@ func badBatches(t *testing.T, s *kit.Server) {
 		"bytes after the last record": batch(1, 0, append(recordBytes("k", "v"), 1, 2, 3)),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := kit.Client(t, s.Addr)
+			c := kit.Client(t, s.Addr, kgo.RequestTimeoutOverhead(15*time.Minute)) // else no answer would count as a refusal
 			request := kmsg.NewPtrProduceRequest()
 			request.Acks, request.TimeoutMillis = -1, 5000
 			topic, partition := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
@@ -325,9 +313,7 @@ func badBatches(t *testing.T, s *kit.Server) {
 			topic.Partitions = append(topic.Partitions, partition)
 			request.Topics = append(request.Topics, topic)
 			request.Version = 8
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			defer cancel()
-			response, err := c.Broker(1).RetriableRequest(ctx, versioned(request))
+			response, err := c.Broker(1).RetriableRequest(kit.Context(t), versioned(request))
 			if errors.Is(err, context.DeadlineExceeded) {
 				t.Fatal("no answer")
 			}
@@ -379,39 +365,46 @@ func batch(count int32, attributes int16, records []byte) []byte {
 	return b
 }
 
-// bomb is gzip of so many zeros.
+// bomb is gzip of so many zeros. It repeats the blocks of one megabyte, which is far cheaper than to compress them all.
 func bomb(t *testing.T, size int) []byte {
 	t.Helper()
-	var b bytes.Buffer
-	w := gzip.NewWriter(&b)
 	zeros := make([]byte, 1<<20)
-	for range size / len(zeros) {
-		if _, err := w.Write(zeros); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := w.Close(); err != nil {
+	var blocks bytes.Buffer
+	w, err := flate.NewWriter(&blocks, flate.DefaultCompression)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return b.Bytes()
+	_, err = w.Write(zeros)
+	if err := errors.Join(err, w.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	b := []byte{0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff} // the header of RFC 1952
+	var checksum uint32
+	for range size / len(zeros) {
+		b = append(b, blocks.Bytes()...)
+		checksum = crc32.Update(checksum, crc32.IEEETable, zeros)
+	}
+	b = append(b, 1, 0, 0, 0xff, 0xff) // the last block is empty
+	b = binary.LittleEndian.AppendUint32(b, checksum)
+	return binary.LittleEndian.AppendUint32(b, uint32(size))
 }
 
 func unknownKeys(t *testing.T, s *kit.Server) {
 	for _, key := range []int16{-1, 4, 93, 999, 32767} {
-		c := dial(t, s)
-		c.Write(frame(header(key, 0, 1, false)))
+		c := kit.Dial(t, s.Addr).Net
+		c.Write(kit.Frame(header(key, 0, 1, false)...))
 		closed(t, c, fmt.Sprintf("API key %d", key))
 	}
 	for _, version := range []int16{-1, 2, 99} { // Produce began at version 3 in Kafka 4
-		c := dial(t, s)
-		c.Write(frame(append(header(0, version, 1, true), 0)))
+		c := kit.Dial(t, s.Addr).Net
+		c.Write(kit.Frame(append(header(0, version, 1, true), 0)...))
 		closed(t, c, fmt.Sprintf("Produce in version %d", version))
 	}
 	// ApiVersions in a version to come is answered in version 0, with what there is, and the connection lives on.
-	c := dial(t, s)
+	c := kit.Dial(t, s.Addr).Net
 	for range 2 {
-		c.Write(frame(append(header(18, 99, 5, true), 1, 1, 0)))
-		c.SetReadDeadline(time.Now().Add(10 * time.Second))
+		c.Write(kit.Frame(append(header(18, 99, 5, true), 1, 1, 0)...))
+		c.SetReadDeadline(time.Now().Add(kit.Patience))
 		var size uint32
 		if err := binary.Read(c, binary.BigEndian, &size); err != nil {
 			t.Fatal("ApiVersions in version 99:", err)
@@ -432,13 +425,13 @@ func slowSenders(t *testing.T, s *kit.Server) {
 	before := s.ResidentBytes()
 	var conns []net.Conn
 	for range 100 {
-		c := dial(t, s)
+		c := kit.Dial(t, s.Addr).Net
 		c.Write(binary.BigEndian.AppendUint32(nil, 90<<20))
 		c.Write(header(0, 9, 1, true))
 		conns = append(conns, c)
 	}
 	for range 200 {
-		conns = append(conns, dial(t, s)) // half-open: connected, and silent
+		conns = append(conns, kit.Dial(t, s.Addr).Net) // half-open: connected, and silent
 	}
 	defer func() {
 		for _, c := range conns {
@@ -449,13 +442,13 @@ func slowSenders(t *testing.T, s *kit.Server) {
 		return // it keeps memory for what is claimed, and others wait
 	}
 	// A slow one, byte by byte, is served all the same.
-	slow := dial(t, s)
-	for _, b := range frame(append(header(18, 3, 9, true), 2, 'a', 2, 'b', 0)) {
+	slow := kit.Dial(t, s.Addr).Net
+	for _, b := range kit.Frame(append(header(18, 3, 9, true), 2, 'a', 2, 'b', 0)...) {
 		if _, err := slow.Write([]byte{b}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	slow.SetReadDeadline(time.Now().Add(10 * time.Second))
+	slow.SetReadDeadline(time.Now().Add(kit.Patience))
 	if _, err := io.ReadFull(slow, make([]byte, 20)); err != nil {
 		t.Error("a request sent byte by byte:", err)
 	}

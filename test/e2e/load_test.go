@@ -14,6 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// writeInterval is the least time between two records of a client that writes beside a test. Without one, such a client takes all
+// the processor time that there is for as long as the test waits.
+var writeInterval = kit.Size(10*time.Millisecond, time.Microsecond)
+
 // load writes numbers to every partition of a topic while a test does harm, and knows which of them were acknowledged.
 type load struct {
 	t          *testing.T
@@ -37,7 +41,7 @@ func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *lo
 	l := &load{t: t, c: c, topic: topic, partitions: partitions, acked: make([]int, partitions)}
 	l.client = clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(time.Second)) // a broker that stands still answers nothing
-	adm := kadm.NewClient(l.client)
+	adm := kadm.NewClient(clusterClient(t, c)) // without the short timeouts
 	two := "2"
 	if _, err := adm.CreateTopic(kit.Context(t), partitions, 3, map[string]*string{"min.insync.replicas": &two}, topic); err != nil {
 		t.Fatal(err)
@@ -55,7 +59,10 @@ func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *lo
 
 // write has one number after the other acknowledged.
 func (l *load) write(ctx context.Context, partition int32) {
+	tick := time.NewTicker(writeInterval)
+	defer tick.Stop()
 	for n := 0; ctx.Err() == nil; n++ {
+		<-tick.C
 		err := l.client.ProduceSync(context.WithoutCancel(ctx), &kgo.Record{Topic: l.topic, Partition: partition, Value: strconv.AppendInt(nil, int64(n), 10)}).FirstErr()
 		l.mu.Lock()
 		if err != nil {
@@ -79,7 +86,7 @@ func (l *load) more(n int) {
 		want[i] = have + n
 	}
 	l.mu.Unlock()
-	until(l.t, func() error {
+	kit.Eventually(l.t, func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for p, have := range l.acked {
@@ -103,6 +110,13 @@ func (l *load) longestGap() time.Duration {
 	return gap
 }
 
+// awaitWhole waits until every broker is there and every replica is in sync.
+func (l *load) awaitWhole() {
+	l.t.Helper()
+	ctx := kit.Context(l.t)
+	kit.Eventually(l.t, func() error { return kit.Whole(ctx, kadm.NewClient(l.client), len(l.c.Nodes)) })
+}
+
 // check ends the load and reads everything: what was acknowledged is there, once and in order, on every replica alike.
 func (l *load) check() {
 	l.t.Helper()
@@ -112,8 +126,7 @@ func (l *load) check() {
 	if l.err != nil {
 		l.t.Fatal(l.err)
 	}
-	adm := kadm.NewClient(l.client)
-	until(l.t, func() error { return kit.Whole(l.t.Context(), adm, len(l.c.Nodes)) })
+	l.awaitWhole()
 	total := 0
 	for p := range l.partitions {
 		records := kit.ReadPartition(l.t, l.c.Nodes[0].Addr, l.topic, p, -1)

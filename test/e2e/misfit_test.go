@@ -32,6 +32,7 @@ func stretch(t *testing.T, path string) {
 // TestDamageThatDoesNotFit: a damaged replica in whose place no other replica's bytes fit leaves the ISR, and the lead, and
 // is copied again as a whole.
 func TestDamageThatDoesNotFit(t *testing.T) {
+	parallelInGate(t)
 	c := startCluster(t, "log.scrub.interval.ms=300", "auto.leader.rebalance.enable=false", "log.segment.delete.delay.ms=100")
 	damageThatDoesNotFit(t, c)
 }
@@ -49,7 +50,7 @@ func damageThatDoesNotFit(t *testing.T, c *kit.Cluster) {
 		c.Node(id).Restart(t)
 		// It is in sync until the controller has heard of it, and then its log goes.
 		for _, step := range []string{"copying a damaged replica again from another one", "log deleted"} {
-			awaitLog(t, c.Node(id), step)
+			kit.AwaitText(t, c.Node(id).Log, step)
 		}
 		h.produce(2)
 		h.awaitInSync()

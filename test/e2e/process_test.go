@@ -21,27 +21,33 @@ import (
 	"gregor/test/reference"
 )
 
-// TestStartsFastAndStaysSmall holds the broker to what the README says: the time from an empty directory to serving, and
-// the memory of an idle process. Other tests run meanwhile, so that the best of several starts counts.
-func TestStartsFastAndStaysSmall(t *testing.T) {
+// TestStartsFast checks that a broker serves within 50 ms of its start on an empty directory. The best of several starts counts.
+func TestStartsFast(t *testing.T) {
 	if kit.Apache() {
-		t.Skip("Apache Kafka promises neither")
+		t.Skip("Apache Kafka does not promise it")
 	}
+	const limit = 50 * time.Millisecond
 	kit.Binary(t)
 	best := time.Hour
-	var s *kit.Server
-	for try := 0; try < 30 && best > 100*time.Millisecond; try++ {
+	for try := 0; try < kit.Size(1, 30) && best > limit; try++ {
 		start := time.Now()
-		s = kit.Start(t, kit.Options{})
+		s := kit.Start(t, kit.Options{})
 		best = min(best, time.Since(start))
+		s.Kill()
 	}
-	if best > 100*time.Millisecond {
-		t.Errorf("from start to serving took %v at best, want 100 ms", best)
+	kit.AtMost(t, "the fastest start", best, limit)
+}
+
+// TestStaysSmall checks that an idle broker holds less than 35 MB, with the pages of its binary.
+func TestStaysSmall(t *testing.T) {
+	if kit.Apache() || runtime.GOOS != "linux" {
+		t.Skip("of our broker, on a system that tells the memory of a process")
 	}
-	if resident := s.ResidentBytes(); resident > 40<<20 {
-		t.Errorf("idle, the process holds %d MB, want at most 40", resident>>20)
-	} else {
-		t.Logf("start %v, resident %.1f MB", best.Round(time.Millisecond), float64(resident)/(1<<20))
+	const limit = 35_000_000
+	resident := kit.Start(t, kit.Options{}).ResidentBytes()
+	t.Logf("idle, the process holds %.1f MB", float64(resident)/1e6)
+	if resident <= 0 || resident >= limit {
+		t.Errorf("idle, the process holds %d bytes, want some, and less than %d", resident, limit)
 	}
 }
 
@@ -50,7 +56,7 @@ func TestStartsFastAndStaysSmall(t *testing.T) {
 func TestEndsOnSIGTERM(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "open", 1)
-	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("open"), kgo.FetchMaxWait(30*time.Second))
+	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("open"), kgo.FetchMaxWait(time.Hour))
 	kit.Produce(t, c, &kgo.Record{Topic: "open", Value: []byte("v")})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -59,8 +65,8 @@ func TestEndsOnSIGTERM(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(start); took > 5*time.Second && !kit.Apache() {
-		t.Errorf("the end took %v", took)
+	if !kit.Apache() {
+		kit.AtMost(t, "the end", time.Since(start), 5*time.Second)
 	}
 	if !exists(filepath.Join(s.Dir, ".kafka_cleanshutdown")) {
 		t.Error("no marker of a clean end")
@@ -82,18 +88,12 @@ func TestEndsWhileStarting(t *testing.T) {
 		if delay%2 == 1 {
 			args = []string{"up", "--data", s.Dir, "--port", fmt.Sprint(s.Port)}
 		}
-		cmd := exec.Command(kit.Binary(t), args...)
-		var out strings.Builder
-		cmd.Stdout, cmd.Stderr = &out, &out
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		p := kit.StartProcess(t, exec.Command(kit.Binary(t), args...))
 		<-time.After(time.Duration(delay) * 2 * time.Millisecond)
-		cmd.Process.Signal(syscall.SIGTERM)
-		err := cmd.Wait()
+		p.Cmd.Process.Signal(syscall.SIGTERM)
 		// In its very first moment a process has not asked to be told of signals yet.
-		if err != nil && !strings.Contains(err.Error(), "signal: terminated") {
-			t.Errorf("told to end after %d ms, it ended with %v\n%s", delay*2, err, out.String())
+		if code := p.Wait(t); code != 0 && p.Cmd.ProcessState.String() != "signal: terminated" {
+			t.Errorf("told to end after %d ms, it ended with %v\n%s", delay*2, p.Cmd.ProcessState, p.Out.String())
 		}
 	}
 	s.Restart(t)
@@ -146,33 +146,16 @@ func TestScripts(t *testing.T) {
 		t.Skip("bin/ is for our broker, and needs a shell")
 	}
 	root, port, data := kit.Root(), kit.FreePort(t), t.TempDir()
-	up := exec.Command(filepath.Join(root, "bin", "gregor"), "up", "--data", data, "--port", fmt.Sprint(port))
-	var printed strings.Builder
-	up.Stdout, up.Stderr = &printed, &printed
-	if err := up.Start(); err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan error, 1)
-	go func() { done <- up.Wait() }()
+	up := kit.StartProcess(t, exec.Command(filepath.Join(root, "bin", "gregor"), "up", "--data", data, "--port", fmt.Sprint(port)))
 	defer func() {
-		up.Process.Signal(os.Interrupt)
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Errorf("gregor up ended with %v\n%s", err, printed.String())
-			}
-		case <-time.After(10 * time.Second):
-			up.Process.Kill()
-			<-done
-			t.Errorf("gregor up did not end on Ctrl-C\n%s", printed.String())
-		}
-		if !strings.Contains(printed.String(), "kafka-topics") {
-			t.Errorf("gregor up does not say what to type next:\n%s", printed.String())
+		interrupt(t, up, 10*time.Second)
+		if !strings.Contains(up.Out.String(), "kafka-topics") {
+			t.Errorf("gregor up does not say what to type next:\n%s", up.Out.String())
 		}
 	}()
 	s := &kit.Server{Addr: fmt.Sprintf("localhost:%d", port)}
 	if err := s.Ready(kit.Patience); err != nil { // the first start of a clone builds the binary
-		t.Fatal(err, printed.String())
+		t.Fatal(err, up.Out.String())
 	}
 	run := func(stdin, script string, args ...string) reference.Result {
 		t.Helper()

@@ -4,10 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -25,22 +22,14 @@ import (
 // TestRotation replaces the certificates of all nodes on disk, and the password of a user, while one client keeps its connections and
 // others come and go. No request may fail.
 func TestRotation(t *testing.T) {
+	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command, by a signal")
 	}
 	data := t.TempDir()
-	up := exec.Command(kit.Binary(t), "up", "--secure", "--brokers", "2", "--port", "0", "--data", data)
-	out := &lines{}
-	up.Stdout, up.Stderr = out, out
-	if err := up.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		up.Process.Signal(os.Interrupt)
-		up.Wait()
-	})
-	out.await(t, 0, `brokers 1 2 of 2 \| topics \d`)
-	seed := regexp.MustCompile(`listens at (localhost:\d+)`).FindStringSubmatch(out.String())[1]
+	up := startUp(t, "--secure", "--brokers", "2", "--port", "0", "--data", data)
+	kit.AwaitMatch(t, up.Out.String, `brokers 1 2 of 2 \| topics \d`)
+	seed := kit.AwaitMatch(t, up.Out.String, `listens at (localhost:\d+)`)[1]
 	dir := filepath.Join(data, "secure")
 
 	var serial atomic.Value // of the certificate that the last new connection was shown
@@ -50,7 +39,8 @@ func TestRotation(t *testing.T) {
 	}}
 	connect := func(password string) *kgo.Client {
 		return kit.Client(t, seed, kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
-			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0))
+			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0),
+			kgo.ConnIdleTimeout(15*time.Minute)) // else the client that stays closes a connection, and cannot log in again with its old password
 	}
 	var mu sync.RWMutex // held for reading while a client logs in
 	password := kit.AdminPassword(t, dir)
@@ -75,11 +65,13 @@ func TestRotation(t *testing.T) {
 	var work sync.WaitGroup
 	repeat := func(f func()) {
 		work.Go(func() {
+			tick := time.NewTicker(writeInterval)
+			defer tick.Stop()
 			for !t.Failed() {
 				select {
 				case <-done:
 					return
-				default:
+				case <-tick.C:
 					f()
 				}
 			}
@@ -95,24 +87,16 @@ func TestRotation(t *testing.T) {
 	})
 	more := func() {
 		t.Helper()
-		for want, ctx := sent.Load()+50, kit.Context(t); sent.Load() < want && !t.Failed(); {
-			select {
-			case <-ctx.Done():
-				t.Fatalf("%d records, want %d", sent.Load(), want)
-			case <-time.After(5 * time.Millisecond):
-			}
-		}
+		want := sent.Load() + 50
+		kit.Until(t, "50 more records are acknowledged", func() bool { return sent.Load() >= want || t.Failed() })
 	}
 	more()
 	old := serial.Load()
 	if r := kit.Tool(kit.Context(t), t, "", "secure", "--dir", dir, "--renew"); r.Code != 0 {
 		t.Fatal(r.Stdout, r.Stderr)
 	}
-	for ctx := kit.Context(t); serial.Load() == old; more() {
-		if ctx.Err() != nil || t.Failed() {
-			t.Fatal("new connections are shown the old certificate")
-		}
-	}
+	kit.Until(t, "new connections are shown the new certificate", func() bool { return serial.Load() != old || t.Failed() })
+	more()
 	mu.Lock()
 	password = fmt.Sprint("new-", password)
 	results, err := admin.AlterUserSCRAMs(kit.Context(t), nil, []kadm.UpsertSCRAM{{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}})

@@ -46,6 +46,7 @@ func transact(ctx context.Context, p *kgo.Client, topic, value string, try kgo.T
 // TestTransactionsWhenTheCoordinatorDies kills each transaction's coordinator while the transaction is open. The next
 // coordinator ends it as the producer says.
 func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
+	parallelInGate(t)
 	c := startCluster(t, "transaction.state.log.num.partitions=3")
 	ctx := kit.Context(t)
 	p := clusterClient(t, c, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
@@ -107,20 +108,17 @@ func transactionCoordinator(t *testing.T, adm *kadm.Client, id string) (node int
 // awaitStable returns when nothing of a topic is in an open transaction.
 func awaitStable(t *testing.T, adm *kadm.Client, topic string) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for ctx := kit.Context(t); ; <-tick.C {
+	ctx := kit.Context(t)
+	kit.Eventually(t, func() error {
 		stable, err := adm.ListCommittedOffsets(ctx, topic)
 		ends, err2 := adm.ListEndOffsets(ctx, topic)
 		s, _ := stable.Lookup(topic, 0)
 		e, _ := ends.Lookup(topic, 0)
-		if err = errors.Join(err, err2, s.Err, e.Err); err == nil && s.Offset == e.Offset {
-			return
+		if err := errors.Join(err, err2, s.Err, e.Err); err != nil || s.Offset != e.Offset {
+			return fmt.Errorf("the last stable offset is %d, the high watermark %d: %v", s.Offset, e.Offset, err)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("the last stable offset is %d, the high watermark %d: %v", s.Offset, e.Offset, err)
-		}
-	}
+		return nil
+	})
 }
 
 // TestZombie has producers with the same transactional id. What an older one has not committed when a newer one begins is
@@ -173,31 +171,34 @@ func fenced(err error) bool {
 // TestAbandonedTransaction leaves a transaction open. Readers stop before it, and go on when its time is over; it is
 // aborted, and the producer that comes back too late is told.
 func TestAbandonedTransaction(t *testing.T) {
+	parallelInGate(t)
 	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})
 	ctx := kit.Context(t)
 	kit.CreateTopic(t, s.Addr, "t", 1)
-	lost := kit.Client(t, s.Addr, kgo.TransactionalID("lost"), kgo.TransactionTimeout(time.Second), kgo.ProducerLinger(0))
+	const timeout = 4 * time.Second
+	const early = timeout - 100*time.Millisecond // the broker's clock counts whole milliseconds, and may be adjusted
+	lost := kit.Client(t, s.Addr, kgo.TransactionalID("lost"), kgo.TransactionTimeout(timeout), kgo.ProducerLinger(0))
+	began := time.Now()
 	if err := lost.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
 	kit.Produce(t, lost, &kgo.Record{Topic: "t", Value: []byte("abandoned")})
-	began := time.Now()
 	if err := transact(ctx, kit.Client(t, s.Addr, kgo.TransactionalID("other")), "t", "behind it", kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
-	// Nothing is stable yet, unless this machine has slept for the second that the transaction has.
+	// Nothing is stable yet, unless this machine has slept for the time that the transaction has.
 	cl := kit.Client(t, s.Addr)
 	adm := kadm.NewClient(cl)
 	stable, err := adm.ListCommittedOffsets(ctx, "t")
-	if o, _ := stable.Lookup("t", 0); err != nil || o.Offset != 0 && time.Since(began) < 900*time.Millisecond {
+	if o, _ := stable.Lookup("t", 0); err != nil || o.Offset != 0 && time.Since(began) < early {
 		t.Errorf("with a transaction open, the last stable offset is %d, not 0: %v", o.Offset, err)
 	}
 	if got := visible(t, s.Addr, "t", "behind it"); !slices.Equal(got, []string{"behind it"}) {
 		t.Errorf("visible are %q", got)
 	}
 	took := time.Since(began)
-	if took < 500*time.Millisecond {
-		t.Errorf("the abandoned transaction was aborted after %v, and had a second", took)
+	if took < early {
+		t.Errorf("the abandoned transaction was aborted after %v, and had %v", took, timeout)
 	}
 	if err := lost.EndTransaction(ctx, kgo.TryCommit); err == nil {
 		t.Error("the producer of a transaction that was aborted has it committed")

@@ -48,12 +48,13 @@ func skipTutorial(t *testing.T) {
 // a record that is lost or one that comes twice makes it fail.
 func TestTutorial(t *testing.T) {
 	skipTutorial(t)
-	t.Parallel() // most of it is waiting
+	home := newHome(t)
+	parallelInGate(t)
 	var args []string
 	if os.Getenv("GREGOR_ZOOKEEPER") != "" {
 		args = []string{"--zookeeper", zookeeper.StartAny(t).Connect}
 	}
-	code, out, _ := play(t, filepath.Join(newHome(t), "build", "gregor"), args...)
+	code, out, _ := play(t, filepath.Join(home, "build", "gregor"), args...)
 	if code != 0 || !strings.Contains(out, "Every outcome is as the tutorial says, in ") {
 		t.Fatalf("exit code %d\n%s", code, out)
 	}
@@ -67,7 +68,9 @@ func TestTutorial(t *testing.T) {
 // TestPlayTutorial: the short tutorial finds every outcome, says so step by step, and leaves nothing behind.
 func TestPlayTutorial(t *testing.T) {
 	skipTutorial(t)
-	code, out, temp := play(t, filepath.Join(newHome(t), "build", "gregor"), "--short")
+	home := newHome(t)
+	parallelInGate(t)
+	code, out, temp := play(t, filepath.Join(home, "build", "gregor"), "--short")
 	if code != 0 || !strings.Contains(out, "Every outcome is as the tutorial says, in ") {
 		t.Fatalf("exit code %d\n%s", code, out)
 	}
@@ -99,6 +102,7 @@ func TestPlayTutorialFails(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, "bin", "kafka-get-offsets.sh"), []byte("#!/bin/sh\necho kafka_temp_topic:0:3\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	parallelInGate(t)
 	binary := filepath.Join(home, "build", "gregor")
 	code, out, temp := play(t, binary, "--short", "--output", "json")
 	var verdict struct {
@@ -137,6 +141,8 @@ func TestPlayTutorialFails(t *testing.T) {
 }
 
 // newHome is a directory with what is shipped, bin/ and config/, and the binary under test where bin/ looks for it.
+// Call it before the test becomes parallel: a process that another test starts meanwhile holds the new files open for writing for
+// a moment, and until then they cannot be executed.
 func newHome(t *testing.T) string {
 	t.Helper()
 	home := t.TempDir()

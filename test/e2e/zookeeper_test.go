@@ -22,18 +22,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sessionTimeout is what the brokers of these tests ask for; ZooKeeper's ticks of half a second allow it.
-const sessionTimeout = 2 * time.Second
+// shortSession is for the tests in which sessions expire. Brokers ask for an hour in all others.
+const shortSession = 3 * time.Second
 
-// startOnZooKeeper starts a ZooKeeper and three brokers on it.
+var withShortSession = fmt.Sprintf("zookeeper.session.timeout.ms=%d", shortSession.Milliseconds())
+
+// startOnZooKeeper starts a ZooKeeper and three brokers on it. A test that waits until a session expires hangs, unless it has
+// asked for shorter ones.
 func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *kit.Cluster) {
 	t.Helper()
 	if kit.Apache() {
 		t.Skip("a cluster of ours")
 	}
-	z := zookeeper.StartAny(t)
+	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
 	c := kit.StartCluster(t, kit.ClusterOptions{ZooKeeper: z.Connect, Extra: append([]string{
-		fmt.Sprintf("zookeeper.session.timeout.ms=%d", sessionTimeout.Milliseconds()), "zookeeper.connection.timeout.ms=20000",
+		"zookeeper.session.timeout.ms=3600000", "zookeeper.connection.timeout.ms=60000",
 	}, extra...)})
 	return z, c
 }
@@ -51,7 +54,7 @@ func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 	t.Helper()
 	var id int32
 	seeds, next := cl.SeedBrokers(), 0
-	until(t, func() error { // kadm's BrokerMetadata would repeat its first answer
+	kit.Eventually(t, func() error { // kadm's BrokerMetadata would repeat its first answer
 		next++
 		m, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), seeds[next%len(seeds)])
 		if err != nil {
@@ -84,7 +87,7 @@ func change(t *testing.T, c *kit.Cluster, topic string, through ...int32) {
 	tt.Topic, tt.NumPartitions, tt.ReplicationFactor = topic, 3, 2
 	req.Topics = append(req.Topics, tt)
 	next := 0
-	until(t, func() error {
+	kit.Eventually(t, func() error {
 		next++
 		resp, err := cl.SeedBrokers()[next%len(addrs)].Request(t.Context(), req)
 		if err == nil {
@@ -100,7 +103,7 @@ func change(t *testing.T, c *kit.Cluster, topic string, through ...int32) {
 // sameEverywhere waits until every broker knows the same topics, with the same leaders.
 func sameEverywhere(t *testing.T, c *kit.Cluster) {
 	t.Helper()
-	until(t, func() error {
+	kit.Eventually(t, func() error {
 		first := ""
 		for i, s := range c.Nodes {
 			text, err := describeAt(t.Context(), s.Addr)
@@ -137,7 +140,8 @@ func describeAt(ctx context.Context, addr string) (string, error) {
 // TestZooKeeperControllerKilled: the process of the active controller ends, and long before ZooKeeper has ended its session
 // another one has taken over. Nobody waits for a session's end.
 func TestZooKeeperControllerKilled(t *testing.T) {
-	_, c := startOnZooKeeper(t, "zookeeper.session.timeout.ms=10000")
+	parallelInGate(t)
+	_, c := startOnZooKeeper(t, endlessBrokerSession)
 	l := startLoad(t, c, "t", 3)
 	for round := range 3 {
 		id := controllerOf(t, c)
@@ -147,13 +151,10 @@ func TestZooKeeperControllerKilled(t *testing.T) {
 		change(t, c, fmt.Sprintf("after-%d", round), others(id)...)
 		took := time.Since(began)
 		l.more(20)
-		gap := l.longestGap()
-		t.Logf("controller %d was killed: the next one made a topic after %v; nothing was acknowledged for %v", id, took.Round(time.Millisecond), gap.Round(time.Millisecond))
-		if took > failoverBound || gap > failoverBound {
-			t.Errorf("it took %v until the next controller, and %v until the next acknowledgement", took, gap)
-		}
+		kit.AtMost(t, fmt.Sprintf("the first change after controller %d was killed", id), took, failoverBound)
+		kit.AtMost(t, "the longest wait for an acknowledgement", l.longestGap(), failoverBound)
 		c.Node(id).Restart(t)
-		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+		l.awaitWhole()
 	}
 	sameEverywhere(t, c)
 	l.check()
@@ -164,23 +165,22 @@ func others(id int32) []int32 { return []int32{id%3 + 1, (id+1)%3 + 1} }
 // TestZooKeeperAway: ZooKeeper ends for several session timeouts. Brokers go on serving what they lead; when it is back,
 // topics can be made again, and nobody had to be restarted.
 func TestZooKeeperAway(t *testing.T) {
-	z, c := startOnZooKeeper(t)
+	parallelInGate(t)
+	z, c := startOnZooKeeper(t, withShortSession)
 	l := startLoad(t, c, "t", 3)
-	for _, away := range []time.Duration{0, 3 * sessionTimeout} {
+	for _, away := range []time.Duration{0, 3 * shortSession} {
 		l.longestGap()
 		z.Kill()
 		for began := time.Now(); time.Since(began) < away; {
 			l.more(20)
 		}
 		l.more(20)
-		if gap := l.longestGap(); gap > 2*time.Second {
-			t.Errorf("while ZooKeeper was away nothing was acknowledged for %v", gap)
-		}
+		kit.AtMost(t, "the longest wait for an acknowledgement while ZooKeeper was away", l.longestGap(), 2*time.Second)
 		z.Restart(t)
 		change(t, c, fmt.Sprintf("after-%v", away))
 		l.more(20)
 	}
-	until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+	l.awaitWhole()
 	sameEverywhere(t, c)
 	l.check()
 }
@@ -192,13 +192,14 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("processes cannot be paused")
 	}
-	t.Parallel() // most of it is waiting
-	_, c := startOnZooKeeper(t, "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500")
+	parallelInGate(t)
+	_, c := startOnZooKeeper(t, withShortSession, "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500")
 	l := startLoad(t, c, "t", 3)
 	cl := clusterClient(t, c)
 	controller := controllerBut(t, cl, -1)
 	for i, id := range []int32{controller%3 + 1, controller} {
 		pause(t, c.Node(id))
+		expired := time.After(2*shortSession + time.Second)
 		// Somebody else decides: at once if the controller goes on, when its session is over if not.
 		change(t, c, fmt.Sprintf("meanwhile-%d", i), others(id)...)
 		next := controller
@@ -206,16 +207,10 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 			next = controllerSeenBy(t, c, others(id)[0], id)
 		}
 		l.more(20)
-		began := time.Now()
-		until(t, func() error { // and the session of the one that is paused is over
-			if gone := 2*sessionTimeout + time.Second; time.Since(began) < gone {
-				return fmt.Errorf("paused for less than %v", gone)
-			}
-			return nil
-		})
+		<-expired // and the session of the one that is paused is over
 		wake(t, c.Node(id))
 		change(t, c, fmt.Sprintf("through-%d", i), id)
-		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
+		l.awaitWhole()
 		sameEverywhere(t, c)
 		for n := int32(1); n <= 3; n++ {
 			if now := controllerSeenBy(t, c, n, -1); now != next {
@@ -238,7 +233,8 @@ func controllerSeenBy(t *testing.T, c *kit.Cluster, by, not int32) int32 {
 // TestZooKeeperAllRestart: everything ends, cleanly or by kill -9, ZooKeeper too, and starts again. Nobody waits for the end
 // of a session of before, and nothing is lost.
 func TestZooKeeperAllRestart(t *testing.T) {
-	z, c := startOnZooKeeper(t, "zookeeper.session.timeout.ms=10000")
+	parallelInGate(t)
+	z, c := startOnZooKeeper(t, endlessBrokerSession)
 	l := startLoad(t, c, "t", 3)
 	for _, how := range []string{"SIGTERM", "kill -9", "kill -9 of the brokers alone"} {
 		l.more(20)
@@ -265,12 +261,9 @@ func TestZooKeeperAllRestart(t *testing.T) {
 		}
 		wg.Wait()
 		l.more(20)
-		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
-		took := time.Since(began)
-		t.Logf("%s: ended within %v, everything is in sync %v after the start of the brokers", how, ended.Round(time.Millisecond), took.Round(time.Millisecond))
-		if took > failoverBound {
-			t.Errorf("%s: the cluster is whole only %v after its start", how, took)
-		}
+		l.awaitWhole()
+		t.Logf("%s: ended within %v", how, ended.Round(time.Millisecond))
+		kit.AtMost(t, how+": the start until everything is in sync", time.Since(began), failoverBound)
 	}
 	sameEverywhere(t, c)
 	l.check()
@@ -278,7 +271,8 @@ func TestZooKeeperAllRestart(t *testing.T) {
 
 // TestZooKeeperWipedBroker: a broker loses its disk and starts with an empty directory. It has everything again.
 func TestZooKeeperWipedBroker(t *testing.T) {
-	_, c := startOnZooKeeper(t, "zookeeper.session.timeout.ms=10000")
+	parallelInGate(t)
+	_, c := startOnZooKeeper(t, endlessBrokerSession)
 	l := startLoad(t, c, "t", 3)
 	for id := int32(1); id <= 3; id++ {
 		s := c.Node(id)
@@ -289,10 +283,8 @@ func TestZooKeeperWipedBroker(t *testing.T) {
 		l.more(20)
 		began := time.Now()
 		s.Restart(t)
-		until(t, func() error { return kit.Whole(t.Context(), kadm.NewClient(l.client), 3) })
-		if took := time.Since(began); took > failoverBound {
-			t.Errorf("broker %d has everything again only after %v", id, took)
-		}
+		l.awaitWhole()
+		kit.AtMost(t, fmt.Sprintf("the start of broker %d until it has everything again", id), time.Since(began), failoverBound)
 	}
 	l.check()
 }
@@ -300,6 +292,7 @@ func TestZooKeeperWipedBroker(t *testing.T) {
 // TestZooKeeperSameID: a second broker of the same id is refused, and told where the first one answers. A broker whose
 // directory belongs to a cluster that this ZooKeeper does not know is refused too.
 func TestZooKeeperSameID(t *testing.T) {
+	parallelInGate(t)
 	z, c := startOnZooKeeper(t)
 	l := startLoad(t, c, "t", 3)
 	first := c.Node(2)

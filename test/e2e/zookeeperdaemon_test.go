@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"gregor/test/kit"
 )
@@ -72,15 +71,5 @@ func TestZookeeperDaemon(t *testing.T) {
 		t.Errorf("stop: %v\n%s", err, out)
 	}
 	stopped = true
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for ctx := kit.Context(t); ; <-tick.C {
-		log, err := os.ReadFile(filepath.Join(dir, "logs", "zookeeper.out"))
-		if err == nil && strings.Contains(string(log), "ZooKeeper server stopped") {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("the server does not end: %v\n%s", err, log)
-		}
-	}
+	kit.AwaitText(t, textOf(t, filepath.Join(dir, "logs", "zookeeper.out")), "ZooKeeper server stopped")
 }
