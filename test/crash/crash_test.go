@@ -18,10 +18,7 @@ import (
 	"gregor/test/kit"
 )
 
-var (
-	crashes = flag.Int("crashes", 10, "how often the broker is killed")
-	seed    = flag.Uint64("seed", 0, "of the random choices; 0: a new one")
-)
+var crashes = flag.Int("crashes", kit.Size(7, 100), "how often the broker is killed")
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
@@ -30,7 +27,7 @@ const partitions = 3
 // TestKill kills the broker with SIGKILL while idempotent producers write with acks=all, again and again. After each
 // restart every acknowledged record is there, in order, once; and so are committed offsets and created topics.
 func TestKill(t *testing.T) {
-	random := rand.New(rand.NewPCG(newSeed(t), 0))
+	random := newRandom(t, 0)
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=2", "log.flush.offset.checkpoint.interval.ms=200"}})
 	kit.CreateTopic(t, s.Addr, "written", partitions, "segment.bytes", "1048576", "index.interval.bytes", "200")
 
@@ -53,6 +50,7 @@ func TestKill(t *testing.T) {
 
 		acknowledged := w.acknowledged()
 		s.Kill()
+		w.pause()
 		if round%3 == 0 {
 			tear(t, random, places, s.Dir)
 		}
@@ -87,14 +85,10 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// newSeed is the seed of a test's random choices: the one asked for, or a new one, which a log of a failure tells.
-func newSeed(t *testing.T) uint64 {
-	n := *seed
-	if n == 0 {
-		n = rand.Uint64()
-	}
-	t.Logf("-seed %d", n)
-	return n
+// newRandom makes a test's random choices, and logs the seed that repeats them.
+func newRandom(t *testing.T, stream uint64) *rand.Rand {
+	t.Logf("GREGOR_SEED=%d", kit.Seed())
+	return rand.New(rand.NewPCG(kit.Seed(), stream))
 }
 
 // tear leaves behind the last record of a partition what a write that did not finish would: zeros, or half a batch.

@@ -2,6 +2,7 @@ package crash
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -23,12 +24,11 @@ type group struct {
 	marks  []int64 // by place: the largest offset of which the commit was acknowledged
 	count  int     // of acknowledged commits
 	failed error
-	change chan struct{}
 }
 
 func newGroup(places []place) *group {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &group{places: places, ctx: ctx, cancel: cancel, read: make([]int, len(places)), marks: make([]int64, len(places)), change: make(chan struct{}, 1)}
+	return &group{places: places, ctx: ctx, cancel: cancel, read: make([]int, len(places)), marks: make([]int64, len(places))}
 }
 
 func (g *group) index(p place) int { return slices.Index(g.places, p) }
@@ -44,10 +44,6 @@ func (g *group) commit(c *kgo.Client, next map[place]int64, records []*kgo.Recor
 	for p, offset := range next {
 		i := g.index(p)
 		g.marks[i] = max(g.marks[i], offset)
-	}
-	select {
-	case g.change <- struct{}{}:
-	default:
 	}
 }
 
@@ -66,15 +62,13 @@ func (g *group) committed() []int64 {
 // waitFor waits until so many commits are acknowledged.
 func (g *group) waitFor(t *testing.T, commits int) {
 	t.Helper()
-	ctx := kit.Context(t)
-	for g.commits() < commits {
+	kit.Eventually(t, func() error {
 		g.check(t)
-		select {
-		case <-g.change:
-		case <-ctx.Done():
-			t.Fatalf("%d commits acknowledged, want %d", g.commits(), commits)
+		if got := g.commits(); got < commits {
+			return fmt.Errorf("%d commits acknowledged, want %d", got, commits)
 		}
-	}
+		return nil
+	})
 }
 
 func (g *group) check(t *testing.T) {

@@ -19,7 +19,6 @@ type reader struct {
 	mu     sync.Mutex
 	next   []int // by place
 	failed error
-	change chan struct{}
 }
 
 func startReader(t *testing.T, addr string, places []place) *reader {
@@ -31,7 +30,7 @@ func startReader(t *testing.T, addr string, places []place) *reader {
 		offsets[p.topic][p.partition] = kgo.NewOffset().At(0)
 	}
 	c := kit.Client(t, addr, kgo.ConsumePartitions(offsets), kgo.FetchMaxWait(100*time.Millisecond))
-	r := &reader{next: make([]int, len(places)), change: make(chan struct{}, 1)}
+	r := &reader{next: make([]int, len(places))}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -54,10 +53,6 @@ func startReader(t *testing.T, addr string, places []place) *reader {
 				r.next[i]++
 			})
 			r.mu.Unlock()
-			select {
-			case r.change <- struct{}{}:
-			default:
-			}
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-done })
@@ -66,25 +61,17 @@ func startReader(t *testing.T, addr string, places []place) *reader {
 
 func (r *reader) waitFor(t *testing.T, want []int) {
 	t.Helper()
-	ctx := kit.Context(t)
-	for {
+	kit.Eventually(t, func() error {
 		r.mu.Lock()
-		next, failed := slices.Clone(r.next), r.failed
-		r.mu.Unlock()
-		if failed != nil {
-			t.Fatal(failed)
+		defer r.mu.Unlock()
+		if r.failed != nil {
+			t.Fatal(r.failed)
 		}
-		missing := false
 		for p := range want {
-			missing = missing || next[p] < want[p]
+			if r.next[p] < want[p] {
+				return fmt.Errorf("read up to %v, acknowledged were %v", r.next, want)
+			}
 		}
-		if !missing {
-			return
-		}
-		select {
-		case <-r.change:
-		case <-ctx.Done():
-			t.Fatalf("read up to %v, acknowledged were %v", next, want)
-		}
-	}
+		return nil
+	})
 }

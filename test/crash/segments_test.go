@@ -2,7 +2,6 @@ package crash
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +17,7 @@ import (
 // group of consumers that commits what it read. Nothing acknowledged is lost, and no committed
 // offset goes back.
 func TestKillSmallSegments(t *testing.T) {
-	seed := newSeed(t)
-	random := rand.New(rand.NewPCG(seed, 1))
+	random := newRandom(t, 1)
 	dir := t.TempDir()
 	dirs := []string{dir + ".a", dir + ".b", dir + ".c"}
 	s := kit.Start(t, kit.Options{Dir: dir, Extra: []string{
@@ -41,6 +39,7 @@ func TestKillSmallSegments(t *testing.T) {
 		g.waitFor(t, g.commits()+1+random.IntN(5))
 		committed, acknowledged := g.committed(), w.acknowledged()
 		s.Kill()
+		w.pause()
 		if round%3 == 0 {
 			tear(t, random, places, dirs...)
 		}

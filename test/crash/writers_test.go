@@ -37,6 +37,7 @@ type writers struct {
 	mu     sync.Mutex
 	acked  []int // by place
 	failed error
+	paused chan struct{} // closed when the pause ends; nil: there is none
 	change chan struct{}
 	cancel context.CancelFunc
 	done   sync.WaitGroup
@@ -61,7 +62,7 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 	for i := range payload {
 		payload[i] = byte(i * 7)
 	}
-	for i := 0; ctx.Err() == nil; i++ {
+	for i := 0; w.mayWrite(ctx); i++ {
 		record := &kgo.Record{Topic: p.topic, Partition: p.partition, Key: strconv.AppendInt(nil, int64(i), 10), Value: payload[:i*31%len(payload)]}
 		// The producer's context is not the loop's: what was begun is to be finished.
 		c.Produce(context.Background(), record, func(r *kgo.Record, err error) {
@@ -90,6 +91,39 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 	}
 }
 
+// pause has the writers begin no new record until the next waitFor; those that they have begun are still sent, and repeated. So the
+// number of records in the gate does not grow with the time that a restart and its checks take. The soak does not pause.
+func (w *writers) pause() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !kit.Soak() {
+		w.paused = make(chan struct{})
+	}
+}
+
+func (w *writers) resume() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.paused != nil {
+		close(w.paused)
+		w.paused = nil
+	}
+}
+
+// mayWrite waits until a pause has ended, and returns false if the writers are to end.
+func (w *writers) mayWrite(ctx context.Context) bool {
+	w.mu.Lock()
+	paused := w.paused
+	w.mu.Unlock()
+	if paused != nil {
+		select {
+		case <-paused:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
 func (w *writers) acknowledged() []int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -103,9 +137,10 @@ func (w *writers) total() (n int) {
 	return n
 }
 
-// waitFor waits until so many records are acknowledged.
+// waitFor waits until so many records are acknowledged. It does not poll, so that the seed decides after which record the kill comes.
 func (w *writers) waitFor(t *testing.T, total int) {
 	t.Helper()
+	w.resume()
 	ctx := kit.Context(t)
 	for w.total() < total {
 		select {

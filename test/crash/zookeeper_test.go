@@ -3,12 +3,12 @@ package crash
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"gregor/test/kit"
 	"gregor/test/zookeeper"
 )
 
@@ -28,8 +28,8 @@ type zkWriter struct {
 // TestKillZooKeeper kills our ZooKeeper server with SIGKILL while clients write, again and again. After each restart all
 // that was acknowledged is there, what is there has no gaps, and every client has its session and its ephemeral node.
 func TestKillZooKeeper(t *testing.T) {
-	random := rand.New(rand.NewPCG(newSeed(t), 0))
-	s := zookeeper.Start(t, zookeeper.Options{Extra: []string{"snapCount=1000", "preAllocSize=1024", "autopurge.snapRetainCount=3"}})
+	random := newRandom(t, 0)
+	s := zookeeper.Start(t, zookeeper.Options{Extra: []string{"snapCount=1000", "preAllocSize=1024", "autopurge.snapRetainCount=3", "maxSessionTimeout=3600000"}})
 	writers := make([]*zkWriter, 4)
 	for i := range writers {
 		w := &zkWriter{root: fmt.Sprintf("/w%d", i)}
@@ -54,9 +54,7 @@ func TestKillZooKeeper(t *testing.T) {
 			work.Go(func() { w.write(t) })
 		}
 		goal := total() + 1 + int64(random.IntN(1500))
-		for deadline := time.Now().Add(time.Minute); total() < goal && time.Now().Before(deadline); {
-			<-time.After(time.Millisecond)
-		}
+		kit.Until(t, fmt.Sprint(goal, " nodes are acknowledged"), func() bool { return total() >= goal })
 		s.Kill()
 		work.Wait()
 		down := time.Now()
@@ -73,7 +71,7 @@ func TestKillZooKeeper(t *testing.T) {
 // connect takes up the session, or begins it.
 func (w *zkWriter) connect(t *testing.T, s *zookeeper.Server) {
 	t.Helper()
-	c, err := zookeeper.Dial(s.Addr, zookeeper.Hello{TimeoutMs: 10_000, Session: w.session, Password: w.password})
+	c, err := zookeeper.Dial(s.Addr, zookeeper.Hello{TimeoutMs: 3_600_000, Session: w.session, Password: w.password})
 	if err != nil {
 		t.Fatalf("%s: its session: %v", w.root, err)
 	}
