@@ -2,7 +2,6 @@ package limit
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"gregor/bench/load"
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 func start(t *testing.T, o Options) *Server {
@@ -196,7 +196,7 @@ func TestCloseWhileSomebodyWaits(t *testing.T) {
 	go func() {
 		req := kmsg.NewPtrFetchRequest()
 		req.SetVersion(11)
-		req.MaxWaitMillis = 60_000
+		req.MaxWaitMillis = 3_600_000
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.FetchOffset, p.PartitionMaxBytes = 1, 1<<20
 		req.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
@@ -206,11 +206,5 @@ func TestCloseWhileSomebodyWaits(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	select {
-	case <-ended:
-	case <-ctx.Done():
-		t.Error("the reader still waits")
-	}
+	_ = kit.Receive(t, "the end of the fetch", ended)
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor"
 	"gregor/test/kit"
 )
 
@@ -44,12 +43,7 @@ func read(t *testing.T, frame []byte, req kmsg.Request) {
 
 // What is written is there, counted, and read again.
 func TestLoadOnABroker(t *testing.T) {
-	broker, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { broker.Close() })
-	addr := broker.Addr()
+	addr := broker(t)
 	kit.CreateTopic(t, addr, "loaded", 2)
 	const perBatch = 5
 	for _, load := range []struct {
@@ -60,6 +54,9 @@ func TestLoadOnABroker(t *testing.T) {
 		t.Run(fmt.Sprintf("rate=%d,spin=%v", rate, load.spin), func(t *testing.T) {
 			p := Produce{Addrs: []string{addr, addr}, Topic: "loaded", Acks: -1, Batch: Batch(perBatch, 100, 1), PerBatch: perBatch,
 				Conns: 3, InFlight: 4, PerSecond: rate, Spin: load.spin, Time: 200 * time.Millisecond}
+			if rate == 0 { // a busy machine may answer nothing in that time
+				p.Count, p.Time = 100, kit.Patience
+			}
 			made, err := p.Run(t.Context())
 			if err != nil {
 				t.Fatal(err)
@@ -80,7 +77,7 @@ func TestLoadOnABroker(t *testing.T) {
 			}
 		})
 	}
-	p := Produce{Addrs: []string{addr}, Topic: "absent", Acks: -1, Batch: Batch(1, 1, 1), PerBatch: 1, Conns: 1, InFlight: 1, Time: time.Second}
+	p := Produce{Addrs: []string{addr}, Topic: "absent", Acks: -1, Batch: Batch(1, 1, 1), PerBatch: 1, Conns: 1, InFlight: 1, Count: 1, Time: kit.Patience}
 	if _, err := p.Run(t.Context()); err == nil {
 		t.Error("records for a topic that is not there were counted")
 	}

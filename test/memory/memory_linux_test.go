@@ -1,7 +1,6 @@
 package memory
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -16,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // anonymous is the memory of a process that is its own: heap, stacks and the runtime's, without the pages of files (its
 // binary, which all processes share).
@@ -37,24 +38,6 @@ func anonymous(t *testing.T, pid int) int64 {
 	return kB << 10
 }
 
-// cpuSeconds is the processor time that a process has taken.
-func cpuSeconds(t *testing.T, pid int) float64 {
-	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var ticks float64
-	for _, field := range strings.Fields(string(b[bytes.LastIndexByte(b, ')')+2:]))[11:13] {
-		n, err := strconv.ParseFloat(field, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ticks += n
-	}
-	return ticks / 100
-}
-
 // highest samples the memory of a process until the function it returns is called, which gives the largest.
 func highest(t *testing.T, pid int) (stop func() int64) {
 	ctx, cancel := context.WithCancel(t.Context())
@@ -71,7 +54,11 @@ func highest(t *testing.T, pid int) (stop func() int64) {
 			}
 		}
 	})
-	return func() int64 { cancel(); wg.Wait(); return most }
+	return func() int64 {
+		cancel()
+		wg.Wait()
+		return max(most, anonymous(t, pid))
+	}
 }
 
 // What a broker holds in memory: 40 MB at rest, and 100 MB under all that this machine can send it.
@@ -91,18 +78,22 @@ func TestMemory(t *testing.T) {
 		records, recordLen int
 		conns, inFlight    int
 		readers            int
+		count              int // requests of each connection in the gate
 	}{
-		{"batches of 128 KB, 3 connections", 128, 1024, 3, 5, 0},
-		{"batches of 128 KB, 32 connections", 128, 1024, 32, 5, 0},
-		{"batches of 900 KB, 16 connections", 900, 1024, 16, 4, 0},
-		{"small requests, 16 connections", 1, 100, 16, 5, 0},
-		{"batches of 128 KB, and 10 readers of each partition", 128, 1024, 3, 5, 10},
-		{"small requests, 1,000 connections", 1, 100, 1000, 1, 0},
+		{"batches of 128 KB, 3 connections", 128, 1024, 3, 5, 0, 150},
+		{"batches of 128 KB, 32 connections", 128, 1024, 32, 5, 0, 15},
+		{"batches of 900 KB, 16 connections", 900, 1024, 16, 4, 0, 8},
+		{"small requests, 16 connections", 1, 100, 16, 5, 0, 300},
+		{"batches of 128 KB, and 10 readers of each partition", 128, 1024, 3, 5, 10, 100},
+		{"small requests, 1,000 connections", 1, 100, 1000, 1, 0, 3},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			stop, cpu := highest(t, s.Pid()), cpuSeconds(t, s.Pid())
+			stop, cpu := highest(t, s.Pid()), kit.CPU(s.Pid())
 			p := load.Produce{Addrs: addrs, Topic: "t", Acks: -1, Batch: load.Batch(c.records, c.recordLen, time.Now().UnixMilli()), PerBatch: c.records,
-				Conns: c.conns, InFlight: c.inFlight, Time: loadTime}
+				Conns: c.conns, InFlight: c.inFlight, Count: c.count, Time: kit.Patience}
+			if kit.Soak() {
+				p.Count, p.Time = 0, time.Second
+			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			var wg sync.WaitGroup
@@ -120,16 +111,13 @@ func TestMemory(t *testing.T) {
 			}
 			most := stop()
 			t.Logf("%.0f MB/s, %.0f requests/s, %.1f µs of CPU each: at most %.1f MB", float64(made.Bytes)/1e6/made.Elapsed.Seconds(), made.PerSecond(),
-				(cpuSeconds(t, s.Pid())-cpu)*1e6/float64(made.Requests), float64(most)/(1<<20))
+				(kit.CPU(s.Pid())-cpu).Seconds()*1e6/float64(made.Requests), float64(most)/(1<<20))
 			if most > loadLimit {
 				t.Errorf("%d MB, the limit is %d MB", most>>20, loadLimit>>20)
 			}
 		})
 	}
 }
-
-// loadTime is how long each load lasts.
-const loadTime = time.Second
 
 // An idle connection costs the broker its two goroutines and what they need to know, and no buffer.
 func TestMemoryOfIdleConnections(t *testing.T) {

@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 	"testing/cryptotest"
-	"time"
+
+	"gregor/test/kit"
 )
 
 var (
-	seeds = flag.Int("sim.seeds", 0, "how many worlds to simulate")
-	first = flag.Uint64("sim.seed", 0, "the first one; with -sim.seeds=1 its trace is printed with -sim.trace")
+	seeds = flag.Int("sim.seeds", kit.Size(50, 400), "how many worlds to simulate")
+	first = flag.Uint64("sim.seed", kit.Seed(), "the first one; with -sim.seeds=1 its trace is printed with -sim.trace")
 	nodes = flag.Int("sim.nodes", 0, "how many nodes there are")
 	kinds = flag.String("sim.faults", "", "only these kinds of faults, separated by commas")
 	loses = flag.Int("sim.power", -1, "0: no machine loses power; 1: any does, with flushes; 2: one at a time, without")
@@ -24,12 +25,6 @@ func run(t *testing.T, seed uint64, o Options) Result {
 	cryptotest.SetGlobalRandom(t, seed)
 	return Run(seed, o)
 }
-
-// ciTime is for how long TestSeeds simulates when nobody says how much, and ciSeeds how many worlds at most.
-const (
-	ciTime  = 50 * time.Second
-	ciSeeds = 400
-)
 
 // TestSeedsThatFailed replays worlds in which something was found that other tests do not find.
 func TestSeedsThatFailed(t *testing.T) {
@@ -42,18 +37,11 @@ func TestSeedsThatFailed(t *testing.T) {
 
 // TestSeeds simulates worlds, each with other faults. A seed that fails is printed; -sim.seed and -sim.seeds=1 replay it.
 func TestSeeds(t *testing.T) {
-	n, until := *seeds, time.Time{}
-	if n == 0 {
-		n, until = ciSeeds, time.Now().Add(ciTime)
-	}
+	n := *seeds
 	if testing.Short() {
 		n = min(n, 30)
 	}
 	for i := range n {
-		if !until.IsZero() && time.Now().After(until) {
-			t.Logf("%d worlds of %d in %v", i, n, ciTime)
-			return
-		}
 		seed := *first + uint64(i)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := focus(t, RandomOptions(seed))
@@ -98,7 +86,7 @@ func focus(t *testing.T, o Options) Options {
 
 // TestSameSeedSameTrace simulates some worlds twice.
 func TestSameSeedSameTrace(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range kit.Seeds(kit.Size(3, 5)) {
 		o := RandomOptions(seed)
 		a, b := run(t, seed, o), run(t, seed, o)
 		if a.Hash != b.Hash || a.Events != b.Events {
