@@ -11,6 +11,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -124,12 +125,18 @@ func (n *node) isThisBroker(name, what, other string) error {
 func configEntry(e config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {
 	c := kmsg.NewDescribeConfigsResponseResourceConfig()
 	c.Name, c.Value, c.ReadOnly, c.IsSensitive = e.Name, e.Value, e.ReadOnly, e.Sensitive
+	if tooLongToSend(e.Value) {
+		c.Value, c.IsSensitive = nil, true
+	}
 	c.Source, c.ConfigType = kmsg.ConfigSource(e.Source), kmsg.ConfigType(e.Type)
 	c.IsDefault = e.Source == config.SourceDefault
 	if req.IncludeSynonyms {
 		for _, s := range e.Synonyms {
 			syn := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
 			syn.Name, syn.Value, syn.Source = s.Name, s.Value, kmsg.ConfigSource(s.Source)
+			if tooLongToSend(s.Value) {
+				syn.Value = nil
+			}
 			c.ConfigSynonyms = append(c.ConfigSynonyms, syn)
 		}
 	}
@@ -138,6 +145,11 @@ func configEntry(e config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.Describe
 	}
 	return c
 }
+
+// tooLongToSend reports whether a value does not fit into a response. A properties file can have such a value, for
+// example a long list in super.users. It is withheld like a password, which tells the client that the key is set, and
+// keeps the other keys readable. A value that was cut could be written back by a client.
+func tooLongToSend(value *string) bool { return value != nil && len(*value) > wire.MaxStringBytes }
 
 // requestError is an error of Kafka with its own message.
 type requestError struct {

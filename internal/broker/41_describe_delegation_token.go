@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/token"
+	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
 
@@ -55,6 +56,9 @@ func tokenDetail(t *metadata.DelegationTokenRecord, secret string) kmsg.Describe
 	d := kmsg.NewDescribeDelegationTokenResponseTokenDetail()
 	d.PrincipalType, d.PrincipalName, _ = strings.Cut(t.Owner, ":")
 	d.TokenRequesterPrincipalType, d.TokenRequesterPrincipalName, _ = strings.Cut(t.Requester, ":")
+	// The metadata log can have a token with a name that no response can hold. It must not hide all other tokens.
+	d.PrincipalName = controller.ClipText(d.PrincipalName)
+	d.TokenRequesterPrincipalName = controller.ClipText(d.TokenRequesterPrincipalName)
 	d.IssueTimestamp, d.ExpiryTimestamp, d.MaxTimestamp = t.IssueTimestamp, t.ExpirationTimestamp, t.MaxTimestamp
 	d.TokenID, d.HMAC = t.TokenID, token.HMAC(secret, t.TokenID)
 	for _, renewer := range t.Renewers {

@@ -27,7 +27,11 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	answer := func(inner kmsg.Response) {
 		inner.SetVersion(h.Version)
 		wire.SetMetadataOffset(&resp.UnknownTags, p.image().Offset()) // the broker waits for it before it answers its client
-		resp.ResponseData = inner.AppendTo(wire.AppendResponseHeader(nil, h.CorrelationID, inner))
+		resp.ResponseData = wire.AppendResponseMessage(nil, h.CorrelationID, inner)
+		if resp.ResponseData == nil {
+			p.log.Warn("cannot send the response in an Envelope", "address", from.ClientHost, "error", wire.TooLong(inner).Error())
+			resp.ErrorCode = kerr.UnknownServerError.Code
+		}
 		r.Reply(resp)
 	}
 	var amend func(kmsg.Response)

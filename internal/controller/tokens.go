@@ -27,6 +27,10 @@ func (m *machine) checkTokens(e env) *apiError {
 func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationTokenRequest) decision {
 	owner := TokenOwner(from.Principal, req)
 	resp := req.ResponseKind().(*kmsg.CreateDelegationTokenResponse)
+	if !principalFits(owner) || !principalFits(from.Principal) {
+		resp.ErrorCode = kerr.InvalidRequest.Code
+		return decision{reply: resp}
+	}
 	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(owner, ":")
 	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName, _ = strings.Cut(from.Principal, ":")
 	if err := m.checkTokens(e); err != nil {
@@ -51,6 +55,13 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = r.IssueTimestamp, r.ExpirationTimestamp, r.MaxTimestamp
 	resp.TokenID, resp.HMAC = r.TokenID, token.HMAC(e.config.String(token.SecretKey), r.TokenID)
 	return decision{records: []metadata.Record{r}, reply: resp}
+}
+
+// principalFits reports whether the type and the name of a principal fit into the strings of a response. A login can
+// give a longer name, and so can a type that contains a colon.
+func principalFits(principal string) bool {
+	kind, name, _ := strings.Cut(principal, ":")
+	return len(kind) <= maxText && len(name) <= maxText
 }
 
 // TokenOwner returns who shall own a new token: the requester, unless the request names somebody.

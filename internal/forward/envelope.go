@@ -28,10 +28,13 @@ func own(req kmsg.Request) bool {
 }
 
 // wrap puts the request of a client into an Envelope (KIP-590): the request with its header but without its length,
-// and the principal and the address of the client.
+// and the principal and the address of the client. It returns nil if a field is too long; [wire.TooLong] says which.
 func wrap(from controller.Caller, req kmsg.Request) *kmsg.EnvelopeRequest {
-	e := kmsg.NewPtrEnvelopeRequest()
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(from.ClientID)).AppendRequest(nil, req, 0)
+	if frame == nil {
+		return nil
+	}
+	e := kmsg.NewPtrEnvelopeRequest()
 	e.RequestData = frame[4:]
 	e.RequestPrincipal = appendPrincipal(nil, from.Principal)
 	e.ClientHostAddress = hostAddress(from.ClientHost)

@@ -174,7 +174,12 @@ func (f *Forwarder) send(conn *peer.Conn, c *call) {
 		conn.Send(c.req, func(resp kmsg.Response, err error) { f.answered(conn, c, resp, err) })
 		return
 	}
-	conn.Send(wrap(c.from, c.req), func(resp kmsg.Response, err error) {
+	envelope := wrap(c.from, c.req)
+	if envelope == nil {
+		f.answered(conn, c, nil, wire.TooLong(c.req))
+		return
+	}
+	conn.Send(envelope, func(resp kmsg.Response, err error) {
 		offset := int64(-1)
 		if err == nil {
 			e := resp.(*kmsg.EnvelopeResponse)
@@ -222,6 +227,9 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 	switch refusal := (*kerr.Error)(nil); {
 	case errors.Is(err, peer.ErrUnsupported):
 		f.finish(c, controller.Refusal(c.req, kerr.UnsupportedVersion))
+	case errors.Is(err, wire.ErrTooLong): // a retry would fail in the same way
+		f.o.Logger.Warn("cannot send a request to the controller", "error", err.Error())
+		f.finish(c, controller.RefusalText(c.req, kerr.InvalidRequest, err.Error()))
 	case errors.As(err, &refusal) && refusal != kerr.NotController:
 		f.finish(c, controller.Refusal(c.req, refusal))
 	case errors.Is(err, peer.ErrBusy):

@@ -182,7 +182,8 @@ func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, err
 
 // Send queues a request and returns. It does not keep req. done is called exactly once with the response or an error.
 // It must not block, because later responses wait for it. The connection's reader calls it in the order of the
-// requests; Send itself calls it if the request cannot be sent.
+// requests; Send itself calls it if the request cannot be sent. After a [wire.ErrTooLong] the connection can still be
+// used.
 func (c *Conn) Send(req kmsg.Request, done func(kmsg.Response, error)) {
 	c.send(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
 }
@@ -221,8 +222,12 @@ func (c *Conn) send(req kmsg.Request, pooled bool, done func(kmsg.Response, *wir
 func (c *Conn) sendAs(req kmsg.Request, pooled bool, done func(kmsg.Response, *wire.Frame, error)) {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	b := c.format.AppendRequest(c.pool.Get(1 << 10)[:0], req, 0)
-	err := c.queue(b, pending{resp: resp, pooled: pooled, done: done})
+	b, err := wire.AppendRequest(c.pool.Get(1 << 10)[:0], c.format, req, 0)
+	if err != nil {
+		done(nil, nil, err)
+		return
+	}
+	err = c.queue(b, pending{resp: resp, pooled: pooled, done: done})
 	if err != nil {
 		c.pool.Put(b)
 		done(nil, nil, err)

@@ -266,8 +266,10 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 		c, _ := connect(t, peer.Options{})
 		req := kmsg.NewPtrMetadataRequest()
 		topic := kmsg.NewMetadataRequestTopic()
-		topic.Topic = kmsg.StringPtr(string(make([]byte, 8<<20)))
-		req.Topics = append(req.Topics, topic)
+		topic.Topic = kmsg.StringPtr(string(make([]byte, 16<<10)))
+		for range 512 {
+			req.Topics = append(req.Topics, topic)
+		}
 		busy, told := 0, make(chan error, 100)
 		for range 20 {
 			c.Send(req, func(_ kmsg.Response, err error) { told <- err })

@@ -33,7 +33,8 @@ type Request struct {
 }
 
 // Reply sends the response after those of earlier requests. It sets the version of resp to that of the request. The
-// caller must not change resp afterwards.
+// caller must not change resp afterwards. An error message that is too long for the protocol is cut. If another
+// string is too long, Reply closes the connection.
 func (r *Request) Reply(resp kmsg.Response) {
 	if r.Amend != nil {
 		r.Amend(resp)
@@ -47,6 +48,12 @@ func (r *Request) Reply(resp kmsg.Response) {
 func (r *Request) replyAs(resp kmsg.Response) {
 	buf := r.Conn.server.pool.Get(1 << 10)[:0]
 	buf = wire.AppendResponse(buf, r.CorrelationID, resp)
+	if buf == nil {
+		err := wire.TooLong(resp)
+		r.Conn.server.log.Warn("closing a connection because a response cannot be sent", "address", r.Conn.ClientHost(), "error", err.Error())
+		r.DropConn(err.Error())
+		return
+	}
 	r.finish(outgoing{buf: buf, head: buf})
 }
 

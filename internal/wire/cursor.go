@@ -113,7 +113,7 @@ func (c *cursor) walk(sh *shape) {
 		c.skip(sh.size)
 	case shapeString:
 		if n := c.length(sh.compact, false); c.present(sh, n) {
-			if n > 1<<15-1 {
+			if n > MaxStringBytes {
 				c.fail(fmt.Errorf("string of %d bytes", n))
 				return
 			}

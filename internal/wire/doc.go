@@ -11,6 +11,7 @@
 //
 //	frame.go, read_ahead.go, pool.go       frames of a connection, and their memory
 //	header.go                              headers of requests and responses
+//	long_strings.go                        messages with a string that is too long to encode
 //	shape.go, requests.txt, responses.txt  the check of a message before it is decoded
 //	produce.go, fetch.go                   the two messages that carry records
 //	metadata_offset.go                     a private tagged field

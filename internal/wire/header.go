@@ -74,12 +74,15 @@ func AppendResponseHeader(dst []byte, correlationID int32, resp kmsg.Response) [
 	return dst
 }
 
-// AppendResponse appends a complete response frame: length, header and body.
+// AppendResponse appends a complete response frame: length, header and body. Like [AppendResponseMessage] it cuts
+// error messages that are too long, and returns nil if another field is.
 func AppendResponse(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	at := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
-	dst = AppendResponseHeader(dst, correlationID, resp)
-	dst = resp.AppendTo(dst)
+	dst = AppendResponseMessage(dst, correlationID, resp)
+	if dst == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
 }

@@ -90,7 +90,7 @@ func (d *produceDecoder) str(nullable bool) (s string, ok bool) {
 	if !d.presentOr(nullable, n) {
 		return "", false
 	}
-	if n > 1<<15-1 {
+	if n > MaxStringBytes {
 		d.fail(fmt.Errorf("string of %d bytes", n))
 	}
 	b := d.take(n)
@@ -135,7 +135,7 @@ func resize[T any](s []T, n int) []T {
 }
 
 // AppendProduceResponse appends the complete frame of a response to a Produce request of resp.Version, 3 to 13. The
-// result is the same as that of kmsg, which is slower because it uses reflection to find the tags to write.
+// result is the same as that of [AppendResponse], but this function allocates less.
 func AppendProduceResponse(dst []byte, correlationID int32, resp *kmsg.ProduceResponse) []byte {
 	w := produceWriter{encoder: encoder{b: dst, flexible: resp.Version >= 9}, version: resp.Version}
 	start := len(dst)
@@ -181,10 +181,10 @@ func (w *produceWriter) partition(p *kmsg.ProduceResponseTopicPartition) {
 		w.arrayLen(len(p.ErrorRecords))
 		for i := range p.ErrorRecords {
 			w.int32(p.ErrorRecords[i].RelativeOffset)
-			w.nullableStr(p.ErrorRecords[i].ErrorMessage)
+			w.nullableStr(cutMessage(p.ErrorRecords[i].ErrorMessage))
 			w.noTags()
 		}
-		w.nullableStr(p.ErrorMessage)
+		w.nullableStr(cutMessage(p.ErrorMessage))
 	}
 	if !w.flexible {
 		return

@@ -177,7 +177,11 @@ type requests struct {
 
 func (r *requests) ask(req kmsg.Request) (kmsg.Response, error) {
 	r.id++
-	if _, err := r.conn.Write(r.format.AppendRequest(nil, req, r.id)); err != nil {
+	frame, err := wire.AppendRequest(nil, r.format, req, r.id)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := r.conn.Write(frame); err != nil {
 		return nil, err
 	}
 	var head [8]byte // the size, and the correlation id
@@ -194,7 +198,6 @@ func (r *requests) ask(req kmsg.Request) (kmsg.Response, error) {
 	}
 	resp := req.ResponseKind()
 	if resp.IsFlexible() {
-		var err error
 		if body, err = wire.SkipTags(body); err != nil {
 			return nil, err
 		}

@@ -26,6 +26,11 @@ const (
 	groupValueVersion            = 3
 )
 
+// kmsg encodes a key or value as nil if one of its strings has more than 32,767 bytes, and a nil value is a tombstone.
+// That cannot happen here. Each string is a client's address, or comes unchanged from a request, in which package wire
+// refuses longer ones, or from a record that was written this way. Only member ids are put together, and
+// memberIDFits checks those.
+
 // ErrBadRecord is returned for an invalid record of a known type.
 var ErrBadRecord = errors.New("group: malformed record")
 
