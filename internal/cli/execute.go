@@ -51,6 +51,7 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 	root.SetIn(io.In)
 	root.SetOut(io.Out)
 	root.SetErr(io.Err)
+	showSwitchesWithoutValues(root)
 	for _, c := range commands {
 		command := &cobra.Command{
 			Use:                c.Name,
@@ -68,6 +69,29 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(newCompletion(root, commands))
 	return root
+}
+
+// showSwitchesWithoutValues makes the usage of root and its commands say "--help", where pflag would write
+// "--help[=true|false]".
+func showSwitchesWithoutValues(root *cobra.Command) {
+	usage := root.UsageFunc()
+	root.SetUsageFunc(func(c *cobra.Command) error {
+		for _, name := range []string{"help", "version"} {
+			if flag := c.Flags().Lookup(name); flag != nil {
+				flag.Value = switchValue{flag.Value}
+			}
+		}
+		return usage(c)
+	})
+}
+
+// switchValue is the value of a flag without the method IsBoolFlag, by which pflag decides to list the values.
+type switchValue struct{ flagValue }
+
+type flagValue interface {
+	String() string
+	Set(string) error
+	Type() string
 }
 
 // completer offers a command's options, and an option's values if they are a short list.
