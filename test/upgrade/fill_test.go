@@ -30,7 +30,7 @@ type data struct {
 	sequence int32       // of its last batch
 }
 
-// fill stores data of every kind that the released version knows.
+// fill stores data of every kind that the oldest release knows.
 func fill(s *site) *data {
 	d := &data{site: s}
 	d.fillTopics()
@@ -72,7 +72,7 @@ func (d *data) fillTopics() {
 	old := func(tool string, commands ...string) {
 		for _, args := range commands {
 			// A tool may ask a broker that has not heard of the previous change yet.
-			kit.Eventually(d.t, func() error { return run("", released, append([]string{tool}, d.command(args)...)...) })
+			kit.Eventually(d.t, func() error { return run("", d.old.binary, append([]string{tool}, d.command(args)...)...) })
 		}
 	}
 	old("topics", "--create --topic plain", "--create --topic deleted")
@@ -256,7 +256,7 @@ func (d *data) addNewMetadata() (verify func()) {
 	}
 }
 
-// useNewFeatures lets the old group go on with the consumer protocol, which the released version does not have.
+// useNewFeatures lets the old group go on with the consumer protocol, which the oldest release does not have.
 func (d *data) useNewFeatures() {
 	out := d.tool("console-consumer", "--topic stamped --group readers --command-property group.protocol=consumer --max-messages 1 --timeout-ms 30000 --formatter-property print.offset=true")
 	if !strings.Contains(out, "Offset:1") {

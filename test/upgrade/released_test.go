@@ -11,23 +11,45 @@ import (
 	"gregor/test/kit"
 )
 
-// releasedCommit is the version whose data must open.
-const releasedCommit = "6450c97ef8f84442d4b87d39a8f16b0373e786af"
+// release is a version whose data must open.
+type release struct {
+	commit string
+	// oldFormat says that it writes format 1 of docs/upgrade.md, and refuses to start once the features are raised.
+	oldFormat bool
+	binary    string
+}
 
-// released is the path of its binary.
-var released string
+// releases are all released versions, the oldest first.
+var releases = []release{
+	{commit: "6450c97ef8f84442d4b87d39a8f16b0373e786af", oldFormat: true},
+	{commit: "c09a720542af603a481969bfefac7cf9b1887b59"},
+}
 
 func TestMain(m *testing.M) {
 	if os.Getenv("GREGOR_UPGRADE") == "" {
-		fmt.Println("builds an old version from git: run make upgrade")
+		fmt.Println("builds old versions from git: run make upgrade")
 		return
 	}
-	var err error
-	if released, err = build(releasedCommit); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+	for i, r := range releases {
+		binary, err := build(r.commit)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		releases[i].binary = binary
 	}
 	kit.Main(m)
+}
+
+// fromReleases runs a test for each released version.
+func fromReleases(t *testing.T, test func(t *testing.T, old release)) {
+	t.Parallel()
+	for _, old := range releases {
+		t.Run(old.commit[:7], func(t *testing.T) {
+			t.Parallel()
+			test(t, old)
+		})
+	}
 }
 
 // build returns the binary of a commit, from the cache if it is there.

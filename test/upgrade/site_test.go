@@ -20,6 +20,7 @@ import (
 // site is an installation. Its methods are what an operator does to it.
 type site struct {
 	t     *testing.T
+	old   release       // what it was installed with
 	nodes []*kit.Server // each with two log directories
 	zoo   *zookeeper.Server
 }
@@ -37,17 +38,17 @@ func settings() []string {
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "auto.create.topics.enable=false"}
 }
 
-func startNode(t *testing.T) *site {
+func startNode(t *testing.T, old release) *site {
 	dir := filepath.Join(t.TempDir(), "node")
 	dirs := "log.dirs=" + filepath.Join(dir, "0") + "," + filepath.Join(dir, "1")
-	return &site{t: t, nodes: []*kit.Server{kit.Start(t, kit.Options{Ours: true, Binary: released, Dir: dir, Extra: append(settings(), dirs)})}}
+	return &site{t: t, old: old, nodes: []*kit.Server{kit.Start(t, kit.Options{Ours: true, Binary: old.binary, Dir: dir, Extra: append(settings(), dirs)})}}
 }
 
-func startCluster(t *testing.T, onZooKeeper bool) *site {
-	s := &site{t: t}
-	o := kit.ClusterOptions{Binary: released, Dirs: 2, Extra: append(settings(), "min.insync.replicas=2")}
+func startCluster(t *testing.T, old release, onZooKeeper bool) *site {
+	s := &site{t: t, old: old}
+	o := kit.ClusterOptions{Binary: old.binary, Dirs: 2, Extra: append(settings(), "min.insync.replicas=2")}
 	if onZooKeeper {
-		s.zoo = zookeeper.Start(t, zookeeper.Options{Binary: released})
+		s.zoo = zookeeper.Start(t, zookeeper.Options{Binary: old.binary})
 		o.ZooKeeper = s.zoo.Addr
 	}
 	s.nodes = kit.StartCluster(t, o).Nodes

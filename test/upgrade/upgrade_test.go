@@ -3,19 +3,21 @@ package upgrade
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"gregor/test/kit"
 )
 
-func TestOneNode(t *testing.T) {
-	t.Parallel()
+func TestOneNode(t *testing.T) { fromReleases(t, oneNode) }
+
+func oneNode(t *testing.T, old release) {
 	for name, end := range map[string]func(*site){"stopped": (*site).stop, "killed": func(s *site) { s.nodes[0].Kill() }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			current := kit.Binary(t)
-			d := fill(startNode(t))
+			d := fill(startNode(t, old))
 			restart := func(binary, step string) {
 				t.Helper()
 				end(d.site)
@@ -25,42 +27,55 @@ func TestOneNode(t *testing.T) {
 			restart(current, "after the upgrade")
 			d.carryOn()
 			verifyNew := d.addNewMetadata()
-			restart(released, "after the rollback")
+			restart(old.binary, "after the rollback")
 			restart(current, "after the second upgrade")
 			verifyNew()
 			d.raiseFeatures(allFeatures)
 			d.verify("with raised features")
 			d.useNewFeatures()
 			end(d.site)
-			d.wantRefusal(d.nodes[0])
+			d.rollBackLate(d.nodes[0])
 			d.start(current)
 			d.verify("after a rollback that came too late")
 		})
 	}
 }
 
-// wantRefusal checks that the old version does not start on a stopped node after the features were raised.
-func (s *site) wantRefusal(n *kit.Server) {
-	s.t.Helper()
-	err := n.RestartAs(s.t, released)
+// rollBackLate starts the old version on a stopped node after the features were raised, and leaves the node stopped. A version of the
+// old format must refuse to start. Any other must serve the data.
+func (d *data) rollBackLate(n *kit.Server) {
+	d.t.Helper()
+	err := n.RestartAs(d.t, d.old.binary)
+	if !d.old.oldFormat {
+		must(d.t, err)
+		d.awaitReplicas()
+		d.verify("after a rollback with raised features")
+		must(d.t, n.Stop())
+		return
+	}
 	if err == nil || !regexp.MustCompile(`server-start: .*(metadata.version 33|UNSUPPORTED_VERSION)`).MatchString(err.Error()) {
-		s.t.Fatalf("the old version must refuse the raised features: %v", err)
+		d.t.Fatalf("the old version must refuse the raised features: %v", err)
 	}
 }
 
-// onClusters runs a test on a filled cluster with controllers, and on one with ZooKeeper.
-func onClusters(t *testing.T, test func(t *testing.T, d *data, current string)) {
-	t.Parallel()
-	for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, fill(startCluster(t, onZooKeeper)), kit.Binary(t))
-		})
-	}
+// onClusters runs a test for each release on a filled cluster with controllers, and on one with ZooKeeper. The gate runs only the pairs
+// of release and cluster that it names.
+func onClusters(t *testing.T, gate []string, test func(t *testing.T, d *data, current string)) {
+	fromReleases(t, func(t *testing.T, old release) {
+		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
+			t.Run(name, func(t *testing.T) {
+				if !slices.Contains(gate, old.commit[:7]+"/"+name) {
+					kit.SoakOnly(t)
+				}
+				t.Parallel()
+				test(t, fill(startCluster(t, old, onZooKeeper)), kit.Binary(t))
+			})
+		}
+	})
 }
 
 func TestRollingUpgrade(t *testing.T) {
-	onClusters(t, func(t *testing.T, d *data, current string) {
+	onClusters(t, []string{"6450c97/zookeeper", "c09a720/controllers"}, func(t *testing.T, d *data, current string) {
 		l := startLoad(d.site)
 		roll := func(binary, step string) {
 			if d.zoo != nil {
@@ -73,7 +88,7 @@ func TestRollingUpgrade(t *testing.T) {
 				d.tool("leader-election", "--election-type preferred --all-topic-partitions")
 				l.awaitProgress()
 				d.verify(fmt.Sprintf("%s of node %d", step, i+1))
-				if mixed := i < len(d.nodes)-1; mixed {
+				if mixed := i < len(d.nodes)-1; mixed && d.old.oldFormat {
 					if r := kit.Tool(kit.Context(t), t, "", "features", d.command(allFeatures)...); r.Code == 0 || !strings.Contains(r.Stdout+r.Stderr, "support") {
 						t.Fatalf("features must not be raised while an old node runs: %+v", r)
 					}
@@ -83,7 +98,7 @@ func TestRollingUpgrade(t *testing.T) {
 		roll(current, "upgrade")
 		d.carryOn()
 		verifyNew := d.addNewMetadata()
-		roll(released, "rollback")
+		roll(d.old.binary, "rollback")
 		roll(current, "second upgrade")
 		verifyNew()
 
@@ -94,7 +109,7 @@ func TestRollingUpgrade(t *testing.T) {
 		d.verify("with raised features")
 		d.useNewFeatures()
 		must(t, d.nodes[0].Stop())
-		d.wantRefusal(d.nodes[0])
+		d.rollBackLate(d.nodes[0])
 		must(t, d.nodes[0].RestartAs(t, current))
 		d.awaitReplicas()
 		l.finish()
@@ -103,7 +118,7 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
-	onClusters(t, func(t *testing.T, d *data, current string) {
+	onClusters(t, []string{"6450c97/controllers", "c09a720/zookeeper"}, func(t *testing.T, d *data, current string) {
 		d.stop()
 		restoreOld, old := d.backUp(), *d
 		d.start(current)
@@ -123,7 +138,7 @@ func TestBackupAndRestore(t *testing.T) {
 
 		d.stop()
 		restoreOld()
-		d.start(released)
+		d.start(d.old.binary)
 		old.verify("after the restore of the old version")
 	})
 }

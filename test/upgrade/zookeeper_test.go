@@ -17,16 +17,17 @@ import (
 )
 
 // TestZooKeeper changes the version in both directions, after a stop and after a kill, while a session with a watch is open.
-func TestZooKeeper(t *testing.T) {
-	t.Parallel()
-	s := zookeeper.Start(t, zookeeper.Options{Binary: released, Extra: []string{"snapCount=20"}})
+func TestZooKeeper(t *testing.T) { fromReleases(t, zooKeeperServer) }
+
+func zooKeeperServer(t *testing.T, old release) {
+	s := zookeeper.Start(t, zookeeper.Options{Binary: old.binary, Extra: []string{"snapCount=20"}})
 	c, _, err := zk.Connect([]string{s.Addr}, 40*time.Second, zk.WithLogger(log.New(io.Discard, "", 0)))
 	must(t, err)
 	defer c.Close()
 	must(t, c.AddAuth("digest", []byte("alice:secret")))
 	session := c.SessionID()
 
-	for i, binary := range []string{kit.Binary(t), released, kit.Binary(t), released} {
+	for i, binary := range []string{kit.Binary(t), old.binary, kit.Binary(t), old.binary} {
 		root := fmt.Sprint("/round-", i)
 		fillTree(t, c, root)
 		kit.Eventually(t, func() error {
@@ -59,13 +60,8 @@ func TestZooKeeper(t *testing.T) {
 		}
 		_, err = c.Set(root, nil, -1)
 		must(t, err)
-		select {
-		case e := <-watch:
-			if e.Type != zk.EventNodeDataChanged {
-				t.Errorf("the watch reports %+v", e)
-			}
-		case <-time.After(kit.Patience):
-			t.Fatal("the watch was lost")
+		if e := kit.Receive(t, "the watch", watch); e.Type != zk.EventNodeDataChanged {
+			t.Errorf("the watch reports %+v, want a change of the data", e)
 		}
 	}
 }
