@@ -54,6 +54,15 @@ func (c *Config) Provisional() *Config {
 // IsProvisional reports whether c comes from Provisional.
 func (c *Config) IsProvisional() bool { return c.provisional }
 
+// ForFuture returns a copy of c for a future log, without retention by time or size. A future log does not learn of changed
+// settings while its move pauses, and records that it has deleted would be missing when it replaces the log. It still deletes the
+// segments below its start, which the mover takes from the log.
+func (c *Config) ForFuture() *Config {
+	f := *c
+	f.CleanupDelete = false
+	return &f
+}
+
 // DefaultConfig is Kafka's default for a topic.
 func DefaultConfig() *Config {
 	return &Config{

@@ -65,7 +65,7 @@ func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*Log, 
 
 	var id [16]byte
 	randomID(&id)
-	l, err := d.makeIn(place, filepath.Join(place.path, retiredDirName(topic, partition, id, futureDirSuffix)), key, current.l.TopicID(), current.l.Config())
+	l, err := d.makeIn(place, filepath.Join(place.path, retiredDirName(topic, partition, id, futureDirSuffix)), key, current.l.TopicID(), current.l.Config().ForFuture())
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.making, key)

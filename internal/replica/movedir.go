@@ -218,7 +218,7 @@ func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 		}
 		return true, false, nil
 	}
-	f.SetConfig(l.Config())
+	f.SetConfig(l.Config().ForFuture())
 	if err := follow(l, f); err != nil {
 		return false, false, err
 	}
