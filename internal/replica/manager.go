@@ -204,6 +204,9 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.image = image
 	m.mu.Unlock()
 	m.current.Store(image)
+	if first {
+		m.setRates() // NewManager may have read them before the broker had caught up with the metadata
+	}
 	m.proposals.hold() // one request for all partitions
 	defer m.proposals.release()
 	m.placements.hold()
