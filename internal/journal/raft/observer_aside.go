@@ -13,11 +13,12 @@ import (
 
 // setAside copies the log's directory, before the observer changes a log that a voter has left. The copy is named like a stray
 // partition: Apache Kafka and gregor both start with such a directory, and neither deletes it. Until it is complete it is named
-// like a deleted partition, so that nobody takes a part for the whole.
+// like a deleted partition, so that a crash cannot leave an incomplete copy under the final name.
 func (e *Observer) setAside() error {
 	if e.log.endOffset() == 0 {
 		return nil
 	}
+	e.removeIncompleteCopies()
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // it never fails
 	name := fmt.Sprintf("%s.%x", e.dir, id)
@@ -30,11 +31,24 @@ func (e *Observer) setAside() error {
 		err = e.o.FS.SyncDir(e.o.Dir)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("cannot set a copy of the metadata log %s aside: %w", e.dir, err), e.o.FS.RemoveAll(part))
+		err = fmt.Errorf("cannot set a copy of the metadata log %s aside: %w. The log is unchanged. "+
+			"If the disk is full, make room for a copy in %s, and start this node again", e.dir, err, e.o.Dir)
+		return errors.Join(err, e.o.FS.RemoveAll(part))
 	}
 	e.o.Logger.Warn("set a copy of the metadata log aside, because the leader could not confirm all of it", "copy", aside, "end", e.log.endOffset(),
 		"action", "if the cluster has all its topics, delete the copy; to go back, stop this node, put the copy in the place of "+e.dir+", and restore the previous properties")
 	return nil
+}
+
+// removeIncompleteCopies removes what a crash during setAside has left. Nothing else does that on a controller, or in a
+// metadata.log.dir outside log.dirs. A failure costs only space, so it does not stop the takeover.
+func (e *Observer) removeIncompleteCopies() {
+	entries, _ := e.o.FS.ReadDir(e.o.Dir)
+	for _, entry := range entries {
+		if name := entry.Name(); strings.HasPrefix(name, TopicDir+".") && strings.HasSuffix(name, "-delete") {
+			_ = e.o.FS.RemoveAll(filepath.Join(e.o.Dir, name))
+		}
+	}
 }
 
 // copyDir copies the files of a log to a new directory, and syncs them. It leaves out snapshots that are still being written.
