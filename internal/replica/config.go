@@ -22,7 +22,7 @@ func (m *Manager) configure(delta *metadata.Delta, image *metadata.Image) {
 }
 
 // Reconfigure updates the configuration of every topic after the broker's own defaults have changed. The caller first publishes
-// the image that has changed them: new defaults with the overrides of an older image are settings that nobody has chosen.
+// the image that has changed them. Otherwise a topic would get the new defaults without the overrides of that image.
 func (m *Manager) Reconfigure() {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()

@@ -14,8 +14,8 @@ import (
 
 // takeover is the state of an observer whose log was written by a voter, or by Apache Kafka. Such a log may end with records that
 // were never committed, which an observer must not have. But it may also be the only copy of the cluster's metadata: a wrong
-// process.roles or a missing controller.quorum.voters is enough to start a voter as an observer. So nothing on disk changes, not
-// even quorum-state, until a leader of this cluster has shown what is committed.
+// process.roles or a missing controller.quorum.voters is enough to start a voter as an observer. So the observer keeps all batches
+// and quorum-state as they are until a leader of this cluster has shown what is committed.
 //
 // The cluster id does not prove that a leader has the same history, because a new controller can be formatted with it. Offsets
 // and epochs do not prove it either, because every new log begins with the same ones. So the observer fetches the leader's
@@ -28,7 +28,7 @@ import (
 //     controller that was restored from an old copy looks the same, so it first sets a copy of the log aside.
 //
 // Until then the observer names no leader to the rest of the node. Otherwise a broker could register with the controllers of
-// another history, and take its own old snapshot for the current metadata.
+// another history, and mistake its own old snapshot for the current metadata.
 type takeover struct {
 	from    journal.FetchPosition // the logs agree before it
 	shared  bool                  // the leader has sent a batch of metadata records that this log has too
