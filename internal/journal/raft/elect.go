@@ -164,8 +164,15 @@ func (e *Engine) tick() error {
 	if e.voters.find(e.o.NodeID) == nil {
 		// If a leader's change adds this node, it sends messages. If the change removes it, it sends none. This node never
 		// starts an election, so the ticks do not count for that. But a voter with an older log may still ask for its vote.
-		if e.silent++; e.silent > electionTicks {
+		//
+		// The leader that added this node may have stepped down before this node had the change, and may need its vote to lead
+		// again. An observer drops the request that makes it an engine, and the next one comes up to two election timeouts
+		// later. So the node waits longer than that before it is an observer again; otherwise it would drop every request.
+		e.silent++
+		if e.silent > 3*electionTicks {
 			e.removed(-1)
+		}
+		if e.silent > electionTicks {
 			return e.node.ForgetLeader()
 		}
 		return nil
