@@ -50,7 +50,6 @@ func (c *cluster) props(id int) []string {
 		fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", c.clients[id-1], c.ports[id-1]),
 		"controller.quorum.voters=" + strings.Join(voters, ","),
 		"log.dirs=" + filepath.Join(c.dir, fmt.Sprint(id)),
-		"controller.quorum.election.timeout.ms=300",
 	}, append(slices.Clone(c.extra), c.own[id]...)...)
 }
 

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// stores are the test certificates of internal/auth/tls: for localhost and 127.0.0.1.
+// stores are the test certificates of internal/auth/tls: for localhost and 127.0.0.1. They are in PEM files, because
+// a store with a password is slow to open.
 func stores(t *testing.T) (props []string, client *tls.Config) {
 	t.Helper()
 	dir, err := filepath.Abs("../auth/tls/testdata")
@@ -27,8 +28,8 @@ func stores(t *testing.T) (props []string, client *tls.Config) {
 	client = kit.Trusting(t, filepath.Join(dir, "ca.pem"))
 	client.Certificates = []tls.Certificate{pair}
 	return []string{
-		"ssl.keystore.location=" + filepath.Join(dir, "server.p12"), "ssl.keystore.password=secret", "ssl.keystore.type=PKCS12",
-		"ssl.truststore.location=" + filepath.Join(dir, "trust.jks"), "ssl.truststore.password=secret",
+		"ssl.keystore.location=" + filepath.Join(dir, "server.pem"), "ssl.keystore.type=PEM",
+		"ssl.truststore.location=" + filepath.Join(dir, "ca.pem"), "ssl.truststore.type=PEM",
 	}, client
 }
 
@@ -71,6 +72,11 @@ func TestListenerWithoutCertificate(t *testing.T) {
 func TestStoreChangesAtRunTime(t *testing.T) {
 	t.Parallel()
 	props, secured := stores(t)
+	dir := filepath.Dir(strings.TrimPrefix(props[0], "ssl.keystore.location="))
+	props = []string{
+		"ssl.keystore.location=" + filepath.Join(dir, "server.p12"), "ssl.keystore.password=secret", "ssl.keystore.type=PKCS12",
+		"ssl.truststore.location=" + filepath.Join(dir, "trust.jks"), "ssl.truststore.password=secret",
+	}
 	n := run(t, t.TempDir(), append(props, "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")...)
 	admin := kadm.NewClient(kit.Client(t, n.Addr(""), kgo.DialTLSConfig(secured)))
 	alter := func(configs map[string]string) error {
@@ -88,7 +94,6 @@ func TestStoreChangesAtRunTime(t *testing.T) {
 	if err := alter(map[string]string{"ssl.keystore.location": "/nowhere"}); err == nil || !strings.Contains(err.Error(), "/nowhere") {
 		t.Errorf("a store that is not there: %v", err)
 	}
-	dir := filepath.Dir(strings.TrimPrefix(props[0], "ssl.keystore.location="))
 	serial := func() string {
 		conn, err := tls.Dial("tcp", n.Addr("SAFE"), secured)
 		if err != nil {

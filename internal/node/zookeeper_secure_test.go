@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -34,7 +33,7 @@ func startSecureZooKeeper(t *testing.T) *secureKeeper {
 	t.Helper()
 	z := &secureKeeper{keeper: &keeper{t: t, dir: t.TempDir()}, ca: kit.NewAuthority(t)}
 	z.jaas = loginConfig(t, `user_kafka="kafka-secret"`, `username="kafka" password="kafka-secret"`)
-	c := zookeeper.Config{DataDir: z.dir, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, PreAllocBytes: 1 << 20}
+	c := zookeeper.Config{DataDir: z.dir, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20}
 	c.Secure = zookeeper.Secure{Listen: true, Address: "127.0.0.1", CertificateACL: true, SASLACL: true, LoginConfig: z.jaas,
 		SSL: map[string]string{"ssl.keyStore.location": z.ca.Issue("zookeeper", time.Now().Add(time.Hour)), "ssl.trustStore.location": z.ca.File}}
 	var err error
@@ -140,7 +139,7 @@ func TestZooKeeperRefusesBroker(t *testing.T) {
 		"expired client":       {append(z.tls("kafka"), "zookeeper.ssl.keystore.location="+z.ca.Issue("kafka", time.Now().Add(-time.Hour))), "expired certificate"},
 		"plaintext to TLS":     {[]string{z.secure}, "set zookeeper.ssl.client.enable=true"},
 		"TLS to plaintext":     {append(z.tls("kafka"), z.connect()), "secureClientPort"},
-		"silent server":        {append(z.tls("kafka"), "zookeeper.connect="+silent.Addr().String()), "within 1s"},
+		"silent server":        {append(z.tls("kafka"), "zookeeper.connect="+silent.Addr().String()), "within 2s"},
 		"nobody owns znodes":   {[]string{z.connect(), "zookeeper.set.acl=true"}, "zookeeper.set.acl=true needs a user or a certificate"},
 		"missing store":        {append(z.tls("kafka"), "zookeeper.ssl.keystore.location=/none.pem"), "zookeeper.ssl.keystore.location=/none.pem"},
 		"missing section":      {[]string{z.connect(), "java.security.auth.login.config=" + z.jaas, "zookeeper.sasl.clientconfig=Other"}, "no section Other"},
@@ -150,9 +149,8 @@ func TestZooKeeperRefusesBroker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-			defer cancel()
-			_, err := startOver(t, nil, t.TempDir(), append(c.props, "broker.id=1", "zookeeper.connection.timeout.ms=1000")...)
+			ctx := kit.Context(t)
+			_, err := startOver(t, nil, t.TempDir(), append(c.props, "broker.id=1", "zookeeper.connection.timeout.ms=2000")...)
 			if err == nil || !strings.Contains(err.Error(), c.want) || ctx.Err() != nil {
 				t.Errorf("%v, want %q", err, c.want)
 			}

@@ -47,7 +47,7 @@ func startZooKeeper(t *testing.T) *keeper {
 func (z *keeper) start() {
 	z.t.Helper()
 	var err error
-	if z.Server, err = zookeeper.Start(z.t.Context(), zookeeper.Config{DataDir: z.dir, ClientPort: z.port, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, PreAllocBytes: 1 << 20},
+	if z.Server, err = zookeeper.Start(z.t.Context(), zookeeper.Config{DataDir: z.dir, ClientPort: z.port, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20},
 		NewLogs(z.t.Output(), slog.LevelWarn).Part("server")); err != nil {
 		z.t.Fatal(err)
 	}
