@@ -27,6 +27,7 @@ func (tb *testBroker) idle(followers int) bool {
 
 // Followers of an idle partition have nothing to fetch, so the leader must tell them that records were deleted.
 func TestDeleteRecordsOfAnIdlePartition(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, 30*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)
 	leader := c.brokers[0]

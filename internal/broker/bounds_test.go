@@ -83,7 +83,7 @@ func TestManyNames(t *testing.T) {
 	meta.Version = 9
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	res := kmsg.NewIncrementalAlterConfigsRequestResource()
-	for i := range 300_000 {
+	for i := range kit.Size(5_000, 300_000) {
 		name := fmt.Sprintf("missing-%09d", i)
 		meta.Topics = append(meta.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 		res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &name})
@@ -96,7 +96,6 @@ func TestManyNames(t *testing.T) {
 	if got := kit.Do[*kmsg.IncrementalAlterConfigsResponse](c.Conn, alter).Resources[0]; got.ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("configurations: error %d", got.ErrorCode)
 	}
-	if after, _ := cpuTime(); after-before > 20*time.Second {
-		t.Errorf("it took %s of processor time", after-before)
-	}
+	after, _ := cpuTime()
+	kit.AtMost(t, "the processor's work", after-before, 20*time.Second)
 }

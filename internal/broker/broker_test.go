@@ -7,7 +7,9 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/config"
@@ -34,6 +36,7 @@ type testBroker struct {
 	txns    *txn.Service
 
 	registration *metadata.RegisterBrokerRecord
+	stoppedAt    atomic.Pointer[time.Time] // the broker's time, if the test has stopped its clock
 
 	mu    sync.Mutex
 	image *metadata.Image
@@ -93,7 +96,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	}
 	tb.b = New(Options{
 		Authorizer: authorizer,
-		NodeID:     node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl, Replicas: tb.manager, Txns: tb.txns, Logger: logger,
+		NodeID:     node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl, Replicas: tb.manager, Txns: tb.txns, Logger: logger, Now: tb.now,
 		Image: func() *metadata.Image {
 			tb.mu.Lock()
 			defer tb.mu.Unlock()
@@ -128,6 +131,19 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 		}
 	})
 	return tb
+}
+
+// now is the broker's clock.
+func (tb *testBroker) now() time.Time {
+	if stopped := tb.stoppedAt.Load(); stopped != nil {
+		return *stopped
+	}
+	return time.Now()
+}
+
+// advanceClock moves the broker's clock forward and stops it there.
+func (tb *testBroker) advanceClock(d time.Duration) {
+	tb.stoppedAt.Store(new(tb.now().Add(d)))
 }
 
 // publish applies metadata records and passes the new image to the replicas.

@@ -192,7 +192,8 @@ func TestDescribeProducersOfFollower(t *testing.T) {
 
 // A follower that stops fetching leaves the ISR, so that waiting requests continue. Later it returns to the ISR.
 func TestISRShrinksAndGrows(t *testing.T) {
-	c := startCluster(t, 3, 300*time.Millisecond)
+	t.Parallel()
+	c := startCluster(t, 3, 2*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)
 	client := c.brokers[0].dial()
 	if got := client.produce(13, "t", 0, -1, batch("a")); got.ErrorCode != 0 {
@@ -335,7 +336,7 @@ func TestCommitAndTimeoutRace(t *testing.T) {
 	c.createTopic("t", 1, 1, 2)
 	last := int64(-1)
 	committed, expired := 0, 0
-	for round := 0; round < 300 || round < 3000 && (committed == 0 || expired == 0); round++ {
+	for round := 0; round < kit.Size(30, 300) || round < 3000 && (committed == 0 || expired == 0); round++ {
 		client := c.brokers[0].dial()
 		for range 4 {
 			first, reqs := client.Corr+1, []kmsg.Request{}

@@ -35,9 +35,10 @@ func (tb *testBroker) alive() {
 }
 
 func TestRandomBytes(t *testing.T) {
-	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "300"})
+	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
-	r := rand.New(rand.NewPCG(5, 6))
+	t.Logf("seed %d", kit.Seed())
+	r := rand.New(rand.NewPCG(kit.Seed(), 6))
 	for range 300 {
 		c := tb.dial()
 		b := make([]byte, r.IntN(200))
@@ -168,7 +169,8 @@ func TestManyPipelinedClients(t *testing.T) {
 // The broker stops reading from a client that does not read its responses, and finally disconnects it. Other clients
 // are served.
 func TestSlowReader(t *testing.T) {
-	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "400", "socket.send.buffer.bytes": "8192"})
+	t.Parallel()
+	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "2000", "socket.send.buffer.bytes": "8192"})
 	tb.createTopic("t", 1)
 	tb.dial().produce(9, "t", 0, 1, batch(strings.Repeat("x", 500_000)))
 	slow := tb.dial()
@@ -192,11 +194,12 @@ func TestSlowReader(t *testing.T) {
 
 // Idle connections are closed. A connection that waits for its response is not idle.
 func TestIdleConnections(t *testing.T) {
-	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "200"})
+	t.Parallel()
+	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "1500"})
 	tb.createTopic("t", 1)
 	waiting, idle := tb.dial(), tb.dial()
 	poll := fetchRequest(12, "t", 0)
-	poll.MaxWaitMillis = 1000
+	poll.MaxWaitMillis = 3000
 	waiting.Send(poll)
 	idle.Ended()
 	if p := waiting.Receive(poll, waiting.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != 0 {

@@ -625,6 +625,7 @@ func TestEndedBrokerProcess(t *testing.T) {
 
 // Only a refused connection proves that a process has ended.
 func TestOnlyRefusalProvesEnd(t *testing.T) {
+	t.Parallel()
 	h := startController(t)
 	h.register(1, 2, 3, 4)
 	probed := make(chan string, 100)

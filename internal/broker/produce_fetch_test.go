@@ -374,7 +374,7 @@ func TestLongPollsLeaveNoWaiters(t *testing.T) {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, req.Topics[0].Partitions[0])
 	}
 	req.MaxWaitMillis = 1
-	for range 10 {
+	for range kit.Size(2, 10) {
 		kit.Do[*kmsg.FetchResponse](c.Conn, req)
 	}
 	p, err := tb.manager.Partition("t", 0)

@@ -27,7 +27,7 @@ func (tb *testBroker) atOnce(reqs ...kmsg.Request) (answers []kmsg.Response) {
 // Requests that arrive at once have the answers, and leave the log, of the same requests one by one.
 func TestTogetherAsAlone(t *testing.T) {
 	tb := startBroker(t, nil)
-	for seed := range uint64(40) {
+	for seed := range kit.Seeds(kit.Size(8, 40)) {
 		requests := func(topic string) (list []kmsg.Request) {
 			tb.createTopic(topic, 2)
 			rnd := rand.New(rand.NewPCG(seed, 1))

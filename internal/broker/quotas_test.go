@@ -18,10 +18,11 @@ var shortWindow = map[string]string{"quota.window.num": "2"}
 func (tb *testBroker) quota(name string, limit float64) {
 	tb.t.Helper()
 	tb.publish(&metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "user"}}, Key: name, Value: limit, Remove: limit == 0})
+	tb.advanceClock(0) // throttle times must not depend on how fast the test runs
 	tb.b.SetQuotas(tb.b.image())
 }
 
-// near checks a throttle time. It is a little shorter than planned, because time passes.
+// near checks a throttle time. It is a little longer than planned, because headers count too.
 func near(t *testing.T, what string, got int32, want time.Duration) {
 	t.Helper()
 	if d := want - time.Duration(got)*time.Millisecond; d < -want/10 || d > want/2 {
@@ -29,10 +30,9 @@ func near(t *testing.T, what string, got int32, want time.Duration) {
 	}
 }
 
-// takesAtLeast checks that the next request of a client waits.
-func takesAtLeast(t *testing.T, c *client, least time.Duration) {
+// takesAtLeast checks that the next request of a client waits, counted from before the request that muted it.
+func takesAtLeast(t *testing.T, c *client, began time.Time, least time.Duration) {
 	t.Helper()
-	began := time.Now()
 	kit.Do[*kmsg.ApiVersionsResponse](c.Conn, kmsg.NewPtrApiVersionsRequest())
 	if took := time.Since(began); took < least {
 		t.Errorf("the next request took %v, want at least %v", took, least)
@@ -40,6 +40,7 @@ func takesAtLeast(t *testing.T, c *client, least time.Duration) {
 }
 
 func TestProducerQuota(t *testing.T) {
+	t.Parallel()
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
 	c, other := tb.dial(), tb.dial()
@@ -59,11 +60,13 @@ func TestProducerQuota(t *testing.T) {
 		t.Errorf("without a quota: throttle time %d ms", ms)
 	}
 	tb.quota("producer_byte_rate", 10_000)
+	began := time.Now()
 	near(t, "too much", send(1).ThrottleMillis, 200*time.Millisecond)
 	kit.Do[*kmsg.ApiVersionsResponse](other.Conn, kmsg.NewPtrApiVersionsRequest()) // not muted
-	takesAtLeast(t, c, 100*time.Millisecond)
+	takesAtLeast(t, c, began, 100*time.Millisecond)
+	began = time.Now()
 	send(0) // there is no response, but the client waits
-	takesAtLeast(t, c, 500*time.Millisecond)
+	takesAtLeast(t, c, began, 500*time.Millisecond)
 	tb.quota("producer_byte_rate", 0)
 	if ms := send(1).ThrottleMillis; ms != 0 {
 		t.Errorf("after the quota was removed: throttle time %d ms", ms)
@@ -72,6 +75,7 @@ func TestProducerQuota(t *testing.T) {
 
 // A consumer above its quota gets no records, but the time to wait. Then it gets what it asked for, within its session too.
 func TestConsumerQuota(t *testing.T) {
+	t.Parallel()
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
 	producer := tb.dial()
@@ -103,6 +107,7 @@ func TestConsumerQuota(t *testing.T) {
 	}
 	near(t, "too much", late.ThrottleMillis, 400*time.Millisecond)
 	for epoch = 2; ; epoch++ {
+		tb.advanceClock(time.Duration(late.ThrottleMillis) * time.Millisecond)
 		next := ask()
 		if len(next.Topics) == 0 && next.ThrottleMillis > 0 && epoch < 20 {
 			continue
@@ -130,6 +135,7 @@ func TestConsumerQuotaBelowBatch(t *testing.T) {
 
 // A follower's Fetch is free, and so is a request between nodes. Other requests count by the time that they take.
 func TestRequestQuota(t *testing.T) {
+	t.Parallel()
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
 	c := tb.dial()
@@ -150,12 +156,12 @@ func TestRequestQuota(t *testing.T) {
 	if ms := kit.Do[*kmsg.MetadataResponse](c.Conn, req).ThrottleMillis; ms != 1000 { // no longer than a sample
 		t.Errorf("Metadata: throttle time %d ms", ms)
 	}
-	other := tb.dial()
+	other, began := tb.dial(), time.Now()
 	if resp := kit.Do[*kmsg.FetchResponse](other.Conn, fetchRequest(12, "t", 0)); resp.ThrottleMillis != 1000 || len(resp.Topics) > 0 {
 		t.Errorf("Fetch: throttle time %d ms, %d topics", resp.ThrottleMillis, len(resp.Topics))
 	}
 	if ms := kit.Do[*kmsg.ProduceResponse](tb.dial().Conn, produceRequest(9, "t", 0, 1, batch("x"))).ThrottleMillis; ms != 1000 {
 		t.Errorf("Produce: throttle time %d ms", ms)
 	}
-	takesAtLeast(t, other, 500*time.Millisecond)
+	takesAtLeast(t, other, began, 500*time.Millisecond)
 }

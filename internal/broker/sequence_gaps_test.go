@@ -12,6 +12,7 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
 	"gregor/internal/replica"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -182,7 +183,7 @@ func (p *pipeline) oneByOne() {
 func TestPipelinedProducers(t *testing.T) {
 	for name, send := range map[string]func(*pipeline){"librdkafka": (*pipeline).drains, "java": (*pipeline).oneByOne} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
+			for seed := range kit.Seeds(kit.Size(25, 200)) {
 				dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfs.NewMem(nil), Stepped: true})
 				if err != nil {
 					t.Fatal(err)
