@@ -192,8 +192,9 @@ func TestReceiveBuffer(t *testing.T) {
 }
 
 func TestRandomBytes(t *testing.T) {
-	ts := start(t, map[string]string{"connections.max.idle.ms": "300"})
-	r := rand.New(rand.NewPCG(5, 6))
+	ts := start(t, nil)
+	t.Logf("seed %d", kit.Seed())
+	r := rand.New(rand.NewPCG(kit.Seed(), 6))
 	for range 300 {
 		c := ts.dial()
 		b := make([]byte, r.IntN(200))
@@ -208,6 +209,9 @@ func TestRandomBytes(t *testing.T) {
 		c.Net.Close()
 	}
 	ts.alive()
+	if err := ts.live.Update(map[string]string{"connections.max.idle.ms": "300"}, nil); err != nil {
+		t.Fatal(err)
+	}
 	kit.Until(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
 }
 
