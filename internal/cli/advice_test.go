@@ -56,7 +56,7 @@ func TestTextsAlone(t *testing.T) {
 		// The doctor fits all its advice in one place.
 		allFitted := strings.HasPrefix(d.Name(), "judge_") || d.Name() == "advice.go"
 		ast.PreorderStack(file, nil, func(n ast.Node, parents []ast.Node) bool {
-			if text, ok := n.(*ast.BasicLit); ok && ofClone.MatchString(text.Value) {
+			if text, ok := n.(*ast.BasicLit); ok && namesFileOfClone(text.Value) {
 				if texts++; never.MatchString(text.Value) || !allFitted && !slices.ContainsFunc(parents, fits) {
 					t.Errorf("%s: %s names a file that may not be installed; use tool.Advice, and name no page", files.Position(n.Pos()), text.Value)
 				}
@@ -68,6 +68,12 @@ func TestTextsAlone(t *testing.T) {
 	if err != nil || texts < 100 {
 		t.Errorf("only %d texts found: %v", texts, err)
 	}
+}
+
+// namesFileOfClone spares most texts the regular expression, which is slow.
+func namesFileOfClone(text string) bool {
+	mayMatch := strings.Contains(text, "/") || strings.Contains(text, ".sh") || strings.Contains(text, ".md")
+	return mayMatch && ofClone.MatchString(text)
 }
 
 // fits tells whether the texts in a node are fitted, or are help, which TestHelpAlone reads.

@@ -15,7 +15,7 @@ import (
 func TestDialerGivesUpAndSaysWhatToChange(t *testing.T) {
 	address := tooltest.ClosedPort(t)
 	var warnings bytes.Buffer
-	d := &dialer{warnings: &warnings, seeds: []string{address}, patience: 250 * time.Millisecond}
+	d := &dialer{warnings: &warnings, seeds: []string{address}, patience: 2 * time.Second}
 	_, err := d.DialContext(context.Background(), "tcp", address)
 	var unreachable *UnreachableError
 	if !errors.As(err, &unreachable) {

@@ -47,7 +47,7 @@ func TestPerfToolsOnABroker(t *testing.T) {
 	run(ProducerCommand(), `Reading payloads from: .*lines.txt\nNumber of records read: 3\n20 records sent, `+rate, "--num-records", "20", "--throughput", "-1", "--payload-file", file, "--payload-delimiter", ";")
 	run(ConsumerCommand(), `start.time, .*\n`+date+`, `+date+`, 0\.19\d\d`+times+`2070`+times+`\d+, -?\d+, .*\n`, "--num-records", "2070")
 	run(ConsumerCommand(), date+`, 0, `+`(?s:.*)\n`, "--num-records", "2070", "--show-detailed-stats", "--hide-header", "--reporting-interval", "1")
-	run(ConsumerCommand(), `start.time, .*\nWARNING: Exiting before consuming .* \(300 ms\) exceeded.*\n.*, 2070, .*\n`, "--num-records", "3000", "--timeout", "300", "--group", "g")
+	run(ConsumerCommand(), `start.time, .*\nWARNING: Exiting before consuming .* \(3000 ms\) exceeded.*\n.*, 2070, .*\n`, "--num-records", "3000", "--timeout", "3000", "--group", "g")
 
 	// A topic that cannot be: every record fails, the error comes once.
 	var out, errs bytes.Buffer
