@@ -15,12 +15,13 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // Power fails at a random operation, again and again. What was handed over is there after each restart, in order and
 // once; at most what was being written when the power failed may be there beside it.
 func TestCrash(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range kit.Seeds(kit.Size(15, 60)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			disk := vfs.NewMem(nil)

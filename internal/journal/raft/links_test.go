@@ -164,8 +164,7 @@ func fetchSnapshot(e process, req *kmsg.FetchSnapshotRequest) kmsg.Response {
 // keeper is a handler that keeps what it was told.
 type keeper struct {
 	mu     sync.Mutex
-	news   chan struct{} // closed with every change
-	epoch  int32         // in which it may append; 0: it may not
+	epoch  int32 // in which it may append; 0: it may not
 	next   int64
 	end    int64
 	state  []string
@@ -178,8 +177,6 @@ func (k *keeper) change(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	f()
-	close(k.news)
-	k.news = make(chan struct{})
 }
 
 func (k *keeper) Load(s journal.Snapshot) (err error) {
@@ -219,43 +216,25 @@ type voterProcess struct {
 // until waits for a condition on what one of several was told.
 func until(t *testing.T, what string, nodes []*voterProcess, holds func(p *voterProcess) bool) *voterProcess {
 	t.Helper()
-	deadline := time.After(kit.Patience)
-	for {
-		var news []chan struct{}
+	var found *voterProcess
+	kit.Eventually(t, func() error {
+		var statuses []journal.Status
 		for _, p := range nodes {
 			p.mu.Lock()
-			ok := holds(p)
-			news = append(news, p.news)
-			if p.failed != nil {
-				t.Error(p.failed)
-			}
+			ok, failed := holds(p), p.failed
 			p.mu.Unlock()
+			if failed != nil {
+				t.Fatal(failed)
+			}
 			if ok {
-				return p
+				found = p
+				return nil
 			}
+			statuses = append(statuses, p.e.Status())
 		}
-		some := make(chan struct{}, len(news))
-		stop := make(chan struct{})
-		for _, c := range news {
-			go func() {
-				select {
-				case <-c:
-					some <- struct{}{}
-				case <-stop:
-				}
-			}()
-		}
-		select {
-		case <-some:
-			close(stop)
-		case <-deadline:
-			close(stop)
-			for _, p := range nodes {
-				t.Logf("%+v", p.e.Status())
-			}
-			t.Fatal("no " + what)
-		}
-	}
+		return fmt.Errorf("no %s: %+v", what, statuses)
+	})
+	return found
 }
 
 func leaderOf(t *testing.T, nodes []*voterProcess) *voterProcess {
@@ -320,7 +299,7 @@ func (p *voterProcess) start(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { e.Close() })
-	p.e, p.keeper = e, &keeper{news: make(chan struct{})}
+	p.e, p.keeper = e, new(keeper)
 	p.s.mu.Lock()
 	p.s.e = e
 	p.s.mu.Unlock()
@@ -393,11 +372,7 @@ func TestThreeVoters(t *testing.T) {
 	leader.kill()
 	began = time.Now()
 	at, second := write(t, rest, "after")
-	if took := time.Since(began); took > 900*time.Millisecond {
-		t.Errorf("the second leader came after %s", took)
-	} else {
-		t.Logf("elected again after %s", took)
-	}
+	kit.AtMost(t, "the second election", time.Since(began), 900*time.Millisecond)
 	q := second.e.Describe()
 	if len(q.Voters) != 3 || q.Leader != second.o.NodeID || q.HighWatermark != at+1 {
 		t.Fatalf("%+v", q)

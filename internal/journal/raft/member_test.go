@@ -20,7 +20,7 @@ func (p *voterProcess) startMember(t *testing.T, bootstrap ...string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { m.Close() })
-	p.e, p.keeper = m, &keeper{news: make(chan struct{})}
+	p.e, p.keeper = m, new(keeper)
 	p.s.mu.Lock()
 	p.s.e = m
 	p.s.mu.Unlock()

@@ -113,7 +113,7 @@ func (w *watcher) start(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = e.Close() })
-	w.e, w.keeper = e, &keeper{news: make(chan struct{})}
+	w.e, w.keeper = e, new(keeper)
 	if err := e.Start(w.keeper); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/peer"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -103,12 +104,14 @@ func (n *simNode) postCalls() {
 
 // TestSimulation and TestSimulationOfVoters, while voters change between gregor and Apache Kafka.
 func TestSimulationOfMigration(t *testing.T) {
-	seen, list := map[string]int{}, seeds(t, 80)
-	if len(list) > 1 {
+	seen, list := map[string]int{}, seeds(80)
+	if !kit.Race {
 		list = append(list, 154, 245, 765, 1465) // rare histories of voters with new disks
 	}
+	played := 0 // -run may choose among the worlds
 	for _, seed := range list {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			played++
 			w := newWorld(t, seed, 3+2*int(seed%2))
 			defer w.close()
 			w.migration, w.changes = &migration{seen: seen}, seed%5 == 0
@@ -133,7 +136,7 @@ func TestSimulationOfMigration(t *testing.T) {
 	}
 	t.Log(seen)
 	for _, what := range []string{"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "granted", "records", "diverging", "snapshot", "other indexes"} {
-		if seen[what] == 0 && len(list) >= 80 {
+		if seen[what] == 0 && played >= 20 {
 			t.Errorf("no world had %q", what)
 		}
 	}

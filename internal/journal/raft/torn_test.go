@@ -10,6 +10,7 @@ import (
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 const pageBytes = 4096
@@ -158,6 +159,9 @@ func TestTornHead(t *testing.T) {
 
 // No bit of a batch that another one follows may change, wherever in a sector it begins.
 func TestFlippedBitIsDamage(t *testing.T) {
+	if kit.Race {
+		t.Skip("this is slow under the race detector, and has one goroutine; the gate runs this package without it too")
+	}
 	for _, left := range []int64{1, 5, 6, 40, 3000} {
 		l := newTornLog(t)
 		for l.endOffset() < 300 {

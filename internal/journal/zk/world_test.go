@@ -248,7 +248,7 @@ func (w *world) check() {
 
 func (w *world) options(l *link) Options {
 	logger := slog.New(slog.NewTextHandler(testWriter{w.t}, &slog.HandlerOptions{Level: logLevel()}))
-	return Options{Connect: w.servers + w.chroot, SessionTimeout: w.session, ConnectionTimeout: 20 * time.Second, MaxInFlight: w.inFlight, Dial: l.dial, Logger: logger}
+	return Options{Connect: w.servers + w.chroot, SessionTimeout: w.session, ConnectionTimeout: kit.Patience, MaxInFlight: w.inFlight, Dial: l.dial, Logger: logger}
 }
 
 func logLevel() slog.Level {
