@@ -25,7 +25,7 @@ func TestKill(t *testing.T) {
 	for w := range 4 {
 		p.must(create(fmt.Sprintf("/w%d", w), ""))
 	}
-	for round := range 8 {
+	for round := range kit.Size(4, 8) {
 		var wg sync.WaitGroup
 		var wrote atomic.Int64
 		for w := range 4 {

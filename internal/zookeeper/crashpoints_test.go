@@ -20,13 +20,14 @@ import (
 // TestEveryChangeOfTheDisk cuts the power at every change of the disk of a server that is written to, takes snapshots and
 // purges: what it acknowledged is there afterwards, and the tree is what the log says, to the digest.
 func TestEveryChangeOfTheDisk(t *testing.T) {
+	t.Logf("seed %d", kit.Seed())
 	total := crashAt(t, -1, nil)
 	if total < 70 {
 		t.Fatalf("only %d changes", total)
 	}
 	for n := 0; n < total; n += 1 + n/40 { // the first ones are the start, one by one
 		crashAt(t, n, nil)
-		crashAt(t, n, rand.New(rand.NewPCG(uint64(n), 7)))
+		crashAt(t, n, rand.New(rand.NewPCG(uint64(n), 7+kit.Seed())))
 	}
 	for n := 0; n < total; n += 1 + n/10 {
 		killAt(t, n)

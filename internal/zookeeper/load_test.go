@@ -119,7 +119,7 @@ func TestClient(t *testing.T) {
 
 // TestManySessions opens sessions by the thousand, each with an ephemeral node, and ends them all.
 func TestManySessions(t *testing.T) {
-	const n = 2000
+	n := kit.Size(200, 2000)
 	ts := newServer(t)
 	var all []*peer
 	for range n {

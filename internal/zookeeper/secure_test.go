@@ -137,8 +137,9 @@ func TestCertificates(t *testing.T) {
 
 // TestBadTLSClients: clients that cannot connect with TLS are told why, and do not disturb others.
 func TestBadTLSClients(t *testing.T) {
+	t.Parallel()
 	ca, foreign := kit.NewAuthority(t), kit.NewAuthority(t)
-	ts := secureServer(t, ca, func(c *Config) { c.Secure.FirstByte = 50 * time.Millisecond })
+	ts := secureServer(t, ca, func(c *Config) { c.Secure.FirstByte = 3 * time.Second })
 	stalled, err := net.Dial("tcp", ts.SecureAddr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -84,10 +84,11 @@ func TestSessionMoves(t *testing.T) {
 
 // TestExpiry lets sessions end that are not heard of, and live those that only ping.
 func TestExpiry(t *testing.T) {
+	t.Parallel()
 	ts := newServer(t)
-	silent := ts.session(1000)
+	silent := ts.session(2000)
 	silent.must(ephemeral("/silent"))
-	gone := ts.session(1000)
+	gone := ts.session(2000)
 	gone.must(ephemeral("/gone"))
 	_ = gone.Close()
 	pinging := ts.session(3000)
@@ -111,6 +112,7 @@ func TestExpiry(t *testing.T) {
 // TestSessionsLiveOn goes on with a session after restarts, clean and not, and lets another one end that nobody goes on
 // with.
 func TestSessionsLiveOn(t *testing.T) {
+	t.Parallel()
 	ts := newServer(t)
 	a := ts.session(60000)
 	a.must(ephemeral("/a"))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 var errPower = errors.New("power failure")
@@ -79,12 +80,12 @@ func TestCrash(t *testing.T) {
 		t.Fatalf("only %d changes of the disk", total)
 	}
 	for n := range total {
-		for seed := range uint64(4) {
+		for seed := range kit.Seeds(4) {
 			f := newFixture(t)
 			f.fs, _ = powerOff(f.disk, n)
 			acked, appended := scenario(f)
 			var rnd *rand.Rand
-			if seed > 0 {
+			if seed > kit.Seed() {
 				rnd = rand.New(rand.NewPCG(seed, uint64(n)))
 			}
 			g := newFixture(t)

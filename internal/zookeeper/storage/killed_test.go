@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // TestKilledThenPower ends the process between the write and the sync of a transaction, or lets the sync fail. The next
@@ -56,7 +57,7 @@ func TestKilledEverywhereThenPower(t *testing.T) {
 	f.fs = fault
 	scenario(f)
 	for n := range count() {
-		for seed := range uint64(8) {
+		for seed := range kit.Seeds(kit.Size(2, 8)) {
 			rnd := rand.New(rand.NewPCG(seed, uint64(n)))
 			f := newFixture(t)
 			f.fs, _ = powerOff(f.disk, n)

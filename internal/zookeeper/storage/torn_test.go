@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // TestTornBatch cuts the power while a batch is synced: each of its sectors is there or not.
 func TestTornBatch(t *testing.T) {
 	gaps := 0
-	for seed := range uint64(200) {
+	for seed := range kit.Seeds(200) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		f := newFixture(t)
 		f.opts.PreAllocBytes = 16 << 10

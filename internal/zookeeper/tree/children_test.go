@@ -6,12 +6,15 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // TestChildren compares a large directory with a map, through growth and decline.
 func TestChildren(t *testing.T) {
 	for _, sequential := range []bool{false, true} {
-		r := rand.New(rand.NewPCG(1, 2))
+		t.Logf("seed %d", kit.Seed())
+		r := rand.New(rand.NewPCG(kit.Seed(), 2))
 		var c children
 		want := map[string]*node{}
 		check := func() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 
 	"pgregory.net/rapid"
 )
@@ -224,7 +225,7 @@ func (c churn) step() {
 
 // TestFuzzySnapshot takes a snapshot in steps while transactions go on, and replays over it what came after its begin.
 func TestFuzzySnapshot(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range kit.Seeds(kit.Size(300, 3000)) {
 		c := churn{rand.New(rand.NewPCG(seed, 0)), newWorld()}
 		for range c.IntN(60) {
 			c.step()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 // modelWatches are watches as a plain set.
@@ -60,7 +61,7 @@ func (m modelWatches) fire(e Event) []string {
 }
 
 func TestWatchesAreTheModel(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range kit.Seeds(kit.Size(40, 300)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		ws, m := NewWatches(), modelWatches{}
 		path := func() string {
