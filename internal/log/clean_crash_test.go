@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // cleanCrash is a run of appends and compactions on a file system that fails at one operation and from then on.
@@ -202,7 +203,7 @@ func TestCompactionCrashAtEveryChange(t *testing.T) {
 		for first := range 2 { // two at a time
 			t.Run(fmt.Sprintf("groups=%v, from %d on", groups, first), func(t *testing.T) {
 				t.Parallel()
-				crashAtEveryChange(t, groups, first, 2*crashStep)
+				crashAtEveryChange(t, groups, first*crashStep, 2*crashStep)
 			})
 		}
 	}
@@ -216,10 +217,6 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 	}
 	if whole.m.clean == 0 {
 		t.Fatal("nothing was compacted")
-	}
-	seeds := uint64(3)
-	if testing.Short() {
-		seeds = 1
 	}
 	for at := first; at < whole.changes; at += step {
 		c := newCleanCrash(at, groups)
@@ -235,9 +232,9 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 			}
 		}
 		check("power failure", c.disk.Crash(nil), c.flushed)
-		for seed := range seeds {
+		for seed := range kit.Seeds(kit.Size(1, 3)) {
 			disk := c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
-			if seed < 1 && len(leftovers(disk)) > 0 {
+			if seed == kit.Seed() && len(leftovers(disk)) > 0 {
 				c.crashStart(disk, func(what string, disk *vfs.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
 			}
 			check(fmt.Sprint("power failure, seed ", seed), disk, c.flushed)

@@ -34,8 +34,8 @@ type crashRun struct {
 var errPower = errors.New("power failure")
 
 // crashStep is how far the points are apart that a run is ended at. It ends at every one of them; under the race detector,
-// for which one is as good as the next, at every eighth: make test does both.
-var crashStep = map[bool]int{false: 1, true: 8}[kit.Race]
+// for which one is as good as the next, at every 64th: the gate does both.
+var crashStep = map[bool]int{false: 1, true: 64}[kit.Race]
 
 func newCrashRun(crashAt int, flushes, preallocate bool) *crashRun {
 	c := &crashRun{flushes: flushes, preallocate: preallocate, clock: &testClock{testEpochMs}, crashAt: crashAt, written: map[int64]string{}}
@@ -236,7 +236,7 @@ func crashEverywhere(t *testing.T, flushes, preallocate bool) {
 		if err := c.check(c.disk.Crash(nil)); err != nil {
 			t.Fatalf("operation %d, only what was synced: %v", at, err)
 		}
-		for seed := range uint64(8) {
+		for seed := range kit.Seeds(kit.Size(3, 8)) {
 			if err := c.check(c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))); err != nil {
 				t.Fatalf("operation %d, seed %d: %v", at, seed, err)
 			}

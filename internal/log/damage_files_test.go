@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // damagedFiles is a log directory with a log that has something in each of its files: segments with several batches, three
@@ -186,7 +187,8 @@ func noise(n int, rnd *rand.Rand) []byte {
 // TestDamagedFiles does everything to every file that only repeats what the records say, after a clean end and after a kill.
 // The log is what it was: what is damaged was made anew, or it is refused with advice.
 func TestDamagedFiles(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(6, 28))
+	t.Logf("seed %d", kit.Seed())
+	rnd := rand.New(rand.NewPCG(kit.Seed(), 28))
 	for _, clean := range []bool{true, false} {
 		f := ended(t, clean)
 		files := damageable(t, f.disk)
@@ -201,7 +203,7 @@ func TestDamagedFiles(t *testing.T) {
 			for _, h := range harms {
 				rounds := 1
 				if h.name == "a flipped bit" || h.name == "cut" {
-					rounds = 12
+					rounds = kit.Size(2, 12)
 				}
 				for range rounds {
 					seed := rnd.Uint64()

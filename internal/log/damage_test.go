@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // damagedLog is a log of several segments on a disk in memory that was closed and opened again, so that nothing of it was
@@ -106,7 +107,8 @@ func TestDamageIsNotServed(t *testing.T) {
 	if len(list) < 3 || len(want) != n {
 		t.Fatalf("%d segments, %d batches", len(list), len(want))
 	}
-	rnd := rand.New(rand.NewPCG(1, 2))
+	t.Logf("seed %d", kit.Seed())
+	rnd := rand.New(rand.NewPCG(kit.Seed(), 2))
 	for k, s := range list[:3] {
 		size := s.size.Load()
 		for at := int64(0); at < size; at += 1 + rnd.Int64N(40) {

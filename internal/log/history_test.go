@@ -1,7 +1,6 @@
 package log
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,11 +10,7 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
-)
-
-var (
-	histories    = flag.Int("log.histories", 500, "how many histories TestHistories plays")
-	firstHistory = flag.Uint64("log.history", 0, "the seed of the first one; with -log.histories=1 it is played again")
+	"gregor/test/kit"
 )
 
 // history is the life of one log through kills, power failures and disks that fail, drawn from a seed. The log is a copy of a
@@ -256,10 +251,13 @@ func abandonAll(d *Dirs) {
 
 // TestHistories ends the process or the power at any change of the disk, starts included, and lets syncs fail. What was flushed
 // is always there, and what was acknowledged as long as the power stays; nothing is there that was not written, nothing is
-// missing in between, and every start succeeds.
+// missing in between, and every start succeeds. With GREGOR_SEED=7 it begins with history 7.
 func TestHistories(t *testing.T) {
-	for i := range *histories {
-		seed := *firstHistory + uint64(i)
+	histories := 500
+	if kit.Race {
+		histories = 50 // the gate plays all of them without the detector
+	}
+	for seed := range kit.Seeds(histories) {
 		h := newHistory(t, seed)
 		h.note("seed %d, gaps %v, segments of %d, flush.messages=%d, preallocate %v", seed, h.gaps, h.cfg.SegmentBytes, h.cfg.FlushMessages, h.cfg.Preallocate)
 		h.start(false)

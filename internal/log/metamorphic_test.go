@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // manner is how the same operations are done: what of it may show is nothing, or, if it compacts, what is superseded.
@@ -124,7 +125,7 @@ func TestSameReads(t *testing.T) {
 		{name: "compacted and restarted", segmentBytes: 500, indexBytes: 100, compact: 7, restart: 13},
 		{name: "compacted and killed", segmentBytes: 500, indexBytes: 100, compact: 11, kill: 6, sweep: 4},
 	}
-	for seed := range uint64(6) {
+	for seed := range kit.Seeds(kit.Size(2, 6)) {
 		want, wantLast := plain.play(t, seed, 120)
 		if len(want.records) < 60 || want.aborted == "[]" || len(wantLast) < 4 {
 			t.Fatalf("seed %d says too little: %d batches, %s", seed, len(want.records), want.aborted)

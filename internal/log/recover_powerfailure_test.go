@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // compactedCopy is a follower's copy of a compacted log: ten offsets from one record to the next, several segments.
@@ -59,7 +60,7 @@ func TestLostTailOfACompactedLog(t *testing.T) {
 // A start after a power failure that is killed again and again leaves what one that lives finds.
 func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 	clock := &testClock{testEpochMs}
-	for seed := range uint64(40) {
+	for seed := range kit.Seeds(kit.Size(14, 40)) {
 		disk := vfs.NewMem(clock.now)
 		d, err := crashDirs(disk, clock)
 		if err != nil {
@@ -96,7 +97,7 @@ func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 			return fmt.Sprint(got)
 		}
 		want, killed := look(after()), after()
-		for at := 0; at < 40; at += 1 + int(seed)%7 {
+		for at := 0; at < 40; at += 1 + int(seed%7) {
 			n := 0
 			d, err := crashDirs(&vfs.Fault{FS: killed, Hook: func(op vfs.Op, _ string) error {
 				if op.Changes() {

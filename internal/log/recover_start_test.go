@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // Records that are deleted before they are flushed never reach the disk. So the log start says nothing about the recovery point.
 func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range kit.Seeds(kit.Size(40, 200)) {
 		f := newFixture(t)
 		l := f.open()
 		reopen := func(sameBoot bool) {

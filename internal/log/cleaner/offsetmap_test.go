@@ -3,11 +3,14 @@ package cleaner
 import (
 	"math/rand/v2"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // Records before the map, within the reach of its bits, and beyond them.
 func TestSuperseded(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	t.Logf("seed %d", kit.Seed())
+	random := rand.New(rand.NewPCG(kit.Seed(), 2))
 	const from = 50
 	for _, end := range []int64{100, 400, 2000} {
 		m := NewOffsetMap(30, 1<<20, 0.9)
