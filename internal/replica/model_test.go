@@ -13,6 +13,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/record"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -465,15 +466,15 @@ func (m *model) heal() {
 // come from processes that have ended. After each step: nothing below a high watermark changes, no high watermark goes back,
 // and each member of the ISR has all committed records. In the end all logs are the same.
 func TestRandomHistories(t *testing.T) {
-	seeds := 150
-	if testing.Short() {
-		seeds = 30
-	}
 	var acked, total, anew, cut int
-	for seed := range seeds {
+	seeds := slices.Collect(kit.Seeds(kit.Size(8, 150)))
+	if !slices.Contains(seeds, 33) {
+		seeds = append(seeds, 33) // one of the few histories in which a response is cut off
+	}
+	for _, seed := range seeds {
 		for _, power := range []bool{false, true} {
 			ok := t.Run(fmt.Sprintf("seed=%d,power=%v", seed, power), func(t *testing.T) {
-				m := newModel(t, uint64(seed), power)
+				m := newModel(t, seed, power)
 				for range 400 {
 					m.step()
 					m.check()
@@ -483,6 +484,9 @@ func TestRandomHistories(t *testing.T) {
 				total += m.next
 				anew += m.anew
 				cut += m.cut
+				if m.cut > 0 {
+					t.Logf("%d responses were cut off", m.cut)
+				}
 			})
 			if !ok {
 				return
