@@ -129,7 +129,6 @@ func TestMessageSetRefuses(t *testing.T) {
 		"not gzip":             {message(1, 0, byte(Gzip), 0, nil, []byte("x")), ErrCorrupt},
 		"key past the end":     {sealed(func() Message { m := bytes.Clone(a); m[messageFieldsAt+8+3] = 99; return m }()), ErrCorrupt},
 		"bytes after value":    {sealed(append(bytes.Clone(a), 0)), ErrCorrupt},
-		"bomb":                 {message(1, 0, byte(Gzip), 0, nil, bomb(t)), ErrTooLarge},
 	} {
 		if _, err := readSet(c.in); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
@@ -140,11 +139,14 @@ func TestMessageSetRefuses(t *testing.T) {
 	}
 }
 
-func bomb(t *testing.T) []byte {
-	t.Helper()
+// A wrapper that opens to more than the limit is refused.
+func TestMessageSetBomb(t *testing.T) {
+	skipUnderRace(t)
 	payload, err := compress(nil, Gzip, 0, make([]byte, maxMessageSetBytes+1))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return payload
+	if _, err := readSet(message(1, 0, byte(Gzip), 0, nil, payload)); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("got %v, want %v", err, ErrTooLarge)
+	}
 }

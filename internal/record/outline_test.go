@@ -3,12 +3,15 @@ package record
 import (
 	"math/rand/v2"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // TestQuickOutline: what the quick way accepts, the careful way accepts and reads alike; and a record that lies whole in
 // memory and is sound does not need the careful way.
 func TestQuickOutline(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	t.Logf("seed %d", kit.Seed())
+	random := rand.New(rand.NewPCG(kit.Seed(), 2))
 	whole := []byte(nil)
 	for _, h := range [][]Header{nil, {{"h", []byte("v")}}, {{"", nil}, {"long", make([]byte, 200)}}} {
 		for _, key := range [][]byte{nil, {}, []byte("key"), make([]byte, 70)} {
@@ -26,7 +29,7 @@ func TestQuickOutline(t *testing.T) {
 				if o, size, ok := quickOutline(append(whole, 1, 2, 3)); !ok || size != len(one) || o.hasKey != (key != nil) || o.offsetDelta != 1 || o.timestampDelta != 1<<40 {
 					t.Fatalf("key of %d, value of %d bytes: %+v, %d, %v", len(key), len(value), o, size, ok)
 				}
-				for range 2000 {
+				for range kit.Size(100, 2000) {
 					broken := append([]byte(nil), one[:1+random.IntN(len(one))]...)
 					for range random.IntN(4) {
 						broken[random.IntN(min(len(broken), 40))] = byte(random.Uint32())

@@ -6,6 +6,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // naiveScanner is a Scanner over a file that lies in memory as a whole.
@@ -112,7 +114,7 @@ func randomFile(rnd *rand.Rand) (file []byte, starts []int64) {
 // TestScannerIsTheNaiveOne compares the scanner with one that has the whole file in memory, whatever the file holds, in
 // whatever order it is read, and however little is read at once.
 func TestScannerIsTheNaiveOne(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range kit.Seeds(kit.Size(15, 200)) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		file, starts := randomFile(rnd)
 		s := NewScanner(bytes.NewReader(file), 1+rnd.IntN(1000))
@@ -173,6 +175,7 @@ func (r repeated) ReadAt(p []byte, off int64) (n int, err error) {
 
 // TestScannerMemory reads 240 MB of large batches, and looks for a batch in one that has none.
 func TestScannerMemory(t *testing.T) {
+	skipUnderRace(t)
 	b := NewBuilder(BuilderOptions{})
 	b.Append(1, nil, make([]byte, 30<<20))
 	file := repeated{batch: b.Build()}

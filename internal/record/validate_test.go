@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 var lenient = Rules{NowMs: 1000, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
@@ -207,6 +209,7 @@ func TestValidateCorrectsMaxTimestamp(t *testing.T) {
 
 // A bomb of each codec: a few kilobytes that open to more than the limit, or to one huge record.
 func TestBombs(t *testing.T) {
+	skipUnderRace(t)
 	const size = 16 << 20
 	zeros := make([]byte, size)
 	body := append(appendVarlong(nil, size), zeros...) // one record that claims all of it
@@ -232,6 +235,7 @@ func TestBombs(t *testing.T) {
 
 // A record whose length lies gets no memory for what never comes.
 func TestLyingLengthAllocatesLittle(t *testing.T) {
+	skipUnderRace(t)
 	body := append(appendVarlong(nil, maxRecordBytes), make([]byte, 3*scratchSize)...)
 	for _, c := range codecs[1:] {
 		payload, err := compress(nil, c, 0, body)
@@ -253,6 +257,7 @@ func TestLyingLengthAllocatesLittle(t *testing.T) {
 
 // Both kinds of zstd frame with a large window: one that needs it and one that only claims it.
 func TestZstdLargeWindow(t *testing.T) {
+	skipUnderRace(t)
 	plain := sample(None).Payload()
 	// A frame with window 128 MiB (exponent 17), no content size, one raw block.
 	frame := []byte{0x28, 0xb5, 0x2f, 0xfd, 0x00, 17 << 3}
@@ -274,6 +279,15 @@ func TestZstdLargeWindow(t *testing.T) {
 	}
 	if err := failure(forge(bomb, Zstd, nil).Records()); !errors.Is(err, ErrTooLarge) {
 		t.Error("bomb:", err)
+	}
+}
+
+// skipUnderRace leaves a test to the gate's second pass, which runs this package without the race detector. Under the detector
+// pools drop buffers at random, and decompressing many megabytes takes many seconds.
+func skipUnderRace(t *testing.T) {
+	t.Helper()
+	if kit.Race {
+		t.Skip("this test runs only without the race detector")
 	}
 }
 
