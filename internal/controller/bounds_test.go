@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,7 +58,7 @@ func TestManyConfigs(t *testing.T) {
 	res := kmsg.NewIncrementalAlterConfigsRequestResource()
 	res.ResourceType = kmsg.ConfigResourceTypeBroker // unknown keys are kept for plug-ins
 	value := "v"
-	for i := range 100_000 {
+	for i := range kit.Size(maxRecordsPerRequest+1, 100_000) {
 		c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 		c.Name, c.Value = fmt.Sprint("key", i), &value
 		res.Configs = append(res.Configs, c)
@@ -68,9 +69,7 @@ func TestManyConfigs(t *testing.T) {
 	if got := d.reply.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]; got.ErrorCode != kerr.PolicyViolation.Code || len(d.records) != 0 {
 		t.Errorf("%d records, error %d", len(d.records), got.ErrorCode)
 	}
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("it took %s", took)
-	}
+	kit.AtMost(t, "the request", time.Since(began), 20*time.Second)
 }
 
 // withBroker registers broker 1 and unfences it.

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // allTypes are the API keys that records can have.
@@ -16,7 +18,8 @@ const allTypes = 64
 
 // Every record in every version is read back as it was written, and unknown tagged fields do no harm.
 func TestRoundTrip(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(1, 2))
+	t.Logf("seed %d", kit.Seed())
+	rnd := rand.New(rand.NewPCG(kit.Seed(), 2))
 	kinds := 0
 	for kind := range int16(allTypes) {
 		if NewRecord(kind) == nil {
@@ -24,7 +27,7 @@ func TestRoundTrip(t *testing.T) {
 		}
 		kinds++
 		for version := range NewRecord(kind).MaxVersion() + 1 {
-			for range 20 {
+			for range kit.Size(4, 20) {
 				roundTrip(t, rnd, kind, version)
 			}
 		}

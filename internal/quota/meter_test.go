@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 func ofAll(limit float64) Limits { return Limits{{User: Part{Default: true}}: limit} }
@@ -72,14 +74,14 @@ func TestMeterLongestWait(t *testing.T) {
 func TestMeterForgets(t *testing.T) {
 	m := NewMeter(kafkas, 0)
 	m.SetLimits(ofAll(1))
-	for i := range 100_000 {
+	for i := range kit.Size(10_000, 100_000) {
 		m.Count(Client{User: strconv.Itoa(i)}, 1, begin.Add(time.Duration(i)*11*time.Millisecond)) // 1000 in a window
 	}
 	if n := len(m.rates); n > 3000 {
 		t.Errorf("%d rates", n)
 	}
 	var b Buckets
-	for i := range 100_000 {
+	for i := range kit.Size(10_000, 100_000) {
 		b.Take(ofAll(1), kafkas, Client{User: strconv.Itoa(i)}, 1, true, begin.Add(time.Duration(i)*11*time.Millisecond))
 	}
 	if n := len(b.byClient); n > 3000 {
@@ -89,7 +91,8 @@ func TestMeterForgets(t *testing.T) {
 
 // With an Account a client waits as long as its plain Rate says, while quotas and clients change and rates are forgotten.
 func TestAccountChangesNoWait(t *testing.T) {
-	window, random, now := Window{Samples: 3, Width: time.Second}, rand.New(rand.NewPCG(1, 2)), time.Unix(1e9, 0)
+	t.Logf("seed %d", kit.Seed())
+	window, random, now := Window{Samples: 3, Width: time.Second}, rand.New(rand.NewPCG(kit.Seed(), 2)), time.Unix(1e9, 0)
 	m, rates := NewMeter(window, 0), map[string]*Rate{"a": NewRate(window), "b": NewRate(window)}
 	var accounts [2]Account
 	limit, user := 100.0, "a"

@@ -3,6 +3,8 @@ package quota
 import (
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 var (
@@ -35,8 +37,12 @@ func TestRateIsKept(t *testing.T) {
 	for _, w := range []Window{kafkas, {1, time.Second}, {2, time.Second}, {3, 200 * time.Millisecond}, {5, time.Minute}} {
 		for _, size := range []float64{1, 30, 5000} {
 			r, now, sum := NewRate(w), begin, 0.0
-			const limit, seconds = 100.0, 2000
-			for now.Sub(begin) < seconds*time.Second {
+			const limit = 100.0
+			duration := 2000 * time.Second
+			if size == 1 && w.whole() < time.Minute {
+				duration = kit.Size(duration/10, duration) // these are the most requests
+			}
+			for now.Sub(begin) < duration {
 				r.Add(size, now)
 				sum += size
 				now = now.Add(max(r.Wait(limit, now), time.Millisecond))

@@ -17,12 +17,13 @@ func (b *countingBudget) Acquire(n int, _ bool) (int, error) { b.Charge(n); retu
 func (b *countingBudget) Charge(n int)                       { b.held += n; b.most = max(b.most, b.held) }
 func (b *countingBudget) Release(n int)                      { b.held -= n }
 
+// frame returns a frame of n bytes that count from 0 to 255 again and again.
 func frame(n int) []byte {
-	b := binary.BigEndian.AppendUint32(nil, uint32(n))
-	for i := range n {
-		b = append(b, byte(i))
+	var count [256]byte
+	for i := range count {
+		count[i] = byte(i)
 	}
-	return b
+	return append(binary.BigEndian.AppendUint32(nil, uint32(n)), bytes.Repeat(count[:], n/256+1)[:n]...)
 }
 
 func TestFramesAreReadWhole(t *testing.T) {

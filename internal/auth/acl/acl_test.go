@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -144,7 +145,7 @@ func (n naive) allowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceTy
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 func TestIndexAgainstNaive(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range kit.Seeds(kit.Size(15, 300)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		x, all := NewIndex(), naive{}
 		ops := []kmsg.ACLOperation{kmsg.ACLOperationAll, read, write, describe, kmsg.ACLOperationDelete, kmsg.ACLOperationAlterConfigs, kmsg.ACLOperationDescribeConfigs}

@@ -82,6 +82,9 @@ func TestStores(t *testing.T) {
 	trustStores["in the properties"] = props("ssl.truststore.type", "PEM", "ssl.truststore.certificates", read(t, "ca.pem"))
 	for keyName, keys := range serverStores {
 		for trustName, trust := range trustStores {
+			if keyName != "PEM" && trustName != "PEM" && !kit.Soak() {
+				continue // the gate has each form once, and the soak every pair
+			}
 			t.Run(keyName+"/"+trustName, func(t *testing.T) {
 				all := props("ssl.client.auth", "required")
 				for _, p := range []map[string]string{keys, trust} {
