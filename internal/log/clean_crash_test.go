@@ -234,7 +234,8 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 		check("power failure", c.disk.Crash(nil), c.flushed)
 		for seed := range kit.Seeds(kit.Size(1, 3)) {
 			disk := c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
-			if seed == kit.Seed() && len(leftovers(disk)) > 0 {
+			// Ending the start at each of its changes takes the most time, so the gate does it after every fifth change.
+			if seed == kit.Seed() && at%kit.Size(5, 1) == 0 && len(leftovers(disk)) > 0 {
 				c.crashStart(disk, func(what string, disk *vfs.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
 			}
 			check(fmt.Sprint("power failure, seed ", seed), disk, c.flushed)
