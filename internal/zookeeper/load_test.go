@@ -150,7 +150,7 @@ func TestManySessions(t *testing.T) {
 
 // TestManyWatches sets a hundred thousand watches, fires them all, and has another client served meanwhile.
 func TestManyWatches(t *testing.T) {
-	const clients, each = 10, 10_000
+	clients, each := 10, kit.Size(500, 10_000)
 	ts := newServer(t)
 	maker := ts.session(60000)
 	for i := range each {
