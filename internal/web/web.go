@@ -46,8 +46,9 @@ type Options struct {
 // Limits, so that HTTP clients cannot take the broker's file descriptors and memory.
 const (
 	maxConnections = 100
-	maxStreams     = 16 // requests at once on a connection with HTTP/2
-	maxPages       = 2  // of metrics, in memory at once
+	maxRequests    = maxConnections // at once; only HTTP/2 can have more requests than connections
+	maxStreams     = 16             // requests at once on one connection with HTTP/2
+	maxPages       = 2              // of metrics, in memory at once
 	ioTimeout      = 10 * time.Second
 )
 
@@ -73,8 +74,11 @@ func Serve(l net.Listener, o Options) *Server {
 	mux.HandleFunc("GET /debug/", s.debug)
 	mux.HandleFunc("/", s.other)
 	s.http = http.Server{
-		Handler: mux, ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
-		HTTP2:    &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReadFrameSize: 16 << 10, WriteByteTimeout: ioTimeout},
+		Handler: limitRequests(mux), ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams: maxStreams, WriteByteTimeout: ioTimeout,
+			MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 128 << 10, MaxReceiveBufferPerStream: 64 << 10,
+		},
 		ErrorLog: log.New(errorLog{o.Logger}, "", 0),
 	}
 	l = netutil.LimitListener(l, maxConnections)
@@ -88,6 +92,20 @@ func Serve(l net.Listener, o Options) *Server {
 		}
 	}()
 	return s
+}
+
+// limitRequests aborts the requests beyond maxRequests. An answer would keep them in memory for as long as the client does not read it.
+func limitRequests(next http.Handler) http.Handler {
+	places := make(chan struct{}, maxRequests)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case places <- struct{}{}:
+			defer func() { <-places }()
+			next.ServeHTTP(w, r)
+		default:
+			panic(http.ErrAbortHandler)
+		}
+	})
 }
 
 // SetConsole starts to serve a console, which the server then closes.
