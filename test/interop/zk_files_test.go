@@ -13,8 +13,16 @@ import (
 	zk "gregor/test/zookeeper"
 )
 
-// zkFilesOptions make snapshots often, so that a history leaves several.
-var zkFilesOptions = []string{"snapCount=400", "extendedTypesEnabled=true"}
+// zkLongSessionMs is a session timeout that does not end during a test, so that ephemeral nodes stay.
+const zkLongSessionMs = 600_000
+
+// zkStartOn starts a server on a data directory. It takes snapshots often, so that a history leaves several.
+func zkStartOn(t *testing.T, data string, apache bool) *zk.Server {
+	t.Helper()
+	o := zkTimeless("snapCount=400", fmt.Sprint("maxSessionTimeout=", zkLongSessionMs))
+	o.Apache, o.Data = apache || kit.Apache(), data
+	return zk.Start(t, o)
+}
 
 // zkDump walks the tree over the protocol and writes down all of it, as it is.
 func zkDump(t *testing.T, s *zk.Server) (lines []string) {
@@ -65,7 +73,7 @@ func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn)
 	side := &side{t: t, server: s, conns: map[string]*zkConn{}}
 	g := &zkRandom{side, rand.New(rand.NewPCG(seed, 1)), []string{"a", "b"}}
 	for _, name := range g.names {
-		side.connect(name, 10_000)
+		side.connect(name, zkLongSessionMs)
 		side.do(name, zk.Auth("digest", []byte("ann:secret")))
 	}
 	for range ops {
@@ -85,16 +93,13 @@ func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn)
 func TestZooKeeperFiles(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
-	start := func(apache bool) *zk.Server {
-		return zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: data, Extra: zkFilesOptions})
-	}
 	seed := kit.Seed()
 	t.Logf("GREGOR_SEED=%d", seed)
 	var before []string
 	var session *zk.Conn
 	apache := false
 	for round := range kit.Size[uint64](3, 5) {
-		s := start(apache)
+		s := zkStartOn(t, data, apache)
 		if before != nil {
 			zkSame(t, fmt.Sprintf("round %d, opened by Apache: %v", round, apache), before, zkDump(t, s))
 			c, err := zk.Dial(s.Addr, zk.Hello{TimeoutMs: 10_000, Session: session.Session, Password: session.Password})
@@ -127,7 +132,7 @@ func TestZooKeeperDamage(t *testing.T) {
 		t.Run(map[bool]string{false: "written by ours", true: "written by Apache's"}[apache], func(t *testing.T) {
 			root := t.TempDir()
 			data := filepath.Join(root, "data")
-			s := zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: data, Extra: zkFilesOptions})
+			s := zkStartOn(t, data, apache)
 			zkHistory(t, s, kit.Seed()+7, 1100)
 			s.Kill()
 			for _, damage := range []struct {
@@ -146,7 +151,7 @@ func TestZooKeeperDamage(t *testing.T) {
 						t.Fatal(err)
 					}
 					damage.do(filepath.Join(copied, "version-2"))
-					opened := zk.Start(t, zk.Options{Apache: apache || kit.Apache(), Data: copied, Extra: zkFilesOptions})
+					opened := zkStartOn(t, copied, apache)
 					dumps[i] = zkDump(t, opened)
 					opened.Kill()
 				}

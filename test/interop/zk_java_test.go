@@ -27,7 +27,7 @@ func TestZooKeeperJava(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, apache := zkPair(t, zk.Options{Extra: []string{"extendedTypesEnabled=true"}})
+	ours, apache := zkPair(t, zkTimeless())
 	run := func(s *zk.Server) []string {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()

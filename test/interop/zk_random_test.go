@@ -21,7 +21,7 @@ func TestZooKeeperRandom(t *testing.T) {
 		ops, _ = strconv.Atoi(s)
 	}
 	t.Logf("GREGOR_SEED=%d GREGOR_OPS=%d", seed, ops)
-	ours, apache := zkPair(t, zk.Options{Extra: []string{"extendedTypesEnabled=true"}})
+	ours, apache := zkPair(t, zkTimeless())
 	compare(t, ours, apache, func(s *side) {
 		g := &zkRandom{s, rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c"}}
 		for _, name := range g.names {

@@ -41,7 +41,7 @@ var zkScripts = []struct {
 // zxid and watch event, and their order.
 func TestZooKeeperSays(t *testing.T) {
 	t.Parallel()
-	ours, apache := zkPair(t, zk.Options{Extra: []string{"extendedTypesEnabled=true"}})
+	ours, apache := zkPair(t, zkTimeless())
 	for _, script := range zkScripts {
 		t.Run(strings.ReplaceAll(script.name, " ", "_"), func(t *testing.T) { compare(t, ours, apache, script.play) })
 	}

@@ -36,6 +36,13 @@ type zkConn struct {
 // barrier is the xid of a read that is sent to hear all that comes before its answer.
 const barrier = 1 << 29
 
+// zkTimeless returns the options of a server with all types of nodes that deletes none by itself during a test. By default it looks for
+// empty containers and expired nodes each minute, and a deletion takes a zxid.
+func zkTimeless(extra ...string) zookeeper.Options {
+	const interval = "znode.container.checkIntervalMs=3600000"
+	return zookeeper.Options{Extra: append(extra, "extendedTypesEnabled=true", interval), Java: []string{interval}}
+}
+
 // zkPair starts our server and Apache's; with GREGOR_TARGET=apache both are Apache's.
 func zkPair(t *testing.T, o zookeeper.Options) (ours, apache *zookeeper.Server) {
 	t.Helper()
