@@ -77,7 +77,7 @@ func TestArchive(t *testing.T) {
 	m.sh("mv /opt/gregor/bin/gregor /usr/bin; rm -r /opt/gregor")
 	user.tutorial()
 	broker = user.start("gregor", "up", "--data", "/tmp/up").await("Ctrl-C")
-	advice := regexp.MustCompile(`(?m)^  .*--topic hello.*`).FindAllString(broker.output(), -1)
+	advice := regexp.MustCompile(`(?m)^  .*--topic hello.*`).FindAllString(broker.Out.String(), -1)
 	user.sh(strings.Join(advice, "\n")+" --max-messages 1", "hello, world")
 	m.sh("gregor links; kafka-topics.sh --list --bootstrap-server "+local, "\nhello\n")
 	broker.stop(0)
@@ -123,7 +123,7 @@ func (s *service) expect(pattern string) *service {
 			return s
 		}
 		if !strings.HasPrefix(string(message), "STATUS=") {
-			s.t.Fatalf("%q, want %s\n%s", message[:n], pattern, s.output())
+			s.t.Fatalf("%q, want %s\n%s", message[:n], pattern, s.Out.String())
 		}
 	}
 }

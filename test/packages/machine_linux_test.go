@@ -1,11 +1,10 @@
 package packages
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"runtime"
 	"strings"
 	"syscall"
@@ -13,9 +12,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"gregor/test/kit"
 )
 
-const patience = 3 * time.Minute
+// patience is for whole scripts, such as the tutorial.
+const patience = 3 * kit.Patience
 
 // The main thread never ends, so it must not become that of a machine.
 func init() { runtime.LockOSThread() }
@@ -57,7 +59,11 @@ func newMachine(t *testing.T, name, archive string) *machine {
 func (m *machine) do(call func() error) {
 	m.t.Helper()
 	done := make(chan error)
-	m.calls <- func() { done <- call() }
+	m.calls <- func() {
+		err := errors.New("the call has ended the test")
+		defer func() { done <- err }()
+		err = call()
+	}
 	check(m.t, <-done)
 }
 
@@ -100,30 +106,21 @@ func (m *machine) as(user string) *machine {
 }
 
 type process struct {
-	t     *testing.T
-	cmd   *exec.Cmd
-	log   string
-	ended chan struct{}
+	*kit.Process
+	t *testing.T
 }
 
 // start starts a program as process 1 of its own namespace, so that its children end with it.
 func (m *machine) start(args ...string) *process {
 	m.t.Helper()
-	log, err := os.Create(filepath.Join(m.t.TempDir(), "log"))
-	check(m.t, err)
-	defer log.Close()
 	enter := []string{"--root=" + m.root, "--mount-proc", fmt.Sprint("--setuid=", m.uid), fmt.Sprint("--setgid=", m.gid), "/usr/bin/env"}
-	p := &process{t: m.t, log: log.Name(), ended: make(chan struct{}), cmd: exec.Command("unshare", append(enter, args...)...)}
-	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = "/", m.env, log, log
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWPID}
-	m.do(p.cmd.Start)
-	go func() {
-		_ = p.cmd.Wait()
-		close(p.ended)
-	}()
-	m.t.Cleanup(func() {
-		_ = p.cmd.Process.Kill()
-		<-p.ended
+	cmd := exec.Command("unshare", append(enter, args...)...)
+	cmd.Dir, cmd.Env = "/", m.env
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWPID}
+	p := &process{t: m.t}
+	m.do(func() error {
+		p.Process = kit.StartProcess(m.t, cmd)
+		return nil
 	})
 	return p
 }
@@ -136,44 +133,30 @@ func (m *machine) sh(script string, patterns ...string) string {
 	for _, pattern := range patterns {
 		p.await(pattern)
 	}
-	return p.output()
+	return p.Out.String()
 }
-
-func (p *process) output() string { return read(p.t, p.log) }
 
 func (p *process) wait(code int) {
 	p.t.Helper()
 	select {
-	case <-p.ended:
+	case <-p.Done():
 	case <-time.After(patience):
-		p.t.Fatalf("%v does not end:\n%s", p.cmd.Args, p.output())
+		p.t.Fatalf("%v does not end:\n%s", p.Cmd.Args, p.Out.String())
 	}
-	if p.cmd.ProcessState.ExitCode() != code {
-		p.t.Fatalf("%v: %v, want %d\n%s", p.cmd.Args, p.cmd.ProcessState, code, p.output())
+	if p.Cmd.ProcessState.ExitCode() != code {
+		p.t.Fatalf("%v: %v, want %d\n%s", p.Cmd.Args, p.Cmd.ProcessState, code, p.Out.String())
 	}
 }
 
 func (p *process) stop(code int) {
 	p.t.Helper()
-	check(p.t, p.cmd.Process.Signal(unix.SIGTERM))
+	check(p.t, p.Cmd.Process.Signal(unix.SIGTERM))
 	p.wait(code)
 }
 
 func (p *process) await(pattern string) *process {
 	p.t.Helper()
-	deadline, want := time.After(patience), regexp.MustCompile(pattern)
-	for over := false; !want.MatchString(p.output()); {
-		if over {
-			p.t.Fatalf("%v does not print %s:\n%s", p.cmd.Args, pattern, p.output())
-		}
-		select {
-		case <-p.ended:
-			over = true
-		case <-deadline:
-			over = true
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+	kit.AwaitMatch(p.t, p.Out.String, pattern)
 	return p
 }
 

@@ -9,20 +9,28 @@ import (
 	"gregor/test/kit"
 )
 
-// TestClone: another clone builds the same bytes, and installs itself.
+// TestClone: another clone builds the same bytes.
 func TestClone(t *testing.T) {
+	kit.SoakOnly(t)
 	begin(t)
 	clone := t.TempDir()
 	host(t, clone, "umask 077\n"+cloneHere+`touch config/local.properties; TZ=Asia/Tokyo GO_LDFLAGS=-buildid=x make dist
 		cd "$1/build/dist"; sha256sum --check SHA256SUMS "$2/build/dist/SHA256SUMS"`, kit.Root(), clone)
+}
+
+// TestMakeInstall: a clone installs itself for all users, and removes itself.
+func TestMakeInstall(t *testing.T) {
+	begin(t)
+	clone := t.TempDir()
+	host(t, clone, "umask 077\n"+cloneHere+"touch config/local.properties", kit.Root())
 	host(t, clone, `set -x; umask 077; prefix="$1/my programs"
-		tar -C build --strip-components=2 --touch --wildcards -xf build/dist/*.tar.gz '*/bin/gregor' # saves a build
+		mkdir build; tar -C build --strip-components=2 --touch --wildcards -xf "$2" '*/bin/gregor' # saves a build
 		make install PREFIX="$prefix"; make install PREFIX="$prefix"
 		"$prefix/bin/gregor" version | grep "$(git rev-parse HEAD)"
 		"$prefix/bin/kafka-server-start.sh" none 2>&1 | grep "$prefix/lib/gregor/config/server.properties is a sample"
 		test -z "$(find "$prefix" ! -perm -o=r)"
 		make uninstall PREFIX="$prefix"
-		test -z "$(find "$prefix" ! -type d)"`, t.TempDir())
+		test -z "$(find "$prefix" ! -type d)"`, t.TempDir(), artifact(t, dist(), platform+".tar.gz"))
 }
 
 // TestInventory: the SBOM and the licenses name each module in the binary.
