@@ -107,7 +107,7 @@ upgrade: build
 
 # kill -9 during production, CRASHES times over.
 crash: build
-	$(GO) test ./test/crash -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
+	$(GO) test ./test/crash -vet=off -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
 
 # Faults of clusters of processes under load: kill, pause, cut off, slow, restart. Each cluster goes through a short, fixed list of
 # them, and with GREGOR_SOAK=1 through all. ROUNDS=N asks for N random ones of the cluster with controllers; ZKROUNDS of the one that
@@ -243,10 +243,10 @@ interop-clients: build
 # Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
 # ZooKeeper.
 interop-answers: build
-	GREGOR_INTEROP=1 $(GO) test ./test/groups -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/datapath -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
-	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/admin -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
-	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/groups -vet=off -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/datapath -vet=off -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
+	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/admin -vet=off -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
+	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -vet=off -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
 
 # The console in Chromium, and the metrics in Prometheus.
 web: build

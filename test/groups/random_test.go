@@ -12,6 +12,7 @@ import (
 func random(seed uint64) func(*script) {
 	return func(s *script) {
 		r := &randomHistory{script: s, rng: rand.New(rand.NewPCG(seed, 0))}
+		r.both = [][]string{{"range", "sticky"}, {"sticky", "range"}}[seed%2]
 		for i := range 2 {
 			r.actors = append(r.actors, &actor{name: string(rune('a' + i)), static: r.instance(i)})
 		}
@@ -46,6 +47,9 @@ type randomHistory struct {
 	*script
 	rng    *rand.Rand
 	actors []*actor
+	// both is the preference of every member that offers two protocols. With different preferences the vote would be tied, and
+	// Kafka decides a tie by the order of a hash table, where gregor asks the oldest member.
+	both []string
 }
 
 func (r *randomHistory) chance(percent int) bool { return r.rng.IntN(100) < percent }
@@ -105,7 +109,7 @@ func (r *randomHistory) join(a *actor) {
 	if r.chance(15) {
 		o.member = "" // a new process
 	}
-	o.protocols = [][]string{{"range"}, {"range", "sticky"}, {"sticky", "range"}}[r.rng.IntN(3)]
+	o.protocols = [][]string{{"range"}, r.both, r.both}[r.rng.IntN(3)]
 	if r.chance(20) {
 		o.metadata = consumer("other")
 	}
