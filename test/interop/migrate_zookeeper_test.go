@@ -34,6 +34,7 @@ import (
 // ZooKeeper with a chroot, logins and ACLs. GREGOR_TARGET=apache has it on Apache ZooKeeper. GREGOR_ZNODES=FILE records
 // the znodes for the tests of package znodes.
 func TestMigrateFromZooKeeper(t *testing.T) {
+	kit.SoakOnly(t)
 	c := startZooKeeperCluster(t)
 	c.fill()
 	load := startMigrationLoad(t, c.seeds())

@@ -17,6 +17,7 @@ import (
 // TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller, then with theirs. Each
 // follows the other's partitions, takes them over when the other is killed, and gives them back.
 func TestMixedCluster(t *testing.T) {
+	kit.SoakOnly(t) // the gate does the same with logins, in TestKerberosBetweenNodes and TestSecuredMixedCluster
 	t.Parallel()
 	k := kafka(t)
 	t.Run("our controller", func(t *testing.T) {
@@ -44,7 +45,6 @@ func TestMixedCluster(t *testing.T) {
 		mixed(t, ours.Addr, func() { theirs.Kill() }, start)
 	})
 	t.Run("Apache Kafka's controller", func(t *testing.T) {
-		kit.SoakOnly(t) // the gate has it in TestSecuredMixedCluster
 		root, port := t.TempDir(), kit.FreePort(t)
 		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: port, NodeID: 1, ClusterID: "RefKafkaClusterId00000",
 			Extra: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"}}

@@ -65,7 +65,7 @@ func TestSecuredMixedCluster(t *testing.T) {
 	for name, theirs := range map[string]bool{"our controller": false, "Apache Kafka's controller": true} {
 		t.Run(name, func(t *testing.T) {
 			if !theirs {
-				kit.SoakOnly(t) // the gate has our controller in TestMixedCluster and TestKerberosBetweenNodes
+				kit.SoakOnly(t) // the gate has our controller in TestKerberosBetweenNodes
 			}
 			t.Parallel()
 			f := newSecuredFiles(t)

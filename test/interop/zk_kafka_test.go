@@ -117,7 +117,7 @@ func (b *apacheBrokers) controller(s *zk.Server) (id int, err error) {
 // TestApacheKafkaOnOurZooKeeper runs three brokers of Apache Kafka 3.9 on our ZooKeeper server, under load: topics and their
 // configurations, the loss of a broker, of the controller, and of the ZooKeeper server itself. Nothing acknowledged is
 // lost, and the group reads all of it. GREGOR_TARGET=apache has it all on Apache ZooKeeper. In the gate
-// TestMigrateFromZooKeeper runs such brokers on our server.
+// TestZooKeeperSecureBrokers runs such a broker on our server.
 func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	ctx := t.Context()
