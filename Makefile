@@ -16,10 +16,15 @@ export CGO_ENABLED := 0
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1
 
-# Packages whose goroutines meet: they are tested with the race detector, the others without.
-RACE := ^gregor$$|internal/(fault|cli|log|replica|broker|server|coordinator|controller|journal|node|config|zookeeper)(/|$$)
-# Those of them that play thousands of crashes or worlds of one goroutine: all without it, and some of them with it.
-BOTH := internal/(log|journal/raft)$$
+# Every package is tested with the race detector, except these:
+#   test/sim     is one goroutine, and would be seven times slower.
+#   test/memory  measures another process under full load, which the detector would not let it make.
+#   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
+NORACE := test/(sim|memory|faults|interop|upgrade|packages|console)$$
+# These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
+BOTH := internal/(log|journal/raft|record)$$
+
+GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd packaging test .ci 2>/dev/null)
 
@@ -86,10 +91,12 @@ test soak upgrade crash faults-quorum faults-zookeeper faults-secure faults-grou
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
+# Four packages run at once also on two cores, because tests often wait.
 test: build
-	$(GO) test -vet=off -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -vE '$(RACE)') $$($(GO) list ./... | grep -E '$(BOTH)')
+	$(GO) test $(GOTEST) $$($(GO) list ./... | grep -E -e '$(NORACE)' -e '$(BOTH)')
 	@race=-race; export CGO_ENABLED=1; why=$$($(GO) build -race runtime/cgo 2>&1) || { race= CGO_ENABLED=0; echo "The race detector needs cgo and a C compiler, so these tests run without it: $$why"; }; \
-	set -x; $(GO) test $$race -vet=off -timeout 10m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(RACE)')
+	echo "$(GO) test $$race $(GOTEST) (all other packages)"; \
+	GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test $$race $(GOTEST) $$($(GO) list ./... | grep -vE '$(NORACE)')
 
 # The checks that are random, long or timed, for the time SOAK. ONLY is a regular expression for the names of the jobs.
 soak: build
