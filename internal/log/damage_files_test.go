@@ -187,6 +187,9 @@ func noise(n int, rnd *rand.Rand) []byte {
 // TestDamagedFiles does everything to every file that only repeats what the records say, after a clean end and after a kill.
 // The log is what it was: what is damaged was made anew, or it is refused with advice.
 func TestDamagedFiles(t *testing.T) {
+	if kit.Race {
+		t.Skip("this takes many seconds under the race detector; the gate runs this package without it too")
+	}
 	t.Logf("seed %d", kit.Seed())
 	rnd := rand.New(rand.NewPCG(kit.Seed(), 28))
 	for _, clean := range []bool{true, false} {

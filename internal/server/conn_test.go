@@ -87,7 +87,7 @@ func TestBadInputIsLoggedOnce(t *testing.T) {
 // for too long.
 func TestHalfOpenConnections(t *testing.T) {
 	n := kit.Size(300, 2000)
-	ts := start(t, map[string]string{"connections.max.idle.ms": "3600000"}) // enough time to open all of them
+	ts := start(t, map[string]string{"connections.max.idle.ms": "20000"}) // enough time to open all of them
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -192,7 +192,8 @@ func TestReceiveBuffer(t *testing.T) {
 }
 
 func TestRandomBytes(t *testing.T) {
-	ts := start(t, nil)
+	t.Parallel()
+	ts := start(t, map[string]string{"connections.max.idle.ms": "3000"})
 	t.Logf("seed %d", kit.Seed())
 	r := rand.New(rand.NewPCG(kit.Seed(), 6))
 	for range 300 {
@@ -209,9 +210,6 @@ func TestRandomBytes(t *testing.T) {
 		c.Net.Close()
 	}
 	ts.alive()
-	if err := ts.live.Update(map[string]string{"connections.max.idle.ms": "300"}, nil); err != nil {
-		t.Fatal(err)
-	}
 	kit.Until(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
 }
 

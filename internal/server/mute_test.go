@@ -76,6 +76,7 @@ func TestMutedClientGetsLateResponses(t *testing.T) {
 
 // A client that must wait for an hour delays neither a shutdown nor the limit for idle connections, and uses no memory of other clients.
 func TestMutedClientIsInNobodysWay(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(*testServer) error{
 		"close":         func(ts *testServer) error { return ts.Close(t.Context()) },
 		"stop listener": func(ts *testServer) error { ts.StopListener(t.Context(), "PLAINTEXT"); return nil },

@@ -269,7 +269,7 @@ func TestMirrorOfMany(t *testing.T) {
 	w.leader(a)
 	c := a.mirrored()
 	var records []metadata.Record
-	for i := range 100 {
+	for i := range kit.Size(10, 100) {
 		topic := metadata.UUID{0: 1, 1: byte(i)}
 		records = append(records, &metadata.TopicRecord{Name: fmt.Sprint("topic-", i), TopicID: topic})
 		for p := range int32(100) {

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"gregor/internal/zookeeper/proto"
+	"gregor/test/kit"
 )
 
 func TestNodeSize(t *testing.T) {
@@ -22,9 +23,9 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestMemoryOfNodes bounds what 100,000 nodes of 100 bytes take.
+// TestMemoryOfNodes bounds what many nodes of 100 bytes take.
 func TestMemoryOfNodes(t *testing.T) {
-	const n = 100_000
+	n := kit.Size(12_500, 100_000)
 	for _, c := range []struct {
 		name string
 		path func(i int) string
@@ -52,9 +53,9 @@ func TestMemoryOfNodes(t *testing.T) {
 				create(path, make([]byte, 100))
 			}
 			took := heap() - before
-			t.Logf("%d MB, %d bytes a node", took>>20, took/n)
-			if took/n > 310 {
-				t.Errorf("%d bytes a node", took/n)
+			t.Logf("%d MB, %d bytes a node", took>>20, took/int64(n))
+			if took/int64(n) > 310 {
+				t.Errorf("%d bytes a node, want at most 310", took/int64(n))
 			}
 			if w.tree.Counts().Nodes < n {
 				t.Error(w.tree.Counts())
