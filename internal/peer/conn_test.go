@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/peer"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -319,8 +320,10 @@ func TestSendOverASocket(t *testing.T) {
 	defer r.conn.Close()
 	metadata := kmsg.NewPtrMetadataRequest()
 	topic := kmsg.NewMetadataRequestTopic()
-	topic.Topic = kmsg.StringPtr(string(make([]byte, 1<<20)))
-	metadata.Topics = append(metadata.Topics, topic)
+	topic.Topic = kmsg.StringPtr(string(make([]byte, 16<<10)))
+	for range 64 {
+		metadata.Topics = append(metadata.Topics, topic)
+	}
 	const n = 60 // megabytes, which no socket buffers
 	told := make(chan error, 2*n)
 	var senders sync.WaitGroup
@@ -339,6 +342,7 @@ func TestSendOverASocket(t *testing.T) {
 		})
 	}
 	senders.Wait() // though nobody reads
+	_ = r.conn.SetDeadline(time.Now().Add(kit.Patience))
 	for range 2 * n {
 		var size [4]byte
 		if _, err := io.ReadFull(r.conn, size[:]); err != nil {
