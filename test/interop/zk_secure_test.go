@@ -2,7 +2,10 @@ package interop
 
 import (
 	"context"
+	cryptotls "crypto/tls"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,7 +41,36 @@ func startSecureZK(t *testing.T, apache bool) *secureZK {
 		"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "ssl.keyStore.location=" + z.ca.Issue("server", time.Now().Add(time.Hour)),
 		"ssl.trustStore.location=" + z.ca.File, "java.security.auth.login.config=" + users,
 	}})
+	z.awaitTLS(t)
 	return z
+}
+
+// awaitTLS waits until the port for TLS serves. Apache's server opens it only after the other one.
+func (z *secureZK) awaitTLS(t *testing.T) {
+	t.Helper()
+	store := z.ca.Issue("probe", time.Now().Add(time.Hour))
+	pair, err := cryptotls.LoadX509KeyPair(store, store)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := kit.Trusting(t, z.ca.File)
+	config.Certificates = []cryptotls.Certificate{pair}
+	kit.Eventually(t, func() error {
+		conn, err := cryptotls.DialWithDialer(&net.Dialer{Timeout: kit.Patience}, "tcp", z.secure, config)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		_ = conn.SetDeadline(time.Now().Add(5 * time.Second)) // a server that is starting may never answer this connection
+		if _, err := io.WriteString(conn, "srvr"); err != nil {
+			return err
+		}
+		answer, err := io.ReadAll(conn)
+		if !strings.Contains(string(answer), "Mode: ") {
+			return fmt.Errorf("%s answers %q, %v", z.secure, answer, err)
+		}
+		return nil
+	})
 }
 
 // jaas writes a login configuration with one section.
