@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -288,7 +290,5 @@ func TestServiceJoinBounds(t *testing.T) {
 	if got := len(readProtocols(append(offered, offered[0]))); got != n {
 		t.Errorf("%d protocols, want %d", got, n)
 	}
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("reading the protocols took %s", took)
-	}
+	kit.AtMost(t, "reading the protocols", time.Since(began), 20*time.Second)
 }
