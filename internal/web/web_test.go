@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 )
@@ -11,7 +12,11 @@ import (
 func TestRequestsAtOnceAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		finish := make(chan struct{})
-		handler := limitRequests(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-finish }))
+		var served atomic.Int32
+		handler := limitRequests(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			served.Add(1)
+			<-finish
+		}))
 		serve := func() (panicked any) {
 			defer func() { panicked = recover() }()
 			handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil))
@@ -23,6 +28,9 @@ func TestRequestsAtOnceAreLimited(t *testing.T) {
 		synctest.Wait()
 		if got := serve(); got != http.ErrAbortHandler {
 			t.Errorf("one request too many ends with %v, want %v", got, http.ErrAbortHandler)
+		}
+		if got := served.Load(); got != maxRequests {
+			t.Errorf("%d requests have reached the handler, want %d", got, maxRequests)
 		}
 		close(finish)
 		synctest.Wait()
