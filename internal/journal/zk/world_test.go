@@ -318,14 +318,6 @@ func (m *member) kill() {
 	m.client.Close()
 }
 
-// wait lets other goroutines run.
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}
-
 // leader waits until one of the members leads.
 func (w *world) leader(members ...*member) *member {
 	w.t.Helper()
