@@ -53,6 +53,7 @@ type node struct {
 	command string
 	config  string
 	log     kit.Buffer // of all its starts
+	logEnd  int        // where explain has made it print its goroutines
 	process *kit.Process
 }
 
@@ -225,7 +226,31 @@ func (n *node) start(t testing.TB) {
 	t.Helper()
 	cmd := command(n.host, kit.Binary(t), n.command, n.config)
 	cmd.Stdout, cmd.Stderr = &n.log, &n.log
-	n.process = kit.StartProcess(t, cmd)
+	process := kit.StartProcess(t, cmd)
+	n.process = process
+	t.Cleanup(func() { // before the kit kills it
+		if t.Failed() && n.process == process {
+			t.Logf("node %d %s", n.id, n.explain())
+		}
+	})
+}
+
+// explain says how the process has ended, or else ends it and returns its goroutines. A node that hangs logs nothing.
+func (n *node) explain() string {
+	select {
+	case <-n.process.Done():
+		return fmt.Sprint("has ended: ", n.process.Cmd.ProcessState)
+	default:
+	}
+	n.logEnd = len(n.log.String())
+	n.signal(syscall.SIGQUIT)
+	n.signal(syscall.SIGCONT)
+	select {
+	case <-n.process.Done():
+		return "was running:\n" + n.log.String()[n.logEnd:]
+	case <-time.After(kit.Patience):
+		return "does not end at SIGQUIT"
+	}
 }
 
 func (n *node) signal(s syscall.Signal) { _ = n.process.Cmd.Process.Signal(s) }
@@ -238,6 +263,10 @@ func (n *node) stop(t testing.TB) {
 }
 
 func (n *node) lastLines() string {
-	lines := strings.Split(n.log.String(), "\n")
+	text := n.log.String()
+	if n.logEnd > 0 {
+		text = text[:n.logEnd]
+	}
+	lines := strings.Split(text, "\n")
 	return strings.Join(lines[max(0, len(lines)-80):], "\n")
 }
