@@ -56,6 +56,8 @@ func GoTest(t *testing.T, root string, c Change, args ...string) (output string,
 	cmd.Dir = root
 	// A test that starts the program as a process must build it, and with the change. So the overlay is in the environment.
 	cmd.Env = append(cmd.Environ(), "GREGOR_BINARY=", fmt.Sprintf("GOFLAGS=%s '-overlay=%s'", os.Getenv("GOFLAGS"), overlay))
+	// A rare mistake shows only with some seeds. So a mutant meets the seeds and sizes of the gate, also in the soak.
+	cmd.Env = append(cmd.Env, "GREGOR_SOAK=", "GREGOR_SEED=", "RAPID_SEED=1")
 	out, err := cmd.CombinedOutput()
 	output = string(out)
 	ran := strings.Contains(output, "--- FAIL: ") || strings.Contains(output, "\ngoroutine ")
