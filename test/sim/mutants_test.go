@@ -25,7 +25,8 @@ type mutation struct {
 // very moment in which it joins. A voter that forgets its vote in a restart does no harm but
 // when two voters ask for votes in the same epoch, which pre-votes and their order all but rule out. A follower that is
 // taken into the ISR without the end of the last leader's epoch is kept out by the high watermark as well, unless the
-// leader has just been elected. A voter that is elected and deposed in one turn is as rare, so test/mutants has that mistake.
+// leader has just been elected. The entry of a term that ended in the same turn is held back twice, by raft.Engine.fillEmpty and by
+// offsetsOf, so no single mistake shows; TestElectedAndDeposedInOneTurn fails without both.
 var mutations = []mutation{
 	{"acknowledge before the ISR has it", "replica/leader.go",
 		"if ld.inMaximal(id) ||", "if false &&", ""},
