@@ -84,6 +84,10 @@ func TestElectedAndDeposedInOneTurn(t *testing.T) {
 	v.campaignUntil(1, 2, pb.MsgVoteResp, 1)
 	v.campaignUntil(3, 2, pb.MsgApp, 1)
 
+	// Before it handles a message with offsets, a voter acts on those before. So this needs a sender that gives none.
+	for _, r := range v.waiting {
+		r.Offsets = nil
+	}
 	v.deliver(2, 1)
 	v.deliver(3, 1)
 	v.step(1)
