@@ -27,7 +27,7 @@ func (tb *testBroker) atOnce(reqs ...kmsg.Request) (answers []kmsg.Response) {
 // Requests that arrive at once have the answers, and leave the log, of the same requests one by one.
 func TestTogetherAsAlone(t *testing.T) {
 	tb := startBroker(t, nil)
-	for seed := range kit.Seeds(kit.Size(8, 40)) {
+	for round, seed := range slices.Collect(kit.Seeds(kit.Size(8, 40), 721690211636, 721690211637)) {
 		requests := func(topic string) (list []kmsg.Request) {
 			tb.createTopic(topic, 2)
 			rnd := rand.New(rand.NewPCG(seed, 1))
@@ -65,8 +65,8 @@ func TestTogetherAsAlone(t *testing.T) {
 			p := resp.(*kmsg.FetchResponse).Topics[0].Partitions
 			return fmt.Sprintf("%.9s %.9s", values(t, p[0].RecordBatches), values(t, p[1].RecordBatches))
 		}
-		together, c := tb.atOnce(requests(fmt.Sprint("a", seed))...), tb.dial()
-		for i, req := range requests(fmt.Sprint("b", seed)) {
+		together, c := tb.atOnce(requests(fmt.Sprint("a", round))...), tb.dial()
+		for i, req := range requests(fmt.Sprint("b", round)) {
 			if got, want := show(together[i]), show(kit.Do[kmsg.Response](c.Conn, req)); got != want {
 				t.Fatalf("seed %d, request %d: %s, alone %s", seed, i, got, want)
 			}
