@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -151,27 +150,40 @@ func wordCount(t *testing.T, protocol string) {
 		return startStreams(t, k.Java(ctx, classes, "WordCount", strings.Join(c.Addrs(), ","), "lines", "counts", t.TempDir(), protocol))
 	}
 	// One reader follows the counts, so that a look at them costs nothing.
-	var last atomic.Int64
+	var last sync.Map // by word
 	reader := kit.Client(t, c.Addrs()[0], kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	var reading sync.WaitGroup
 	t.Cleanup(reading.Wait)
 	reading.Go(func() {
 		for ctx.Err() == nil {
 			for r := range reader.PollFetches(ctx).RecordsAll() {
-				if n, err := strconv.ParseInt(string(r.Value), 10, 64); err == nil && string(r.Key) == "all" {
-					last.Store(n)
+				if n, err := strconv.Atoi(string(r.Value)); err == nil {
+					last.Store(string(r.Key), n)
 				}
 			}
 		}
 	})
-	counted := func() int { return int(last.Load()) }
+	counted := func(word string) int {
+		n, _ := last.Load(word)
+		count, _ := n.(int)
+		return count
+	}
+	// Words are counted by different tasks, so one word says nothing about the others.
+	allCounted := func() bool {
+		for word, n := range want {
+			if counted(word) < n {
+				return false
+			}
+		}
+		return true
+	}
 
 	write(500)
 	s := begin()
 	for round := range kit.Size(1, 3) {
-		before := counted()
+		before := counted("all")
 		write(1000)
-		s.await(t, "it counts", func() bool { return counted() > before })
+		s.await(t, "it counts", func() bool { return counted("all") > before })
 		s.Kill() // in the middle of its work
 		s = begin()
 		c.Node(int32(round + 1)).Kill()
@@ -184,7 +196,7 @@ func wordCount(t *testing.T, protocol string) {
 		second.await(t, "the tasks are spread", func() bool { return isSpread(t, producer) })
 		write(300)
 	}
-	s.await(t, "everything is counted", func() bool { return counted() == written })
+	s.await(t, "everything is counted", allCounted)
 	_ = s.stdin.Close()
 	s.Wait(t)
 
