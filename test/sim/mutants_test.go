@@ -17,7 +17,7 @@ type mutation struct {
 	name     string
 	file     string // below internal
 	old, new string // old is there exactly once
-	args     string // of the simulation, besides the number of worlds; separated by "; "
+	args     string // of the simulation, besides the number of worlds; separated by "; ". A rare mistake names a seed that finds it.
 }
 
 // Three mistakes were tried and not found in a thousand worlds. A voter that lost its disk and does not join above a leader
@@ -41,9 +41,9 @@ var mutations = []mutation{
 	{"elect any replica", "controller/partitionchange.go",
 		"return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)", "return c.canLead(id)", ""},
 	{"take a change of an ISR that builds on an old one", "controller/alterpartition.go",
-		"case want.PartitionEpoch < p.PartitionEpoch:", "case false:", "-sim.faults=one way,pause,isolate,reassign"},
+		"case want.PartitionEpoch < p.PartitionEpoch:", "case false:", "-sim.faults=one way,pause,isolate,reassign; -sim.seed=1037902525066"},
 	{"promise before it is durable", "journal/raft/send.go",
-		"if promises(m.GetType()) != promising {", "if promising {", "-sim.power=1; -sim.faults=fuse,demote"},
+		"if promises(m.GetType()) != promising {", "if promising {", "-sim.power=1; -sim.faults=fuse,demote; -sim.seed=1037902524870"},
 	{"do not sync the metadata log", "journal/raft/metalog.go",
 		"if err := seg.log.Sync(); err != nil {", "if err := error(nil); err != nil {", "-sim.power=1; -sim.faults=power,fuse,all down"},
 	{"write the same batch twice", "log/append.go",
@@ -55,7 +55,7 @@ var mutations = []mutation{
 	{"found: leave what a crash left in memory there", "log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
-		"if d.state == fetchAskEnd || d.state == fetchAskStart {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way"},
+		"if d.state == fetchAskEnd || d.state == fetchAskStart {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524848"},
 	{"found: leave the replicas of a replaced disk offline", "replica/manager.go",
 		"if errors.Is(err, log.ErrDirOffline) && len(m.o.Dirs.Offline()) == 0 {", "if false {", "-sim.power=2; -sim.faults=wipe"},
 }
