@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-	"syscall"
 	"time"
 
 	"gregor/internal/cli/client"
@@ -15,9 +14,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/javaregex"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // consoleConsumer prints records until it is interrupted, has printed enough, or has waited long enough.
@@ -198,50 +195,6 @@ func (c *consoleConsumer) awaitTopic(ctx context.Context, until time.Time) error
 		return errIdle
 	}
 	return err
-}
-
-// maxClosing is how long a broker may close new connections before this is no restart, but a listener with other security settings.
-const maxClosing = time.Second
-
-// awaitTopic asks for a topic's metadata until the topic exists or the context ends; then the error is the
-// context's. It says once on standard error what it waits for, and returns the number of partitions.
-func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, io tool.IO) (partitions int, err error) {
-	warned, closingSince := false, time.Time{}
-	for {
-		req := kmsg.NewPtrMetadataRequest()
-		req.AllowAutoTopicCreation = create
-		req.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(topic)}}
-		resp, err := req.RequestWith(ctx, cl)
-		if ctx.Err() != nil {
-			return 0, ctx.Err()
-		}
-		if err == nil && len(resp.Topics) > 0 {
-			partitions = len(resp.Topics[0].Partitions)
-			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-		}
-		var code *kerr.Error
-		_, closing := errors.AsType[*kgo.ErrFirstReadEOF](err)
-		if closing && closingSince.IsZero() {
-			closingSince = time.Now()
-		} else if errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &code) { // it was a restart
-			closingSince = time.Time{}
-		}
-		switch {
-		case err == nil:
-			return partitions, nil
-		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closing && time.Since(closingSince) >= maxClosing:
-			return 0, err
-		}
-		if !warned && closingSince.IsZero() {
-			warned = true
-			fmt.Fprintf(io.Err, "WARN Topic %s is not available yet: %s Trying again.\n", topic, tool.KafkaMessage(err, nil))
-		}
-		select {
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
 }
 
 func (c *consoleConsumer) commit(ctx context.Context, client *kgo.Client) {

@@ -1,5 +1,7 @@
 // Package console is kafka-console-producer, kafka-console-consumer and kafka-console-share-consumer.
 //
+// All three first wait for their topic, in topic.go.
+//
 // The producer:
 //
 //	producer_options.go  the options

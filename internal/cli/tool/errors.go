@@ -85,6 +85,8 @@ func Explain(err error) string {
 		return "The server answered with another protocol, or closed the connection: " + err.Error() + "\n" +
 			"Check that --bootstrap-server names a broker's port for clients (usually 9092), not a controller's or ZooKeeper's (2181).\n" +
 			"Check that security.protocol in the --command-config file matches the listener: a PLAINTEXT listener closes the connection of a client with SASL or TLS."
+	case IsBrokenOff(err):
+		return BrokenOff + "\nThe error was: " + err.Error()
 	case errors.Is(err, kerr.MismatchedEndpointType) && !strings.Contains(err.Error(), "--bootstrap-controller"):
 		return "--bootstrap-server names a controller's listener: " + err.Error() + ". Give a broker's address, or use --bootstrap-controller."
 	case errors.Is(err, context.DeadlineExceeded):

@@ -18,11 +18,23 @@ import (
 // time, and fills in their responses.
 func Broker(t testing.TB, answer func(kmsg.Request, kmsg.Response)) string {
 	t.Helper()
+	return listen(t, &broker{t: t, answer: answer})
+}
+
+// ResettingBroker starts a listener that answers ApiVersions, and resets a connection when that many other requests wait on
+// it. A listener with SASL does that to a client without a login, if it closes the connection while a request is unread.
+func ResettingBroker(t testing.TB, requests int) string {
+	t.Helper()
+	return listen(t, &broker{t: t, resetAt: requests})
+}
+
+func listen(t testing.TB, b *broker) string {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &broker{t: t, port: int32(l.Addr().(*net.TCPAddr).Port), answer: answer}
+	b.port = int32(l.Addr().(*net.TCPAddr).Port)
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
@@ -45,14 +57,16 @@ func TopicID(name string) (id [16]byte) {
 }
 
 type broker struct {
-	t      testing.TB
-	port   int32
-	mu     sync.Mutex
-	answer func(kmsg.Request, kmsg.Response)
+	t       testing.TB
+	port    int32
+	resetAt int // the number of unanswered requests at which a connection is reset; 0 to answer them
+	mu      sync.Mutex
+	answer  func(kmsg.Request, kmsg.Response)
 }
 
 func (b *broker) serve(conn net.Conn) {
 	defer conn.Close()
+	unanswered := 0
 	for {
 		var size int32
 		if binary.Read(conn, binary.BigEndian, &size) != nil {
@@ -63,6 +77,14 @@ func (b *broker) serve(conn net.Conn) {
 			return
 		}
 		req := kmsg.RequestForKey(int16(binary.BigEndian.Uint16(frame)))
+		if b.resetAt > 0 && req.Key() != kmsg.ApiVersions.Int16() {
+			unanswered++
+			if unanswered < b.resetAt {
+				continue
+			}
+			_ = conn.(*net.TCPConn).SetLinger(0) // Close sends a reset
+			return
+		}
 		req.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
 		body := frame[10+binary.BigEndian.Uint16(frame[8:]):] // after the client id
 		out := append(make([]byte, 4), frame[4:8]...)         // the size and the correlation id
