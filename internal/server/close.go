@@ -38,7 +38,7 @@ func (s *Server) Close(ctx context.Context) error {
 }
 
 // janitor closes connections that were idle for connections.max.idle.ms. A connection that waits for a response is not
-// idle.
+// idle, nor one whose response is being written: progressConn limits that time.
 func (s *Server) janitor() {
 	for {
 		idle := s.limits.Load().idle
@@ -56,7 +56,8 @@ func (s *Server) janitor() {
 		s.mu.Lock()
 		var expired []*Conn
 		for c := range s.conns {
-			if c.active.Load() < before && c.replies.pending() == 0 {
+			// In this order: a writer updates active before it gives up the right to write.
+			if c.replies.allSent() && c.active.Load() < before {
 				expired = append(expired, c)
 			}
 		}

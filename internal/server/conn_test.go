@@ -235,3 +235,33 @@ func TestNoIdleTimeout(t *testing.T) {
 		c.Receive(req, c.Corr)
 	})
 }
+
+// A connection is not idle while its last response is being written, however long ago the request came.
+func TestConnectionIsNotIdleWhileItsResponseIsWritten(t *testing.T) {
+	values, _, err := config.ParseBroker(map[string]string{"node.id": "1", "connections.max.idle.ms": "60000"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		waiting := make(chan *Request, 1)
+		wait := func(_ context.Context, r *Request) { waiting <- r }
+		s := New(Options{Config: config.NewLive(values), APIs: NewTable(API{Key: kmsg.Metadata, Min: 0, Max: 13, Serve: wait})})
+		defer s.Close(t.Context())
+		l := make(pipes)
+		defer close(l)
+		go s.Serve("PLAINTEXT", l)
+		near, far := net.Pipe()
+		l <- far
+		c, req := kit.Over(t, near), kmsg.NewPtrMetadataRequest()
+		c.Send(req)
+		r := <-waiting
+		time.Sleep(time.Hour)
+		r.Reply(req.ResponseKind())
+		time.Sleep(30 * time.Second) // a pipe has no buffer, so the write lasts until the client reads
+		c.Receive(req, c.Corr)
+		answered := time.Now()
+		if _, err := near.Read(make([]byte, 1)); err == nil || time.Since(answered) < time.Minute {
+			t.Errorf("%v after %v, want the end of the connection after a minute or more", err, time.Since(answered))
+		}
+	})
+}

@@ -244,11 +244,11 @@ func (q *replyQueue) waitUntilClosed() {
 	}
 }
 
-// pending returns the number of requests whose response is not sent yet.
-func (q *replyQueue) pending() int {
+// allSent reports whether no request waits for its response, and no response is being written.
+func (q *replyQueue) allSent() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return int(q.next - q.first)
+	return q.first == q.next && !q.writing
 }
 
 // close wakes all waiting goroutines, calls onClose of unfinished requests, and frees finished responses. Unfinished

@@ -70,8 +70,8 @@ func TestRepliesKeepTheirOrder(t *testing.T) {
 	if got, pieces := q.all(); got != want.String() || pieces > 1 {
 		t.Fatalf("%q in %d pieces, want %q", got, pieces, want.String())
 	}
-	if q.pending() != 0 || q.slots != nil || q.bytes != 0 {
-		t.Errorf("%d pending, a ring of %d, %d bytes are left", q.pending(), len(q.slots), q.bytes)
+	if !q.allSent() || q.slots != nil || q.bytes != 0 {
+		t.Errorf("%d pending, a ring of %d, %d bytes are left", q.next-q.first, len(q.slots), q.bytes)
 	}
 }
 
