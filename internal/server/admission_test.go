@@ -77,6 +77,7 @@ func TestMaxConnectionsExemptsBrokers(t *testing.T) {
 	oldest, other, newest := at("PLAINTEXT"), at("PLAINTEXT"), at("PLAINTEXT")
 	for _, c := range []*kit.Conn{oldest, other, newest} {
 		ask(c)
+		ts.awaitWriters()
 	}
 	ask(at("INSIDE"))
 	oldest.Ended()

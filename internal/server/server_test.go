@@ -92,6 +92,21 @@ func (ts *testServer) connections() int {
 	return len(ts.conns)
 }
 
+// awaitWriters waits until all responses are written. The server notes the time of a response after the client can have read it.
+func (ts *testServer) awaitWriters() {
+	ts.t.Helper()
+	kit.Until(ts.t, "all responses are written", func() bool {
+		ts.mu.Lock()
+		defer ts.mu.Unlock()
+		for c := range ts.conns {
+			if !c.replies.allSent() {
+				return false
+			}
+		}
+		return true
+	})
+}
+
 // memory returns how many bytes the requests hold, and how many requests wait for memory.
 func (ts *testServer) memory() (used int64, waiting int) {
 	ts.budget.mu.Lock()
