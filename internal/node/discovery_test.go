@@ -138,6 +138,11 @@ func TestGreeterGivesTheListenerBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer idle.Close()
+	kit.Until(t, "the greeter has accepted the connection", func() bool { // otherwise it is left for the next server
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return len(g.conns) == 1
+	})
 	g.stop()
 	g.stop()
 	if _, err := idle.Read(make([]byte, 1)); err == nil {
