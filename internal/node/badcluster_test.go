@@ -205,7 +205,8 @@ func TestClockAnHourOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(c.t, n) })
-	kit.AwaitText(t, out.String, "clocks differ", "1h0m0s ahead of", "NTP")
+	// The time that the other node's answer is under way is missing from the hour.
+	kit.AwaitMatch(t, out.String, `clocks differ: .* is (1h0m0s|59m\d+s) ahead of .*NTP`)
 	cl := c.client(kgo.RequiredAcks(kgo.AllISRAcks()))
 	if _, err := kadm.NewClient(cl).CreateTopic(kit.Context(t), 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)

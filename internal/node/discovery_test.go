@@ -92,12 +92,14 @@ func TestDiscoverySaysWhoIsMissing(t *testing.T) {
 }
 
 func TestObserverTakesTheClusterID(t *testing.T) {
+	now := time.Now() // both clocks stand still, so that their difference does not depend on how long the answer takes
 	_, undecided := greeted(t, func() peer.Identity { return peer.Identity{NodeID: 1} })
 	_, decided := greeted(t, func() peer.Identity {
-		return peer.Identity{NodeID: 2, ClusterID: "c", ClockMs: time.Now().Add(time.Hour).UnixMilli()}
+		return peer.Identity{NodeID: 2, ClusterID: "c", ClockMs: now.Add(time.Hour).UnixMilli()}
 	})
 	var out bytes.Buffer
 	d := finder(func() peer.Identity { return peer.Identity{NodeID: 9} }, &out)
+	d.now = func() time.Time { return now }
 	id, err := d.observer(kit.Context(t), []string{fmt.Sprintf("127.0.0.1:%d", undecided), fmt.Sprintf("127.0.0.1:%d", decided)})
 	if id != "c" || err != nil {
 		t.Errorf("%q, %v", id, err)
