@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -230,7 +230,7 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	}
 	copyLogs(t, dir, killed) // the files that a killed broker leaves
 
-	var logged bytes.Buffer
+	var logged kit.Buffer
 	v, _, err := config.ParseBroker(map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "advertised.listeners": "PLAINTEXT://broker.example:19092", "log.dirs": killed})
 	if err != nil {
 		t.Fatal(err)
@@ -240,6 +240,9 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 		t.Fatal(err)
 	}
 	listens := again.bound[0].port()
+	for partition := range 3 { // they are loaded in the background, and a stop ends that
+		kit.AwaitMatch(t, logged.String, fmt.Sprintf(`coordinator loaded.*partition=%d`, partition))
+	}
 	stop(t, again)
 	loaded := map[string]int{}
 	for line := range strings.Lines(logged.String()) {
@@ -255,10 +258,14 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	}
 }
 
-// copyLogs copies a data directory without the indexes, which are rebuilt at the start.
+// copyLogs copies a data directory without the indexes, which are rebuilt at the start. It leaves out temporary
+// files, which a running broker may rename at any moment.
 func copyLogs(t *testing.T, from, to string) {
 	t.Helper()
 	err := filepath.Walk(from, func(path string, info os.FileInfo, err error) error {
+		if strings.HasSuffix(path, vfs.TmpSuffix) {
+			return nil
+		}
 		if err != nil || strings.HasSuffix(path, "index") {
 			return err
 		}
