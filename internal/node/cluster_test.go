@@ -185,10 +185,13 @@ func TestDedicatedRoles(t *testing.T) {
 	if _, err := adm.CreateTopic(ctx, 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	brokers, err := adm.ListBrokers(ctx)
-	if err != nil || !slices.Equal(brokers.NodeIDs(), []int32{4, 5, 6}) {
-		t.Errorf("brokers %v, %v", brokers.NodeIDs(), err)
-	}
+	kit.Eventually(t, func() error { // the broker that is asked may not know yet that the last one has started
+		brokers, err := adm.ListBrokers(ctx)
+		if err != nil || !slices.Equal(brokers.NodeIDs(), []int32{4, 5, 6}) {
+			return fmt.Errorf("brokers %v, %v", brokers.NodeIDs(), err)
+		}
+		return nil
+	})
 	produce := func(n int) {
 		for i := range n {
 			if err := cl.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: fmt.Append(nil, i)}).FirstErr(); err != nil {

@@ -76,7 +76,7 @@ func TestListenersAtRunTime(t *testing.T) {
 	if err := produce(first); err != nil {
 		t.Error(err)
 	}
-	if strings.Contains(fmt.Sprint(n.advertised()), "EXTRA") {
-		t.Errorf("%v", n.advertised())
-	}
+	kit.Until(t, "the listener is no longer advertised", func() bool { // after its last connection has ended
+		return !strings.Contains(fmt.Sprint(n.advertised()), "EXTRA")
+	})
 }
