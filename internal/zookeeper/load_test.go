@@ -318,10 +318,7 @@ func TestHostileFrames(t *testing.T) {
 		}
 	}
 	kit.Until(t, "the connections end", func() bool { return len(ts.connections()) == 2 })
-	waiting := ts.gate.waiting()
-	if waiting != 0 {
-		t.Errorf("%d requests wait for ever", waiting)
-	}
+	kit.Until(t, "no request waits", func() bool { return ts.gate.waiting() == 0 }) // a request counts until after its answer is sent
 }
 
 // TestConnectionsOfOneAddress refuses more connections than are allowed, and takes new ones when old ones end.

@@ -91,8 +91,6 @@ func TestExpiry(t *testing.T) {
 	gone := ts.session(2000)
 	gone.must(ephemeral("/gone"))
 	_ = gone.Close()
-	pinging := ts.session(3000)
-	pinging.must(ephemeral("/pinging"))
 	watcher := ts.session(60000)
 	watcher.must(exists("/silent", true))
 	h, body := watcher.receive()
@@ -100,6 +98,8 @@ func TestExpiry(t *testing.T) {
 		t.Fatal(h, e)
 	}
 	silent.closed()
+	pinging := ts.session(3000) // not earlier, because nobody pings during the wait above
+	pinging.must(ephemeral("/pinging"))
 	began := time.Now()
 	kit.Until(t, "the session without a connection ends", func() bool {
 		pinging.must(&proto.PingRequest{})
