@@ -28,9 +28,10 @@ type server struct {
 	l  net.Listener
 	wg sync.WaitGroup
 
-	mu    sync.Mutex
-	e     process // nil: it listens and does not answer
-	conns map[net.Conn]bool
+	mu     sync.Mutex
+	e      process // nil: it listens and does not answer
+	conns  map[net.Conn]bool
+	closed bool
 
 	spoil func(*kmsg.FetchRequest, *kmsg.FetchResponse) // what a test does to answers; nil: nothing
 }
@@ -64,6 +65,9 @@ func listen(t *testing.T, addr string) *server {
 			}
 			s.mu.Lock()
 			s.conns[c] = true
+			if s.closed { // accepted just before the listener was closed
+				c.Close()
+			}
 			s.mu.Unlock()
 			s.wg.Go(func() { s.serve(c) })
 		}
@@ -76,6 +80,7 @@ func listen(t *testing.T, addr string) *server {
 func (s *server) close() {
 	s.l.Close()
 	s.mu.Lock()
+	s.closed = true
 	for c := range s.conns {
 		c.Close()
 	}
