@@ -39,13 +39,8 @@ func TestParseConnect(t *testing.T) {
 
 // TestNobodyAnswers: the error has the address, the setting, and the error of the operating system.
 func TestNobodyAnswers(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
-	_, err = Connect(t.Context(), Options{Connect: addr + "/x", ConnectionTimeout: time.Second})
+	addr := fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
+	_, err := Connect(t.Context(), Options{Connect: addr + "/x", ConnectionTimeout: time.Second})
 	if err == nil || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("error %v", err)
 	}
