@@ -208,9 +208,15 @@ func TestISRShrinksAndGrows(t *testing.T) {
 	if got := client.produce(13, "t", 0, -1, batch("b")); got.ErrorCode != 0 {
 		t.Fatalf("%+v", got)
 	}
-	if got := isr(); !slices.Equal(got, []int32{1, 2}) {
-		t.Fatalf("ISR %v", got)
+	if got := isr(); slices.Contains(got, 3) {
+		t.Fatalf("the record was acknowledged with the ISR %v, want one without broker 3", got)
 	}
+	kit.Eventually(t, func() error { // on a busy machine broker 2 may have left too, for a moment
+		if got := isr(); !slices.Equal(got, []int32{1, 2}) {
+			return fmt.Errorf("ISR %v, want [1 2]", got)
+		}
+		return nil
+	})
 }
 
 // followerFetch returns a fetch request of broker 2 within a session.
