@@ -181,6 +181,14 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	p := clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()))
 	adm := kadm.NewClient(p)
 	ctx := kit.Context(t)
+	const rate = "replica.alter.log.dirs.io.max.bytes.per.second"
+	limit := func(value string) {
+		t.Helper()
+		if _, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: rate, Value: &value}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	limit("1000") // first, so that a broker that knows the topic also has the limit
 	if _, err := adm.CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
@@ -203,14 +211,6 @@ func TestMoveBetweenDirectories(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := c.Node(topics["t"].Partitions[0].Leader)
-	const rate = "replica.alter.log.dirs.io.max.bytes.per.second"
-	limit := func(value string) {
-		t.Helper()
-		if _, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: rate, Value: &value}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	limit("1000")
 	from := placedOn(t, s, "t").dirs[0]
 	to := 1 - from
 	if err := move(t, s, "t", 0, filepath.Join(s.Dir, "none")); err != kerr.LogDirNotFound {
