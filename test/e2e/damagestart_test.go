@@ -60,6 +60,14 @@ func segmentsOf(t *testing.T, s *kit.Server, partition string) []string {
 	return files
 }
 
+// restart starts a broker again, and returns its log without what earlier runs have written.
+func restart(t *testing.T, s *kit.Server) (log func() string) {
+	t.Helper()
+	earlier := len(s.Log())
+	s.Restart(t)
+	return func() string { return s.Log()[earlier:] }
+}
+
 // damageDone is what is done to a file of a broker that is not running, and how its process ended.
 type damageDone struct {
 	name   string
@@ -107,14 +115,14 @@ func damageAtTheStart(t *testing.T, c *kit.Cluster, damages []damageDone) {
 		at, want := batchesOf(t, path)
 		flipAt(t, path, d.place(at))
 		h.produce(1)
-		node.Restart(t)
-		kit.AwaitText(t, node.Log, "damaged replica repaired")
+		log := restart(t, node)
+		kit.AwaitText(t, log, "damaged replica repaired")
 		h.awaitInSync()
 		got, err := os.ReadFile(path)
 		if err != nil || len(got) < len(want) || string(got[:len(want)]) != string(want) {
 			t.Errorf("%s: the file is not what it was: %v", d.name, err)
 		}
-		if text := node.Log(); !strings.Contains(text, filepath.Base(path)) || !strings.Contains(text, "offset") {
+		if text := log(); !strings.Contains(text, filepath.Base(path)) || !strings.Contains(text, "offset") {
 			t.Errorf("%s: the log does not tell the place", d.name)
 		}
 	}
@@ -145,16 +153,16 @@ func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 	bad := at[len(at)-1] + 16
 	flipAt(t, path, bad)
 	for range 2 { // the second one must not take it for a torn tail
-		s.Restart(t)
-		text := s.Log()
+		log := restart(t, s)
+		kit.Produce(t, cl, &kgo.Record{Topic: "other", Value: []byte("v")})
+		if err := s.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		text := log() // complete, because the process has ended
 		for _, part := range []string{filepath.Base(path), "data flushed before the crash is damaged", "offset 24", "topic=t", "partition=0", "until it is repaired from another in-sync replica"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("the log does not say %q", part)
 			}
-		}
-		kit.Produce(t, cl, &kgo.Record{Topic: "other", Value: []byte("v")})
-		if err := s.Stop(); err != nil {
-			t.Fatal(err)
 		}
 	}
 	flipAt(t, path, bad)
