@@ -40,10 +40,11 @@ func seenOf(t *testing.T, s *kit.Server) string {
 	}
 	cl := kit.Client(t, s.Addr)
 	defer cl.Close()
-	offsets, err := kadm.NewClient(cl).FetchOffsets(kit.Context(t), "g")
-	if err != nil {
-		t.Fatal(err)
-	}
+	var offsets kadm.OffsetResponses
+	kit.Retry(t, func() (err error) { // the coordinator loads after the broker has begun to answer
+		offsets, err = kadm.NewClient(cl).FetchOffsets(kit.Context(t), "g")
+		return err
+	})
 	o, _ := offsets.Lookup("t", 0)
 	fmt.Fprint(&text, " group at ", o.At)
 	return text.String()
@@ -82,9 +83,7 @@ func TestDamagedFiles(t *testing.T) {
 	adm := kadm.NewClient(plain)
 	var at kadm.Offsets
 	at.AddOffset("t", 0, 17, -1)
-	if err := adm.CommitAllOffsets(ctx, "g", at); err != nil {
-		t.Fatal(err)
-	}
+	kit.Retry(t, func() error { return adm.CommitAllOffsets(ctx, "g", at) })
 	plain.Close()
 	want := seenOf(t, s)
 	if !strings.Contains(want, "group at 17") || strings.Contains(want, "0 1 x") || !strings.Contains(want, "0 2 x") {
