@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -135,11 +136,12 @@ func expectRecords(t *testing.T, via *node, want []*kgo.Record) {
 	t.Helper()
 	topic := want[0].Topic
 	admin := kadm.NewClient(kit.Client(t, via.addr, kgo.MetadataMinAge(10*time.Millisecond)))
-	starts, err := admin.ListStartOffsets(kit.Context(t), topic)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if start, found := starts.Lookup(topic, 0); !found || start.Err != nil || start.Offset != 0 {
+	var starts kadm.ListedOffsets
+	kit.Retry(t, func() (err error) { // another node may have named the leader before the leader knew it
+		starts, err = admin.ListStartOffsets(kit.Context(t), topic)
+		return errors.Join(err, starts.Error())
+	})
+	if start, found := starts.Lookup(topic, 0); !found || start.Offset != 0 {
 		t.Fatalf("the start of topic %s is %+v, want offset 0", topic, start)
 	}
 	kit.SameRecords(t, want, kit.ReadPartition(t, via.addr, topic, 0, int64(len(want))))
