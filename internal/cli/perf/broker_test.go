@@ -37,14 +37,18 @@ func TestPerfToolsOnABroker(t *testing.T) {
 		date  = `\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}`
 		times = `, \d+\.\d{4}, `
 	)
-	run(ProducerCommand(), `2000 records sent, `+rate, "--num-records", "2000", "--throughput", "-1", "--record-size", "100", "--command-property", "compression.type=zstd", "batch.size=2000")
-	run(ProducerCommand(), `Warmup first 10 records\..*\n(?s:.*)50 records sent, `+rate+`40 steady state records sent, `+rate+`\nMetric Name +Value\n(producer-metrics:.* : .*\n)+`,
+	produce := func(want string, args ...string) {
+		t.Helper()
+		run(ProducerCommand(), want, append(args, "--reporting-interval", "3600000")...) // a slow run prints no line of progress either
+	}
+	produce(`2000 records sent, `+rate, "--num-records", "2000", "--throughput", "-1", "--record-size", "100", "--command-property", "compression.type=zstd", "batch.size=2000")
+	produce(`Warmup first 10 records\..*\n(?s:.*)50 records sent, `+rate+`40 steady state records sent, `+rate+`\nMetric Name +Value\n(producer-metrics:.* : .*\n)+`,
 		"--num-records", "50", "--throughput", "1000", "--payload-monotonic", "--warmup-records", "10", "--print-metrics", "--command-property", "linger.ms=0")
 	file := filepath.Join(dir, "lines.txt")
 	if err := os.WriteFile(file, []byte("one;two;three;;"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	run(ProducerCommand(), `Reading payloads from: .*lines.txt\nNumber of records read: 3\n20 records sent, `+rate, "--num-records", "20", "--throughput", "-1", "--payload-file", file, "--payload-delimiter", ";")
+	produce(`Reading payloads from: .*lines.txt\nNumber of records read: 3\n20 records sent, `+rate, "--num-records", "20", "--throughput", "-1", "--payload-file", file, "--payload-delimiter", ";")
 	run(ConsumerCommand(), `start.time, .*\n`+date+`, `+date+`, 0\.19\d\d`+times+`2070`+times+`\d+, -?\d+, .*\n`, "--num-records", "2070")
 	run(ConsumerCommand(), date+`, 0, `+`(?s:.*)\n`, "--num-records", "2070", "--show-detailed-stats", "--hide-header", "--reporting-interval", "1")
 	run(ConsumerCommand(), `start.time, .*\nWARNING: Exiting before consuming .* \(3000 ms\) exceeded.*\n.*, 2070, .*\n`, "--num-records", "3000", "--timeout", "3000", "--group", "g")
