@@ -231,7 +231,8 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	copyLogs(t, dir, killed) // the files that a killed broker leaves
 
 	var logged kit.Buffer
-	v, _, err := config.ParseBroker(map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "advertised.listeners": "PLAINTEXT://broker.example:19092", "log.dirs": killed})
+	advertised := fmt.Sprintf("PLAINTEXT://localhost:%d", kit.FreePort(t)) // the node connects to it, so it stays on this machine
+	v, _, err := config.ParseBroker(map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "advertised.listeners": advertised, "log.dirs": killed})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +250,7 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 		if strings.Contains(line, "coordinator loaded") {
 			loaded[regexp.MustCompile(`partition=\d+`).FindString(line)]++
 		}
-		if strings.Contains(line, "[node] started") && !strings.Contains(line, fmt.Sprintf("listening=[PLAINTEXT://127.0.0.1:%d] advertised=[PLAINTEXT://broker.example:19092]", listens)) {
+		if strings.Contains(line, "[node] started") && !strings.Contains(line, fmt.Sprintf("listening=[PLAINTEXT://127.0.0.1:%d] advertised=[%s]", listens, advertised)) {
 			t.Errorf("the log line lacks the listeners or the advertised addresses: %s", line)
 		}
 	}
