@@ -11,6 +11,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +20,7 @@ import (
 // A node that has fallen behind the start of the log gets a snapshot while it runs. Its publishers get the
 // difference, without the records of an unfinished transaction.
 func TestSnapshotMidRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		for _, name := range []string{"stays", "goes"} {
@@ -73,7 +74,7 @@ func TestSnapshotMidRun(t *testing.T) {
 // A leader that died during a transaction leaves it open. The next leader aborts it, and its records are never
 // published.
 func TestOpenTransactionIsAborted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		p := &publications{c: c}
@@ -100,7 +101,7 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 // A broker whose process has ended is fenced at once, unless it has registered again. OnActive is called each time
 // this node becomes the active controller, so that the caller can check which brokers still run.
 func TestLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		active := 0
 		j.depose()
@@ -170,7 +171,7 @@ func (j *quorumJournal) ChangeVoters(_ context.Context, c journal.VoterChange) e
 
 // For clients kraft.version is an ordinary feature. It is stored in the quorum (KIP-853).
 func TestUpgradeQuorum(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{
 			"node.id": "1", "process.roles": "controller", "listeners": "CONTROLLER://localhost:9093", "controller.listener.names": "CONTROLLER",
 			"controller.quorum.voters": "1@localhost:9093",
@@ -218,7 +219,7 @@ func TestUpgradeQuorum(t *testing.T) {
 
 // A controller that was busy handles waiting heartbeats before it checks timeouts.
 func TestHeartbeatsBeforeTheClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{"broker.session.timeout.ms": "9000"})
 		registerOne(t, c)
 		written := len(j.batches)

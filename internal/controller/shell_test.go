@@ -12,6 +12,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -182,7 +183,7 @@ func (p *publications) Publish(delta *metadata.Delta, image *metadata.Image) {
 // A reply is sent when its records are committed and the publishers have them, and not before. The same applies to a
 // reply that only depends on them.
 func TestReplyWaitsForCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		p := &publications{c: c}
@@ -211,7 +212,7 @@ func TestReplyWaitsForCommit(t *testing.T) {
 
 // Changes that are not committed when another node takes over are answered with NOT_CONTROLLER and dropped.
 func TestDeposed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		j.hold()
@@ -239,7 +240,7 @@ func TestDeposed(t *testing.T) {
 
 // A broker that sends no heartbeats is fenced when its session expires, without any other event.
 func TestSessionTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, _ := shell(t, map[string]string{"broker.session.timeout.ms": "9000"})
 		registerOne(t, c)
 		time.Sleep(8 * time.Second)
@@ -257,7 +258,7 @@ func TestSessionTimeout(t *testing.T) {
 
 // A snapshot is written when enough was committed since the last one. It has the whole image.
 func TestSnapshots(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.log.max.snapshot.interval.ms": "0"})
 		registerOne(t, c)
 		for i := range 25 {
@@ -289,7 +290,7 @@ func TestSnapshots(t *testing.T) {
 
 // Records between BeginTransaction and EndTransaction are published in one step, or not at all (KIP-868).
 func TestTransactions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		p := &publications{c: c}
 		if err := c.AddPublisher(t.Context(), p); err != nil {
@@ -325,7 +326,7 @@ func TestTransactions(t *testing.T) {
 
 // An inconsistent record stops the controller, which reports the error.
 func TestInconsistentLogIsFatal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		var failed error
 		c, j := shell(t, nil)
 		c.o.OnFail = func(err error) { failed = err }
@@ -345,7 +346,7 @@ func TestInconsistentLogIsFatal(t *testing.T) {
 // A log written by Apache Kafka has features that this program does not support. Their levels are lowered, so that
 // brokers can register.
 func TestForeignFeatures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		log := []metadata.Record{
 			&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: 30},
 			&metadata.FeatureLevelRecord{Name: "of.the.future", FeatureLevel: 2},

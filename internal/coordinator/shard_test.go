@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 // asked is a request that may have a reply.
@@ -28,7 +29,7 @@ type bench struct {
 // in runs a test in a synctest bubble with a fake clock. It also checks that no goroutine is left: otherwise the
 // bubble does not end.
 func in(t *testing.T, f func(b *bench)) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		b := &bench{t, NewRuntime(Options[ask, int]{
 			New:            newSum,
 			MaxBatchBytes:  func() int { return 4096 },
@@ -338,7 +339,7 @@ func TestDecisionsAreNotCutUnlessTheyMayBe(t *testing.T) {
 }
 
 func TestCloseEndsAllGoroutines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		r := NewRuntime(Options[ask, int]{
 			New: newSum, MaxBatchBytes: func() int { return 4096 }, WriteTimeoutMs: func() int64 { return 5000 },
 		})

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/record"
+	"gregor/test/kit"
 )
 
 func (b *bench) mark(m Marker) *asked {
@@ -87,7 +88,7 @@ func TestFailedTransactionalAppendLoadsAgain(t *testing.T) {
 }
 
 func TestOutboxWaitsForTheCommitAndForgetsWhatIsLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		var sent []int
 		b := &bench{t, NewRuntime(Options[ask, int]{
 			New:            newSum,

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/controller"
 	"gregor/internal/wire"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -229,7 +230,7 @@ func by(t *testing.T, resp kmsg.Response) int32 {
 }
 
 func TestClientRequestsGoInAnEnvelope(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		for v := int16(2); v <= 7; v++ {
 			w.add("c", func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response {
@@ -250,7 +251,7 @@ func TestClientRequestsGoInAnEnvelope(t *testing.T) {
 }
 
 func TestOwnRequestsGoAsTheyAre(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("c", func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response {
 			if inside {
@@ -281,7 +282,7 @@ func (l *local) Do(_ context.Context, from controller.Caller, req kmsg.Request, 
 }
 
 func TestLocalController(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		w, l := newWorld(t), &local{}
 		f := w.forwarder(l)
 		w.leader.Store(1)
@@ -304,7 +305,7 @@ func TestLeaderChangesInFlight(t *testing.T) {
 	for name, first := range map[string]func(controller.Caller, kmsg.Request, bool) kmsg.Response{"refuses": refusing, "hangs": hanging} {
 		for _, req := range []kmsg.Request{createTopic(7, 20_000), kmsg.NewPtrBrokerHeartbeatRequest()} {
 			t.Run(name+" "+kmsg.NameForKey(req.Key()), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				kit.Bubble(t, func(t *testing.T) {
 					w := newWorld(t)
 					w.add("c", first)
 					w.add("d", created(3))
@@ -331,7 +332,7 @@ func TestLeaderChangesInFlight(t *testing.T) {
 
 // A leader whose host swallows every packet does not keep the next one waiting.
 func TestLeaderChangesWhileDialing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.add("d", created(3))
 		f := w.forwarder(nil)
@@ -347,7 +348,7 @@ func TestLeaderChangesWhileDialing(t *testing.T) {
 }
 
 func TestConnectionBreaksInFlight(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		old := w.add("c", hanging)
 		w.add("d", created(3))
@@ -390,7 +391,7 @@ func TestTimeouts(t *testing.T) {
 		{"a leader that answers for another request", 7, 5000, 5 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
 				w := newWorld(t)
 				w.add("c", refusing)
 				w.add("d", hanging)
@@ -417,7 +418,7 @@ func TestTimeouts(t *testing.T) {
 
 // A request that its client has given up does not wait any longer.
 func TestContextEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		f := w.forwarder(nil)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -433,7 +434,7 @@ func TestContextEnds(t *testing.T) {
 }
 
 func TestCloseAnswersAll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		for _, leader := range []int32{-1, 2, 3} {
 			w := newWorld(t)
 			w.add("c", hanging)

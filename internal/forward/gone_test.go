@@ -3,10 +3,10 @@ package forward
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/controller"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +16,7 @@ import (
 // does; a controller whose connection breaks and who is still there is none.
 func TestGone(t *testing.T) {
 	for _, waiting := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		kit.Bubble(t, func(t *testing.T) {
 			w := newWorld(t)
 			gone := make(chan int32, 1000)
 			f := New(Options{

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // syncingDisk is a disk in memory that counts the files that are synced one by one, and may fail to sync as a whole.
@@ -110,7 +111,7 @@ func TestCloseSyncsTheDiskOnce(t *testing.T) {
 
 // TestCloseDoesNotWaitForRemovals closes the directories while those of many deleted logs are removed. The next start goes on.
 func TestCloseDoesNotWaitForRemovals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		const logs = 30
 		mem := vfs.NewMem(nil)
 		var removed atomic.Int32

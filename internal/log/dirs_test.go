@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 type dirsFixture struct {
@@ -59,7 +60,7 @@ func put(t testing.TB, l *Log, values ...string) {
 }
 
 func TestDirs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		d := f.open()
 		if d.PreviousBrokerEpoch() != -1 || d.ClusterID() != "cluster-1" {
@@ -104,7 +105,7 @@ func TestDirs(t *testing.T) {
 }
 
 func TestDirsOfOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		d := f.open()
 		_, err := OpenDirs(f.o)
@@ -131,7 +132,7 @@ func TestDirsOfOthers(t *testing.T) {
 
 // TestDeleteManyLogs: what is synced for a deletion does not grow with the number of logs, of a topic or of all.
 func TestDeleteManyLogs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var syncs atomic.Int64 // what runs in the background syncs too
 		f.o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, _ string) error {
@@ -171,7 +172,7 @@ func TestDeleteManyLogs(t *testing.T) {
 }
 
 func TestDeleteLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -229,7 +230,7 @@ func TestDeleteLog(t *testing.T) {
 
 // TestLeftDeletes removes what was to be deleted when the node ended.
 func TestLeftDeletes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -255,7 +256,7 @@ func TestLeftDeletes(t *testing.T) {
 
 // TestBrokenLog keeps a damaged log out of use, and only that one.
 func TestBrokenLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -288,7 +289,7 @@ func TestBrokenLog(t *testing.T) {
 
 // TestDirFails lets one of two directories fail.
 func TestDirFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		fault := &vfs.Fault{FS: f.disk, Hook: func(vfs.Op, string) error { return nil }}
 		f.o.FS = fault
@@ -325,7 +326,7 @@ func TestDirFails(t *testing.T) {
 }
 
 func TestDirUnreadableAtStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.close(f.open())
 		f.o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, name string) error {
@@ -350,7 +351,7 @@ func TestDirUnreadableAtStart(t *testing.T) {
 
 // TestBackground lets time pass: checkpoints, flush.ms, retention.
 func TestBackground(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		f.o.Paths = f.o.Paths[:1]
 		d := f.open()
@@ -395,7 +396,7 @@ func pass(d time.Duration) { <-time.After(d) }
 
 // A full disk is said once a minute, not with each append that it refuses, and it takes no directory offline.
 func TestFullDiskIsSaid(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
 		var out strings.Builder
 		f.o.Paths, f.o.Logger = []string{"/a"}, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelError}))

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // faulty puts a hook in front of the fixture's file system.
@@ -92,7 +93,7 @@ func TestDiskFailure(t *testing.T) {
 
 // TestGroupCommit lets many appenders wait for one fsync.
 func TestGroupCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		fault := f.faulty()
 		f.opts.Config.FlushMessages = 1
@@ -159,7 +160,7 @@ func TestFlushBeforeAcknowledge(t *testing.T) {
 
 // TestTruncatedDuringFlush truncates while an fsync is under way, whose end must not be published.
 func TestTruncatedDuringFlush(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		fault := f.faulty()
 		l := f.open()

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // A flush waits for as many appends as the last one served, but no longer than that one took.
 func TestGather(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		const took = 200 * time.Microsecond
 		f := newFixture(t)
 		f.opts.Config.FlushMessages = 1

@@ -5,6 +5,8 @@ import (
 	"math"
 	"testing"
 	"testing/synctest"
+
+	"gregor/test/kit"
 )
 
 // TestSettingsChangeDuringFlush changes settings while an append waits for the disk, and appends on: what is read is always
@@ -18,7 +20,7 @@ func TestSettingsChangeDuringFlush(t *testing.T) {
 		"preallocate is taken back and segments roll": func(c *Config) { c.Preallocate, c.SegmentBytes = false, size },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
 				f := newFixture(t)
 				f.opts.Config.Preallocate, f.opts.Config.SegmentBytes = true, 100*size
 				gate := f.gated()

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // gated has fsyncs of segments wait for a gate.
@@ -25,7 +26,7 @@ func (f *fixture) gated() (gate chan error) {
 
 // One appender has many appends under way; they share the next fsync, and readers see them after it.
 func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		l := f.open()
@@ -82,7 +83,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 
 // What is cut off while it waits for the disk is not waited for any more.
 func TestPendingIsCutOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		l := f.open()
@@ -106,7 +107,7 @@ func TestPendingIsCutOff(t *testing.T) {
 
 // After an fsync that failed nobody waits for ever, and nothing more is taken.
 func TestPendingWhenTheDiskFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		gate := f.gated()
 		l := f.open()

@@ -10,12 +10,13 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // A node with more replicas than it may open files closes those that are idle, what was written to them synced first. Logs that
 // are all busy take turns.
 func TestIdleFilesAreClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		const n, limit = 50, 20
 		fsys := vfs.NewMem(nil)
 		d, err := OpenDirs(DirsOptions{Paths: []string{"/d"}, FS: fsys, NodeID: 1, MaxOpenFiles: limit, Clock: (&testClock{testEpochMs}).now})

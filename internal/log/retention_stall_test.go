@@ -6,11 +6,12 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // TestAppendsDoNotWaitForRetention: what retention does on disk, which may be busy, is done beside appends.
 func TestAppendsDoNotWaitForRetention(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.opts.Config.RetentionBytes = 0
 		disk := f.faulty()

@@ -109,7 +109,7 @@ func heartbeatOf(id int32) *kmsg.BrokerHeartbeatRequest {
 }
 
 func TestDoUsesTheHighestCommonVersion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{ClientID: "raft"})
 		go func() {
 			req := kmsg.NewPtrFetchRequest()
@@ -135,7 +135,7 @@ func TestDoUsesTheHighestCommonVersion(t *testing.T) {
 }
 
 func TestSendIsPipelinedAndInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		const n = 100
 		var got []int32
@@ -194,7 +194,7 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 		{"silence", func(*peer.Conn, *remote) { time.Sleep(31 * time.Second) }, peer.ErrTimeout},
 	} {
 		t.Run(end.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
 				c, r := connect(t, peer.Options{})
 				told := make(chan error, 10)
 				for i := range int32(3) {
@@ -225,7 +225,7 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 
 // A peer that answers slowly but does answer is no reason to give up; one that stops is.
 func TestTimeoutCountsFromTheLastResponse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{Timeout: 10 * time.Second})
 		began := time.Now()
 		told := make(chan error, 10)
@@ -251,7 +251,7 @@ func TestTimeoutCountsFromTheLastResponse(t *testing.T) {
 
 // A connection on which nothing is asked may be silent for ever.
 func TestIdleConnectionStays(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{Timeout: 10 * time.Second})
 		time.Sleep(time.Hour)
 		go r.heartbeat()
@@ -263,7 +263,7 @@ func TestIdleConnectionStays(t *testing.T) {
 
 // A peer that reads nothing must not make this node's memory grow, nor block who sends.
 func TestPeerThatDoesNotRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, _ := connect(t, peer.Options{})
 		req := kmsg.NewPtrMetadataRequest()
 		topic := kmsg.NewMetadataRequestTopic()
@@ -378,7 +378,7 @@ func TestSendOverASocket(t *testing.T) {
 }
 
 func TestDoGivesUpWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -394,7 +394,7 @@ func TestDoGivesUpWithItsContext(t *testing.T) {
 }
 
 func TestFetchedKeepsItsRecordsUntilRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		records := []byte("some bytes of a batch")
 		go func() {
@@ -426,7 +426,7 @@ func TestFetchedKeepsItsRecordsUntilRelease(t *testing.T) {
 
 // An old peer answers our version of ApiVersions in version 0.
 func TestPeerThatKnowsOnlyOldApiVersions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		r := &remote{t, far}
@@ -457,7 +457,7 @@ func TestPeerThatKnowsOnlyOldApiVersions(t *testing.T) {
 }
 
 func TestDialGivesUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -488,7 +488,7 @@ func TestIsRefused(t *testing.T) {
 
 // A response whose counts lie costs neither memory nor time.
 func TestLyingResponse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		go func() {
 			_, correlation := r.read(kmsg.NewPtrFetchRequest())
@@ -521,7 +521,7 @@ func FuzzResponse(f *testing.F) {
 	f.Add(uint8(1), []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0})
 	f.Add(uint8(2), []byte{0, 0, 0, 0, 0, 1, 1, 0, 0, 1, 1})
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
-		synctest.Test(t, func(t *testing.T) {
+		kit.Bubble(t, func(t *testing.T) {
 			c, r := connect(t, peer.Options{})
 			req := []kmsg.Request{kmsg.NewPtrFetchRequest(), kmsg.NewPtrBrokerHeartbeatRequest(), kmsg.NewPtrMetadataRequest()}[which%3]
 			there := kmsg.RequestForKey(req.Key())

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"gregor/internal/peer"
+	"gregor/test/kit"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,7 +14,7 @@ import (
 
 // Near the end of its session a connection logs in again. Requests wait for that, keep their order, and fail if the login fails.
 func TestSessionIsRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		r := &remote{t, far}
 		serve := func(req kmsg.Request) {

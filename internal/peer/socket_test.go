@@ -6,8 +6,9 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gregor/test/kit"
 )
 
 // The first packet of a connection gets lost: another connection is begun, and does not wait for TCP to send that again.
@@ -24,7 +25,7 @@ func TestDialTriesAgainBesideALostAttempt(t *testing.T) {
 		{"all are lost", 100, false, 5 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
 				near, far := net.Pipe()
 				defer near.Close()
 				defer far.Close()

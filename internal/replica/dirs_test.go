@@ -15,6 +15,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,7 +41,7 @@ type manyDirs struct {
 
 // withDirs runs a test with fake time, and ends what it started.
 func withDirs(t *testing.T, do func(d *manyDirs)) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		d := &manyDirs{t: t, mem: vfs.NewMem(nil), told: make(map[partitionKey]metadata.UUID)}
 		d.fault = &vfs.Fault{FS: d.mem, Hook: func(op vfs.Op, name string) error {
 			if dir := d.fails.Load(); dir != nil && strings.HasPrefix(name, *dir) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/config"
@@ -217,7 +216,7 @@ func TestRandomBytes(t *testing.T) {
 func TestNoIdleTimeout(t *testing.T) {
 	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
 	kit.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		answer := func(_ context.Context, r *Request) { r.Reply(r.Body.ResponseKind()) }
 		s := New(Options{Config: config.NewLive(ts.live.Load()), APIs: NewTable(API{Key: kmsg.Produce, Min: 3, Max: 13, Serve: answer})})
 		defer s.Close(t.Context())
@@ -242,7 +241,7 @@ func TestConnectionIsNotIdleWhileItsResponseIsWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		waiting := make(chan *Request, 1)
 		wait := func(_ context.Context, r *Request) { waiting <- r }
 		s := New(Options{Config: config.NewLive(values), APIs: NewTable(API{Key: kmsg.Metadata, Min: 0, Max: 13, Serve: wait})})

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
+	"gregor/test/kit"
 )
 
 // onlyAlice lets alice in with PLAIN.
@@ -71,7 +71,7 @@ func (p pipes) Accept() (net.Conn, error) {
 
 // A client that never logs in cannot keep its connection.
 func TestStalledLogin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
 		if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/wire"
+	"gregor/test/kit"
 )
 
 func queue() *replyQueue {
@@ -125,7 +126,7 @@ func TestSecondResponsePanics(t *testing.T) {
 
 // waitUntilClosed waits for the goroutine that has the right to write.
 func TestWaitUntilClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		q := queue()
 		q.finish(q.add(false), reply("1"))
 		q.uncork()

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/record"
 	"gregor/internal/replica"
 	"gregor/internal/share/flight"
+	"gregor/test/kit"
 )
 
 const (
@@ -54,7 +55,7 @@ type fixture struct {
 
 // withBroker runs a test in a bubble of synctest, which also fails it if a goroutine is left after Close.
 func withBroker(t *testing.T, test func(f *fixture)) {
-	synctest.Test(t, func(t *testing.T) { test(newFixture(t)) })
+	kit.Bubble(t, func(t *testing.T) { test(newFixture(t)) })
 }
 
 func newFixture(t *testing.T) *fixture {

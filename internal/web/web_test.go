@@ -6,11 +6,13 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"gregor/test/kit"
 )
 
 // A request beyond the limit is aborted without reaching the handler, and the next one after a free place is served.
 func TestRequestsAtOnceAreLimited(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		finish := make(chan struct{})
 		var served atomic.Int32
 		handler := limitRequests(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {

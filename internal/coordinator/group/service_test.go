@@ -45,7 +45,7 @@ func answer[Q any, R any](t *testing.T, ask func(Caller, Q, func(R)), version in
 }
 
 func TestServiceSpeaksForItsPartitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(3)
@@ -125,7 +125,7 @@ func TestServiceSpeaksForItsPartitions(t *testing.T) {
 }
 
 func TestServiceWhileLoading(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)
@@ -161,7 +161,7 @@ func TestServiceWhileLoading(t *testing.T) {
 }
 
 func TestServiceWhenTheLogRefuses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)
@@ -184,7 +184,7 @@ func TestServiceWhenTheLogRefuses(t *testing.T) {
 
 // TestServiceEndsWaitingRequests: a member that waits for others gets an error when this broker loses the partition.
 func TestServiceEndsWaitingRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		s.SetPartitions(1)
 		s.Elected(0, 1, &endlessLog{})
@@ -204,7 +204,7 @@ func TestServiceEndsWaitingRequests(t *testing.T) {
 
 // TestServiceAnswersOnce names the same items repeatedly. A short request must not cause a huge answer.
 func TestServiceAnswersOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)
@@ -248,7 +248,7 @@ func TestServiceAnswersOnce(t *testing.T) {
 // TestServiceJoinBounds joins with a name that leaves no room for a member id, and with so many protocols that the
 // shard would be blocked for minutes if the cost were not linear.
 func TestServiceJoinBounds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
 		defer s.Close()
 		s.SetPartitions(1)

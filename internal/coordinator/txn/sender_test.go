@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/test/kit"
 )
 
 // brokers is a Cluster that keeps requests until a test answers them.
@@ -125,7 +126,7 @@ type senderTest struct {
 }
 
 func send(t *testing.T, f func(s *senderTest)) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s := &senderTest{brokers: &brokers{t: t, leaders: map[TopicPartition]int32{}}}
 		s.sender = newSender(s.brokers, coordinator.SystemClock{}, slog.New(slog.DiscardHandler), func(_ int32, m *Markers, done func(error)) {
 			s.brokers.mu.Lock()

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/web/console/cluster"
+	"gregor/test/kit"
 )
 
 func noBroker(context.Context, string) (net.Conn, error) { return nil, errors.New("no broker") }
@@ -75,7 +75,7 @@ func TestEveryPageNeedsALogin(t *testing.T) {
 }
 
 func TestSlotsRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s, began := make(slots, 1), time.Now()
 		for range 2 {
 			s.run(t.Context(), workRest, func() { <-time.After(100 * time.Millisecond) })
@@ -87,7 +87,7 @@ func TestSlotsRest(t *testing.T) {
 }
 
 func TestSessionsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		var all sessions
 		defer all.close()
 		login := func(user string) string {
