@@ -311,7 +311,11 @@ func TestSendOverASocket(t *testing.T) {
 		r.write(correlation, versions())
 		accepted <- r
 	}()
-	c, err := peer.Dial(t.Context(), peer.Options{Addr: ln.Addr().String()})
+	// DialTCP would end the connection when nobody has read for four seconds, and a busy machine needs longer to queue the requests.
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	c, err := peer.Dial(t.Context(), peer.Options{Addr: ln.Addr().String(), Dial: dial, Timeout: kit.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

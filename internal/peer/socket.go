@@ -16,8 +16,8 @@ import (
 
 const (
 	// lostAfter is how long the other machine may leave data unacknowledged, or send nothing, before the connection
-	// ends. The kernel acknowledges data, so a busy or paused process does not look lost. Data resent within this
-	// time is at most 1.6 seconds late.
+	// ends. The kernel acknowledges data, so a busy or paused process does not look lost until its receive buffer
+	// has been full for this long. Data resent within this time is at most 1.6 seconds late.
 	lostAfter = 4 * time.Second
 	// probeAfter is how long a connection is silent before a keep-alive probe is sent.
 	probeAfter = time.Second
