@@ -46,6 +46,8 @@ type Result struct {
 	Err  *kerr.Error
 	Text string // of the error; Kafka's
 	State
+
+	written int // by snapshotAll: the number of its records
 }
 
 // Config has the settings of the coordinator.
@@ -109,6 +111,7 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, now int64, out *effects)
 	switch {
 	case r.Err != nil:
 	case ev.Op == snapshotAll:
+		r.written = len(m.entries)
 		m.snapshotAll(now, out)
 	case ev.Op == Initialize:
 		// A repeated request must not reset a partition that is in use.

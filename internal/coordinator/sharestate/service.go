@@ -29,7 +29,8 @@ type prunedLog struct {
 	log          coordinator.Log
 	epoch        int32
 	deleteBefore func(offset int64)
-	from, to     int64 // the last round of snapshots lies between these offsets
+	from         int64 // no snapshot of the last round lies before this offset
+	to           int64 // the end of the log if nothing else has been written since
 }
 
 // NewService starts a coordinator without partitions. The caller must call Close.
@@ -103,8 +104,13 @@ func (s *Service) prune() {
 		if l.from > l.log.StartOffset() {
 			l.deleteBefore(l.from)
 		}
-		if end := l.log.EndOffset(); end > l.to && (<-s.Submit(partition, Event{Op: snapshotAll})).Err == nil {
-			l.from, l.to = end, l.log.EndOffset()
+		end := l.log.EndOffset()
+		if end <= l.to {
+			continue
+		}
+		// The log's new end would also count updates that were written meanwhile, and no later round would prune those.
+		if r := <-s.Submit(partition, Event{Op: snapshotAll}); r.Err == nil {
+			l.from, l.to = end, end+int64(r.written)
 		}
 	}
 }

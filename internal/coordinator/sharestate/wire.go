@@ -172,7 +172,7 @@ func (r Result) Fields() (int16, *string) {
 }
 
 func result(code int16, text *string, s State) Result {
-	return Result{kerr.TypedErrorForCode(code), *cmp.Or(text, new("")), s}
+	return Result{Err: kerr.TypedErrorForCode(code), Text: *cmp.Or(text, new("")), State: s}
 }
 
 type (

@@ -1,0 +1,94 @@
+package sharestate
+
+import (
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/record"
+	"gregor/test/kit"
+)
+
+// countingLog starts empty, and keeps only its offsets. It commits when the test says so.
+type countingLog struct {
+	coordinator.Log // the coordinator reads nothing from an empty log, and has no transactions
+
+	mu                    sync.Mutex
+	start, committed, end int64
+	listener              func(int64)
+}
+
+func (l *countingLog) Append(_ int32, batch []byte) (int64, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b := record.Batch(batch)
+	l.end += b.NextOffset() - b.BaseOffset()
+	return l.end - 1, nil
+}
+
+func (l *countingLog) OnCommitted(f func(int64)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.listener = f
+}
+
+func (l *countingLog) get(offset *int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return *offset
+}
+
+func (l *countingLog) StartOffset() int64 { return l.get(&l.start) }
+func (l *countingLog) Committed() int64   { return l.get(&l.committed) }
+func (l *countingLog) EndOffset() int64   { return l.get(&l.end) }
+
+func (l *countingLog) deleteBefore(offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.start = offset
+}
+
+// commit waits until the coordinator has appended what it can, and commits it.
+func (l *countingLog) commit() {
+	synctest.Wait()
+	l.mu.Lock()
+	l.committed = l.end
+	l.listener(l.committed)
+	l.mu.Unlock()
+	synctest.Wait()
+}
+
+// An update is written while a round of snapshots waits for its commit. Later rounds prune it too, and then write nothing more.
+func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		config := Config{UpdatesPerSnapshot: 100, WriteTimeoutMs: 5000, PruneInterval: time.Minute, MaxBatchBytes: 1 << 20,
+			Exists: func([16]byte, int32) bool { return true }}
+		s := NewService(func() Config { return config }, slog.New(slog.DiscardHandler))
+		defer s.Close()
+		l := new(countingLog)
+		s.Elected(0, 1, l, l.deleteBefore)
+		synctest.Wait()
+		write := func(op Op, start int64) {
+			t.Helper()
+			done := s.Submit(0, Event{Op: op, Key: Key{Group: "g"}, State: State{StartOffset: start}})
+			l.commit()
+			if r := <-done; r.Err != nil {
+				t.Fatal(r.Text)
+			}
+		}
+		write(Initialize, 0) // offset 0
+		time.Sleep(config.PruneInterval)
+		synctest.Wait() // the snapshot is at offset 1, and not committed
+		write(Write, 1) // offset 2
+		for range 5 {
+			time.Sleep(config.PruneInterval)
+			l.commit()
+		}
+		if start, end := l.StartOffset(), l.EndOffset(); start != 3 || end != 4 {
+			t.Errorf("the log has the offsets from %d to %d, want only one snapshot at offset 3", start, end-1)
+		}
+	})
+}
