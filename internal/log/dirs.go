@@ -50,7 +50,8 @@ type DirsOptions struct {
 	// Stepped says that there are no background goroutines: the caller calls Step. Simulations use it.
 	Stepped bool
 
-	// Offline is called once for each directory that fails, on its own goroutine.
+	// Offline is called once for each directory that fails, on its own goroutine. It is not called if OpenDirs fails,
+	// which waits for these goroutines. So it may wait until OpenDirs has returned.
 	Offline func(d Dir, err error)
 
 	// LogFailed is called on its own goroutine for each log that fails while its directory works. Reopen may bring the log
@@ -421,7 +422,7 @@ func (d *Dirs) fail(dir *logDir, cause error) {
 		for _, p := range d.list(dir) {
 			p.l.Fail(cause)
 		}
-		if d.o.Offline != nil {
+		if d.o.Offline != nil && d.background.awaitBegin() {
 			d.o.Offline(d.describe(dir), cause)
 		}
 	})

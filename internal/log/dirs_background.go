@@ -14,6 +14,7 @@ type background struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+	begun  chan struct{} // closed when OpenDirs has succeeded
 
 	mu           sync.Mutex
 	stopped      bool
@@ -48,6 +49,7 @@ type removal struct {
 func (b *background) start(d *Dirs) {
 	b.d = d
 	b.ctx, b.cancel = context.WithCancel(context.Background())
+	b.begun = make(chan struct{})
 	b.wake = make(chan struct{}, 1)
 	b.tooManyFiles = make(chan struct{}, 1)
 	b.d.files.over = func() { wakeUp(b.tooManyFiles) }
@@ -59,6 +61,7 @@ func (b *background) start(d *Dirs) {
 
 // begin starts the periodic work after the logs are loaded.
 func (b *background) begin() {
+	close(b.begun)
 	o := &b.d.o
 	if !o.Stepped {
 		b.run(b.remove)
@@ -111,6 +114,24 @@ func (b *background) begin() {
 			l.ExpireProducers()
 		}
 	})
+}
+
+// awaitBegin waits until OpenDirs has succeeded, and returns false if it has failed. A stepped task runs on its caller's
+// goroutine, so it does not wait.
+func (b *background) awaitBegin() bool {
+	if b.d.o.Stepped {
+		return true
+	}
+	select {
+	case <-b.begun:
+	case <-b.ctx.Done():
+	}
+	select {
+	case <-b.begun:
+		return true
+	default:
+		return false
+	}
 }
 
 // run starts a goroutine that stop waits for. After stop it does nothing.

@@ -86,9 +86,6 @@ func (n *Node) openMetadataDir(v *config.Values) (err error) {
 // metadata log, the controller stops the node.
 func (n *Node) dirOffline(d log.Dir, err error) {
 	<-n.dirsOpened
-	if n.dirs == nil {
-		return // OpenDirs has returned the error
-	}
 	n.log.Error("log directory is offline", "dir", d.Path, "error", err.Error())
 	if report := n.dirsFailed.Load(); report != nil {
 		(*report)()

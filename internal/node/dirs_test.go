@@ -1,0 +1,36 @@
+package node
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
+	"gregor/test/kit"
+)
+
+// The only log directory can be locked, but fails while its logs are loaded. The start ends with that error, and does not hang.
+func TestStartEndsWhenTheLastDirectoryFailsWhileLoading(t *testing.T) {
+	dir := t.TempDir()
+	failing := func(disk vfs.FS) vfs.FS {
+		return &vfs.Fault{FS: disk, Hook: func(_ vfs.Op, name string) error {
+			if strings.Contains(name, "recovery-point-offset-checkpoint") {
+				return syscall.EIO
+			}
+			return nil
+		}}
+	}
+	settings := values(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": dir})
+	ended := make(chan error, 1)
+	go func() {
+		_, err := Start(t.Context(), Options{Config: settings, Hooks: Hooks{Disk: failing}})
+		ended <- err
+	}()
+	err := kit.Receive(t, "the end of the start", ended)
+	if !errors.Is(err, log.ErrDirOffline) || !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), dir) {
+		t.Fatalf("the start ended with %v, want an I/O error of %s", err, dir)
+	}
+	run(t, dir) // the failed start has released the lock
+}
