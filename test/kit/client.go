@@ -22,7 +22,8 @@ func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 		kgo.SeedBrokers(addr),
 		kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.AlwaysRetryEOF(), // a broker may stop before its first answer
+		kgo.RequestRetries(250), // five seconds; by default a leader or coordinator would have 400 ms to get ready
+		kgo.AlwaysRetryEOF(),    // a broker may stop before its first answer
 		// The leader of a new topic may not know it yet. By default a record fails after five tries, which here take about 150 ms.
 		kgo.UnknownTopicRetries(-1),
 	}, options...)
