@@ -208,8 +208,12 @@ func TestISRShrinksAndGrows(t *testing.T) {
 	if got := client.produce(13, "t", 0, -1, batch("b")); got.ErrorCode != 0 {
 		t.Fatalf("%+v", got)
 	}
-	if got := isr(); slices.Contains(got, 3) {
+	got := isr()
+	if slices.Contains(got, 3) {
 		t.Fatalf("the record was acknowledged with the ISR %v, want one without broker 3", got)
+	}
+	if kit.Soak() && !slices.Contains(got, 2) {
+		t.Fatalf("the ISR is %v, but on an idle machine the healthy broker 2 must stay in it", got)
 	}
 	kit.Eventually(t, func() error { // on a busy machine broker 2 may have left too, for a moment
 		if got := isr(); !slices.Equal(got, []int32{1, 2}) {
