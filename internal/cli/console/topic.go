@@ -47,7 +47,7 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closing && time.Since(closingSince) >= maxClosing:
 			return 0, err
 		}
-		if !warned && closingSince.IsZero() {
+		if !warned && !closing && (closingSince.IsZero() || time.Since(closingSince) >= maxClosing) {
 			warned = true
 			fmt.Fprintf(io.Err, "WARN Topic %s is not available yet: %s Trying again.\n", topic, whyNotAvailable(err))
 		}

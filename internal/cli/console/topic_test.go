@@ -3,6 +3,9 @@ package console
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"gregor/internal/cli/tool"
@@ -12,9 +15,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A proxy whose broker is away also resets connections, so the tool goes on waiting. But it says that a login may be missing.
+// A proxy whose broker is away also resets connections, so the tool goes on waiting. But it says that a login may be missing,
+// also if the first connection was closed, which holds the warning back for a moment.
 func TestWaitForTopicExplainsResets(t *testing.T) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(tooltest.ResettingBroker(t, 1)), kgo.RequestRetries(0))
+	for _, closedFirst := range []bool{false, true} {
+		var dialed atomic.Bool
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			if first := !dialed.Swap(true); first && closedFirst {
+				return nil, io.EOF
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+		const want = "WARN Topic t is not available yet: The connection ended without an answer. The server has stopped or hangs, " +
+			"or its listener requires TLS or SASL: check security.protocol in the --command-config file. Trying again.\n"
+		if got := warningOfWait(t, kgo.SeedBrokers(tooltest.ResettingBroker(t, 1)), kgo.Dialer(dial)); got != want {
+			t.Errorf("closed first: %t\ngot  %q\nwant %q", closedFirst, got, want)
+		}
+	}
+}
+
+// warningOfWait waits for the topic t until there is a warning, and then interrupts the wait.
+func warningOfWait(t *testing.T, options ...kgo.Opt) string {
+	t.Helper()
+	cl, err := kgo.NewClient(append(options, kgo.RequestRetries(0))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,9 +55,5 @@ func TestWaitForTopicExplainsResets(t *testing.T) {
 	if err := kit.Receive(t, "the end of the wait", ended); !errors.Is(err, context.Canceled) {
 		t.Errorf("the wait ended with %v, want it to go on until it is interrupted", err)
 	}
-	const want = "WARN Topic t is not available yet: The server closed the connection without an answer. It has stopped, " +
-		"or its listener requires TLS or SASL: check security.protocol in the --command-config file. Trying again.\n"
-	if got := warnings.String(); got != want {
-		t.Errorf("got  %q\nwant %q", got, want)
-	}
+	return warnings.String()
 }

@@ -25,7 +25,7 @@
 // Errors:
 //
 //	errors.go     exit codes, and what a user reads
-//	brokenoff.go  a connection that the server closed under a request
+//	brokenoff.go  a connection that ended under a request
 //	answer.go     errors that a broker answered
 //	javaerror.go  the same with the names of Java's exceptions
 package tool
