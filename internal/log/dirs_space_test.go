@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/test/kit"
@@ -22,6 +23,7 @@ func TestNearlyFull(t *testing.T) {
 		f.o.Paths, f.o.Logger = []string{"/a"}, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo}))
 		f.o.Reserve = reserve.Load
 		d := f.open()
+		synctest.Wait() // for the first look at the disk, which must not come after the limit is set
 		l, own, followed := f.create(d, "t", 0), f.create(d, "__consumer_offsets", 0), f.create(d, "f", 0)
 		gone := f.create(d, "gone", 0)
 		add := func(l *Log) error {
