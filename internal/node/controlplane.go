@@ -18,7 +18,6 @@ import (
 	"gregor/internal/journal"
 	"gregor/internal/journal/raft"
 	"gregor/internal/journal/zk"
-	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 
@@ -110,7 +109,7 @@ func (n *Node) bootstrap(dir string) ([]metadata.Versioned, error) {
 	if n.zoo != nil {
 		return BootstrapOnZooKeeper(), nil
 	}
-	values, err := raft.FirstRecords(vfs.OS{}, dir)
+	values, err := raft.FirstRecords(n.disk, dir)
 	if err != nil || len(values) == 0 {
 		return controller.BootstrapRecords(), err
 	}
@@ -142,7 +141,7 @@ func (n *Node) openJournal(v *config.Values, joining bool) (journal.Journal, err
 	}
 	o := raft.ObserverOptions{
 		Options: raft.Options{
-			FS:              n.hooks.disk(vfs.OS{}),
+			FS:              n.disk,
 			Dir:             v.MetadataDir(),
 			NodeID:          n.id.nodeID,
 			SegmentBytes:    v.Int64("metadata.log.segment.bytes"),
@@ -150,7 +149,7 @@ func (n *Node) openJournal(v *config.Values, joining bool) (journal.Journal, err
 			RetentionMs:     v.Int64("metadata.max.retention.ms"),
 			Logger:          n.logs.Part("journal"),
 			ClusterID:       n.id.clusterID,
-			DirectoryID:     directoryID(v),
+			DirectoryID:     directoryID(n.disk, v),
 			Dial:            n.dialControllers,
 			ClientID:        fmt.Sprintf("raft-client-%d", n.id.nodeID),
 			ElectionTimeout: v.Millis("controller.quorum.election.timeout.ms"),

@@ -76,7 +76,7 @@ func cleanerConfig(v *config.Values) log.CleanerConfig {
 }
 
 func (n *Node) openMetadataDir(v *config.Values) (err error) {
-	if n.lock, err = openMetadataDir(v.MetadataDir(), n.id); err != nil {
+	if n.lock, err = openMetadataDir(n.disk, v.MetadataDir(), n.id); err != nil {
 		return explainDir(err, "metadata.log.dir")
 	}
 	return nil
@@ -152,8 +152,7 @@ type metadataDir struct {
 	lock io.Closer
 }
 
-func openMetadataDir(dir string, id identity) (*metadataDir, error) {
-	disk := vfs.OS{}
+func openMetadataDir(disk vfs.FS, dir string, id identity) (*metadataDir, error) {
 	if err := disk.MkdirAll(dir); err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/journal"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -32,7 +33,7 @@ func TestDynamicQuorum(t *testing.T) {
 		if id == 1 {
 			voters = []InitialVoter{{ID: 1, Host: "127.0.0.1", Port: uint16(c.ports[0]), DirectoryID: metadata.NewUUID()}}
 		}
-		if err := FormatDirectory(v, v.MetadataDir(), "dynamic", int32(id), voters, nil); err != nil {
+		if err := FormatDirectory(vfs.OS{}, v, v.MetadataDir(), "dynamic", int32(id), voters, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -43,7 +44,7 @@ func TestDynamicQuorum(t *testing.T) {
 	}
 	for id := int32(2); id <= 3; id++ {
 		n := c.nodes[id-1]
-		voter := journal.Voter{ID: id, DirectoryID: directoryID(n.live.Load()), Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(c.ports[id-1])}}}
+		voter := journal.Voter{ID: id, DirectoryID: directoryID(n.disk, n.live.Load()), Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(c.ports[id-1])}}}
 		if err := c.nodes[0].journal.(voterJournal).ChangeVoters(ctx, journal.VoterChange{Add: &voter}); err != nil {
 			t.Fatalf("adding %d: %v", id, err)
 		}

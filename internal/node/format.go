@@ -29,9 +29,9 @@ type InitialVoter struct {
 // FormatDirectory makes dir a directory of a node. If the quorum keeps its voters in the metadata log, the metadata
 // directory also gets the list of the first voters, and the directory id that this list has for the node. first are the
 // records of [FirstRecords].
-func FormatDirectory(v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
+func FormatDirectory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
 	if dir != v.MetadataDir() || len(voters) == 0 && len(first) == 0 {
-		return log.Format(vfs.OS{}, dir, clusterID, nodeID)
+		return log.Format(disk, dir, clusterID, nodeID)
 	}
 	var list []journal.Voter
 	var own [16]byte
@@ -45,13 +45,13 @@ func FormatDirectory(v *config.Values, dir, clusterID string, nodeID int32, vote
 			own = o.DirectoryID
 		}
 	}
-	if err := raft.Format(vfs.OS{}, dir, list, first, time.Now().UnixMilli()); err != nil {
+	if err := raft.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {
 		return err
 	}
 	if len(voters) == 0 {
-		return log.Format(vfs.OS{}, dir, clusterID, nodeID)
+		return log.Format(disk, dir, clusterID, nodeID)
 	}
-	return log.FormatAs(vfs.OS{}, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
+	return log.FormatAs(disk, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
 }
 
 // FirstRecords returns the records that a new cluster begins with: the levels of the features in a release, with the given exceptions,

@@ -14,7 +14,8 @@ type Hooks struct {
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
 	// Intercept wraps the listener of a name above TLS, where the requests can be read.
 	Intercept func(name string, l net.Listener) net.Listener
-	// Disk wraps the file system of the partitions and of the metadata log.
+	// Disk wraps or replaces the file system of the directories. The node calls it more than once, and all results must
+	// show the same files.
 	Disk func(vfs.FS) vfs.FS
 }
 

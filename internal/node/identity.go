@@ -31,7 +31,7 @@ const defaultNodeID = 1
 // identify finds the identity of this node in its directories and the configuration, and refuses directories of
 // another node or cluster. A single node creates its cluster id here; the nodes of a quorum agree on one later. It
 // writes nothing.
-func identify(v *config.Values) (identity, error) {
+func identify(disk vfs.FS, v *config.Values) (identity, error) {
 	id := identity{clusterID: v.String("cluster.id")}
 	clusterFrom := "the configuration (cluster.id)"
 	var nodeFrom string
@@ -45,7 +45,7 @@ func identify(v *config.Values) (identity, error) {
 		}
 	}
 	for _, dir := range Directories(v) {
-		m, err := log.ReadMetaProperties(vfs.OS{}, dir)
+		m, err := log.ReadMetaProperties(disk, dir)
 		if err != nil {
 			return id, explainDir(err, "log.dirs")
 		}
@@ -108,5 +108,3 @@ func Directories(v *config.Values) []string {
 	}
 	return append(append([]string(nil), dirs...), own)
 }
-
-func readMeta(dir string) (*log.MetaProperties, error) { return log.ReadMetaProperties(vfs.OS{}, dir) }

@@ -60,7 +60,7 @@ func TestIdentity(t *testing.T) {
 		{"two clusters", map[string]string{"log.dirs": formatted + "," + other}, 0, "", []string{"cluster-a", "cluster-b"}},
 		{"damaged", map[string]string{"log.dirs": damaged}, 0, "", []string{"node.id=three"}},
 	} {
-		id, err := identify(values(t, c.props))
+		id, err := identify(vfs.OS{}, values(t, c.props))
 		if c.refused != nil {
 			if err == nil {
 				t.Errorf("%s: was not refused", c.name)

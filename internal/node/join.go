@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -27,9 +27,9 @@ var usedCheckpoint = regexp.MustCompile(`^(\d*[1-9]\d*)-\d+\.checkpoint$`)
 
 // hasLog reports whether the metadata log in a directory has ever been part of a quorum: it has records or a
 // snapshot, or has voted. It returns true for a directory that cannot be read.
-func hasLog(dir string) (bool, error) {
+func hasLog(disk vfs.FS, dir string) (bool, error) {
 	dir = filepath.Join(dir, metadataTopic)
-	entries, err := os.ReadDir(dir)
+	entries, err := disk.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -48,7 +48,7 @@ func hasLog(dir string) (bool, error) {
 			var state struct {
 				LeaderEpoch int `json:"leaderEpoch"`
 			}
-			text, err := os.ReadFile(filepath.Join(dir, e.Name()))
+			text, err := readFile(disk, filepath.Join(dir, e.Name()))
 			if err != nil || json.Unmarshal(text, &state) != nil || state.LeaderEpoch > 0 {
 				return true, nil
 			}
@@ -57,9 +57,22 @@ func hasLog(dir string) (bool, error) {
 	return false, nil
 }
 
+func readFile(disk vfs.FS, path string) ([]byte, error) {
+	f, err := disk.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.NewSectionReader(f, 0, size))
+}
+
 // directoryID returns the id of the metadata directory, or zero if it has none yet.
-func directoryID(v *config.Values) [16]byte {
-	m, err := log.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
+func directoryID(disk vfs.FS, v *config.Values) [16]byte {
+	m, err := log.ReadMetaProperties(disk, v.MetadataDir())
 	if err != nil || m == nil {
 		return [16]byte{}
 	}
@@ -99,12 +112,12 @@ func (n *Node) joinCluster(ctx context.Context, v *config.Values) (values *confi
 }
 
 func (n *Node) joinQuorum(ctx context.Context, v *config.Values) (joining bool, err error) {
-	began, err := hasLog(v.MetadataDir())
+	began, err := hasLog(n.disk, v.MetadataDir())
 	if err != nil {
 		return false, explainDir(err, "metadata.log.dir")
 	}
 	n.updateIdentity(func(who *peer.Identity) {
-		who.ClusterID, who.HasLog, who.DirectoryID = n.id.clusterID, began, directoryID(v)
+		who.ClusterID, who.HasLog, who.DirectoryID = n.id.clusterID, began, directoryID(n.disk, v)
 	})
 	d := &discovery{asker: asker{dial: n.dialControllers, self: n.hello}, log: n.log, now: n.now}
 	if n.roles.Controller && len(n.quorum.Voters) > 0 {
@@ -150,7 +163,7 @@ func (n *Node) startCluster(v *config.Values) error {
 	}
 	at := n.ctlAddrs[0]
 	self := InitialVoter{ID: n.id.nodeID, Host: at.Host, Port: uint16(at.Port), DirectoryID: metadata.NewUUID()}
-	if err := FormatDirectory(v, v.MetadataDir(), n.id.clusterID, n.id.nodeID, []InitialVoter{self}, nil); err != nil {
+	if err := FormatDirectory(n.disk, v, v.MetadataDir(), n.id.clusterID, n.id.nodeID, []InitialVoter{self}, nil); err != nil {
 		return explainDir(err, "metadata.log.dir")
 	}
 	n.log.Info("started a new cluster, because controller.quorum.bootstrap.servers names only this node", "cluster_id", n.id.clusterID)

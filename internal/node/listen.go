@@ -46,7 +46,7 @@ func listen(ctx context.Context, listeners []config.Listener, dirs []string, sec
 		}
 		opened, err := hooks.listen(ctx, l.Addr())
 		if err != nil {
-			return list, explainListen(l, dirs, err)
+			return list, explainListen(l, hooks.disk(vfs.OS{}), dirs, err)
 		}
 		list = append(list, &bound{Listener: l, net: hooks.intercept(l.Name, secure.listener(l, opened))})
 	}
@@ -60,7 +60,7 @@ func closeAll(list []*bound) {
 }
 
 // explainListen adds to an error which process uses the port and what to change.
-func explainListen(l config.Listener, dirs []string, err error) error {
+func explainListen(l config.Listener, disk vfs.FS, dirs []string, err error) error {
 	switch {
 	case holder.IsAddrInUse(err):
 		free := config.Listener{Name: l.Name, Host: l.Host, Port: l.Port + 1}
@@ -68,7 +68,7 @@ func explainListen(l config.Listener, dirs []string, err error) error {
 		if !ok {
 			return fmt.Errorf("%w: %s is held by another process; stop it, or use another port in listeners (such as %s)", ErrPortInUse, l, free)
 		}
-		if i := slices.IndexFunc(dirs, func(dir string) bool { return vfs.ReadOwner(vfs.OS{}, filepath.Join(dir, ".lock")).PID == p.PID }); i >= 0 {
+		if i := slices.IndexFunc(dirs, func(dir string) bool { return vfs.ReadOwner(disk, filepath.Join(dir, ".lock")).PID == p.PID }); i >= 0 {
 			return fmt.Errorf("%w: %s is held by %s, and so is the log directory %s: this broker is already running. Stop that process; "+
 				"or, to start another broker, give it its own broker.id, port in listeners (such as %s) and log.dirs", ErrPortInUse, l, p, dirs[i], free)
 		}

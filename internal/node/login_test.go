@@ -7,6 +7,7 @@ import (
 	"time"
 
 	authsasl "gregor/internal/auth/sasl"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -244,7 +245,7 @@ func TestUsersOfFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := FormatDirectory(v, dir, "formatted", 1, nil, first); err != nil {
+	if err := FormatDirectory(vfs.OS{}, v, dir, "formatted", 1, nil, first); err != nil {
 		t.Fatal(err)
 	}
 	props := []string{"node.id=1", "listeners=SASL_PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name=SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512"}

@@ -21,6 +21,7 @@ import (
 	"gregor/internal/journal"
 	"gregor/internal/journal/zk"
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/metrics/collect"
 	"gregor/internal/peer"
@@ -52,6 +53,7 @@ type Node struct {
 	dialControllers peer.Dialer // to the active controller and the voters
 	secure          *secure
 	hooks           Hooks
+	disk            vfs.FS
 	now             func() time.Time
 	who             atomic.Pointer[peer.Identity] // what this node reports to others, see hello
 
@@ -112,7 +114,7 @@ type Node struct {
 // returns an error, everything that it started has stopped.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
-	n := &Node{logs: o.Logs, dial: o.Dial, hooks: o.Hooks, now: o.Now, dirsOpened: make(chan struct{}), failed: make(chan struct{}), heartbeatSoon: make(chan struct{}, 1),
+	n := &Node{logs: o.Logs, dial: o.Dial, hooks: o.Hooks, disk: o.Hooks.disk(vfs.OS{}), now: o.Now, dirsOpened: make(chan struct{}), failed: make(chan struct{}), heartbeatSoon: make(chan struct{}, 1),
 		ready: make(chan struct{})}
 	if n.logs == nil {
 		n.logs = NewLogs(discard{}, levelFatal)
@@ -173,7 +175,7 @@ func (n *Node) configure(v *config.Values) (*config.Values, error) {
 	if n.ls, err = values.Listeners(); err != nil {
 		return nil, err
 	}
-	if n.id, err = identify(values); err != nil {
+	if n.id, err = identify(n.disk, values); err != nil {
 		return nil, err
 	}
 	if values, err = n.id.applyTo(values); err != nil {
@@ -225,7 +227,7 @@ func (n *Node) start(ctx context.Context, values *config.Values) error {
 	if err := n.openDirs(values); err != nil {
 		return err
 	}
-	n.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = n.id.clusterID, directoryID(values) })
+	n.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = n.id.clusterID, directoryID(n.disk, values) })
 	if err := n.openController(ctx, values, joining); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ const (
 // listenAfterMigration opens the listeners. A broker whose directories are those of Apache Kafka on ZooKeeper first
 // waits for `gregor migrate zookeeper`. The caller must call started when the start has succeeded or failed.
 func (n *Node) listenAfterMigration(ctx context.Context, v *config.Values) (started func(), err error) {
-	if !v.OnZooKeeper() || !usedByApache(v.LogDirs()) {
+	if !v.OnZooKeeper() || !usedByApache(n.disk, v.LogDirs()) {
 		return func() {}, n.listen(ctx, Directories(v))
 	}
 	o, err := ZooKeeperOptions(v, n.dial)
@@ -54,7 +54,7 @@ func (n *Node) standBy(ctx context.Context, v *config.Values, m *zk.Migration) e
 	case st.Phase == zk.PhaseNone:
 		return fmt.Errorf("%w: to take it over, run gregor migrate zookeeper first", zk.ErrForeign)
 	}
-	if err := errors.Join(CheckApacheDirs(v, st.ClusterID)...); err != nil {
+	if err := errors.Join(CheckApacheDirs(n.disk, v, st.ClusterID)...); err != nil {
 		return err
 	}
 	n.log.Info("standing by: this broker starts when all brokers of Apache Kafka have stopped; follow gregor migrate zookeeper", "broker_id", n.id.nodeID)
@@ -96,7 +96,7 @@ func (n *Node) standBy(ctx context.Context, v *config.Values, m *zk.Migration) e
 // of Apache Kafka runs: each try of its controlled shutdown would wait 30 seconds for an answer.
 func (n *Node) takePlace(ctx context.Context, v *config.Values, m *zk.Migration, freeze int64, self *zk.Standby) (err error) {
 	if self.Released == 0 {
-		if self.Clean, err = releasedByApache(v.LogDirs()); err == nil {
+		if self.Clean, err = releasedByApache(n.disk, v.LogDirs()); err == nil {
 			self.Released = freeze
 		}
 		return err

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,54 +17,63 @@ import (
 
 // usedByApache reports whether Apache Kafka may have been the last to use a directory. On ZooKeeper it usually writes no
 // directory id, and it never writes into the lock file.
-func usedByApache(dirs []string) bool {
+func usedByApache(disk vfs.FS, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
-		m, err := readMeta(dir)
+		m, err := log.ReadMetaProperties(disk, dir)
 		if err != nil || m == nil {
 			return false
 		}
-		lock, err := os.Stat(filepath.Join(dir, ".lock"))
+		lock, err := disk.Stat(filepath.Join(dir, ".lock"))
 		return m.DirectoryID == [16]byte{} || err != nil || lock.Size() == 0
 	})
 }
 
 // releasedByApache returns an error while a directory is locked. clean says that all have the marker of a clean shutdown,
 // which Apache Kafka writes before it unlocks them.
-func releasedByApache(dirs []string) (clean bool, err error) {
+func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 	clean = true
 	for _, dir := range dirs {
 		path := filepath.Join(dir, ".lock")
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes it when it unlocks
-			lock, err := vfs.OS{}.Lock(path)
+		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes it when it unlocks
+			lock, err := disk.Lock(path)
 			if err != nil {
 				return false, err
 			}
-			if err := errors.Join(lock.Close(), os.Truncate(path, 0)); err != nil && !errors.Is(err, fs.ErrNotExist) { // see usedByApache
+			if err := errors.Join(lock.Close(), emptyFile(disk, path)); err != nil && !errors.Is(err, fs.ErrNotExist) { // see usedByApache
 				return false, err
 			}
 		}
-		_, err := os.Stat(filepath.Join(dir, ".kafka_cleanshutdown"))
+		_, err := disk.Stat(filepath.Join(dir, ".kafka_cleanshutdown"))
 		clean = clean && err == nil
 	}
 	return clean, nil
 }
 
+// emptyFile cuts an existing file to nothing.
+func emptyFile(disk vfs.FS, path string) error {
+	f, err := disk.Reopen(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(0), f.Close())
+}
+
 // CheckApacheDirs returns why this user cannot start a broker on the log directories of a broker of Apache Kafka on
 // ZooKeeper. That broker may be running. It changes nothing.
-func CheckApacheDirs(v *config.Values, clusterID string) (problems []error) {
-	if id, err := identify(v); err != nil {
+func CheckApacheDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []error) {
+	if id, err := identify(disk, v); err != nil {
 		return []error{err}
 	} else if id.clusterID != "" && id.clusterID != clusterID {
 		return []error{fmt.Errorf("%w: log.dirs belongs to cluster %s, but ZooKeeper holds cluster %s; correct log.dirs or zookeeper.connect", ErrIdentity, id.clusterID, clusterID)}
 	}
 	for _, dir := range v.LogDirs() {
-		meta, err := os.OpenFile(log.MetaPropertiesPath(dir), os.O_RDWR, 0)
+		meta, err := disk.Reopen(log.MetaPropertiesPath(dir))
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%w; run gregor on the machine of Apache Kafka's broker, as its user and with its log.dirs", err))
 			continue
 		}
 		_ = meta.Close()
-		entries, err := os.ReadDir(dir)
+		entries, err := disk.ReadDir(dir)
 		if err != nil {
 			problems = append(problems, err)
 		}
@@ -74,7 +82,7 @@ func CheckApacheDirs(v *config.Values, clusterID string) (problems []error) {
 			if e.Type().IsRegular() || !strings.Contains(name, "-") || strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray") {
 				continue
 			}
-			if err := checkRecordFormat(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := checkRecordFormat(disk, filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				problems = append(problems, err)
 			}
 		}
@@ -83,13 +91,13 @@ func CheckApacheDirs(v *config.Values, clusterID string) (problems []error) {
 }
 
 // checkRecordFormat looks at the first batch of each segment of a partition. Formats only rise within a log.
-func checkRecordFormat(dir string) error {
-	entries, err := os.ReadDir(dir)
+func checkRecordFormat(disk vfs.FS, dir string) error {
+	entries, err := disk.ReadDir(dir)
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != ".log" {
 			continue
 		}
-		f, err := os.Open(filepath.Join(dir, e.Name()))
+		f, err := disk.Open(filepath.Join(dir, e.Name()))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // retention
 		} else if err != nil {

@@ -60,7 +60,7 @@ func (n *Node) joinZooKeeper(ctx context.Context, v *config.Values) (*config.Val
 func (n *Node) clusterInZooKeeper(ctx context.Context, v *config.Values, z config.ZooKeeper) (string, error) {
 	from := "the configuration (cluster.id)"
 	for _, dir := range v.LogDirs() {
-		if m, err := readMeta(dir); err == nil && m != nil && m.ClusterID != "" {
+		if m, err := log.ReadMetaProperties(n.disk, dir); err == nil && m != nil && m.ClusterID != "" {
 			from = log.MetaPropertiesPath(dir)
 		}
 	}

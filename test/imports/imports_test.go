@@ -38,7 +38,7 @@ var rules = []rule{
 	{"internal/cli/container", []string{"internal/config", "internal/properties"}, "variables and files as settings: it starts no node"},
 	{"internal/cli/up", []string{"internal/cli", "internal/config", "internal/freeport", "internal/holder", "internal/node"},
 		"the commands that run a server are the only tools that start a node"},
-	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/metadata", "internal/node"},
+	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/log/vfs", "internal/metadata", "internal/node"},
 		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},
 	{"internal/cli/migrate", []string{"internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
 		"a client of the cluster, which also knows what a node of this program would refuse"},

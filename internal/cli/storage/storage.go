@@ -141,7 +141,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 			kind = "dynamic metadata directory"
 		}
 		fmt.Fprintf(io.Out, "Formatting %s %s with metadata.version %s.\n", kind, dir, release)
-		if err := node.FormatDirectory(v, dir, f.clusterID, nodeID, voters, first); err != nil {
+		if err := node.FormatDirectory(vfs.OS{}, v, dir, f.clusterID, nodeID, voters, first); err != nil {
 			return fmt.Errorf("Error while writing meta.properties file %s: %w", dir, err)
 		}
 	}

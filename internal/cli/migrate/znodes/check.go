@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/node"
 )
@@ -22,7 +23,7 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 		return nil, err
 	}
 	c := convert(znodes, r.settings, nil)
-	for _, err := range node.CheckApacheDirs(r.settings, clusterID) {
+	for _, err := range node.CheckApacheDirs(vfs.OS{}, r.settings, clusterID) {
 		c.problem("log.dirs", "%v", err)
 	}
 	r.checkTopicIDs(c)
