@@ -1,11 +1,14 @@
 package operators
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,6 +26,9 @@ const (
 	combined   = "broker,controller"
 	broker     = "broker"
 	controller = "controller"
+
+	ownID   = "T3BlcmF0b3JDaGVja3MwMQ" // a cluster id
+	otherID = "T3BlcmF0b3JDaGVja3MwMg"
 )
 
 // node is a node whose properties can differ from one start to the next. Unlike a kit.Server it need not serve after its start.
@@ -32,6 +38,8 @@ type node struct {
 	dir            string
 	addr           string // for clients
 	controllerAddr string
+	command        string   // the tool that runs it; empty: server-start
+	properties     []string // the lines of its file
 	process        *kit.Process
 }
 
@@ -56,7 +64,12 @@ func voters(nodes ...*node) string {
 
 func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
 
-// configure writes the node's properties, and returns the file.
+// path returns the name of a file or directory that belongs to the node, such as a second disk.
+func (n *node) path(name string) string { return filepath.Join(n.dir, name) }
+
+func (n *node) file() string { return n.path("server.properties") }
+
+// configure writes the node's properties anew, and returns the file.
 func (n *node) configure(roles string, extra ...string) string {
 	n.t.Helper()
 	var listeners []string
@@ -66,28 +79,107 @@ func (n *node) configure(roles string, extra ...string) string {
 	if roles != broker {
 		listeners = append(listeners, "CONTROLLER://"+n.controllerAddr)
 	}
-	lines := append([]string{
+	n.properties = []string{
 		"process.roles=" + roles, fmt.Sprint("node.id=", n.id), "listeners=" + strings.Join(listeners, ","),
 		"controller.listener.names=CONTROLLER", "log.dirs=" + n.dataDir(),
 		"controller.quorum.election.timeout.ms=300", "log.retention.check.interval.ms=10",
-	}, extra...)
-	file := filepath.Join(n.dir, "server.properties")
-	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
-		n.t.Fatal(err)
 	}
-	return file
+	n.set(extra...)
+	return n.file()
 }
 
-// start starts the node's process, and does not wait for it.
+// set changes or adds lines of the node's properties.
+func (n *node) set(lines ...string) {
+	n.t.Helper()
+	for _, line := range lines {
+		key, _, _ := strings.Cut(line, "=")
+		n.properties = slices.DeleteFunc(n.properties, func(old string) bool { return strings.HasPrefix(old, key+"=") })
+		n.properties = append(n.properties, line)
+	}
+	if err := os.WriteFile(n.file(), []byte(strings.Join(n.properties, "\n")+"\n"), 0o644); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// format runs kafka-storage format with the node's properties.
+func (n *node) format(clusterID string, flags ...string) {
+	n.t.Helper()
+	kit.MustTool(n.t, "storage", append([]string{"format", "-t", clusterID, "-c", n.file()}, flags...)...)
+}
+
+// start starts the node's process with new properties, and does not wait for it.
 func (n *node) start(roles string, extra ...string) {
 	n.t.Helper()
-	p := kit.StartProcess(n.t, exec.Command(kit.Binary(n.t), "server-start", n.configure(roles, extra...)))
-	n.process = p
-	n.t.Cleanup(func() {
-		if n.t.Failed() {
-			n.t.Logf("a run of node %d as %s:\n%s", n.id, roles, p.Out.String())
-		}
+	n.configure(roles, extra...)
+	launch(n)
+}
+
+// launch starts the nodes' processes with the properties that they have, and does not wait for them.
+func launch(nodes ...*node) {
+	for _, n := range nodes {
+		n.t.Helper()
+		p := kit.StartProcess(n.t, exec.Command(kit.Binary(n.t), cmp.Or(n.command, "server-start"), n.file()))
+		n.process = p
+		n.t.Cleanup(func() {
+			if n.t.Failed() {
+				n.t.Logf("a run of node %d:\n%s", n.id, p.Out.String())
+			}
+		})
+	}
+}
+
+// up starts the nodes' processes, and waits until each has logged the end of its start.
+func up(nodes ...*node) {
+	launch(nodes...)
+	for _, n := range nodes {
+		n.t.Helper()
+		n.awaitStarted()
+	}
+}
+
+func (n *node) awaitStarted() {
+	n.t.Helper()
+	started := regexp.MustCompile(` INFO .* started `)
+	kit.Until(n.t, fmt.Sprintf("node %d has started", n.id), func() bool {
+		n.expectRunning()
+		return started.MatchString(n.process.Out.String())
 	})
+}
+
+func (n *node) expectRunning() {
+	n.t.Helper()
+	select {
+	case <-n.process.Done():
+		n.t.Fatalf("the process of node %d has ended", n.id)
+	default:
+	}
+}
+
+// expectRefusal starts the node, and checks that it ends with an error that matches each of the regular expressions, and that
+// it has changed nothing in the given directories.
+func (n *node) expectRefusal(dirs []string, patterns ...string) {
+	n.t.Helper()
+	before := contentOf(n.t, dirs...)
+	launch(n)
+	if code := n.process.Wait(n.t); code != 1 {
+		n.t.Fatalf("node %d ended with code %d, want 1", n.id, code)
+	}
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(n.process.Out.String()) {
+			n.t.Fatalf("the refusal of node %d does not match %#q", n.id, pattern)
+		}
+	}
+	expectContent(n.t, before, dirs...)
+}
+
+// crash kills the processes.
+func crash(nodes ...*node) {
+	for _, n := range nodes {
+		_ = n.process.Cmd.Process.Kill() // it may have ended already
+	}
+	for _, n := range nodes {
+		n.process.Wait(n.t)
+	}
 }
 
 // await waits until the running process has logged something that matches a regular expression.

@@ -76,7 +76,6 @@ func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
 // cluster id. It keeps its metadata log, and has all its records with the old properties.
 func TestSingleNodeBecomesBrokerOfNewController(t *testing.T) {
 	t.Parallel()
-	const ownID, otherID = "T3BlcmF0b3JDaGVja3MwMQ", "T3BlcmF0b3JDaGVja3MwMg"
 	for name, c := range map[string]struct{ clusterID, refusal string }{
 		"another cluster id":  {otherID, `belongs to cluster`},
 		"the same cluster id": {ownID, `differs from that of the controllers| started .*node_id=`},

@@ -1,0 +1,98 @@
+package operators
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// contentOf returns a checksum for each file and directory below dirs. It leaves out lock files, which name the last process that
+// has tried to start.
+func contentOf(t *testing.T, dirs ...string) map[string]string {
+	t.Helper()
+	content := map[string]string{}
+	for _, dir := range dirs {
+		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+				return err
+			case !entry.Type().IsRegular():
+				content[path] = entry.Type().String()
+			case entry.Name() != ".lock":
+				data, err := os.ReadFile(path)
+				content[path] = fmt.Sprintf("%d bytes, %x", len(data), sha256.Sum256(data))
+				return err
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
+		}
+	}
+	return content
+}
+
+// expectContent checks that dirs have the content that contentOf has returned before.
+func expectContent(t *testing.T, before map[string]string, dirs ...string) {
+	t.Helper()
+	after := contentOf(t, dirs...)
+	for path, want := range before {
+		if after[path] != want {
+			t.Errorf("%s has changed from %q to %q", path, want, after[path])
+		}
+	}
+	for path := range after {
+		if _, known := before[path]; !known {
+			t.Errorf("%s is new", path)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// backUp copies a directory in which no process writes, and returns the copy.
+func backUp(t *testing.T, dir string) string {
+	t.Helper()
+	backup := filepath.Join(t.TempDir(), "backup")
+	must(t, os.CopyFS(backup, os.DirFS(dir)))
+	return backup
+}
+
+// putInPlace replaces a directory by another one, and returns where the old one is now.
+func putInPlace(t *testing.T, dir, replacement string) (old string) {
+	t.Helper()
+	old = filepath.Join(t.TempDir(), "old")
+	must(t, os.Rename(dir, old))
+	must(t, os.Rename(replacement, dir))
+	return old
+}
+
+// unmount leaves an empty directory in the place of dir. mount brings it back, and hides what was written meanwhile.
+func unmount(t *testing.T, dir string) (mount func()) {
+	t.Helper()
+	disk := putInPlace(t, dir, t.TempDir())
+	return func() { putInPlace(t, dir, disk) }
+}
+
+// partitionsIn returns the partitions of a topic with up to ten that have a directory in a log directory.
+func partitionsIn(t *testing.T, dir, topic string) (partitions []int32) {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(dir, topic+"-[0-9]"))
+	must(t, err)
+	for _, path := range paths {
+		partitions = append(partitions, int32(path[len(path)-1]-'0'))
+	}
+	if len(partitions) == 0 {
+		t.Fatalf("%s has no partition of topic %s", dir, topic)
+	}
+	return partitions
+}
