@@ -383,6 +383,10 @@ func (e *Engine) setStatus() {
 	}
 	e.mu.Lock()
 	old := e.status
+	s.LeaderCommitted = old.LeaderCommitted
+	if _, epoch, _ := e.endOf(e.applied); e.leader >= 0 && epoch == s.Epoch {
+		s.LeaderCommitted = committed
+	}
 	e.status, e.known = s, e.voters
 	e.mu.Unlock()
 	if old.Leader != s.Leader || old.Epoch != s.Epoch || old.Committed != s.Committed {

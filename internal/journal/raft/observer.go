@@ -57,6 +57,8 @@ type Observer struct {
 	route   route
 	fetch   *fetching // a snapshot on its way
 
+	leaderCommitted int64 // see journal.Status
+
 	takeover *takeover // nil if the whole log is known to be committed
 }
 
@@ -79,7 +81,7 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 		o.FetchLimit = 2 * time.Second
 	}
 	e := &Observer{
-		o: o, dir: filepath.Join(o.Dir, TopicDir), wake: make(chan struct{}, 1), leader: -1,
+		o: o, dir: filepath.Join(o.Dir, TopicDir), wake: make(chan struct{}, 1), leader: -1, leaderCommitted: -1,
 		learned: make(map[int32]journal.Endpoint), route: route{last: -1},
 	}
 	e.ctx, e.stop = context.WithCancel(context.Background())
@@ -240,7 +242,7 @@ func (e *Observer) setStatus() {
 	s := journal.Status{
 		Leader: e.shownLeader(), Epoch: e.epoch, Voters: e.log.voters().ids(),
 		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: e.committedEnd(), Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.log.voters().version,
+		KRaftVersion: e.log.voters().version, LeaderCommitted: e.leaderCommitted,
 	}
 	e.mu.Lock()
 	e.status, e.known = s, e.log.voters().voters

@@ -109,6 +109,8 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	case p.SnapshotID.EndOffset >= 0:
 		return e.startSnapshot(to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch})
 	}
+	e.leaderCommitted = max(e.leaderCommitted, p.HighWatermark)
+	e.setStatus()
 	batches, err := following(bytes.Clone(p.RecordBatches), e.log.endOffset(), e.log.lastEpoch()) // the buffer is reused
 	if err != nil {
 		e.logOnce("a controller sent an invalid answer", to, err)

@@ -43,6 +43,12 @@ type Options struct {
 	// first time. It neither votes nor leads until it has caught up with a leader, because it may have forgotten votes and
 	// acknowledgements.
 	Joining bool
+	// NeverVoted says that this voter's log is empty because it is new in a quorum that has a log. It has forgotten nothing, so it
+	// need not join. But it votes only for a candidate with a log, and starts no election before it has caught up with a leader.
+	NeverVoted bool
+	// Seen is the newest batch that the node's directories have acted on, so it was committed. The journal follows no leader that
+	// lacks it.
+	Seen journal.Mark
 	// Follow says that without Voters this node is not a quorum of its own: it must first fetch the log that names the voters.
 	Follow bool
 	// Removed is called, on any goroutine, when others report that this node is no longer a voter; nil: nothing is.
@@ -166,6 +172,7 @@ func openOn(o Options, l *metaLog) (*Engine, error) {
 		e.log.close()
 		return nil, err
 	}
+	e.status.LeaderCommitted = -1
 	e.setStatus()
 	return e, nil
 }
