@@ -11,6 +11,9 @@ import (
 // soon as it is open, because nodes need it before they know their cluster.
 const HelloKey = 26483
 
+// maxHelloVoters is the maximum length of a list in Hello.
+const maxHelloVoters = 255
+
 // maxHelloText is the maximum length of a string in Hello.
 const maxHelloText = 1 << 10
 
@@ -35,6 +38,17 @@ type Identity struct {
 	HasLog      bool     // its metadata log or snapshot is not empty
 	Controller  bool     // has the controller role
 	ClockMs     int64    // its current time
+
+	// Older versions do not send the following fields.
+
+	HasPast   bool    // its directories have partitions, or remember metadata, even if it has no metadata log
+	Voters    []int32 // the ids in its controller.quorum.voters, sorted
+	Newcomers []int32 // those of Voters that were added to the list and have never voted
+
+	// The newest batch of the metadata log that it has applied or remembers; zero if there is none.
+	SeenOffset      int64
+	SeenEpoch       int32
+	SeenTimestampMs int64
 }
 
 var (
@@ -59,8 +73,8 @@ func (r *HelloResponse) RequestKind() kmsg.Request  { return &HelloRequest{Versi
 func (r *HelloResponse) AppendTo(dst []byte) []byte { return r.appendTo(dst) }
 func (r *HelloResponse) ReadFrom(b []byte) error    { return r.readFrom(b) }
 
-// appendTo encodes the fields in order: strings with an INT16 length, flags as one byte, all others with their fixed
-// size.
+// appendTo encodes the fields in order: strings with an INT16 length, flags as one byte, lists with a length of
+// one byte, all others with their fixed size.
 func (i *Identity) appendTo(b []byte) []byte {
 	text := i.ClusterID[:min(len(i.ClusterID), maxHelloText)]
 	b = binary.BigEndian.AppendUint16(b, uint16(len(text)))
@@ -68,8 +82,35 @@ func (i *Identity) appendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(i.NodeID))
 	b = append(b, i.DirectoryID[:]...)
 	b = append(b, i.Process[:]...)
-	b = append(b, flag(i.HasLog)|flag(i.Controller)<<1)
-	return binary.BigEndian.AppendUint64(b, uint64(i.ClockMs))
+	b = append(b, flag(i.HasLog)|flag(i.Controller)<<1|flag(i.HasPast)<<2)
+	b = binary.BigEndian.AppendUint64(b, uint64(i.ClockMs))
+	b = appendIDs(b, i.Voters)
+	b = appendIDs(b, i.Newcomers)
+	b = binary.BigEndian.AppendUint64(b, uint64(i.SeenOffset))
+	b = binary.BigEndian.AppendUint32(b, uint32(i.SeenEpoch))
+	return binary.BigEndian.AppendUint64(b, uint64(i.SeenTimestampMs))
+}
+
+func appendIDs(b []byte, ids []int32) []byte {
+	ids = ids[:min(len(ids), maxHelloVoters)]
+	b = append(b, byte(len(ids)))
+	for _, id := range ids {
+		b = binary.BigEndian.AppendUint32(b, uint32(id))
+	}
+	return b
+}
+
+// readIDs returns a list and the bytes after it.
+func readIDs(b []byte) (ids []int32, rest []byte, err error) {
+	if len(b) == 0 || len(b) < 1+4*int(b[0]) {
+		return nil, nil, errHello
+	}
+	rest = b[1:]
+	for range b[0] {
+		ids = append(ids, int32(binary.BigEndian.Uint32(rest)))
+		rest = rest[4:]
+	}
+	return ids, rest, nil
 }
 
 func flag(on bool) byte {
@@ -94,7 +135,27 @@ func (i *Identity) readFrom(b []byte) error {
 	i.NodeID, b = int32(binary.BigEndian.Uint32(b)), b[4:]
 	b = b[copy(i.DirectoryID[:], b):]
 	b = b[copy(i.Process[:], b):]
-	i.HasLog, i.Controller = b[0]&1 != 0, b[0]&2 != 0
-	i.ClockMs = int64(binary.BigEndian.Uint64(b[1:]))
+	i.HasLog, i.Controller, i.HasPast = b[0]&1 != 0, b[0]&2 != 0, b[0]&4 != 0
+	i.ClockMs, b = int64(binary.BigEndian.Uint64(b[1:])), b[9:]
+	if len(b) == 0 {
+		return nil // an older version
+	}
+	return i.readPast(b)
+}
+
+// readPast reads the fields from Voters on.
+func (i *Identity) readPast(b []byte) (err error) {
+	if i.Voters, b, err = readIDs(b); err != nil {
+		return err
+	}
+	if i.Newcomers, b, err = readIDs(b); err != nil {
+		return err
+	}
+	if len(b) < 8+4+8 {
+		return errHello
+	}
+	i.SeenOffset = int64(binary.BigEndian.Uint64(b))
+	i.SeenEpoch = int32(binary.BigEndian.Uint32(b[8:]))
+	i.SeenTimestampMs = int64(binary.BigEndian.Uint64(b[12:]))
 	return nil
 }

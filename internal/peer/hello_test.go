@@ -2,16 +2,28 @@ package peer
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 )
 
 func TestHello(t *testing.T) {
-	id := Identity{ClusterID: "c", NodeID: -1, DirectoryID: [16]byte{1}, Process: [16]byte{2}, Controller: true, ClockMs: -5}
+	id := Identity{ClusterID: "c", NodeID: -1, DirectoryID: [16]byte{1}, Process: [16]byte{2}, Controller: true, ClockMs: -5,
+		HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{3}, SeenOffset: 7, SeenEpoch: 2, SeenTimestampMs: 9}
 	for _, more := range []string{"", "later fields"} {
 		var resp HelloResponse
-		if err := resp.ReadFrom(append((&HelloResponse{Identity: id}).AppendTo(nil), more...)); err != nil || resp.Identity != id {
+		if err := resp.ReadFrom(append((&HelloResponse{Identity: id}).AppendTo(nil), more...)); err != nil || !reflect.DeepEqual(resp.Identity, id) {
 			t.Errorf("%+v, %v", resp, err)
 		}
+	}
+}
+
+// TestHelloOfAnOlderVersion: a message that ends after the clock is read, and says nothing of voters.
+func TestHelloOfAnOlderVersion(t *testing.T) {
+	id := Identity{ClusterID: "c", NodeID: 2, HasLog: true, ClockMs: 5}
+	old := (&HelloResponse{Identity: id}).AppendTo(nil)[:2+1+4+16+16+1+8]
+	var resp HelloResponse
+	if err := resp.ReadFrom(old); err != nil || !reflect.DeepEqual(resp.Identity, id) {
+		t.Errorf("got %+v, %v, want %+v", resp.Identity, err, id)
 	}
 }
 
@@ -26,7 +38,7 @@ func FuzzHello(f *testing.F) {
 			return
 		}
 		wrote := r.AppendTo(nil)
-		if err := again.ReadFrom(wrote); err != nil || again != r || !bytes.Equal(wrote, again.AppendTo(nil)) {
+		if err := again.ReadFrom(wrote); err != nil || !reflect.DeepEqual(again, r) || !bytes.Equal(wrote, again.AppendTo(nil)) {
 			t.Errorf("%+v, then %+v, %v", r, again, err)
 		}
 	})
