@@ -15,7 +15,7 @@ import (
 	"gregor/internal/log/vfs"
 )
 
-// DirsOptions are the options of OpenDirs. Durations of 0 mean Kafka's default.
+// DirsOptions are the options of LockDirs and OpenDirs. Durations of 0 mean Kafka's default.
 type DirsOptions struct {
 	Paths     []string // log.dirs
 	ClusterID string   // written to meta.properties; empty: taken from there
@@ -23,6 +23,9 @@ type DirsOptions struct {
 	// ZooKeeper says that the cluster's metadata is in ZooKeeper. Then meta.properties has version 0, as Apache Kafka 3.9
 	// writes it.
 	ZooKeeper bool
+	// MetadataDir is the directory of the metadata log. If it is one of Paths, LockDirs creates it when it is missing, so that
+	// the caller can format and use it before Open. Other missing directories are created by Open.
+	MetadataDir string
 
 	Config *Config // the broker's defaults; logs are loaded with a provisional copy, see Config.Provisional
 	Clock  func() time.Time
@@ -78,7 +81,7 @@ type Dirs struct {
 	dirs        []*logDir
 	clusterID   string
 	brokerEpoch atomic.Int64
-	lastEpoch   int64
+	last        lastRun
 	files       openFiles
 	loadConfig  *Config // of logs that are loaded from disk; provisional
 
@@ -116,11 +119,13 @@ var noOffsets = [checkpointKinds]int64{-1, -1, -1, -1}
 
 // logDir is one log directory.
 type logDir struct {
-	path  string
-	id    [16]byte
-	lock  vfs.Lock
-	clean bool // had the marker of a clean shutdown
-	boot  bool // was recovered since the machine booted: see recover_sync.go
+	path string
+	id   [16]byte
+	lock vfs.Lock
+	meta *MetaProperties // as it was found; nil: the directory was not formatted
+	boot bool            // was recovered since the machine booted: see recover_sync.go
+
+	dirHistory
 
 	pagesLost bool        // see Options.PagesLost
 	notSynced atomic.Bool // a log could not be synced after the recovery
@@ -153,12 +158,6 @@ func (d *logDir) offline() error {
 
 // ClusterID is the cluster id from meta.properties, or from the options at the first start.
 func (d *Dirs) ClusterID() string { return d.clusterID }
-
-// SetBrokerEpoch sets the broker epoch for the clean shutdown marker (KIP-966).
-func (d *Dirs) SetBrokerEpoch(epoch int64) { d.brokerEpoch.Store(epoch) }
-
-// PreviousBrokerEpoch is the broker epoch of the last clean shutdown; -1 if a directory has no marker.
-func (d *Dirs) PreviousBrokerEpoch() int64 { return d.lastEpoch }
 
 // Dirs lists all directories, also offline ones.
 func (d *Dirs) Dirs() []Dir {
@@ -295,6 +294,9 @@ func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, 
 		return nil, err
 	}
 	l, err := d.make(place, key, id, c)
+	if err == nil {
+		place.run.add(l.Dir())
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.making, key)

@@ -122,8 +122,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 			return nil, err
 		}
 	}
-	_, _, digits, ok := parseFutureName(filepath.Base(future.l.Dir()))
-	if !ok {
+	if _, _, _, ok := parseFutureName(filepath.Base(future.l.Dir())); !ok {
 		return nil, fmt.Errorf("%w: %s is no future log", errBroken, future.l.Dir())
 	}
 	cleaned := min(current.l.compaction.upTo.Load(), future.l.EndOffset())
@@ -131,7 +130,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	if err := future.l.Close(); err != nil {
 		return nil, err
 	}
-	retired := filepath.Join(current.dir.path, PartitionDirName(topic, partition)+"."+digits+deleteDirSuffix)
+	retired := filepath.Join(current.dir.path, strings.TrimSuffix(filepath.Base(future.l.Dir()), futureDirSuffix)+deleteDirSuffix)
 	l, err := d.swap(current, future, key, retired, Options{LogStartOffset: start, HighWatermark: hw, Config: config})
 
 	d.mu.Lock()
@@ -162,6 +161,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 
 // swap renames the directories for Promote, and opens the new log.
 func (d *Dirs) swap(current, future placed, key partitionKey, retired string, as Options) (l *Log, err error) {
+	current.dir.run.remove(current.l.Dir())
 	if err := retryBriefly(func() error { return current.l.moveAway(retired) }); err != nil {
 		return nil, err
 	}
@@ -178,6 +178,7 @@ func (d *Dirs) swap(current, future placed, key partitionKey, retired string, as
 	if err := d.syncNamesOf(future.dir); err != nil {
 		return nil, err
 	}
+	future.dir.run.add(path)
 	o := d.options(future.dir, path, key, current.l.TopicID(), as.Config)
 	o.LogStartOffset, o.HighWatermark, o.CleanShutdown = as.LogStartOffset, as.HighWatermark, true
 	o.RecoveryPoint = future.l.RecoveryPoint()

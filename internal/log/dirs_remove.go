@@ -113,6 +113,7 @@ func (d *Dirs) retire(dir *logDir, list []removedLog, suffix string) error {
 	var errs []error
 	moved := list[:0]
 	for _, l := range list {
+		dir.run.remove(l.path)
 		var err error
 		if l.log == nil {
 			err = d.fs.Rename(l.path, l.retired)

@@ -35,6 +35,10 @@ const (
 	cleanShutdownFile           = ".kafka_cleanshutdown"
 	lockFile                    = ".lock"
 
+	// The files of our own. Apache Kafka ignores them.
+	runFileName  = ".gregor_run"
+	setAsideFile = "gregor-set-aside.json"
+
 	// metadataTopicDir belongs to the journal, not to the replicas.
 	metadataTopicDir = "__cluster_metadata-0"
 )

@@ -27,6 +27,7 @@ type Partition struct {
 	role    atomic.Pointer[role]
 	log     atomic.Pointer[log.Log] // nil while its directory is offline
 	leaving atomic.Bool             // it must be copied again: see giveUp
+	lost    atomic.Bool             // see LogLost
 	waiters waiters
 	held    held
 }
@@ -52,6 +53,10 @@ func (p *Partition) Index() int32 { return p.index }
 
 // Log is the replica's log; nil if its directory is offline.
 func (p *Partition) Log() *log.Log { return p.log.Load() }
+
+// LogLost reports whether the replica has no log because it was lost: it was in a log directory that this broker no longer has,
+// or its own directory was removed. It is false for a log that cannot be opened, and for one in a directory that is offline.
+func (p *Partition) LogLost() bool { return p.lost.Load() }
 
 // Config is the topic's configuration in force.
 func (p *Partition) Config() *TopicConfig { return p.config.Load() }

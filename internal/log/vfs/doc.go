@@ -34,6 +34,7 @@
 //	files.go     writing and replacing whole files
 //	rewrite.go   syncing what an earlier process wrote
 //	owner.go     the content of a lock file
+//	identity*.go what tells a file from its copies
 //	disk*.go     syncing a whole disk
 //	os*.go       the operating system's file system
 //	timed.go     the same, with the duration of each sync

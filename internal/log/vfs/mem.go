@@ -32,6 +32,7 @@ type Mem struct {
 type memNode struct {
 	dir bool
 	mod time.Time
+	id  memID // see Identity; zero until somebody asks
 
 	// A file: data holds the bytes up to the last one written, size may be larger; what is between reads as zeros.
 	data, syncedData []byte
@@ -633,17 +634,21 @@ type fileInfo struct {
 	size int64
 	mod  time.Time
 	dir  bool
+	id   memID
 }
 
 func memInfo(name string, n *memNode) fs.FileInfo {
-	return fileInfo{name: name, size: n.size, mod: n.mod, dir: n.dir}
+	if n.id == 0 {
+		n.id = memID(rand.Uint64())
+	}
+	return fileInfo{name: name, size: n.size, mod: n.mod, dir: n.dir, id: n.id}
 }
 
 func (i fileInfo) Name() string       { return i.name }
 func (i fileInfo) Size() int64        { return i.size }
 func (i fileInfo) ModTime() time.Time { return i.mod }
 func (i fileInfo) IsDir() bool        { return i.dir }
-func (i fileInfo) Sys() any           { return nil }
+func (i fileInfo) Sys() any           { return i.id }
 func (i fileInfo) Mode() fs.FileMode {
 	if i.dir {
 		return fs.ModeDir | 0o755

@@ -1,0 +1,135 @@
+package log
+
+import (
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// The controller trusts a broker's logs according to how its last run ended. This file finds that out. A marker or a boot id
+// alone proves little, because the operator may have removed, copied or restored files while the broker was down.
+
+// lastRun is what the start has found out about the last process.
+type lastRun struct {
+	stopEpoch   int64        // see PreviousBrokerEpoch
+	intactSince int64        // see IntactSince
+	notedSince  atomic.Int64 // the same for the next start, as the run files have it
+}
+
+// dirHistory is the part of one directory in that.
+type dirHistory struct {
+	clean     bool        // it had the marker of a clean shutdown
+	stopEpoch int64       // of that marker
+	lastRun   *runRecord  // nil if the machine was restarted since, or nothing is known
+	changed   atomic.Bool // a log is missing, shorter than it was, or another copy
+	run       runFile
+}
+
+// PreviousBrokerEpoch is the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all
+// directories have markers with that epoch, and no log is missing or shorter than it was.
+func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
+
+// IntactSince is the earliest broker epoch since which the logs have lost nothing, because only the process has ended, however
+// often: the machine was not restarted, the files are the same and not copies, and no log is missing, torn, or shorter than it
+// was. It is -1 if that is not so, or if the system cannot tell.
+func (d *Dirs) IntactSince() int64 { return d.last.intactSince }
+
+// SetBrokerEpoch sets the epoch of the broker's registration, for PreviousBrokerEpoch and IntactSince of the next start.
+func (d *Dirs) SetBrokerEpoch(epoch int64) {
+	d.brokerEpoch.Store(epoch)
+	if since := d.last.notedSince.Load(); epoch < 0 || since >= 0 && since <= epoch {
+		return
+	}
+	d.last.notedSince.Store(epoch)
+	for _, dir := range d.dirs {
+		dir.run.setSince(epoch)
+	}
+}
+
+// compareWithLastRun looks for logs that were removed or replaced while the broker was down.
+func (d *Dirs) compareWithLastRun(dir *logDir, names []fs.DirEntry, points offsetCheckpoint) {
+	there := map[string]bool{}
+	for _, e := range names {
+		there[e.Name()] = true
+	}
+	for key := range points {
+		if !there[PartitionDirName(key.topic, key.partition)] {
+			dir.changed.Store(true)
+		}
+	}
+	if dir.lastRun == nil {
+		return
+	}
+	for name, identity := range dir.lastRun.logs {
+		if !there[name] || logIdentity(d.fs, filepath.Join(dir.path, name)) != identity {
+			dir.changed.Store(true)
+		}
+	}
+}
+
+// compareWithCheckpoints notes a log that has lost records. Those below the recovery point were on disk, so no crash took
+// them.
+func (d *Dirs) compareWithCheckpoints(dir *logDir, l *Log) {
+	end := l.EndOffset()
+	if end < l.o.RecoveryPoint {
+		d.slog.Warn("log is shorter than it was: files were removed, or an older copy was restored; if there is a newer copy, stop the broker and put it back",
+			"dir", l.Dir(), "log_end", end, "was", l.o.RecoveryPoint)
+	}
+	if l.cut || end < max(l.o.RecoveryPoint, l.o.HighWatermark) {
+		dir.changed.Store(true)
+	}
+}
+
+// judgeLastRun is called when all logs are loaded. It begins the run files of this process.
+func (d *Dirs) judgeLastRun(unclean bool) {
+	dirs := d.dirsIdentity()
+	stopEpoch, since := d.dirs[0].stopEpoch, int64(-1)
+	if r := d.dirs[0].lastRun; r != nil {
+		since = r.since
+	}
+	for _, dir := range d.dirs {
+		whole := !unclean && dir.offline() == nil && !dir.changed.Load() && !d.hasBroken(dir)
+		if !whole || !dir.clean || dir.stopEpoch != stopEpoch {
+			stopEpoch = -1
+		}
+		r := dir.lastRun
+		if !whole || !dir.boot || dir.pagesLost || r == nil || r.dirs != dirs || dirs == noIdentity || r.since != since {
+			since = -1
+		}
+	}
+	d.last.stopEpoch, d.last.intactSince = stopEpoch, since
+	d.last.notedSince.Store(since)
+	for _, dir := range d.dirs {
+		if dir.offline() == nil {
+			dir.run.begin(d.fs, dir.path, runRecord{dirs: dirs, since: since, logs: d.logIdentities(dir)})
+		}
+		dir.lastRun = nil
+	}
+}
+
+// dirsIdentity stands for the set of log directories, and differs if one of them is a copy.
+func (d *Dirs) dirsIdentity() string {
+	var words []string
+	for _, dir := range d.dirs {
+		identity := identityOf(d.fs, MetaPropertiesPath(dir.path))
+		if identity == noIdentity {
+			return noIdentity
+		}
+		words = append(words, formatID(dir.id)+":"+identity)
+	}
+	slices.Sort(words)
+	return strings.Join(words, ",")
+}
+
+// logIdentities returns the logs of a directory for its run file.
+func (d *Dirs) logIdentities(dir *logDir) map[string]string {
+	logs := map[string]string{}
+	for _, p := range d.current() {
+		if p.dir == dir {
+			logs[filepath.Base(p.l.Dir())] = logIdentity(d.fs, p.l.Dir())
+		}
+	}
+	return logs
+}
