@@ -36,7 +36,8 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 		l.answerApacheVoter(ctx, r, req)
 		return
 	}
-	resp, wait := l.readMetadata(req)
+	listener := r.Conn.Listener()
+	resp, wait := l.readMetadata(req, listener)
 	if !wait || req.MaxWaitMillis <= 0 {
 		r.Reply(resp)
 		return
@@ -49,7 +50,7 @@ func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Reques
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 		defer cancel()
 		if l.quorum.WaitCommitted(ctx, above) == nil {
-			resp, _ = l.readMetadata(req)
+			resp, _ = l.readMetadata(req, listener)
 		}
 		r.Reply(resp)
 	})
@@ -78,7 +79,7 @@ func (l *ControllerListener) checkMetadataFetch(req *kmsg.FetchRequest) int16 {
 
 // readMetadata answers a fetch with the records that are available. wait reports that the reader is up to date and can
 // wait for more.
-func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest) (resp *kmsg.FetchResponse, wait bool) {
+func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener string) (resp *kmsg.FetchResponse, wait bool) {
 	topic := &req.Topics[0]
 	requested := &topic.Partitions[0]
 	resp = kmsg.NewPtrFetchResponse()
@@ -104,12 +105,10 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest) (resp *kmsg.Fe
 	}
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
 	if p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch); p.ErrorCode != 0 {
-		for _, v := range l.quorum.Voters() {
-			if v.ID == s.Leader && len(v.Endpoints) > 0 {
-				n := kmsg.NewFetchResponseBroker()
-				n.NodeID, n.Host, n.Port = v.ID, v.Endpoints[0].Host, int32(v.Endpoints[0].Port)
-				resp.Brokers = append(resp.Brokers, n)
-			}
+		if at, ok := l.voterEndpoint(s.Leader, listener); ok {
+			n := kmsg.NewFetchResponseBroker()
+			n.NodeID, n.Host, n.Port = s.Leader, at.Host, int32(at.Port)
+			resp.Brokers = append(resp.Brokers, n)
 		}
 		return resp, false
 	}
@@ -141,6 +140,16 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest) (resp *kmsg.Fe
 		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark // KIP-1166
 	}
 	return resp, false
+}
+
+// voterEndpoint returns the endpoint of a voter for a node that has asked on a listener.
+func (l *ControllerListener) voterEndpoint(id int32, listener string) (journal.Endpoint, bool) {
+	for _, v := range l.quorum.Voters() {
+		if v.ID == id {
+			return v.Endpoint(listener)
+		}
+	}
+	return journal.Endpoint{}, false
 }
 
 // checkMetadataLeader returns an error if this node is not the leader, or if the reader has another leader epoch

@@ -26,13 +26,13 @@ func (l *ControllerListener) fetchSnapshot(_ context.Context, r *server.Request)
 	default:
 		t := kmsg.NewFetchSnapshotResponseTopic()
 		t.Topic = req.Topics[0].Topic
-		t.Partitions = append(t.Partitions, l.readSnapshot(req, resp))
+		t.Partitions = append(t.Partitions, l.readSnapshot(req, resp, r.Conn.Listener()))
 		resp.Topics = append(resp.Topics, t)
 	}
 	r.Reply(resp)
 }
 
-func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *kmsg.FetchSnapshotResponse) kmsg.FetchSnapshotResponseTopicPartition {
+func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *kmsg.FetchSnapshotResponse, listener string) kmsg.FetchSnapshotResponseTopicPartition {
 	requested := &req.Topics[0].Partitions[0]
 	p := kmsg.NewFetchSnapshotResponseTopicPartition()
 	p.Partition, p.Bytes = requested.Partition, []byte{}
@@ -44,12 +44,10 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 	s := l.quorum.Status()
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch // Apache Kafka ignores an answer without its epoch
 	if p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch); p.ErrorCode != 0 {
-		for _, v := range l.quorum.Voters() {
-			if v.ID == s.Leader && len(v.Endpoints) > 0 {
-				n := kmsg.NewFetchSnapshotResponseNodeEndpoint()
-				n.NodeID, n.Host, n.Port = v.ID, v.Endpoints[0].Host, v.Endpoints[0].Port
-				resp.NodeEndpoints = append(resp.NodeEndpoints, n)
-			}
+		if at, ok := l.voterEndpoint(s.Leader, listener); ok {
+			n := kmsg.NewFetchSnapshotResponseNodeEndpoint()
+			n.NodeID, n.Host, n.Port = s.Leader, at.Host, at.Port
+			resp.NodeEndpoints = append(resp.NodeEndpoints, n)
 		}
 		return p
 	}

@@ -34,14 +34,9 @@ func (l *ControllerListener) describeControllers(_ context.Context, r *server.Re
 	}
 	resp.ClusterID, resp.ControllerID = l.clusterID, l.quorum.Status().Leader
 	for _, v := range l.quorum.Voters() {
-		if len(v.Endpoints) == 0 {
+		e, ok := v.Endpoint(r.Conn.Listener())
+		if !ok {
 			continue
-		}
-		e := v.Endpoints[0]
-		for _, other := range v.Endpoints {
-			if other.Name == r.Conn.Listener() {
-				e = other
-			}
 		}
 		m := kmsg.NewDescribeClusterResponseBroker()
 		m.NodeID, m.Host, m.Port = v.ID, e.Host, int32(e.Port)

@@ -32,7 +32,8 @@ type Listeners struct {
 	// ZooKeeper. Usually it is InterBroker.
 	ControlPlane string
 
-	AdvertisedController []Listener // the advertised addresses of Controller
+	AdvertisedController []Listener // the advertised addresses of Controller, in the order of controller.listener.names
+	ControllerIsGiven    bool       // advertised.listeners has the first of them; otherwise it follows from listeners
 	Unused               string     // brokers' listeners in advertised.listeners of a node that is only a controller
 }
 
@@ -227,14 +228,23 @@ func (v *Values) advertised(ls *Listeners, protocols map[string]string, isContro
 			forBrokers = append(forBrokers, l)
 		}
 	}
+	order := v.List("controller.listener.names")
+	rank := func(l Listener) int {
+		return slices.IndexFunc(order, func(name string) bool { return strings.EqualFold(name, l.Name) })
+	}
+	ls.ControllerIsGiven = slices.ContainsFunc(forControllers, func(l Listener) bool { return rank(l) == 0 })
 	for _, l := range ls.Controller {
 		if !slices.ContainsFunc(forControllers, func(o Listener) bool { return o.Name == l.Name }) {
 			if l.Host == "0.0.0.0" || l.Host == "::" {
 				l.Host = "" // other nodes find a voter through the quorum settings, so this is not an error
 			}
+			if l.Host == "" && rank(l) == 0 {
+				l.Host = v.ownVoterHost()
+			}
 			forControllers = append(forControllers, l)
 		}
 	}
+	slices.SortStableFunc(forControllers, func(a, b Listener) int { return rank(a) - rank(b) })
 	if len(given) == 0 {
 		forBrokers, text = ls.Broker, ""
 	}

@@ -101,6 +101,18 @@ func (v *Values) Quorum() (Quorum, error) {
 	return q, nil
 }
 
+// ownVoterHost returns the host that controller.quorum.voters has for this node; "" if it has none.
+func (v *Values) ownVoterHost() string {
+	q, _ := v.Quorum() // checkRoles reports the error
+	own, known := v.NodeID()
+	for _, voter := range q.Voters {
+		if known && voter.ID == own {
+			return voter.Host
+		}
+	}
+	return ""
+}
+
 // splitAddr parses host:port of another node. reason says what is wrong, or is empty.
 func splitAddr(text string) (host string, port int, reason string) {
 	host, portText, err := net.SplitHostPort(text)

@@ -112,11 +112,13 @@ func TestAdvertisedController(t *testing.T) {
 		props             map[string]string
 		broker, forOthers string
 	}{
-		{combined, "[PLAINTEXT://" + hostname() + ":9092]", "[CONTROLLER://" + hostname() + ":9093]"},
+		{combined, "[PLAINTEXT://" + hostname() + ":9092]", "[CONTROLLER://a:9093]"},
 		{with(combined, "advertised.listeners=PLAINTEXT://x:1,CONTROLLER://y:2"), "[PLAINTEXT://x:1]", "[CONTROLLER://y:2]"},
-		{with(combined, "advertised.listeners=PLAINTEXT://x:1"), "[PLAINTEXT://x:1]", "[CONTROLLER://" + hostname() + ":9093]"},
-		{controller, "[]", "[CONTROLLER://" + hostname() + ":9093]"},
+		{with(combined, "advertised.listeners=PLAINTEXT://x:1"), "[PLAINTEXT://x:1]", "[CONTROLLER://a:9093]"},
+		{controller, "[]", "[CONTROLLER://a:9093]"},
 		{with(controller, "advertised.listeners=CONTROLLER://y:2"), "[]", "[CONTROLLER://y:2]"},
+		{with(controller, "controller.quorum.voters=", "controller.quorum.bootstrap.servers=a:9093"), "[]", "[CONTROLLER://" + hostname() + ":9093]"},
+		{with(controller, "listeners=ADMIN://x:1,CONTROLLER://x:2", "controller.listener.names=CONTROLLER,ADMIN"), "[]", "[CONTROLLER://x:2 ADMIN://x:1]"},
 	} {
 		v, _, err := ParseBroker(c.props)
 		if err != nil {

@@ -3,6 +3,8 @@ package journal
 import (
 	"context"
 	"errors"
+	"net"
+	"strconv"
 )
 
 var (
@@ -37,11 +39,37 @@ type Endpoint struct {
 	Port       uint16
 }
 
+// Addr returns host:port as package net expects it.
+func (e Endpoint) Addr() string { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))) }
+
 // Voter is a node that votes in the quorum.
 type Voter struct {
 	ID          int32
 	DirectoryID DirectoryID // zero if kraft.version is 0; then only ID identifies a voter
 	Endpoints   []Endpoint
+}
+
+// Endpoint returns the endpoint of a listener. If the voter has none of that name, it returns the first one: the nodes of a
+// cluster may call the same listener by different names. ok is false if the voter has no endpoint.
+func (v Voter) Endpoint(listener string) (e Endpoint, ok bool) {
+	for _, e := range v.Endpoints {
+		if e.Name == listener {
+			return e, true
+		}
+	}
+	if len(v.Endpoints) == 0 {
+		return Endpoint{}, false
+	}
+	return v.Endpoints[0], true
+}
+
+// Addr returns host:port of the Endpoint of a listener; "" if there is none.
+func (v Voter) Addr(listener string) string {
+	e, ok := v.Endpoint(listener)
+	if !ok {
+		return ""
+	}
+	return e.Addr()
 }
 
 // VoterChange is one change of the voters. Exactly one field must be set.

@@ -33,7 +33,7 @@ func (e *Engine) answerApache(req kmsg.Request, reply func(kmsg.Response)) error
 	if err := e.drain(); err != nil {
 		return err
 	}
-	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.find(e.o.NodeID) == nil && q.toDirectory == (journal.DirectoryID{}) {
+	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.find(e.o.NodeID) == nil && !e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
 		refused = kerr.InconsistentVoterSet // the candidate means a voter whose disk is gone, see check
 	}
 	if refused != nil {
@@ -100,10 +100,11 @@ func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error
 
 // epochBegins follows a new leader.
 func (e *Engine) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) error {
-	if len(r.LeaderEndpoints) > 0 {
-		at := r.LeaderEndpoints[0]
-		e.addUnlisted(journal.Voter{ID: q.from, Endpoints: []journal.Endpoint{{Host: at.Host, Port: at.Port}}})
+	leader := journal.Voter{ID: q.from}
+	for _, at := range r.LeaderEndpoints {
+		leader.Endpoints = append(leader.Endpoints, journal.Endpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 	}
+	e.addUnlisted(leader)
 	if p := e.apacheVoter(q.from); p != nil {
 		p.paused = false
 	}

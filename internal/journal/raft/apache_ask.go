@@ -40,20 +40,12 @@ func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	})
 }
 
-// endpoints returns this voter's own.
-func (e *Engine) endpoints() []journal.Endpoint {
-	if v := e.voters.find(e.o.NodeID); v != nil {
-		return v.Endpoints
-	}
-	return nil
-}
-
 // announce tells a voter that this node leads.
 func (e *Engine) announce(p *apacheVoter) {
 	b := kmsg.BeginQuorumEpochRequestTopicPartition{VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch}
 	req := &kmsg.BeginQuorumEpochRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
 	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{{Topic: topic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}}}
-	for _, at := range e.endpoints() {
+	for _, at := range e.ownEndpoints(e.voters) {
 		req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.BeginQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 	}
 	p.busy = true
@@ -74,7 +66,7 @@ func (e *Engine) endEpoch(successor *apacheVoter, epoch int32) {
 	for _, p := range e.apache {
 		req := &kmsg.EndQuorumEpochRequest{ClusterID: new(e.o.ClusterID)}
 		req.Topics = []kmsg.EndQuorumEpochRequestTopic{{Topic: topic, Partitions: []kmsg.EndQuorumEpochRequestTopicPartition{end}}}
-		for _, at := range e.endpoints() {
+		for _, at := range e.ownEndpoints(e.voters) {
 			req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.EndQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 		}
 		e.call(p, req, func(answer) error { return nil })

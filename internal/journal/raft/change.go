@@ -21,6 +21,9 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 			return err
 		}
 	}
+	if err := e.checkChange(ctx, change); err != nil {
+		return err
+	}
 	var index uint64
 	var epoch int32
 	var refused error
@@ -131,14 +134,38 @@ func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
 	if e.voters.version > 0 && e.voters.equal(next) {
 		return 0, nil
 	}
-	return e.write(next)
+	e.resign()
+	index, err := e.write(next)
+	if err == nil {
+		e.o.Logger.Info("changing the voters", "from", e.voters.ids(), "to", next.ids(), "offset", e.tail, "epoch", e.quorum.LeaderEpoch)
+	}
+	return index, err
+}
+
+// recordVersion proposes kraft.version and the voters for the log if only a snapshot has them, and reports whether it did. A new
+// leader does that before the handler leads. Nobody fetches the snapshot at offset 0 (KIP-853), and a node that has followed
+// the log all the time never fetches a later one. Earlier releases left the records out, and a snapshot does not tell whether
+// the log before it had them. So they are written again after a snapshot, which changes nothing for a node that has them.
+func (e *Engine) recordVersion() bool {
+	if e.voters.version == 0 || e.log.hasVersion() {
+		return false
+	}
+	if e.node.HasReady() {
+		// It may be this batch, which is not in the log yet. The next step asks again.
+		return true
+	}
+	_, err := e.write(e.voters)
+	return err == nil
+}
+
+// hasVersion reports whether a batch after the newest snapshot has a KRaftVersion record.
+func (l *metaLog) hasVersion() bool {
+	return slices.ContainsFunc(l.changes, func(c votersAt) bool { return c.set.withVersion })
 }
 
 // write proposes a set of voters after all appended batches.
 func (e *Engine) write(next voterSet) (uint64, error) {
-	offset, epoch := e.tail, e.quorum.LeaderEpoch
-	e.resign()
-	b := votersBatch(offset, epoch, e.o.Now().UnixMilli(), next, e.voters.version == 0)
+	b := votersBatch(e.tail, e.quorum.LeaderEpoch, e.o.Now().UnixMilli(), next, !e.log.hasVersion())
 	data, err := proto.Marshal(&pb.ConfChangeV2{Context: b})
 	if err != nil {
 		return 0, err
@@ -153,7 +180,6 @@ func (e *Engine) write(next voterSet) (uint64, error) {
 		e.configure(before)
 		return 0, fmt.Errorf("%w: %v", journal.ErrNotLeader, err)
 	}
-	e.o.Logger.Info("changing the voters", "from", e.voters.ids(), "to", next.ids(), "offset", offset, "epoch", epoch)
 	return index, nil
 }
 
@@ -221,6 +247,11 @@ func (s voterSet) after(change journal.VoterChange) (voterSet, error) {
 
 func (s voterSet) equal(t voterSet) bool {
 	return s.version == t.version && slices.EqualFunc(s.voters, t.voters, func(a, b journal.Voter) bool {
-		return a.ID == b.ID && a.DirectoryID == b.DirectoryID && slices.Equal(a.Endpoints, b.Endpoints)
+		return a.ID == b.ID && a.DirectoryID == b.DirectoryID && sameEndpoints(a.Endpoints, b.Endpoints)
 	})
+}
+
+// sameEndpoints compares endpoints in any order, because Apache Kafka does not keep the order.
+func sameEndpoints(a, b []journal.Endpoint) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(e journal.Endpoint) bool { return !slices.Contains(b, e) })
 }

@@ -3,6 +3,7 @@ package raft
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"gregor/internal/journal"
 	"gregor/internal/record"
@@ -23,7 +24,7 @@ func leaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int3
 	return b.Build()
 }
 
-// votersBatch is the batch for a change of the voters (KIP-853). withVersion is for the first one.
+// votersBatch is the batch for a change of the voters (KIP-853). withVersion puts kraft.version before them.
 func votersBatch(offset int64, epoch int32, timestampMs int64, set voterSet, withVersion bool) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch, Control: true})
 	if withVersion {
@@ -39,6 +40,7 @@ func votersOf(b record.Batch, before voterSet) (set voterSet, ok bool, err error
 		return before, false, nil
 	}
 	set = before
+	withVersion := false
 	for r, err := range b.RecordsWithin(journal.MaxBatchBytes) {
 		if err != nil {
 			return before, false, err
@@ -52,6 +54,11 @@ func votersOf(b record.Batch, before voterSet) (set voterSet, ok bool, err error
 			return before, false, err
 		}
 		ok = ok || changed
+		withVersion = withVersion || kind == record.ControlKRaftVersion
+	}
+	if ok {
+		set.withVersion = withVersion
+		set.removed = slices.DeleteFunc(slices.Clone(before.voters), func(v journal.Voter) bool { return set.find(v.ID) != nil })
 	}
 	return set, ok, nil
 }

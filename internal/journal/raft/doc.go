@@ -13,6 +13,9 @@
 //	observer_takeover.go, observer_aside.go                       an observer that starts with the log of a voter
 //	elect.go, join.go                                             elections; a voter whose disk was replaced
 //	voters.go, change.go                                          who votes, and changes of that
+//	change_check.go, removal.go                                   changes that a leader refuses; a voter that is being removed
+//	addresses.go, endpoints.go                                    where the other controllers are; this voter's own endpoints
+//	takeback.go, takeback_file.go                                 the voters that a recovery has left out
 //	links.go, message.go, send.go, receive.go                     messages between voters
 //	offsets.go                                                    their positions in the log, for each voter's own indexes
 //	apache.go, apache_ask.go, apache_answer.go, apache_wire.go    voters that run Apache Kafka, during a migration

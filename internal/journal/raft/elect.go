@@ -120,7 +120,7 @@ func (e *Engine) peerUp(id int32) {
 // newer change in this log may contain it again.
 func (e *Engine) leftOutBy(id int32, offset int64) {
 	e.enqueue(func() error {
-		if v := e.voters.find(e.o.NodeID); v == nil || e.voters.version == 0 || offset > e.voters.offset {
+		if e.isRemovedAt(offset) {
 			e.removed(id)
 		}
 		return nil
@@ -170,7 +170,7 @@ func (e *Engine) tick() error {
 		// later. So the node waits longer than that before it is an observer again; otherwise it would drop every request.
 		e.silent++
 		if e.silent > 3*electionTicks {
-			e.removed(-1)
+			e.checkRemoval()
 		}
 		if e.silent > electionTicks {
 			return e.node.ForgetLeader()

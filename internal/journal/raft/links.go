@@ -3,10 +3,9 @@ package raft
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/journal"
@@ -27,6 +26,8 @@ type links struct {
 	to     map[int32]*link
 	closed bool
 
+	own atomic.Pointer[[]journal.Endpoint] // what the log should have for this voter; nil until keepEndpoints has chosen them
+
 	stop context.CancelFunc // stops the running fetch
 	over chan struct{}      // closed when it has ended
 }
@@ -39,12 +40,14 @@ type link struct {
 	cancel context.CancelFunc
 	wake   chan struct{} // has room for one signal
 
-	mu    sync.Mutex
-	addr  string
-	conn  *peer.Conn // the last one, which may be closed
-	queue []*MessageRequest
-	size  int
-	text  string // last error that was logged
+	mu        sync.Mutex
+	at        whereabouts
+	turn      int        // of the addresses that are tried when the first one fails
+	conn      *peer.Conn // the last one, which may be closed
+	confirmed bool       // the process at its other end is the voter
+	queue     []*MessageRequest
+	size      int
+	text      string // last error that was logged
 }
 
 const (
@@ -60,24 +63,34 @@ func newLinks(e *Engine) *links {
 	return &links{e: e, ctx: ctx, cancel: cancel, to: map[int32]*link{}}
 }
 
-func address(v journal.Voter) string {
-	if len(v.Endpoints) == 0 {
-		return ""
+// start begins the work that needs connections of its own.
+func (s *links) start() {
+	if s.e.o.Self.Identity != nil {
+		s.wg.Go(func() { s.keepEndpoints(s.ctx) })
+		s.wg.Go(func() { s.takeBack(s.ctx) })
 	}
-	return net.JoinHostPort(v.Endpoints[0].Host, strconv.Itoa(int(v.Endpoints[0].Port)))
 }
 
 // maxUnlisted limits the links to nodes that are not in the log.
 const maxUnlisted = 16
 
-// addUnlisted connects to a node that is not in the log: it may be a voter by a change that this node does not have yet.
+// addUnlisted notes the address that the sender of a message gives. The sender may be a voter by a change that this node does
+// not have yet, or a voter that has moved.
 func (e *Engine) addUnlisted(from journal.Voter) {
-	if e.links == nil || from.Endpoints[0].Host == "" || e.voters.find(from.ID) != nil {
+	at, _ := from.Endpoint(e.o.Listener)
+	if e.links == nil || at.Host == "" {
 		return
 	}
+	if e.voters.find(from.ID) != nil {
+		if l := e.links.link(from.ID); l != nil {
+			l.announce(at.Addr())
+		}
+		return
+	}
+	from.Endpoints = []journal.Endpoint{at}
 	i := slices.IndexFunc(e.unlisted, func(v journal.Voter) bool { return v.ID == from.ID })
 	switch {
-	case i >= 0 && e.unlisted[i].Endpoints[0] == from.Endpoints[0]:
+	case i >= 0 && e.unlisted[i].Endpoints[0] == at:
 		return
 	case i >= 0:
 		e.unlisted[i] = from
@@ -105,34 +118,37 @@ func (e *Engine) connect() {
 		}
 	}
 	for id, l := range s.to {
-		if v := others.find(id); v == nil || address(*v) == "" {
+		if v := others.find(id); v == nil || len(v.Endpoints) == 0 {
 			l.cancel()
 			delete(s.to, id)
 		}
 	}
 	for _, v := range others.voters {
-		addr := address(v)
-		if l := s.to[v.ID]; l != nil {
-			l.mu.Lock()
-			l.addr = addr
-			l.mu.Unlock()
+		if len(v.Endpoints) == 0 {
 			continue
 		}
-		if addr == "" {
+		at := e.whereaboutsOf(v)
+		if l := s.to[v.ID]; l != nil {
+			l.move(at)
 			continue
 		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		l := &link{s: s, id: v.ID, addr: addr, cancel: cancel, wake: make(chan struct{}, 1)}
+		l := &link{s: s, id: v.ID, at: at, cancel: cancel, wake: make(chan struct{}, 1)}
 		s.to[v.ID] = l
 		s.wg.Go(func() { l.run(ctx) })
 	}
 }
 
+// link returns the link to a voter; nil if there is none.
+func (s *links) link(id int32) *link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.to[id]
+}
+
 // send queues a message. It returns false if the queue is full or there is no link.
 func (s *links) send(r *MessageRequest) bool {
-	s.mu.Lock()
-	l := s.to[r.To]
-	s.mu.Unlock()
+	l := s.link(r.To)
 	if l == nil {
 		return false
 	}
@@ -150,16 +166,8 @@ func (s *links) send(r *MessageRequest) bool {
 
 // call sends one of Kafka's requests to a voter.
 func (s *links) call(c call) {
-	s.mu.Lock()
-	l := s.to[c.to]
-	s.mu.Unlock()
-	var conn *peer.Conn
-	if l != nil {
-		l.mu.Lock()
-		conn = l.conn
-		l.mu.Unlock()
-	}
-	if conn == nil || conn.Err() != nil {
+	conn := s.conn(c.to)
+	if conn == nil {
 		c.done(nil, peer.ErrClosed)
 		return
 	}
@@ -170,6 +178,20 @@ func (s *links) call(c call) {
 		}
 	}
 	conn.Send(c.req, c.done)
+}
+
+// conn returns the open connection to a voter; nil if there is none.
+func (s *links) conn(id int32) *peer.Conn {
+	l := s.link(id)
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conn == nil || l.conn.Err() != nil {
+		return nil
+	}
+	return l.conn
 }
 
 func (l *link) take() []*MessageRequest {
@@ -193,7 +215,7 @@ func (l *link) run(ctx context.Context) {
 	redial := minRedial
 	gone := false // PeerGone was called
 	for ctx.Err() == nil {
-		conn, err := l.dial(ctx)
+		conn, err := l.find(ctx)
 		if err != nil {
 			if peer.IsRefused(err) && !gone {
 				gone = true
@@ -212,7 +234,7 @@ func (l *link) run(ctx context.Context) {
 		}
 		redial, gone = minRedial, false
 		l.mu.Lock()
-		l.conn = conn
+		l.conn, l.confirmed = conn.Conn, !conn.doubtful
 		l.mu.Unlock()
 		e.setProgram(l.id, conn.IsApacheController())
 		e.peerUp(l.id)
@@ -222,14 +244,14 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-func (l *link) dial(ctx context.Context) (*peer.Conn, error) {
-	l.mu.Lock()
-	addr := l.addr
-	l.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, max(l.s.e.o.ElectionTimeout, time.Second))
+func (e *Engine) dial(ctx context.Context, addr string) (*peer.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.patience())
 	defer cancel()
-	return peer.Dial(ctx, l.s.e.peerOptions(addr))
+	return peer.Dial(ctx, e.peerOptions(addr))
 }
+
+// patience is how long a node that runs may need to accept a connection, or to say who it is.
+func (e *Engine) patience() time.Duration { return max(e.o.ElectionTimeout, time.Second) }
 
 func (e *Engine) peerOptions(addr string) peer.Options {
 	return peer.Options{
@@ -241,17 +263,23 @@ func (e *Engine) peerOptions(addr string) peer.Options {
 }
 
 // serve sends what is queued until the connection ends.
-func (l *link) serve(ctx context.Context, conn *peer.Conn) {
+func (l *link) serve(ctx context.Context, conn voterConn) {
+	var lookAgain <-chan time.Time
+	if conn.doubtful {
+		lookAgain = time.After(maxRedial)
+	}
 	for {
 		select {
 		case <-l.wake:
+		case <-lookAgain:
+			return
 		case <-conn.Done():
 			return
 		case <-ctx.Done():
 			return
 		}
 		l.mu.Lock()
-		moved := l.addr != conn.Addr()
+		moved := l.at.stored != conn.stored && l.at.stored != conn.Addr()
 		l.mu.Unlock()
 		if moved {
 			return
@@ -330,7 +358,7 @@ func (s *links) stopFetch() {
 }
 
 func (l *link) fetch(ctx context.Context, f *fetching) error {
-	conn, err := l.dial(ctx)
+	conn, err := l.s.e.dial(ctx, l.address())
 	if err != nil {
 		return err
 	}

@@ -347,7 +347,11 @@ func (e *Engine) takeLead() {
 	if !e.isLeader || e.handlerLeads || e.applied != e.log.lastIndex() || e.log.lastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return
 	}
-	e.handlerLeads, e.tail = true, e.log.endOffset()
+	e.tail = e.log.endOffset()
+	if e.recordVersion() {
+		return
+	}
+	e.handlerLeads = true
 	e.mu.Lock()
 	e.leads, e.next = true, e.tail
 	e.leadChanges++

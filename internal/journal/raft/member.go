@@ -42,6 +42,7 @@ var errChanging = errors.New("this node is changing between voter and observer; 
 func OpenMember(o ObserverOptions) (*Member, error) {
 	m := &Member{}
 	o.Follow = len(o.Voters) == 0 && len(o.Bootstrap) > 0
+	o.Self.bootstrap = o.Bootstrap
 	o.Removed = func() { m.change(false) }
 	o.added = func() { m.change(true) }
 	m.o = o
@@ -50,7 +51,7 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v := l.voters().find(o.NodeID); v != nil && (v.DirectoryID == journal.DirectoryID{} || v.DirectoryID == o.DirectoryID) {
+	if opensAsVoter(&o.Options, l) {
 		m.engine, err = openOn(o.Options, l)
 	} else {
 		l.close()
@@ -278,6 +279,16 @@ func (m *Member) Voters() []journal.Voter {
 		return o.Voters()
 	}
 	return nil
+}
+
+// Address returns host:port at which this node reaches a controller.
+func (m *Member) Address(id int32) (string, bool) {
+	if e, o := m.now(); e != nil {
+		return e.Address(id)
+	} else if o != nil {
+		return o.Address(id)
+	}
+	return "", false
 }
 
 // ReadLog implements journal.Quorum. An observer refuses it.

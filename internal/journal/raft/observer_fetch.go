@@ -152,7 +152,7 @@ func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
 	if leader < 0 {
 		leader, epoch = to.id, e.epoch
 	}
-	if leader >= 0 && to.id < 0 {
+	if leader >= 0 {
 		host, port := hostPort(to.addr)
 		e.learn(leader, host, port)
 		e.route.to.id = leader

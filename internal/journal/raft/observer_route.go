@@ -63,13 +63,13 @@ func (e *Observer) connect() {
 
 func (e *Observer) nextTarget() (target, bool) {
 	if e.leader >= 0 {
-		if addr, ok := e.addr(e.leader); ok {
+		if addr, ok := e.Address(e.leader); ok {
 			return target{e.leader, addr}, true
 		}
 	}
 	if last := e.route.last; last >= 0 {
 		e.route.last = -1
-		if addr, ok := e.addr(last); ok && addr != e.route.slow {
+		if addr, ok := e.Address(last); ok && addr != e.route.slow {
 			return target{last, addr}, true
 		}
 	}
@@ -96,25 +96,15 @@ func (e *Observer) candidates() []target {
 		}
 	}
 	for _, v := range e.Voters() {
-		add(v.ID, address(v))
+		add(v.ID, v.Addr(e.o.Listener))
 	}
 	for _, v := range e.o.Voters {
-		add(v.ID, address(v))
+		add(v.ID, v.Addr(e.o.Listener))
 	}
 	for _, addr := range e.o.Bootstrap {
 		add(-1, addr)
 	}
 	return list
-}
-
-// addr returns the address of a controller.
-func (e *Observer) addr(id int32) (string, bool) {
-	for _, v := range e.Voters() {
-		if v.ID == id && len(v.Endpoints) > 0 {
-			return address(v), true
-		}
-	}
-	return "", false
 }
 
 // learn stores the address of a controller.
@@ -133,6 +123,7 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 	if err != nil {
 		e.logOnce("cannot connect to a controller", to, err)
 		e.noteSlow(to, err)
+		e.forget(to)
 		e.lost(to)
 		return nil
 	}
@@ -195,7 +186,7 @@ func (e *Observer) redirect(epoch, leader int32) {
 		e.route.conn.Abort()
 		e.route.conn = nil
 	}
-	if addr, ok := e.addr(leader); ok && addr == e.route.slow {
+	if addr, ok := e.Address(leader); ok && addr == e.route.slow {
 		leader = -1 // the controller does not know yet that this leader hangs
 	}
 	if epoch >= e.epoch && leader >= 0 && leader != from.id {

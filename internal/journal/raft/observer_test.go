@@ -214,7 +214,7 @@ func TestObserverTakesSnapshots(t *testing.T) {
 	if w.loads != 1 {
 		t.Errorf("%d snapshots were loaded, want 1", w.loads)
 	}
-	if v := w.e.Voters(); len(v) != 1 || address(v[0]) != addr {
+	if v := w.e.Voters(); len(v) != 1 || v[0].Addr("") != addr {
 		t.Errorf("the observer knows the controllers %v", v)
 	}
 	// Its own snapshot, and a restart from that.

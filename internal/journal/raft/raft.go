@@ -36,6 +36,8 @@ type Options struct {
 	Voters      []journal.Voter // controller.quorum.voters, until the log names others; none: this node alone
 	Dial        peer.Dialer     // to the voters' controller endpoints; nil: TCP
 	ClientID    string          // for requests to the voters
+	Listener    string          // the first of controller.listener.names: the voters are dialled at their endpoints of this name
+	Self        Self            // how others reach this voter
 	// ElectionTimeout is how long a voter waits for its leader, and a leader for a majority
 	// (controller.quorum.election.timeout.ms). The actual time is random, up to twice as long. 0: one second.
 	ElectionTimeout time.Duration
@@ -112,7 +114,7 @@ type Engine struct {
 	storage      *storage
 	node         *etcd.RawNode
 	unlisted     []journal.Voter // nodes that are not in this log
-	links        *links          // to the other voters; nil when Stepped
+	links        *links          // to the other voters; nil when Stepped; Start sets it under mu
 	quorum       quorumState
 	voters       voterSet // of the newest change in the log
 	config       voterSet // as Raft has them
@@ -248,12 +250,15 @@ func (e *Engine) Start(h journal.Handler) error {
 	}
 	e.handler = h
 	e.done = make(chan struct{})
+	if !e.o.Stepped {
+		e.links = newLinks(e)
+	}
 	e.mu.Unlock()
 	if e.o.Stepped {
 		e.begin()
 		return nil
 	}
-	e.links = newLinks(e)
+	e.links.start()
 	go e.run()
 	return nil
 }

@@ -85,9 +85,9 @@ func (e *Engine) check(r *MessageRequest) error {
 		return err
 	}
 	e.mu.Lock()
-	me := e.known.find(r.To)
+	votes := e.known.find(r.To) != nil || e.known.mayStillVote(r.To, e.status.Committed)
 	e.mu.Unlock()
-	if me == nil && r.ToDirectory == (journal.DirectoryID{}) {
+	if !votes && r.ToDirectory == (journal.DirectoryID{}) {
 		// The sender knows a voter of this id from its configuration. The disk of that voter is gone: this log does not name
 		// it.
 		return fmt.Errorf("%w: the log of node %d does not say that it votes, and node %d does not know it by its directory id",

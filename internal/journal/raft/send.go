@@ -56,9 +56,7 @@ func (e *Engine) sendOne(m *pb.Message) error {
 	} else if v := e.voters.find(r.To); v != nil {
 		r.ToDirectory = v.DirectoryID
 	}
-	if v := e.voters.find(r.From); v != nil && len(v.Endpoints) > 0 {
-		r.FromHost, r.FromPort = v.Endpoints[0].Host, v.Endpoints[0].Port
-	}
+	e.addReturnAddress(r, e.voters)
 	if e.o.Stepped {
 		e.mu.Lock()
 		e.out = append(e.out, r)

@@ -17,6 +17,10 @@ type voterSet struct {
 	version int16           // kraft.version: 0 if the set comes from the configuration
 	voters  []journal.Voter // by id
 	offset  int64           // of the change with this set; for the set of a snapshot, the snapshot's end
+
+	// Only the set of a batch in the log has these.
+	withVersion bool            // the batch has a KRaftVersion record too
+	removed     []journal.Voter // the voters of the set before that are not in this one
 }
 
 // votersAt is a set of voters with the index of its entry.
@@ -60,6 +64,12 @@ func (s voterSet) raftIDs() []uint64 {
 		ids[i] = raftID(v.ID)
 	}
 	return ids
+}
+
+// has reports whether a node with this directory is one of the voters.
+func (s voterSet) has(id int32, dir journal.DirectoryID) bool {
+	v := s.find(id)
+	return v != nil && (v.DirectoryID == journal.DirectoryID{} || v.DirectoryID == dir)
 }
 
 // others returns the voters except one.

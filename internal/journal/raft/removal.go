@@ -1,0 +1,73 @@
+package raft
+
+import (
+	"slices"
+
+	"gregor/internal/journal"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A voter may have its own removal in its log before that is committed: a leader that runs Apache Kafka sends it. The change can
+// still fail. Example with the voters 1, 2 and 3: leader 1 sends the removal of 3 to 3 alone, and stops. 2 still counts three
+// voters, and once it leads, it replaces the removal in the log of 3. If 3 had become an observer, the quorum would lack a voter
+// that nobody has removed, and later elections could need its vote. So 3 remains a voter, which votes and accepts entries but
+// starts no election, until it knows that the removal is committed.
+
+// mayStillVote reports whether this set removes a node, and is not below the high watermark.
+func (s voterSet) mayStillVote(id int32, committed int64) bool {
+	return s.offset >= committed && slices.ContainsFunc(s.removed, func(v journal.Voter) bool { return v.ID == id })
+}
+
+// removalPending reports whether the newest change in the log removes this node, and is not known to be committed.
+func (e *Engine) removalPending() bool {
+	return e.voters.mayStillVote(e.o.NodeID, e.offsetAfter(e.applied)) && voterSet{voters: e.voters.removed}.has(e.o.NodeID, e.o.DirectoryID)
+}
+
+// opensAsVoter reports whether a controller with this log starts as a voter.
+func opensAsVoter(o *Options, l *metaLog) bool {
+	set := l.voters()
+	if set.has(o.NodeID, o.DirectoryID) {
+		return true
+	}
+	if !set.mayStillVote(o.NodeID, l.snapshot.end) || !(voterSet{voters: set.removed}).has(o.NodeID, o.DirectoryID) {
+		return false
+	}
+	state, _, err := readQuorumState(o.FS, l.dir)
+	return err == nil && !state.Observer // an observer has only committed batches, and reports the error
+}
+
+// isRemovedAt reports whether this node is no longer a voter, given that another voter has a committed set without it at an offset.
+// An older set than the newest one of this log proves nothing: it may be from before this node was added.
+func (e *Engine) isRemovedAt(offset int64) bool {
+	switch {
+	case e.removalPending():
+		return offset >= e.voters.offset
+	case e.voters.find(e.o.NodeID) == nil, e.voters.version == 0:
+		return true
+	}
+	return offset > e.voters.offset
+}
+
+// checkRemoval is a tick of a node that is not in its newest set of voters, and has not heard of a leader for a while. A leader
+// sends nothing to a voter that it has removed, so the node asks the others whether its removal is committed.
+func (e *Engine) checkRemoval() {
+	if !e.removalPending() {
+		e.removed(-1)
+		return
+	}
+	if e.links == nil || e.silent%electionTicks != 0 {
+		return
+	}
+	for _, v := range e.voters.voters {
+		conn := e.links.conn(v.ID)
+		if conn == nil || conn.IsApacheController() { // its answers to fetches have the high watermark
+			continue
+		}
+		conn.Send(e.emptyRequest(v), func(resp kmsg.Response, err error) {
+			if r, ok := resp.(*MessageResponse); ok && err == nil && r.VotersOffset >= 0 {
+				e.leftOutBy(v.ID, r.VotersOffset)
+			}
+		})
+	}
+}

@@ -1,0 +1,103 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/journal"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// takeBack adds the voters that a recovery has left out, each when it runs and has caught up as an observer. A voter leaves the
+// list as soon as a committed set has it. So it does not return if an operator removes it later.
+func (s *links) takeBack(ctx context.Context) {
+	e := s.e
+	const byHand = "add it with kafka-metadata-quorum.sh --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
+	left, err := ReadFormerVoters(e.o.FS, e.dir)
+	if err != nil {
+		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
+	}
+	problems := map[int32]*repeatedProblem{}
+	for len(left) > 0 && pause(ctx, updatePause) {
+		e.mu.Lock()
+		status, set := e.status, e.known
+		e.mu.Unlock()
+		if status.Leader < 0 || set.offset >= status.Committed {
+			continue
+		}
+		rest := slices.DeleteFunc(slices.Clone(left), func(v journal.Voter) bool { return set.find(v.ID) != nil })
+		if len(rest) < len(left) {
+			if err := WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
+				e.o.Logger.Warn("cannot write the list of former voters; the rest of them are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
+				return
+			}
+			left = rest
+		}
+		for _, v := range left {
+			err := s.addFormerVoter(ctx, status.Leader, v)
+			if err == nil {
+				e.o.Logger.Info("a former voter has caught up and votes again", "voter", v.ID)
+				break
+			}
+			if problems[v.ID] == nil {
+				problems[v.ID] = new(repeatedProblem)
+			}
+			if problems[v.ID].isDue() && ctx.Err() == nil {
+				e.o.Logger.Warn("a former voter has not come back since the recovery", "voter", v.ID, "error", err.Error(),
+					"action", "start it; if it has moved or runs Apache Kafka, "+byHand+"; if it is gone for good, delete "+formerVotersFile+" in "+e.dir+" and restart this node")
+			}
+		}
+	}
+}
+
+// addFormerVoter looks for a former voter, and asks the leader to add it.
+func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Voter) error {
+	e := s.e
+	v, err := e.findFormerVoter(ctx, v)
+	if err != nil {
+		return err
+	}
+	timeout := 3 * e.patience()
+	if leader == e.o.NodeID {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return e.ChangeVoters(ctx, journal.VoterChange{Add: &v})
+	}
+	req := kmsg.NewPtrAddRaftVoterRequest()
+	req.ClusterID, req.TimeoutMillis = new(e.o.ClusterID), int32(timeout.Milliseconds())
+	req.VoterID, req.VoterDirectoryID = v.ID, v.DirectoryID
+	for _, at := range v.Endpoints {
+		req.Listeners = append(req.Listeners, kmsg.AddRaftVoterRequestListener{Name: at.Name, Host: at.Host, Port: at.Port})
+	}
+	resp, err := s.request(ctx, leader, req)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.(*kmsg.AddRaftVoterResponse).ErrorCode)
+}
+
+// findFormerVoter returns a former voter with its present directory id. It is at its old address, or at the one that
+// controller.quorum.voters has now.
+func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (journal.Voter, error) {
+	places := []journal.Voter{former}
+	if named := configured(&e.o).find(former.ID); named != nil && named.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
+		places = append(places, *named)
+	}
+	var err error
+	for _, v := range places {
+		var who identity
+		who, err = e.identify(ctx, v.Addr(e.o.Listener))
+		if err != nil {
+			continue
+		}
+		if who.Controller && e.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
+			v.DirectoryID = who.DirectoryID
+			return v, nil
+		}
+		err = fmt.Errorf("the process at %s does not say that it is controller %d of this cluster", v.Addr(e.o.Listener), v.ID)
+	}
+	return former, err
+}
