@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/internal/node"
 )
 
@@ -97,11 +98,11 @@ func nodeOptions(props map[string]string, log io.Writer, logLevel string) (node.
 	}
 	level := slog.LevelInfo
 	if logLevel != "" {
-		if level, err = node.ParseLevel(logLevel); err != nil {
+		if level, err = logging.ParseLevel(logLevel); err != nil {
 			return node.Options{}, err
 		}
 	}
-	logs := node.NewLogs(log, level)
+	logs := logging.New(log, level)
 	for _, w := range warnings {
 		logs.Part("config").Warn(w.Message, "key", w.Key)
 	}

@@ -146,6 +146,21 @@ func (v *Values) MetadataDir() string {
 	return v.LogDirs()[0]
 }
 
+// Directories returns log.dirs and the metadata directory, if it is a separate one.
+func (v *Values) Directories() []string {
+	dirs := v.LogDirs()
+	if v.OnZooKeeper() {
+		return dirs
+	}
+	own := v.MetadataDir()
+	for _, d := range dirs {
+		if filepath.Clean(d) == filepath.Clean(own) {
+			return dirs
+		}
+	}
+	return append(append([]string(nil), dirs...), own)
+}
+
 // Set returns the values with some static properties changed. An empty string removes a property. Callers use it for
 // values that they find during the start, such as the node id in a log directory.
 func (v *Values) Set(props map[string]string) (*Values, error) {

@@ -26,6 +26,15 @@ func NewLive(static *Values) *Live {
 	return l
 }
 
+// SetStatic replaces the properties with a copy that has values found during the start, such as a node id that ZooKeeper has
+// generated. It must be called before the first Update, and does not call the subscribers.
+func (l *Live) SetStatic(static *Values) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.static = static.layers[len(static.layers)-1].props
+	l.current.Store(static)
+}
+
 // Load returns the current values. It does not block.
 func (l *Live) Load() *Values { return l.current.Load() }
 

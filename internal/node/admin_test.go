@@ -159,7 +159,7 @@ func TestListeners(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "listeners=INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0", "listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
 		"inter.broker.listener.name=INSIDE", "advertised.listeners=INSIDE://127.0.0.1:0")
-	c, err := kgo.NewClient(kgo.SeedBrokers(n.bound[1].net.Addr().String()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(n.listeners.Broker()[1].Socket.Addr().String()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,8 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
+	"gregor/internal/logging"
+	"gregor/internal/membership"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -148,7 +150,7 @@ func TestAdvertisedListener(t *testing.T) {
 	start := func(advertised string) (*Node, *kit.Buffer, error) {
 		out := &kit.Buffer{}
 		v := values(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir(), "advertised.listeners": advertised})
-		n, err := Start(kit.Context(t), Options{Config: v, Logs: NewLogs(out, slog.LevelInfo)})
+		n, err := Start(kit.Context(t), Options{Config: v, Logs: logging.New(out, slog.LevelInfo)})
 		if err == nil {
 			t.Cleanup(func() { n.Close(context.Background()) })
 		}
@@ -173,7 +175,7 @@ func TestAdvertisedListener(t *testing.T) {
 		case <-kit.Context(t).Done():
 		}
 	}
-	if !errors.Is(err, ErrIdentity) || !strings.Contains(err.Error(), "advertised.listeners") || !strings.Contains(err.Error(), "node 5") {
+	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "advertised.listeners") || !strings.Contains(err.Error(), "node 5") {
 		t.Errorf("a broker that advertises the address of another one was not stopped: %v", err)
 	}
 }
@@ -199,7 +201,7 @@ func TestClockAnHourOff(t *testing.T) {
 	if err := config.Override(m, c.props(3)); err != nil {
 		t.Fatal(err)
 	}
-	n, err := Start(kit.Context(t), Options{Config: values(t, m), Logs: NewLogs(out, slog.LevelInfo), Now: func() time.Time { return time.Now().Add(-time.Hour) }})
+	n, err := Start(kit.Context(t), Options{Config: values(t, m), Logs: logging.New(out, slog.LevelInfo), Now: func() time.Time { return time.Now().Add(-time.Hour) }})
 	wg.Wait()
 	if err != nil {
 		t.Fatal(err)

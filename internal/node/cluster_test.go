@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -65,7 +66,7 @@ func (c *cluster) start(id int, extra ...string) (*Node, error) {
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), kit.Patience)
 	defer cancel()
-	return Start(ctx, Options{Config: v, Logs: NewLogs(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo)})
+	return Start(ctx, Options{Config: v, Logs: logging.New(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo)})
 }
 
 // run starts all nodes that are not running.

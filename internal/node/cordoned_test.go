@@ -49,7 +49,7 @@ func TestCordonedDirectories(t *testing.T) {
 		t.Fatal(err)
 	}
 	kit.Eventually(t, func() error { // with the next heartbeat
-		if known := n.ctrl.Image().Broker(1).CordonedDirs; len(known) != 1 || known[0] != n.dirs.Cordoned()[0] {
+		if known := n.Image().Broker(1).CordonedDirs; len(known) != 1 || known[0] != n.storage.dirs.Cordoned()[0] {
 			return fmt.Errorf("the controller knows the cordoned directories %v", known)
 		}
 		return nil

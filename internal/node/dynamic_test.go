@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/format"
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
@@ -29,23 +30,23 @@ func TestDynamicQuorum(t *testing.T) {
 			t.Fatal(err)
 		}
 		v := values(t, m)
-		var voters []InitialVoter
+		var voters []format.InitialVoter
 		if id == 1 {
-			voters = []InitialVoter{{ID: 1, Host: "127.0.0.1", Port: uint16(c.ports[0]), DirectoryID: metadata.NewUUID()}}
+			voters = []format.InitialVoter{{ID: 1, Host: "127.0.0.1", Port: uint16(c.ports[0]), DirectoryID: metadata.NewUUID()}}
 		}
-		if err := FormatDirectory(vfs.OS{}, v, v.MetadataDir(), "dynamic", int32(id), voters, nil); err != nil {
+		if err := format.Directory(vfs.OS{}, v, v.MetadataDir(), "dynamic", int32(id), voters, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.run()
-	status := func() journal.QuorumState { return c.nodes[0].journal.(voterJournal).Describe() }
+	status := func() journal.QuorumState { return c.nodes[0].plane.Journal().(journal.Quorum).Describe() }
 	if s := status(); s.Leader != 1 || len(s.Voters) != 1 || s.KRaftVersion != 1 {
 		t.Fatalf("the quorum is %+v", s)
 	}
 	for id := int32(2); id <= 3; id++ {
 		n := c.nodes[id-1]
-		voter := journal.Voter{ID: id, DirectoryID: directoryID(n.disk, n.live.Load()), Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(c.ports[id-1])}}}
-		if err := c.nodes[0].journal.(voterJournal).ChangeVoters(ctx, journal.VoterChange{Add: &voter}); err != nil {
+		voter := journal.Voter{ID: id, DirectoryID: n.member.DirectoryID(), Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(c.ports[id-1])}}}
+		if err := c.nodes[0].plane.Journal().(journal.Quorum).ChangeVoters(ctx, journal.VoterChange{Add: &voter}); err != nil {
 			t.Fatalf("adding %d: %v", id, err)
 		}
 	}
@@ -74,7 +75,7 @@ func TestStartsCluster(t *testing.T) {
 	c.own = map[int][]string{1: {fmt.Sprintf("controller.quorum.bootstrap.servers=127.0.0.1:%d", c.ports[0]), "offsets.topic.replication.factor=1"}}
 	c.run()
 	id := c.nodes[0].ClusterID()
-	if s := c.nodes[0].journal.(voterJournal).Describe(); s.Leader != 1 || len(s.Voters) != 1 || s.KRaftVersion != 1 {
+	if s := c.nodes[0].plane.Journal().(journal.Quorum).Describe(); s.Leader != 1 || len(s.Voters) != 1 || s.KRaftVersion != 1 {
 		t.Fatalf("the quorum is %+v", s)
 	}
 	if _, err := kadm.NewClient(c.client()).CreateTopic(ctx, 1, 1, nil, "t"); err != nil {

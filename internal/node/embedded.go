@@ -20,10 +20,10 @@ import (
 // This file has what a program needs that runs the nodes of a cluster inside itself.
 
 // Image returns the metadata as this node knows it.
-func (n *Node) Image() *metadata.Image { return n.ctrl.Image() }
+func (n *Node) Image() *metadata.Image { return n.plane.Controller().Image() }
 
 // IsActiveController reports whether this node takes itself for the active controller.
-func (n *Node) IsActiveController() bool { return n.ctrl.Active() }
+func (n *Node) IsActiveController() bool { return n.plane.Controller().Active() }
 
 // SetPasswords stores the credentials of users for both SCRAM mechanisms.
 func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) error {
@@ -41,8 +41,8 @@ func (n *Node) SetPasswords(ctx context.Context, passwords map[string]string) er
 			})
 		}
 		answered := make(chan kmsg.Response, 1)
-		from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.authorizer != nil}
-		n.fwd.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+		from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
+		n.plane.Forwarder().Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
 		resp, ok := (<-answered).(*kmsg.AlterUserSCRAMCredentialsResponse)
 		if !ok || len(resp.Results) != len(passwords) {
 			return fmt.Errorf("the active controller did not store the passwords of %d users", len(passwords))

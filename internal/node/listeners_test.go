@@ -77,6 +77,6 @@ func TestListenersAtRunTime(t *testing.T) {
 		t.Error(err)
 	}
 	kit.Until(t, "the listener is no longer advertised", func() bool { // after its last connection has ended
-		return !strings.Contains(fmt.Sprint(n.advertised()), "EXTRA")
+		return !strings.Contains(fmt.Sprint(n.listeners.Advertised()), "EXTRA")
 	})
 }

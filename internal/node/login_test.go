@@ -7,6 +7,7 @@ import (
 	"time"
 
 	authsasl "gregor/internal/auth/sasl"
+	"gregor/internal/format"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
@@ -241,11 +242,11 @@ func TestUsersOfFormat(t *testing.T) {
 	}
 	users := []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 2, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations}}
 	v := values(t, map[string]string{"log.dirs": dir})
-	first, err := FirstRecords(metadata.MaxMetadataVersion, nil, users)
+	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, users)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := FormatDirectory(vfs.OS{}, v, dir, "formatted", 1, nil, first); err != nil {
+	if err := format.Directory(vfs.OS{}, v, dir, "formatted", 1, nil, first); err != nil {
 		t.Fatal(err)
 	}
 	props := []string{"node.id=1", "listeners=SASL_PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name=SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512"}
@@ -254,7 +255,7 @@ func TestUsersOfFormat(t *testing.T) {
 		if err := produce(t, n, scram.Auth{User: "admin", Pass: "admin-secret"}.AsSha512Mechanism()); err != nil {
 			t.Error(err)
 		}
-		if level := n.ctrl.Image().Features()[metadata.MetadataVersionFeature]; level != metadata.MaxMetadataVersion {
+		if level := n.Image().Features()[metadata.MetadataVersionFeature]; level != metadata.MaxMetadataVersion {
 			t.Errorf("metadata.version %d", level)
 		}
 		n.Close(kit.Context(t))

@@ -17,8 +17,11 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/listeners"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
+	"gregor/internal/logging"
+	"gregor/internal/membership"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -38,6 +41,15 @@ func run(t *testing.T, dir string, props ...string) *Node {
 func start(t *testing.T, dir string, props ...string) (*Node, error) {
 	t.Helper()
 	return startOver(t, nil, dir, props...)
+}
+
+func values(t *testing.T, props map[string]string) *config.Values {
+	t.Helper()
+	v, _, err := config.ParseBroker(props)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
 }
 
 func stop(t *testing.T, n *Node) {
@@ -115,7 +127,7 @@ func TestSecondStartIsRefused(t *testing.T) {
 	me := fmt.Sprintf("process %d", os.Getpid())
 
 	_, err := start(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:"+port)
-	if !errors.Is(err, ErrPortInUse) || runtime.GOOS == "linux" && !strings.Contains(err.Error(), me) {
+	if !errors.Is(err, listeners.ErrPortInUse) || runtime.GOOS == "linux" && !strings.Contains(err.Error(), me) {
 		t.Errorf("start with the same port: %v", err)
 	}
 	_, err = start(t, dir)
@@ -150,10 +162,10 @@ func TestOtherNodesDirectoryIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	stop(t, run(t, dir, "node.id=4"))
 	before := tree(t, dir)
-	if _, err := start(t, dir, "node.id=5"); !errors.Is(err, ErrIdentity) || !strings.Contains(err.Error(), "node 4") || !strings.Contains(err.Error(), "node 5") {
+	if _, err := start(t, dir, "node.id=5"); !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "node 4") || !strings.Contains(err.Error(), "node 5") {
 		t.Errorf("directory of another node: %v", err)
 	}
-	if _, err := start(t, dir, "cluster.id=elsewhere"); !errors.Is(err, ErrIdentity) || !strings.Contains(err.Error(), "elsewhere") {
+	if _, err := start(t, dir, "cluster.id=elsewhere"); !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "elsewhere") {
 		t.Errorf("directory of another cluster: %v", err)
 	}
 	if after := tree(t, dir); !slices.Equal(before, after) {
@@ -236,11 +248,11 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := Start(t.Context(), Options{Config: v, Logs: NewLogs(&logged, slog.LevelDebug)})
+	again, err := Start(t.Context(), Options{Config: v, Logs: logging.New(&logged, slog.LevelDebug)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	listens := again.bound[0].port()
+	listens := again.listeners.Listening()[0].Port
 	for partition := range 3 { // they are loaded in the background, and a stop ends that
 		kit.AwaitMatch(t, logged.String, fmt.Sprintf(`coordinator loaded.*partition=%d`, partition))
 	}
@@ -353,7 +365,7 @@ func TestLogsNothingWithoutLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, n)
-	if n.logs.out != (discard{}) {
-		t.Errorf("the node logs to a %T, want it to discard its log", n.logs.out)
+	if level := n.logs.Levels()["root"]; level != "FATAL" {
+		t.Errorf("the node logs at level %s, want it to discard its log", level)
 	}
 }

@@ -1,25 +1,44 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 
-	"gregor/internal/config"
+	"gregor/internal/broker"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
+	"gregor/internal/settings"
 	"gregor/internal/telemetry"
 )
 
-// quotaPublisher passes the quotas of clients to a server.
-type quotaPublisher struct {
-	server interface { // a [broker.Broker] or a [broker.ControllerListener]
-		SetQuotas(image *metadata.Image)
-	}
+// settingsPublishers returns the publishers that apply changed settings. They come first, so all parts see the settings of an image.
+func (n *Node) settingsPublishers() []metadata.Publisher {
+	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
+	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }
 
-func (p quotaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
-	if delta.QuotasChanged() {
-		p.server.SetQuotas(image)
+// openReplicas subscribes the parts to the metadata. The order matters: a partition is opened with the configuration
+// of the same metadata image, and the coordinators are told about partitions that exist.
+//
+// Retention and compaction begin here, so the broker must have caught up with its own registration. An older image, such as the
+// node's own copy of the metadata log, may lack a setting that keeps records.
+func (n *Node) openReplicas(ctx context.Context) error {
+	for _, p := range []metadata.Publisher{
+		n.broker.groupSettings,
+		n.broker.transactions,
+		settings.ReplicaPublisher{NodeID: n.NodeID(), Replicas: n.broker.replicas},
+		&groupPublisher{groups: n.broker.groups},
+		n.broker.transactions.MarkersPublisher(),
+		broker.QuotaPublisher{Server: n.broker.server},
+		telemetryPublisher{n.broker.server.Telemetry(), n.log},
+		n.broker.registration,
+	} {
+		if err := n.plane.Controller().AddPublisher(ctx, p); err != nil {
+			return err
+		}
 	}
+	n.watchDirs()
+	return nil
 }
 
 // telemetryPublisher passes on the subscriptions to the metrics of clients.
@@ -29,7 +48,7 @@ type telemetryPublisher struct {
 }
 
 func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
-	if !changesConfigs(delta, metadata.ClientMetricsConfig) {
+	if !settings.ChangesConfigs(delta, metadata.ClientMetricsConfig) {
 		return
 	}
 	var all []telemetry.Subscription
@@ -73,32 +92,4 @@ func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if len(deleted) > 0 {
 		p.groups.OnTopicsDeleted(deleted)
 	}
-}
-
-// openGroups starts the group coordinator. Its settings are read again when the configuration changes, not for each
-// request.
-func (n *Node) openGroups() {
-	current := cachedConfig(n.live, func(v *config.Values) group.Config {
-		return group.Config{
-			MinSessionTimeoutMs:      v.Int32("group.min.session.timeout.ms"),
-			MaxSessionTimeoutMs:      v.Int32("group.max.session.timeout.ms"),
-			InitialRebalanceDelayMs:  v.Int32("group.initial.rebalance.delay.ms"),
-			MaxSize:                  v.Int("group.max.size"),
-			OffsetMetadataMaxBytes:   v.Int("offset.metadata.max.bytes"),
-			OffsetsRetentionMs:       v.Int64("offsets.retention.minutes") * 60_000,
-			OffsetsRetentionCheckMs:  v.Int64("offsets.retention.check.interval.ms"),
-			OffsetsTopicPartitions:   v.Int32("offsets.topic.num.partitions"),
-			OffsetsTopicMaxBatchSize: v.Int("message.max.bytes"),
-			CommitTimeoutMs:          v.Int64("offsets.commit.timeout.ms"),
-		}
-	})
-	n.groupConfig = newGroupConfig(n.live, n.ctrl.Image(), n.logs.Part("group"))
-	n.group = group.NewService(group.Options{
-		Config: func() group.Config {
-			c := current()
-			c.Cluster = &n.groupConfig.now.Load().Cluster
-			return c
-		},
-		Logger: n.logs.Part("group"),
-	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/logging"
 	"gregor/internal/zookeeper"
 	zkclient "gregor/internal/zookeeper/client"
 	"gregor/internal/zookeeper/proto"
@@ -37,7 +38,7 @@ func startSecureZooKeeper(t *testing.T) *secureKeeper {
 	c.Secure = zookeeper.Secure{Listen: true, Address: "127.0.0.1", CertificateACL: true, SASLACL: true, LoginConfig: z.jaas,
 		SSL: map[string]string{"ssl.keyStore.location": z.ca.Issue("zookeeper", time.Now().Add(time.Hour)), "ssl.trustStore.location": z.ca.File}}
 	var err error
-	if z.Server, err = zookeeper.Start(t.Context(), c, NewLogs(t.Output(), slog.LevelWarn).Part("server")); err != nil {
+	if z.Server, err = zookeeper.Start(t.Context(), c, logging.New(t.Output(), slog.LevelWarn).Part("server")); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(z.end)

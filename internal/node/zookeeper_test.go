@@ -16,8 +16,11 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/forward"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
+	"gregor/internal/logging"
+	"gregor/internal/membership"
 	"gregor/internal/peer"
 	"gregor/internal/zookeeper"
 	"gregor/test/kit"
@@ -48,7 +51,7 @@ func (z *keeper) start() {
 	z.t.Helper()
 	var err error
 	if z.Server, err = zookeeper.Start(z.t.Context(), zookeeper.Config{DataDir: z.dir, ClientPort: z.port, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20},
-		NewLogs(z.t.Output(), slog.LevelWarn).Part("server")); err != nil {
+		logging.New(z.t.Output(), slog.LevelWarn).Part("server")); err != nil {
 		z.t.Fatal(err)
 	}
 	z.port = z.Addr().(*net.TCPAddr).Port
@@ -114,7 +117,7 @@ func startOver(t *testing.T, c *cable, dir string, props ...string) (*Node, erro
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{Config: v, Logs: NewLogs(t.Output(), slog.LevelInfo)}
+	o := Options{Config: v, Logs: logging.New(t.Output(), slog.LevelInfo)}
 	if c != nil {
 		o.Dial = peer.Dialer(c.dial)
 	}
@@ -173,7 +176,7 @@ func TestThreeBrokersOnZooKeeper(t *testing.T) {
 		if err != nil || meta.Version != 0 || meta.NodeID != n.NodeID() || meta.ClusterID != nodes[0].ClusterID() {
 			t.Errorf("meta.properties: %+v %v", meta, err)
 		}
-		if _, err := os.Stat(filepath.Join(n.Config().LogDirs()[0], metadataTopic)); err == nil {
+		if _, err := os.Stat(filepath.Join(n.Config().LogDirs()[0], "__cluster_metadata-0")); err == nil {
 			t.Error("a metadata log exists on disk")
 		}
 	}
@@ -235,7 +238,7 @@ func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = start(t, dir, z.connect()+"/empty", "broker.id=0")
-	if !errors.Is(err, ErrIdentity) || !strings.Contains(err.Error(), "has no cluster") || !strings.Contains(err.Error(), first.ClusterID()) {
+	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "has no cluster") || !strings.Contains(err.Error(), first.ClusterID()) {
 		t.Errorf("an empty ZooKeeper: %v", err)
 	}
 	other := run(t, t.TempDir(), z.connect()+"/other", "broker.id=0")
@@ -244,7 +247,7 @@ func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
 		t.Errorf("another node: %v", err)
 	}
 	_, err = start(t, dir, z.connect()+"/other", "broker.id=0")
-	if !errors.Is(err, ErrIdentity) || !strings.Contains(err.Error(), other.ClusterID()) || !strings.Contains(err.Error(), "correct zookeeper.connect") {
+	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), other.ClusterID()) || !strings.Contains(err.Error(), "correct zookeeper.connect") {
 		t.Errorf("another cluster: %v", err)
 	}
 	if after, err := os.ReadFile(log.MetaPropertiesPath(dir)); err != nil || string(after) != string(before) {
@@ -306,7 +309,7 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 	kit.Eventually(t, func() error {
 		produce()
 		for i, n := range nodes[1:] {
-			if leader := n.ctrl.Leader(); leader == 0 || leader < 0 {
+			if leader := n.plane.Controller().Leader(); leader == 0 || leader < 0 {
 				return fmt.Errorf("broker %d says that the controller is %d", i+1, leader)
 			}
 		}
@@ -314,7 +317,7 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 	})
 	// From now on its changes must fail, because its fence no longer matches.
 	lost, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-	_, err := ask[*kmsg.CreateTopicsResponse](lost, nodes[0].ctrl, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "never", NumPartitions: 1, ReplicationFactor: 1}}})
+	_, err := forward.Ask[*kmsg.CreateTopicsResponse](lost, nodes[0].plane.Controller(), &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "never", NumPartitions: 1, ReplicationFactor: 1}}})
 	cancel()
 	if err == nil {
 		t.Error("a controller created a topic after its session had expired")
@@ -322,8 +325,8 @@ func TestControllerLosesZooKeeper(t *testing.T) {
 	cables[0].pull("")
 	kit.Eventually(t, func() error {
 		produce()
-		if leader := nodes[0].ctrl.Leader(); leader != nodes[1].ctrl.Leader() {
-			return fmt.Errorf("the controller is %d here, %d there", leader, nodes[1].ctrl.Leader())
+		if leader := nodes[0].plane.Controller().Leader(); leader != nodes[1].plane.Controller().Leader() {
+			return fmt.Errorf("the controller is %d here, %d there", leader, nodes[1].plane.Controller().Leader())
 		}
 		return nil
 	})
@@ -362,14 +365,14 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	epochs := func() (text string) {
-		for _, p := range nodes[0].ctrl.Image().Topic("t").Partitions {
+		for _, p := range nodes[0].Image().Topic("t").Partitions {
 			text += fmt.Sprintf("%d at %d, ISR %v; ", p.Leader, p.LeaderEpoch, p.ISR)
 		}
 		return text
 	}
 	broker := func(id int32) error {
 		for _, n := range nodes {
-			if b := n.ctrl.Image().Broker(id); b.Fenced {
+			if b := n.Image().Broker(id); b.Fenced {
 				return fmt.Errorf("broker %d reports that broker %d is fenced", n.NodeID(), id)
 			}
 		}
@@ -384,7 +387,7 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	produce()
 	kit.Eventually(t, func() error { // all brokers have the topic
 		for _, n := range nodes {
-			if o := n.ctrl.Image().Offset(); o != nodes[0].ctrl.Image().Offset() {
+			if o := n.Image().Offset(); o != nodes[0].Image().Offset() {
 				return fmt.Errorf("broker %d has read the metadata up to %d", n.NodeID(), o)
 			}
 		}
@@ -408,10 +411,10 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	// One broker loses ZooKeeper.
 	cables[1].pull(strings.TrimPrefix(z.connect(), "zookeeper.connect="))
 	kit.Eventually(t, func() error {
-		if b := nodes[0].ctrl.Image().Broker(1); !b.Fenced {
+		if b := nodes[0].Image().Broker(1); !b.Fenced {
 			return errors.New("broker 1 is not fenced")
 		}
-		for _, p := range nodes[0].ctrl.Image().Topic("t").Partitions {
+		for _, p := range nodes[0].Image().Topic("t").Partitions {
 			if p.Leader == 1 || slices.Contains(p.ISR, 1) {
 				return fmt.Errorf("broker 1 is still a leader or in the ISR: %s", epochs())
 			}
@@ -423,7 +426,7 @@ func TestBrokerLosesZooKeeper(t *testing.T) {
 	}
 	cables[1].pull("")
 	kit.Eventually(t, func() error {
-		for _, p := range nodes[0].ctrl.Image().Topic("t").Partitions {
+		for _, p := range nodes[0].Image().Topic("t").Partitions {
 			if len(p.ISR) != 3 {
 				return errors.New(epochs())
 			}

@@ -23,8 +23,8 @@ import (
 
 	servercli "gregor/internal/cli/server"
 	"gregor/internal/config"
+	"gregor/internal/controlplane"
 	journal "gregor/internal/journal/zk"
-	"gregor/internal/node"
 	"gregor/test/kit"
 	"gregor/test/reference"
 	zk "gregor/test/zookeeper"
@@ -258,7 +258,7 @@ func (c *zooKeeperCluster) record(file string) {
 	c.must(err)
 	settings, _, err := config.ParseBroker(props)
 	c.must(err)
-	options, err := node.ZooKeeperOptions(settings, nil)
+	options, err := controlplane.ZooKeeperOptions(settings, nil)
 	c.must(err)
 	m, err := journal.OpenMigration(c.t.Context(), options)
 	c.must(err)

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/cli/storage"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/node"
+	"gregor/internal/logging"
 )
 
 // containerStarted has the words of Apache Kafka's log that Testcontainers and scripts wait for.
@@ -40,7 +40,7 @@ func containerBroker(io tool.IO) (*broker, error) {
 		return nil, err
 	}
 	b := &broker{command: "gregor container", started: containerStarted}
-	if b.level, err = node.ParseLevel(s.LogLevel); err != nil {
+	if b.level, err = logging.ParseLevel(s.LogLevel); err != nil {
 		return nil, fmt.Errorf("KAFKA_LOG4J_ROOT_LOGLEVEL: %w", err)
 	}
 	if err := container.LinkMounted("/"); err != nil {

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/internal/node"
 )
 
@@ -61,7 +62,7 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	logs := node.NewLogs(service.Log(io.Out), b.level)
+	logs := logging.New(service.Log(io.Out), b.level)
 	warn(logs, b.warnings)
 	if b.warning != "" {
 		logs.Part("config").Warn(b.warning)
@@ -85,7 +86,7 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 }
 
 // warn logs settings without effect, one line for each reason.
-func warn(logs *node.Logs, warnings []config.Warning) {
+func warn(logs *logging.Logs, warnings []config.Warning) {
 	var order []string
 	keys := map[string][]string{}
 	for _, w := range warnings {

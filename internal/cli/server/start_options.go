@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/node"
+	"gregor/internal/logging"
 )
 
 // StartCommand is kafka-server-start. It calls serve before the broker starts.
@@ -79,7 +79,7 @@ func parseServerStart(args []string) (serverFlags, error) {
 			if err != nil {
 				return f, err
 			}
-			if f.level, err = node.ParseLevel(v); err != nil {
+			if f.level, err = logging.ParseLevel(v); err != nil {
 				return f, err
 			}
 		case word == "--help" || word == "-h":

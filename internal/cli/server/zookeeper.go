@@ -12,7 +12,7 @@ import (
 
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
-	"gregor/internal/node"
+	"gregor/internal/logging"
 	"gregor/internal/zookeeper"
 )
 
@@ -98,7 +98,7 @@ func parseZookeeperStart(args []string) (zookeeperFlags, error) {
 		case name == "-daemon" || name == "--daemon":
 			f.daemon = true
 		case name == "--log-level":
-			if f.level, err = node.ParseLevel(value); err != nil {
+			if f.level, err = logging.ParseLevel(value); err != nil {
 				return f, err
 			}
 		case name == "--help" || name == "-h":
@@ -146,7 +146,7 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	log := node.NewLogs(service.Log(io.Out), f.level).Part("zookeeper")
+	log := logging.New(service.Log(io.Out), f.level).Part("zookeeper")
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}

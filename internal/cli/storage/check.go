@@ -14,7 +14,6 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
-	"gregor/internal/node"
 )
 
 func CheckCommand() tool.Command {
@@ -53,7 +52,7 @@ func (f *checkFlags) dirs() ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		dirs = append(dirs, node.Directories(values)...)
+		dirs = append(dirs, values.Directories()...)
 	}
 	if len(dirs) == 0 {
 		return nil, tool.Usagef("name the directories to verify, or --config FILE")

@@ -13,10 +13,10 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/format"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/node"
 )
 
 func run(_ context.Context, args []string, io tool.IO) int {
@@ -105,13 +105,13 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	first, err := node.FirstRecords(level, features, users)
+	first, err := format.FirstRecords(level, features, users)
 	if err != nil {
 		return err
 	}
 	release, _ := metadata.ReleaseName(level)
 	var empty []string
-	for _, dir := range node.Directories(v) {
+	for _, dir := range v.Directories() {
 		m, err := log.ReadMetaProperties(vfs.OS{}, dir)
 		switch {
 		case err != nil:
@@ -135,13 +135,13 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 		case dir != v.MetadataDir():
 		case len(voters) == 0:
 			kind = "metadata directory"
-		case slices.ContainsFunc(voters, func(o node.InitialVoter) bool { return o.ID == nodeID }):
+		case slices.ContainsFunc(voters, func(o format.InitialVoter) bool { return o.ID == nodeID }):
 			kind = "dynamic metadata voter directory"
 		default:
 			kind = "dynamic metadata directory"
 		}
 		fmt.Fprintf(io.Out, "Formatting %s %s with metadata.version %s.\n", kind, dir, release)
-		if err := node.FormatDirectory(vfs.OS{}, v, dir, f.clusterID, nodeID, voters, first); err != nil {
+		if err := format.Directory(vfs.OS{}, v, dir, f.clusterID, nodeID, voters, first); err != nil {
 			return fmt.Errorf("Error while writing meta.properties file %s: %w", dir, err)
 		}
 	}
@@ -190,7 +190,7 @@ func storageInfo(v *config.Values, asJSON bool, io tool.IO) int {
 func inspect(v *config.Values) storageState {
 	s := storageState{Directories: []string{}, Problems: []string{}}
 	var first *log.MetaProperties
-	dirs := slices.Sorted(slices.Values(node.Directories(v)))
+	dirs := slices.Sorted(slices.Values(v.Directories()))
 	for _, dir := range dirs {
 		info, err := os.Stat(dir)
 		switch {

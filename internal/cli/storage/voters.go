@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"gregor/internal/config"
+	"gregor/internal/format"
 	"gregor/internal/metadata"
-	"gregor/internal/node"
 )
 
 // initialVoters are the first voters that the metadata log is to name; none if the configuration names them. A node that
 // is alone without saying so needs none.
-func initialVoters(v *config.Values, f options) ([]node.InitialVoter, error) {
+func initialVoters(v *config.Values, f options) ([]format.InitialVoter, error) {
 	q, err := v.Quorum()
 	if err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func initialVoters(v *config.Values, f options) ([]node.InitialVoter, error) {
 		return parseInitialVoters(f.initialControllers)
 	case f.standalone && v.Has("process.roles"):
 		one, err := standaloneVoter(v)
-		return []node.InitialVoter{one}, err
+		return []format.InitialVoter{one}, err
 	case !f.noInitialControllers && v.Has("process.roles") && v.Roles().Controller && len(q.Voters) == 0 && len(q.Bootstrap) > 0:
 		return nil, errors.New("Because controller.quorum.voters is not set on this controller, you must specify one of the following: " +
 			"--standalone, --initial-controllers, or --no-initial-controllers.")
@@ -32,7 +32,7 @@ func initialVoters(v *config.Values, f options) ([]node.InitialVoter, error) {
 }
 
 // parseInitialVoters reads a list of initial voters. The messages are Apache Kafka's.
-func parseInitialVoters(text string) (voters []node.InitialVoter, err error) {
+func parseInitialVoters(text string) (voters []format.InitialVoter, err error) {
 	for _, one := range strings.Split(strings.TrimSpace(text), ",") {
 		if one == "" {
 			continue
@@ -54,8 +54,8 @@ func parseInitialVoters(text string) (voters []node.InitialVoter, err error) {
 	return voters, nil
 }
 
-func parseInitialVoter(text string) (v node.InitialVoter, err error) {
-	bad := func(format string, args ...any) (node.InitialVoter, error) { return v, fmt.Errorf(format, args...) }
+func parseInitialVoter(text string) (v format.InitialVoter, err error) {
+	bad := func(format string, args ...any) (format.InitialVoter, error) { return v, fmt.Errorf(format, args...) }
 	id, rest, ok := strings.Cut(text, "@")
 	switch {
 	case !ok:
@@ -105,8 +105,8 @@ func parseInitialVoter(text string) (v node.InitialVoter, err error) {
 }
 
 // standaloneVoter is this node as the only voter, with a new directory id.
-func standaloneVoter(v *config.Values) (node.InitialVoter, error) {
-	var none node.InitialVoter
+func standaloneVoter(v *config.Values) (format.InitialVoter, error) {
+	var none format.InitialVoter
 	if !v.Roles().Controller {
 		return none, errors.New("You can only use --standalone on a controller.")
 	}
@@ -119,5 +119,5 @@ func standaloneVoter(v *config.Values) (node.InitialVoter, error) {
 	}
 	id, _ := v.NodeID()
 	l := ls.AdvertisedController[0]
-	return node.InitialVoter{ID: id, Host: l.Host, Port: uint16(l.Port), DirectoryID: metadata.NewUUID()}, nil
+	return format.InitialVoter{ID: id, Host: l.Host, Port: uint16(l.Port), DirectoryID: metadata.NewUUID()}, nil
 }

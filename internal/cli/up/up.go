@@ -15,6 +15,7 @@ import (
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/internal/node"
 )
 
@@ -34,7 +35,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		return tool.Report(tool.Usagef("--port %d: must be from 0 to 65535", n), f.Flags, io)
 	}
 	var lv slog.Level
-	lv, err := node.ParseLevel(level.Value())
+	lv, err := logging.ParseLevel(level.Value())
 	if err != nil {
 		return tool.Report(tool.Usagef("%v", err), f.Flags, io)
 	}
@@ -72,7 +73,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	}
 	service := process.StartService(ctx, serve)
 	defer service.Close()
-	n, err := node.Start(ctx, node.Options{Config: values, Logs: node.NewLogs(io.Err, lv)})
+	n, err := node.Start(ctx, node.Options{Config: values, Logs: logging.New(io.Err, lv)})
 	if ctx.Err() != nil && n == nil {
 		fmt.Fprintln(io.Out, "Stopped during startup.")
 		return 0

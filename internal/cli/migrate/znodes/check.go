@@ -13,7 +13,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/node"
+	"gregor/internal/standby"
 )
 
 // check reports on the znodes, and on the settings and directories of one broker.
@@ -23,7 +23,7 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 		return nil, err
 	}
 	c := convert(znodes, r.settings, nil)
-	for _, err := range node.CheckApacheDirs(vfs.OS{}, r.settings, clusterID) {
+	for _, err := range standby.CheckDirs(vfs.OS{}, r.settings, clusterID) {
 		c.problem("log.dirs", "%v", err)
 	}
 	r.checkTopicIDs(c)

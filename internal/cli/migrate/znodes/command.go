@@ -9,8 +9,8 @@ import (
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/controlplane"
 	"gregor/internal/journal/zk"
-	"gregor/internal/node"
 )
 
 // Command is `gregor migrate zookeeper`.
@@ -88,7 +88,7 @@ func (r *run) open(ctx context.Context, overrides []string) error {
 	if !r.settings.OnZooKeeper() {
 		return fmt.Errorf("%s has no zookeeper.connect; for a cluster with controllers see gregor migrate --help", r.file)
 	}
-	o, err := node.ZooKeeperOptions(r.settings, nil)
+	o, err := controlplane.ZooKeeperOptions(r.settings, nil)
 	if err == nil {
 		r.m, err = zk.OpenMigration(ctx, o)
 	}

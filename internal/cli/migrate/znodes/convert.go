@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"gregor/internal/config"
+	"gregor/internal/controlplane"
 	"gregor/internal/journal/zk"
 	"gregor/internal/metadata"
-	"gregor/internal/node"
 )
 
 // conversion is a cluster of Apache Kafka as gregor's metadata.
@@ -32,7 +32,7 @@ type conversion struct {
 // convert converts znodes. settings are those of one broker. standbys is nil while Apache Kafka's brokers run.
 func convert(znodes zk.Znodes, settings *config.Values, standbys map[int32]zk.Standby) *conversion {
 	c := &conversion{znodes: znodes, paths: slices.Sorted(maps.Keys(znodes)), settings: settings, standbys: standbys, delta: metadata.NewDelta(metadata.NewImage(""))}
-	for _, r := range node.BootstrapOnZooKeeper() {
+	for _, r := range controlplane.BootstrapOnZooKeeper() {
 		c.add("/", r.Record)
 	}
 	c.unfinishedWork()

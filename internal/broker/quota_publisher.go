@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"gregor/internal/metadata"
+)
+
+// QuotaPublisher passes the quotas of clients to a server.
+type QuotaPublisher struct {
+	Server interface { // a [Broker] or a [ControllerListener]
+		SetQuotas(image *metadata.Image)
+	}
+}
+
+// Publish implements metadata.Publisher.
+func (p QuotaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
+	if delta.QuotasChanged() {
+		p.Server.SetQuotas(image)
+	}
+}

@@ -1,0 +1,10 @@
+// Package controlplane gives a node the metadata log, the controller on top of it, and the way to the active controller. The log
+// is in a quorum of controllers or in ZooKeeper. Both are behind [Plane], so the order of a node's start and stop is the same for
+// them.
+//
+//	plane.go           the interface, and what both kinds share
+//	quorum.go          the metadata log in a Raft quorum, and the controller's server
+//	zookeeper.go       the metadata log in ZooKeeper, where every broker may be the controller
+//	zookeeper_dial.go  how a broker connects to ZooKeeper
+//	zookeeper_fencing.go  a broker that has lost ZooKeeper asks to be fenced
+package controlplane

@@ -1,0 +1,258 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/broker"
+	"gregor/internal/config"
+	"gregor/internal/controller"
+	"gregor/internal/forward"
+	"gregor/internal/journal"
+	"gregor/internal/journal/raft"
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// quorum is a metadata log on the node's own disk, which a Raft quorum of controllers replicates.
+type quorum struct {
+	parts
+	joining bool                       // see raft.Options
+	voters  func() []journal.Voter     // as the log knows them
+	server  *broker.ControllerListener // nil without controller listeners
+	broker  *broker.Broker             // nil if the node is not a broker
+}
+
+func (q *quorum) alone() bool { return q.o.Live.Load().IsAlone() }
+
+func (q *quorum) Join(ctx context.Context) (err error) {
+	q.joining, err = q.o.Member.JoinQuorum(ctx)
+	return err
+}
+
+func (q *quorum) Open(ctx context.Context, _ *log.Dirs) error {
+	open := q.openObserver
+	if q.o.Live.Load().Roles().Controller {
+		open = q.openMember
+	}
+	if err := open(ctx); err != nil {
+		return err
+	}
+	if q.alone() {
+		if err := q.controller.WaitActive(ctx); err != nil {
+			return err
+		}
+	}
+	if q.server != nil {
+		if err := q.addPublishers(ctx, broker.QuotaPublisher{Server: q.server}); err != nil {
+			return err
+		}
+	}
+	if err := q.addPublishers(ctx, q.o.Publishers()...); err != nil {
+		return err
+	}
+	q.o.Member.RegisterController(q.forwarder)
+	if !q.alone() {
+		q.o.Member.VerifyQuorum()
+	}
+	return nil
+}
+
+// openMember opens the log of a controller, which may be a voter.
+func (q *quorum) openMember(ctx context.Context) error {
+	member, err := raft.OpenMember(q.raftOptions())
+	if err != nil {
+		return err
+	}
+	q.voters = member.Voters
+	if err := q.openController(ctx, member, q.bootstrap); err != nil {
+		return err
+	}
+	q.openForwarder(forward.Options{Endpoint: q.controllerAddr, Local: q.controller})
+	q.serveControllers(member)
+	return nil
+}
+
+// openObserver opens the copy of the log that a broker without the role controller has.
+func (q *quorum) openObserver(ctx context.Context) error {
+	observer, err := raft.OpenObserver(q.raftOptions())
+	if err != nil {
+		return err
+	}
+	q.voters = observer.Voters
+	if err := q.openController(ctx, observer, q.bootstrap); err != nil {
+		return err
+	}
+	q.openForwarder(forward.Options{Endpoint: q.controllerAddr})
+	return nil
+}
+
+func (q *quorum) raftOptions() raft.ObserverOptions {
+	v := q.o.Live.Load()
+	o := raft.ObserverOptions{
+		Options: raft.Options{
+			FS:              q.o.Disk,
+			Dir:             v.MetadataDir(),
+			NodeID:          q.o.Member.ID().NodeID,
+			SegmentBytes:    v.Int64("metadata.log.segment.bytes"),
+			RetentionBytes:  v.Int64("metadata.max.retention.bytes"),
+			RetentionMs:     v.Int64("metadata.max.retention.ms"),
+			Logger:          q.o.Logs.Part("journal"),
+			ClusterID:       q.o.Member.ID().ClusterID,
+			DirectoryID:     q.o.Member.DirectoryID(),
+			Dial:            q.o.Listeners.DialControllers,
+			ClientID:        fmt.Sprintf("raft-client-%d", q.o.Member.ID().NodeID),
+			ElectionTimeout: v.Millis("controller.quorum.election.timeout.ms"),
+			Joining:         q.joining,
+		},
+		FetchLimit: v.Millis("controller.quorum.fetch.timeout.ms"),
+	}
+	if !q.alone() {
+		o.Bootstrap = q.o.Member.Quorum().Bootstrap
+	}
+	for _, voter := range q.o.Member.Quorum().Voters {
+		o.Voters = append(o.Voters, journal.Voter{ID: voter.ID, Endpoints: []journal.Endpoint{{Name: controllerListener(v), Host: voter.Host, Port: uint16(voter.Port)}}})
+	}
+	return o
+}
+
+// controllerListener returns the name of the controllers' listener.
+func controllerListener(v *config.Values) string {
+	if names := v.List("controller.listener.names"); len(names) > 0 {
+		return strings.ToUpper(names[0])
+	}
+	return "CONTROLLER"
+}
+
+// bootstrap returns the first records of an empty metadata log: those that the storage tool left in the directory, or the usual ones.
+func (q *quorum) bootstrap() ([]metadata.Versioned, error) {
+	dir := q.o.Live.Load().MetadataDir()
+	values, err := raft.FirstRecords(q.o.Disk, dir)
+	if err != nil || len(values) == 0 {
+		return controller.BootstrapRecords(), err
+	}
+	records, err := controller.BootstrapFrom(values)
+	if err != nil {
+		return nil, fmt.Errorf("%s was formatted for another program: %w", dir, err)
+	}
+	return records, nil
+}
+
+// serveControllers replaces the greeter with the controller's own server on the controller listeners.
+func (q *quorum) serveControllers(member *raft.Member) {
+	if len(q.o.Listeners.Controller()) == 0 {
+		return
+	}
+	q.server = broker.NewController(broker.ControllerOptions{
+		NodeID:     q.o.Member.ID().NodeID,
+		ClusterID:  q.o.Member.ID().ClusterID,
+		Config:     q.o.Live,
+		Image:      q.controller.Image,
+		Controller: q.controller,
+		Quorum:     member,
+		Private: []broker.PrivateAPI{q.helloAPI(), {
+			New: func() kmsg.Request { return &raft.MessageRequest{} },
+			Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {
+				reply(member.Handle(req.(*raft.MessageRequest)))
+			},
+		}},
+		Loggers:    q.o.Logs,
+		Dial:       q.o.Dial,
+		Authorizer: q.authorizer,
+		Audit:      q.o.Logs.Audit(),
+		Logger:     q.o.Logs.Part("broker"),
+	})
+	q.probeBrokersWith(q.server)
+	q.o.Member.StopGreeting()
+	q.o.Listeners.ServeController(q.server)
+}
+
+// controllerAddr returns the address where a controller listens for other nodes.
+func (q *quorum) controllerAddr(id int32) (addr string, ok bool) {
+	for _, v := range q.o.Member.Quorum().Voters {
+		if v.ID == id {
+			return v.Addr(), true
+		}
+	}
+	for _, v := range q.voters() {
+		if v.ID == id && len(v.Endpoints) > 0 {
+			return net.JoinHostPort(v.Endpoints[0].Host, strconv.Itoa(int(v.Endpoints[0].Port))), true
+		}
+	}
+	return "", false
+}
+
+func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
+	o.Private = append(o.Private, q.helloAPI())
+	q.broker = broker.New(o)
+	return q.broker
+}
+
+// AdmitBroker has nothing to do: the registration itself finds another process with the same id.
+func (q *quorum) AdmitBroker(context.Context) error { return nil }
+
+func (q *quorum) BrokerReady(context.Context) { q.o.Listeners.ServeBroker(q.broker) }
+
+// BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may need it until it has stopped.
+func (q *quorum) BrokerStopping(context.Context) {}
+
+func (q *quorum) StopServing(ctx context.Context) error {
+	if q.controller != nil && !q.alone() {
+		q.resign(ctx)
+	}
+	q.closeForwarder()
+	if q.server == nil {
+		return nil
+	}
+	return q.server.Close(ctx)
+}
+
+func (q *quorum) CloseJournal() error { return q.closeController() }
+
+// Leave has nothing to do: the other nodes have seen the connections end.
+func (q *quorum) Leave() {}
+
+// Disconnected is false, because heartbeats and metadata take the same way.
+func (q *quorum) Disconnected() bool { return false }
+
+func (q *quorum) Probes() (p Probes) {
+	if q.server != nil {
+		p.ControllerServer = q.server.Server()
+	}
+	if !q.alone() {
+		p.SilentVoter = q.silentVoter
+	}
+	return p
+}
+
+// silentVoter names a controller that the active one has not seen caught up for a while.
+func (q *quorum) silentVoter() error {
+	const patience = 3 * time.Second
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	answered := make(chan kmsg.Response, 1)
+	req := &kmsg.DescribeQuorumRequest{Version: 1, Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}}
+	from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: q.authorizer != nil}
+	q.forwarder.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+	resp, ok := (<-answered).(*kmsg.DescribeQuorumResponse)
+	if !ok || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 || len(resp.Topics[0].Partitions[0].CurrentVoters) == 0 {
+		return errors.New("the active controller does not answer")
+	}
+	voters, newest := resp.Topics[0].Partitions[0].CurrentVoters, int64(0)
+	for _, v := range voters {
+		newest = max(newest, v.LastCaughtUpTimestamp)
+	}
+	for _, v := range voters {
+		if newest-v.LastCaughtUpTimestamp > patience.Milliseconds() {
+			return fmt.Errorf("controller %d is behind", v.ReplicaID)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package controlplane
+
+import (
+	"context"
+
+	"gregor/internal/broker"
+	"gregor/internal/controller"
+	"gregor/internal/forward"
+	"gregor/internal/journal/zk"
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// zooKeeper is a metadata log in ZooKeeper. Each broker may become the active controller, and then serves the others on its
+// listener between brokers.
+type zooKeeper struct {
+	parts
+	client    *zk.Client
+	directory string // see lockedDirectory
+	mirror    *zk.Mirror
+	broker    *broker.Broker
+}
+
+// Join starts the session. It waits for ZooKeeper, which may be started after the brokers.
+func (z *zooKeeper) Join(ctx context.Context) error {
+	o, err := ZooKeeperOptions(z.o.Live.Load(), z.o.Dial)
+	if err != nil {
+		return err
+	}
+	o.Logger, o.Now = z.o.Logs.Part("zookeeper"), z.o.Now
+	if z.client, err = zk.Connect(ctx, o); err != nil {
+		return err
+	}
+	return z.o.Member.JoinZooKeeper(ctx, z.client)
+}
+
+func (z *zooKeeper) Open(ctx context.Context, dirs *log.Dirs) error {
+	z.directory = lockedDirectory(dirs)
+	engine, err := zk.Open(z.client, zk.EngineOptions{
+		NodeID:    z.o.Member.ID().NodeID,
+		Endpoint:  z.o.Listeners.Addr(z.o.Listeners.Configured.ControlPlane),
+		Directory: z.directory,
+		Logger:    z.o.Logs.Part("journal"),
+		Now:       z.o.Now,
+	})
+	if err != nil {
+		return err
+	}
+	bootstrap := func() ([]metadata.Versioned, error) { return BootstrapOnZooKeeper(), nil }
+	if err := z.openController(ctx, engine, bootstrap); err != nil {
+		return err
+	}
+	// The members of this log do not talk to each other. So the log knows the address of the active controller, and must be told
+	// when the process of that controller has ended.
+	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
+	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
+		return err
+	}
+	z.mirror = zk.NewMirror(engine)
+	z.mirror.RunOrders(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		return forward.Ask[kmsg.Response](ctx, z.controller, req)
+	})
+	return z.addPublishers(ctx, z.mirror)
+}
+
+// BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual ones without
+// eligible leader replicas, which Apache Kafka has only with a quorum of controllers (KIP-966).
+func BootstrapOnZooKeeper() (records []metadata.Versioned) {
+	for _, r := range controller.BootstrapRecords() {
+		if f, ok := r.Record.(*metadata.FeatureLevelRecord); ok && f.Name == metadata.ELRVersionFeature {
+			continue
+		}
+		records = append(records, r)
+	}
+	return records
+}
+
+// lockedDirectory returns the id of a log directory that this process has locked. An older process that registered
+// with the same directory must be dead.
+func lockedDirectory(dirs *log.Dirs) string {
+	for _, d := range dirs.Dirs() {
+		if d.Err == nil && d.ID != [16]byte{} {
+			return metadata.UUID(d.ID).String()
+		}
+	}
+	return ""
+}
+
+func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
+	o.Private = append(o.Private, z.helloAPI())
+	o.ControlPlane = &broker.ControlPlane{
+		Listener: z.o.Listeners.Configured.ControlPlane, Controller: z.zkController(), Leader: z.controller.Leader, Dial: z.o.Dial,
+	}
+	z.broker = broker.New(o)
+	z.probeBrokersWith(z.broker)
+	return z.broker
+}
+
+// AdmitBroker serves the listeners early: the other brokers may need this one as the active controller before it can serve clients.
+func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
+	z.o.Listeners.ServeBroker(z.broker)
+	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
+}
+
+// BrokerReady takes a block of producer ids, so that producers can still start while ZooKeeper is unreachable.
+func (z *zooKeeper) BrokerReady(ctx context.Context) {
+	z.broker.PrepareProducerIDs(context.WithoutCancel(ctx))
+}
+
+// BrokerStopping has the next controller elected while this one can still be reached.
+func (z *zooKeeper) BrokerStopping(ctx context.Context) {
+	if z.controller != nil && z.hasSuccessor() {
+		z.resign(ctx)
+	}
+}
+
+// hasSuccessor reports whether another broker is running that can lead the metadata log next. If all brokers stop at
+// the same time there is none, and nothing to wait for.
+func (z *zooKeeper) hasSuccessor() bool {
+	for b := range z.controller.Image().Brokers() {
+		if b.ID != z.o.Member.ID().NodeID && !b.Fenced && !b.ShuttingDown {
+			return true
+		}
+	}
+	return false
+}
+
+func (z *zooKeeper) StopServing(context.Context) error {
+	z.closeForwarder()
+	return nil
+}
+
+func (z *zooKeeper) CloseJournal() error {
+	if z.mirror != nil {
+		z.mirror.Close()
+	}
+	return z.closeController()
+}
+
+// Leave ends the session.
+func (z *zooKeeper) Leave() {
+	if z.client != nil {
+		z.client.Close()
+	}
+}
+
+func (z *zooKeeper) Probes() Probes { return Probes{ZooKeeperContact: z.client.Contact} }

@@ -1,0 +1,8 @@
+// Package interbroker connects the parts of a broker with those of other brokers.
+//
+// The caller must Close each Links and each Transactions.
+//
+//	dialer.go        connections to a broker that the metadata names
+//	links.go         connections that are opened when a request needs them
+//	transactions.go  markers to partition leaders, and questions to transaction coordinators
+package interbroker

@@ -1,0 +1,10 @@
+// Package listeners has the ports of a node, and the TLS and logins of its connections in both directions.
+//
+// The caller of [Set.Open] must close both kinds of listeners, and then call [Set.Wait].
+//
+//	set.go       the listeners of a node, and serving them
+//	listen.go    opening ports, and explaining why one cannot be opened
+//	follow.go    opening and closing listeners while the broker runs
+//	security.go  TLS of the listeners, and of connections to other nodes
+//	login.go     how clients log in here, and how this node logs in at others
+package listeners

@@ -1,0 +1,142 @@
+package listeners
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+
+	"gregor/internal/auth/tls"
+	"gregor/internal/config"
+	"gregor/internal/peer"
+)
+
+// Security has the TLS settings of this node's listeners, and of its connections to other nodes.
+type Security struct {
+	live func() *config.Values
+	log  *slog.Logger
+
+	mu      sync.Mutex
+	servers map[string]*tls.Server // by listener
+}
+
+// TLSSettings are the ssl.* settings of one listener. Those that begin with listener.name.NAME. go before the general ones. Clients
+// that log in with SASL are asked for certificates only if the listener's own setting says so, as in Kafka.
+func TLSSettings(values func() *config.Values, l config.Listener) tls.Settings {
+	prefix := "listener.name." + strings.ToLower(l.Name) + "."
+	return func(key string) (string, bool) {
+		v := values()
+		if text, ok := v.Text(prefix + key); ok {
+			return text, true
+		}
+		if v.Source(key) == config.SourceDefault || key == "ssl.client.auth" && UsesSASL(l) {
+			return "", false
+		}
+		return v.Text(key)
+	}
+}
+
+// UsesTLS reports whether the connections of a listener are encrypted.
+func UsesTLS(l config.Listener) bool { return l.Protocol == "SSL" || l.Protocol == "SASL_SSL" }
+
+func newSecurity(live *config.Live, log *slog.Logger) *Security {
+	s := &Security{live: live.Load, log: log, servers: map[string]*tls.Server{}}
+	live.Subscribe(func(_, _ *config.Values) { s.reload() })
+	return s
+}
+
+// Prepare reads the TLS settings of a listener, so that a mistake is found before the port is open.
+func (s *Security) Prepare(l config.Listener) error {
+	if !UsesTLS(l) {
+		return nil
+	}
+	server, err := tls.NewServer(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+	if err != nil {
+		return fmt.Errorf("listener %s: %w", l, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.servers[l.Name] = server
+	return nil
+}
+
+// listener adds TLS to an open port, if its protocol asks for it.
+func (s *Security) listener(l config.Listener, port net.Listener) net.Listener {
+	if !UsesTLS(l) {
+		return port
+	}
+	return tls.NewListener(port, s.Server(l))
+}
+
+// Server returns the TLS side of a listener that has been prepared.
+func (s *Security) Server(l config.Listener) *tls.Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.servers[l.Name]
+}
+
+// Check tells whether the listeners could go on, and new ones be opened, with altered settings.
+func (s *Security) Check(values *config.Values) error {
+	ls, err := values.Listeners()
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range ls.Broker {
+		if err := checkLogin(values, l); err != nil {
+			return err
+		}
+		if !UsesTLS(l) {
+			continue
+		}
+		settings := TLSSettings(func() *config.Values { return values }, l)
+		if server := s.servers[l.Name]; server != nil {
+			err = server.Check(settings)
+		} else {
+			_, err = tls.NewServer(settings, s.log)
+		}
+		if err != nil {
+			return fmt.Errorf("listener %s: %w", l.Name, err)
+		}
+	}
+	return nil
+}
+
+// reload has altered settings take effect at once.
+func (s *Security) reload() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, server := range s.servers {
+		server.Reload()
+	}
+}
+
+// Dialer makes connections to a listener of other nodes, which has the same name and settings as the one here.
+func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, error) {
+	if !UsesTLS(l) {
+		return dial, nil
+	}
+	client, err := tls.NewClient(TLSSettings(s.live, l))
+	if err != nil {
+		return nil, fmt.Errorf("connections to listener %s: %w", l.Name, err)
+	}
+	if dial == nil {
+		dial = peer.DialTCP
+	}
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(addr)
+		secured, err := client.Connect(ctx, conn, host)
+		if err != nil {
+			_ = conn.Close()
+			return nil, err
+		}
+		return secured, nil
+	}, nil
+}

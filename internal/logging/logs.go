@@ -1,0 +1,165 @@
+package logging
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// levelTrace and levelFatal are log4j levels that slog does not have.
+const (
+	levelTrace = slog.Level(-8)
+	levelFatal = slog.Level(12)
+)
+
+var levelNames = []struct {
+	name  string
+	level slog.Level
+}{{"TRACE", levelTrace}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo}, {"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", levelFatal}}
+
+// ParseLevel parses the name of a log4j level, in upper or lower case.
+func ParseLevel(name string) (slog.Level, error) {
+	for _, l := range levelNames {
+		if strings.EqualFold(l.name, name) {
+			return l.level, nil
+		}
+	}
+	return 0, fmt.Errorf("log level %q: must be one of TRACE, DEBUG, INFO, WARN, ERROR, FATAL", name)
+}
+
+func levelName(level slog.Level) string {
+	name := levelNames[0].name
+	for _, l := range levelNames {
+		if level >= l.level {
+			name = l.name
+		}
+	}
+	return name
+}
+
+// Logs writes the log of a process, one line for each message:
+//
+//	[2026-03-01 12:00:00,000] INFO [broker] message key=value
+//
+// Each part has its own logger, see [Logs.Part]. Its level can be changed while the process runs.
+type Logs struct {
+	mu  sync.Mutex // serializes lines
+	out io.Writer
+
+	root   *atomic.Int64
+	partMu sync.Mutex
+	parts  map[string]*partLevel
+}
+
+// partLevel is the level of a part. Without a level of its own it uses root's.
+type partLevel struct {
+	own   atomic.Bool
+	level atomic.Int64
+}
+
+// New writes messages of this level and above to out.
+func New(out io.Writer, level slog.Level) *Logs {
+	l := &Logs{out: out, root: &atomic.Int64{}, parts: map[string]*partLevel{}}
+	l.root.Store(int64(level))
+	return l
+}
+
+// Discard returns Logs that write nothing.
+func Discard() *Logs { return New(io.Discard, levelFatal) }
+
+// Audit returns Kafka's logger for requests that were denied.
+func (l *Logs) Audit() *slog.Logger { return l.Part("kafka.authorizer.logger") }
+
+// Keep starts to keep the last lines in memory, and returns a function that reads them.
+func (l *Logs) Keep() func() []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	kept := &lastLines{}
+	l.out = io.MultiWriter(kept, l.out)
+	return func() []byte {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return bytes.Clone(kept.text)
+	}
+}
+
+// lastLines keeps between a half and one megabyte.
+type lastLines struct{ text []byte }
+
+func (k *lastLines) Write(line []byte) (int, error) {
+	if k.text = append(k.text, line...); len(k.text) > 1<<20 {
+		_, k.text, _ = bytes.Cut(k.text[len(k.text)-1<<19:], []byte("\n"))
+	}
+	return len(line), nil
+}
+
+// Part returns the logger of a part.
+func (l *Logs) Part(name string) *slog.Logger {
+	l.partMu.Lock()
+	defer l.partMu.Unlock()
+	p := l.parts[name]
+	if p == nil {
+		p = &partLevel{}
+		l.parts[name] = p
+	}
+	return slog.New(&handler{logs: l, part: name, level: p})
+}
+
+// Levels returns the current level of each part and of root.
+func (l *Logs) Levels() map[string]string {
+	l.partMu.Lock()
+	defer l.partMu.Unlock()
+	levels := map[string]string{"root": levelName(slog.Level(l.root.Load()))}
+	for name, p := range l.parts {
+		levels[name] = levelName(p.get(l))
+	}
+	return levels
+}
+
+// Set changes the level of a part or of root. "" removes the level of a part, which then uses root's. It returns
+// false if the part or the level is unknown.
+func (l *Logs) Set(part, level string) bool {
+	var parsed slog.Level
+	if level != "" {
+		var err error
+		if parsed, err = ParseLevel(level); err != nil {
+			return false
+		}
+	}
+	l.partMu.Lock()
+	defer l.partMu.Unlock()
+	if part == "root" {
+		if level == "" {
+			return false
+		}
+		l.root.Store(int64(parsed))
+		return true
+	}
+	p := l.parts[part]
+	if p == nil {
+		return false
+	}
+	p.level.Store(int64(parsed))
+	p.own.Store(level != "")
+	return true
+}
+
+// Parts returns the names of the parts, sorted.
+func (l *Logs) Parts() []string {
+	l.partMu.Lock()
+	defer l.partMu.Unlock()
+	return slices.Sorted(maps.Keys(l.parts))
+}
+
+func (p *partLevel) get(l *Logs) slog.Level {
+	if p.own.Load() {
+		return slog.Level(p.level.Load())
+	}
+	return slog.Level(l.root.Load())
+}

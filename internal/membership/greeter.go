@@ -1,0 +1,174 @@
+package membership
+
+import (
+	"errors"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"gregor/internal/listeners"
+	"gregor/internal/peer"
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	greeterConns      = 256              // at the same time: the controllers, and the brokers that look for their cluster
+	greeterFrame      = 4 << 10          // largest request; Hello and ApiVersions are small
+	greeterTimeout    = 10 * time.Second // for the next request of a connection
+	greeterAPIVersion = 4                // the highest version of ApiVersions
+)
+
+// greeter answers Hello on the controller listeners while the node does not know its cluster yet. It closes the
+// connection at any other request. The client reconnects, and finds the controller's own server later.
+type greeter struct {
+	who    func() peer.Identity
+	shapes func() *wire.Shapes
+
+	accepting sync.WaitGroup
+	talking   sync.WaitGroup
+	listeners []net.Listener
+
+	mu     sync.Mutex
+	conns  map[net.Conn]struct{}
+	closed bool
+}
+
+func greet(ports []*listeners.Bound, who func() peer.Identity) *greeter {
+	g := &greeter{who: who, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
+	for _, b := range ports {
+		g.listeners = append(g.listeners, b.Socket)
+		g.accepting.Go(func() { g.accept(b) })
+	}
+	return g
+}
+
+// stop closes all connections and leaves the listeners open for the next server. The second call does nothing.
+func (g *greeter) stop() {
+	g.mu.Lock()
+	if g.closed {
+		g.mu.Unlock()
+		return
+	}
+	g.closed = true
+	g.mu.Unlock()
+	for _, l := range g.listeners {
+		setDeadline(l, time.Unix(1, 0)) // ends Accept
+	}
+	g.accepting.Wait()
+	for _, l := range g.listeners {
+		setDeadline(l, time.Time{})
+	}
+	g.mu.Lock()
+	for c := range g.conns {
+		_ = c.Close()
+	}
+	g.mu.Unlock()
+	g.talking.Wait()
+}
+
+func setDeadline(l net.Listener, t time.Time) {
+	if tl, ok := l.(interface{ SetDeadline(time.Time) error }); ok {
+		_ = tl.SetDeadline(t)
+	}
+}
+
+func (g *greeter) accept(b *listeners.Bound) {
+	for {
+		c, err := b.Socket.Accept()
+		if err != nil {
+			if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
+				return
+			}
+			time.Sleep(5 * time.Millisecond) // for example out of file descriptors
+			continue
+		}
+		g.mu.Lock()
+		if g.closed || len(g.conns) >= greeterConns {
+			g.mu.Unlock()
+			_ = c.Close()
+			continue
+		}
+		g.conns[c] = struct{}{}
+		g.talking.Go(func() { g.talk(c, &unauthenticatedConn{rules: b.Login}) })
+		g.mu.Unlock()
+	}
+}
+
+func (g *greeter) talk(c net.Conn, from *unauthenticatedConn) {
+	defer func() {
+		g.mu.Lock()
+		delete(g.conns, c)
+		g.mu.Unlock()
+		_ = c.Close()
+	}()
+	var pool wire.Pool
+	frames := wire.NewFrameReader(c, &pool, nil)
+	for {
+		_ = c.SetDeadline(time.Now().Add(greeterTimeout))
+		f, err := frames.Read(greeterFrame)
+		if err != nil {
+			return
+		}
+		answer := g.answer(f.Bytes, from)
+		f.Release()
+		if answer == nil {
+			return
+		}
+		if _, err := c.Write(answer); err != nil {
+			return
+		}
+	}
+}
+
+// answer returns nil for requests that cannot be answered yet.
+func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
+	h, body, err := wire.ReadRequestHeader(frame)
+	if err != nil {
+		return nil
+	}
+	var resp kmsg.Response
+	switch {
+	case h.Key == peer.HelloKey && h.Version == 0 && from.mayAsk():
+		var req peer.HelloRequest
+		if req.ReadFrom(body) != nil {
+			return nil
+		}
+		resp = &peer.HelloResponse{Identity: g.who()}
+	case h.Key == wire.ApiVersionsKey:
+		r := kmsg.NewPtrApiVersionsResponse()
+		if h.Version < 0 || h.Version > greeterAPIVersion {
+			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
+		} else {
+			if g.softwareOf(h.Version, body) == "apache-kafka-java" {
+				return nil // Apache Kafka's nodes would conclude that this controller supports nothing
+			}
+			r.SetVersion(h.Version)
+		}
+		key := kmsg.NewApiVersionsResponseApiKey()
+		key.ApiKey, key.MaxVersion = wire.ApiVersionsKey, greeterAPIVersion
+		r.ApiKeys = append(r.ApiKeys, key)
+		resp = r
+	default:
+		if resp = from.logIn(h, body); resp == nil {
+			return nil
+		}
+	}
+	return wire.AppendResponse(nil, h.CorrelationID, resp)
+}
+
+// softwareOf returns the client's software name in an ApiVersions request, or "".
+func (g *greeter) softwareOf(version int16, body []byte) string {
+	req := kmsg.ApiVersionsRequest{Version: version}
+	body, err := wire.SkipTags(body)
+	if err == nil {
+		_, err = g.shapes().Check(wire.ApiVersionsKey, version, body)
+	}
+	if err != nil || req.ReadFrom(body) != nil {
+		return ""
+	}
+	return req.ClientSoftwareName
+}

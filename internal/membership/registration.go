@@ -1,0 +1,329 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/forward"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Registration keeps this broker in the cluster: it registers the broker and sends a heartbeat every
+// broker.heartbeat.interval.ms. Both use Kafka's own requests to the controller (KIP-631).
+type Registration struct {
+	to      forward.Controller
+	id      int32
+	live    *config.Live
+	log     *slog.Logger
+	request func() *kmsg.BrokerRegistrationRequest // a new request, with a new incarnation id
+	image   func() *metadata.Image
+	dirs    func() (offline [][16]byte)
+
+	cordoned func() (dirs [][16]byte) // see cordoned.log.dirs
+
+	onEpoch       func(epoch int64)               // called with each broker epoch that the controller assigns
+	inUse         func(ctx context.Context) error // returns an error if another process has this broker's id
+	fail          func(error)                     // called if the broker cannot stay in the cluster
+	lostZooKeeper func() bool                     // true: no longer receives metadata, must be fenced
+
+	last    atomic.Pointer[kmsg.BrokerRegistrationRequest] // the last request that the controller accepted
+	epoch   atomic.Int64                                   // -1 before the first registration
+	awaited atomic.Int64                                   // metadata offset that the controller waits for before another broker may stop
+	soon    chan struct{}                                  // send the next heartbeat immediately; has room for one signal
+	cancel  context.CancelFunc
+	done    sync.WaitGroup
+}
+
+const (
+	registerRetry = 100 * time.Millisecond // pause after an error that may pass
+	fencedRetry   = 10 * time.Millisecond  // pause between heartbeats while the broker waits to be unfenced
+	shutdownRetry = 20 * time.Millisecond  // pause between heartbeats during a controlled shutdown
+	// lostAfter is how long a controlled shutdown waits for a controller that does not answer. Without a controller
+	// nobody can move the leaderships, and stopping a whole cluster should not take long.
+	lostAfter = time.Second
+)
+
+// Register registers this broker with the controller. The broker is fenced at first, and leads no partition until it
+// is unfenced. It retries errors that may pass, until ctx ends.
+func (g *Registration) Register(ctx context.Context) error {
+	began, warned := time.Now(), time.Time{}
+	duplicateUntil := g.live.Load().Millis("initial.broker.registration.timeout.ms")
+	req := g.request()
+	for {
+		resp, err := forward.Ask[*kmsg.BrokerRegistrationResponse](ctx, g.to, req)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		switch {
+		case err == nil:
+			g.epoch.Store(resp.BrokerEpoch)
+			g.onEpoch(resp.BrokerEpoch)
+			g.last.Store(req)
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("timed out while registering with the controller: %w", ctx.Err())
+		case errors.Is(err, kerr.InconsistentClusterID):
+			return fmt.Errorf("%w: the controllers do not belong to cluster %s, to which this node's directories belong; correct controller.quorum.voters or "+
+				"controller.quorum.bootstrap.servers, or use other directories in log.dirs", ErrIdentity, req.ClusterID)
+		case errors.Is(err, kerr.DuplicateBrokerRegistration):
+			// The controller heard from a broker with this id within broker.session.timeout.ms: another process, or
+			// the previous process of this broker with another disk.
+			if err := g.inUse(ctx); err != nil {
+				return err
+			}
+			if waited := time.Since(began); waited > duplicateUntil {
+				return fmt.Errorf("%w: the controller has received heartbeats of another process with node.id=%d for %v; stop that process, or give this one its own node.id",
+					ErrNodeInUse, g.id, waited.Round(time.Second))
+			}
+		case !kerr.IsRetriable(err) && resp != nil:
+			return fmt.Errorf("the controller refused to register broker %d: %w", g.id, err)
+		}
+		if time.Since(warned) > helloRepeat && time.Since(began) > helloPatience {
+			g.log.Warn("this broker is not registered with the controller yet, so it serves no clients; retrying", "error", err.Error())
+			warned = time.Now()
+		}
+		if !pause(ctx, registerRetry) {
+			return fmt.Errorf("timed out while registering with the controller: %w", ctx.Err())
+		}
+	}
+}
+
+// Epoch returns the broker epoch, or -1 before the first registration.
+func (g *Registration) Epoch() int64 { return g.epoch.Load() }
+
+// Update tells the controller what has changed about this broker. It registers the same incarnation
+// again, so the broker keeps its epoch.
+func (g *Registration) Update(ctx context.Context) error {
+	req, last := g.request(), g.last.Load()
+	if last == nil {
+		return nil // the first registration will have the new values
+	}
+	req.IncarnationID, req.PreviousBrokerEpoch = last.IncarnationID, last.PreviousBrokerEpoch
+	resp, err := forward.Ask[*kmsg.BrokerRegistrationResponse](ctx, g.to, req)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return err
+	}
+	g.epoch.Store(resp.BrokerEpoch)
+	return nil
+}
+
+// pause waits for d. It returns false if ctx ended first.
+func pause(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// CaughtUp waits until this broker has read its own registration from the metadata log, and so all earlier changes.
+func (g *Registration) CaughtUp(ctx context.Context) error {
+	for g.image().Offset() < g.epoch.Load() {
+		if !pause(ctx, time.Millisecond) {
+			return fmt.Errorf("timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w", g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
+		}
+	}
+	return nil
+}
+
+// unfence sends heartbeats until the controller has unfenced this broker.
+func (g *Registration) unfence(ctx context.Context) error {
+	for {
+		if g.lostZooKeeper() {
+			return errNoZooKeeper
+		}
+		resp, err := g.heartbeat(ctx, false)
+		switch {
+		case err == nil && !resp.IsFenced:
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
+		case isUnknown(err):
+			if err := g.Register(ctx); err != nil {
+				return err
+			}
+			if err := g.CaughtUp(ctx); err != nil {
+				return err
+			}
+		case err != nil && !kerr.IsRetriable(err):
+			return fmt.Errorf("heartbeat to the controller: %w", err)
+		}
+		if !pause(ctx, fencedRetry) {
+			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
+		}
+	}
+}
+
+// errNoZooKeeper is why a broker does not ask to be unfenced.
+var errNoZooKeeper = errors.New("this broker has no connection to ZooKeeper")
+
+// isUnknown reports whether the controller does not know this broker's epoch: the broker was unregistered, or another
+// process has registered with its id.
+func isUnknown(err error) bool {
+	return errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
+}
+
+func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.BrokerHeartbeatResponse, error) {
+	req := kmsg.NewPtrBrokerHeartbeatRequest()
+	req.SetVersion(1)
+	req.BrokerID, req.BrokerEpoch, req.WantShutdown = g.id, g.epoch.Load(), shutdown
+	req.CurrentMetadataOffset = g.image().Offset()
+	req.OfflineLogDirs = g.dirs()
+	if b := g.image().Broker(g.id); b != nil {
+		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned directories.
+		if cordoned := g.cordoned(); len(cordoned) > 0 || len(b.CordonedDirs) > 0 {
+			req.SetVersion(2)
+			req.CordonedLogDirs = append([][16]byte{}, cordoned...)
+		}
+	}
+	if req.WantFence = g.lostZooKeeper() && !shutdown; req.WantFence {
+		// A delayed request must not fence the broker after it has reconnected to ZooKeeper.
+		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
+		defer cancel()
+		ctx = short
+	}
+	resp, err := forward.Ask[*kmsg.BrokerHeartbeatResponse](ctx, g.to, req)
+	if err != nil {
+		return nil, err
+	}
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// Start waits until the broker is unfenced, and then sends heartbeats in the background until Close.
+func (g *Registration) Start(ctx context.Context) error {
+	if err := g.unfence(ctx); err != nil {
+		return err
+	}
+	g.heartbeats()
+	return nil
+}
+
+// heartbeats sends heartbeats in the background until Close. If the controller does not know this broker, it
+// registers again.
+func (g *Registration) heartbeats() {
+	ctx, cancel := context.WithCancel(context.Background())
+	g.cancel = cancel
+	g.done.Go(func() {
+		for warned := false; g.waitForNext(ctx); {
+			fenced := false
+			resp, err := g.heartbeat(ctx, false)
+			switch {
+			case err == nil:
+				fenced = resp.IsFenced
+				if before := warned; fenced && g.lostZooKeeper() {
+					// Keep the usual interval until ZooKeeper is back.
+					if warned, fenced = true, false; !before {
+						g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one; it leads no partition until it has reconnected")
+					}
+				} else {
+					warned = false
+				}
+			case ctx.Err() != nil:
+				return
+			case isUnknown(err):
+				fenced = true
+				g.log.Warn("the controller does not know this broker; registering again", "epoch", g.epoch.Load(), "error", err.Error())
+				// Another process may have registered with this id. If it answers, this one has to stop.
+				err := g.inUse(ctx)
+				if err == nil {
+					err = g.Register(ctx)
+				}
+				if err != nil && ctx.Err() == nil {
+					g.fail(err)
+					return
+				}
+			case errors.Is(err, context.DeadlineExceeded): // the controller does not learn that this broker must be fenced
+			default:
+				g.log.Warn("heartbeat to the controller failed; this broker is fenced if this lasts longer than broker.session.timeout.ms", "error", err.Error())
+			}
+			if fenced { // after a pause or a new registration: ask to be unfenced at once
+				if err := g.CaughtUp(ctx); err == nil {
+					err = g.unfence(ctx)
+					if err != nil && ctx.Err() == nil {
+						g.log.Warn("this broker is still fenced and leads no partition", "error", err.Error())
+					}
+				}
+			}
+		}
+	})
+}
+
+// waitForNext waits until the next heartbeat is due. It returns false if ctx ended first.
+func (g *Registration) waitForNext(ctx context.Context) bool {
+	t := time.NewTimer(g.live.Load().Millis("broker.heartbeat.interval.ms"))
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+		return false
+	case <-g.soon:
+	}
+	for g.image().Offset() < g.awaited.Load() { // the publishers are still working
+		if !pause(ctx, time.Millisecond) {
+			return false
+		}
+	}
+	return true
+}
+
+// signal leaves a signal in a channel that has room for one.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Publish implements metadata.Publisher. A broker that shuts down waits until each other broker has reported, by a
+// heartbeat, that it knows the new leaders. So this broker sends that heartbeat at once.
+func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
+	for id, change := range delta.Brokers() {
+		if id == g.id || change.New == nil || !change.New.ShuttingDown || change.Old != nil && change.Old.ShuttingDown {
+			continue
+		}
+		g.awaited.Store(image.Offset())
+		signal(g.soon)
+		return
+	}
+}
+
+// Close stops the heartbeats and asks the controller to move this broker's leaderships to other brokers. It stops
+// waiting when ctx ends or no controller answers.
+func (g *Registration) Close(ctx context.Context) {
+	if g.cancel == nil {
+		return
+	}
+	g.cancel()
+	g.done.Wait()
+	for {
+		asking, cancel := context.WithTimeout(ctx, lostAfter)
+		resp, err := g.heartbeat(asking, true)
+		cancel()
+		if err != nil || resp.ShouldShutdown {
+			if err != nil {
+				g.log.Warn("stopping without a controlled shutdown: the controller does not answer; partitions led by this broker are unavailable until it has been fenced", "error", err.Error())
+			}
+			return
+		}
+		if !pause(ctx, shutdownRetry) {
+			g.log.Warn("stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
+			return
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package membership
+
+import (
+	"gregor/internal/auth/login"
+	"gregor/internal/auth/sasl"
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// unauthenticatedConn is a connection to the greeter. Its client may have to log in before it gets an answer.
+type unauthenticatedConn struct {
+	rules     *login.Listener // nil: no login
+	mechanism string
+	exchange  sasl.Server
+	user      string // "": not logged in
+	refused   bool
+}
+
+func (c *unauthenticatedConn) mayAsk() bool { return c.rules == nil || c.user != "" }
+
+// logIn answers SaslHandshake and SaslAuthenticate. It returns nil for other requests, and for all that follow a login that failed.
+func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Response {
+	if c.rules == nil || c.refused {
+		return nil
+	}
+	switch key := kmsg.Key(h.Key); {
+	case key == kmsg.SASLHandshake && h.Version == 1:
+		req := kmsg.NewPtrSASLHandshakeRequest()
+		req.Version = h.Version
+		if req.ReadFrom(body) != nil {
+			return nil
+		}
+		resp := req.ResponseKind().(*kmsg.SASLHandshakeResponse)
+		resp.SupportedMechanisms = c.rules.Mechanisms()
+		if !c.rules.Has(req.Mechanism) {
+			c.refused, resp.ErrorCode = true, kerr.UnsupportedSaslMechanism.Code
+			return resp
+		}
+		c.mechanism, c.exchange = req.Mechanism, c.rules.Begin(req.Mechanism)
+		return resp
+	case key == kmsg.SASLAuthenticate && h.Version >= 0 && h.Version <= 2 && c.exchange != nil:
+		req := kmsg.NewPtrSASLAuthenticateRequest()
+		req.Version = h.Version
+		if req.IsFlexible() {
+			var err error
+			if body, err = wire.SkipTags(body); err != nil {
+				return nil
+			}
+		}
+		if req.ReadFrom(body) != nil {
+			return nil
+		}
+		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+		answer, user, err := c.exchange.Next(req.SASLAuthBytes)
+		if err != nil {
+			c.refused, resp.ErrorCode, resp.ErrorMessage = true, kerr.SaslAuthenticationFailed.Code, new(sasl.Explain(err, c.mechanism))
+			return resp
+		}
+		resp.SASLAuthBytes, c.user = answer, user
+		return resp
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+package monitoring
+
+import (
+	"context"
+
+	"gregor/internal/metrics"
+	"gregor/internal/metrics/collect"
+)
+
+// openMetrics tells the collector where the parts of this node are.
+func (h *Listener) openMetrics(ctx context.Context) error {
+	if h.isBroker() {
+		h.links = h.parts.Brokers.Links("metrics", h.o.Logs.Part("broker"))
+		h.parts.Broker.Send = h.links.Send
+	}
+	h.collector = collect.New(collect.Parts{
+		NodeID:           h.parts.NodeID,
+		Controller:       h.parts.Controller,
+		ControllerServer: h.parts.Probes.ControllerServer,
+		Broker:           h.parts.Broker,
+		MaxSeries:        func() int { return h.o.Live.Load().Int("metrics.max.series") },
+	})
+	return h.parts.Controller.AddPublisher(ctx, h.collector)
+}
+
+func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
+	if h.running.Load() {
+		h.collector.Collect(ctx, page)
+	}
+}

@@ -1,0 +1,73 @@
+package node
+
+import (
+	"gregor/internal/broker"
+	"gregor/internal/coordinator/group"
+	"gregor/internal/interbroker"
+	"gregor/internal/membership"
+	"gregor/internal/metrics/collect"
+	"gregor/internal/monitoring"
+	"gregor/internal/replica"
+	"gregor/internal/settings"
+)
+
+// brokerParts are the parts of a node that serve clients.
+type brokerParts struct {
+	registration  *membership.Registration
+	replicas      *replica.Manager
+	groups        *group.Service
+	groupSettings *settings.Groups
+	transactions  *interbroker.Transactions
+	shares        *shares
+	server        *broker.Broker
+	ready         chan struct{} // closed when server may serve clients
+}
+
+// brokerDialer returns the way to other brokers.
+func (n *Node) brokerDialer() interbroker.Dialer {
+	return interbroker.Dialer{NodeID: n.NodeID(), Listener: n.listeners.Configured.InterBroker, Image: n.Image, Dial: n.listeners.DialBrokers}
+}
+
+// newRegistration prepares the registration of this broker, without sending anything yet.
+func (n *Node) newRegistration() {
+	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
+		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
+	})
+}
+
+// newBroker creates the server for clients.
+func (n *Node) newBroker() {
+	n.broker.ready = make(chan struct{})
+	n.broker.server = n.plane.NewBroker(broker.Options{
+		NodeID:     n.NodeID(),
+		ClusterID:  n.ClusterID(),
+		Config:     n.live,
+		Image:      n.plane.Controller().Image,
+		Controller: n.plane.Forwarder(),
+		Replicas:   n.broker.replicas,
+		Dirs:       n.storage.dirs,
+		Groups:     n.broker.groups,
+		Txns:       n.broker.transactions.Service,
+		Shares:     n.broker.shares.manager,
+
+		KRaftVersion:  n.plane.Controller().KRaftVersion,
+		CheckSecurity: n.listeners.Security.Check,
+		Ready:         n.broker.ready,
+		Loggers:       n.logs,
+		Authorizer:    n.plane.Authorizer(),
+		Audit:         n.logs.Audit(),
+		Logger:        n.logs.Part("broker"),
+	})
+}
+
+// monitoredParts returns the parts that the HTTP listener reports on.
+func (n *Node) monitoredParts() monitoring.Parts {
+	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer()}
+	if b := &n.broker; b.server != nil {
+		parts.Broker = &collect.Broker{
+			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
+			Groups: b.groups, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
+		}
+	}
+	return parts
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/broker"
+	"gregor/internal/config"
+	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/interbroker"
+	"gregor/internal/metadata"
+	"gregor/internal/replica"
+	"gregor/internal/settings"
+	"gregor/internal/share"
+)
+
+// openGroups starts the group coordinator.
+func (n *Node) openGroups() {
+	n.broker.groupSettings = settings.NewGroups(n.live, n.Image(), n.logs.Part("group"))
+	n.broker.groups = group.NewService(group.Options{Config: settings.GroupCoordinator(n.live, n.broker.groupSettings), Logger: n.logs.Part("group")})
+}
+
+// openTransactions starts the transaction coordinator.
+func (n *Node) openTransactions() {
+	n.broker.transactions = interbroker.NewTransactions(interbroker.TransactionsOptions{
+		NodeID: n.NodeID(),
+		Live:   n.live,
+		Image:  n.Image(),
+		Links:  n.brokerDialer().Links("transactions", n.logs.Part("broker")),
+		Broker: func() interbroker.LocalBroker { return n.broker.server },
+		Logger: n.logs.Part("coordinator.txn"),
+	})
+}
+
+// shares are the parts of a broker that only share groups need.
+type shares struct {
+	coordinator *sharestate.Service
+	manager     *share.Manager
+	links       *interbroker.Links
+}
+
+func (n *Node) openShares() {
+	image := n.broker.groupSettings.Image
+	s := &shares{links: n.brokerDialer().Links("shares", n.logs.Part("broker"))}
+	s.coordinator = sharestate.NewService(settings.ShareCoordinator(n.live, image), n.logs.Part("group"))
+	s.manager = share.NewManager(share.Options{
+		NodeID: n.NodeID(), MaxSessions: n.live.Load().Int("group.share.max.share.sessions"), Settings: n.broker.groupSettings.Share,
+		Image: image, Replicas: n.broker.replicas, Coordinator: s.coordinator, Send: s.links.Send, Logger: n.logs.Part("group"),
+		Create: func(ctx context.Context, topic string, configs map[string]string) error {
+			return n.broker.server.CreateTopic(ctx, topic, configs)
+		},
+		TopicConfig: func(topic string) (*config.Values, error) {
+			return config.Topic(n.live.Load(), image().Config(metadata.TopicConfig, topic))
+		},
+	})
+	n.broker.shares = s
+}
+
+func (s *shares) elected(partition, epoch int32, p *replica.Partition) {
+	s.coordinator.Elected(partition, epoch, broker.CoordinatorLog(p), func(offset int64) {
+		p.DeleteRecords(offset, time.Second, func(int64, error) {}) // the next round tries again
+	})
+}
+
+func (s *shares) close() {
+	s.coordinator.Close()
+	s.manager.Close()
+	s.links.Close()
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/broker"
+	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/coordinator/txn"
+	"gregor/internal/forward"
+	"gregor/internal/replica"
+	"gregor/internal/settings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// newReplicas creates the manager of this broker's partitions.
+func (n *Node) newReplicas() {
+	n.broker.replicas = replica.NewManager(replica.Options{
+		NodeID:      n.NodeID(),
+		Dirs:        n.storage.dirs,
+		TopicConfig: n.dynamicConfig.TopicConfig,
+		Logger:      n.logs.Part("replica"),
+		OnLeader: func(topic string, partition, epoch int32, p *replica.Partition) {
+			switch topic {
+			case group.Topic:
+				n.broker.groups.Elected(partition, epoch, broker.CoordinatorLog(p))
+			case sharestate.Topic:
+				n.broker.shares.elected(partition, epoch, p)
+			case txn.Topic:
+				n.broker.transactions.Elected(partition, epoch, broker.CoordinatorLog(p))
+			}
+		},
+		OnResign: func(topic string, partition, epoch int32) {
+			switch topic {
+			case group.Topic:
+				n.broker.groups.Resigned(partition, epoch)
+			case sharestate.Topic:
+				n.broker.shares.coordinator.Resigned(partition, epoch)
+			case txn.Topic:
+				n.broker.transactions.Resigned(partition, epoch)
+			}
+		},
+		Alter:       n.alterPartition,
+		AssignDirs:  n.assignReplicasToDirs,
+		Nearest:     settings.Nearest(n.live.Load(), n.log),
+		Rates:       func() replica.Rates { return settings.ReplicationRates(n.live.Load()) },
+		BrokerEpoch: n.broker.registration.Epoch,
+		Connect:     n.connectBroker,
+		LagTime:     func() time.Duration { return n.live.Load().Millis("replica.lag.time.max.ms") },
+		Fetching:    settings.Fetching(n.live),
+		Verify:      n.broker.transactions.Verify,
+		Verified:    func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
+	})
+}
+
+// connectBroker opens a follower's connection to another broker.
+func (n *Node) connectBroker(ctx context.Context, id int32) (replica.Remote, error) {
+	c, err := n.brokerDialer().Connect(ctx, id, "fetcher", n.live.Load().Millis("replica.socket.timeout.ms"), n.logs.Part("replica"))
+	if err != nil {
+		return nil, err
+	}
+	return replica.NewPeerRemote(c), nil
+}
+
+// alterPartition asks the active controller to change ISRs.
+func (n *Node) alterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
+	forward.Send(ctx, n.plane.Forwarder(), req, done)
+}
+
+// assignReplicasToDirs tells the active controller which log directories hold this broker's replicas.
+func (n *Node) assignReplicasToDirs(ctx context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
+	forward.Send(ctx, n.plane.Forwarder(), req, done)
+}

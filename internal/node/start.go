@@ -1,0 +1,173 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/controlplane"
+	"gregor/internal/listeners"
+	"gregor/internal/membership"
+	"gregor/internal/monitoring"
+	"gregor/internal/settings"
+	"gregor/internal/standby"
+)
+
+// Start starts a node and returns when it serves its listeners. In a quorum it may have to wait until a majority of
+// the voters is running. ctx limits only the start. Start checks the configuration before it writes anything. If it
+// returns an error, everything that it started has stopped.
+func Start(ctx context.Context, o Options) (*Node, error) {
+	began := time.Now()
+	n := newNode(o)
+	if err := n.configure(o.Config); err != nil {
+		return nil, err
+	}
+	// Open the ports first: if the same node is started twice, the second start fails here and does not touch the
+	// directories of the first.
+	started, err := n.listen(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer started()
+	// Stop waiting for other nodes if a part of this one fails.
+	starting, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-n.failure.done:
+			cancel(n.failure.err)
+		case <-starting.Done():
+		}
+	}()
+	err = n.monitoring.Open(ctx)
+	if err == nil {
+		err = n.start(starting)
+	}
+	if err != nil {
+		if failure := n.Err(); failure != nil && ctx.Err() == nil {
+			err = failure
+		}
+		_ = n.Close(context.Background())
+		return nil, err
+	}
+	n.log.Info("started", "node_id", n.NodeID(), "roles", n.live.Load().Roles().String(), "cluster_id", n.ClusterID(), "listening", fmt.Sprint(n.listeners.Listening()),
+		"advertised", fmt.Sprint(n.listeners.Advertised()), "took", time.Since(began).Round(time.Millisecond))
+	return n, nil
+}
+
+// configure reads the identity of this node from the configuration and the directories, and creates the parts that come before the
+// metadata. It opens nothing.
+func (n *Node) configure(v *config.Values) error {
+	v, err := settings.SingleNode(v)
+	if err != nil {
+		return err
+	}
+	if _, err := v.Quorum(); err != nil {
+		return err
+	}
+	if _, err := v.Listeners(); err != nil {
+		return err
+	}
+	id, err := membership.Identify(n.disk, v)
+	if err != nil {
+		return err
+	}
+	if v, err = id.ApplyTo(v); err != nil {
+		return err
+	}
+	n.live = config.NewLive(v)
+	n.listeners, err = listeners.New(listeners.Options{
+		Live: n.live, Disk: n.disk, Dial: n.dial, Listen: n.hooks.listen, Intercept: n.hooks.intercept, Fail: n.fail, Logger: n.log,
+	})
+	if err != nil {
+		return err
+	}
+	n.member, err = membership.New(id, membership.Options{
+		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logger: n.log,
+	})
+	if err != nil {
+		return err
+	}
+	n.plane = controlplane.New(controlplane.Options{
+		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,
+		Publishers: n.settingsPublishers,
+	})
+	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Logs: n.logs, Logger: n.log})
+	return nil
+}
+
+// listen opens the listeners. A broker whose directories are those of Apache Kafka on ZooKeeper first waits for
+// `gregor migrate zookeeper`. The caller must call started when the start has succeeded or failed.
+func (n *Node) listen(ctx context.Context) (started func(), err error) {
+	v := n.live.Load()
+	if !standby.Needed(n.disk, v) {
+		return func() {}, n.listeners.Open(ctx)
+	}
+	zooKeeper, err := controlplane.ZooKeeperOptions(v, n.dial)
+	if err != nil {
+		return nil, err
+	}
+	zooKeeper.Logger = n.logs.Part("zookeeper")
+	s, err := standby.Wait(ctx, standby.Options{Config: v, Disk: n.disk, ID: n.member.ID(), Listeners: n.listeners, ZooKeeper: zooKeeper, Logger: n.log})
+	if err != nil {
+		return nil, err
+	}
+	n.member.Imported(s.Incarnation)
+	return s.Close, nil
+}
+
+// start starts the parts, from the directories to the listeners.
+func (n *Node) start(ctx context.Context) error {
+	n.member.Greet()
+	if err := n.plane.Join(ctx); err != nil {
+		return err
+	}
+	if err := n.openDirs(n.live.Load()); err != nil {
+		return err
+	}
+	n.member.DirsOpened()
+	if err := n.plane.Open(ctx, n.storage.dirs); err != nil {
+		return err
+	}
+	if n.live.Load().Roles().Broker {
+		if err := n.startBroker(ctx); err != nil {
+			return err
+		}
+	}
+	return n.monitoring.Start(ctx, n.monitoredParts())
+}
+
+// startBroker starts the parts that serve clients. The broker registers before it follows the metadata, as in Kafka:
+// after a kill the metadata may still name it as leader, and it would become leader only to step down at once.
+func (n *Node) startBroker(ctx context.Context) error {
+	n.newRegistration()
+	n.openGroups()
+	n.openTransactions()
+	n.newReplicas()
+	n.openShares()
+	n.newBroker()
+	if err := n.plane.AdmitBroker(ctx); err != nil {
+		return err
+	}
+	if err := n.broker.registration.Register(ctx); err != nil {
+		return err
+	}
+	n.log.Debug("registered", "epoch", n.broker.registration.Epoch())
+	if err := n.broker.registration.CaughtUp(ctx); err != nil {
+		return err
+	}
+	n.log.Debug("caught up with the metadata log")
+	if err := n.openReplicas(ctx); err != nil {
+		return err
+	}
+	n.log.Debug("opened the replicas")
+	if err := n.broker.registration.Start(ctx); err != nil {
+		return err
+	}
+	close(n.broker.ready)
+	n.plane.BrokerReady(ctx)
+	n.member.CheckAdvertised()
+	n.listeners.Follow(n.broker.server, n.broker.registration.Update)
+	return nil
+}

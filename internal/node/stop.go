@@ -1,0 +1,93 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// Close stops the node. It moves its leaderships to other brokers, stops accepting requests, answers the pending
+// ones, and closes its directories cleanly. It may take a little longer than ctx allows.
+func (n *Node) Close(ctx context.Context) error {
+	n.closed.Do(func() {
+		began := time.Now()
+		n.closeErr = n.close(ctx)
+		if n.closeErr != nil {
+			n.log.Error("stopped", "error", n.closeErr.Error(), "took", time.Since(began).Round(time.Millisecond))
+		} else if n.plane.Controller() != nil {
+			n.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
+		}
+	})
+	return n.closeErr
+}
+
+func (n *Node) close(ctx context.Context) error {
+	n.monitoring.Drain()
+	defer n.monitoring.Close()
+	n.member.StopAsking()
+	n.listeners.StopFollowing()
+	errs := []error{n.closeBroker(ctx), n.plane.StopServing(ctx)}
+	n.member.Close()
+	n.listeners.CloseController()
+	n.listeners.Wait()
+	errs = append(errs, n.plane.CloseJournal(), n.storage.close())
+	n.plane.Leave()
+	return errors.Join(errs...)
+}
+
+// closeBroker stops the parts that serve clients, as far as they were started.
+func (n *Node) closeBroker(ctx context.Context) error {
+	b := &n.broker
+	if b.server == nil { // the parts are created together, and the server last
+		n.plane.BrokerStopping(ctx)
+		n.listeners.CloseBroker()
+		return nil
+	}
+	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
+	// clients first.
+	alone := n.live.Load().IsAlone()
+	if !alone {
+		b.registration.Close(ctx)
+	}
+	n.plane.BrokerStopping(ctx)
+	err := b.server.Close(ctx)
+	n.listeners.CloseBroker()
+	if alone {
+		b.registration.Close(ctx)
+	}
+	b.shares.close()
+	b.replicas.Close()
+	b.groups.Close()
+	b.transactions.Close()
+	return err
+}
+
+// failure is the first reason why the node cannot continue.
+type failure struct {
+	once sync.Once
+	done chan struct{} // closed when err is set
+	err  error
+}
+
+// Failed returns a channel that is closed when the node cannot continue, for example because its disk failed. Err
+// then returns the reason, and the caller must call Close.
+func (n *Node) Failed() <-chan struct{} { return n.failure.done }
+
+// Err returns why the node failed, or nil if it did not.
+func (n *Node) Err() error {
+	select {
+	case <-n.failure.done:
+		return n.failure.err
+	default:
+		return nil
+	}
+}
+
+func (n *Node) fail(err error) {
+	n.failure.once.Do(func() {
+		n.log.Error("the node cannot continue and stops", "error", err.Error())
+		n.failure.err = err
+		close(n.failure.done)
+	})
+}

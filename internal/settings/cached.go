@@ -1,0 +1,20 @@
+package settings
+
+import (
+	"sync/atomic"
+
+	"gregor/internal/config"
+)
+
+// cached returns a function that returns read's result for the current configuration. The result is computed
+// when the configuration changes, not at each call, because the callers call it for each request.
+func cached[T any](live *config.Live, read func(*config.Values) T) func() T {
+	var current atomic.Pointer[T]
+	set := func(v *config.Values) {
+		t := read(v)
+		current.Store(&t)
+	}
+	set(live.Load())
+	live.Subscribe(func(_, v *config.Values) { set(v) })
+	return func() T { return *current.Load() }
+}

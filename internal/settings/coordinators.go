@@ -1,0 +1,66 @@
+package settings
+
+import (
+	"gregor/internal/config"
+	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/coordinator/txn"
+	"gregor/internal/metadata"
+	"gregor/internal/share"
+)
+
+// GroupCoordinator returns the current settings of the group coordinator.
+func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
+	current := cached(live, func(v *config.Values) group.Config {
+		return group.Config{
+			MinSessionTimeoutMs:      v.Int32("group.min.session.timeout.ms"),
+			MaxSessionTimeoutMs:      v.Int32("group.max.session.timeout.ms"),
+			InitialRebalanceDelayMs:  v.Int32("group.initial.rebalance.delay.ms"),
+			MaxSize:                  v.Int("group.max.size"),
+			OffsetMetadataMaxBytes:   v.Int("offset.metadata.max.bytes"),
+			OffsetsRetentionMs:       v.Int64("offsets.retention.minutes") * 60_000,
+			OffsetsRetentionCheckMs:  v.Int64("offsets.retention.check.interval.ms"),
+			OffsetsTopicPartitions:   v.Int32("offsets.topic.num.partitions"),
+			OffsetsTopicMaxBatchSize: v.Int("message.max.bytes"),
+			CommitTimeoutMs:          v.Int64("offsets.commit.timeout.ms"),
+		}
+	})
+	return func() group.Config {
+		c := current()
+		c.Cluster = &groups.now.Load().Cluster
+		return c
+	}
+}
+
+// TransactionCoordinator returns the current settings of the transaction coordinator.
+func TransactionCoordinator(live *config.Live, image func() *metadata.Image) func() txn.Config {
+	current := cached(live, func(v *config.Values) txn.Config {
+		return txn.Config{
+			MaxTimeoutMs:     v.Int32("transaction.max.timeout.ms"),
+			IDExpirationMs:   v.Int64("transactional.id.expiration.ms"),
+			AbortIntervalMs:  v.Int64("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
+			ExpireIntervalMs: v.Int64("transaction.remove.expired.transaction.cleanup.interval.ms"),
+			Partitions:       v.Int32("transaction.state.log.num.partitions"),
+			MaxBatchBytes:    v.Int("message.max.bytes"),
+			WriteTimeoutMs:   v.Int64("request.timeout.ms"),
+		}
+	})
+	return func() txn.Config {
+		c := current()
+		c.TransactionVersion = image().Features()[metadata.TransactionVersion]
+		return c
+	}
+}
+
+// ShareCoordinator returns the current settings of the share coordinator.
+func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sharestate.Config {
+	return cached(live, func(v *config.Values) sharestate.Config {
+		return sharestate.Config{
+			UpdatesPerSnapshot: v.Int("share.coordinator.snapshot.update.records.per.snapshot"),
+			WriteTimeoutMs:     v.Int64("share.coordinator.write.timeout.ms"),
+			PruneInterval:      v.Millis("share.coordinator.state.topic.prune.interval.ms"),
+			MaxBatchBytes:      v.Int("message.max.bytes"),
+			Exists:             func(id [16]byte, partition int32) bool { return share.Exists(image(), id, partition) },
+		}
+	})
+}

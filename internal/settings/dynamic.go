@@ -1,0 +1,96 @@
+package settings
+
+import (
+	"log/slog"
+	"maps"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/replica"
+)
+
+// Dynamic applies settings that were changed at run time.
+type Dynamic struct {
+	node int32
+	live *config.Live
+	log  *slog.Logger
+
+	applied      map[string]string // cleanupSettings of the last image whose settings were valid
+	cleanupStale atomic.Bool       // the metadata has other cleanupSettings than those in force
+}
+
+// NewDynamic returns a Dynamic that changes live.
+func NewDynamic(node int32, live *config.Live, log *slog.Logger) *Dynamic {
+	return &Dynamic{node: node, live: live, log: log}
+}
+
+// Publish implements metadata.Publisher.
+func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
+	if !changesBrokerConfig(delta, p.node) {
+		return
+	}
+	cluster, own := image.Config(metadata.BrokerConfig, ""), image.Config(metadata.BrokerConfig, strconv.Itoa(int(p.node)))
+	wanted := cleanupSettings(cluster, own)
+	if err := p.live.Update(cluster, own); err != nil {
+		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
+		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
+		if p.cleanupStale.Load() {
+			p.log.Error("retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
+		}
+		return
+	}
+	p.applied = wanted
+	p.cleanupStale.Store(false)
+	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
+}
+
+// TopicConfig returns the settings of a topic with the broker's defaults that are in force.
+func (p *Dynamic) TopicConfig(_ string, overrides map[string]string) (replica.TopicConfig, error) {
+	c, err := Topic(p.live.Load(), overrides)
+	if err == nil && p.cleanupStale.Load() {
+		c.Log = c.Log.Provisional()
+	}
+	return c, err
+}
+
+// cleanupSettings returns the settings that decide which records are deleted or compacted. Later layers override earlier ones.
+func cleanupSettings(layers ...map[string]string) map[string]string {
+	found := map[string]string{}
+	for _, layer := range layers {
+		for name, value := range layer {
+			if strings.HasPrefix(name, "log.retention.") || strings.HasPrefix(name, "log.cleaner.") || name == "log.cleanup.policy" {
+				found[name] = value
+			}
+		}
+	}
+	return found
+}
+
+// changesBrokerConfig reports whether a delta changes the settings of all brokers, or those of one node.
+func changesBrokerConfig(delta *metadata.Delta, node int32) bool {
+	return delta.ConfigChanged(metadata.BrokerConfig, "") || delta.ConfigChanged(metadata.BrokerConfig, strconv.Itoa(int(node)))
+}
+
+// ReplicaPublisher passes an image to the replicas, and after it the broker's defaults that the image has changed.
+//
+// The order matters. One image may set retention.ms=-1 for a topic and lower log.retention.ms for the cluster. If the logs got the
+// new default as soon as Dynamic has applied it, that topic would have the short retention for a moment. In this order
+// the overrides and the defaults of a log always come from the same image.
+type ReplicaPublisher struct {
+	NodeID   int32
+	Replicas interface { // a [replica.Manager]
+		metadata.Publisher
+		Reconfigure()
+	}
+}
+
+// Publish implements metadata.Publisher.
+func (p ReplicaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
+	p.Replicas.Publish(delta, image)
+	if changesBrokerConfig(delta, p.NodeID) {
+		p.Replicas.Reconfigure()
+	}
+}

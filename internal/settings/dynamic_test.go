@@ -1,0 +1,65 @@
+package settings
+
+import (
+	"log/slog"
+	"slices"
+	"testing"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+)
+
+// withClusterDefaults returns the next image, in which the cluster has these settings: name, value, name, value, ...
+func withClusterDefaults(t *testing.T, image *metadata.Image, settings ...string) (*metadata.Delta, *metadata.Image) {
+	t.Helper()
+	delta := metadata.NewDelta(image)
+	for pair := range slices.Chunk(settings, 2) {
+		if err := delta.Apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: pair[0], Value: &pair[1]}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return delta, delta.Image(image.Offset()+1, 1)
+}
+
+// Logs delete nothing while the cluster's defaults for retention are not in force, and only then.
+func TestRetentionWaitsForDefaultsThatCannotBeApplied(t *testing.T) {
+	static, _, err := config.ParseBroker(map[string]string{"log.dirs": t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &Dynamic{node: 1, live: config.NewLive(static), log: slog.New(slog.DiscardHandler)}
+	image := metadata.NewImage("c")
+	for _, step := range []struct {
+		name, value string
+		provisional bool
+	}{
+		{"num.io.threads", "not a number", false},
+		{"log.retention.ms", "-1", true},
+		{"num.io.threads", "8", false},
+	} {
+		var delta *metadata.Delta
+		delta, image = withClusterDefaults(t, image, step.name, step.value)
+		p.Publish(delta, image)
+		c, err := p.TopicConfig("t", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Log.IsProvisional(); got != step.provisional {
+			t.Errorf("after %s=%s provisional is %v, want %v", step.name, step.value, got, step.provisional)
+		}
+	}
+}
+
+type replicaCalls []string
+
+func (c *replicaCalls) Publish(*metadata.Delta, *metadata.Image) { *c = append(*c, "image") }
+func (c *replicaCalls) Reconfigure()                             { *c = append(*c, "defaults") }
+
+// The replicas get changed defaults only after the image that has changed them.
+func TestReplicasGetDefaultsAfterTheirImage(t *testing.T) {
+	var got replicaCalls
+	ReplicaPublisher{1, &got}.Publish(withClusterDefaults(t, metadata.NewImage("c"), "log.retention.ms", "1"))
+	if want := (replicaCalls{"image", "defaults"}); !slices.Equal(got, want) {
+		t.Errorf("the replicas got %v, want %v", got, want)
+	}
+}
