@@ -33,9 +33,10 @@ type member struct {
 	Registered bool    `json:"broker"`
 	Voter      bool    `json:"controller"`
 
-	serves bool  // as a broker that is not fenced
-	behind bool  // a voter that does not follow the active controller
-	silent error // why it does not answer
+	controllerAddress string // of a voter
+	serves            bool   // as a broker that is not fenced
+	behind            bool   // a voter that does not follow the active controller
+	silent            error  // why it does not answer
 }
 
 func (m *member) String() string { return fmt.Sprintf("node %d (%s)", m.ID, m.Address) }
@@ -66,6 +67,16 @@ func (c *cluster) node(id int32) *member {
 func (c *cluster) replicasOn(id int32) (n int) {
 	for _, p := range c.partitions {
 		if slices.Contains(p.replicas, id) {
+			n++
+		}
+	}
+	return n
+}
+
+// onlyOn counts the partitions of a broker of which no other broker has a replica in sync.
+func (c *cluster) onlyOn(id int32) (n int) {
+	for _, p := range c.partitions {
+		if slices.Contains(p.replicas, id) && !slices.ContainsFunc(p.isr, func(other int32) bool { return other != id }) {
 			n++
 		}
 	}

@@ -255,8 +255,13 @@ func (c *cluster) readVoters(ctx context.Context, a address) error {
 		m.Voter, m.behind = true, nowMs-v.LastCaughtUpTimestamp > behindMs
 	}
 	for _, v := range resp.Nodes {
-		if m := c.node(v.NodeID); !m.serves && len(v.Listeners) > 0 {
-			m.Address = net.JoinHostPort(v.Listeners[0].Host, strconv.Itoa(int(v.Listeners[0].Port)))
+		if len(v.Listeners) == 0 {
+			continue
+		}
+		m := c.node(v.NodeID)
+		m.controllerAddress = net.JoinHostPort(v.Listeners[0].Host, strconv.Itoa(int(v.Listeners[0].Port)))
+		if !m.serves {
+			m.Address = m.controllerAddress
 		}
 	}
 	return tool.Answer(q.ErrorCode, q.ErrorMessage)

@@ -96,9 +96,18 @@ func (s step) before(c *cluster) string {
 	return c.unhealthy()
 }
 
+// isOvertaken reports whether a broker that was to stop has got replicas again. The step then ends, and they are moved first.
+func (s step) isOvertaken(c *cluster) bool {
+	return s.Action == leave && c.node(s.Node).serves && c.replicasOn(s.Node) > 0
+}
+
 // awaits says what a step that has begun waits for; "" if it is done.
 func (g goal) awaits(s step, c *cluster) string {
 	switch m, n := c.node(s.Node), c.replicasOn(s.Node); {
+	case s.isOvertaken(c):
+		return ""
+	case s.Action == move && !m.serves && c.onlyOn(m.ID) > 0:
+		return fmt.Sprintf("broker %d to start again: it has the only replica in sync of %d partitions", m.ID, c.onlyOn(m.ID))
 	case s.Action == move && n > 0:
 		return fmt.Sprintf("the replicas of broker %d to move: %d left", m.ID, n)
 	case s.Action == unregister && m.Registered && !m.serves && n == 0:

@@ -80,3 +80,16 @@ func TestMoves(t *testing.T) {
 	c.partitions[2].replicas = []int32{1, 2, 3, 4}
 	expect("no broker is free", 1, "a-2 has 4 replicas, and too few brokers")
 }
+
+func TestBrokerWithNewPartitionsIsNotToStop(t *testing.T) {
+	c, g := example(), goal{to: gregor, replace: []replacement{{4, 3}}}
+	stop := step{Action: leave, Node: 4}
+	if got := g.awaits(stop, c); got != "" || g.steps(c)[0].Action != move {
+		t.Errorf("with a replica on the broker the tool waits for %q and goes on with %v, want a move", got, g.steps(c)[0])
+	}
+	c.node(4).stop()
+	c.partitions[2].isr = []int32{4}
+	if got, want := g.awaits(step{Action: move, Node: 4}, c), "broker 4 to start again"; !strings.Contains(got, want) {
+		t.Errorf("with the only copy on a stopped broker it waits for %q, want %q", got, want)
+	}
+}

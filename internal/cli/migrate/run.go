@@ -47,7 +47,7 @@ func runCommand() tool.Command {
 			if r.print(io.Failures()); len(r.Problems) > 0 && !force.Seen() {
 				return &tool.ExitError{Code: exitProblems, Err: errors.New("Nothing was changed. Solve the problems, and run this command again.")}
 			}
-			return (&guide{goal: g, nodes: n, io: io, moved: map[client.TopicPartition][]int32{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)
+			return (&guide{goal: g, nodes: n, io: io, moved: map[client.TopicPartition][]int32{}, handled: map[int32]bool{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)
 		}
 	}}
 }
@@ -59,6 +59,7 @@ type guide struct {
 	io       tool.IO
 	interval time.Duration
 	moved    map[client.TopicPartition][]int32 // the targets of the moves that were started or seen
+	handled  map[int32]bool                    // brokers that were cordoned or uncordoned, or have refused that
 	said     string
 }
 
@@ -66,7 +67,9 @@ func (g *guide) run(ctx context.Context) error {
 	for number := 1; ; number++ {
 		var left []step
 		err := g.await(ctx, func(c *cluster) (string, error) {
-			if left = g.steps(c); len(left) == 0 {
+			g.cordon(ctx, c)
+			left = g.steps(c)
+			if len(left) == 0 {
 				return c.unhealthy(), nil
 			}
 			return left[0].before(c), nil
@@ -104,11 +107,10 @@ func (g *guide) await(ctx context.Context, awaited func(*cluster) (string, error
 		if ctx.Err() != nil {
 			return errStopped
 		}
-		if good++; what != "" {
-			if good = 0; what != g.said {
-				fmt.Fprintf(g.io.Failures(), "  Waiting for %s.\n", tool.Cell(what))
-			}
-			g.said = what
+		good++
+		if what != "" {
+			good = 0
+			g.say("Waiting for " + tool.Cell(what) + ".")
 		} else if good == 2 {
 			return nil
 		}
@@ -120,13 +122,24 @@ func (g *guide) await(ctx context.Context, awaited func(*cluster) (string, error
 	}
 }
 
+// say prints a line about the current step, unless it is the same as the last one.
+func (g *guide) say(line string) {
+	if line != g.said {
+		fmt.Fprintf(g.io.Failures(), "  %s\n", line)
+	}
+	g.said = line
+}
+
 // work does this tool's part of a step, and returns what the step waits for.
 func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 	what := g.awaits(s, c)
 	var err error
 	switch {
+	case s.isOvertaken(c):
+		g.say(fmt.Sprintf("Do not stop node %d now: it has got new partitions.", s.Node))
 	case what == "":
 	case s.Action == move:
+		g.cordon(ctx, c)
 		var moves map[client.TopicPartition][]int32
 		if moves, err = g.moves(g.settled(c), s.Node); err != nil {
 			return "", err
@@ -134,6 +147,7 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 		maps.Copy(g.moved, moves)
 		err = g.reassign(ctx, moves)
 	case s.Action == unregister:
+		g.forgetCordon(ctx, c, s.Node)
 		var resp *kmsg.UnregisterBrokerResponse
 		if resp, err = (&kmsg.UnregisterBrokerRequest{BrokerID: s.Node}).RequestWith(ctx, g.nodes.broker()); err == nil && resp.ErrorCode != kerr.BrokerIDNotRegistered.Code {
 			err = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
