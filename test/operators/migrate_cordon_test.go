@@ -1,0 +1,65 @@
+package operators
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+func startReplace(t *testing.T, via *node, pair string) *kit.Process {
+	t.Helper()
+	p := kit.StartProcess(t, exec.Command(kit.Binary(t), "migrate", "run", "--bootstrap-server", via.addr, "--replace", pair, "--interval-ms", "20", "--force"))
+	kit.AwaitMatch(t, p.Out.String, `Step .*: Stop`)
+	return p
+}
+
+func isCordoned(t *testing.T, via *node, id string) bool {
+	t.Helper()
+	out := kit.MustTool(t, "configs", "--bootstrap-server", via.addr, "--describe", "--entity-type", "brokers", "--entity-name", id)
+	return strings.Contains(out, "cordoned.log.dirs=*")
+}
+
+// A rollback uncordons the broker that was to leave, and no cordon stays behind for the id of a broker that has left.
+func TestReplacementIsTurnedBack(t *testing.T) {
+	t.Parallel()
+	_, brokers := controllerAndBrokers(t, 2)
+	old, successor := brokers[0], brokers[1]
+	orders := createTopic(t, old, "orders", "2")
+	forth := startReplace(t, old, "2=3")
+	kit.Until(t, "broker 2 is cordoned", func() bool { return isCordoned(t, old, "2") })
+	must(t, forth.Cmd.Process.Kill())
+	forth.Wait(t)
+
+	back := startReplace(t, old, "3=2")
+	kit.Until(t, "only broker 3 is cordoned", func() bool { return !isCordoned(t, old, "2") && isCordoned(t, old, "3") })
+	stop(successor)
+	if code := back.Wait(t); code != 0 {
+		t.Fatalf("the rollback ended with code %d: %s", code, back.Out.String())
+	}
+	up(successor)
+	if isCordoned(t, old, "3") {
+		t.Error("a later broker 3 is cordoned")
+	}
+	orders.expectWorking(old)
+}
+
+// If the metadata version is too old for a cordon, new partitions are moved away again before the broker is to stop.
+func TestReplacementWithoutACordon(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	nodes[0].configure(controller, voters(nodes[0]))
+	nodes[0].format(ownID, "--release-version", "4.0")
+	for _, n := range nodes[1:] {
+		n.configure(broker, voters(nodes[0]))
+	}
+	up(nodes...)
+	tool := startReplace(t, nodes[2], "2=3")
+	kit.AwaitText(t, tool.Out.String, "Broker 2 cannot be cordoned")
+	kit.MustTool(t, "topics", "--bootstrap-server", nodes[2].addr, "--create", "--topic", "fresh", "--replica-assignment", "2")
+	kit.AwaitMatch(t, tool.Out.String, `(?s)Do not stop node 2 now.*move to broker 3.*Step .*: Stop`)
+	kit.AwaitText(t, func() string {
+		return kit.MustTool(t, "topics", "--bootstrap-server", nodes[2].addr, "--describe", "--topic", "fresh")
+	}, "Replicas: 3\t")
+}
