@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"gregor/internal/broker"
@@ -25,7 +22,6 @@ import (
 type quorum struct {
 	parts
 	joining bool                       // see raft.Options
-	voters  func() []journal.Voter     // as the log knows them
 	server  *broker.ControllerListener // nil without controller listeners
 	broker  *broker.Broker             // nil if the node is not a broker
 }
@@ -71,11 +67,10 @@ func (q *quorum) openMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	q.voters = member.Voters
 	if err := q.openController(ctx, member, q.bootstrap); err != nil {
 		return err
 	}
-	q.openForwarder(forward.Options{Endpoint: q.controllerAddr, Local: q.controller})
+	q.openForwarder(forward.Options{Endpoint: member.Address, Local: q.controller})
 	q.serveControllers(member)
 	return nil
 }
@@ -86,11 +81,10 @@ func (q *quorum) openObserver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	q.voters = observer.Voters
 	if err := q.openController(ctx, observer, q.bootstrap); err != nil {
 		return err
 	}
-	q.openForwarder(forward.Options{Endpoint: q.controllerAddr})
+	q.openForwarder(forward.Options{Endpoint: observer.Address})
 	return nil
 }
 
@@ -110,6 +104,8 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 			Dial:            q.o.Listeners.DialControllers,
 			ClientID:        fmt.Sprintf("raft-client-%d", q.o.Member.ID().NodeID),
 			ElectionTimeout: v.Millis("controller.quorum.election.timeout.ms"),
+			Listener:        v.ControllerListener().Name,
+			Self:            q.self(),
 			Joining:         q.joining,
 		},
 		FetchLimit: v.Millis("controller.quorum.fetch.timeout.ms"),
@@ -118,17 +114,21 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 		o.Bootstrap = q.o.Member.Quorum().Bootstrap
 	}
 	for _, voter := range q.o.Member.Quorum().Voters {
-		o.Voters = append(o.Voters, journal.Voter{ID: voter.ID, Endpoints: []journal.Endpoint{{Name: controllerListener(v), Host: voter.Host, Port: uint16(voter.Port)}}})
+		o.Voters = append(o.Voters, journal.Voter{ID: voter.ID, Endpoints: []journal.Endpoint{{Name: o.Listener, Host: voter.Host, Port: uint16(voter.Port)}}})
 	}
 	return o
 }
 
-// controllerListener returns the name of the controllers' listener.
-func controllerListener(v *config.Values) string {
-	if names := v.List("controller.listener.names"); len(names) > 0 {
-		return strings.ToUpper(names[0])
+// self says how the other controllers reach this one.
+func (q *quorum) self() raft.Self {
+	self := raft.Self{Identity: q.o.Member.Hello}
+	for _, l := range q.o.Listeners.AdvertisedController() {
+		self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
 	}
-	return "CONTROLLER"
+	if ls, err := q.o.Live.Load().Listeners(); err == nil { // it was checked at the start
+		self.Given = ls.ControllerIsGiven
+	}
+	return self
 }
 
 // bootstrap returns the first records of an empty metadata log: those that the storage tool left in the directory, or the usual ones.
@@ -172,21 +172,6 @@ func (q *quorum) serveControllers(member *raft.Member) {
 	q.probeBrokersWith(q.server)
 	q.o.Member.StopGreeting()
 	q.o.Listeners.ServeController(q.server)
-}
-
-// controllerAddr returns the address where a controller listens for other nodes.
-func (q *quorum) controllerAddr(id int32) (addr string, ok bool) {
-	for _, v := range q.o.Member.Quorum().Voters {
-		if v.ID == id {
-			return v.Addr(), true
-		}
-	}
-	for _, v := range q.voters() {
-		if v.ID == id && len(v.Endpoints) > 0 {
-			return net.JoinHostPort(v.Endpoints[0].Host, strconv.Itoa(int(v.Endpoints[0].Port))), true
-		}
-	}
-	return "", false
 }
 
 func (q *quorum) NewBroker(o broker.Options) *broker.Broker {

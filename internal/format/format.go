@@ -35,15 +35,16 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 	}
 	var list []journal.Voter
 	var own [16]byte
-	name := "CONTROLLER"
-	if names := v.List("controller.listener.names"); len(names) > 0 {
-		name = strings.ToUpper(names[0])
-	}
+	name := v.ControllerListener().Name
 	for _, o := range voters {
 		list = append(list, journal.Voter{ID: o.ID, DirectoryID: o.DirectoryID, Endpoints: []journal.Endpoint{{Name: name, Host: o.Host, Port: o.Port}}})
 		if o.ID == nodeID {
 			own = o.DirectoryID
 		}
+	}
+	if len(voters) == 1 && voters[0].ID == nodeID {
+		// Several first voters must have the same list, so each adds its other listeners when it runs.
+		list[0].Endpoints = append(list[0].Endpoints, otherEndpoints(v, name)...)
 	}
 	if err := raft.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {
 		return err
@@ -52,6 +53,20 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 		return log.Format(disk, dir, clusterID, nodeID)
 	}
 	return log.FormatAs(disk, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
+}
+
+// otherEndpoints returns the node's controller listeners except one.
+func otherEndpoints(v *config.Values, except string) (endpoints []journal.Endpoint) {
+	ls, err := v.Listeners()
+	if err != nil {
+		return nil // the node reports that at its start
+	}
+	for _, l := range ls.AdvertisedController {
+		if l.Name != except {
+			endpoints = append(endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
+		}
+	}
+	return endpoints
 }
 
 // FirstRecords returns the records that a new cluster begins with: the levels of the features in a release, with the given exceptions,

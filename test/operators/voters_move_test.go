@@ -48,7 +48,7 @@ func awaitEndpoints(t *testing.T, voters ...*node) {
 	})
 }
 
-func removeController(t *testing.T, via *node, id int, directoryID string) kit.Result {
+func removeController(t *testing.T, via *node, id int, directoryID string) reference.Result {
 	t.Helper()
 	return kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", via.controllerAddr, "remove-controller", "-i", fmt.Sprint(id), "-d", directoryID)
 }
