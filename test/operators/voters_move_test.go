@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
+	"gregor/test/reference"
 )
 
 // dynamicVoters starts three nodes that are each broker and controller, and whose metadata log names the voters.
