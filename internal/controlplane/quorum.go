@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gregor/internal/broker"
-	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/forward"
 	"gregor/internal/journal"
