@@ -49,6 +49,7 @@ type Config struct {
 	ContainerUnused   time.Duration // delete containers that never had a child after this time; 0: never
 
 	Warnings []string // settings without effect, found by ParseConfig
+	Hooks    Hooks    // not a setting
 }
 
 // withDefaults replaces zero values by defaults.

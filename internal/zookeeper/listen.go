@@ -52,7 +52,7 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 		}
 	}()
 	if !s.Only {
-		l, err := listenAt(ctx, "clientPort", c.ClientPortAddress, c.ClientPort)
+		l, err := listenAt(ctx, c.Hooks, "clientPort", c.ClientPortAddress, c.ClientPort)
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 		ports = append(ports, p)
 	}
 	if s.Listen {
-		l, err := listenAt(ctx, "secureClientPort", s.Address, s.Port)
+		l, err := listenAt(ctx, c.Hooks, "secureClientPort", s.Address, s.Port)
 		if err != nil {
 			return ports, err
 		}
@@ -73,9 +73,9 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 }
 
 // listenAt opens one port. Errors name the process that uses it and say what to change.
-func listenAt(ctx context.Context, setting, address string, number int) (net.Listener, error) {
+func listenAt(ctx context.Context, hooks Hooks, setting, address string, number int) (net.Listener, error) {
 	addr := net.JoinHostPort(address, strconv.Itoa(number))
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+	l, err := hooks.listen(ctx, addr)
 	switch {
 	case err == nil:
 		return l, nil

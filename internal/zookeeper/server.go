@@ -56,7 +56,7 @@ type Server struct {
 // Errors name the setting to change. If another process uses the directory or the port, the error wraps ErrDirInUse
 // or ErrPortInUse.
 func Start(ctx context.Context, c Config, log *slog.Logger) (*Server, error) {
-	return start(ctx, c, log, vfs.OS{})
+	return start(ctx, c, log, c.Hooks.disk())
 }
 
 func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Server, err error) {

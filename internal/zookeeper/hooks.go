@@ -1,0 +1,28 @@
+package zookeeper
+
+import (
+	"context"
+	"net"
+
+	"gregor/internal/log/vfs"
+)
+
+// Hooks replace the ports and the files of a server, so that it can run in a simulation. Each may be nil.
+type Hooks struct {
+	Listen func(ctx context.Context, addr string) (net.Listener, error) // nil: TCP
+	Disk   vfs.FS                                                       // nil: the operating system's file system
+}
+
+func (h Hooks) listen(ctx context.Context, addr string) (net.Listener, error) {
+	if h.Listen == nil {
+		return (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+	}
+	return h.Listen(ctx, addr)
+}
+
+func (h Hooks) disk() vfs.FS {
+	if h.Disk == nil {
+		return vfs.OS{}
+	}
+	return h.Disk
+}
