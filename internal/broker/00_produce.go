@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/log"
 	"gregor/internal/record"
 	"gregor/internal/replica"
@@ -172,7 +173,7 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 	if err != nil {
 		return nil, nil, err
 	}
-	if isInternal(part.Topic()) && p.request.ClientID != adminClientID {
+	if protocol.IsInternal(part.Topic()) && p.request.ClientID != adminClientID {
 		return nil, nil, kerr.InvalidTopicException
 	}
 	if len(p.openings) > 0 && batch.IsTransactional() && (p.openings[0].ProducerID != batch.ProducerID() || p.openings[0].ProducerEpoch != batch.ProducerEpoch()) {

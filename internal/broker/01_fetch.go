@@ -43,7 +43,7 @@ func (b *Broker) fetch(_ context.Context, r *server.Request) {
 	f.follower = followerOf(req)
 	f.limitBytes()
 	f.minBytes = min(int64(req.MinBytes), int64(f.maxBytes))
-	if f.follower != nil && !b.caller(r).mayCluster(toAct) {
+	if f.follower != nil && !b.caller(r).MayCluster(toAct) {
 		r.ReplyFetch(deniedFetch(req))
 		return
 	}

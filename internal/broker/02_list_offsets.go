@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/replica"
 	"gregor/internal/server"
 
@@ -21,12 +22,12 @@ func (b *Broker) listOffsets(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
 	repeated := repeatedPartitions(req)
-	resp.Topics = answerAll(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
+	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
 		out := kmsg.NewListOffsetsResponseTopic()
 		out.Topic = t.Topic
-		out.Partitions = answerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
+		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
 			if _, bad := repeated[partitionKey{topic: t.Topic, partition: p.Partition}]; bad {
-				return listOffsetsError(p.Partition, kerr.InvalidRequest.Code)
+				return protocol.ListOffsetsError(p.Partition, kerr.InvalidRequest.Code)
 			}
 			return b.listOffset(req, t.Topic, p)
 		})
@@ -41,9 +42,9 @@ func (b *Broker) listOffsets(_ context.Context, r *server.Request) {
 func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
 	switch {
 	case !timestampKnown(p.Timestamp, req.Version):
-		return listOffsetsError(p.Partition, kerr.UnsupportedVersion.Code)
+		return protocol.ListOffsetsError(p.Partition, kerr.UnsupportedVersion.Code)
 	case req.IsolationLevel < 0 || req.IsolationLevel > 1: // unknown isolation level
-		return listOffsetsError(p.Partition, kerr.UnknownServerError.Code)
+		return protocol.ListOffsetsError(p.Partition, kerr.UnknownServerError.Code)
 	}
 	part, err := b.replicas.Partition(topic, p.Partition)
 	var found replica.OffsetInfo
@@ -59,7 +60,7 @@ func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.
 		if code == kerr.OffsetNotAvailable.Code && req.Version < 5 {
 			code = kerr.LeaderNotAvailable.Code
 		}
-		return listOffsetsError(p.Partition, code)
+		return protocol.ListOffsetsError(p.Partition, code)
 	}
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition, out.Offset, out.Timestamp, out.LeaderEpoch = p.Partition, found.Offset, found.Timestamp, found.LeaderEpoch
@@ -85,13 +86,6 @@ func timestampKnown(timestamp int64, version int16) bool {
 	}
 	v, special := since[timestamp]
 	return timestamp >= 0 || special && version >= v
-}
-
-func listOffsetsError(partition int32, code int16) kmsg.ListOffsetsResponseTopicPartition {
-	out := kmsg.NewListOffsetsResponseTopicPartition()
-	out.Partition, out.ErrorCode = partition, code
-	out.Offset, out.Timestamp, out.LeaderEpoch = -1, -1, -1
-	return out
 }
 
 // repeatedPartitions returns the partitions that a request names more than once.

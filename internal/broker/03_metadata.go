@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
 
@@ -23,7 +25,7 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 		image := b.image()
 		c := b.caller(r)
 		for t := range image.Topics() {
-			if !c.sees(toDescribe, topics, t.Name) {
+			if !c.Sees(toDescribe, topics, t.Name) {
 				continue
 			}
 			resp.Topics = append(resp.Topics, b.topicMetadata(r, image, t))
@@ -38,9 +40,9 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 		return
 	}
 	notCreated := map[string]int16{}
-	if c := b.caller(r); !c.seesCluster(toCreate) {
+	if c := b.caller(r); !c.SeesCluster(toCreate) {
 		missing = slices.DeleteFunc(missing, func(name string) bool {
-			if c.may(toCreate, topics, name) {
+			if c.May(toCreate, topics, name) {
 				return false
 			}
 			notCreated[name] = noTopic
@@ -65,7 +67,7 @@ func (b *Broker) undescribable(r *server.Request, req *kmsg.MetadataRequest) map
 	c, denied := b.caller(r), map[string]bool{}
 	for _, t := range req.Topics {
 		name := b.topicName(t.TopicID != [16]byte{}, deref(t.Topic), t.TopicID)
-		if name != "" && !denied[name] && !c.may(toDescribe, topics, name) {
+		if name != "" && !denied[name] && !c.May(toDescribe, topics, name) {
 			denied[name] = true
 		}
 	}
@@ -145,12 +147,12 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 				} else if code, ok := failed[*requested.Topic]; ok {
 					bad.ErrorCode = code
 				}
-				bad.IsInternal = isInternal(*requested.Topic)
+				bad.IsInternal = protocol.IsInternal(*requested.Topic)
 			}
 		}
 		if t == nil {
 			if req.IncludeTopicAuthorizedOperations && bad.Topic != nil && bad.ErrorCode != noTopic {
-				bad.AuthorizedOperations = b.caller(r).operations(topicOperations, topics, *bad.Topic)
+				bad.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, *bad.Topic)
 			}
 			resp.Topics = append(resp.Topics, bad)
 			continue
@@ -178,7 +180,7 @@ func (b *Broker) metadataBase(r *server.Request) *kmsg.MetadataResponse {
 		}
 	}
 	if req.IncludeClusterAuthorizedOperations && r.Version >= 8 && r.Version <= 10 {
-		resp.AuthorizedOperations = b.caller(r).clusterOperations()
+		resp.AuthorizedOperations = b.caller(r).ClusterOperations()
 	}
 	return resp
 }
@@ -205,9 +207,9 @@ func (b *Broker) clientController(image *metadata.Image) int32 {
 
 func (b *Broker) topicMetadata(r *server.Request, image *metadata.Image, t *metadata.Topic) kmsg.MetadataResponseTopic {
 	m := kmsg.NewMetadataResponseTopic()
-	m.Topic, m.TopicID, m.IsInternal = &t.Name, t.ID, isInternal(t.Name)
+	m.Topic, m.TopicID, m.IsInternal = &t.Name, t.ID, protocol.IsInternal(t.Name)
 	if r.Body.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations {
-		m.AuthorizedOperations = b.caller(r).operations(topicOperations, topics, t.Name)
+		m.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, t.Name)
 	}
 	m.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.Partitions))
 	for id, p := range t.Partitions {

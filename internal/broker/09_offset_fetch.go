@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
 
@@ -43,7 +44,7 @@ func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest)
 		resp.ErrorCode = got.ErrorCode
 		if got.ErrorCode != 0 && r.Version < 2 {
 			// These versions have no error code for the group, so every partition gets the error.
-			got.Topics = failedOffsets(g.Topics, got.ErrorCode)
+			got.Topics = protocol.FailedOffsets(g.Topics, got.ErrorCode)
 		}
 		for i := range got.Topics {
 			t := kmsg.NewOffsetFetchResponseTopic()
@@ -88,7 +89,7 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 			if req.Groups[i].Topics == nil {
 				g.Topics = withIDs(image, g.Topics)
 			}
-			g.Topics = append(g.Topics, failedOffsets(unknown[i], kerr.UnknownTopicID.Code)...)
+			g.Topics = append(g.Topics, protocol.FailedOffsets(unknown[i], kerr.UnknownTopicID.Code)...)
 		}
 		r.Reply(resp)
 	})
@@ -104,18 +105,4 @@ func withIDs(image *metadata.Image, topics []kmsg.OffsetFetchResponseGroupTopic)
 		}
 	}
 	return out
-}
-
-// failedOffsets returns the same error for every partition.
-func failedOffsets(topics []kmsg.OffsetFetchRequestGroupTopic, code int16) []kmsg.OffsetFetchResponseGroupTopic {
-	return answerAll(topics, func(t *kmsg.OffsetFetchRequestGroupTopic) kmsg.OffsetFetchResponseGroupTopic {
-		rt := kmsg.NewOffsetFetchResponseGroupTopic()
-		rt.Topic, rt.TopicID = t.Topic, t.TopicID
-		rt.Partitions = answerAll(t.Partitions, func(p *int32) kmsg.OffsetFetchResponseGroupTopicPartition {
-			rp := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-			rp.Partition, rp.Offset, rp.LeaderEpoch, rp.Metadata, rp.ErrorCode = *p, -1, -1, kmsg.StringPtr(""), code
-			return rp
-		})
-		return rt
-	})
 }

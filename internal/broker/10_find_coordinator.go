@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
@@ -12,13 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
-
-// Kinds of coordinators.
-const (
-	groupCoordinator = 0
-	txnCoordinator   = 1
-	shareCoordinator = 2 // from version 6
 )
 
 // FindCoordinator: versions 0-6 (KIP-98 kinds in 1, KIP-699 several keys in 4, KIP-932 share groups in 6).
@@ -47,10 +41,10 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 
 // coordinatorTopics are the internal topics in which coordinators store their state, by kind of coordinator.
 var coordinatorTopics = map[int8]struct{ name, settings string }{
-	groupCoordinator: {group.Topic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
-	txnCoordinator: {txn.Topic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
+	protocol.GroupCoordinator: {group.Topic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
+	protocol.TxnCoordinator: {txn.Topic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
 		"transaction.state.log.num.partitions, transaction.state.log.segment.bytes"},
-	shareCoordinator: {sharestate.Topic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
+	protocol.ShareCoordinator: {sharestate.Topic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
 }
 
 // coordinators answers with the current metadata.
@@ -80,8 +74,8 @@ func (b *Broker) coordinator(r *server.Request, kind int8, key string) kmsg.Find
 	}
 	topicName := coordinatorTopics[kind].name
 	switch kind {
-	case groupCoordinator, txnCoordinator:
-	case shareCoordinator:
+	case protocol.GroupCoordinator, protocol.TxnCoordinator:
+	case protocol.ShareCoordinator:
 		if _, ok := sharestate.ParseKey(key); !ok || r.Version < 6 {
 			return fail(kerr.InvalidRequest, "a share coordinator needs version 6, and a key of the form group:topic id:partition")
 		}

@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/controller"
 	"gregor/internal/server"
 
@@ -20,9 +22,9 @@ func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 			if text := resp.Groups[i].ErrorMessage; text != nil {
 				resp.Groups[i].ErrorMessage = ptr(controller.ClipText(*text)) // the message contains the group's id
 			}
-			resp.Groups[i].AuthorizedOperations = notRequested
+			resp.Groups[i].AuthorizedOperations = protocol.NotRequested
 			if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {
-				resp.Groups[i].AuthorizedOperations = c.operations(groupOperations, groups, resp.Groups[i].Group)
+				resp.Groups[i].AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, resp.Groups[i].Group)
 			}
 		}
 		r.Reply(resp)

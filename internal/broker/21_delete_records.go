@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,7 +51,7 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	part, err := b.replicas.Partition(topic, in.Partition)
 	switch {
 	case err != nil:
-	case isInternal(topic):
+	case protocol.IsInternal(topic):
 		err = kerr.InvalidTopicException
 	default:
 		d.open.Add(1)

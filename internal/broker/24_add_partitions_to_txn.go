@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
@@ -17,14 +18,11 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 	b.AddPartitionsToTxn(r.Version, r.Body.(*kmsg.AddPartitionsToTxnRequest), func(resp *kmsg.AddPartitionsToTxnResponse) { r.Reply(resp) })
 }
 
-// lastProducerVersion is the last version that producers send themselves, for one transaction.
-const lastProducerVersion = 3
-
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
 func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	all := req.Transactions
-	if version <= lastProducerVersion {
+	if version <= protocol.LastProducerVersion {
 		one := kmsg.NewAddPartitionsToTxnRequestTransaction()
 		one.TransactionalID, one.ProducerID, one.ProducerEpoch = req.TransactionalID, req.ProducerID, req.ProducerEpoch
 		for _, t := range req.Topics {
@@ -34,7 +32,7 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 	}
 	results := make([]kmsg.AddPartitionsToTxnResponseTransaction, len(all))
 	waiting := newCountdown(func() {
-		if version <= lastProducerVersion {
+		if version <= protocol.LastProducerVersion {
 			for _, t := range results[0].Topics {
 				rt := kmsg.NewAddPartitionsToTxnResponseTopic()
 				rt.Topic = t.Topic
@@ -69,7 +67,7 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, t *kmsg.
 		for _, p := range t.Topics[i].Partitions {
 			err := kerr.OperationNotAttempted
 			switch {
-			case version <= lastProducerVersion && isInternal(t.Topics[i].Topic):
+			case version <= protocol.LastProducerVersion && protocol.IsInternal(t.Topics[i].Topic):
 				err, refused = kerr.TopicAuthorizationFailed, true
 			case topic == nil || p < 0 || int(p) >= len(topic.Partitions):
 				err, refused = kerr.UnknownTopicOrPartition, true
@@ -86,7 +84,7 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, t *kmsg.
 		b.txns.VerifyPartitions(t.TransactionalID, producer, partitions, done)
 	default:
 		transactions := int16(0)
-		if version > lastProducerVersion {
+		if version > protocol.LastProducerVersion {
 			transactions = 2
 		}
 		b.txns.AddPartitions(t.TransactionalID, producer, partitions, transactions, func(err *kerr.Error) {
@@ -102,10 +100,10 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, t *kmsg.
 func addResult(t *kmsg.AddPartitionsToTxnRequestTransaction, errs []*kerr.Error, older bool) kmsg.AddPartitionsToTxnResponseTransaction {
 	out := kmsg.NewAddPartitionsToTxnResponseTransaction()
 	out.TransactionalID = t.TransactionalID
-	out.Topics = answerAll(t.Topics, func(topic *kmsg.AddPartitionsToTxnRequestTransactionTopic) kmsg.AddPartitionsToTxnResponseTransactionTopic {
+	out.Topics = protocol.AnswerAll(t.Topics, func(topic *kmsg.AddPartitionsToTxnRequestTransactionTopic) kmsg.AddPartitionsToTxnResponseTransactionTopic {
 		rt := kmsg.NewAddPartitionsToTxnResponseTransactionTopic()
 		rt.Topic = topic.Topic
-		rt.Partitions = answerAll(topic.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTransactionTopicPartition {
+		rt.Partitions = protocol.AnswerAll(topic.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTransactionTopicPartition {
 			rp := kmsg.NewAddPartitionsToTxnResponseTransactionTopicPartition()
 			rp.Partition, rp.ErrorCode = *p, txnErrorCode(errs[0], older)
 			errs = errs[1:]

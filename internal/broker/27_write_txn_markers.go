@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/log"
@@ -35,10 +36,10 @@ func (b *Broker) WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*km
 		w.mu.Unlock()
 		done(resp)
 	})
-	resp.Markers = answerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
+	resp.Markers = protocol.AnswerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
 		rm := kmsg.NewWriteTxnMarkersResponseMarker()
 		rm.ProducerID = m.ProducerID
-		rm.Topics = answerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
+		rm.Topics = protocol.AnswerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
 			rt := kmsg.NewWriteTxnMarkersResponseMarkerTopic()
 			rt.Topic = t.Topic
 			rt.Partitions = make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))

@@ -21,7 +21,7 @@ func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 		return
 	}
 	c := n.caller(r)
-	if refusal := c.checkTokenOwner(req); refusal != nil {
+	if refusal := checkTokenOwner(c, req); refusal != nil {
 		r.Reply(refusal)
 		return
 	}
@@ -33,9 +33,9 @@ func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 }
 
 // checkTokenOwner checks whether the client may have a token for the owner in the request. nil: it may.
-func (c *caller) checkTokenOwner(req *kmsg.CreateDelegationTokenRequest) kmsg.Response {
-	requester := c.client.Principal
-	if owner := controller.TokenOwner(requester, req); owner != requester && !c.may(toCreateTokens, users, owner) {
+func checkTokenOwner(c caller, req *kmsg.CreateDelegationTokenRequest) kmsg.Response {
+	requester := c.Client.Principal
+	if owner := controller.TokenOwner(requester, req); owner != requester && !c.May(toCreateTokens, users, owner) {
 		return noToken(requester, req, kerr.DelegationTokenAuthorizationFailed)
 	}
 	return nil

@@ -28,7 +28,7 @@ func (n *node) describeDelegationToken(_ context.Context, r *server.Request) {
 	default:
 		c := n.caller(r)
 		for t := range n.image().DelegationTokens() {
-			if asksFor(req, t) && c.seesToken(t) {
+			if asksFor(req, t) && seesToken(c, t) {
 				resp.TokenDetails = append(resp.TokenDetails, tokenDetail(t, secret))
 			}
 		}
@@ -48,8 +48,8 @@ func belongsTo(t *metadata.DelegationTokenRecord, principal string) bool {
 	return t.Owner == principal || slices.Contains(t.Renewers, principal)
 }
 
-func (c *caller) seesToken(t *metadata.DelegationTokenRecord) bool {
-	return belongsTo(t, c.client.Principal) || c.sees(toDescribe, kmsg.ACLResourceTypeDelegationToken, t.TokenID) || c.sees(toDescribeTokens, users, t.Owner)
+func seesToken(c caller, t *metadata.DelegationTokenRecord) bool {
+	return belongsTo(t, c.Client.Principal) || c.Sees(toDescribe, kmsg.ACLResourceTypeDelegationToken, t.TokenID) || c.Sees(toDescribeTokens, users, t.Owner)
 }
 
 func tokenDetail(t *metadata.DelegationTokenRecord, secret string) kmsg.DescribeDelegationTokenResponseTokenDetail {

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,6 +26,6 @@ func (l *ControllerListener) serveApacheVoter(ctx context.Context, r *server.Req
 
 func (l *ControllerListener) answerApacheVoter(ctx context.Context, r *server.Request, req kmsg.Request) {
 	if !l.server.Start(func() { r.Reply(l.quorum.AnswerApache(ctx, req)) }) {
-		r.Reply(withCode(req.ResponseKind(), kerr.BrokerNotAvailable))
+		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.BrokerNotAvailable))
 	}
 }

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/auth/acl"
 	"gregor/internal/controller"
 	"gregor/internal/forward"
 	"gregor/internal/server"
@@ -37,13 +36,13 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	var amend func(kmsg.Response)
 	if p.authorizer != nil { // the client in the Envelope; the broker that sent it has been authorized
 		var refusal kmsg.Response
-		client := caller{&p.node, acl.Client{Principal: from.Principal, Addr: acl.AddrOf(from.ClientHost)}, from.ClientHost, h.Key}
+		client := p.callerAt(from.Principal, from.ClientHost, h.Key)
 		if refusal, amend = p.rules[h.Key](&client, req); refusal != nil {
 			answer(refusal)
 			return
 		}
 		if tokenFor, ok := req.(*kmsg.CreateDelegationTokenRequest); ok {
-			if refusal = client.checkTokenOwner(tokenFor); refusal != nil {
+			if refusal = checkTokenOwner(client, tokenFor); refusal != nil {
 				answer(refusal)
 				return
 			}

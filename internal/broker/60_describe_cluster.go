@@ -41,7 +41,7 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
 	if req.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = b.caller(r).clusterOperations()
+		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
 	}
 	r.Reply(resp)
 }

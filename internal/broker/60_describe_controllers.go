@@ -43,7 +43,7 @@ func (l *ControllerListener) describeControllers(_ context.Context, r *server.Re
 		resp.Brokers = append(resp.Brokers, m)
 	}
 	if req.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = l.caller(r).clusterOperations()
+		resp.ClusterAuthorizedOperations = l.caller(r).ClusterOperations()
 	}
 	r.Reply(resp)
 }

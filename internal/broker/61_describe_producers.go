@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/log"
 	"gregor/internal/server"
 
@@ -17,7 +18,7 @@ func (b *Broker) describeProducers(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeProducersRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
 	seen := map[partitionKey]bool{}
-	resp.Topics = answerAll(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
+	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
 		out := kmsg.NewDescribeProducersResponseTopic()
 		out.Topic = t.Topic
 		t.Partitions = slices.DeleteFunc(t.Partitions, func(p int32) bool {
@@ -26,7 +27,7 @@ func (b *Broker) describeProducers(_ context.Context, r *server.Request) {
 			seen[key] = true
 			return repeated
 		})
-		out.Partitions = answerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
+		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
 			return b.partitionProducers(t.Topic, *p)
 		})
 		return out

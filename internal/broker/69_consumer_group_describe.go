@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
 )
@@ -15,22 +17,22 @@ import (
 func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.ConsumerGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.ConsumerGroupDescribeResponseGroup {
-		g := kmsg.ConsumerGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: notRequested}
+		g := kmsg.ConsumerGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: protocol.NotRequested}
 		one := &kmsg.ConsumerGroupDescribeRequest{Groups: []string{*id}}
 		switch resp, err := describeGroup[*kmsg.ConsumerGroupDescribeResponse](b, c, group.Consumer, *id, one); {
 		case err != nil:
 			g.ErrorCode = err.Code
-		case !c.mayDescribeAll(topicsOfConsumerGroup(&resp.Groups[0])):
+		case !c.MayDescribeAll(topicsOfConsumerGroup(&resp.Groups[0])):
 			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new(hiddenTopicsText)
 		default:
 			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-				g.AuthorizedOperations = c.operations(groupOperations, groups, *id)
+				g.AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, *id)
 			}
 		}
 		return g
 	}
 	b.later(r, func() kmsg.Response {
-		return &kmsg.ConsumerGroupDescribeResponse{Groups: answerAll(distinct(req.Groups), describe)}
+		return &kmsg.ConsumerGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.Groups), describe)}
 	})
 }
 

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
 
@@ -32,10 +34,10 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 
 	c := b.caller(r)
 	for name, t := range topicsFrom(image, req.Topics, first) {
-		if len(req.Topics) == 0 && !c.sees(toDescribe, topics, name) {
+		if len(req.Topics) == 0 && !c.Sees(toDescribe, topics, name) {
 			continue
 		}
-		if len(req.Topics) > 0 && !c.may(toDescribe, topics, name) {
+		if len(req.Topics) > 0 && !c.May(toDescribe, topics, name) {
 			m := kmsg.NewDescribeTopicPartitionsResponseTopic()
 			m.Topic, m.ErrorCode = &name, noTopic
 			resp.Topics = append(resp.Topics, m)
@@ -50,7 +52,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 			from = partition
 		}
 		m := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		m.Topic, m.IsInternal, m.AuthorizedOperations = &name, isInternal(name), c.operations(topicOperations, topics, name)
+		m.Topic, m.IsInternal, m.AuthorizedOperations = &name, protocol.IsInternal(name), c.Operations(authorize.TopicOperations, topics, name)
 		if t == nil {
 			m.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			if !validTopicName(name) {

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
 )
@@ -14,22 +16,22 @@ import (
 func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.ShareGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.ShareGroupDescribeResponseGroup {
-		g := kmsg.ShareGroupDescribeResponseGroup{GroupID: *id, AuthorizedOperations: notRequested}
+		g := kmsg.ShareGroupDescribeResponseGroup{GroupID: *id, AuthorizedOperations: protocol.NotRequested}
 		one := &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{*id}}
 		switch resp, err := describeGroup[*kmsg.ShareGroupDescribeResponse](b, c, group.Share, *id, one); {
 		case err != nil:
 			g.ErrorCode = err.Code
-		case !c.mayDescribeAll(topicsOfShareGroup(&resp.Groups[0])):
+		case !c.MayDescribeAll(topicsOfShareGroup(&resp.Groups[0])):
 			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new(hiddenTopicsText)
 		default:
 			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-				g.AuthorizedOperations = c.operations(groupOperations, groups, *id)
+				g.AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, *id)
 			}
 		}
 		return g
 	}
 	b.later(r, func() kmsg.Response {
-		return &kmsg.ShareGroupDescribeResponse{Groups: answerAll(distinct(req.GroupIDs), describe)}
+		return &kmsg.ShareGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.GroupIDs), describe)}
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/server"
 	"gregor/internal/share"
 	"gregor/internal/share/flight"
@@ -18,12 +19,12 @@ import (
 func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ShareFetchRequest)
 	if !validShareFetch(req) {
-		r.Reply(withCode(req.ResponseKind(), kerr.InvalidRequest))
+		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.InvalidRequest))
 		return
 	}
 	s, err := b.beginShareCall(r, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	if err != nil {
-		r.Reply(withCode(req.ResponseKind(), err))
+		r.Reply(protocol.WithCode(req.ResponseKind(), err))
 		return
 	}
 	named := s.update(req)
@@ -69,7 +70,7 @@ func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []share.TopicPart
 		for _, p := range t.Partitions {
 			tp := share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition}
 			if named = append(named, tp); len(p.AcknowledgementBatches) > 0 {
-				s.acknowledge(tp, answerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+				s.acknowledge(tp, protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
 			}
@@ -115,7 +116,7 @@ func (s *shareCall) fetchResponse(named []share.TopicPartition, fetched []share.
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicPartition)
 			continue
 		}
-		p.Records, p.AcquiredRecords = f.Records, answerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
+		p.Records, p.AcquiredRecords = f.Records, protocol.AnswerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
 			return kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: r.First, LastOffset: r.Last, DeliveryCount: r.Deliveries}
 		})
 	}

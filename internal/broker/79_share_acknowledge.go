@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/protocol"
 	"gregor/internal/server"
 	"gregor/internal/share"
 	"gregor/internal/share/flight"
@@ -15,18 +16,18 @@ import (
 func (b *Broker) shareAcknowledge(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ShareAcknowledgeRequest)
 	if req.ShareSessionEpoch == share.OpenEpoch {
-		r.Reply(withCode(req.ResponseKind(), kerr.InvalidShareSessionEpoch))
+		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.InvalidShareSessionEpoch))
 		return
 	}
 	s, err := b.beginShareCall(r, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	if err != nil {
-		r.Reply(withCode(req.ResponseKind(), err))
+		r.Reply(protocol.WithCode(req.ResponseKind(), err))
 		return
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			s.acknowledge(share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition},
-				answerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+				protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
 		}

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
@@ -20,8 +22,8 @@ func (b *Broker) streamsGroupHeartbeat(_ context.Context, r *server.Request) {
 		resp.ErrorMessage = new(controller.ClipText(fmt.Sprintf(format, strings.Join(names, ","))))
 		r.Reply(resp)
 	}
-	names, internal := split(distinct(subscribedTopics(r.Body)), func(name *string) bool { return !isInternal(*name) })
-	switch _, invalid := split(names, func(name *string) bool { return validTopicName(*name) }); {
+	names, internal := protocol.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool { return !protocol.IsInternal(*name) })
+	switch _, invalid := protocol.Split(names, func(name *string) bool { return validTopicName(*name) }); {
 	case internal != nil:
 		refuse("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", internal)
 	case invalid != nil:

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
 )
@@ -15,22 +17,22 @@ import (
 func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.StreamsGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.StreamsGroupDescribeResponseGroup {
-		g := kmsg.StreamsGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: notRequested}
+		g := kmsg.StreamsGroupDescribeResponseGroup{Group: *id, AuthorizedOperations: protocol.NotRequested}
 		one := &kmsg.StreamsGroupDescribeRequest{Groups: []string{*id}, IncludeTopologyDescription: req.IncludeTopologyDescription}
 		switch resp, err := describeGroup[*kmsg.StreamsGroupDescribeResponse](b, c, group.Streams, *id, one); {
 		case err != nil:
 			g.ErrorCode = err.Code
-		case !c.mayDescribeAll(topicsOfStreamsGroup(&resp.Groups[0])):
+		case !c.MayDescribeAll(topicsOfStreamsGroup(&resp.Groups[0])):
 			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new("The described group uses topics that the client is not authorized to describe.")
 		default:
 			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-				g.AuthorizedOperations = c.operations(groupOperations, groups, *id)
+				g.AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, *id)
 			}
 		}
 		return g
 	}
 	b.later(r, func() kmsg.Response {
-		return &kmsg.StreamsGroupDescribeResponse{Groups: answerAll(distinct(req.Groups), describe)}
+		return &kmsg.StreamsGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.Groups), describe)}
 	})
 }
 

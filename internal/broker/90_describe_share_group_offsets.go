@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/server"
@@ -39,11 +40,11 @@ func (b *Broker) shareOffsets(c caller, asked kmsg.DescribeShareGroupOffsetsRequ
 		return kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID, ErrorCode: err.Code}
 	}
 	g := resp.Groups[0]
-	g.Topics = slices.DeleteFunc(g.Topics, func(t shareOffsetsTopic) bool { return asked.Topics != nil || !c.sees(toDescribe, topics, t.Topic) })
+	g.Topics = slices.DeleteFunc(g.Topics, func(t shareOffsetsTopic) bool { return asked.Topics != nil || !c.Sees(toDescribe, topics, t.Topic) })
 	for _, t := range asked.Topics {
 		rt, blank := shareOffsetsTopic{Topic: t.Topic}, shareOffsetsPartition{StartOffset: -1, Lag: -1}
-		if !c.may(toDescribe, topics, t.Topic) {
-			blank.ErrorCode, blank.ErrorMessage = noTopic, new(denial(kerr.TopicAuthorizationFailed))
+		if !c.May(toDescribe, topics, t.Topic) {
+			blank.ErrorCode, blank.ErrorMessage = noTopic, new(authorize.Denial(kerr.TopicAuthorizationFailed))
 		} else if topic := b.image().Topic(t.Topic); topic != nil {
 			rt.TopicID = topic.ID
 		}

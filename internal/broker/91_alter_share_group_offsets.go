@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/server"
@@ -24,7 +25,7 @@ func (b *Broker) alterShareGroupOffsets(_ context.Context, r *server.Request) {
 
 // changeShareOffsets asks the group, and then the share coordinators. It blocks. A request that has failed can be repeated.
 func (b *Broker) changeShareOffsets(r *server.Request) (kmsg.Response, sharestate.Result) {
-	id := groupOf(r.Body)
+	id := authorize.GroupOf(r.Body)
 	if id == "" {
 		return nil, sharestate.Result{Err: kerr.InvalidGroupID, Text: "The group id is invalid."}
 	}

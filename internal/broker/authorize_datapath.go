@@ -21,7 +21,7 @@ func (p *produceState) mayUseTransaction() *kerr.Error {
 			if batch, _, err := record.Next(p.Topics[i].Partitions[j].Records); err != nil || !batch.IsTransactional() {
 				continue
 			}
-			if p.b.caller(&p.request).may(toWrite, transactionals, *p.TransactionID) {
+			if p.b.caller(&p.request).May(toWrite, transactionals, *p.TransactionID) {
 				return nil
 			}
 			return kerr.TransactionalIDAuthorizationFailed
@@ -51,7 +51,7 @@ func (p *produceState) mayWrite(t *kmsg.ProduceRequestTopic) bool {
 	if p.Version >= 13 && name == "" {
 		return true
 	}
-	if !p.b.caller(&p.request).may(toWrite, topics, name) {
+	if !p.b.caller(&p.request).May(toWrite, topics, name) {
 		return false
 	}
 	*last = permission{acls, principal, t.TopicID, append(last.topic[:0], t.Topic...)}
@@ -67,7 +67,7 @@ func (f *fetchState) mayRead(k partitionKey) bool {
 		return f.parts[n-1].err != error(kerr.TopicAuthorizationFailed) // the same topic again
 	}
 	name := f.b.topicName(f.version >= 13, k.topic, k.id)
-	return f.version >= 13 && name == "" || f.b.caller(f.r).may(toRead, topics, name)
+	return f.version >= 13 && name == "" || f.b.caller(f.r).May(toRead, topics, name)
 }
 
 // deniedFetch is the response to a follower's Fetch from a client that may not replicate.

@@ -16,5 +16,8 @@
 //	follower_session.go                          a follower's Fetch
 //	quotas.go                                    what clients may use
 //
+// What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce
+// and Fetch.
+//
 // Groups also use groups.go, group_work.go (what they need from other nodes) and share_session.go.
 package broker

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 )
@@ -64,8 +65,8 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(stateTimeout.Milliseconds())}
 	for _, t := range w.Create {
-		if !c.seesCluster(toCreate) && !c.may(toCreate, topics, t.Name) {
-			w.Error = t.Name + " (" + denial(kerr.TopicAuthorizationFailed) + ")"
+		if !c.SeesCluster(toCreate) && !c.May(toCreate, topics, t.Name) {
+			w.Error = t.Name + " (" + authorize.Denial(kerr.TopicAuthorizationFailed) + ")"
 			continue
 		}
 		topic := b.onDemandTopic(t.Name)

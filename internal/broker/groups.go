@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
 )
@@ -19,8 +20,8 @@ func groupCaller(r *server.Request) group.Caller {
 // follows from it: the member sees the outcome in a later heartbeat.
 func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	from, c, who := groupCaller(r), b.caller(r), callerOf(r)
-	from.Sees = func(topic string) bool { return c.sees(toDescribe, topics, topic) }
-	b.groups.Ask(from, kind, groupOf(r.Body), r.Body, func(resp kmsg.Response, w group.Work) {
+	from.Sees = func(topic string) bool { return c.Sees(toDescribe, topics, topic) }
+	b.groups.Ask(from, kind, authorize.GroupOf(r.Body), r.Body, func(resp kmsg.Response, w group.Work) {
 		r.Reply(resp)
 		if len(w.Create) > 0 {
 			b.server.Start(func() { b.createInternalTopics(c, who, w) })
@@ -50,7 +51,7 @@ func wait[A, B any](start func(done func(A, B))) (a A, b B) {
 
 // describeGroup returns the coordinator's answer to a request about one group, if the client may describe the group. It blocks.
 func describeGroup[R kmsg.Response](b *Broker, c caller, kind group.Kind, id string, req kmsg.Request) (resp R, err *kerr.Error) {
-	if b.groups.Enabled(kind) && !c.may(toDescribe, groups, id) {
+	if b.groups.Enabled(kind) && !c.May(toDescribe, groups, id) {
 		return resp, kerr.GroupAuthorizationFailed
 	}
 	answer, err := wait(func(done func(kmsg.Response, *kerr.Error)) { b.groups.Describe(kind, id, req, done) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/broker/authorize"
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
@@ -29,9 +30,9 @@ type node struct {
 	kraftVersion func() int16
 	// checkSecurity tells whether the listeners could go on with an altered configuration; nil: they can.
 	checkSecurity func(*config.Values) error
-	authorizer    *acl.Authorizer // nil: clients may do everything
-	audit         *slog.Logger    // logs denied requests
-	rules         map[int16]rule  // by API key
+	authorizer    *acl.Authorizer          // nil: clients may do everything
+	audit         *slog.Logger             // logs denied requests
+	rules         map[int16]authorize.Rule // by API key
 	quotas        quotas
 	log           *slog.Logger
 	now           func() time.Time

@@ -5,11 +5,6 @@ import (
 	"gregor/internal/replica"
 )
 
-// isInternal reports whether only coordinators may write to a topic.
-func isInternal(topic string) bool {
-	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
-}
-
 // partition returns the replica of this broker. The request names the topic by name or by id.
 func (b *Broker) partition(byID bool, topic string, id [16]byte, partition int32) (*replica.Partition, error) {
 	if byID {
@@ -64,12 +59,13 @@ func (l *leaders) add(b *metadata.Broker) {
 	}
 }
 
-// answerAll returns one answer for each element. The handlers use it for the topics of a request, and for the
-// partitions of a topic.
-func answerAll[TQ, TR any](topics []TQ, answer func(*TQ) TR) []TR {
-	out := make([]TR, len(topics))
-	for i := range topics {
-		out[i] = answer(&topics[i])
+// topicName is the name of a topic that a request names, by id or by name; "" for an id that does not exist.
+func (n *node) topicName(byID bool, name string, id [16]byte) string {
+	if !byID {
+		return name
 	}
-	return out
+	if t := n.image().TopicByID(metadata.UUID(id)); t != nil {
+		return t.Name
+	}
+	return ""
 }

@@ -3,7 +3,6 @@ package broker
 import (
 	"bytes"
 	"fmt"
-	"net/netip"
 	"reflect"
 	"slices"
 	"testing"
@@ -235,7 +234,7 @@ func startGuardedBroker(t *testing.T) *testBroker {
 }
 
 func callerNamed(tb *testBroker, principal string, key kmsg.Key) *caller {
-	return &caller{&tb.b.node, acl.Client{Principal: principal, Addr: netip.MustParseAddr("10.0.0.1")}, "/10.0.0.1", int16(key)}
+	return new(tb.b.callerAt(principal, "/10.0.0.1", int16(key)))
 }
 
 // Whatever a client without any permission asks for, nothing of it reaches the handler, and the client reads the

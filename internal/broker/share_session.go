@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
 	"gregor/internal/share"
@@ -31,10 +32,10 @@ func (b *Broker) beginShareCall(r *server.Request, member *string, epoch int32, 
 	switch {
 	case !b.groups.Enabled(group.Share):
 		return nil, kerr.UnsupportedVersion
-	case groupOf(r.Body) == "" || member == nil || *member == "" || len(*member) > group.MaxShareMemberID:
+	case authorize.GroupOf(r.Body) == "" || member == nil || *member == "" || len(*member) > group.MaxShareMemberID:
 		return nil, kerr.InvalidRequest
 	}
-	s, err := b.shares.Session(r.Conn.Context(), groupOf(r.Body), *member, epoch)
+	s, err := b.shares.Session(r.Conn.Context(), authorize.GroupOf(r.Body), *member, epoch)
 	return &shareCall{b: b, c: b.caller(r), session: s, renews: renews, leaders: leaders{b: b, listener: r.Conn.Listener()}}, err
 }
 
@@ -43,7 +44,7 @@ func (s *shareCall) check(tp share.TopicPartition) error {
 	switch t := s.b.image().TopicByID(tp.TopicID); {
 	case t == nil:
 		return kerr.UnknownTopicID
-	case !s.c.may(toRead, topics, t.Name):
+	case !s.c.May(toRead, topics, t.Name):
 		return kerr.TopicAuthorizationFailed
 	}
 	return nil

@@ -1,17 +1,17 @@
-package broker
+package authorize
 
 import (
-	"gregor/internal/metadata"
+	"gregor/internal/broker/protocol"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onTopics needs an operation on each topic that the request names. The other topics are answered with TOPIC_AUTHORIZATION_FAILED,
+// OnTopics needs an operation on each topic that the request names. The other topics are answered with TOPIC_AUTHORIZATION_FAILED,
 // whether they exist or not.
-func onTopics(op kmsg.ACLOperation) rule {
-	return func(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-		may := func(topic string) bool { return c.may(op, topics, topic) }
+func OnTopics(op kmsg.ACLOperation) Rule {
+	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+		may := func(topic string) bool { return c.May(op, topics, topic) }
 		switch req := req.(type) {
 		case *kmsg.ListOffsetsRequest:
 			return nil, listOffsetsOf(req, may)
@@ -26,7 +26,7 @@ func onTopics(op kmsg.ACLOperation) rule {
 		case *kmsg.DescribeProducersRequest:
 			return nil, describeProducersOf(req, may)
 		case *kmsg.OffsetForLeaderEpochRequest:
-			if c.seesCluster(toAct) { // a follower
+			if c.SeesCluster(toAct) { // a follower
 				return nil, nil
 			}
 			return nil, offsetForLeaderEpochOf(req, may)
@@ -40,39 +40,28 @@ func onTopics(op kmsg.ACLOperation) rule {
 var noTopic = kerr.TopicAuthorizationFailed.Code
 
 func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return may(t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListOffsetsResponse)
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
 			out := kmsg.NewListOffsetsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = answerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
-				return listOffsetsError(p.Partition, noTopic)
+			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
+				return protocol.ListOffsetsError(p.Partition, noTopic)
 			})
 			return out
 		})...)
 	}
 }
 
-// topicName is the name of a topic that a request names, by id or by name; "" for an id that does not exist.
-func (n *node) topicName(byID bool, name string, id [16]byte) string {
-	if !byID {
-		return name
-	}
-	if t := n.image().TopicByID(metadata.UUID(id)); t != nil {
-		return t.Name
-	}
-	return ""
-}
-
-func (c *caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
+func (c *Caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
 	byID := req.Version >= 10
-	kept, denied := split(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
-		name := c.node.topicName(byID, t.Topic, t.TopicID)
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
+		name := c.Node.TopicName(byID, t.Topic, t.TopicID)
 		return byID && name == "" || may(name)
 	})
 	if denied == nil {
@@ -81,7 +70,7 @@ func (c *caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) 
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetCommitResponse)
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
 			return offsetCommitError(t, noTopic)
 		})...)
 	}
@@ -90,16 +79,16 @@ func (c *caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) 
 func offsetCommitError(t *kmsg.OffsetCommitRequestTopic, code int16) kmsg.OffsetCommitResponseTopic {
 	out := kmsg.NewOffsetCommitResponseTopic()
 	out.Topic, out.TopicID = t.Topic, t.TopicID
-	out.Partitions = answerAll(t.Partitions, func(p *kmsg.OffsetCommitRequestTopicPartition) kmsg.OffsetCommitResponseTopicPartition {
+	out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetCommitRequestTopicPartition) kmsg.OffsetCommitResponseTopicPartition {
 		return kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
 	})
 	return out
 }
 
-func (c *caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
+func (c *Caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(string) bool) func(kmsg.Response) {
 	byID := req.Version >= 6
-	kept, denied := split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
-		name := c.node.topicName(byID, t.Topic, t.TopicID)
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
+		name := c.Node.TopicName(byID, t.Topic, t.TopicID)
 		return byID && name == "" || may(name)
 	})
 	if denied == nil {
@@ -108,7 +97,7 @@ func (c *caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(st
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.TxnOffsetCommitResponse)
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
 			return txnOffsetCommitError(t, noTopic)
 		})...)
 	}
@@ -117,14 +106,14 @@ func (c *caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(st
 func txnOffsetCommitError(t *kmsg.TxnOffsetCommitRequestTopic, code int16) kmsg.TxnOffsetCommitResponseTopic {
 	out := kmsg.NewTxnOffsetCommitResponseTopic()
 	out.Topic, out.TopicID = t.Topic, t.TopicID
-	out.Partitions = answerAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
+	out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
 		return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
 	})
 	return out
 }
 
 func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return may(t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
@@ -134,10 +123,10 @@ func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(k
 		if r.ErrorCode != 0 { // about the group
 			return
 		}
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.OffsetDeleteRequestTopic) kmsg.OffsetDeleteResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetDeleteRequestTopic) kmsg.OffsetDeleteResponseTopic {
 			out := kmsg.NewOffsetDeleteResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = answerAll(t.Partitions, func(p *kmsg.OffsetDeleteRequestTopicPartition) kmsg.OffsetDeleteResponseTopicPartition {
+			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetDeleteRequestTopicPartition) kmsg.OffsetDeleteResponseTopicPartition {
 				return kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: noTopic}
 			})
 			return out
@@ -146,17 +135,17 @@ func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(k
 }
 
 func deleteRecordsOf(req *kmsg.DeleteRecordsRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return may(t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.DeleteRecordsResponse)
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.DeleteRecordsRequestTopic) kmsg.DeleteRecordsResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.DeleteRecordsRequestTopic) kmsg.DeleteRecordsResponseTopic {
 			out := kmsg.NewDeleteRecordsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = answerAll(t.Partitions, func(p *kmsg.DeleteRecordsRequestTopicPartition) kmsg.DeleteRecordsResponseTopicPartition {
+			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.DeleteRecordsRequestTopicPartition) kmsg.DeleteRecordsResponseTopicPartition {
 				return kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: -1, ErrorCode: noTopic}
 			})
 			return out
@@ -165,18 +154,18 @@ func deleteRecordsOf(req *kmsg.DeleteRecordsRequest, may func(string) bool) func
 }
 
 func describeProducersOf(req *kmsg.DescribeProducersRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool { return may(t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.DescribeProducersResponse)
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
 			out := kmsg.NewDescribeProducersResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = answerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
-				return kmsg.DescribeProducersResponseTopicPartition{Partition: *p, ErrorCode: noTopic, ErrorMessage: new(denial(kerr.TopicAuthorizationFailed))}
+			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
+				return kmsg.DescribeProducersResponseTopicPartition{Partition: *p, ErrorCode: noTopic, ErrorMessage: new(Denial(kerr.TopicAuthorizationFailed))}
 			})
 			return out
 		})...)
@@ -184,17 +173,17 @@ func describeProducersOf(req *kmsg.DescribeProducersRequest, may func(string) bo
 }
 
 func offsetForLeaderEpochOf(req *kmsg.OffsetForLeaderEpochRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool { return may(t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetForLeaderEpochResponse)
-		r.Topics = append(r.Topics, answerAll(denied, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
+		r.Topics = append(r.Topics, protocol.AnswerAll(denied, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
 			out := kmsg.NewOffsetForLeaderEpochResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = answerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
+			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 				return kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, ErrorCode: noTopic, LeaderEpoch: -1, EndOffset: -1}
 			})
 			return out
@@ -203,7 +192,7 @@ func offsetForLeaderEpochOf(req *kmsg.OffsetForLeaderEpochRequest, may func(stri
 }
 
 func createPartitionsOf(req *kmsg.CreatePartitionsRequest, may func(string) bool) func(kmsg.Response) {
-	kept, denied := split(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return may(t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return may(t.Topic) })
 	if denied == nil {
 		return nil
 	}

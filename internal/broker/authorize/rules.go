@@ -1,4 +1,4 @@
-package broker
+package authorize
 
 import (
 	"cmp"
@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The words of the tables of APIs.
+// Short names of operations and kinds of resources.
 const (
 	toRead            = kmsg.ACLOperationRead
 	toWrite           = kmsg.ACLOperationWrite
@@ -17,43 +17,41 @@ const (
 	toDescribe        = kmsg.ACLOperationDescribe
 	toAct             = kmsg.ACLOperationClusterAction
 	toDescribeConfigs = kmsg.ACLOperationDescribeConfigs
-	toAlterConfigs    = kmsg.ACLOperationAlterConfigs
-	toCreateTokens    = kmsg.ACLOperationCreateTokens
-	toDescribeTokens  = kmsg.ACLOperationDescribeTokens
 
 	topics         = kmsg.ACLResourceTypeTopic
 	groups         = kmsg.ACLResourceTypeGroup
 	transactionals = kmsg.ACLResourceTypeTransactionalId
-	users          = kmsg.ACLResourceTypeUser
 )
 
-// everybody is the rule of requests that need no permission.
-func everybody(*caller, kmsg.Request) (kmsg.Response, func(kmsg.Response)) { return nil, nil }
+// Everybody is the rule of requests that need no permission.
+func Everybody(*Caller, kmsg.Request) (kmsg.Response, func(kmsg.Response)) { return nil, nil }
 
-// inside is the rule of requests whose functions ask the caller themselves. Its parameters are what they ask for.
-func inside(kmsg.ACLOperation, kmsg.ACLResourceType) rule { return everybody }
+// CheckedByHandler checks nothing: it is the rule of requests whose handlers ask the Caller themselves. Its parameters tell the
+// reader of a table what they ask for.
+func CheckedByHandler(kmsg.ACLOperation, kmsg.ACLResourceType) Rule { return Everybody }
 
-// onCluster needs an operation on the cluster.
-func onCluster(op kmsg.ACLOperation) rule {
-	return func(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-		if c.mayCluster(op) {
+// OnCluster needs an operation on the cluster.
+func OnCluster(op kmsg.ACLOperation) Rule {
+	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+		if c.MayCluster(op) {
 			return nil, nil
 		}
 		return clusterRefusal(req, op), nil
 	}
 }
 
-// onGroup needs an operation on the group that the request names.
-func onGroup(op kmsg.ACLOperation) rule {
-	return func(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-		if c.may(op, groups, groupOf(req)) {
+// OnGroup needs an operation on the group that the request names.
+func OnGroup(op kmsg.ACLOperation) Rule {
+	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+		if c.May(op, groups, GroupOf(req)) {
 			return nil, nil
 		}
 		return refusal(req, kerr.GroupAuthorizationFailed), nil
 	}
 }
 
-func groupOf(req kmsg.Request) string {
+// GroupOf returns the one group that a request names.
+func GroupOf(req kmsg.Request) string {
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:
 		return req.Group
@@ -91,8 +89,8 @@ func groupOf(req kmsg.Request) string {
 	panic("no group in " + kmsg.NameForKey(req.Key()))
 }
 
-// onTransactional needs Write on the transactional id that the request names.
-func onTransactional(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+// OnTransactional needs Write on the transactional id that the request names.
+func OnTransactional(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	id := ""
 	switch req := req.(type) {
 	case *kmsg.AddOffsetsToTxnRequest:
@@ -104,15 +102,15 @@ func onTransactional(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Resp
 	default:
 		panic("no transactional id in " + kmsg.NameForKey(req.Key()))
 	}
-	if c.may(toWrite, transactionals, id) {
+	if c.May(toWrite, transactionals, id) {
 		return nil, nil
 	}
 	return refusal(req, kerr.TransactionalIDAuthorizationFailed), nil
 }
 
-// both needs what each of several rules needs, in their order.
-func both(rules ...rule) rule {
-	return func(c *caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response)) {
+// Both needs what each of several rules needs, in their order.
+func Both(rules ...Rule) Rule {
+	return func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response)) {
 		for _, r := range rules {
 			if refusal, amend = r(c, req); refusal != nil {
 				return refusal, nil
@@ -122,38 +120,25 @@ func both(rules ...rule) rule {
 	}
 }
 
-// onProducer needs Write on the transactional id. Without one it needs IdempotentWrite on the cluster, or Write on any topic (KIP-679).
-func onProducer(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+// OnProducer needs Write on the transactional id. Without one it needs IdempotentWrite on the cluster, or Write on any topic (KIP-679).
+func OnProducer(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	id := req.(*kmsg.InitProducerIDRequest).TransactionalID
 	switch {
 	case id != nil:
-		if !c.may(toWrite, transactionals, *id) {
+		if !c.May(toWrite, transactionals, *id) {
 			return refusal(req, kerr.TransactionalIDAuthorizationFailed), nil
 		}
-	case !c.seesCluster(kmsg.ACLOperationIdempotentWrite) && !c.node.authorizer.AuthorizeAny(c.client, toWrite, topics):
-		c.mayCluster(kmsg.ACLOperationIdempotentWrite) // for the log
+	case !c.SeesCluster(kmsg.ACLOperationIdempotentWrite) && !c.Authorizer.AuthorizeAny(c.Client, toWrite, topics):
+		c.MayCluster(kmsg.ACLOperationIdempotentWrite) // for the log
 		return refusal(req, kerr.ClusterAuthorizationFailed), nil
 	}
 	return nil, nil
 }
 
-// onMarkers needs Alter or ClusterAction on the cluster.
-func onMarkers(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	if c.seesCluster(toAlter) {
+// OnMarkers needs Alter or ClusterAction on the cluster.
+func OnMarkers(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	if c.SeesCluster(toAlter) {
 		return nil, nil
 	}
-	return onCluster(toAct)(c, req)
-}
-
-// split divides the items of a request into those that the client may use and the others.
-func split[T any](items []T, may func(*T) bool) (kept, denied []T) {
-	kept = items[:0]
-	for i := range items {
-		if item := items[i]; may(&item) {
-			kept = append(kept, item)
-		} else {
-			denied = append(denied, item)
-		}
-	}
-	return kept, denied
+	return OnCluster(toAct)(c, req)
 }

@@ -1,10 +1,10 @@
-package broker
+package authorize
 
 import (
 	"fmt"
-	"reflect"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 
@@ -17,13 +17,13 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.OffsetCommitRequest:
 		resp := kmsg.NewPtrOffsetCommitResponse()
-		resp.Topics = answerAll(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
+		resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.OffsetCommitRequestTopic) kmsg.OffsetCommitResponseTopic {
 			return offsetCommitError(t, err.Code)
 		})
 		return resp
 	case *kmsg.TxnOffsetCommitRequest:
 		resp := kmsg.NewPtrTxnOffsetCommitResponse()
-		resp.Topics = answerAll(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
+		resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) kmsg.TxnOffsetCommitResponseTopic {
 			return txnOffsetCommitError(t, err.Code)
 		})
 		return resp
@@ -34,7 +34,7 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		}
 		return resp
 	case *kmsg.AddPartitionsToTxnRequest:
-		if req.Version <= lastProducerVersion {
+		if req.Version <= protocol.LastProducerVersion {
 			return addPartitionsError(req, func(string, int32) *kerr.Error { return err })
 		}
 	case *kmsg.WriteTxnMarkersRequest:
@@ -43,7 +43,7 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		return refuseMoves(req, err)
 	case *kmsg.FindCoordinatorRequest:
 		resp := kmsg.NewPtrFindCoordinatorResponse()
-		resp.ErrorCode, resp.ErrorMessage, resp.NodeID, resp.Port = err.Code, new(denial(err)), -1, -1
+		resp.ErrorCode, resp.ErrorMessage, resp.NodeID, resp.Port = err.Code, new(Denial(err)), -1, -1
 		return resp
 	case *kmsg.InitProducerIDRequest:
 		resp := kmsg.NewPtrInitProducerIDResponse()
@@ -52,23 +52,15 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		return group.Response(req, err)
 	case *kmsg.AlterShareGroupOffsetsRequest:
-		return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: err.Code, ErrorMessage: new(denial(err))}
+		return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: err.Code, ErrorMessage: new(Denial(err))}
 	case *kmsg.DeleteShareGroupOffsetsRequest:
-		return &kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: err.Code, ErrorMessage: new(denial(err))}
+		return &kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: err.Code, ErrorMessage: new(Denial(err))}
 	case *kmsg.JoinGroupRequest:
 		resp := kmsg.NewPtrJoinGroupResponse()
 		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, ""
 		return resp
 	}
-	return withCode(controller.RefusalText(req, err, denial(err)), err)
-}
-
-// withCode sets the error of an answer that has one place for it, as most have.
-func withCode(resp kmsg.Response, err *kerr.Error) kmsg.Response {
-	if code := reflect.ValueOf(resp).Elem().FieldByName("ErrorCode"); code.IsValid() {
-		code.SetInt(int64(err.Code))
-	}
-	return resp
+	return protocol.WithCode(controller.RefusalText(req, err, Denial(err)), err)
 }
 
 // clusterRefusal says which permission on the cluster a request needs, where Kafka says it.
@@ -90,13 +82,13 @@ func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest, *kmsg.ElectLeadersRequest, *kmsg.AlterPartitionAssignmentsRequest,
 		*kmsg.ListPartitionReassignmentsRequest, *kmsg.AlterUserSCRAMCredentialsRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
 		*kmsg.UnregisterControllerRequest:
-		return withCode(controller.RefusalText(req, err, text), err)
+		return protocol.WithCode(controller.RefusalText(req, err, text), err)
 	}
 	return refusal(req, err)
 }
 
-// denial is Kafka's text for an error. That of kerr is made for other places.
-func denial(err *kerr.Error) string {
+// Denial is Kafka's text for an error. That of kerr is made for other places.
+func Denial(err *kerr.Error) string {
 	switch err {
 	case kerr.TopicAuthorizationFailed:
 		return "Topic authorization failed."
@@ -110,13 +102,13 @@ func denial(err *kerr.Error) string {
 
 func refuseMarkers(req *kmsg.WriteTxnMarkersRequest, err *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
-	resp.Markers = answerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
+	resp.Markers = protocol.AnswerAll(req.Markers, func(m *kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
 		out := kmsg.NewWriteTxnMarkersResponseMarker()
 		out.ProducerID = m.ProducerID
-		out.Topics = answerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
+		out.Topics = protocol.AnswerAll(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {
 			topic := kmsg.NewWriteTxnMarkersResponseMarkerTopic()
 			topic.Topic = t.Topic
-			topic.Partitions = answerAll(t.Partitions, func(p *int32) kmsg.WriteTxnMarkersResponseMarkerTopicPartition {
+			topic.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.WriteTxnMarkersResponseMarkerTopicPartition {
 				return kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: *p, ErrorCode: err.Code}
 			})
 			return topic
@@ -129,10 +121,10 @@ func refuseMarkers(req *kmsg.WriteTxnMarkersRequest, err *kerr.Error) kmsg.Respo
 func refuseMoves(req *kmsg.AlterReplicaLogDirsRequest, err *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	for _, d := range req.Dirs {
-		resp.Topics = append(resp.Topics, answerAll(d.Topics, func(t *kmsg.AlterReplicaLogDirsRequestDirTopic) kmsg.AlterReplicaLogDirsResponseTopic {
+		resp.Topics = append(resp.Topics, protocol.AnswerAll(d.Topics, func(t *kmsg.AlterReplicaLogDirsRequestDirTopic) kmsg.AlterReplicaLogDirsResponseTopic {
 			out := kmsg.NewAlterReplicaLogDirsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = answerAll(t.Partitions, func(p *int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
+			out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
 				return kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: *p, ErrorCode: err.Code}
 			})
 			return out

@@ -1,25 +1,27 @@
-package broker
+package authorize
 
 import (
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/group/topology"
 	"gregor/internal/coordinator/sharestate"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onSubscription needs Describe on each topic that a heartbeat names.
-func onSubscription(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	if c.mayDescribeAll(subscribedTopics(req)) {
+// OnSubscription needs Describe on each topic that a heartbeat names.
+func OnSubscription(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	if c.MayDescribeAll(SubscribedTopics(req)) {
 		return nil, nil
 	}
 	return refusal(req, kerr.TopicAuthorizationFailed), nil
 }
 
-func subscribedTopics(request kmsg.Request) []string {
+// SubscribedTopics returns the topics that a heartbeat names.
+func SubscribedTopics(request kmsg.Request) []string {
 	switch req := request.(type) {
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return req.SubscribedTopicNames
@@ -33,15 +35,16 @@ func subscribedTopics(request kmsg.Request) []string {
 	return nil
 }
 
-func (c caller) mayDescribeAll(names []string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !c.may(toDescribe, topics, name) })
+// MayDescribeAll reports whether the client may describe each of some topics.
+func (c Caller) MayDescribeAll(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !c.May(toDescribe, topics, name) })
 }
 
-// onSharedTopics needs Read on each topic whose offsets are changed in a share group.
-func onSharedTopics(c *caller, request kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	text := new(denial(kerr.TopicAuthorizationFailed))
+// OnSharedTopics needs Read on each topic whose offsets are changed in a share group.
+func OnSharedTopics(c *Caller, request kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	text := new(Denial(kerr.TopicAuthorizationFailed))
 	if req, ok := request.(*kmsg.DeleteShareGroupOffsetsRequest); ok {
-		kept, denied := split(req.Topics, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return c.may(toRead, topics, t.Topic) })
+		kept, denied := protocol.Split(req.Topics, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return c.May(toRead, topics, t.Topic) })
 		req.Topics = kept
 		return nil, func(resp kmsg.Response) {
 			for r := resp.(*kmsg.DeleteShareGroupOffsetsResponse); r.ErrorCode == 0 && len(denied) > 0; denied = denied[1:] {
@@ -50,7 +53,7 @@ func onSharedTopics(c *caller, request kmsg.Request) (kmsg.Response, func(kmsg.R
 		}
 	}
 	req := request.(*kmsg.AlterShareGroupOffsetsRequest)
-	kept, denied := split(req.Topics, func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool { return c.may(toRead, topics, t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool { return c.May(toRead, topics, t.Topic) })
 	req.Topics = kept
 	return nil, func(resp kmsg.Response) {
 		for r := resp.(*kmsg.AlterShareGroupOffsetsResponse); r.ErrorCode == 0 && len(denied) > 0; denied = denied[1:] {
@@ -63,12 +66,12 @@ func onSharedTopics(c *caller, request kmsg.Request) (kmsg.Response, func(kmsg.R
 	}
 }
 
-// onShareState needs ClusterAction. These responses have their errors in the partitions.
-func onShareState(c *caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	if c.mayCluster(toAct) {
+// OnShareState needs ClusterAction. These responses have their errors in the partitions.
+func OnShareState(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	if c.MayCluster(toAct) {
 		return nil, nil
 	}
 	return sharestate.Answer(req, func(sharestate.Event) sharestate.Result {
-		return sharestate.Result{Err: kerr.ClusterAuthorizationFailed, Text: denial(kerr.ClusterAuthorizationFailed)}
+		return sharestate.Result{Err: kerr.ClusterAuthorizationFailed, Text: Denial(kerr.ClusterAuthorizationFailed)}
 	}), nil
 }

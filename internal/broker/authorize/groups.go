@@ -1,30 +1,32 @@
-package broker
+package authorize
 
 import (
 	"slices"
+
+	"gregor/internal/broker/protocol"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onGroups needs an operation on each group that the request names.
-func onGroups(op kmsg.ACLOperation) rule {
-	return func(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-		may := func(group *string) bool { return c.may(op, groups, *group) }
+// OnGroups needs an operation on each group that the request names.
+func OnGroups(op kmsg.ACLOperation) Rule {
+	return func(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+		may := func(group *string) bool { return c.May(op, groups, *group) }
 		switch req := r.(type) {
 		case *kmsg.DescribeGroupsRequest:
-			kept, denied := split(req.Groups, may)
+			kept, denied := protocol.Split(req.Groups, may)
 			req.Groups = kept
 			return nil, func(resp kmsg.Response) {
 				r := resp.(*kmsg.DescribeGroupsResponse)
 				for _, group := range denied {
 					out := kmsg.NewDescribeGroupsResponseGroup()
-					out.Group, out.ErrorCode, out.AuthorizedOperations = group, kerr.GroupAuthorizationFailed.Code, notRequested
+					out.Group, out.ErrorCode, out.AuthorizedOperations = group, kerr.GroupAuthorizationFailed.Code, protocol.NotRequested
 					r.Groups = append(r.Groups, out)
 				}
 			}
 		case *kmsg.DeleteGroupsRequest:
-			kept, denied := split(req.Groups, may)
+			kept, denied := protocol.Split(req.Groups, may)
 			req.Groups = kept
 			return nil, func(resp kmsg.Response) {
 				r := resp.(*kmsg.DeleteGroupsResponse)
@@ -39,33 +41,33 @@ func onGroups(op kmsg.ACLOperation) rule {
 	}
 }
 
-// onListedGroups leaves out the groups that the client may not describe, unless it may describe the cluster.
-func onListedGroups(c *caller, _ kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	if c.seesCluster(toDescribe) {
+// OnListedGroups leaves out the groups that the client may not describe, unless it may describe the cluster.
+func OnListedGroups(c *Caller, _ kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	if c.SeesCluster(toDescribe) {
 		return nil, nil
 	}
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListGroupsResponse)
-		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.sees(toDescribe, groups, g.Group) })
+		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.Sees(toDescribe, groups, g.Group) })
 	}
 }
 
-// onCoordinators needs Describe on each group or transactional id whose coordinator is looked for, and ClusterAction for those of share
+// OnCoordinators needs Describe on each group or transactional id whose coordinator is looked for, and ClusterAction for those of share
 // groups.
-func onCoordinators(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+func OnCoordinators(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.FindCoordinatorRequest)
 	var err *kerr.Error
 	may := func(key *string) bool {
 		switch req.CoordinatorType {
-		case groupCoordinator:
+		case protocol.GroupCoordinator:
 			err = kerr.GroupAuthorizationFailed
-			return c.may(toDescribe, groups, *key)
-		case txnCoordinator:
+			return c.May(toDescribe, groups, *key)
+		case protocol.TxnCoordinator:
 			err = kerr.TransactionalIDAuthorizationFailed
-			return c.may(toDescribe, transactionals, *key)
-		case shareCoordinator:
+			return c.May(toDescribe, transactionals, *key)
+		case protocol.ShareCoordinator:
 			err = kerr.ClusterAuthorizationFailed
-			return c.mayCluster(toAct)
+			return c.MayCluster(toAct)
 		}
 		return true
 	}
@@ -75,7 +77,7 @@ func onCoordinators(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Respons
 		}
 		return refusal(req, err), nil
 	}
-	kept, denied := split(req.CoordinatorKeys, may)
+	kept, denied := protocol.Split(req.CoordinatorKeys, may)
 	req.CoordinatorKeys = kept
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.FindCoordinatorResponse)
@@ -87,22 +89,22 @@ func onCoordinators(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Respons
 	}
 }
 
-// onOffsets needs Describe on each group, and on each topic that it names. Without names the answer leaves out the topics that the client
+// OnOffsets needs Describe on each group, and on each topic that it names. Without names the answer leaves out the topics that the client
 // may not describe.
-func onOffsets(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.OffsetFetchRequest)
 	if req.Version < 8 {
 		return c.onOffsetsOfOne(req)
 	}
-	kept, deniedGroups := split(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return c.may(toDescribe, groups, g.Group) })
+	kept, deniedGroups := protocol.Split(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return c.May(toDescribe, groups, g.Group) })
 	req.Groups = kept
 	everything, deniedTopics := make([]bool, len(kept)), make([][]kmsg.OffsetFetchRequestGroupTopic, len(kept))
 	for i := range kept {
 		g := &kept[i]
 		everything[i] = g.Topics == nil
-		g.Topics, deniedTopics[i] = split(g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
-			name := c.node.topicName(req.Version >= 10, t.Topic, t.TopicID)
-			return req.Version >= 10 && name == "" || c.may(toDescribe, topics, name)
+		g.Topics, deniedTopics[i] = protocol.Split(g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
+			name := c.Node.TopicName(req.Version >= 10, t.Topic, t.TopicID)
+			return req.Version >= 10 && name == "" || c.May(toDescribe, topics, name)
 		})
 	}
 	return nil, func(resp kmsg.Response) {
@@ -113,10 +115,10 @@ func onOffsets(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 			case g.ErrorCode != 0:
 			case everything[i]:
 				g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
-					return !c.sees(toDescribe, topics, c.node.topicName(req.Version >= 10, t.Topic, t.TopicID))
+					return !c.Sees(toDescribe, topics, c.Node.TopicName(req.Version >= 10, t.Topic, t.TopicID))
 				})
 			default:
-				g.Topics = append(g.Topics, failedOffsets(deniedTopics[i], noTopic)...)
+				g.Topics = append(g.Topics, protocol.FailedOffsets(deniedTopics[i], noTopic)...)
 			}
 		}
 		for _, g := range deniedGroups {
@@ -127,18 +129,18 @@ func onOffsets(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	}
 }
 
-// onOffsetsOfOne is onOffsets for the one group of the older versions.
-func (c *caller) onOffsetsOfOne(req *kmsg.OffsetFetchRequest) (kmsg.Response, func(kmsg.Response)) {
-	if !c.may(toDescribe, groups, req.Group) {
+// onOffsetsOfOne is OnOffsets for the one group of the older versions.
+func (c *Caller) onOffsetsOfOne(req *kmsg.OffsetFetchRequest) (kmsg.Response, func(kmsg.Response)) {
+	if !c.May(toDescribe, groups, req.Group) {
 		return refusal(req, kerr.GroupAuthorizationFailed), nil
 	}
 	if req.Topics == nil {
 		return nil, func(resp kmsg.Response) {
 			r := resp.(*kmsg.OffsetFetchResponse)
-			r.Topics = slices.DeleteFunc(r.Topics, func(t kmsg.OffsetFetchResponseTopic) bool { return !c.sees(toDescribe, topics, t.Topic) })
+			r.Topics = slices.DeleteFunc(r.Topics, func(t kmsg.OffsetFetchResponseTopic) bool { return !c.Sees(toDescribe, topics, t.Topic) })
 		}
 	}
-	kept, denied := split(req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return c.may(toDescribe, topics, t.Topic) })
+	kept, denied := protocol.Split(req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return c.May(toDescribe, topics, t.Topic) })
 	req.Topics = kept
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetFetchResponse)
@@ -149,10 +151,10 @@ func (c *caller) onOffsetsOfOne(req *kmsg.OffsetFetchRequest) (kmsg.Response, fu
 }
 
 func failedOffsetsOfOne(topics []kmsg.OffsetFetchRequestTopic, code int16) []kmsg.OffsetFetchResponseTopic {
-	return answerAll(topics, func(t *kmsg.OffsetFetchRequestTopic) kmsg.OffsetFetchResponseTopic {
+	return protocol.AnswerAll(topics, func(t *kmsg.OffsetFetchRequestTopic) kmsg.OffsetFetchResponseTopic {
 		out := kmsg.NewOffsetFetchResponseTopic()
 		out.Topic = t.Topic
-		out.Partitions = answerAll(t.Partitions, func(p *int32) kmsg.OffsetFetchResponseTopicPartition {
+		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *int32) kmsg.OffsetFetchResponseTopicPartition {
 			return kmsg.OffsetFetchResponseTopicPartition{Partition: *p, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: code}
 		})
 		return out

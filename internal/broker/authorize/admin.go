@@ -1,23 +1,24 @@
-package broker
+package authorize
 
 import (
+	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onNewTopics needs Create on the cluster or on each topic. Who may not describe the configurations of a new topic is not told them.
-func onNewTopics(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+// OnNewTopics needs Create on the cluster or on each topic. Who may not describe the configurations of a new topic is not told them.
+func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.CreateTopicsRequest)
 	var denied []kmsg.CreateTopicsRequestTopic
-	if !c.seesCluster(toCreate) {
-		req.Topics, denied = split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return c.may(toCreate, topics, t.Topic) })
+	if !c.SeesCluster(toCreate) {
+		req.Topics, denied = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return c.May(toCreate, topics, t.Topic) })
 	}
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.CreateTopicsResponse)
 		for i := range r.Topics {
-			if t := &r.Topics[i]; t.ErrorCode == 0 && !c.sees(toDescribeConfigs, topics, t.Topic) {
+			if t := &r.Topics[i]; t.ErrorCode == 0 && !c.Sees(toDescribeConfigs, topics, t.Topic) {
 				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs = noTopic, -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
 			}
 		}
@@ -29,39 +30,39 @@ func onNewTopics(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	}
 }
 
-// onOldTopics needs Delete on the cluster or on each topic. Who may not describe a topic does not learn which name an id has.
-func onOldTopics(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+// OnOldTopics needs Delete on the cluster or on each topic. Who may not describe a topic does not learn which name an id has.
+func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DeleteTopicsRequest)
-	if c.seesCluster(toDelete) {
+	if c.SeesCluster(toDelete) {
 		return nil, nil
 	}
-	image := c.node.image()
+	image := c.Node.Image()
 	var denied []kmsg.DeleteTopicsResponseTopic
 	deny := func(name *string, id [16]byte, err *kerr.Error) bool {
 		out := kmsg.NewDeleteTopicsResponseTopic()
-		out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = name, id, err.Code, new(denial(err))
+		out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = name, id, err.Code, new(Denial(err))
 		denied = append(denied, out)
 		return false
 	}
 	byName := func(name *string) bool {
 		switch {
-		case c.may(toDelete, topics, *name):
+		case c.May(toDelete, topics, *name):
 			return true
-		case image.Topic(*name) == nil && c.sees(toDescribe, topics, *name): // who may describe a topic may know that it does not exist
+		case image.Topic(*name) == nil && c.Sees(toDescribe, topics, *name): // who may describe a topic may know that it does not exist
 			return deny(name, [16]byte{}, kerr.UnknownTopicOrPartition)
 		}
 		return deny(name, [16]byte{}, kerr.TopicAuthorizationFailed)
 	}
-	req.TopicNames, _ = split(req.TopicNames, byName)
-	req.Topics, _ = split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool {
+	req.TopicNames, _ = protocol.Split(req.TopicNames, byName)
+	req.Topics, _ = protocol.Split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool {
 		if t.Topic != nil {
 			return byName(t.Topic)
 		}
 		known := image.TopicByID(metadata.UUID(t.TopicID))
-		if known == nil || c.may(toDelete, topics, known.Name) {
+		if known == nil || c.May(toDelete, topics, known.Name) {
 			return true
 		}
-		if c.sees(toDescribe, topics, known.Name) {
+		if c.Sees(toDescribe, topics, known.Name) {
 			return deny(&known.Name, t.TopicID, kerr.TopicAuthorizationFailed)
 		}
 		return deny(nil, t.TopicID, kerr.TopicAuthorizationFailed)
@@ -76,28 +77,28 @@ func onOldTopics(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 }
 
 // mayConfigure reports whether the client may do something with the configurations of a resource, or the error of the answer.
-func (c *caller) mayConfigure(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, name string) *kerr.Error {
+func (c *Caller) mayConfigure(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, name string) *kerr.Error {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		if !c.may(op, topics, name) {
+		if !c.May(op, topics, name) {
 			return kerr.TopicAuthorizationFailed
 		}
 	case kmsg.ConfigResourceTypeGroupConfig:
-		if !c.may(op, groups, name) {
+		if !c.May(op, groups, name) {
 			return kerr.GroupAuthorizationFailed
 		}
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
-		if !c.mayCluster(op) {
+		if !c.MayCluster(op) {
 			return kerr.ClusterAuthorizationFailed
 		}
 	}
 	return nil
 }
 
-// onConfigs needs an operation on each resource whose configurations the request names: for those of brokers, loggers and client metrics
+// OnConfigs needs an operation on each resource whose configurations the request names: for those of brokers, loggers and client metrics
 // on the cluster.
-func onConfigs(op kmsg.ACLOperation) rule {
-	return func(c *caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+func OnConfigs(op kmsg.ACLOperation) Rule {
+	return func(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 		var errs []*kerr.Error
 		may := func(kind kmsg.ConfigResourceType, name string) bool {
 			err := c.mayConfigure(op, kind, name)
@@ -108,29 +109,29 @@ func onConfigs(op kmsg.ACLOperation) rule {
 		}
 		switch req := r.(type) {
 		case *kmsg.DescribeConfigsRequest:
-			kept, denied := split(req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := protocol.Split(req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.DescribeConfigsResponse).Resources
 				for i, r := range denied {
 					out := kmsg.NewDescribeConfigsResponseResource()
-					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = r.ResourceType, r.ResourceName, errs[i].Code, new(denial(errs[i]))
+					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = r.ResourceType, r.ResourceName, errs[i].Code, new(Denial(errs[i]))
 					*all = append(*all, out)
 				}
 			}
 		case *kmsg.AlterConfigsRequest:
-			kept, denied := split(req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := protocol.Split(req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.AlterConfigsResponse).Resources
 				for i, r := range denied {
 					out := kmsg.NewAlterConfigsResponseResource()
-					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = r.ResourceType, r.ResourceName, errs[i].Code, new(denial(errs[i]))
+					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = r.ResourceType, r.ResourceName, errs[i].Code, new(Denial(errs[i]))
 					*all = append(*all, out)
 				}
 			}
 		case *kmsg.IncrementalAlterConfigsRequest:
-			kept, denied := split(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := protocol.Split(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.IncrementalAlterConfigsResponse).Resources
@@ -138,7 +139,7 @@ func onConfigs(op kmsg.ACLOperation) rule {
 					out := kmsg.NewIncrementalAlterConfigsResponseResource()
 					out.ResourceType, out.ResourceName, out.ErrorCode = r.ResourceType, r.ResourceName, errs[i].Code
 					if r.ResourceType != kmsg.ConfigResourceTypeBroker && r.ResourceType != kmsg.ConfigResourceTypeBrokerLogger {
-						out.ErrorMessage = new(denial(errs[i]))
+						out.ErrorMessage = new(Denial(errs[i]))
 					}
 					*all = append(*all, out)
 				}

@@ -1,0 +1,79 @@
+package authorize
+
+import (
+	"gregor/internal/auth/acl"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Rule decides what is left of a request. With a refusal nothing is left, and that is the answer. Otherwise the rule has taken out of the
+// request what the client may not use, and amend, if it is not nil, says so in the answer.
+type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response))
+
+// Node is what the rules need of the node that serves a request.
+type Node interface {
+	Image() *metadata.Image
+	// TopicName returns the name of a topic that a request names, by id or by name; "" for an id that does not exist.
+	TopicName(byID bool, name string, id [16]byte) string
+	// LogDenial is called when a client was denied something that it asked for by name.
+	LogDenial(c Caller, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string, reason acl.Reason)
+}
+
+// Caller is the client whose request is authorized.
+type Caller struct {
+	Node       Node
+	Authorizer *acl.Authorizer // nil: everybody may do everything
+	Client     acl.Client
+	Host       string // "/127.0.0.1"
+	Key        int16  // of the request
+}
+
+// May reports whether the client may do something with a resource. A denial is logged. Without an authorizer everybody may do everything.
+func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+	if c.Authorizer == nil {
+		return true
+	}
+	reason := c.Authorizer.Authorize(c.Client, op, kind, name)
+	if !reason.Allowed {
+		c.Node.LogDenial(c, op, kind, name, reason)
+	}
+	return reason.Allowed
+}
+
+// Sees is May for what a client did not ask for by name: a list leaves out what is denied, and the log does not mention it.
+func (c Caller) Sees(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+	return c.Authorizer == nil || c.Authorizer.Authorize(c.Client, op, kind, name).Allowed
+}
+
+// MayCluster is May for the cluster.
+func (c Caller) MayCluster(op kmsg.ACLOperation) bool {
+	return c.May(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
+}
+
+// SeesCluster is Sees for the cluster.
+func (c Caller) SeesCluster(op kmsg.ACLOperation) bool {
+	return c.Sees(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
+}
+
+// Operations returns those of the possible operations that the client may do, as the bit field of KIP-430.
+func (c Caller) Operations(possible int32, kind kmsg.ACLResourceType, name string) int32 {
+	if c.Authorizer == nil {
+		return possible
+	}
+	allowed := int32(0)
+	for op := kmsg.ACLOperationRead; op <= acl.TwoPhaseCommit; op++ {
+		if bit := int32(1) << op; possible&bit != 0 && c.Sees(op, kind, name) {
+			allowed |= bit
+		}
+	}
+	return allowed
+}
+
+// ClusterOperations is Operations on the cluster. Who may not describe it is told nothing.
+func (c Caller) ClusterOperations() int32 {
+	if !c.MayCluster(kmsg.ACLOperationDescribe) {
+		return 0
+	}
+	return c.Operations(clusterOperations, kmsg.ACLResourceTypeCluster, acl.ClusterName)
+}

@@ -1,0 +1,79 @@
+package protocol
+
+import (
+	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Kinds of coordinators.
+const (
+	GroupCoordinator = 0
+	TxnCoordinator   = 1
+	ShareCoordinator = 2 // from version 6
+)
+
+// LastProducerVersion is the last version of AddPartitionsToTxn that producers send themselves, for one transaction.
+const LastProducerVersion = 3
+
+// NotRequested is the field of authorized operations (KIP-430) if the request does not ask for it.
+const NotRequested = -1 << 31
+
+// IsInternal reports whether only coordinators may write to a topic.
+func IsInternal(topic string) bool {
+	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
+}
+
+// AnswerAll returns one answer for each element. The handlers use it for the topics of a request, and for the
+// partitions of a topic.
+func AnswerAll[TQ, TR any](topics []TQ, answer func(*TQ) TR) []TR {
+	out := make([]TR, len(topics))
+	for i := range topics {
+		out[i] = answer(&topics[i])
+	}
+	return out
+}
+
+// Split divides the items of a request into those that are kept and the others. It reuses the memory of items.
+func Split[T any](items []T, keep func(*T) bool) (kept, others []T) {
+	kept = items[:0]
+	for i := range items {
+		if item := items[i]; keep(&item) {
+			kept = append(kept, item)
+		} else {
+			others = append(others, item)
+		}
+	}
+	return kept, others
+}
+
+// WithCode sets the error of an answer that has one place for it, as most have.
+func WithCode(resp kmsg.Response, err *kerr.Error) kmsg.Response {
+	if code := reflect.ValueOf(resp).Elem().FieldByName("ErrorCode"); code.IsValid() {
+		code.SetInt(int64(err.Code))
+	}
+	return resp
+}
+
+// ListOffsetsError is the answer for a partition whose offsets cannot be listed.
+func ListOffsetsError(partition int32, code int16) kmsg.ListOffsetsResponseTopicPartition {
+	out := kmsg.NewListOffsetsResponseTopicPartition()
+	out.Partition, out.ErrorCode = partition, code
+	out.Offset, out.Timestamp, out.LeaderEpoch = -1, -1, -1
+	return out
+}
+
+// FailedOffsets returns the same error for every partition.
+func FailedOffsets(topics []kmsg.OffsetFetchRequestGroupTopic, code int16) []kmsg.OffsetFetchResponseGroupTopic {
+	return AnswerAll(topics, func(t *kmsg.OffsetFetchRequestGroupTopic) kmsg.OffsetFetchResponseGroupTopic {
+		rt := kmsg.NewOffsetFetchResponseGroupTopic()
+		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+		rt.Partitions = AnswerAll(t.Partitions, func(p *int32) kmsg.OffsetFetchResponseGroupTopicPartition {
+			rp := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+			rp.Partition, rp.Offset, rp.LeaderEpoch, rp.Metadata, rp.ErrorCode = *p, -1, -1, kmsg.StringPtr(""), code
+			return rp
+		})
+		return rt
+	})
+}
