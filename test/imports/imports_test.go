@@ -59,7 +59,7 @@ var rules = []rule{
 		"a client of the cluster, which also knows what a node of this program would refuse"},
 	{"internal/cli/secure", []string{"internal/auth/tls/issue", "internal/cli/tool", "internal/config", "internal/metadata"},
 		"files for servers and clients: it starts no node and asks no cluster"},
-	{"internal/cli/storage", []string{"internal/auth/sasl", "internal/cli/tool", "internal/config", "internal/log", "internal/metadata", "internal/format"},
+	{"internal/cli/storage", []string{"internal/auth/sasl", "internal/cli/tool", "internal/config", "internal/log", "internal/membership", "internal/metadata", "internal/format"},
 		"it formats and checks directories, and starts no node"},
 	{"internal/cli/client", []string{"internal/auth", "internal/cli/java", "internal/javaregex", "internal/cli/tool", "internal/config", "internal/wire"},
 		"every tool of a cluster is built on it, so it knows none of them"},

@@ -94,6 +94,8 @@ optional arguments:
 
 // options are the options of a subcommand.
 type options struct {
+	skipUsed bool // no flag: a directory with data but without meta.properties is left as it is
+
 	config, clusterID, release, output string
 	initialControllers                 string
 	ignoreFormatted, help              bool

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/format"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
+	"gregor/internal/membership"
 	"gregor/internal/metadata"
 )
 
@@ -75,14 +76,19 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	return 0
 }
 
-// FormatEmpty formats those directories of a node that are empty. The others must belong to this cluster and node.
+// FormatEmpty formats those directories of a node that are empty. Those with meta.properties must belong to this cluster and
+// node. The start of the node decides about the others.
 func FormatEmpty(v *config.Values, clusterID string, io tool.IO) error {
 	formatted, err := log.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
 	if err != nil {
 		return err
 	}
+	u, err := useOf(v.MetadataDir())
+	if err != nil {
+		return err
+	}
 	// A metadata log that exists has its voters.
-	return storageFormat(v, options{config: "the settings", clusterID: clusterID, ignoreFormatted: true, noInitialControllers: formatted != nil}, io)
+	return storageFormat(v, options{config: "the settings", clusterID: clusterID, ignoreFormatted: true, skipUsed: true, noInitialControllers: formatted != nil || u.what != ""}, io)
 }
 
 func storageFormat(v *config.Values, f options, io tool.IO) error {
@@ -111,12 +117,26 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	}
 	release, _ := metadata.ReleaseName(level)
 	var empty []string
+	restored := map[string]membership.ID{} // directories that remember their ids
 	for _, dir := range v.Directories() {
 		m, err := log.ReadMetaProperties(vfs.OS{}, dir)
 		switch {
 		case err != nil:
 			return err
 		case m == nil:
+			u, err := useOf(dir)
+			if err != nil {
+				return err
+			}
+			if u.what != "" && f.skipUsed {
+				continue
+			}
+			if u.what != "" {
+				if err := checkUsed(dir, u, f, nodeID); err != nil {
+					return err
+				}
+				restored[dir] = u.memory.DirectoryID
+			}
 			empty = append(empty, dir)
 		case m.ClusterID != f.clusterID && m.ClusterID != "":
 			return fmt.Errorf("Invalid cluster.id in: %s. Expected %s, but read %s", log.MetaPropertiesPath(dir), f.clusterID, m.ClusterID)
@@ -126,10 +146,23 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 			return fmt.Errorf("Log directory %s is already formatted. Use --ignore-formatted to ignore this directory and format the others.", dir)
 		}
 	}
+	_, known := restored[v.MetadataDir()]
+	if len(voters) > 0 && !known && slices.Contains(empty, v.MetadataDir()) {
+		if err := checkNewQuorum(v, f); err != nil {
+			return err
+		}
+	}
 	if len(empty) == 0 {
 		fmt.Fprintln(io.Out, "All of the log directories are already formatted.")
 	}
 	for _, dir := range empty {
+		if id, ok := restored[dir]; ok {
+			fmt.Fprintf(io.Out, "Restoring meta.properties in %s, with its directory id %s.\n", dir, id)
+			if err := log.FormatAs(vfs.OS{}, dir, f.clusterID, nodeID, id); err != nil {
+				return fmt.Errorf("Error while writing meta.properties file %s: %w", dir, err)
+			}
+			continue
+		}
 		kind := "data directory"
 		switch {
 		case dir != v.MetadataDir():

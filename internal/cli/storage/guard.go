@@ -1,0 +1,113 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
+	"gregor/internal/membership"
+)
+
+// metadataLog is the directory of the metadata log.
+const metadataLog = "__cluster_metadata-0"
+
+// use is what shows that a node has used a directory.
+type use struct {
+	what   string // the first thing that was found, for a message; "" if there is none
+	memory *membership.Memory
+}
+
+// useOf looks for partitions, a metadata log with records, and the memory of a node.
+func useOf(dir string) (u use, err error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return u, nil
+	}
+	if err != nil {
+		return u, err
+	}
+	u.memory, err = membership.ReadMemory(vfs.OS{}, dir)
+	if err != nil && !errors.Is(err, membership.ErrDamagedMemory) {
+		return u, err
+	}
+	for _, e := range entries {
+		_, _, isPartition := log.ParsePartitionDirName(e.Name())
+		switch {
+		case e.Name() == metadataLog:
+			used, err := hasRecords(filepath.Join(dir, metadataLog))
+			if err != nil {
+				return u, err
+			}
+			if used {
+				u.what = "a metadata log"
+				return u, nil
+			}
+		case e.IsDir() && (isPartition || strings.HasSuffix(e.Name(), "-stray") || strings.HasSuffix(e.Name(), "-future")):
+			u.what = "the partition " + e.Name()
+			return u, nil
+		}
+	}
+	if u.memory != nil {
+		u.what = "the file " + membership.MemoryFile + " of cluster " + u.memory.ClusterID
+	}
+	return u, nil
+}
+
+// hasRecords reports whether a metadata log has more than an interrupted format leaves, which is the snapshot at offset 0.
+func hasRecords(dir string) (bool, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return false, err
+	}
+	for _, e := range entries {
+		info, err := e.Info()
+		if err != nil {
+			return false, err
+		}
+		isSegment := strings.HasSuffix(e.Name(), ".log") && info.Size() > 0
+		isSnapshot := strings.HasSuffix(e.Name(), ".checkpoint") && !strings.HasPrefix(e.Name(), "00000000000000000000-")
+		if isSegment || isSnapshot {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// checkUsed returns an error for a directory without meta.properties that a node has used, unless it remembers the same ids. With
+// other ids its data would belong to another cluster or node, and with a new directory id its replicas and its vote would count
+// as lost.
+func checkUsed(dir string, u use, f options, nodeID int32) error {
+	switch m := u.memory; {
+	case m == nil:
+		return fmt.Errorf("%s has %s, but no meta.properties. It is not formatted, because its data could get the ids of another cluster or node. "+
+			"Put meta.properties back, or start the node without formatting: it says what it needs. To begin anew, move the content of the directory elsewhere.", dir, u.what)
+	case m.ClusterID != f.clusterID || m.NodeID != nodeID:
+		return fmt.Errorf("%s has no meta.properties, but belongs to node %d of cluster %s, as %s says. It is not formatted for node %d of cluster %s. "+
+			"Correct the ids. To begin anew, move the content of the directory elsewhere.", dir, m.NodeID, m.ClusterID, membership.MemoryFile, nodeID, f.clusterID)
+	}
+	return nil
+}
+
+// checkNewQuorum returns an error if another directory of the node has been part of a cluster. First voters in an empty metadata
+// log would be a second quorum with that cluster's id, or a voter that has forgotten its votes.
+func checkNewQuorum(v *config.Values, f options) error {
+	for _, dir := range v.Directories() {
+		u, err := useOf(dir)
+		if err != nil {
+			return err
+		}
+		if u.what != "" {
+			return fmt.Errorf("%s is not formatted with --standalone or --initial-controllers, which begin a new quorum, because %s has %s. "+
+				"If the disk with the metadata log is not mounted, mount it; if the log is in another directory, set metadata.log.dir to that one. "+
+				"If it is lost and the other controllers work, format with --no-initial-controllers, start the node, and run remove-controller and add-controller of kafka-metadata-quorum.sh. "+
+				"If there are none, run: gregor recover --config %s", v.MetadataDir(), dir, u.what, f.config)
+		}
+	}
+	return nil
+}
