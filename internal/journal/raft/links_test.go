@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/internal/journal"
+	"gregor/internal/peer"
 	"gregor/internal/wire"
 	"gregor/test/kit"
 
@@ -124,6 +125,11 @@ func (s *server) answer(e process, h wire.RequestHeader, body []byte) kmsg.Respo
 		return resp
 	case 1:
 		return s.fetch(e, h, body)
+	case peer.HelloKey:
+		if e == nil || optionsOf(e).Self.Identity == nil {
+			return nil
+		}
+		return &peer.HelloResponse{Identity: optionsOf(e).Self.Identity()}
 	case MessageKey:
 		req := &MessageRequest{Version: h.Version}
 		if err := req.ReadFrom(body); err != nil {

@@ -1,0 +1,36 @@
+package interop
+
+import (
+	"fmt"
+	"syscall"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// A voter reports to a leader that runs Apache Kafka: that leader can then raise kraft.version, and stores a new address of the
+// voter.
+func TestVoterReportsToApacheKafka(t *testing.T) {
+	kit.SoakOnly(t)
+	k := kafka(t)
+	t.Parallel()
+	leader, voter := newMachine(t, k, 1), newMachine(t, k, 2)
+	voters := fmt.Sprintf("controller.quorum.voters=1@%s,2@%s", leader.controller(), voter.controller())
+	leader.configure("controller", voters, "controller.quorum.fetch.timeout.ms=60000")
+	leader.format()
+	leader.start("apache")
+	voter.configure("controller", voters)
+	voter.start("gregor")
+	status := []string{"--bootstrap-controller", leader.controller(), "describe", "--status"}
+	for awaitTool(t, `LeaderId:\s+(\d)`, "metadata-quorum", status...)[1] != "1" {
+		voter.stop(syscall.SIGTERM) // it hands the leadership over
+		voter.start("gregor")
+	}
+	awaitTool(t, "upgraded", "features", "--bootstrap-controller", leader.controller(), "upgrade", "--feature", "kraft.version=1")
+
+	voter.stop(syscall.SIGTERM)
+	voter.port = kit.FreePort(t)
+	voter.configure("controller", "controller.quorum.bootstrap.servers="+leader.controller())
+	voter.start("gregor")
+	awaitTool(t, `(?s)LeaderId:\s+1.*CurrentVoters:.*`+voter.controller(), "metadata-quorum", status...)
+}
