@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/controller"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 	"gregor/internal/server"
@@ -31,6 +32,9 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 		if req.ClientSoftwareName == peer.SoftwareName {
 			peer.NoticeLoss(r.Conn.NetConn())
 			resp.UnknownTags.Set(peer.GregorTag, nil)
+			if n.table.Find(logreport.Key) != nil {
+				peer.Offer(resp, logreport.Key)
+			}
 		}
 	}
 	resp.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(n.table.Public()))
@@ -72,6 +76,9 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 		supported = self.Features
 	}
 	for _, name := range slices.Sorted(maps.Keys(supported)) {
+		if name == logreport.Feature { // it is for controllers, and has no level to choose
+			continue
+		}
 		f := kmsg.NewApiVersionsResponseSupportedFeature()
 		f.Name, f.MinVersion, f.MaxVersion = name, supported[name].Min, supported[name].Max
 		// Clients before version 4 fail on a range that starts at 0 (KIP-1022).

@@ -12,7 +12,9 @@ import (
 // then on brokerWatch watches the connection.
 func (p *controlPlane) brokerRegistration(ctx context.Context, r *server.Request) {
 	id := r.Body.(*kmsg.BrokerRegistrationRequest).BrokerID
-	p.controller.Do(context.WithoutCancel(ctx), callerOf(r), r.Body, func(resp kmsg.Response) {
+	from := callerOf(r)
+	from.IDInUse = p.watch.hearsOther(r.Conn, id)
+	p.controller.Do(context.WithoutCancel(ctx), from, r.Body, func(resp kmsg.Response) {
 		if a := resp.(*kmsg.BrokerRegistrationResponse); a.ErrorCode == 0 {
 			p.watch.noteConnection(r.Conn, id)
 		}

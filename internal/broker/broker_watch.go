@@ -51,6 +51,18 @@ func (w *brokerWatch) noteConnection(c *server.Conn, broker int32) {
 	context.AfterFunc(c.Context(), func() { w.connectionLost(c, broker) })
 }
 
+// hearsOther reports whether the registered process of a broker is alive, and is not the one on this connection. The
+// connection of a process that was killed is closed before the next one can start.
+func (w *brokerWatch) hearsOther(c *server.Conn, broker int32) bool {
+	if broker == w.self {
+		return true // it reaches its own controller without a connection
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	latest := w.connections[broker]
+	return latest != nil && latest != c && latest.Context().Err() == nil
+}
+
 // connectionLost probes a broker whose connection was lost, unless it already has a newer one.
 func (w *brokerWatch) connectionLost(c *server.Conn, broker int32) {
 	w.mu.Lock()

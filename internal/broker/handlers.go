@@ -128,6 +128,7 @@ func (p *controlPlane) apis() []api {
 		{server.API{Key: kmsg.BrokerHeartbeat, Min: 0, Max: 2, Serve: p.brokerHeartbeat}, authorize.OnCluster(toAct)},
 		{server.API{Key: kmsg.AllocateProducerIDs, Min: 0, Max: 0, Serve: p.forward}, authorize.OnCluster(toAct)},  // KIP-730
 		{server.API{Key: kmsg.AssignReplicasToDirs, Min: 0, Max: 0, Serve: p.forward}, authorize.OnCluster(toAct)}, // KIP-858
+		{p.reportLogsAPI(), authorize.OnCluster(toAct)},
 	}
 }
 

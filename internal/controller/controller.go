@@ -25,6 +25,8 @@ type Caller struct {
 	// Broker says that the request is the broker's own. It goes to the active controller without an Envelope, and is authorized as the
 	// broker's.
 	Broker bool
+	// IDInUse says of a registration that the registered process of this broker id is still connected, and is not the sender.
+	IDInUse bool
 }
 
 // Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, Random, Stepped, OnFail,
@@ -75,7 +77,8 @@ type Controller struct {
 	stopped   bool
 	epoch     int32
 	waiting   []waiting // replies that wait for their records, ordered by offset
-	published int64     // last offset that the publishers have
+	postponed []postponed
+	published int64 // last offset that the publishers have
 	commits   commitTimer
 }
 

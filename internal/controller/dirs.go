@@ -110,6 +110,10 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		canLead := c.canLead
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}
+	if old := at.p.Dir(b.ID); neverReports(b) && old != dir && !old.IsReserved() && !b.IsOnlineDir(old) {
+		// The directory is gone, and the broker has created the replica again. It sends no report that would show how empty that is.
+		c.notLast = b.ID
+	}
 	c.dir = func(id int32) metadata.UUID {
 		if id == b.ID {
 			return dir

@@ -21,6 +21,8 @@
 //
 //	machine.go, state.go                                   the state machine
 //	partitionchange.go                                     who leads: leader, ISR and ELR of a partition
+//	completeness.go                                        who leads when no replica is known to be complete
+//	reportlogs.go, postponed.go, waits.go                  the brokers' reports of their logs, and what waits for them
 //	balance.go, electleaders.go                            elections of preferred leaders, and on request
 //	alterpartition.go, reassign.go, placement.go           ISR changes, reassignments, new replicas
 //	registration.go, heartbeat.go, dirs.go                 brokers: registration, fencing, log directories

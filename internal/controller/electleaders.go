@@ -24,8 +24,10 @@ func (m *machine) electLeaders(e env, req *kmsg.ElectLeadersRequest) decision {
 	}
 	resp := req.ResponseKind().(*kmsg.ElectLeadersResponse)
 	var records []metadata.Record
+	awaitsReports := false
 	elect := func(answer *kmsg.ElectLeadersResponseTopic, id int32, all bool) {
 		record, err := m.elect(e, answer.Topic, id, kind)
+		awaitsReports = awaitsReports || err == errReportsMissing
 		if all && err != nil && err.code == kerr.ElectionNotNeeded {
 			return
 		}
@@ -53,6 +55,9 @@ func (m *machine) electLeaders(e env, req *kmsg.ElectLeadersRequest) decision {
 		}
 		resp.Topics = append(resp.Topics, answer)
 	}
+	if awaitsReports {
+		return decision{awaitsReports: true}
+	}
 	return decision{records: records, splittable: true, reply: resp}
 }
 
@@ -71,9 +76,12 @@ func (m *machine) elect(e env, name string, id int32, kind int8) (metadata.Recor
 	c := m.changeOf(e, at)
 	c.election = electPreferred
 	if kind == electionUnclean {
-		c.election = electUnclean
+		c.election = electForced
+		if e.mayPostpone && c.lacksLiveReport() {
+			return nil, errReportsMissing
+		}
 	}
-	if r := c.record(); r != nil {
+	if r := c.record(); r != nil && r.Leader >= 0 {
 		return r, nil
 	}
 	if kind == electionPreferred {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -97,6 +98,8 @@ func failAll(req kmsg.Request, err *apiError) kmsg.Response {
 	case *kmsg.AlterPartitionResponse:
 		resp.ErrorCode = err.number()
 	case *kmsg.AssignReplicasToDirsResponse:
+		resp.ErrorCode = err.number()
+	case *logreport.Response:
 		resp.ErrorCode = err.number()
 	case *kmsg.ControllerRegistrationResponse:
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)

@@ -153,16 +153,21 @@ func (m *machine) withoutBroker(e env, broker int32) []metadata.Record {
 	return records
 }
 
-// withoutUnclean does the same for a broker that stopped without a clean shutdown. It may have lost records that were
-// not yet on disk, so it is no longer an eligible leader either (KIP-966).
-func (m *machine) withoutUnclean(e env, broker int32) []metadata.Record {
+// withoutPrevious does the same for the previous process of a broker that registers. After an unclean stop the broker may
+// have lost records that were not yet on disk, and without a directory it has lost all in there. Such a replica is no
+// longer an eligible leader either (KIP-966).
+func (m *machine) withoutPrevious(e env, start brokerStart) []metadata.Record {
 	var records []metadata.Record
-	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
-		if at.p.InISR(broker) || slices.Contains(at.p.ELR, broker) {
-			c := m.withoutReplica(e, at, broker)
-			c.unclean = broker
-			records = c.appendTo(records)
+	id := start.broker
+	for at := range m.partitions(e, m.hard.replicasOn[id]) {
+		if !at.p.InISR(id) && !slices.Contains(at.p.ELR, id) && lastLeader(at.p) != id {
+			continue
 		}
+		c := m.withoutReplica(e, at, id)
+		if !start.clean || !start.hasDir(at.p.Dir(id)) {
+			m.suspect(c, start)
+		}
+		records = c.appendTo(records)
 	}
 	return records
 }

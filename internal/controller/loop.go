@@ -48,6 +48,7 @@ func (c *Controller) turn() (next time.Duration, ok bool) {
 		close(c.done)
 		return 0, false
 	}
+	c.retryPostponed()
 	if !c.ticking && c.machine != nil {
 		next = c.tick()
 	}
@@ -62,9 +63,7 @@ func (c *Controller) handle(e event, closed bool) {
 	case c.machine == nil || closed:
 		e.done(notController(e.req))
 	default:
-		env := c.env()
-		env.hosts = e.hosts
-		c.decide(e, c.machine.request(env, e.from, e.req))
+		c.decideRequest(e, 0)
 	}
 }
 
@@ -78,6 +77,7 @@ func (c *Controller) env() env {
 
 // tick lets the machine handle timeouts, and returns the time until the next tick.
 func (c *Controller) tick() time.Duration {
+	c.retryPostponed()
 	for c.machine != nil {
 		d, nextMs := c.machine.tick(c.env())
 		c.decide(event{}, d)
@@ -91,6 +91,9 @@ func (c *Controller) tick() time.Duration {
 // decide appends the records of a decision and lets the reply wait for them. A reply without records may still depend
 // on earlier decisions, so it waits for those.
 func (c *Controller) decide(e event, d decision) {
+	for _, w := range d.warnings {
+		c.o.Logger.Warn(w.message, w.attrs...)
+	}
 	for len(d.records) > 0 {
 		n := len(d.records)
 		if d.splittable {
@@ -180,6 +183,7 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 		c.fail(err)
 		return
 	}
+	m.epoch = epoch
 	c.machine, c.epoch = m, epoch
 	c.leader.Store(c.o.NodeID)
 	c.o.Logger.Info("this node is the active controller", "epoch", epoch, "offset", nextOffset)
@@ -253,6 +257,7 @@ func (c *Controller) follow(leader int32) {
 func (c *Controller) drop() {
 	c.machine = nil
 	c.leader.CompareAndSwap(c.o.NodeID, -1)
+	c.retryPostponed()
 	waiting := c.waiting
 	c.waiting = nil
 	for _, w := range waiting {

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"gregor/internal/config"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +27,8 @@ type env struct {
 	hasAuthorizer bool            // without one there are no ACLs
 	// hosts are the host names in the request that can be resolved.
 	hosts map[string]bool
+	// mayPostpone says that the request may wait for reports: see decision.awaitsReports.
+	mayPostpone bool
 }
 
 // decision is the result of an event.
@@ -36,6 +39,9 @@ type decision struct {
 	splittable bool
 	// upgradeQuorum asks the journal for kraft.version 1. The reply waits for it.
 	upgradeQuorum bool
+	// awaitsReports means that nothing is decided yet. The request must be repeated when brokers have reported their logs.
+	awaitsReports bool
+	warnings      []warning
 	reply         kmsg.Response // nil if there was no request
 }
 
@@ -43,6 +49,7 @@ type decision struct {
 // is not any longer.
 type machine struct {
 	clusterID string
+	epoch     int32 // in which this node is the active controller
 	hard      *hardState
 	soft      *softState
 	tokens    tokenIndex
@@ -53,7 +60,7 @@ func newMachine(clusterID string, image *metadata.Image, nowMs int64) (*machine,
 	if err != nil {
 		return nil, err
 	}
-	return &machine{clusterID, hard, newSoftState(image, nowMs), newTokenIndex(image)}, nil
+	return &machine{clusterID: clusterID, hard: hard, soft: newSoftState(image, nowMs), tokens: newTokenIndex(image)}, nil
 }
 
 // nextOffset returns the offset of the next record.
@@ -87,7 +94,7 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	case *kmsg.AllocateProducerIDsRequest:
 		return m.allocateProducerIDs(r)
 	case *kmsg.BrokerRegistrationRequest:
-		return m.registerBroker(e, r)
+		return m.registerBroker(e, from, r)
 	case *kmsg.BrokerHeartbeatRequest:
 		return m.brokerHeartbeat(e, r)
 	case *kmsg.ControllerRegistrationRequest:
@@ -106,6 +113,8 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 		return m.listReassignments(r)
 	case *kmsg.AssignReplicasToDirsRequest:
 		return m.assignReplicasToDirs(e, r)
+	case *logreport.Request:
+		return m.reportLogs(e, r)
 	case *kmsg.UpdateFeaturesRequest:
 		return m.updateFeatures(e, r)
 	case *kmsg.AlterClientQuotasRequest:
@@ -146,10 +155,15 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 		}
 		return decision{}, 0
 	}
+	elected, graceMs := m.electReported(e)
+	if len(elected) > 0 {
+		return decision{records: elected, splittable: true}, 1
+	}
 	d = m.balance(e)
+	d.warnings = m.waitWarnings(e)
 	expired, tokensMs := m.removeExpiredTokens(e)
 	d.records = append(d.records, expired...)
-	return d, min(m.beforeBalance(e, period), tokensMs)
+	return d, min(m.beforeBalance(e, period), tokensMs, graceMs)
 }
 
 // checkEpoch checks that a request comes from the current registration of a broker.

@@ -14,8 +14,10 @@ const (
 	electOnline election = iota
 	// electPreferred elects the first replica if it is in the ISR.
 	electPreferred
-	// electUnclean elects a replica outside the ISR if there is no other. This may lose records.
+	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose records.
 	electUnclean
+	// electForced is electUnclean on the operator's request. If no live replica has a log, it elects one that has lost it.
+	electForced
 )
 
 // none means no broker.
@@ -35,9 +37,13 @@ type partitionChange struct {
 	dir                        func(broker int32) metadata.UUID // nil: replicas keep their log directories
 	unclean                    int32                            // a broker that may have lost records, or none
 	logReplaced                bool                             // a replica lost its log and gets a new one
+	notLast                    int32                            // a broker that must not count as the last leader, or none
+	// staysInISR says that the unclean broker stays as the last member of an ISR that cannot become empty, as in Kafka.
+	staysInISR bool
 
 	election   election
 	canLead    func(broker int32) bool
+	logOf      func(broker int32) replicaLog
 	defaultDir func(broker int32) metadata.UUID
 	minISR     int
 	hasELR     bool // the cluster keeps eligible leader replicas (KIP-966)
@@ -52,7 +58,8 @@ func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	image := m.hard.image
 	c := &partitionChange{
 		topic: at.topic.ID, id: at.id, old: at.p,
-		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing, isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none,
+		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing, isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none,
+		logOf:   func(broker int32) replicaLog { return m.logOf(e, at, broker) },
 		canLead: m.withDir(at.p, m.hard.isActive), defaultDir: m.defaultDir, minISR: at.minISR,
 		hasELR: image.HasELR(), hasDirs: image.HasDirectories(), bumpEpoch: image.HasISRShrinkEpoch(),
 	}
@@ -74,6 +81,9 @@ func (c *partitionChange) appendTo(records []metadata.Record) []metadata.Record 
 func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	r := metadata.NewPartitionChangeRecord()
 	r.PartitionID, r.TopicID = c.id, c.topic
+	if hasDoubtfulISR(c.old) {
+		c.isr = difference(c.isr, c.old.ISR)
+	}
 	c.completeReassignment()
 	c.elr = c.eligible()
 
@@ -85,6 +95,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	case unclean: // the new leader's log becomes the correct one
 		c.isr, c.elr = []int32{leader}, nil
 		c.recovery = metadata.LeaderRecovering
+		c.forgetLostDir(leader)
 	case slices.Contains(c.elr, leader): // it has all acknowledged records, so it alone is the new ISR
 		c.isr, c.elr = []int32{leader}, without(c.elr, leader)
 		if c.minISR == 1 || !c.hasELR {
@@ -100,9 +111,10 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	if !slices.Equal(c.elr, c.old.ELR) {
 		r.EligibleLeaderReplicas = nonNil(c.elr)
 	}
-	// Without eligible leader replicas the ISR never becomes empty: only its last members are known to have all
-	// records.
-	if (len(c.isr) > 0 || c.hasELR) && !slices.Equal(c.isr, c.old.ISR) {
+	if leader == metadata.NoLeader {
+		c.keepLastInISR()
+	}
+	if !slices.Equal(c.isr, c.old.ISR) {
 		r.ISR = nonNil(c.isr)
 	}
 	if c.bumpEpoch && r.Leader == metadata.NoLeaderChange && r.ISR != nil && !containsAll(r.ISR, c.old.ISR) {
@@ -117,6 +129,37 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 		return nil
 	}
 	return r
+}
+
+// keepLastInISR sets the ISR and the recovery state of a partition without a leader. Without eligible leader replicas,
+// the ISR keeps its last member: only that one is known to have all records. If it may have lost some, it stays as the
+// last leader, or not at all. See completeness.go for these forms.
+func (c *partitionChange) keepLastInISR() {
+	doubtful := hasDoubtfulISR(c.old)
+	if len(c.isr) == 0 && (doubtful || !c.hasELR) {
+		c.isr = without(c.old.ISR, c.notLast)
+		doubtful = doubtful || slices.Contains(c.isr, c.unclean) && !c.staysInISR
+	}
+	switch {
+	case len(c.isr) == 0:
+	case doubtful:
+		c.recovery = metadata.LeaderRecovering
+	default: // it is complete, even if it once became leader by an unclean election
+		c.recovery = metadata.LeaderRecovered
+	}
+}
+
+// forgetLostDir lets a new leader that has lost its log choose another directory.
+func (c *partitionChange) forgetLostDir(leader int32) {
+	if c.logOf(leader).state != logLost {
+		return
+	}
+	c.dir = func(id int32) metadata.UUID {
+		if id == leader {
+			return c.defaultDir(id)
+		}
+		return c.old.Dir(id)
+	}
 }
 
 // completeReassignment ends a reassignment when all remaining replicas are in the ISR.
@@ -139,7 +182,7 @@ func (c *partitionChange) eligible() []int32 {
 		return nil
 	}
 	from := c.old.ELR
-	if c.hasELR {
+	if c.hasELR && !hasDoubtfulISR(c.old) {
 		from = slices.Concat(from, c.old.ISR)
 	}
 	var elr []int32
@@ -165,15 +208,14 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 			return id, false
 		}
 	}
-	// No replica is known to have all records. The last leader has at least what consumers were able to read.
-	if last := c.old.LastKnownELR; len(c.isr)+len(c.elr) == 0 && len(last) == 1 && slices.Contains(c.replicas, last[0]) && c.canLead(last[0]) {
-		return last[0], true
+	if len(c.isr)+len(c.elr) == 0 {
+		if id := c.electByReports(); id != none {
+			return id, true
+		}
 	}
-	if c.election == electUnclean {
-		for _, id := range c.replicas {
-			if c.canLead(id) {
-				return id, true
-			}
+	if c.election == electUnclean || c.election == electForced {
+		if id := c.electLive(); id != none {
+			return id, true
 		}
 	}
 	return metadata.NoLeader, false
@@ -191,8 +233,11 @@ func (c *partitionChange) setLastKnown(r *metadata.PartitionChangeRecord, leader
 	if last == metadata.NoLeader && len(c.old.ISR) == 1 {
 		last = c.old.ISR[0] // the partition lost its leader before the feature was enabled
 	}
+	if last == c.notLast {
+		last = metadata.NoLeader
+	}
 	switch known := c.old.LastKnownELR; {
-	case leader != metadata.NoLeader && len(known) > 0:
+	case leader != metadata.NoLeader && len(known) > 0, slices.Contains(known, c.notLast):
 		r.LastKnownELR = []int32{}
 	case c.hasELR && r.ISR != nil && len(r.ISR) == 0 && last != metadata.NoLeader && !slices.Equal(known, []int32{last}):
 		r.LastKnownELR = []int32{last}

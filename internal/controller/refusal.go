@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"gregor/internal/logreport"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -69,6 +71,8 @@ func IsNotController(resp kmsg.Response) bool {
 	case *kmsg.AlterPartitionResponse:
 		code = resp.ErrorCode
 	case *kmsg.AssignReplicasToDirsResponse:
+		code = resp.ErrorCode
+	case *logreport.Response:
 		code = resp.ErrorCode
 	case *kmsg.ControllerRegistrationResponse:
 		code = resp.ErrorCode

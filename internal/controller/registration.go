@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,7 +16,7 @@ import (
 func (m *machine) registerBroker(e env, req *kmsg.BrokerRegistrationRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	resp.BrokerEpoch = -1
-	record, err := m.registration(e, req)
+	record, err := m.registration(e, from, req)
 	if err != nil {
 		resp.ErrorCode = err.number()
 		return decision{reply: resp}
@@ -27,13 +28,8 @@ func (m *machine) registerBroker(e env, req *kmsg.BrokerRegistrationRequest) dec
 			m.soft.renew(req.BrokerID, e.nowMs, -1)
 		}
 	} else {
-		// Remove the previous process from the ISRs. If it did not shut down cleanly, it may have lost records that
-		// were not yet on disk, so it must not lead where other replicas may have more (KIP-966).
-		if old != nil && old.Epoch == req.PreviousBrokerEpoch {
-			records = m.withoutBroker(e, req.BrokerID)
-		} else {
-			records = m.withoutUnclean(e, req.BrokerID)
-		}
+		m.soft.reports.forget(req.BrokerID)
+		records = m.withoutPrevious(e, m.startOf(old, req))
 		delete(m.soft.sessions, req.BrokerID)
 		record.BrokerEpoch = m.nextOffset() + int64(len(records))
 	}
@@ -41,12 +37,40 @@ func (m *machine) registerBroker(e env, req *kmsg.BrokerRegistrationRequest) dec
 	return decision{records: append(records, record), splittable: true, reply: resp}
 }
 
-func (m *machine) registration(e env, req *kmsg.BrokerRegistrationRequest) (*metadata.RegisterBrokerRecord, *apiError) {
+// brokerStart is what a registration says about the logs of its broker.
+type brokerStart struct {
+	broker  int32
+	clean   bool // the registered process has shut down cleanly
+	intact  bool // the logs have all that the registered process has written, although it may have been killed
+	reports bool // the broker sends ReportLogs
+	// hasDir reports whether the broker has a directory. For one that is not known, it must have all that it had.
+	hasDir func(metadata.UUID) bool
+}
+
+// startOf compares a registration with the one before it, which may be nil.
+func (m *machine) startOf(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) brokerStart {
+	s := brokerStart{broker: req.BrokerID}
+	s.clean = old != nil && old.Epoch == req.PreviousBrokerEpoch
+	s.intact = s.clean || old != nil && old.Epoch == logreport.IntactSince(req)
+	s.reports = slices.ContainsFunc(req.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool {
+		return f.Name == logreport.Feature && f.MaxSupportedVersion >= 1
+	})
+	hasAll := old == nil || len(old.Dirs) == 0 || holdsDirs(old, req)
+	s.hasDir = func(dir metadata.UUID) bool {
+		if dir.IsReserved() || !m.hard.image.HasDirectories() {
+			return hasAll
+		}
+		return slices.Contains(req.LogDirs, [16]byte(dir))
+	}
+	return s
+}
+
+func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationRequest) (*metadata.RegisterBrokerRecord, *apiError) {
 	if req.ClusterID != m.clusterID {
 		return nil, refuse(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", m.clusterID, req.ClusterID)
 	}
 	old := m.hard.image.Broker(req.BrokerID)
-	if old != nil && old.Incarnation != metadata.UUID(req.IncarnationID) && m.hasSession(e, req.BrokerID) && !holdsDirs(old, req) {
+	if old != nil && old.Incarnation != metadata.UUID(req.IncarnationID) && m.hasSession(e, req.BrokerID) && (from.IDInUse || !holdsDirs(old, req)) {
 		return nil, refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
 	}
 	if req.IsMigratingZkBroker {
@@ -77,7 +101,8 @@ func (m *machine) registration(e env, req *kmsg.BrokerRegistrationRequest) (*met
 
 // holdsDirs reports whether the new process has all log directories of the old one. A process locks its directories,
 // so the old one must have ended, even if its last heartbeat was recent. (Apache Kafka makes a broker that was killed
-// wait until its old session expires.)
+// wait until its old session expires.) A copy of the directories has the same ids, so this proves nothing while the old
+// process is still connected: see Caller.IDInUse.
 func holdsDirs(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) bool {
 	for _, dir := range old.Dirs {
 		if !slices.Contains(req.LogDirs, [16]byte(dir)) {

@@ -184,6 +184,8 @@ type softState struct {
 	// tokensDueMs is when expired delegation tokens are removed next; 0: not decided yet.
 	tokensDueMs int64
 	mutations   quota.Buckets
+	reports     reports
+	warnAtMs    int64 // no warning about waiting partitions before this
 }
 
 type session struct {
@@ -199,6 +201,7 @@ func newSoftState(image *metadata.Image, nowMs int64) *softState {
 	s := &softState{
 		sessions: map[int32]*session{}, lastTickMs: nowMs,
 		preferred: balanceState{kind: electPreferred}, unclean: balanceState{kind: electUnclean},
+		reports: reports{partitions: partitionSet{}, logs: map[partitionID]map[int32]report{}},
 	}
 	for b := range image.Brokers() {
 		if !b.Fenced {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/controller"
+	"gregor/internal/logreport"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,7 +22,7 @@ const clientID = "gregor-forwarder"
 func own(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AlterPartitionRequest, *kmsg.AllocateProducerIDsRequest,
-		*kmsg.AssignReplicasToDirsRequest, *kmsg.ControllerRegistrationRequest, *kmsg.UpdateRaftVoterRequest:
+		*kmsg.AssignReplicasToDirsRequest, *kmsg.ControllerRegistrationRequest, *kmsg.UpdateRaftVoterRequest, *logreport.Request:
 		return true
 	}
 	return false

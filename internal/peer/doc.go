@@ -12,6 +12,7 @@
 //	conn.go, loops.go               a connection, its reader and its writer
 //	versions.go                     choosing the versions of requests
 //	session.go                      logging in again before a session expires
+//	offers.go                       private requests that not every peer knows
 //	hello.go                        the private request Hello: who is the other process?
 //	socket*.go, direct_*.go         TCP options that detect a dead machine; writing without blocking
 //	errors_*.go                     errors of the operating system

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,6 +49,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 		return fmt.Errorf("ApiVersions: %w", err)
 	}
 	c.gregor = HasGregorTag(resp)
+	c.offers = offered(resp)
 	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))
 	for _, k := range resp.ApiKeys {
 		c.versions[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion}
@@ -91,6 +93,9 @@ func (c *Conn) Version(req kmsg.Request) (int16, bool) {
 // version returns the highest version that both sides support.
 func (c *Conn) version(req kmsg.Request) (int16, error) {
 	if req.Key() >= FirstPrivateKey {
+		if _, needs := req.(needsOffer); needs && !slices.Contains(c.offers, req.Key()) {
+			return 0, fmt.Errorf("%w: key %d at %s", ErrUnsupported, req.Key(), c.o.Addr)
+		}
 		return req.GetVersion(), nil
 	}
 	r, ok := c.versions[req.Key()]

@@ -6,12 +6,26 @@ import (
 	"gregor/internal/metadata"
 )
 
-// become gives the partition the role that the metadata says, and notifies requests that wait for the old one.
+// become gives the partition the role that the metadata says, and reports its log if the controller needs that.
 func (p *Partition) become(m *Manager, mp *metadata.Partition) {
+	p.takeRole(m, mp)
+	m.noteForReport(p, mp)
+}
+
+// takeRole changes the role, and notifies requests that wait for the old one.
+func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	old := p.role.Load()
 	switch {
 	case p.log.Load() == nil, p.leaving.Load() && mp.Leader != m.o.NodeID:
 		p.resign(m, &role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
+	case isAhead(p.log.Load(), mp):
+		// As a leader it would write an earlier epoch after a later one. As a follower it would remove records that were committed.
+		if old.leaderEpoch < 0 {
+			m.logger.Warn("the log is newer than the metadata; the replica waits until the controller has raised the leader epoch. "+
+				"If it does not, put the newer metadata back, or see `gregor recover --config FILE`",
+				"topic", p.topic, "partition", p.index, "log_epoch", p.log.Load().LatestEpoch(), "leader_epoch", mp.LeaderEpoch)
+		}
+		p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch})
 	case mp.Leader == m.o.NodeID && old.leader != nil && old.leaderEpoch == mp.LeaderEpoch:
 		old.leader.update(mp)
 		old.leader.advance()

@@ -17,6 +17,7 @@
 //	manager.go                                       follows the metadata
 //	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role
+//	report.go, report_log.go                         tells the controller how complete the logs are
 //	append.go, read.go, offsets.go, delete.go        requests of clients
 //	acks.go, waiters.go                              requests that wait: acks=all, long polls
 //	leader.go, remotereplica.go                      the leader: high watermark, followers

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/log"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,6 +65,9 @@ type Options struct {
 	// AssignDirs tells the active controller which log directories hold this broker's replicas (KIP-858). done is called
 	// like Alter's. nil: nobody is told.
 	AssignDirs func(ctx context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error))
+	// ReportLogs tells the active controller how complete the logs of partitions without a leader are. done is called like
+	// Alter's. nil: nobody is told.
+	ReportLogs func(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error))
 	// Verify asks the coordinator of a transaction. done is called exactly once, on any goroutine, perhaps before Verify
 	// returns, with an error for each partition (of kerr, or of the connection to the coordinator), or with nil if all are
 	// valid. nil: transactional batches are not verified.
@@ -105,6 +109,7 @@ type Manager struct {
 	current    atomic.Pointer[metadata.Image] // image, for code that holds other locks
 	proposals  proposals
 	placements placements
+	reports    reports
 	throttles  throttles
 	moves      moves
 	repairs    repairs

@@ -100,6 +100,7 @@ func (m *Manager) Tick() time.Duration {
 	m.reviewWatched()
 	m.proposals.release() // sends the proposals
 	m.placements.send()
+	m.sendReports()
 	m.startRepairs()
 	if m.o.Inline {
 		m.moves.step()

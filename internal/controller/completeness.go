@@ -1,0 +1,208 @@
+package controller
+
+import (
+	"slices"
+
+	"gregor/internal/metadata"
+)
+
+// A replica is known to be complete while it is in the ISR or an eligible leader replica. When none is, the partition is in recovery:
+// it has no leader until the replicas have reported their logs, and then the most complete one leads (KIP-966).
+//
+// Kafka's records have no field for this. A partition in recovery has no leader, and one of these forms:
+//
+//	ISR  ELR  LastKnownELR  recovery state
+//	[]   []   [x]           any             x led last
+//	[x]  []   []            RECOVERING      the same, in a cluster without eligible leader replicas
+//	[]   []   []            any             nobody is known to have led last
+//
+// A controller of Apache Kafka, or an older one of gregor, elects x in the first two forms, as it always has.
+//
+// The last leader stays in the record only while the shortcuts of electByReports may rely on it: see suspect.
+
+// logState is what the controller knows about the log of a replica.
+type logState int8
+
+const (
+	logNeverReported logState = iota // its broker sends no reports: Apache Kafka, or an older gregor
+	logNotReported                   // not yet
+	logUnreadable                    // it may exist, but cannot be opened
+	logLost
+	logPresent
+)
+
+// replicaLog is the log of one replica of a partition without a leader.
+type replicaLog struct {
+	state     logState
+	lastEpoch int32 // leader epoch of the last record, or -1
+	endOffset int64
+	graceOver bool // it was reported at least broker.session.timeout.ms ago
+	live      bool // its broker may lead
+}
+
+// hasMoreThan reports whether a log is more complete than another one.
+//
+// A log with a record of epoch e has all records that the leader of e had before it, and that leader had everything that was
+// committed earlier. So a later epoch wins against a longer log, whose tail was never committed. A log whose records were all
+// deleted may not know its epoch; then only the offsets can be compared.
+func (l replicaLog) hasMoreThan(other replicaLog) bool {
+	if l.lastEpoch != other.lastEpoch && l.lastEpoch >= 0 && other.lastEpoch >= 0 {
+		return l.lastEpoch > other.lastEpoch
+	}
+	return l.endOffset > other.endOffset
+}
+
+// hasDoubtfulISR reports whether the ISR only names the last leader of a partition in recovery.
+func hasDoubtfulISR(p *metadata.Partition) bool {
+	return p.Leader == metadata.NoLeader && len(p.ISR) == 1 && p.RecoveryState == metadata.LeaderRecovering
+}
+
+// inRecovery reports whether no replica of a partition is known to be complete.
+func inRecovery(p *metadata.Partition) bool {
+	return p.Leader == metadata.NoLeader && len(p.ISR)+len(p.ELR) == 0 || hasDoubtfulISR(p)
+}
+
+// lastLeader returns the last leader of a partition whose ISR has lost all members, or none.
+func lastLeader(p *metadata.Partition) int32 {
+	switch {
+	case hasDoubtfulISR(p):
+		return p.ISR[0]
+	case len(p.LastKnownELR) == 1:
+		return p.LastKnownELR[0]
+	}
+	return none
+}
+
+// ForRecovery changes a record to say that the partition has no leader, and that no replica is known to be complete. The
+// controller then elects the most complete replica, when all have reported their logs. image is only asked for its features. The
+// caller sets the epochs.
+func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
+	r.Leader = metadata.NoLeader
+	r.LeaderRecoveryState = int8(metadata.LeaderRecovering)
+	r.ISR = []int32{}
+	r.EligibleLeaderReplicas = nil
+	r.LastKnownELR = nil
+	if len(r.Replicas) != 1 {
+		return
+	}
+	// A sole replica has led last. So it can also lead on a broker that sends no reports.
+	if image.HasELR() {
+		r.LastKnownELR = slices.Clone(r.Replicas)
+	} else {
+		r.ISR = slices.Clone(r.Replicas)
+	}
+}
+
+// electByReports returns the leader of a partition in recovery, or none if it must wait.
+func (c *partitionChange) electByReports() int32 {
+	last := lastLeader(c.old)
+	if last == c.notLast || !slices.Contains(c.replicas, last) {
+		last = none
+	}
+	var lastLog replicaLog
+	if last != none {
+		lastLog = c.logOf(last)
+		// Kafka's rule: the last leader has at least what consumers were able to read. It is all that is known if its broker
+		// sends no reports, and there is no choice if it is the only replica.
+		if (lastLog.state == logNeverReported || len(c.replicas) == 1) && c.canLead(last) {
+			return last
+		}
+	}
+	if lastLog.state == logPresent && lastLog.graceOver && c.canLead(last) {
+		// The last leader has lost nothing (see suspect), so whoever has as much has all committed records.
+		return c.mostComplete(c.canLead)
+	}
+	for _, id := range c.replicas {
+		switch c.logOf(id).state {
+		case logNotReported, logUnreadable:
+			return none
+		case logNeverReported:
+			if lastLog.state != logPresent { // otherwise the choice is at least as good as Kafka's
+				return none
+			}
+		}
+	}
+	best := c.mostComplete(func(int32) bool { return true })
+	if best == none || !c.canLead(best) {
+		return none
+	}
+	return best
+}
+
+// mostComplete returns the candidate that has reported the most complete log, or none. Among equal logs it takes the first one
+// that can lead.
+func (c *partitionChange) mostComplete(candidate func(broker int32) bool) int32 {
+	best := none
+	var bestLog replicaLog
+	for _, id := range c.replicas {
+		l := c.logOf(id)
+		if l.state != logPresent || !candidate(id) {
+			continue
+		}
+		if best == none || l.hasMoreThan(bestLog) || !bestLog.hasMoreThan(l) && !c.canLead(best) && c.canLead(id) {
+			best, bestLog = id, l
+		}
+	}
+	return best
+}
+
+// lacksLiveReport reports whether a running broker has yet to report its log. That takes it only a moment.
+func (c *partitionChange) lacksLiveReport() bool {
+	return slices.ContainsFunc(c.replicas, func(id int32) bool { return c.logOf(id).state == logNotReported && c.canLead(id) })
+}
+
+// electLive returns the leader of an unclean election: the most complete of the live replicas, or none.
+func (c *partitionChange) electLive() int32 {
+	forced := c.election == electForced
+	if !forced && c.lacksLiveReport() {
+		return none
+	}
+	best := c.mostComplete(c.canLead)
+	if best != none && c.logOf(best).endOffset > 0 {
+		return best
+	}
+	for _, id := range c.replicas { // a log of unknown length is better than an empty one
+		state := c.logOf(id).state
+		if (state == logNeverReported || state == logNotReported) && c.canLead(id) {
+			return id
+		}
+	}
+	if best != none || !forced {
+		return best
+	}
+	// The operator gives the records up. The broker creates an empty log when it sees that it leads.
+	for _, id := range c.replicas {
+		if l := c.logOf(id); l.state == logLost && l.live {
+			return id
+		}
+	}
+	return none
+}
+
+// suspect takes a replica out of those that are known to be complete, because its broker registers after an unclean stop or without
+// the replica's directory.
+//
+// It also decides whether the replica stays in the record as the last leader. With that, it is elected although other replicas are
+// down. This is safe only if its log is intact. The decision is in the metadata log, so it holds after a failover. And a later
+// restart cannot undo it: a log that lost records in a power failure does not become intact by surviving a kill -9.
+func (m *machine) suspect(c *partitionChange, start brokerStart) {
+	id := start.broker
+	c.unclean = id
+	switch hasDir := start.hasDir(c.old.Dir(id)); {
+	case !start.reports:
+		// Kafka's rule stays. If the replica is created again in another directory, assignDir takes it out of the record.
+		c.staysInISR = hasDir
+	case !hasDir:
+		c.notLast = id
+	case len(c.replicas) == 1:
+		c.staysInISR = true
+	case !start.intact && !m.hasSilentReplica(c.old, id):
+		c.notLast = id
+	}
+}
+
+// hasSilentReplica reports whether another replica is on a broker that sends no reports. Only Kafka's rule gives such a partition a
+// leader, and that needs the last leader.
+func (m *machine) hasSilentReplica(p *metadata.Partition, except int32) bool {
+	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return id != except && neverReports(m.hard.image.Broker(id)) })
+}

@@ -1,0 +1,119 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// warning is a line for the log. The machine returns it, and the event loop writes it.
+type warning struct {
+	message string
+	attrs   []any // keys and values
+}
+
+// namedPartitions is how many partitions a warning names.
+const namedPartitions = 5
+
+// someNames counts partitions, and has the names of the first ones.
+type someNames struct {
+	count int
+	names []string
+}
+
+func (s *someNames) add(at partitionAt) {
+	s.count++
+	if len(s.names) < namedPartitions {
+		s.names = append(s.names, at.topic.Name+"-"+strconv.Itoa(int(at.id)))
+	}
+}
+
+func (s *someNames) attrs() []any {
+	return []any{"partitions", s.count, "such_as", strings.Join(s.names, ",")}
+}
+
+// olderMetadata is what one report has shown the metadata to lack.
+type olderMetadata struct {
+	partitions     someNames
+	nextProducerID int64
+}
+
+func (o *olderMetadata) warning(broker int32) warning {
+	if o.partitions.count == 0 {
+		return warning{"a broker knows producer ids that the metadata does not; skipping them, so that none is used twice",
+			[]any{"broker", broker, "next_producer_id", o.nextProducerID}}
+	}
+	return warning{"the metadata is older than the logs of a broker; raising leader epochs and producer ids, and electing the most complete replicas when all have reported",
+		append(o.partitions.attrs(), "broker", broker, "next_producer_id", o.nextProducerID)}
+}
+
+// Partitions wait a little in each restart of a cluster, which is not worth a warning.
+const (
+	firstWarningMs = 4_000
+	nextWarningMs  = 30_000
+)
+
+// waitWarnings says why partitions have no leader although some of their brokers run. It returns at most two warnings in
+// nextWarningMs. The reports must be pruned.
+func (m *machine) waitWarnings(e env) []warning {
+	if e.nowMs < m.soft.warnAtMs {
+		return nil
+	}
+	var waiting, lost someNames
+	awaited, lostOn := map[int32]bool{}, map[int32]bool{}
+	for at := range m.partitions(e, m.soft.reports.partitions) {
+		if !m.hasWaited(e, at) {
+			continue
+		}
+		names, brokers, ids := &waiting, awaited, m.awaitedBrokers(e, at)
+		if len(ids) == 0 {
+			names, brokers, ids = &lost, lostOn, at.p.Replicas
+		}
+		names.add(at)
+		for _, id := range ids {
+			brokers[id] = true
+		}
+	}
+	var warnings []warning
+	if waiting.count > 0 {
+		warnings = append(warnings, warning{
+			"partitions have no leader, because they wait for replicas that may have more records; start these brokers with their disks. " +
+				"If they are gone for good, `gregor recover --bootstrap-server HOST:PORT` shows what would be lost without them",
+			append(waiting.attrs(), "brokers", slices.Sorted(maps.Keys(awaited)))})
+	}
+	if lost.count > 0 {
+		warnings = append(warnings, warning{
+			"partitions have no leader, because all their replicas have lost their logs; start these brokers with the disks that had them. " +
+				"If the disks are gone for good, `gregor recover --bootstrap-server HOST:PORT` gives the records up",
+			append(lost.attrs(), "brokers", slices.Sorted(maps.Keys(lostOn)))})
+	}
+	if len(warnings) > 0 {
+		m.soft.warnAtMs = e.nowMs + nextWarningMs
+	}
+	return warnings
+}
+
+// hasWaited reports whether a running broker has reported its replica a while ago.
+func (m *machine) hasWaited(e env, at partitionAt) bool {
+	return slices.ContainsFunc(at.p.Replicas, func(id int32) bool {
+		r, ok := m.validReport(at, id)
+		return ok && m.hard.isActive(id) && e.nowMs-r.sinceMs >= firstWarningMs
+	})
+}
+
+// awaitedBrokers returns the brokers for which a partition without a leader waits. There are none if all logs are lost.
+func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
+	if !inRecovery(at.p) {
+		return slices.Concat(at.p.ISR, at.p.ELR)
+	}
+	canLead := m.withDir(at.p, m.hard.isActive)
+	var ids []int32
+	for _, id := range at.p.Replicas {
+		state := m.logOf(e, at, id).state
+		if state != logLost && (state != logPresent || !canLead(id)) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

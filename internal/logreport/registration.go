@@ -1,0 +1,37 @@
+package logreport
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Feature is the supported feature by which a registration says that its broker sends reports. It is never finalized. Its range
+// includes level 0, so every controller accepts it and stores it with the registration, also one of Apache Kafka.
+const Feature = "gregor.log.reports"
+
+// intactTag is the tagged field of BrokerRegistration that has the value of [IntactSince].
+const intactTag = 26490
+
+// Announce says in a registration that the broker sends reports. intactSince is the broker epoch since which its logs have lost
+// nothing, because only its process has ended; -1 if that is not known.
+func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
+	feature := kmsg.NewBrokerRegistrationRequestFeature()
+	feature.Name = Feature
+	feature.MaxSupportedVersion = 1
+	req.Features = append(req.Features, feature)
+	if intactSince >= 0 {
+		req.UnknownTags.Set(intactTag, binary.BigEndian.AppendUint64(nil, uint64(intactSince)))
+	}
+}
+
+// IntactSince returns the broker epoch that was passed to [Announce], or -1.
+func IntactSince(req *kmsg.BrokerRegistrationRequest) int64 {
+	epoch := int64(-1)
+	req.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == intactTag && len(value) >= 8 {
+			epoch = int64(binary.BigEndian.Uint64(value))
+		}
+	})
+	return epoch
+}

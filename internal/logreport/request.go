@@ -1,0 +1,152 @@
+package logreport
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Key is the API key of ReportLogs.
+const Key = 26490
+
+// State says whether a replica has a log.
+type State int8
+
+const (
+	// Present means that the log is open.
+	Present State = 0
+	// Lost means that the replica had a log, or may have had one, and that it is gone.
+	Lost State = 1
+	// Unreadable means that the log may still exist, but cannot be opened now. A state that the controller does not know counts
+	// as this one.
+	Unreadable State = 2
+)
+
+// Log is the report about one replica.
+type Log struct {
+	TopicID   [16]byte
+	Partition int32
+	// LeaderEpoch is the partition's leader epoch in the broker's metadata. The log does not change in that epoch.
+	LeaderEpoch int32
+	State       State
+	// LastEpoch is the leader epoch of the last record; -1 if there is none, or it is unknown.
+	LastEpoch int32
+	// HighestEpoch is the highest leader epoch that the log knows, also one without records; -1 if there is none. If it is above
+	// LeaderEpoch, the metadata is older than the log.
+	HighestEpoch int32
+	EndOffset    int64
+}
+
+// Request is ReportLogs. Without logs it only asks for the controller's epoch.
+type Request struct {
+	Version     int16
+	BrokerID    int32
+	BrokerEpoch int64
+	// NextProducerID is above all producer ids that the broker knows to be in use; 0 if it has nothing to tell.
+	NextProducerID int64
+	Logs           []Log
+}
+
+// Response is the answer to ReportLogs.
+type Response struct {
+	Version   int16
+	ErrorCode int16
+	// ControllerEpoch names the controller that has the reports. It keeps them only in memory, so the broker sends all of them
+	// again when this changes.
+	ControllerEpoch int32
+}
+
+var (
+	_ kmsg.Request  = (*Request)(nil)
+	_ kmsg.Response = (*Response)(nil)
+)
+
+func (*Request) Key() int16                    { return Key }
+func (*Request) MaxVersion() int16             { return 0 }
+func (r *Request) SetVersion(v int16)          { r.Version = v }
+func (r *Request) GetVersion() int16           { return r.Version }
+func (*Request) IsFlexible() bool              { return false }
+func (r *Request) ResponseKind() kmsg.Response { return &Response{Version: r.Version} }
+func (*Response) Key() int16                   { return Key }
+func (*Response) MaxVersion() int16            { return 0 }
+func (r *Response) SetVersion(v int16)         { r.Version = v }
+func (r *Response) GetVersion() int16          { return r.Version }
+func (*Response) IsFlexible() bool             { return false }
+func (r *Response) RequestKind() kmsg.Request  { return &Request{Version: r.Version} }
+
+// The sizes of the encoded parts. All fields have a fixed size, and are in the order of their structs.
+const (
+	headBytes     = 4 + 8 + 8 + 4
+	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8
+	responseBytes = 2 + 4
+)
+
+var errInvalid = errors.New("invalid ReportLogs message")
+
+// AppendTo encodes the request.
+func (r *Request) AppendTo(b []byte) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(r.BrokerID))
+	b = binary.BigEndian.AppendUint64(b, uint64(r.BrokerEpoch))
+	b = binary.BigEndian.AppendUint64(b, uint64(r.NextProducerID))
+	b = binary.BigEndian.AppendUint32(b, uint32(len(r.Logs)))
+	for _, l := range r.Logs {
+		b = append(b, l.TopicID[:]...)
+		b = binary.BigEndian.AppendUint32(b, uint32(l.Partition))
+		b = binary.BigEndian.AppendUint32(b, uint32(l.LeaderEpoch))
+		b = append(b, byte(l.State))
+		b = binary.BigEndian.AppendUint32(b, uint32(l.LastEpoch))
+		b = binary.BigEndian.AppendUint32(b, uint32(l.HighestEpoch))
+		b = binary.BigEndian.AppendUint64(b, uint64(l.EndOffset))
+	}
+	return b
+}
+
+// ReadFrom decodes the request. It ignores bytes at the end, which a later version may add.
+func (r *Request) ReadFrom(b []byte) error {
+	if len(b) < headBytes {
+		return errInvalid
+	}
+	r.BrokerID = int32(binary.BigEndian.Uint32(b))
+	r.BrokerEpoch = int64(binary.BigEndian.Uint64(b[4:]))
+	r.NextProducerID = int64(binary.BigEndian.Uint64(b[12:]))
+	count := int64(binary.BigEndian.Uint32(b[20:]))
+	b = b[headBytes:]
+	if count > int64(len(b)/logBytes) {
+		return errInvalid
+	}
+	r.Logs = make([]Log, count)
+	for i := range r.Logs {
+		r.Logs[i] = Log{
+			TopicID:      [16]byte(b),
+			Partition:    int32(binary.BigEndian.Uint32(b[16:])),
+			LeaderEpoch:  int32(binary.BigEndian.Uint32(b[20:])),
+			State:        State(b[24]),
+			LastEpoch:    int32(binary.BigEndian.Uint32(b[25:])),
+			HighestEpoch: int32(binary.BigEndian.Uint32(b[29:])),
+			EndOffset:    int64(binary.BigEndian.Uint64(b[33:])),
+		}
+		b = b[logBytes:]
+	}
+	return nil
+}
+
+// AppendTo encodes the response.
+func (r *Response) AppendTo(b []byte) []byte {
+	b = binary.BigEndian.AppendUint16(b, uint16(r.ErrorCode))
+	return binary.BigEndian.AppendUint32(b, uint32(r.ControllerEpoch))
+}
+
+// ReadFrom decodes the response. It ignores bytes at the end, which a later version may add.
+func (r *Response) ReadFrom(b []byte) error {
+	if len(b) < responseBytes {
+		return errInvalid
+	}
+	r.ErrorCode = int16(binary.BigEndian.Uint16(b))
+	r.ControllerEpoch = int32(binary.BigEndian.Uint32(b[2:]))
+	return nil
+}
+
+// NeedsOffer tells package peer to send the request only to a node that has offered it. Apache Kafka and older versions of gregor
+// would close the connection.
+func (*Request) NeedsOffer() {}

@@ -1,0 +1,77 @@
+package replica
+
+import (
+	"gregor/internal/log"
+	"gregor/internal/logreport"
+	"gregor/internal/metadata"
+)
+
+// noteForReport decides whether the controller needs a report about a replica. The replica has its role already, so if the
+// partition has no leader, the last append is over, and the log stays as it is in this leader epoch.
+func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
+	if m.o.ReportLogs == nil {
+		return
+	}
+	l := p.log.Load()
+	// The controller elects a sole replica without a report, as long as the metadata names it as complete or as the last leader.
+	obvious := l != nil && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
+	if (mp.Leader != metadata.NoLeader || obvious) && !isAhead(l, mp) {
+		m.reports.forget(p)
+		return
+	}
+	if m.reports.set(p, p.report(l, mp)) {
+		m.wake()
+	}
+}
+
+// isAhead reports whether a log knows a leader epoch that the metadata does not. Then the metadata was restored from an older copy.
+func isAhead(l *log.Log, mp *metadata.Partition) bool {
+	return l != nil && l.LatestEpoch() > mp.LeaderEpoch
+}
+
+// report describes the log of a replica, which may be nil.
+func (p *Partition) report(l *log.Log, mp *metadata.Partition) logreport.Log {
+	r := logreport.Log{TopicID: p.id, Partition: p.index, LeaderEpoch: mp.LeaderEpoch, LastEpoch: -1, HighestEpoch: -1}
+	switch {
+	case p.LogLost():
+		r.State = logreport.Lost
+	case l == nil, p.leaving.Load():
+		r.State = logreport.Unreadable
+	default:
+		r.EndOffset = l.EndOffset()
+		r.HighestEpoch = l.LatestEpoch()
+		// A leader stores its epoch before it appends, so the latest epoch may have no record, and proves nothing.
+		r.LastEpoch = l.EpochForOffset(r.EndOffset - 1)
+	}
+	return r
+}
+
+// maxProducerIDGap is how far above the known ids a producer id in a log may be, and still count as one that a controller has given
+// out. A client can write any id. It must not be able to use up all of them.
+const maxProducerIDGap = 1 << 36
+
+// unknownProducerIDs returns the id after the highest one that is in use although the metadata has not given it out, or 0. If
+// such an id were given out again, the records of its new producer would be taken for duplicates.
+func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
+	image := m.current.Load()
+	if image == nil {
+		return seenNext
+	}
+	known := max(seenNext, image.NextProducerID())
+	next := known
+	m.All(func(p *Partition) {
+		l := p.log.Load()
+		if l == nil {
+			return
+		}
+		for _, producer := range l.Producers() {
+			if producer.ID >= next && producer.ID-known < maxProducerIDGap {
+				next = producer.ID + 1
+			}
+		}
+	})
+	if next <= image.NextProducerID() {
+		return 0
+	}
+	return next
+}
