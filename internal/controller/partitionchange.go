@@ -142,7 +142,7 @@ func (c *partitionChange) keepLastInISR() {
 	}
 	switch {
 	case len(c.isr) == 0:
-	case doubtful:
+	case doubtful, !containsAll(c.old.ISR, c.isr): // a cancelled reassignment may name a replica that was never in sync
 		c.recovery = metadata.LeaderRecovering
 	default: // it is complete, even if it once became leader by an unclean election
 		c.recovery = metadata.LeaderRecovered

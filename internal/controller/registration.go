@@ -13,7 +13,7 @@ import (
 // registerBroker handles BrokerRegistration (KIP-631, KIP-858). The epoch of a broker is the offset of its
 // registration. A newly registered broker is fenced. The same incarnation may register again to change its
 // registration.
-func (m *machine) registerBroker(e env, req *kmsg.BrokerRegistrationRequest) decision {
+func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistrationRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	resp.BrokerEpoch = -1
 	record, err := m.registration(e, from, req)
@@ -51,7 +51,8 @@ type brokerStart struct {
 func (m *machine) startOf(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) brokerStart {
 	s := brokerStart{broker: req.BrokerID}
 	s.clean = old != nil && old.Epoch == req.PreviousBrokerEpoch
-	s.intact = s.clean || old != nil && old.Epoch == logreport.IntactSince(req)
+	since := logreport.IntactSince(req)
+	s.intact = s.clean || old != nil && since >= 0 && since <= old.Epoch
 	s.reports = slices.ContainsFunc(req.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool {
 		return f.Name == logreport.Feature && f.MaxSupportedVersion >= 1
 	})

@@ -96,7 +96,8 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 	case r.State == logreport.Present:
 		l.state, l.lastEpoch, l.endOffset = logPresent, r.LastEpoch, r.EndOffset
 		l.graceOver = e.nowMs-r.sinceMs >= e.config.Int64("broker.session.timeout.ms")
-	case r.State == logreport.Lost:
+	case r.State == logreport.Lost, at.p.Dir(broker).IsLostDir():
+		// A broker declares a damaged replica lost only while another one has all records, so nobody waits for it.
 		l.state = logLost
 	}
 	return l
@@ -131,13 +132,6 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 		case l.LeaderEpoch == at.p.LeaderEpoch && at.p.Leader == metadata.NoLeader:
 			m.soft.reports.add(b.ID, report{l, b.Epoch, e.nowMs})
 			d.records = m.afterReport(e, at, b.ID, l.State).appendTo(d.records)
-		case l.HighestEpoch > l.LeaderEpoch:
-			// The log was ahead of the broker's metadata, and elections have overtaken it since. The epochs between have
-			// been used twice, so the partition needs the same recovery. Unless it is in recovery already.
-			if !inRecovery(at.p) {
-				d.records = append(d.records, m.aboveEpoch(at, at.p.LeaderEpoch))
-				older.partitions.add(at)
-			}
 		}
 	}
 	next := m.hard.image.NextProducerID()

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/forward"
 	"gregor/internal/listeners"
 	"gregor/internal/log"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -72,6 +73,7 @@ func (m *Member) registrationRequest(dirs *log.Dirs, first bool) *kmsg.BrokerReg
 		}
 	}
 	req.PreviousBrokerEpoch = dirs.PreviousBrokerEpoch()
+	logreport.Announce(req, dirs.IntactSince())
 	return req
 }
 

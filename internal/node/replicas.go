@@ -9,6 +9,7 @@ import (
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/forward"
+	"gregor/internal/logreport"
 	"gregor/internal/replica"
 	"gregor/internal/settings"
 
@@ -44,6 +45,7 @@ func (n *Node) newReplicas() {
 		},
 		Alter:       n.alterPartition,
 		AssignDirs:  n.assignReplicasToDirs,
+		ReportLogs:  n.reportLogs,
 		Nearest:     settings.Nearest(n.live.Load(), n.log),
 		Rates:       func() replica.Rates { return settings.ReplicationRates(n.live.Load()) },
 		BrokerEpoch: n.broker.registration.Epoch,
@@ -66,6 +68,11 @@ func (n *Node) connectBroker(ctx context.Context, id int32) (replica.Remote, err
 
 // alterPartition asks the active controller to change ISRs.
 func (n *Node) alterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
+	forward.Send(ctx, n.plane.Forwarder(), req, done)
+}
+
+// reportLogs tells the active controller how complete the logs of partitions without a leader are.
+func (n *Node) reportLogs(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error)) {
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }
 

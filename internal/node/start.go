@@ -162,6 +162,9 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.log.Debug("opened the replicas")
+	if err := n.broker.replicas.AwaitKnown(ctx, 0); err != nil {
+		return err
+	}
 	if err := n.broker.registration.Start(ctx); err != nil {
 		return err
 	}

@@ -13,15 +13,22 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 		return
 	}
 	l := p.log.Load()
-	// The controller elects a sole replica without a report, as long as the metadata names it as complete or as the last leader.
-	obvious := l != nil && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
-	if (mp.Leader != metadata.NoLeader || obvious) && !isAhead(l, mp) {
+	needed := mp.Leader == metadata.NoLeader && (l == nil || !m.leadsWhenUnfenced(mp))
+	if !needed && !isAhead(l, mp) {
 		m.reports.forget(p)
 		return
 	}
 	if m.reports.set(p, p.report(l, mp)) {
 		m.wake()
 	}
+}
+
+// leadsWhenUnfenced reports whether the controller elects this replica without a report: it is the only one, and the metadata names
+// it as complete or as the last leader. So a single broker sends nothing when it starts or stops.
+func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
+	self := m.broker(m.o.NodeID)
+	inactive := self != nil && (self.Fenced || self.ShuttingDown)
+	return inactive && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
 }
 
 // isAhead reports whether a log knows a leader epoch that the metadata does not. Then the metadata was restored from an older copy.
@@ -65,8 +72,8 @@ func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 			return
 		}
 		for _, producer := range l.Producers() {
-			if producer.ID >= next && producer.ID-known < maxProducerIDGap {
-				next = producer.ID + 1
+			if producer.ProducerID >= next && producer.ProducerID-known < maxProducerIDGap {
+				next = producer.ProducerID + 1
 			}
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/journal/raft"
 	"gregor/internal/log"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 
@@ -262,6 +263,12 @@ func (p *process) open() (err error) {
 		Alter: func(_ context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
 			p.ask(req, func(resp kmsg.Response, err error) {
 				answer, _ := resp.(*kmsg.AlterPartitionResponse)
+				done(answer, err)
+			})
+		},
+		ReportLogs: func(_ context.Context, req *logreport.Request, done func(*logreport.Response, error)) {
+			p.ask(req, func(resp kmsg.Response, err error) {
+				answer, _ := resp.(*logreport.Response)
 				done(answer, err)
 			})
 		},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/controller"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,6 +30,8 @@ type registration struct {
 	fenced      bool
 	registering bool
 	beating     bool
+	reporting   <-chan error // gets the result of the first reports
+	reported    bool
 }
 
 func newRegistration(p *process) *registration {
@@ -57,6 +60,7 @@ func (r *registration) register() {
 		req.LogDirs = append(req.LogDirs, d.ID)
 	}
 	req.PreviousBrokerEpoch = p.dirs.PreviousBrokerEpoch()
+	logreport.Announce(req, p.dirs.IntactSince())
 	p.ask(req, func(resp kmsg.Response, err error) {
 		if err == nil {
 			answer := resp.(*kmsg.BrokerRegistrationResponse)
@@ -82,13 +86,33 @@ func (r *registration) known(image *metadata.Image) bool {
 	return b != nil && b.Epoch == r.epoch
 }
 
+// logsKnown reports whether the controller has the first reports of this process. Until then the broker must not ask to be unfenced.
+func (r *registration) logsKnown() bool {
+	if r.reported {
+		return true
+	}
+	if r.reporting == nil {
+		r.reporting = r.p.repl.Known(0)
+	}
+	select {
+	case err := <-r.reporting:
+		r.reporting = nil
+		r.reported = err == nil
+		if err != nil && !r.registering {
+			r.register()
+		}
+	default:
+	}
+	return r.reported
+}
+
 func (r *registration) beat() {
 	p := r.p
 	if !r.following && p.ctrl.Image().Offset() >= r.epoch {
 		r.following = true
 		p.follow()
 	}
-	if r.following {
+	if r.following && r.logsKnown() {
 		req := kmsg.NewPtrBrokerHeartbeatRequest()
 		req.SetVersion(1)
 		req.BrokerID, req.BrokerEpoch = p.n.id, r.epoch
@@ -143,6 +167,9 @@ func (c *cluster) askNode(from, to int32, req kmsg.Request, done func(kmsg.Respo
 
 func transcode(req kmsg.Request) kmsg.Request {
 	fresh := kmsg.RequestForKey(req.Key())
+	if req.Key() == logreport.Key {
+		fresh = new(logreport.Request)
+	}
 	fresh.SetVersion(req.GetVersion())
 	if err := fresh.ReadFrom(req.AppendTo(nil)); err != nil {
 		panic(err)
