@@ -39,6 +39,9 @@ func (b *Broker) listOffsets(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
+// debuggingReplica is the replica id of a tool that may also ask a broker that does not lead, as in Kafka.
+const debuggingReplica = -2
+
 func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
 	switch {
 	case !timestampKnown(p.Timestamp, req.Version):
@@ -48,7 +51,11 @@ func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.
 	}
 	part, err := b.replicas.Partition(topic, p.Partition)
 	var found replica.OffsetInfo
-	if err == nil {
+	switch {
+	case err != nil:
+	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTimestamp && part.ISR() == nil:
+		found, err = part.LocalEnd()
+	default:
 		isolation := replica.Isolation(req.IsolationLevel)
 		if req.ReplicaID != -1 {
 			isolation = replica.ReadAll

@@ -36,6 +36,7 @@ var kafkaErrors = []struct {
 	{err: replica.ErrNotEnoughReplicas, kafka: kerr.NotEnoughReplicas},
 	{err: replica.ErrNotEnoughReplicasAfterAppend, kafka: kerr.NotEnoughReplicasAfterAppend},
 	{err: replica.ErrStorage, kafka: kerr.KafkaStorageError},
+	{err: replica.ErrLogLost, kafka: kerr.LogDirNotFound},
 	{err: replica.ErrOffsetNotAvailable, kafka: kerr.OffsetNotAvailable},
 	{err: replica.ErrPolicy, kafka: kerr.PolicyViolation},
 	{err: log.ErrOffsetOutOfRange, kafka: kerr.OffsetOutOfRange},

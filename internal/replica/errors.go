@@ -21,6 +21,8 @@ var (
 	ErrNotEnoughReplicasAfterAppend = errors.New("fewer in-sync replicas than min.insync.replicas after the append")
 	// ErrStorage: the replica's log directory is offline (KAFKA_STORAGE_ERROR).
 	ErrStorage = errors.New("the replica's log directory is offline")
+	// ErrLogLost: the replica's log is gone, and it has no new one yet (LOG_DIR_NOT_FOUND).
+	ErrLogLost = errors.New("the replica has lost its log")
 	// ErrOffsetNotAvailable: a new leader does not yet know the high watermark of its predecessor (OFFSET_NOT_AVAILABLE).
 	ErrOffsetNotAvailable = errors.New("the leader's high watermark has not caught up with its epoch")
 	// ErrReplicaNotHere: this broker has no replica of the partition (REPLICA_NOT_AVAILABLE).

@@ -18,7 +18,7 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 		m.reports.forget(p)
 		return
 	}
-	if m.reports.set(p, p.report(l, mp)) {
+	if m.reports.set(p, p.report(l, mp.LeaderEpoch)) {
 		m.wake()
 	}
 }
@@ -37,8 +37,8 @@ func isAhead(l *log.Log, mp *metadata.Partition) bool {
 }
 
 // report describes the log of a replica, which may be nil.
-func (p *Partition) report(l *log.Log, mp *metadata.Partition) logreport.Log {
-	r := logreport.Log{TopicID: p.id, Partition: p.index, LeaderEpoch: mp.LeaderEpoch, LastEpoch: -1, HighestEpoch: -1}
+func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
+	r := logreport.Log{TopicID: p.id, Partition: p.index, LeaderEpoch: leaderEpoch, LastEpoch: -1, HighestEpoch: -1}
 	switch {
 	case p.LogLost():
 		r.State = logreport.Lost
@@ -81,4 +81,17 @@ func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 		return 0
 	}
 	return next
+}
+
+// LocalEnd returns the end of this replica's log and the leader epoch of its last record, whatever its role is. These are the
+// numbers by which the controller compares replicas. The error is ErrLogLost or ErrStorage.
+func (p *Partition) LocalEnd() (OffsetInfo, error) {
+	r := p.report(p.log.Load(), NoEpoch)
+	switch r.State {
+	case logreport.Lost:
+		return noOffset, p.errorf(ErrLogLost)
+	case logreport.Unreadable:
+		return noOffset, p.errorf(ErrStorage)
+	}
+	return OffsetInfo{Offset: r.EndOffset, Timestamp: -1, LeaderEpoch: r.LastEpoch}, nil
 }
