@@ -16,7 +16,7 @@ import (
 // GetTelemetrySubscriptions: version 0 (KIP-714).
 func (b *Broker) getTelemetrySubscriptions(_ context.Context, r *server.Request) {
 	id := cmp.Or(r.Body.(*kmsg.GetTelemetrySubscriptionsRequest).ClientInstanceID, metadata.NewUUID())
-	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id), b.config.Load().Int32("telemetry.max.bytes"), b.now().UnixMilli()))
+	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id), b.config.Load().Int32("telemetry.max.bytes"), b.telemetry.Clock.MonotonicMs()))
 }
 
 func telemetryClient(r *server.Request, instance metadata.UUID) telemetry.Client {

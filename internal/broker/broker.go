@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/txn"
@@ -83,6 +84,7 @@ func New(o Options) *Broker {
 	}
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())
+	b.telemetry.Clock = clock.New(b.now, nil)
 	b.sessions = newSessionCache(b.config.Load().Int("max.incremental.fetch.session.cache.slots"), b.now)
 	b.producerIDs.allocate = b.allocateProducerIDs
 	b.configure(nil, b.config.Load())

@@ -6,6 +6,7 @@ import "time"
 // thousands of times a second. Instead the alarm may ring once too early.
 type alarm struct {
 	clock  Clock
+	nowMs  func() int64 // the monotonic clock of at
 	ring   func()
 	at     int64 // 0: not set
 	cancel func()
@@ -13,7 +14,7 @@ type alarm struct {
 
 // set makes sure that ring is called at the given time or earlier.
 func (a *alarm) set(at int64) {
-	now := a.clock.Now().UnixMilli()
+	now := a.nowMs()
 	if a.at != 0 && a.at > now && a.at <= at {
 		return
 	}

@@ -2,7 +2,7 @@ package coordinator
 
 import "time"
 
-// Clock is the clock and timer of a shard.
+// Clock is the monotonic clock and the timer of a shard.
 type Clock interface {
 	Now() time.Time
 	// AfterFunc calls f in its own goroutine after d, unless stop is called first.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"gregor/internal/clock"
 	"gregor/internal/record"
 )
 
@@ -202,9 +203,9 @@ func (m *sum) Mark(position int64, mark Marker) {
 
 func (m *sum) Committed(position int64) { m.committed = m.history[position-1] }
 
-func (m *sum) Elected(int64, *Effects[int]) { m.elected = true }
+func (m *sum) Elected(clock.Time, *Effects[int]) { m.elected = true }
 
-func (m *sum) Decide(t Token, e ask, now int64, out *Effects[int]) {
+func (m *sum) Decide(t Token, e ask, now clock.Time, out *Effects[int]) {
 	if !m.elected {
 		panic("asked before it was elected")
 	}
@@ -214,7 +215,7 @@ func (m *sum) Decide(t Token, e ask, now int64, out *Effects[int]) {
 	case e.wait > 0:
 		m.waiting[t] = e.wait
 	case e.after > 0:
-		m.timer = now + e.after
+		m.timer = now.MonotonicMs + e.after
 		m.waiting[t] = 1 << 40
 	case e.txn > 0:
 		r := number(e.add)
@@ -246,7 +247,7 @@ func (m *sum) Decide(t Token, e ask, now int64, out *Effects[int]) {
 
 func (m *sum) Deadline() (int64, bool) { return m.timer, m.timer != 0 }
 
-func (m *sum) Tick(_ int64, out *Effects[int]) {
+func (m *sum) Tick(_ clock.Time, out *Effects[int]) {
 	m.timer = 0
 	for w := range m.waiting {
 		delete(m.waiting, w)

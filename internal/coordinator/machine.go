@@ -1,6 +1,10 @@
 package coordinator
 
-import "errors"
+import (
+	"errors"
+
+	"gregor/internal/clock"
+)
 
 // Log is the partition that stores the state of a shard. Apart from transaction markers, only the shard writes to it.
 type Log interface {
@@ -110,7 +114,7 @@ func (e *Effects[R]) ReplyNow(to Token, body R) {
 }
 
 // Machine is a replicated state machine. E are its events (requests), R its replies. All methods are called by one
-// goroutine. Times are milliseconds since the Unix epoch.
+// goroutine. Timers use the monotonic clock, and the timestamps in records the wall clock.
 //
 // Positions number the applied records and markers. They grow with each Apply and Mark. Committed(p) says that all
 // positions up to and including p are committed.
@@ -122,13 +126,13 @@ type Machine[E, R any] interface {
 	Mark(position int64, m Marker)
 	Committed(position int64)
 	// Elected ends loading. From now on the machine makes decisions.
-	Elected(now int64, out *Effects[R])
+	Elected(now clock.Time, out *Effects[R])
 	// Decide handles one event. The shard applies the records in out before the next decision.
-	Decide(token Token, event E, now int64, out *Effects[R])
-	// Deadline returns the time of the earliest timer. ok is false if there is none.
+	Decide(token Token, event E, now clock.Time, out *Effects[R])
+	// Deadline returns the monotonic time of the earliest timer. ok is false if there is none.
 	Deadline() (at int64, ok bool)
 	// Tick runs timers that are due: one call is one decision. If more are due, Deadline stays in the past.
-	Tick(now int64, out *Effects[R])
+	Tick(now clock.Time, out *Effects[R])
 }
 
 var (

@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"time"
 )
 
 // Options are the arguments of NewRuntime.
@@ -20,8 +21,10 @@ type Options[E, R any] struct {
 	// Outbox receives what machines send. It is called in the goroutine of the shard and must not block. nil:
 	// machines send nothing.
 	Outbox func(partition, leaderEpoch int32, body R)
-	Clock  Clock        // nil: SystemClock
-	Logger *slog.Logger // nil: no log
+	Clock  Clock // nil: SystemClock
+	// WallClock returns the time for the timestamps of records. nil: that of Clock.
+	WallClock func() time.Time
+	Logger    *slog.Logger // nil: no log
 }
 
 // Runtime has the shards of the partitions that this broker leads. Its methods can be called from any goroutine.

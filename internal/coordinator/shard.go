@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/record"
 )
 
@@ -19,6 +20,7 @@ type Shard[E, R any] struct {
 	leaderEpoch int32
 	log         Log
 	logger      *slog.Logger
+	clock       clock.Clock
 
 	mu      sync.Mutex
 	inbox   []submission[E, R]
@@ -60,6 +62,7 @@ func startShard[E, R any](o *Options[E, R], partition, leaderEpoch int32, log Lo
 		leaderEpoch: leaderEpoch,
 		log:         log,
 		logger:      o.Logger.With("partition", partition, "leader_epoch", leaderEpoch),
+		clock:       clock.New(o.Clock.Now, o.WallClock),
 		wake:        make(chan struct{}, 1),
 		stopped:     make(chan struct{}),
 		loaded:      make(chan struct{}),
@@ -137,7 +140,7 @@ func (s *Shard[E, R]) run() {
 	if s.after != nil {
 		<-s.after // the shard of the previous epoch uses the same callback of the log
 	}
-	s.alarm = alarm{clock: s.options.Clock, ring: s.signal}
+	s.alarm = alarm{clock: s.options.Clock, nowMs: s.clock.MonotonicMs, ring: s.signal}
 	defer s.alarm.stop()
 	s.watermark.Store(s.log.Committed())
 	s.log.OnCommitted(func(offset int64) {
@@ -227,7 +230,7 @@ func (s *Shard[E, R]) pause(d time.Duration) bool {
 // serve handles events until the shard is stopped (nil) or an append fails.
 func (s *Shard[E, R]) serve() error {
 	var out Effects[R]
-	s.machine.Elected(s.now(), &out)
+	s.machine.Elected(s.clock.Now(), &out)
 	if err := s.carryOut(&out); err != nil {
 		return err
 	}
@@ -237,7 +240,7 @@ func (s *Shard[E, R]) serve() error {
 			return nil
 		default:
 		}
-		now := s.now()
+		now := s.clock.Now()
 		if err := s.tick(now, &out); err != nil {
 			return err
 		}
@@ -248,7 +251,7 @@ func (s *Shard[E, R]) serve() error {
 			return err
 		}
 		s.advance()
-		s.replies.expire(now)
+		s.replies.expire(now.MonotonicMs)
 		s.setAlarm()
 		select {
 		case <-s.wake:
@@ -260,15 +263,13 @@ func (s *Shard[E, R]) serve() error {
 	}
 }
 
-func (s *Shard[E, R]) now() int64 { return s.options.Clock.Now().UnixMilli() }
-
 // maxTicks limits how long many due timers can delay events.
 const maxTicks = 1000
 
-func (s *Shard[E, R]) tick(now int64, out *Effects[R]) error {
+func (s *Shard[E, R]) tick(now clock.Time, out *Effects[R]) error {
 	for range maxTicks {
 		at, ok := s.machine.Deadline()
-		if !ok || at > now {
+		if !ok || at > now.MonotonicMs {
 			return nil
 		}
 		out.reset()
@@ -281,7 +282,7 @@ func (s *Shard[E, R]) tick(now int64, out *Effects[R]) error {
 	return nil
 }
 
-func (s *Shard[E, R]) decide(taken []submission[E, R], now int64, out *Effects[R]) error {
+func (s *Shard[E, R]) decide(taken []submission[E, R], now clock.Time, out *Effects[R]) error {
 	for i, sub := range taken {
 		var err error
 		if sub.marker != nil {
@@ -350,7 +351,7 @@ func (s *Shard[E, R]) stageAll(out *Effects[R]) error {
 func (s *Shard[E, R]) stage(records []Record) error {
 	size := sizeOf(records)
 	if s.batch.size > 0 && record.HeaderSize+s.batch.size+size > s.options.MaxBatchBytes() {
-		if err := s.flush(s.now()); err != nil {
+		if err := s.flush(s.clock.Now()); err != nil {
 			return err
 		}
 	}
@@ -363,12 +364,12 @@ func (s *Shard[E, R]) stage(records []Record) error {
 }
 
 // flush appends everything decided since the last flush as one batch.
-func (s *Shard[E, R]) flush(now int64) error {
-	s.replies.setDeadline(now + s.options.WriteTimeoutMs())
+func (s *Shard[E, R]) flush(now clock.Time) error {
+	s.replies.setDeadline(now.MonotonicMs + s.options.WriteTimeoutMs())
 	if s.batch.size == 0 {
 		return nil
 	}
-	last, err := s.log.Append(s.leaderEpoch, s.batch.encode(now))
+	last, err := s.log.Append(s.leaderEpoch, s.batch.encode(now.WallMs))
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 // they are applied after the append: the log may refuse them because of the producer's state, and that must not
 // affect others.
 func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err error) {
-	now := s.now()
+	now := s.clock.Now()
 	if err := s.flush(now); err != nil {
 		return false, err
 	}
@@ -18,7 +18,7 @@ func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err er
 	batch := s.batch.encodeAs(record.BuilderOptions{
 		Producer:      &record.Producer{ID: first.ProducerID, Epoch: first.ProducerEpoch, BaseSequence: 0},
 		Transactional: true,
-	}, out.Records, now)
+	}, out.Records, now.WallMs)
 	last, err := s.log.AppendTransactional(s.leaderEpoch, batch, out.Guard)
 	if bad := (Refused{}); errors.As(err, &bad) {
 		for _, reply := range out.Replies {
@@ -39,7 +39,7 @@ func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err er
 
 // mark writes a transaction marker and passes it to the machine.
 func (s *Shard[E, R]) mark(m Marker, to Token) error {
-	if err := s.flush(s.now()); err != nil {
+	if err := s.flush(s.clock.Now()); err != nil {
 		return err
 	}
 	last, err := s.log.AppendMarker(s.leaderEpoch, m)

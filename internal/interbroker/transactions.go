@@ -46,12 +46,13 @@ type LocalBroker interface {
 
 // TransactionsOptions are the arguments of NewTransactions.
 type TransactionsOptions struct {
-	NodeID int32
-	Live   *config.Live
-	Image  *metadata.Image
-	Links  *Links             // closed by Close
-	Broker func() LocalBroker // first called when the coordinator leads a partition, or records arrive
-	Logger *slog.Logger
+	NodeID    int32
+	Live      *config.Live
+	Image     *metadata.Image
+	Links     *Links             // closed by Close
+	Broker    func() LocalBroker // first called when the coordinator leads a partition, or records arrive
+	WallClock func() time.Time
+	Logger    *slog.Logger
 }
 
 // NewTransactions starts the transaction coordinator.
@@ -62,6 +63,7 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 		Config:     settings.TransactionCoordinator(o.Live, t.image.Load),
 		ProducerID: func(done func(int64, error)) { o.Broker().NextProducerID(context.Background(), done) },
 		Cluster:    t,
+		WallClock:  o.WallClock,
 		Logger:     o.Logger,
 	})
 	return t

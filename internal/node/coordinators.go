@@ -18,18 +18,21 @@ import (
 // openGroups starts the group coordinator.
 func (n *Node) openGroups() {
 	n.broker.groupSettings = settings.NewGroups(n.live, n.Image(), n.logs.Part("group"))
-	n.broker.groups = group.NewService(group.Options{Config: settings.GroupCoordinator(n.live, n.broker.groupSettings), Logger: n.logs.Part("group")})
+	n.broker.groups = group.NewService(group.Options{
+		Config: settings.GroupCoordinator(n.live, n.broker.groupSettings), WallClock: n.now, Logger: n.logs.Part("group"),
+	})
 }
 
 // openTransactions starts the transaction coordinator.
 func (n *Node) openTransactions() {
 	n.broker.transactions = interbroker.NewTransactions(interbroker.TransactionsOptions{
-		NodeID: n.NodeID(),
-		Live:   n.live,
-		Image:  n.Image(),
-		Links:  n.brokerDialer().Links("transactions", n.logs.Part("broker")),
-		Broker: func() interbroker.LocalBroker { return n.broker.server },
-		Logger: n.logs.Part("coordinator.txn"),
+		NodeID:    n.NodeID(),
+		Live:      n.live,
+		Image:     n.Image(),
+		Links:     n.brokerDialer().Links("transactions", n.logs.Part("broker")),
+		Broker:    func() interbroker.LocalBroker { return n.broker.server },
+		WallClock: n.now,
+		Logger:    n.logs.Part("coordinator.txn"),
 	})
 }
 

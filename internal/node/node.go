@@ -22,7 +22,9 @@ type Options struct {
 	Logs   *logging.Logs  // nil: no log
 	Dial   peer.Dialer    // connects to other nodes; nil: TCP
 	Hooks  Hooks
-	Now    func() time.Time
+	// Now is the wall clock of the metadata, the coordinators and Hello; nil: [time.Now]. It may step at any moment. It is only for
+	// timestamps: sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of the machine.
+	Now func() time.Time
 }
 
 // Node is a running process of a cluster: a broker, a controller, or both. A single node is both.

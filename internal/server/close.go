@@ -52,7 +52,7 @@ func (s *Server) janitor() {
 		s.mu.Lock()
 		s.quotas.removeExpired(time.Now())
 		s.mu.Unlock()
-		before := time.Now().Add(-idle).UnixNano()
+		before := int64(time.Since(s.began) - idle)
 		s.mu.Lock()
 		var expired []*Conn
 		for c := range s.conns {

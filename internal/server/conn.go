@@ -53,7 +53,7 @@ type Conn struct {
 	writes     int                    // only for the goroutine that has the right to write
 
 	draining  atomic.Bool  // the server shuts down, and the reader must stop
-	active    atomic.Int64 // Unix nanoseconds of the last request or reply
+	active    atomic.Int64 // the last request or reply, in nanoseconds since the server began
 	closeOnce sync.Once
 	reason    string
 
@@ -354,7 +354,7 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	return req, nil
 }
 
-func (c *Conn) touch() { c.active.Store(time.Now().UnixNano()) }
+func (c *Conn) touch() { c.active.Store(int64(time.Since(c.server.began))) }
 
 // SetSoftware stores the name and version of the client's library (KIP-511).
 func (c *Conn) SetSoftware(name, version string) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
 )
@@ -62,7 +63,7 @@ func (c *fakeCoordinator) decide(e sharestate.Event) sharestate.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var out coordinator.Effects[sharestate.Result]
-	c.machine.Decide(1, e, 0, &out)
+	c.machine.Decide(1, e, clock.Time{}, &out)
 	for _, r := range out.Records {
 		c.machine.Apply(0, r)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"gregor/internal/replica"
 	"gregor/internal/share/flight"
@@ -139,7 +138,7 @@ func (q *poll) hasMinBytes(ready []*partition) bool {
 }
 
 func (q *poll) acquire(ready []*partition, out []Fetched) []Fetched {
-	g := flight.Grant{Owner: q.s.member, NowMs: time.Now().UnixMilli(), Wanted: q.MaxRecords, Exact: q.Exact, RangeSize: q.BatchSize}
+	g := flight.Grant{Owner: q.s.member, NowMs: q.s.m.clock.MonotonicMs(), Wanted: q.MaxRecords, Exact: q.Exact, RangeSize: q.BatchSize}
 	for left := q.MaxBytes; len(ready) > 0 && g.Wanted > 0 && left > 0; ready = ready[1:] {
 		p := ready[0]
 		g.Ranges = nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
@@ -48,6 +49,7 @@ type Options struct {
 // Manager has the share partitions and share sessions of a broker.
 type Manager struct {
 	o       Options
+	clock   clock.Clock // for the locks of records
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -65,7 +67,7 @@ type TopicPartition struct {
 
 // NewManager returns a manager without sessions. The caller must call Close.
 func NewManager(o Options) *Manager {
-	m := &Manager{o: o, sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
+	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m
 }

@@ -32,7 +32,7 @@ type partition struct {
 	roundEnd     chan struct{}  // closed at the end of the next round
 	compare      bool           // the next round compares the state with the coordinator's
 	archiving    bool           // records are on their way to the dead-letter queue
-	alarmMs      int64          // when the goroutine wakes by itself
+	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
 	used         time.Time
 	polls        map[waker]struct{}
 }
@@ -179,19 +179,22 @@ func (p *partition) setAlarm() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	atMs, locked := p.window.Deadline()
-	if p.alarmMs = atMs; !locked {
-		p.alarmMs = time.Now().Add(idleTime).UnixMilli()
+	nowMs := p.m.clock.MonotonicMs()
+	p.alarmMs = atMs
+	if !locked {
+		p.alarmMs = nowMs + idleTime.Milliseconds()
 	}
 	_, epoch := p.replica.Leader()
 	if epoch != p.leaderEpoch || !locked && !p.archiving && !p.window.Changed() && len(p.polls) == 0 && time.Since(p.used) >= idleTime {
 		p.drop(errStale)
 	}
-	return time.Until(time.UnixMilli(p.alarmMs))
+	return time.Duration(p.alarmMs-nowMs) * time.Millisecond
 }
 
 // refresh brings the window up to the settings and the time. mu is held.
 func (p *partition) refresh() {
-	if p.window.Rules = p.settings().Rules; p.window.Expire(time.Now().UnixMilli()) {
+	p.window.Rules = p.settings().Rules
+	if p.window.Expire(p.m.clock.MonotonicMs()) {
 		p.work.Wake(nil)
 		p.wakePolls()
 	}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -116,7 +115,7 @@ func (s *Session) Acknowledge(tp TopicPartition, acks []flight.Ack) Receipt {
 	}
 	r := Receipt{p: p, Err: flight.Refusal{Err: kerr.InvalidRecordState, Text: "The records were acquired from an earlier leader. They are delivered again."}}
 	p.change(func(w *flight.Window) bool {
-		r.Err, r.round = w.Acknowledge(s.member, acks, time.Now().UnixMilli()), p.begun+1
+		r.Err, r.round = w.Acknowledge(s.member, acks, s.m.clock.MonotonicMs()), p.begun+1
 		return r.Err == nil
 	})
 	return r

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/metadata"
 	"gregor/internal/record"
 )
@@ -17,6 +18,9 @@ const maxKeptBytes = 64 << 20
 
 // Receiver has the clients of one broker. Its zero value has no subscriptions. All methods can be called from any goroutine.
 type Receiver struct {
+	// Clock is where all callers take the times that they pass: its monotonic clock.
+	Clock clock.Clock
+
 	mu            sync.Mutex
 	subscriptions []Subscription
 	instances     map[metadata.UUID]*list.Element

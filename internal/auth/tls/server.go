@@ -24,9 +24,9 @@ type Server struct {
 	current  atomic.Pointer[serverConfig]
 	log      *slog.Logger
 
-	mu      sync.Mutex   // held while stores are read
-	tried   state        // of the last attempt to read them
-	checked atomic.Int64 // Unix nanoseconds
+	mu      sync.Mutex                // held while stores are read
+	tried   state                     // of the last attempt to read them
+	checked atomic.Pointer[time.Time] // nil before the first connection
 }
 
 // serverConfig is what was read at one time.
@@ -86,7 +86,8 @@ func readServer(s Settings) (*serverConfig, error) {
 // refresh calls Reload once a second at most. Connections that come meanwhile get the stores before.
 func (s *Server) refresh(now time.Time) {
 	last := s.checked.Load()
-	if now.UnixNano()-last >= int64(checkEvery) && s.checked.CompareAndSwap(last, now.UnixNano()) {
+	due := last == nil || now.Sub(*last) >= checkEvery
+	if due && s.checked.CompareAndSwap(last, &now) {
 		s.Reload()
 	}
 }

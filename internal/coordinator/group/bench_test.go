@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/record"
 )
@@ -23,7 +24,7 @@ type stepper struct {
 func (s *stepper) step(e Event) {
 	s.token++
 	s.out = coordinator.Effects[kmsg.Response]{Records: s.out.Records[:0], Replies: s.out.Replies[:0]}
-	s.m.Decide(s.token, e, 1_000_000, &s.out)
+	s.m.Decide(s.token, e, clock.Time{WallMs: 1_000_000, MonotonicMs: 1_000_000}, &s.out)
 	for _, r := range s.out.Records {
 		s.position++
 		s.bytes += len(r.Key) + len(r.Value)
@@ -36,7 +37,7 @@ func newStepper() *stepper {
 	config := DefaultConfig()
 	config.InitialRebalanceDelayMs = 0
 	s := &stepper{m: NewMachine(func() Config { return config }, nil)}
-	s.m.Elected(1_000_000, &s.out)
+	s.m.Elected(clock.Time{WallMs: 1_000_000, MonotonicMs: 1_000_000}, &s.out)
 	return s
 }
 
@@ -108,7 +109,7 @@ func fill(s *stepper, n int) []string {
 	}
 	for s.m.groups["g"].live.state == PreparingRebalance { // the group waits for more members, and extends that once
 		at, _ := s.m.Deadline()
-		s.m.Tick(at, &s.out)
+		s.m.Tick(clock.Time{WallMs: at, MonotonicMs: at}, &s.out)
 	}
 	return ids
 }

@@ -23,7 +23,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	config := m.config()
 	expiresMs := int64(-1)
 	if req.RetentionTimeMillis >= 0 {
-		expiresMs = m.now + req.RetentionTimeMillis
+		expiresMs = m.wallMs + req.RetentionTimeMillis
 	}
 	r := kmsg.NewPtrOffsetCommitResponse()
 	r.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
@@ -36,7 +36,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
 			rt.Partitions[j].Partition = p.Partition
-			o := offset{at: p.Offset, leaderEpoch: p.LeaderEpoch, committedMs: m.now, expiresMs: expiresMs, topicID: topic.TopicID}
+			o := offset{at: p.Offset, leaderEpoch: p.LeaderEpoch, committedMs: m.wallMs, expiresMs: expiresMs, topicID: topic.TopicID}
 			record, bytes, ok := offsetToStore(req.Group, topic.Topic, p.Partition, &o, p.Metadata, config.OffsetMetadataMaxBytes)
 			if !ok {
 				rt.Partitions[j].ErrorCode = kerr.OffsetMetadataTooLarge.Code

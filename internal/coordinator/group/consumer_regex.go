@@ -42,7 +42,7 @@ func (m *Machine) resolveRegex(g *epochGroup, regex string, c Caller) bool {
 		g.soft.resolved = map[string]resolution{}
 	}
 	g.soft.resolved[regex] = resolution{m.cluster.TopicsVersion, m.now}
-	r := &records.ConsumerRegex{Group: g.id, Regex: regex, Topics: m.match(regex, c), Version: m.cluster.TopicsVersion, TimestampMs: m.now}
+	r := &records.ConsumerRegex{Group: g.id, Regex: regex, Topics: m.match(regex, c), Version: m.cluster.TopicsVersion, TimestampMs: m.wallMs}
 	switch {
 	case old != nil && slices.Equal(old.Topics, r.Topics):
 		return false

@@ -46,9 +46,10 @@ type epochGroup struct {
 
 // groupSoft is lost in a failover. The next heartbeats rebuild it, except for a request to shut down.
 type groupSoft struct {
-	checked int64 // the TopicsVersion that topicsHash was compared with; 0: compare again
-	movedMs int64 // when the epoch or the target last changed
-	retryMs int64 // topics are being created, or share state is being changed; do not ask again before this time
+	checked    int64 // the TopicsVersion that topicsHash was compared with; 0: compare again
+	assignedMs int64 // targetMs by the monotonic clock
+	movedMs    int64 // when the epoch or the target last changed
+	retryMs    int64 // topics are being created, or share state is being changed; do not ask again before this time
 
 	resolved map[string]resolution // by regular expression
 

@@ -127,7 +127,7 @@ func (m *Machine) reads(g *group) func(topic string) bool {
 // group, which its first offset creates.
 func (m *Machine) offsetsOf(id string) *group {
 	if m.groups[id] == nil && m.epochGroups[id] != nil {
-		return &group{id: id, live: newLive(m.now)}
+		return &group{id: id, live: newLive(m.wallMs)}
 	}
 	return m.groups[id]
 }

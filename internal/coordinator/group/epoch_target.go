@@ -69,7 +69,7 @@ func (m *Machine) subscription(g *epochGroup, mb *epochMember) (sets []string) {
 
 // updateTarget computes the assignment of the group epoch, at most once in each assignment interval (KIP-1263).
 func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
-	age := m.now - g.targetMs // negative if the clock of the previous coordinator was ahead
+	age := m.now - g.soft.assignedMs // negative if the clock of the previous coordinator was ahead
 	if g.targetEpoch >= g.epoch || m.now < g.soft.delayUntilMs || age >= 0 && age < int64(m.limits(g).AssignmentIntervalMs) {
 		return
 	}
@@ -85,8 +85,8 @@ func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 			m.write(g.targetRecord(mb.id, m.storable(g, mb, result[i])))
 		}
 	}
-	m.write(g.targetEpochRecord(g.epoch, m.now))
-	g.soft.movedMs = m.now
+	m.write(g.targetEpochRecord(g.epoch, m.wallMs))
+	g.soft.assignedMs, g.soft.movedMs = m.now, m.now
 	m.logger.Info("group has a new assignment", "group", g.id, "epoch", g.epoch, "members", len(members), "assignor", m.assignor(g))
 }
 

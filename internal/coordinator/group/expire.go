@@ -43,7 +43,7 @@ func (m *Machine) expireGroup(g *group) {
 			if s.latest == nil {
 				continue
 			}
-			if !s.latest.expired(m.now, retentionMs, since) || reads(topic) || m.inOpenTxn(g, topic, p) {
+			if !s.latest.expired(m.retentionNowMs(), retentionMs, since) || reads(topic) || m.inOpenTxn(g, topic, p) {
 				kept = true
 				continue
 			}
@@ -53,6 +53,12 @@ func (m *Machine) expireGroup(g *group) {
 	if !kept && m.isEmpty(g) && len(g.openTxn) == 0 && len(g.live.invited) == 0 {
 		m.forget(g.id)
 	}
+}
+
+// retentionNowMs returns the time that the stored timestamps of offsets are compared with. That is the wall clock, but not later
+// than it would be without steps since the election: a clock that is set forward by mistake must not delete offsets.
+func (m *Machine) retentionNowMs() int64 {
+	return min(m.wallMs, m.electedAt.WallMs+m.now-m.electedAt.MonotonicMs)
 }
 
 // retainedSince returns when the retention time of the group's offsets started (KIP-211): when the group became

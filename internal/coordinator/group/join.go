@@ -116,7 +116,7 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 	if isNew && len(m.out.Records) == before {
 		// The group must be in the log, so that the assigned member id is valid after a failover and the group is
 		// listed.
-		m.out.Append(groupRecord(g.id, newLive(m.now)))
+		m.out.Append(groupRecord(g.id, newLive(m.wallMs)))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 )
 
@@ -24,13 +25,14 @@ type Machine struct {
 	uncommitted  []change               // ordered by position
 
 	elected   bool
-	electedMs int64
+	electedAt clock.Time
 	timers    timers
 	expiry    timer
 	expiring  []string // groups that the current expiry round has not looked at yet
 
 	// Only set during a decision.
-	now     int64
+	now     int64 // by the monotonic clock, for timers and ages
+	wallMs  int64 // for timestamps that are stored
 	cluster *Cluster
 	out     *coordinator.Effects[kmsg.Response]
 }
@@ -51,7 +53,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 func (m *Machine) create(id string) *group {
 	g := &group{id: id}
 	if m.elected {
-		g.live = newLive(m.now)
+		g.live = newLive(m.wallMs)
 	}
 	m.groups[id] = g
 	return g
@@ -124,10 +126,16 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	g.stored = s
 }
 
+// begin prepares a decision.
+func (m *Machine) begin(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
+	m.now, m.wallMs = now.MonotonicMs, now.WallMs
+	m.out, m.cluster = out, m.config().Cluster
+}
+
 // Elected starts the stored groups. Their members have one session timeout for the next heartbeat.
-func (m *Machine) Elected(now int64, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.out, m.cluster = now, out, m.config().Cluster
-	m.elected, m.electedMs = true, now
+func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
+	m.begin(now, out)
+	m.elected, m.electedAt = true, now
 	maxSize := m.config().MaxSize
 	for _, g := range m.groups {
 		g.live = liveFrom(g.stored)
@@ -139,12 +147,13 @@ func (m *Machine) Elected(now int64, out *coordinator.Effects[kmsg.Response]) {
 		}
 	}
 	for _, g := range m.epochGroups {
+		g.soft.assignedMs = now.MonotonicOf(g.targetMs)
 		for _, mb := range g.sorted() {
 			m.renewSession(g, mb)
 			m.expectRevocation(g, mb)
 		}
 	}
-	m.scheduleExpiry(now + m.config().OffsetsRetentionCheckMs)
+	m.scheduleExpiry(m.now + m.config().OffsetsRetentionCheckMs)
 	m.divideIfLarge()
 	m.out = nil
 }
@@ -153,9 +162,9 @@ func (m *Machine) Elected(now int64, out *coordinator.Effects[kmsg.Response]) {
 func (m *Machine) Deadline() (int64, bool) { return m.timers.next() }
 
 // Tick runs the earliest timer that is due.
-func (m *Machine) Tick(now int64, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.out, m.cluster = now, out, m.config().Cluster
-	if t := m.timers.due(now); t != nil {
+func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
+	m.begin(now, out)
+	if t := m.timers.due(m.now); t != nil {
 		t.fire()
 	}
 	m.divideIfLarge()
@@ -163,8 +172,8 @@ func (m *Machine) Tick(now int64, out *coordinator.Effects[kmsg.Response]) {
 }
 
 // Decide handles a request. The reply may follow in a later decision.
-func (m *Machine) Decide(t coordinator.Token, e Event, now int64, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.out, m.cluster = now, out, m.config().Cluster
+func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coordinator.Effects[kmsg.Response]) {
+	m.begin(now, out)
 	switch req := e.Request.(type) {
 	case *kmsg.JoinGroupRequest:
 		m.joinGroup(t, e.Caller, req, e.NewMemberID)

@@ -95,7 +95,7 @@ func (m *Machine) downgrade(g *epochGroup) bool {
 			return false
 		}
 	}
-	l := newLive(m.now)
+	l := newLive(m.wallMs)
 	l.state, l.generation, l.protocolType = Stable, g.epoch, consumerProtocolType
 	for _, mb := range g.sorted() {
 		l.add(&member{

@@ -28,7 +28,7 @@ func (m *Machine) prepareRebalance(g *group, reason string) {
 	}
 	m.endSyncPhase(g)
 	initial := l.state == Empty
-	l.become(PreparingRebalance, m.now)
+	l.become(PreparingRebalance, m.wallMs)
 	m.logger.Info("group rebalance started", "group", g.id, "generation", l.generation, "members", len(l.members), "reason", reason)
 	switch {
 	case initial:
@@ -113,7 +113,7 @@ func (m *Machine) completeJoin(g *group) {
 	if len(l.members) == 0 {
 		l.protocol = nil
 		l.topics = l.subscribedTopics()
-		l.become(Empty, m.now)
+		l.become(Empty, m.wallMs)
 		m.logger.Info("group has no members left", "group", g.id, "generation", l.generation)
 		m.out.Append(groupRecord(g.id, l))
 		return
@@ -121,7 +121,7 @@ func (m *Machine) completeJoin(g *group) {
 	chosen := l.selectProtocol()
 	l.protocol = &chosen
 	l.topics = l.subscribedTopics()
-	l.become(CompletingRebalance, m.now)
+	l.become(CompletingRebalance, m.wallMs)
 	m.logger.Info("group generation started", "group", g.id, "generation", l.generation, "members", len(l.members),
 		"protocol", chosen)
 	for _, mb := range l.order {

@@ -198,6 +198,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 	case "topics-deleted":
 		w.token++
 		w.decide(Event{DeletedTopics: a.list("topics")})
+	case "step-clock":
+		w.stepClock(int64(a.number("ms", 0)))
 	case "pass":
 		w.pass(int64(a.number("ms", 0)))
 	case "failover":

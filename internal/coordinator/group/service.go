@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -58,7 +59,9 @@ func DefaultConfig() Config {
 type Options struct {
 	Config func() Config     // returns the current configuration; called for each request, so it must be fast
 	Clock  coordinator.Clock // nil: system clock
-	Logger *slog.Logger      // nil: no log
+	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
+	WallClock func() time.Time
+	Logger    *slog.Logger // nil: no log
 }
 
 // Service coordinates the groups in the partitions that this broker leads. All methods can be called from any
@@ -84,6 +87,7 @@ func NewService(o Options) *Service {
 		MaxBatchBytes:  func() int { return s.config().OffsetsTopicMaxBatchSize },
 		WriteTimeoutMs: func() int64 { return s.config().CommitTimeoutMs },
 		Clock:          o.Clock,
+		WallClock:      o.WallClock,
 		Logger:         o.Logger,
 	})
 	return s

@@ -50,7 +50,7 @@ func (m *Machine) isWarm(g *epochGroup, mb *epochMember, t assign.Task) bool {
 	if end, hasEnd := p.ends[t]; hasOffset && hasEnd && end != math.MaxInt64 {
 		return end-offset <= settings.RecoveryLag
 	}
-	return mb.assigned.Has(t.As(assign.Warmup)) && m.now-max(g.targetMs, m.electedMs) > 2*int64(settings.TaskOffsetIntervalMs)
+	return mb.assigned.Has(t.As(assign.Warmup)) && m.now-max(g.soft.assignedMs, m.electedAt.MonotonicMs) > 2*int64(settings.TaskOffsetIntervalMs)
 }
 
 // hasWarmedUp reports whether a warm-up task of the member can become active, which takes a new assignment.

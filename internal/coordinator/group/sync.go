@@ -100,7 +100,7 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 		return
 	}
 	m.out.Append(record)
-	l.become(Stable, m.now)
+	l.become(Stable, m.wallMs)
 	for _, mb := range l.order {
 		if mb.awaitsSync() {
 			m.answerSync(g, mb.sync, mb)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 )
 
@@ -17,7 +18,8 @@ import (
 type world struct {
 	config  Config
 	m       *Machine
-	now     int64
+	now     int64 // by the wall clock
+	aheadMs int64 // of the monotonic clock; not zero, so that all tests notice if the two are mixed up
 	log     []coordinator.Record
 	markers map[int]coordinator.Marker // transaction markers, at the position of an empty record in the log
 
@@ -34,7 +36,7 @@ type world struct {
 
 func newWorld() *world {
 	w := &world{
-		config: DefaultConfig(), now: 1_000_000,
+		config: DefaultConfig(), now: 1_000_000, aheadMs: 1 << 40,
 		markers:  map[int]coordinator.Marker{},
 		answered: map[coordinator.Token]kmsg.Response{},
 	}
@@ -43,13 +45,21 @@ func newWorld() *world {
 	return w
 }
 
+func (w *world) time() clock.Time { return clock.Time{WallMs: w.now, MonotonicMs: w.now + w.aheadMs} }
+
+// stepClock sets the wall clock, while no time passes.
+func (w *world) stepClock(ms int64) {
+	w.now += ms
+	w.aheadMs -= ms
+}
+
 // elect replays the log into a new machine.
 func (w *world) elect() {
 	w.m = replayed(func() Config { return w.config }, w.log, w.markers)
 	w.m.Committed(int64(w.committed))
 	w.waiting = nil
 	var out coordinator.Effects[kmsg.Response]
-	w.m.Elected(w.now, &out)
+	w.m.Elected(w.time(), &out)
 	w.carryOut(&out)
 }
 
@@ -79,7 +89,7 @@ func (w *world) ask(c Caller, req kmsg.Request) coordinator.Token {
 
 func (w *world) decide(e Event) {
 	var out coordinator.Effects[kmsg.Response]
-	w.m.Decide(w.token, e, w.now, &out)
+	w.m.Decide(w.token, e, w.time(), &out)
 	w.carryOut(&out)
 }
 
@@ -144,13 +154,14 @@ func (w *world) pass(ms int64) {
 	end := w.now + ms
 	for {
 		at, ok := w.m.Deadline()
+		at -= w.aheadMs
 		if !ok || at > end {
 			w.now = end
 			return
 		}
 		w.now = max(w.now, at)
 		var out coordinator.Effects[kmsg.Response]
-		w.m.Tick(w.now, &out)
+		w.m.Tick(w.time(), &out)
 		w.carryOut(&out)
 	}
 }

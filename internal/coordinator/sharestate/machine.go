@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
 )
@@ -105,7 +106,8 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 }
 
 // Decide implements [coordinator.Machine].
-func (m *Machine) Decide(t coordinator.Token, ev Event, now int64, out *effects) {
+func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effects) {
+	now := at.WallMs
 	e := m.entries[ev.Key]
 	r := m.check(&ev, e)
 	switch {
@@ -209,6 +211,6 @@ func (m *Machine) snapshotAll(now int64, out *effects) {
 
 func (*Machine) Mark(int64, coordinator.Marker) {}
 func (*Machine) Committed(int64)                {}
-func (*Machine) Elected(int64, *effects)        {}
+func (*Machine) Elected(clock.Time, *effects)   {}
 func (*Machine) Deadline() (int64, bool)        { return 0, false }
-func (*Machine) Tick(int64, *effects)           {}
+func (*Machine) Tick(clock.Time, *effects)      {}

@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 )
 
@@ -22,7 +23,7 @@ func TestWritesAgainstAList(t *testing.T) {
 				m.Apply(0, r)
 			}
 			var out effects
-			if m.Decide(1, e, 0, &out); e.Op == snapshotAll {
+			if m.Decide(1, e, clock.Time{}, &out); e.Op == snapshotAll {
 				stored = stored[len(stored)-1:] // an update may lose its snapshot
 			}
 			if stored = append(stored, out.Records...); out.Replies[0].Body.Err != nil {

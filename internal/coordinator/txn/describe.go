@@ -58,7 +58,7 @@ func (m *Machine) list(to coordinator.Token, e *list) {
 	var found []kmsg.ListTransactionsResponseTransactionState
 	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
 		t := m.txns[id]
-		if !e.filter.wants(t, m.now) {
+		if !e.filter.wants(t, m.now.WallMs) {
 			continue
 		}
 		r := kmsg.NewListTransactionsResponseTransactionState()

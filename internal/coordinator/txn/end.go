@@ -111,10 +111,10 @@ func completeOf(commit bool) State {
 // producer id if no epoch is left for the current one. -1 means that there is none yet, so the client must ask for
 // one.
 func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) Producer {
-	s := t.become(prepareOf(commit), m.now)
+	s := t.become(prepareOf(commit), m.now.WallMs)
 	s.version = version
 	if t.state != Ongoing {
-		s.startMs = m.now
+		s.startMs = m.now.WallMs
 	}
 	next := Producer{t.producerID, t.epoch}
 	if version >= epochBump {
@@ -136,7 +136,7 @@ func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) P
 // has timed out.
 func (m *Machine) fence(t *transaction) {
 	version := m.config().TransactionVersion
-	s := t.become(PrepareAbort, m.now)
+	s := t.become(PrepareAbort, m.now.WallMs)
 	s.version = 0
 	t.lastEpoch = noProducerEpoch
 	if version >= epochBump {
@@ -156,7 +156,7 @@ func (m *Machine) prepare(t *transaction, s *stored) {
 		m.out.Send(t.sent)
 		return
 	}
-	done := (&transaction{id: t.id, stored: *s}).completed(m.now)
+	done := (&transaction{id: t.id, stored: *s}).completed(m.now.WallMs)
 	m.store(t.id, &done)
 }
 
@@ -171,7 +171,7 @@ func (s *stored) markers(id string) *Markers {
 // complete ends a transaction whose markers are written.
 func (m *Machine) complete(to coordinator.Token, e *markersWritten) {
 	if t := m.txns[e.markers.TransactionalID]; t != nil && t.state.preparing() && t.sent == e.markers {
-		s := t.completed(m.now)
+		s := t.completed(m.now.WallMs)
 		t.sent = nil
 		m.store(t.id, &s)
 	}

@@ -66,14 +66,14 @@ func (m *Machine) firstProducer(to coordinator.Token, e *initProducer) {
 	}
 	s := stored{
 		state: Empty, producerID: e.newID, previousID: e.newID, nextID: noProducerID, nextEpoch: noProducerEpoch,
-		timeoutMs: e.timeoutMs, startMs: noTimestamp, updateMs: m.now,
+		timeoutMs: e.timeoutMs, startMs: noTimestamp, updateMs: m.now.WallMs,
 	}
 	m.store(e.id, &s)
 	m.out.Reply(to, initReply{producer: Producer{s.producerID, s.epoch}})
 }
 
 func (m *Machine) giveProducer(to coordinator.Token, t *transaction, e *initProducer, p Producer, lastEpoch int16) {
-	s := t.become(Empty, m.now)
+	s := t.become(Empty, m.now.WallMs)
 	if p == (Producer{t.producerID, t.epoch}) {
 		s.previousID = t.previousID // as in the first request
 	}

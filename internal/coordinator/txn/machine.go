@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 )
 
@@ -26,9 +27,8 @@ type Machine struct {
 	abortAt int64                   // next check for transactions that have timed out; 0: not elected yet
 	expire  expiry
 
-	// Only set during a decision.
-	now int64
-	out *coordinator.Effects[Reply]
+	now clock.Time                  // of the current or the last decision
+	out *coordinator.Effects[Reply] // only set during a decision
 }
 
 // NewMachine returns the state machine of an empty partition. config returns the current configuration. logger may be
@@ -62,6 +62,9 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		t = &transaction{id: id, lastEpoch: noProducerEpoch}
 		m.txns[id] = t
 	}
+	if m.abortAt != 0 { // the record is of the last decision
+		t.changedNow(s, m.now.MonotonicMs)
+	}
 	t.stored = *s
 	if s.state == Ongoing {
 		m.ongoing[id] = t
@@ -77,11 +80,13 @@ func (m *Machine) Mark(int64, coordinator.Marker) {}
 func (m *Machine) Committed(int64) {}
 
 // Elected sends the markers of transactions whose end was decided but not completed.
-func (m *Machine) Elected(now int64, out *coordinator.Effects[Reply]) {
+func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 	c := m.config()
-	m.abortAt, m.expire.at = now+c.AbortIntervalMs, now+c.ExpireIntervalMs
+	m.abortAt, m.expire.at = now.MonotonicMs+c.AbortIntervalMs, now.MonotonicMs+c.ExpireIntervalMs
 	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
-		if t := m.txns[id]; t.state.preparing() {
+		t := m.txns[id]
+		t.loadedAt(now)
+		if t.state.preparing() {
 			t.sent = t.markers(id)
 			out.Send(t.sent)
 		}
@@ -92,9 +97,9 @@ func (m *Machine) Elected(now int64, out *coordinator.Effects[Reply]) {
 func (m *Machine) Deadline() (int64, bool) { return min(m.abortAt, m.expire.at), m.abortAt != 0 }
 
 // Tick checks for transactions that have timed out, or for unused ids.
-func (m *Machine) Tick(now int64, out *coordinator.Effects[Reply]) {
+func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[Reply]) {
 	m.now, m.out = now, out
-	if m.abortAt <= now {
+	if m.abortAt <= now.MonotonicMs {
 		m.abortTimedOut()
 	} else {
 		m.expireUnused()
@@ -103,7 +108,7 @@ func (m *Machine) Tick(now int64, out *coordinator.Effects[Reply]) {
 }
 
 // Decide handles a request.
-func (m *Machine) Decide(t coordinator.Token, e Event, now int64, out *coordinator.Effects[Reply]) {
+func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coordinator.Effects[Reply]) {
 	m.now, m.out = now, out
 	switch e := e.(type) {
 	case *initProducer:

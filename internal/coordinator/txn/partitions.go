@@ -27,10 +27,10 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 		m.out.Reply(to, addReply{})
 		return
 	}
-	s := t.become(Ongoing, m.now)
+	s := t.become(Ongoing, m.now.WallMs)
 	s.partitions, s.version = all, e.version
 	if t.state != Ongoing {
-		s.startMs = m.now
+		s.startMs = m.now.WallMs
 	}
 	if r := recordOf(t.id, &s, m.config().TransactionVersion); !m.fits(r) {
 		// More partitions than fit into a record. Kafka only notices when the append fails.

@@ -158,6 +158,8 @@ func (s *scenario) run(a args) string {
 			f.producers = append(f.producers, int64(a.number("producer", 0)))
 		}
 		w.ask(func(int64) Event { return &list{f} })
+	case "step-clock":
+		w.stepClock(int64(a.number("ms", 0)))
 	case "pass":
 		w.pass(int64(a.number("ms", 0)))
 	case "failover":

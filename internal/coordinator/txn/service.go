@@ -3,6 +3,7 @@ package txn
 import (
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"gregor/internal/coordinator"
 )
@@ -43,7 +44,9 @@ type Options struct {
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
 	Clock      coordinator.Clock // nil: system clock
-	Logger     *slog.Logger      // nil: no log
+	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
+	WallClock func() time.Time
+	Logger    *slog.Logger // nil: no log
 }
 
 // Service coordinates the transactions in the partitions of __transaction_state that this broker leads. All methods
@@ -76,8 +79,9 @@ func NewService(o Options) *Service {
 		Outbox: func(partition, leaderEpoch int32, body Reply) {
 			s.sender.send(partition, leaderEpoch, body.(*Markers))
 		},
-		Clock:  o.Clock,
-		Logger: o.Logger,
+		Clock:     o.Clock,
+		WallClock: o.WallClock,
+		Logger:    o.Logger,
 	})
 	return s
 }

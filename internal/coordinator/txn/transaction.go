@@ -39,6 +39,9 @@ type transaction struct {
 	lastEpoch int16
 	// sent are the markers that are being sent. This is soft state too: a new coordinator sends them again.
 	sent *Markers
+	// startedMs and updatedMs are startMs and updateMs by the monotonic clock, for the timeouts. They are soft state as well.
+	startedMs int64
+	updatedMs int64
 }
 
 // stored is the hard state of a transactional id, as in its record in __transaction_state.

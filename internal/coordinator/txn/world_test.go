@@ -10,15 +10,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 )
 
 // world runs one machine with a log in memory and its own clock. It does the work of a shard, one step at a time.
 type world struct {
-	config Config
-	m      *Machine
-	now    int64
-	log    []coordinator.Record
+	config  Config
+	m       *Machine
+	now     int64 // by the wall clock
+	aheadMs int64 // of the monotonic clock; not zero, so that all tests notice if the two are mixed up
+	log     []coordinator.Record
 
 	hold      bool // appended records are not committed
 	committed int  // number of records
@@ -41,11 +43,19 @@ type outgoing struct {
 
 func newWorld() *world {
 	w := &world{
-		config: DefaultConfig(), now: 1_000_000, nextID: 100,
+		config: DefaultConfig(), now: 1_000_000, aheadMs: 1 << 40, nextID: 100,
 		asked: map[coordinator.Token]func(int64) Event{}, answered: map[coordinator.Token]Reply{}, done: map[coordinator.Token]bool{},
 	}
 	w.elect()
 	return w
+}
+
+func (w *world) time() clock.Time { return clock.Time{WallMs: w.now, MonotonicMs: w.now + w.aheadMs} }
+
+// stepClock sets the wall clock, while no time passes.
+func (w *world) stepClock(ms int64) {
+	w.now += ms
+	w.aheadMs -= ms
 }
 
 // elect replays the log into a new machine.
@@ -53,7 +63,7 @@ func (w *world) elect() {
 	w.m = replayed(func() Config { return w.config }, w.log)
 	w.waiting, w.outgoing, w.sent = nil, nil, nil
 	var out coordinator.Effects[Reply]
-	w.m.Elected(w.now, &out)
+	w.m.Elected(w.time(), &out)
 	w.carryOut(&out)
 }
 
@@ -75,7 +85,7 @@ func (w *world) ask(event func(newID int64) Event) coordinator.Token {
 
 func (w *world) decide(t coordinator.Token, e Event) {
 	var out coordinator.Effects[Reply]
-	w.m.Decide(t, e, w.now, &out)
+	w.m.Decide(t, e, w.time(), &out)
 	w.carryOut(&out)
 }
 
@@ -137,12 +147,13 @@ func (w *world) pass(ms int64) {
 	end := w.now + ms
 	for {
 		at, ok := w.m.Deadline()
+		at -= w.aheadMs
 		if !ok || at > end {
 			break
 		}
 		w.now = max(w.now, at)
 		var out coordinator.Effects[Reply]
-		w.m.Tick(w.now, &out)
+		w.m.Tick(w.time(), &out)
 		w.carryOut(&out)
 	}
 	w.now = end
