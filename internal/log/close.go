@@ -78,9 +78,7 @@ func (l *Log) retireAll() {
 
 // Delete closes the log and deletes its directory. The directory is renamed at once, and removed after file.delete.delay.ms.
 func (l *Log) Delete() error {
-	var id [16]byte
-	randomID(&id)
-	retired := filepath.Join(filepath.Dir(l.o.Dir), retiredDirName(l.o.Topic, l.o.Partition, id, deleteDirSuffix))
+	retired := newRetiredPath(filepath.Dir(l.o.Dir), Name{l.o.Topic, l.o.Partition}, deleteDirSuffix)
 	err := l.moveAway(retired)
 	if err == nil {
 		err = l.writeFailed(l.fs.SyncDir(filepath.Dir(retired)))

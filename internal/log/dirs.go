@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -85,18 +86,28 @@ type Dirs struct {
 	files       openFiles
 	loadConfig  *Config // of logs that are loaded from disk; provisional
 
-	moving sync.RWMutex // Create holds it for reading, Delete and MarkStray for writing
+	moving sync.RWMutex // Create holds it for reading, whoever renames logs for writing
 
 	mu      sync.Mutex // guards the maps; no log is called with it held
 	logs    map[partitionKey]placed
 	futures map[partitionKey]placed // copies on their way to another directory
 	broken  map[partitionKey]brokenLog
 	making  map[partitionKey]*logDir // logs that Create is about to make
+	notOpen notOpen
 
 	damaged map[*Log]struct{} // guarded by mu; see Damaged
 
 	background background
 	cleaner    cleanerPool
+}
+
+// notOpen is what the directories have, or should have, besides open and broken logs. Dirs.mu guards the maps.
+type notOpen struct {
+	copies  map[partitionKey][]brokenLog // of partitions in several directories: see dirs_copies.go
+	missing map[partitionKey]brokenLog   // see dirs_missing.go
+	strays  map[strayKey][]strayLog      // see dirs_stray.go
+
+	dirMissing atomic.Bool // see DirMayBeMissing
 }
 
 type placed struct {
@@ -112,7 +123,11 @@ type brokenLog struct {
 	offsets [checkpointKinds]int64 // for the checkpoints; -1: none
 	clean   bool                   // see Options.CleanShutdown
 	here    bool                   // this process has written to it
+	minEnd  int64                  // the log was in use with this high watermark, so it must reach it
 }
+
+// errNotOpened is the error of a brokenLog that nobody has tried to open yet.
+var errNotOpened = errors.New("the log has not been opened yet")
 
 // noOffsets is for a log without checkpointed offsets.
 var noOffsets = [checkpointKinds]int64{-1, -1, -1, -1}
@@ -147,6 +162,11 @@ type logDir struct {
 
 	checkpoints sync.Mutex           // guards written, and Log.checkpointed of the logs here
 	written     [checkpointKinds]int // entries of each file; -1 before it is written
+}
+
+// pathOf is the path of a partition's directory.
+func (d *logDir) pathOf(key partitionKey) string {
+	return filepath.Join(d.path, PartitionDirName(key.topic, key.partition))
 }
 
 func (d *logDir) offline() error {
@@ -205,7 +225,7 @@ func (d *Dirs) describe(dir *logDir) Dir {
 	return out
 }
 
-// Get returns a log, or nil if this node has none or could not open it (see Broken). It also returns a log whose directory
+// Get returns a log, or nil if this node has none or has not opened it (see Broken and Select). It also returns a log whose directory
 // failed: its methods return ErrDirOffline.
 func (d *Dirs) Get(topic string, partition int32) *Log {
 	d.mu.Lock()
@@ -294,9 +314,6 @@ func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, 
 		return nil, err
 	}
 	l, err := d.make(place, key, id, c)
-	if err == nil {
-		place.run.add(l.Dir())
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.making, key)
@@ -319,6 +336,9 @@ func (d *Dirs) reserve(key partitionKey, dir [16]byte) (*logDir, error) {
 	if broken, is := d.broken[key]; is {
 		return nil, broken.err
 	}
+	if copies := d.notOpen.copies[key]; len(copies) > 0 {
+		return nil, copies[0].err
+	}
 	place, err := d.choose(dir)
 	if err == nil {
 		d.making[key] = place
@@ -327,28 +347,31 @@ func (d *Dirs) reserve(key partitionKey, dir [16]byte) (*logDir, error) {
 	return place, err
 }
 
-// make creates a log, or opens the one that is already there.
+// make creates a log, or opens the one of its topic that is already there.
 func (d *Dirs) make(place *logDir, key partitionKey, id [16]byte, c *Config) (*Log, error) {
-	return d.makeIn(place, filepath.Join(place.path, PartitionDirName(key.topic, key.partition)), key, id, c)
+	if err := d.forgetMissing(key); err != nil {
+		return nil, err
+	}
+	if id != [16]byte{} {
+		if err := d.clearLeftover(place, key, id); err != nil {
+			return nil, d.explain(place, err)
+		}
+	}
+	l, err := d.makeIn(place, place.pathOf(key), key, id, c)
+	if err == nil {
+		place.run.add(l.Dir())
+	}
+	return l, err
 }
 
 func (d *Dirs) makeIn(place *logDir, path string, key partitionKey, id [16]byte, c *Config) (*Log, error) {
-	fresh := !exists(d.fs, path)
+	_, err := d.fs.Stat(path)
+	fresh := isNotExist(err)
 	l, err := Open(d.options(place, path, key, id, c))
-	if err != nil {
-		if fresh {
-			d.fs.RemoveAll(path) // incomplete
-		}
-		if again := retriable(err); again != nil {
-			return nil, again
-		}
-		if isDiskFailure(err) {
-			d.fail(place, err)
-			return nil, place.offline()
-		}
-		return nil, err
+	if err != nil && fresh {
+		d.discardUnfinished(place, key, path)
 	}
-	return l, nil
+	return l, d.explain(place, err)
 }
 
 // choose returns the directory for a new log. mu is held.
@@ -392,73 +415,11 @@ func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, 
 		Damaged: func(l *Log) { d.noteDamaged(l) },
 		Room:    d.room(dir, key.topic),
 		Failed: func(l *Log, err error) {
-			if isDiskFailure(err) {
+			if d.failsDir(dir, err) {
 				d.fail(dir, err)
 			} else if dir.offline() == nil {
 				d.logFailed(l, err)
 			}
 		},
-	}
-}
-
-// fullInterval is how often a full disk is logged.
-const fullInterval = time.Minute
-
-// full logs that a directory's disk is full, at most once per fullInterval.
-func (d *Dirs) full(dir *logDir, cause error) {
-	now := d.o.Clock().UnixMilli()
-	if said := dir.fullLoggedMs.Load(); (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now) {
-		d.slog.Error("disk full: appends are refused until there is space", "dir", dir.path, "error", cause)
-	}
-}
-
-// fail takes a directory and its logs offline.
-func (d *Dirs) fail(dir *logDir, cause error) {
-	err := fmt.Errorf("%w: %s: %w", ErrDirOffline, dir.path, cause)
-	if !dir.err.CompareAndSwap(nil, &err) {
-		return
-	}
-	d.notePagesLost(dir)
-	d.slog.Error("log directory goes offline", "dir", dir.path, "error", cause)
-	d.background.run(func() {
-		for _, p := range d.list(dir) {
-			p.l.Fail(cause)
-		}
-		if d.o.Offline != nil && d.background.awaitBegin() {
-			d.o.Offline(d.describe(dir), cause)
-		}
-	})
-}
-
-// logFailed reports a log that failed while its directory works.
-func (d *Dirs) logFailed(l *Log, cause error) {
-	d.slog.Error("log failed; the partition is offline", "dir", l.Dir(), "error", cause)
-	if d.o.LogFailed != nil {
-		d.background.run(func() { d.o.LogFailed(l.Topic(), l.Partition(), cause) })
-	}
-}
-
-// probe checks that the directories still exist. When a directory was removed, or its disk unmounted, writes to open files
-// succeed but are lost.
-func (d *Dirs) probe() {
-	for _, dir := range d.dirs {
-		if dir.offline() != nil {
-			continue
-		}
-		if _, err := d.fs.Stat(filepath.Join(dir.path, metaPropertiesFile)); err != nil && isDiskFailure(err) {
-			d.fail(dir, err)
-		}
-	}
-}
-
-// removeDir deletes a directory that is not used any more. If a power failure restores it, the next start deletes it again.
-func (d *Dirs) removeDir(path string) {
-	err := d.fs.RemoveAll(path)
-	if retriable(err) != nil {
-		d.background.later(time.Minute, func() { d.removeDir(path) })
-		return
-	}
-	if err != nil {
-		d.slog.Warn("cannot remove the directory of a deleted partition", "dir", path, "error", err)
 	}
 }

@@ -115,7 +115,13 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind checkpointKind, value func(*Log
 			c[partitionKey{p.l.Topic(), p.l.Partition()}] = offsets[i]
 		}
 	}
-	err := vfs.ReplaceFile(d.fs, filepath.Join(dir.path, kind.file()), c.encode(), true)
+	var err error
+	if kind == highWatermarkCheckpoint {
+		err = d.syncNewNames(dir, list, offsets)
+	}
+	if err == nil {
+		err = vfs.ReplaceFile(d.fs, filepath.Join(dir.path, kind.file()), c.encode(), true)
+	}
 	if err == nil {
 		for i, p := range list {
 			p.l.checkpointed[kind] = offsets[i]
@@ -133,16 +139,61 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind checkpointKind, value func(*Log
 // brokenOffsets returns the checkpointed offsets of logs that could not be opened. They stay in the checkpoint: without the
 // recovery point the next start would take damage for a torn write, and without the log start it would serve deleted records.
 func (d *Dirs) brokenOffsets(dir *logDir, kind checkpointKind) offsetCheckpoint {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	var c offsetCheckpoint
-	for key, b := range d.broken {
-		if b.dir == dir && b.offsets[kind] >= 0 {
-			if c == nil {
-				c = offsetCheckpoint{}
-			}
+	c := offsetCheckpoint{}
+	for key, b := range d.closedLogs(dir) {
+		if b.offsets[kind] >= 0 {
 			c[key] = b.offsets[kind]
 		}
 	}
 	return c
+}
+
+// syncNewNames syncs the names of new logs before a checkpoint first says that they have records. Otherwise a log that a power
+// failure has taken would look like one that was removed. dir.checkpoints is held.
+func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
+	for i, p := range list {
+		if offsets[i] > 0 && p.l.checkpointed[highWatermarkCheckpoint] <= 0 && p.l.flush.neverFlushed.Load() {
+			return d.fs.SyncDir(dir.path)
+		}
+	}
+	return nil
+}
+
+// rewriteCheckpoints is called when logs have come or gone. writeCheckpoint counts the logs that are not open, but does not
+// notice when one has replaced another.
+func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
+	if d.hasBroken(dir) {
+		dir.checkpoints.Lock()
+		dir.written = [checkpointKinds]int{-1, -1, -1, -1}
+		dir.checkpoints.Unlock()
+	}
+	return d.checkpoint(dir, true)
+}
+
+// checkpoints are the checkpoint files of a directory.
+type checkpoints [checkpointKinds]offsetCheckpoint
+
+// readCheckpoints reads the files of offsets. A damaged file is logged and ignored: then the recovery takes longer, as with
+// Apache Kafka.
+func (d *Dirs) readCheckpoints(dir *logDir) (c checkpoints, err error) {
+	for kind := range checkpointKind(checkpointKinds) {
+		c[kind], err = readOffsetCheckpoint(d.fs, filepath.Join(dir.path, kind.file()))
+		if errors.Is(err, ErrCorrupt) {
+			d.slog.Error("ignoring a damaged checkpoint; recovery takes longer", "dir", dir.path, "error", err)
+		} else if err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+// of returns the offsets of one log.
+func (c checkpoints) of(key partitionKey) [checkpointKinds]int64 {
+	offsets := noOffsets
+	for kind := range c {
+		if offset, ok := c[kind][key]; ok {
+			offsets[kind] = offset
+		}
+	}
+	return offsets
 }

@@ -59,6 +59,9 @@ func (d *Dirs) closeDir(dir *logDir) error {
 		d.slog.Warn("a log could not be opened: the next start recovers all logs of the directory", "dir", dir.path)
 		return nil
 	}
+	if err := d.noteUnconfirmed(dir, list); err != nil {
+		return err
+	}
 	marker := cleanShutdown{Version: 0, BrokerEpoch: d.brokerEpoch.Load()}
 	if err := vfs.WriteFile(d.fs, filepath.Join(dir.path, cleanShutdownFile), marker.encode(), true); err != nil {
 		return err
@@ -81,15 +84,44 @@ func (d *Dirs) closeThreads() int {
 	return max(d.o.RecoveryThreads, 4)
 }
 
-func (d *Dirs) hasBroken(dir *logDir) bool {
+// hasBroken reports whether a directory has logs that are not open, and so may need a recovery.
+func (d *Dirs) hasBroken(dir *logDir) bool { return len(d.closedLogs(dir)) > 0 }
+
+// closedLogs returns the logs of a directory that are broken, missing, or one of several copies.
+func (d *Dirs) closedLogs(dir *logDir) map[partitionKey]brokenLog {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, b := range d.broken {
+	closed := map[partitionKey]brokenLog{}
+	add := func(key partitionKey, b brokenLog) {
 		if b.dir == dir {
-			return true
+			closed[key] = b
 		}
 	}
-	return false
+	for key, b := range d.notOpen.missing {
+		add(key, b)
+	}
+	for key, b := range d.broken {
+		add(key, b)
+	}
+	for key, copies := range d.notOpen.copies {
+		for _, b := range copies {
+			add(key, b)
+		}
+	}
+	return closed
+}
+
+// noteUnconfirmed tells the next start if a high watermark is not to be trusted although the stop is clean. The sync of the
+// marker of that stop covers the file.
+func (d *Dirs) noteUnconfirmed(dir *logDir, list []placed) error {
+	path := filepath.Join(dir.path, unconfirmedFile)
+	if slices.ContainsFunc(list, func(p placed) bool { return p.l.Unconfirmed() }) {
+		return vfs.WriteFile(d.fs, path, nil, false)
+	}
+	if dir.unconfirmed {
+		return removeFile(d.fs, path)
+	}
+	return nil
 }
 
 // parallel calls do for 0 to n-1 on at most width goroutines, and waits.

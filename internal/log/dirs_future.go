@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"gregor/internal/log/vfs"
 )
 
 // A future log is a copy of a log that is moved to another log directory of the same node (KIP-113). Its directory is named
@@ -63,9 +65,7 @@ func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*Log, 
 	place.logs++
 	d.mu.Unlock()
 
-	var id [16]byte
-	randomID(&id)
-	l, err := d.makeIn(place, filepath.Join(place.path, retiredDirName(topic, partition, id, futureDirSuffix)), key, current.l.TopicID(), current.l.Config().ForFuture())
+	l, err := d.makeFuture(place, current.l)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.making, key)
@@ -75,6 +75,36 @@ func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*Log, 
 	}
 	d.futures[key] = placed{l, place}
 	return l, nil
+}
+
+// makeFuture creates an empty copy of a log. The name of its directory has no room for the longest names of topics, so such a
+// name goes into a file.
+func (d *Dirs) makeFuture(place *logDir, of *Log) (*Log, error) {
+	name := Name{of.Topic(), of.Partition()}
+	path := newRetiredPath(place.path, name, futureDirSuffix)
+	l, err := d.makeIn(place, path, name.key(), of.TopicID(), of.Config().ForFuture())
+	if err != nil || len(filepath.Base(path)) < maxNameLen {
+		return l, err
+	}
+	if err := vfs.ReplaceFile(d.fs, filepath.Join(path, topicNameFile), []byte(name.Topic), true); err != nil {
+		l.abandon()
+		d.discardUnfinished(place, name.key(), path)
+		return nil, d.explain(place, err)
+	}
+	return l, nil
+}
+
+// futureKey returns the partition of a future log's directory.
+func (d *Dirs) futureKey(path string) (key partitionKey, ok bool) {
+	key.topic, key.partition, _, ok = parseFutureName(filepath.Base(path))
+	if !ok || len(filepath.Base(path)) < maxNameLen {
+		return key, ok
+	}
+	b, err := readFile(d.fs, filepath.Join(path, topicNameFile))
+	if whole := string(b); err == nil && strings.HasPrefix(whole, key.topic) && filepath.Base(whole) == whole {
+		key.topic = whole
+	}
+	return key, true
 }
 
 // DeleteFuture deletes a partition's future log, if there is one.
@@ -97,11 +127,9 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 	if !found {
 		return nil
 	}
-	var id [16]byte
-	randomID(&id)
-	l := removedLog{Name: Name{topic, partition}, dir: f.dir, log: f.l, path: f.l.Dir(),
-		retired: filepath.Join(f.dir.path, retiredDirName(topic, partition, id, deleteDirSuffix))}
-	return d.retire(f.dir, []removedLog{l}, deleteDirSuffix)
+	name := Name{topic, partition}
+	l := removedLog{Name: name, dir: f.dir, log: f.l, path: f.l.Dir(), retired: newRetiredPath(f.dir.path, name, deleteDirSuffix)}
+	return d.retire(f.dir, []removedLog{l})
 }
 
 // Promote replaces a partition's log with its future log. The caller makes sure that both have the same records, and that
@@ -127,6 +155,9 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	}
 	cleaned := min(current.l.compaction.upTo.Load(), future.l.EndOffset())
 	start, hw, config := future.l.StartOffset(), current.l.HighWatermark(), current.l.Config()
+	if err := d.clearLeftover(future.dir, key, [16]byte{}); err != nil {
+		return nil, d.explain(future.dir, err)
+	}
 	if err := future.l.Close(); err != nil {
 		return nil, err
 	}
@@ -147,6 +178,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 		return nil, fmt.Errorf("moving a replica to %s: %w", future.dir.path, err)
 	}
 	l.compaction.upTo.Store(cleaned)
+	l.unconfirmed.Store(current.l.unconfirmed.Load())
 	d.logs[key] = placed{l, future.dir}
 	d.mu.Unlock()
 	d.background.later(time.Duration(config.FileDeleteDelayMs)*time.Millisecond, func() { d.removeDir(retired) })
@@ -170,10 +202,7 @@ func (d *Dirs) swap(current, future placed, key partitionKey, retired string, as
 	}
 	path := filepath.Join(future.dir.path, PartitionDirName(key.topic, key.partition))
 	if err := retryBriefly(func() error { return d.fs.Rename(future.l.Dir(), path) }); err != nil {
-		if isDiskFailure(err) {
-			d.fail(future.dir, err)
-		}
-		return nil, err
+		return nil, d.explain(future.dir, err)
 	}
 	if err := d.syncNamesOf(future.dir); err != nil {
 		return nil, err
@@ -186,10 +215,7 @@ func (d *Dirs) swap(current, future placed, key partitionKey, retired string, as
 		l, err = Open(o)
 		return err
 	})
-	if isDiskFailure(err) {
-		d.fail(future.dir, err)
-	}
-	return l, err
+	return l, d.explain(future.dir, err)
 }
 
 func (d *Dirs) syncNamesOf(dir *logDir) error {
@@ -215,8 +241,9 @@ func parseRetiredName(name, suffix string) (topic string, partition int32, digit
 	return topic, partition, rest[i+1:], ok
 }
 
-// finishMoves finishes moves that a crash interrupted, before the logs are loaded.
-func (d *Dirs) finishMoves() {
+// finishMoves finishes moves that a crash interrupted, before the logs are loaded. It returns in how many directories each
+// partition has a log then.
+func (d *Dirs) finishMoves() (places map[partitionKey]int) {
 	type move struct {
 		key    partitionKey
 		digits string
@@ -227,30 +254,32 @@ func (d *Dirs) finishMoves() {
 	}
 	futures := map[move]found{}
 	deleted := map[move]bool{}
-	current := map[partitionKey]bool{}
+	places = map[partitionKey]int{}
 	for _, dir := range d.dirs {
 		if dir.offline() != nil {
 			continue
 		}
 		names, err := d.fs.ReadDir(dir.path)
 		if err != nil {
-			continue // loading says why
+			d.fail(dir, err) // without its names a second copy of a log would not be noticed
+			continue
 		}
 		for _, e := range names {
 			if topic, p, digits, ok := parseFutureName(e.Name()); ok {
 				futures[move{partitionKey{topic, p}, digits}] = found{dir, e.Name()}
 			} else if topic, p, digits, ok := parseRetiredName(e.Name(), deleteDirSuffix); ok {
 				deleted[move{partitionKey{topic, p}, digits}] = true
-			} else if topic, p, ok := ParsePartitionDirName(e.Name()); ok {
-				current[partitionKey{topic, p}] = true
+			} else if topic, p, ok := ParsePartitionDirName(e.Name()); ok && e.IsDir() {
+				places[partitionKey{topic, p}]++
 			}
 		}
 	}
 	for m, f := range futures {
-		if !deleted[m] || current[m.key] {
+		key, _ := d.futureKey(filepath.Join(f.dir.path, f.name))
+		if !deleted[m] || places[key] > 0 {
 			continue
 		}
-		path := filepath.Join(f.dir.path, PartitionDirName(m.key.topic, m.key.partition))
+		path := f.dir.pathOf(key)
 		err := d.fs.Rename(filepath.Join(f.dir.path, f.name), path)
 		if err == nil {
 			err = d.fs.SyncDir(f.dir.path)
@@ -260,5 +289,7 @@ func (d *Dirs) finishMoves() {
 			continue
 		}
 		d.slog.Info("finished an interrupted move of a replica between log directories", "dir", path)
+		places[key]++
 	}
+	return places
 }

@@ -1,7 +1,6 @@
 package log
 
 import (
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,11 +19,12 @@ type lastRun struct {
 
 // dirHistory is the part of one directory in that.
 type dirHistory struct {
-	clean     bool        // it had the marker of a clean shutdown
-	stopEpoch int64       // of that marker
-	lastRun   *runRecord  // nil if the machine was restarted since, or nothing is known
-	changed   atomic.Bool // a log is missing, shorter than it was, or another copy
-	run       runFile
+	clean       bool        // it had the marker of a clean shutdown
+	stopEpoch   int64       // of that marker
+	lastRun     *runRecord  // nil if the machine was restarted since, or nothing is known
+	changed     atomic.Bool // a log is missing, shorter than it was, or another copy
+	unconfirmed bool        // it had unconfirmedFile
+	run         runFile
 }
 
 // PreviousBrokerEpoch is the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all
@@ -45,27 +45,6 @@ func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	d.last.notedSince.Store(epoch)
 	for _, dir := range d.dirs {
 		dir.run.setSince(epoch)
-	}
-}
-
-// compareWithLastRun looks for logs that were removed or replaced while the broker was down.
-func (d *Dirs) compareWithLastRun(dir *logDir, names []fs.DirEntry, points offsetCheckpoint) {
-	there := map[string]bool{}
-	for _, e := range names {
-		there[e.Name()] = true
-	}
-	for key := range points {
-		if !there[PartitionDirName(key.topic, key.partition)] {
-			dir.changed.Store(true)
-		}
-	}
-	if dir.lastRun == nil {
-		return
-	}
-	for name, identity := range dir.lastRun.logs {
-		if !there[name] || logIdentity(d.fs, filepath.Join(dir.path, name)) != identity {
-			dir.changed.Store(true)
-		}
 	}
 }
 
@@ -130,6 +109,9 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		if p.dir == dir {
 			logs[filepath.Base(p.l.Dir())] = logIdentity(d.fs, p.l.Dir())
 		}
+	}
+	for _, b := range d.closedLogs(dir) {
+		logs[filepath.Base(b.path)] = missingIdentity // until it is opened
 	}
 	return logs
 }

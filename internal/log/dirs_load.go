@@ -3,14 +3,16 @@ package log
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
-// loadDir loads the logs of one directory.
-func (d *Dirs) loadDir(dir *logDir) {
+// loadDir loads the logs of one directory. places counts the logs of each partition in all directories.
+func (d *Dirs) loadDir(dir *logDir, places map[partitionKey]int) {
 	begun := d.o.Clock()
-	n, err := d.loadLogs(dir)
+	n, err := d.loadLogs(dir, places)
 	if err == nil {
 		err = d.syncRecoveredLogs(dir)
 	}
@@ -29,30 +31,44 @@ func (d *Dirs) loadDir(dir *logDir) {
 	d.slog.Info("logs loaded", "dir", dir.path, "logs", n, "clean", dir.clean || n == 0, "ms", d.o.Clock().Sub(begun).Milliseconds())
 }
 
-func (d *Dirs) loadLogs(dir *logDir) (int, error) {
+func (d *Dirs) loadLogs(dir *logDir, places map[partitionKey]int) (int, error) {
+	keys, futures, err := d.listLogs(dir)
+	if err != nil {
+		return 0, err
+	}
+	c, err := d.readCheckpoints(dir)
+	if err != nil {
+		return 0, err
+	}
+	here := map[partitionKey]bool{}
+	for _, key := range slices.AppendSeq(slices.Clone(keys), maps.Keys(futures)) {
+		here[key] = true
+	}
+	d.findMissing(dir, c, here, places)
+	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
+		key := keys[i]
+		b := brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key), clean: dir.clean}
+		if places[key] > 1 {
+			d.foundCopy(key, b)
+			return
+		}
+		l, err := d.openWith(key, b)
+		d.loaded(key, b, l, err)
+	})
+	for key, path := range futures {
+		l, err := d.openWith(key, brokenLog{path: path, dir: dir, offsets: c.of(key), clean: dir.clean})
+		d.loadedFuture(dir, key, path, l, err)
+	}
+	return len(keys), dir.offline()
+}
+
+// listLogs returns the logs of a directory, and the paths of its future logs. It handles the directories that are not served.
+func (d *Dirs) listLogs(dir *logDir) (keys []partitionKey, futures map[partitionKey]string, err error) {
 	names, err := d.fs.ReadDir(dir.path)
 	if err != nil {
-		return 0, err
+		return nil, nil, err
 	}
-	points, err := d.readCheckpoint(dir, recoveryPointCheckpointFile)
-	if err != nil {
-		return 0, err
-	}
-	starts, err := d.readCheckpoint(dir, logStartCheckpointFile)
-	if err != nil {
-		return 0, err
-	}
-	marks, err := d.readCheckpoint(dir, highWatermarkCheckpointFile)
-	if err != nil {
-		return 0, err
-	}
-	cleaned, err := d.readCheckpoint(dir, cleanerCheckpointFile)
-	if err != nil {
-		return 0, err
-	}
-	d.compareWithLastRun(dir, names, points)
-	var keys []partitionKey
-	futures := map[partitionKey]string{}
+	futures = map[partitionKey]string{}
 	for _, e := range names {
 		name := e.Name()
 		path := filepath.Join(dir.path, name)
@@ -62,37 +78,36 @@ func (d *Dirs) loadLogs(dir *logDir) (int, error) {
 		case strings.HasSuffix(name, deleteDirSuffix):
 			d.background.later(0, func() { d.removeDir(path) })
 		case strings.HasSuffix(name, strayDirSuffix):
-			d.slog.Warn("stray log directory found; its files are kept but not served", "dir", path)
+			if err := d.foundSetAside(dir, path); err != nil {
+				return nil, nil, err
+			}
 		case strings.HasSuffix(name, futureDirSuffix):
-			if topic, partition, _, ok := parseFutureName(name); ok {
-				futures[partitionKey{topic, partition}] = path
+			if key, ok := d.futureKey(path); ok {
+				futures[key] = path
 			}
 		case ok:
 			keys = append(keys, partitionKey{topic, partition})
 		}
 	}
-	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
-		key := keys[i]
-		o := d.options(dir, filepath.Join(dir.path, PartitionDirName(key.topic, key.partition)), key, [16]byte{}, d.loadConfig)
-		o.RecoveryPoint, o.LogStartOffset, o.HighWatermark, o.CleanShutdown = points[key], starts[key], marks[key], dir.clean
-		o.SameBoot, o.PagesLost = dir.boot, dir.pagesLost
-		l, err := Open(o)
-		if offset, ok := cleaned[key]; ok && err == nil {
-			l.compaction.upTo.Store(min(offset, l.EndOffset()))
-		}
-		if err == nil {
-			d.compareWithCheckpoints(dir, l)
-		}
-		d.loaded(dir, key, o.Dir, l, err, checkpointsOf(key, points, starts, marks, cleaned))
-	})
-	for key, path := range futures {
-		o := d.options(dir, path, key, [16]byte{}, d.loadConfig)
-		o.RecoveryPoint, o.LogStartOffset, o.HighWatermark, o.CleanShutdown = points[key], starts[key], marks[key], dir.clean
-		o.SameBoot, o.PagesLost = dir.boot, dir.pagesLost
-		l, err := Open(o)
-		d.loadedFuture(dir, key, path, l, err)
+	return keys, futures, nil
+}
+
+// openWith opens a log that is on disk, with what the checkpoints and the directory say about it.
+func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
+	o := d.options(b.dir, b.path, key, [16]byte{}, d.loadConfig)
+	o.RecoveryPoint = max(b.offsets[recoveryPointCheckpoint], 0)
+	o.LogStartOffset = max(b.offsets[logStartCheckpoint], 0)
+	o.HighWatermark = max(b.offsets[highWatermarkCheckpoint], 0)
+	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.here
+	o.PagesLost = b.dir.pagesLost && !b.here
+	o.unconfirmed = b.dir.unconfirmed
+	o.mustExist = true
+	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure takes files
+	l, err := Open(o)
+	if offset := b.offsets[cleanerCheckpoint]; offset >= 0 && err == nil {
+		l.compaction.upTo.Store(min(offset, l.EndOffset()))
 	}
-	return len(keys), dir.offline()
+	return l, err
 }
 
 // loadedFuture adds a future log. One that cannot be opened is deleted: it is only a copy.
@@ -106,7 +121,7 @@ func (d *Dirs) loadedFuture(dir *logDir, key partitionKey, path string, l *Log, 
 			return
 		}
 		l.abandon()
-	} else if isDiskFailure(err) && !isNoSpace(err) {
+	} else if d.failsDir(dir, err) {
 		d.fail(dir, err)
 		return
 	}
@@ -114,51 +129,36 @@ func (d *Dirs) loadedFuture(dir *logDir, key partitionKey, path string, l *Log, 
 	d.background.later(0, func() { d.removeDir(path) })
 }
 
-// checkpointsOf returns the checkpointed offsets of one log.
-func checkpointsOf(key partitionKey, points, starts, marks, cleaned offsetCheckpoint) (offsets [checkpointKinds]int64) {
-	offsets = noOffsets
-	for kind, c := range map[checkpointKind]offsetCheckpoint{recoveryPointCheckpoint: points, logStartCheckpoint: starts, highWatermarkCheckpoint: marks, cleanerCheckpoint: cleaned} {
-		if offset, ok := c[key]; ok {
-			offsets[kind] = offset
-		}
-	}
-	return offsets
-}
-
 // loaded adds a log, or notes why it could not be opened.
-func (d *Dirs) loaded(dir *logDir, key partitionKey, path string, l *Log, err error, offsets [checkpointKinds]int64) {
-	if err == nil {
-		d.mu.Lock()
-		other, twice := d.logs[key]
-		if !twice {
-			d.logs[key] = placed{l, dir}
-			dir.logs++
-		}
-		d.mu.Unlock()
-		if !twice {
-			return
-		}
-		l.abandon()
-		err = fmt.Errorf("%w: %s is also in %s; remove one of the two", ErrInconsistent, path, other.dir.path)
+func (d *Dirs) loaded(key partitionKey, b brokenLog, l *Log, err error) {
+	switch {
+	case errors.Is(err, errNoLog):
+		d.noteMissing(key, b)
+		return
+	case d.failsDir(b.dir, err):
+		d.fail(b.dir, err)
+		return
+	case err != nil:
+		d.slog.Error("cannot open a log; the replica is offline", "dir", b.path, "error", err)
+	default:
+		d.compareWithCheckpoints(b.dir, l)
 	}
-	if isDiskFailure(err) && !isNoSpace(err) {
-		d.fail(dir, err)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	b.dir.logs++
+	if err == nil {
+		d.logs[key] = placed{l, b.dir}
 		return
 	}
-	d.slog.Error("cannot open a log; the replica is offline", "dir", path, "error", err)
-	d.mu.Lock()
-	d.broken[key] = brokenLog{path: path, dir: dir, err: err, offsets: offsets, clean: dir.clean}
-	dir.logs++
-	d.mu.Unlock()
+	b.err = err
+	d.broken[key] = b
 }
 
-// readCheckpoint reads a file of offsets. A damaged file is logged and ignored: then the recovery takes longer, as with Apache
-// Kafka.
-func (d *Dirs) readCheckpoint(dir *logDir, name string) (offsetCheckpoint, error) {
-	c, err := readOffsetCheckpoint(d.fs, filepath.Join(dir.path, name))
-	if errors.Is(err, ErrCorrupt) {
-		d.slog.Error("ignoring a damaged checkpoint; recovery takes longer", "dir", dir.path, "error", err)
-		return offsetCheckpoint{}, nil
-	}
-	return c, err
+// foundCopy notes a log whose partition is in another directory too.
+func (d *Dirs) foundCopy(key partitionKey, b brokenLog) {
+	b.err = fmt.Errorf("%w: %s is also in another log directory", ErrInconsistent, b.path)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notOpen.copies[key] = append(d.notOpen.copies[key], b)
+	b.dir.logs++
 }

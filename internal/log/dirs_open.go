@@ -47,10 +47,10 @@ func (l *LockedDirs) Open(o OpenOptions) (*Dirs, error) {
 		return nil, err
 	}
 	d.background.start(d)
-	d.finishMoves()
+	places := d.finishMoves()
 	parallel(len(d.dirs), d.dirThreads(), func(i int) {
 		if d.dirs[i].offline() == nil {
-			d.loadDir(d.dirs[i])
+			d.loadDir(d.dirs[i], places)
 		}
 	})
 	if err := d.anyOnline(); err != nil {
@@ -66,6 +66,9 @@ func (l *LockedDirs) Open(o OpenOptions) (*Dirs, error) {
 func newDirs(o DirsOptions) *Dirs {
 	d := &Dirs{o: o, fs: o.FS, slog: o.Logger, logs: map[partitionKey]placed{}, broken: map[partitionKey]brokenLog{},
 		futures: map[partitionKey]placed{}, making: map[partitionKey]*logDir{}, loadConfig: o.Config.Provisional()}
+	d.notOpen.copies = map[partitionKey][]brokenLog{}
+	d.notOpen.missing = map[partitionKey]brokenLog{}
+	d.notOpen.strays = map[strayKey][]strayLog{}
 	d.brokerEpoch.Store(-1)
 	d.files.limit = o.MaxOpenFiles
 	return d
@@ -141,6 +144,10 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	if err := d.format(dir, o.DirectoryIDs); err != nil {
 		return err
 	}
+	if err := d.rememberMissingDir(dir, o.DirMissing); err != nil {
+		return err
+	}
+	dir.unconfirmed = exists(d.fs, filepath.Join(dir.path, unconfirmedFile))
 	cleaner := filepath.Join(dir.path, cleanerCheckpointFile)
 	if !exists(d.fs, cleaner) {
 		if err := vfs.WriteFile(d.fs, cleaner, nil, false); err != nil {

@@ -1,10 +1,9 @@
 package log
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
-	"path/filepath"
-	"strings"
+	"slices"
 	"time"
 )
 
@@ -14,100 +13,100 @@ type Name struct {
 	Partition int32
 }
 
+func (n Name) key() partitionKey { return partitionKey{n.Topic, n.Partition} }
+
+func (n Name) compare(o Name) int {
+	return cmp.Or(cmp.Compare(n.Topic, o.Topic), cmp.Compare(n.Partition, o.Partition))
+}
+
 // Delete removes logs, and deletes their files after file.delete.delay.ms. It writes the checkpoints once for all of them. It
 // ignores names without a log. An error about one log does not stop the others.
 func (d *Dirs) Delete(logs ...Name) error {
-	_, err := d.remove(logs, deleteDirSuffix)
-	return err
-}
-
-// MarkStray removes a log that the cluster does not place on this node. Its files are kept in a directory named -stray. Error:
-// ErrNotFound.
-func (d *Dirs) MarkStray(topic string, partition int32) error {
-	n, err := d.remove([]Name{{topic, partition}}, strayDirSuffix)
-	if n == 0 {
-		err = fmt.Errorf("%w: %s", ErrNotFound, PartitionDirName(topic, partition))
-	}
-	return err
+	d.moving.Lock()
+	defer d.moving.Unlock()
+	return d.delete(logs)
 }
 
 // removedLog is a log on its way out.
 type removedLog struct {
 	Name
 	dir     *logDir
-	log     *Log // nil if it could not be opened
+	log     *Log // nil if it is not open
 	path    string
+	offsets [checkpointKinds]int64
 	retired string // the new name of its directory
+
+	note    *asideNote // nil unless it is set aside
+	topicID [16]byte   // only with note
 }
 
-// remove removes logs and returns how many there were.
-func (d *Dirs) remove(logs []Name, suffix string) (found int, err error) {
-	d.moving.Lock()
-	defer d.moving.Unlock()
+// delete is Delete with moving held.
+func (d *Dirs) delete(logs []Name) error {
 	var errs []error
 	byDir := map[*logDir][]removedLog{}
 	for _, name := range logs {
-		errs = append(errs, d.deleteFuture(name.Topic, name.Partition))
-		if l, ok := d.takeOut(name, suffix); ok {
+		errs = append(errs, d.deleteFuture(name.Topic, name.Partition), d.forgetMissing(name.key()))
+		for _, l := range d.filesOf(name) {
+			l.retired = newRetiredPath(l.dir.path, name, deleteDirSuffix)
 			byDir[l.dir] = append(byDir[l.dir], l)
-			found++
+		}
+		d.takeOut(name)
+	}
+	for _, dir := range d.dirs {
+		if list := byDir[dir]; len(list) > 0 {
+			errs = append(errs, d.retire(dir, list))
 		}
 	}
-	for dir, list := range byDir {
-		errs = append(errs, d.retire(dir, list, suffix))
-	}
-	return found, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
-// takeOut removes a log from the maps. ok is false if there is none.
-func (d *Dirs) takeOut(name Name, suffix string) (l removedLog, ok bool) {
-	key := partitionKey{name.Topic, name.Partition}
+// filesOf returns the directories of a partition, without that of its future log.
+func (d *Dirs) filesOf(name Name) (list []removedLog) {
 	d.mu.Lock()
-	p, found := d.logs[key]
-	broken, isBroken := d.broken[key]
-	if found {
-		p.dir.logs--
+	defer d.mu.Unlock()
+	if p, found := d.logs[name.key()]; found {
+		list = append(list, removedLog{Name: name, dir: p.dir, path: p.l.Dir(), log: p.l})
 	}
-	if isBroken {
-		broken.dir.logs--
+	closed := slices.Clone(d.notOpen.copies[name.key()])
+	if b, found := d.broken[name.key()]; found {
+		closed = append(closed, b)
 	}
-	delete(d.logs, key)
-	delete(d.broken, key)
-	d.mu.Unlock()
-	l.Name = name
-	switch {
-	case isBroken:
-		l.dir, l.path = broken.dir, broken.path
-	case found:
-		l.dir, l.path, l.log = p.dir, p.l.Dir(), p.l
-	default:
-		return l, false
+	for _, b := range closed {
+		list = append(list, removedLog{Name: name, dir: b.dir, path: b.path, offsets: b.offsets})
 	}
-	var id [16]byte
-	randomID(&id)
-	l.retired = filepath.Join(l.dir.path, retiredDirName(name.Topic, name.Partition, id, suffix))
-	if suffix == strayDirSuffix && !strings.Contains(filepath.Base(l.retired), name.Topic) {
-		d.slog.Warn("the name of a stray directory is shortened", "topic", name.Topic, "dir", l.retired)
-	}
-	return l, true
+	return list
 }
 
-// retireLater renames the directory of a log later. Until then the partition cannot be created here again.
-func (d *Dirs) retireLater(dir *logDir, l removedLog, suffix string) {
+// takeOut removes from the maps what filesOf returns. moving is held.
+func (d *Dirs) takeOut(name Name) {
+	list := d.filesOf(name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, l := range list {
+		l.dir.logs--
+	}
+	delete(d.logs, name.key())
+	delete(d.broken, name.key())
+	delete(d.notOpen.copies, name.key())
+}
+
+// retireLater renames the directory of a log later, unless it is the partition's log again by then.
+func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 	d.background.later(time.Second, func() {
 		d.moving.Lock()
 		defer d.moving.Unlock()
-		if dir.offline() == nil && exists(d.fs, l.path) {
-			_ = d.retire(dir, []removedLog{l}, suffix)
+		inUse := slices.ContainsFunc(d.filesOf(l.Name), func(now removedLog) bool { return now.path == l.path })
+		if dir.offline() == nil && !inUse && exists(d.fs, l.path) {
+			_ = d.retire(dir, []removedLog{l})
 		}
 	})
 }
 
-// retire renames the directories of logs that takeOut has removed, all from one log directory.
-func (d *Dirs) retire(dir *logDir, list []removedLog, suffix string) error {
+// retire renames the directories of logs that are no longer in the maps, all from one log directory.
+func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	// The checkpoints must not have the offsets of this log when a partition of the same name is created. A full disk is no
 	// reason to stop: the deletion makes space.
-	if err := d.checkpoint(dir, true); err != nil && retriable(err) == nil {
+	if err := d.rewriteCheckpoints(dir); err != nil && retriable(err) == nil {
 		return err
 	}
 	var errs []error
@@ -123,7 +122,7 @@ func (d *Dirs) retire(dir *logDir, list []removedLog, suffix string) error {
 		if err != nil {
 			errs = append(errs, err)
 			if retriable(err) != nil {
-				d.retireLater(dir, l, suffix)
+				d.retireLater(dir, l)
 			}
 			continue
 		}
@@ -136,18 +135,76 @@ func (d *Dirs) retire(dir *logDir, list []removedLog, suffix string) error {
 		return errors.Join(append(errs, err)...)
 	}
 	for _, l := range moved {
-		what := "log marked as stray"
-		if suffix == deleteDirSuffix {
-			what = "log deleted"
-		}
-		d.slog.Info(what, "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
-		if suffix == deleteDirSuffix {
-			delay := time.Minute
-			if l.log != nil {
-				delay = time.Duration(l.log.Config().FileDeleteDelayMs) * time.Millisecond
-			}
-			d.background.later(delay, func() { d.removeDir(l.retired) })
-		}
+		d.retired(l)
 	}
 	return errors.Join(errs...)
+}
+
+// retired is called when the directory of a log has its new name.
+func (d *Dirs) retired(l removedLog) {
+	switch {
+	case l.note == nil:
+		d.slog.Info("log deleted", "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
+		delay := time.Minute
+		if l.log != nil {
+			delay = time.Duration(l.log.Config().FileDeleteDelayMs) * time.Millisecond
+		}
+		d.background.later(delay, func() { d.removeDir(l.retired) })
+	case l.note.ComesBack:
+		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "remove_with", RemoveSetAsideCommand)
+		if l.topicID != [16]byte{} {
+			d.rememberStray(strayKey{l.topicID, l.Partition}, strayLog{l.dir, l.retired})
+		}
+	default:
+		d.slog.Warn("log set aside; it is kept but not served", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "reason", l.note.Reason,
+			"remove_with", RemoveSetAsideCommand)
+	}
+}
+
+// clearLeftover makes way for a partition's log. A directory with its name that is not in the maps was left by a creation or a
+// deletion that failed, or somebody has put it there. It stays only if it belongs to the topic with the id keep.
+func (d *Dirs) clearLeftover(dir *logDir, key partitionKey, keep [16]byte) error {
+	l := removedLog{Name: Name{key.topic, key.partition}, dir: dir, path: dir.pathOf(key), offsets: noOffsets}
+	if !exists(d.fs, l.path) {
+		return nil
+	}
+	id, err := readTopicID(d.fs, l.path)
+	if err != nil || keep != [16]byte{} && isOfTopic(id, keep) {
+		return err
+	}
+	s, err := summarize(d.fs, l.path)
+	if err != nil {
+		return err
+	}
+	l.retired = newRetiredPath(dir.path, l.Name, deleteDirSuffix)
+	if s.bytes > 0 {
+		if err := d.writeNote(&l, reasonStray); err != nil {
+			return err
+		}
+	}
+	return d.retire(dir, []removedLog{l})
+}
+
+// discardUnfinished removes the directory of a log that could not be created. Without a free descriptor it cannot be emptied,
+// but it can be renamed.
+func (d *Dirs) discardUnfinished(dir *logDir, key partitionKey, path string) {
+	if d.fs.RemoveAll(path) == nil {
+		return
+	}
+	retired := newRetiredPath(dir.path, Name{key.topic, key.partition}, deleteDirSuffix)
+	if d.fs.Rename(path, retired) == nil { // else clearLeftover finds it
+		d.background.later(time.Second, func() { d.removeDir(retired) })
+	}
+}
+
+// removeDir deletes a directory that is not used any more. If a power failure restores it, the next start deletes it again.
+func (d *Dirs) removeDir(path string) {
+	err := d.fs.RemoveAll(path)
+	if retriable(err) != nil {
+		d.background.later(time.Minute, func() { d.removeDir(path) })
+		return
+	}
+	if err != nil {
+		d.slog.Warn("cannot remove the directory of a deleted partition", "dir", path, "error", err)
+	}
 }

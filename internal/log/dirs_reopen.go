@@ -25,7 +25,7 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage Damage, record
 	switch {
 	case isNoSpace(err):
 		return false, fmt.Errorf("%w: %w", ErrNoSpace, err)
-	case isDiskFailure(err):
+	case d.failsDir(b.dir, err):
 		d.fail(b.dir, err)
 		return false, b.dir.offline()
 	case err == nil && !more:
@@ -36,39 +36,51 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage Damage, record
 }
 
 // Reopen opens a log that could not be opened before, or that failed by itself. Such a log is recovered as after the end of the
-// process. Error: why it still cannot be opened.
+// process. Error: why it still cannot be opened. If its files are gone, it is Missing from then on.
 func (d *Dirs) Reopen(topic string, partition int32) (*Log, error) {
 	d.moving.RLock()
 	defer d.moving.RUnlock()
 	d.closeFailed(partitionKey{topic, partition})
-	b, err := d.brokenOf(topic, partition)
+	return d.reopen(partitionKey{topic, partition})
+}
+
+// reopen opens a broken log. moving is held.
+func (d *Dirs) reopen(key partitionKey) (*Log, error) {
+	b, err := d.brokenOf(key.topic, key.partition)
 	if err != nil {
 		return nil, err
 	}
-	key := partitionKey{topic, partition}
-	o := d.options(b.dir, b.path, key, [16]byte{}, d.loadConfig)
-	o.RecoveryPoint, o.LogStartOffset, o.HighWatermark = max(b.offsets[recoveryPointCheckpoint], 0), max(b.offsets[logStartCheckpoint], 0), max(b.offsets[highWatermarkCheckpoint], 0)
-	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.here
-	o.PagesLost = b.dir.pagesLost && !b.here
-	l, err := Open(o)
+	l, err := d.openWith(key, b)
 	if err == nil {
 		err = l.syncRecovered()
 	}
-	if isDiskFailure(err) {
+	if err == nil && l.EndOffset() < b.minEnd {
+		// Its replica may still lead or be in sync, and would take the loss to the others.
+		err = corrupt(b.path, "files were removed: the log ends at offset %d, but was committed up to %d; put them back and restart the broker", l.EndOffset(), b.minEnd)
+	}
+	if err != nil && l != nil {
+		l.abandon()
+	}
+	if d.failsDir(b.dir, err) {
 		d.fail(b.dir, err)
 		return nil, b.dir.offline()
 	}
+	if err == nil {
+		b.dir.run.add(b.path)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err != nil {
+	delete(d.broken, key)
+	switch {
+	case errors.Is(err, errNoLog):
+		d.notOpen.missing[key] = b
+		b.dir.logs--
+		return nil, err
+	case err != nil:
 		b.err = err
 		d.broken[key] = b
 		return nil, err
 	}
-	if offset := b.offsets[cleanerCheckpoint]; offset >= 0 {
-		l.compaction.upTo.Store(min(offset, l.EndOffset()))
-	}
-	delete(d.broken, key)
 	d.logs[key] = placed{l, b.dir}
 	return l, nil
 }
@@ -82,9 +94,10 @@ func (d *Dirs) closeFailed(key partitionKey) {
 		return
 	}
 	p.l.abandon()
-	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), here: true}
-	b.offsets[recoveryPointCheckpoint], b.offsets[highWatermarkCheckpoint] = p.l.RecoveryPoint(), p.l.HighWatermark()
-	b.offsets[logStartCheckpoint], b.offsets[cleanerCheckpoint] = p.l.StartOffset(), p.l.compaction.upTo.Load()
+	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), offsets: p.l.offsets(), here: true, minEnd: p.l.HighWatermark()}
+	if g := p.l.gap.Load(); g != nil && b.minEnd <= g.to {
+		b.minEnd = min(b.minEnd, g.from)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.logs, key)

@@ -20,6 +20,12 @@
 // be repeated. But the first start decides: records that it finds stay, and records that it removes do not return after a later power
 // failure. See recover_sync.go.
 //
+// # After a mistake of the operator
+//
+// Directories may have been removed, copied or restored while the node was down. Then its stop does not count as clean
+// (dirs_last_run.go), and a log that is gone is known to be missing (dirs_missing.go). Records that may be the last copy are set
+// aside and not erased: stray logs, second copies of a partition, and committed records that a truncation removes.
+//
 // # Files
 //
 //	file_*       what is on disk, each with its format: indexes, producer snapshots, checkpoints, meta.properties, names
@@ -29,10 +35,11 @@
 //	read_*       by offset or by time, and sendfile
 //	producer_*   idempotence and transactions; epochs.go: leader epochs
 //	flush_*      fsync, shared by the appends that wait for it
-//	recover_*    what a start does after a crash; truncate.go: what a follower does after a change of the leader
+//	recover_*    what a start does after a crash; truncate*: what a follower does after a change of the leader, and what it keeps
 //	retention    deletion of old records
 //	clean_*      compaction, with package cleaner
 //	damage_*     flipped bits: found, never served, repaired from another replica
-//	dirs_*       all logs of a node, and what goes on in the background
+//	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice
+//	setaside     directories that are kept but not served; summary.go: what one holds
 //	vfs          the file system as an interface
 package log

@@ -171,6 +171,18 @@ func isDiskFailure(err error) bool {
 	return errors.As(err, &path) || errors.As(err, &errno) || errors.Is(err, vfs.ErrFault)
 }
 
+// mayConcernOneLog reports whether an error of the system is about a name or a file, and not about the disk. If the log
+// directory still works, only the log with that file has failed.
+func mayConcernOneLog(err error) bool {
+	for _, target := range [...]error{fs.ErrNotExist, fs.ErrExist, fs.ErrPermission, syscall.ENAMETOOLONG, syscall.ENOTDIR, syscall.EISDIR,
+		syscall.ELOOP, syscall.EFBIG, syscall.EMLINK, syscall.EXDEV} {
+		if errors.Is(err, target) {
+			return !isSyncError(err)
+		}
+	}
+	return false
+}
+
 // corrupt returns an ErrCorrupt about a place in a file.
 func corrupt(path string, format string, args ...any) error {
 	return fmt.Errorf("%w: %s: %s", ErrCorrupt, path, fmt.Sprintf(format, args...))

@@ -241,7 +241,9 @@ func (l *Log) syncFailed(err error) error {
 	if retriable(err) != nil {
 		return l.writeFailed(err)
 	}
-	l.slog.Error("flush failed; the log directory goes offline", "dir", l.dir, "error", err)
+	if !mayConcernOneLog(err) {
+		l.slog.Error("flush failed; the log directory goes offline", "dir", l.dir, "error", err)
+	}
 	l.Fail(fmt.Errorf("flushing %s: %w", filepath.Base(l.dir), err))
 	return l.Err()
 }

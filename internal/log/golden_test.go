@@ -86,8 +86,11 @@ func TestOpenKafkaDirectory(t *testing.T) {
 	}
 	checkGolden(t, d)
 	l := d.Get("golden", 0)
-	if l.StartOffset() != 2 || l.RecoveryPoint() != 58 || d.PreviousBrokerEpoch() < 0 {
-		t.Error(l.StartOffset(), l.RecoveryPoint(), d.PreviousBrokerEpoch())
+	if l.StartOffset() != 2 || l.RecoveryPoint() != 58 || d.dirs[0].stopEpoch < 0 {
+		t.Error(l.StartOffset(), l.RecoveryPoint(), d.dirs[0].stopEpoch)
+	}
+	if !d.Missing(Name{"__transaction_state", 0}, [16]byte{1}) || d.PreviousBrokerEpoch() != -1 {
+		t.Error("the stop counts as clean, although Kafka's checkpoints list a log that was left out of the test data")
 	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)

@@ -33,6 +33,7 @@ type Log struct {
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
+	unconfirmed   atomic.Int64 // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
 	unstable      atomic.Int64 // first unstable offset, MaxInt64 if none
 	unreplicated  atomic.Int32 // ended transactions whose marker is above the high watermark
 	failed        atomic.Pointer[error]
@@ -187,6 +188,13 @@ func (l *Log) Segments() int { return len(*l.segments.Load()) }
 // RecoveryPoint is the offset below which everything is on disk.
 func (l *Log) RecoveryPoint() int64 { return l.flush.point.Load() }
 
+// offsets returns the offsets that a start needs from the checkpoints.
+func (l *Log) offsets() (offsets [checkpointKinds]int64) {
+	offsets[recoveryPointCheckpoint], offsets[highWatermarkCheckpoint] = l.RecoveryPoint(), l.HighWatermark()
+	offsets[logStartCheckpoint], offsets[cleanerCheckpoint] = l.StartOffset(), l.compaction.upTo.Load()
+	return offsets
+}
+
 // Producers lists the producers the log knows of, by id.
 func (l *Log) Producers() []ProducerState {
 	l.mu.Lock()
@@ -255,7 +263,7 @@ func (l *Log) usable() error {
 // can open it again.
 func (l *Log) Fail(cause error) {
 	err := fmt.Errorf("%w: %s: %w", ErrDirOffline, filepath.Dir(l.o.Dir), cause)
-	if !isDiskFailure(cause) {
+	if !isDiskFailure(cause) || mayConcernOneLog(cause) {
 		err = fmt.Errorf("%w: %s: %w", errOutOfService, l.o.Dir, cause)
 	}
 	if l.failed.CompareAndSwap(nil, &err) {
@@ -279,7 +287,9 @@ func (l *Log) writeFailed(err error) error {
 		return again
 	}
 	if isDiskFailure(err) {
-		l.slog.Error("write failed; the log directory goes offline", "dir", l.dir, "error", err)
+		if !mayConcernOneLog(err) {
+			l.slog.Error("write failed; the log directory goes offline", "dir", l.dir, "error", err)
+		}
 		l.Fail(err)
 		return l.Err()
 	}

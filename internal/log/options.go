@@ -69,6 +69,10 @@ type Options struct {
 	// Damaged is called each time that damaged records are found; nil: nobody is. It must return at once.
 	Damaged func(l *Log)
 
+	unconfirmed bool // the high watermark is not to be trusted although the log was closed
+	mustExist   bool // Open returns errNoLog if the directory is missing
+	hadRecords  bool // Open returns errNoLog if there are no segments
+
 	files *openFiles // of all logs of a node; nil: not counted
 }
 

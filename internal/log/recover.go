@@ -2,7 +2,9 @@ package log
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"path/filepath"
 	"slices"
 	"sort"
 
@@ -22,6 +24,9 @@ import (
 func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if n := len(list); n > 0 {
 		l.segments.Store(&list)
+	}
+	if len(list) == 0 && l.o.hadRecords {
+		return errNoLog
 	}
 	if len(list) == 0 {
 		return l.startEmpty(l.o.LogStartOffset)
@@ -55,12 +60,28 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if l.next < l.start.Load() {
 		// The segments were removed by hand.
 		l.slog.Warn("log ends before its start offset; emptying it", "dir", l.dir, "end", l.next, "log_start", l.start.Load())
-		if err := l.dropSegments(list); err != nil {
+		if err := l.dropBelowStart(list); err != nil {
 			return err
 		}
 		return l.startEmpty(l.start.Load())
 	}
 	return l.enterService(list, clean)
+}
+
+// dropBelowStart removes the segments of a log that ends before its start offset. A crash can leave such a log, a clean stop
+// cannot: then the checkpoint was written for other files, and says nothing about these records.
+func (l *Log) dropBelowStart(list []*segment) error {
+	if !l.o.CleanShutdown || l.Size() == 0 {
+		return l.dropSegments(list)
+	}
+	aside := asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
+	reason := fmt.Sprintf("the log ended before its start offset %d", l.start.Load())
+	if err := aside.create(asideNote{Reason: reason}, list); err != nil {
+		aside.discard()
+		return err
+	}
+	l.slog.Warn("log set aside; it is kept but not served", "dir", aside.path, "reason", reason, "remove_with", RemoveSetAsideCommand)
+	return aside.take(list)
 }
 
 // startEmpty starts a log without records.
@@ -399,6 +420,9 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	}
 	l.segments.Store(&list)
 	l.highWatermark.Store(min(max(l.o.HighWatermark, start), l.next))
+	if !clean || l.o.unconfirmed {
+		l.unconfirmed.Store(l.next)
+	}
 	l.end.Store(l.next)
 	l.flush.reset(point) // may be below the log start: deleted records need not be on disk, nor their deletion
 	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex

@@ -13,8 +13,13 @@ import (
 
 // load reads the directory, and recovers the log after a crash.
 func (l *Log) load() error {
-	if !exists(l.fs, l.dir) {
+	switch _, err := l.fs.Stat(l.dir); {
+	case isNotExist(err) && l.o.mustExist:
+		return errNoLog
+	case isNotExist(err):
 		return l.create()
+	case err != nil:
+		return err
 	}
 	l.flush.neverFlushed.Store(l.o.RecoveryPoint == 0)
 	if err := l.finishSwap(); err != nil {
@@ -22,6 +27,9 @@ func (l *Log) load() error {
 	}
 	names, err := l.fs.ReadDir(l.dir)
 	if err != nil {
+		return err
+	}
+	if err := l.takeNote(names); err != nil {
 		return err
 	}
 	if err := l.loadTopicID(); err != nil {
@@ -36,6 +44,22 @@ func (l *Log) load() error {
 		return err
 	}
 	return l.recover(list, lost)
+}
+
+// takeNote removes the note of a log that has come back, or that a crash kept from being set aside. In the second case the
+// checkpoints may have forgotten its start.
+func (l *Log) takeNote(names []fs.DirEntry) error {
+	if !slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == setAsideFile }) {
+		return nil
+	}
+	note, err := readAsideNote(l.fs, l.dir)
+	if err != nil {
+		return err
+	}
+	if l.o.RecoveryPoint == 0 {
+		l.o.LogStartOffset = max(l.o.LogStartOffset, note.LogStartOffset)
+	}
+	return removeFile(l.fs, filepath.Join(l.dir, setAsideFile))
 }
 
 // create creates a new log. It syncs nothing: the first flush does that before it reports anything as being on disk. Until then

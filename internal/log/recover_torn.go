@@ -11,7 +11,7 @@ import (
 )
 
 // offlineAdvice is the end of the error for a log that is not opened.
-const offlineAdvice = "; the replica stays offline until it is repaired from another in-sync replica; without one, truncate the file at that position and lose the rest, or delete the partition's directory and lose all records"
+const offlineAdvice = "; the replica stays offline until it is repaired from another in-sync replica; without one, restore the file from a backup, or copy the partition's directory to a safe place and truncate the file at that position to serve the records before it"
 
 // tornTail decides whether a damaged batch is a torn write, which is removed, or damage, which is an error.
 func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {

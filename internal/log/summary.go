@@ -13,6 +13,7 @@ import (
 type summary struct {
 	start, end int64 // the base offset of the first segment, and the offset after the last batch that can be read
 	lastEpoch  int32 // of that batch; -1 if there is none
+	bytes      int64 // of the segments
 }
 
 func summarize(fsys vfs.FS, dir string) (summary, error) {
@@ -24,7 +25,12 @@ func summarize(fsys vfs.FS, dir string) (summary, error) {
 	var bases []int64
 	for _, e := range names {
 		if base, suffix, ok := parseSegmentName(e.Name()); ok && suffix == logSuffix {
+			info, err := e.Info()
+			if err != nil {
+				return s, err
+			}
 			bases = append(bases, base)
+			s.bytes += info.Size()
 		}
 	}
 	if len(bases) == 0 {

@@ -12,6 +12,11 @@ import (
 // nothing if the log ends there or before, except leader epochs without records. If the offset is inside a batch, the whole
 // batch is removed, and the follower fetches it again.
 func (l *Log) TruncateTo(offset int64) error {
+	return l.truncateTo(offset, func(list []*segment) error { return l.truncateAndDrop(list, offset) })
+}
+
+// truncateTo locks the log, and calls remove with its segments if it has records from an offset on.
+func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	l.mu.Lock()
@@ -27,34 +32,41 @@ func (l *Log) TruncateTo(offset int64) error {
 		// other log.
 		return l.writeFailed(l.epochs.truncateFromEnd(l.next))
 	}
-	list := *l.segments.Load()
+	return remove(*l.segments.Load())
+}
+
+func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
 	if offset < list[0].base {
-		return l.restartAt(offset)
+		return l.restartAt(offset, l.dropSegments)
 	}
-	return l.truncate(list, offset)
+	return l.truncate(list, floor(list, offset), offset, l.dropSegments)
 }
 
 // truncate begins with the steps that can fail with a temporary error. Until the checkpoint is lowered, the log is unchanged.
-// mu is held.
-func (l *Log) truncate(list []*segment, offset int64) error {
-	i := floor(list, offset)
+// The i-th segment becomes the last one, and drop gets those after it. mu is held.
+func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segment) error) error {
 	position, end, last, err := list[i].positionOf(offset)
 	if err == nil {
 		end = max(end, min(offset, l.start.Load()))
 		l.noteGap(last, end)
 		err = l.lowerPoint(end)
 	}
+	if err != nil {
+		return l.truncationNotBegun(err)
+	}
+	return l.truncateFailed(l.truncateSegments(list, i, position, end, drop))
+}
+
+// truncationNotBegun handles an error before a truncation has changed the log. After a temporary one the log stays in use.
+func (l *Log) truncationNotBegun(err error) error {
 	if retriable(err) != nil {
 		return l.writeFailed(err)
 	}
-	if err != nil {
-		return l.truncateFailed(err)
-	}
-	return l.truncateFailed(l.truncateSegments(list, i, position, end))
+	return l.truncateFailed(err)
 }
 
 // truncateSegments truncates the i-th segment at a position, and removes the segments after it. The log then ends at end.
-func (l *Log) truncateSegments(list []*segment, i int, position, end int64) error {
+func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])
@@ -72,7 +84,7 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64) erro
 	// The last first: a crash must not leave a hole.
 	later := slices.Clone(list[i+1:])
 	slices.Reverse(later)
-	if err := l.dropSegments(later); err != nil {
+	if err := drop(later); err != nil {
 		return err
 	}
 	if len(later) > 0 {
@@ -111,6 +123,7 @@ func (l *Log) lowerPoint(end int64) error {
 func (l *Log) lowerEnd(end int64) {
 	l.next = end
 	l.end.Store(min(l.end.Load(), end))
+	l.unconfirmed.Store(min(l.unconfirmed.Load(), end))
 	l.flush.truncated(end)
 	for {
 		hw := l.highWatermark.Load()
@@ -165,20 +178,18 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: cannot start %s at %d", ErrOffsetOutOfRange, l.dir, offset)
 	}
-	return l.restartAt(offset)
+	return l.restartAt(offset, l.dropSegments)
 }
 
-// restartAt replaces all segments with an empty one. mu is held.
-func (l *Log) restartAt(offset int64) error {
+// restartAt gives all segments to drop, and replaces them with an empty one. mu is held.
+func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	list := *l.segments.Load()
 	end := min(offset, l.next)
-	if err := l.lowerPoint(end); retriable(err) != nil {
-		return l.writeFailed(err)
-	} else if err != nil {
-		return l.truncateFailed(err)
+	if err := l.lowerPoint(end); err != nil {
+		return l.truncationNotBegun(err)
 	}
 	l.lowerEnd(end)
-	if err := l.dropSegments(list); err != nil {
+	if err := drop(list); err != nil {
 		return l.truncateFailed(err)
 	}
 	s, err := createSegment(l.fs, l.o.files, l.dir, offset, l.config.Load(), l.now())

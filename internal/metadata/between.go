@@ -11,6 +11,7 @@ import (
 // proportional to the size of both images.
 func DeltaBetween(base, target *Image) *Delta {
 	d := NewDelta(base)
+	d.snapshot = true
 	d.topicsTo(target)
 	d.brokersTo(target)
 	d.configsTo(target)
@@ -31,6 +32,9 @@ func DeltaBetween(base, target *Image) *Delta {
 	d.next.controllers, d.next.tokens, d.next.nextProducerID = target.controllers, target.tokens, target.nextProducerID
 	return d
 }
+
+// FromSnapshot reports whether DeltaBetween has made the delta. Then no record says that what it removes was deleted.
+func (d *Delta) FromSnapshot() bool { return d.snapshot }
 
 func (d *Delta) topicsTo(target *Image) {
 	for old := range d.base.Topics() {

@@ -25,6 +25,7 @@ type Delta struct {
 	quotas   bool
 	acls     map[UUID]struct{} // changed access control entries
 	scram    bool
+	snapshot bool // see FromSnapshot
 }
 
 // TopicDelta has the changes of one topic.

@@ -15,6 +15,7 @@
 // Where things are:
 //
 //	manager.go                                       follows the metadata
+//	logs.go, lost.go                                 finds the log of a replica; replicas whose logs are gone
 //	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role
 //	report.go, report_log.go                         tells the controller how complete the logs are

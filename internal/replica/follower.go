@@ -54,7 +54,7 @@ func (f *follower) position() (position, error) {
 	}
 	defer release()
 	if l.LatestEpoch() < 0 && l.EndOffset() > l.HighWatermark() {
-		if err := l.TruncateTo(l.HighWatermark()); err != nil {
+		if err := l.TruncateAndKeep(l.HighWatermark(), "the log has no leader epochs to compare with the leader's"); err != nil {
 			return position{}, err
 		}
 	}
@@ -161,7 +161,7 @@ func (f *follower) diverged(leader EpochEnd) error {
 	return f.truncate(l, to)
 }
 
-// truncate truncates the log and logs that. After an unclean election this loses committed records.
+// truncate truncates the log and logs that. After an unclean election this removes committed records, which are set aside.
 func (f *follower) truncate(l *log.Log, to int64) error {
 	end, hw := l.EndOffset(), l.HighWatermark()
 	level := f.p.manager.logger.Info
@@ -172,7 +172,7 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 		level("truncating the log where it differs from the leader's", "topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
 	}
-	return l.TruncateTo(to)
+	return l.TruncateAndKeep(to, fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch))
 }
 
 // beyond truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.
@@ -190,7 +190,7 @@ func (f *follower) beyond(leaderEnd int64) (done bool, err error) {
 }
 
 // below continues at the leader's log start when this log ends before it: retention or DeleteRecords has deleted the missing
-// records.
+// records. Nothing is set aside: the records of this log are older than those, and the leader has deleted them on purpose.
 func (f *follower) below(leaderStart int64) error {
 	l, release, err := f.hold()
 	if err != nil {

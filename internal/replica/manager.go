@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -32,6 +31,14 @@ type Logs interface {
 	Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error)
 	Delete(logs ...log.Name) error
 	MarkStray(topic string, partition int32) error
+	SetAside(name log.Name, reason string) error
+	Select(p log.Placement) error
+	Restore(name log.Name, topicID [16]byte) error
+	Missing(name log.Name, topicID [16]byte) bool
+	DirMayBeMissing() bool
+	ForgetMissingDir()
+	HasDir(id [16]byte) bool
+	NotOpen() []log.Name
 	All() iter.Seq[*log.Log]
 	DirOf(l *log.Log) [16]byte
 	Offline() [][16]byte
@@ -113,6 +120,7 @@ type Manager struct {
 	throttles  throttles
 	moves      moves
 	repairs    repairs
+	losses     losses
 	followers  fetchers
 	watched    watched
 	ticker     ticker
@@ -224,16 +232,20 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 		}
 		for _, index := range td.Changed() {
 			if s := m.prepare(td.New, index); s != nil {
+				if first {
+					s.p.sinceStart = true
+				}
 				steps = append(steps, s)
 			}
 		}
 	}
-	m.deleteRemoved() // before new ones of the same names are made
+	m.deleteRemoved(delta) // before new ones of the same names are made
 	m.take(steps)
 	m.configure(delta, image)
 	if first {
 		m.markStrays(image)
 	}
+	m.reviewLosses()
 	if returned(delta) {
 		m.reviewWatched()
 	}
@@ -323,83 +335,6 @@ func (m *Manager) put(t *topic, index int32, p *Partition) {
 	t.partitions[index] = p
 }
 
-// openLog opens or creates the log of a new partition. After an error the partition is offline, and is tried again if that may
-// help.
-func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
-	l, err := m.findLog(p, mp)
-	if err == nil {
-		if err = l.FlushRecovered(); err == nil {
-			p.use(l)
-			return
-		}
-	}
-	m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
-	switch {
-	case errors.Is(err, log.ErrCorrupt):
-		m.noteBroken(p, err)
-	case m.o.Dirs.Broken(p.topic, p.index) != nil, log.Retriable(err):
-		m.openLater(p)
-	}
-}
-
-// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use.
-func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
-	l := m.o.Dirs.Get(p.topic, p.index)
-	if l != nil && metadata.UUID(l.TopicID()) != p.id && !metadata.UUID(l.TopicID()).IsZero() {
-		// The topic was deleted and created again while this broker was down.
-		m.logger.Warn("marking a log as stray: it belongs to a deleted topic of the same name", "dir", l.Dir(), "topic_id", metadata.UUID(l.TopicID()).String(), "want", p.id.String())
-		if err := m.o.Dirs.MarkStray(p.topic, p.index); err != nil {
-			return nil, fmt.Errorf("marking %s as stray: %w", l.Dir(), err)
-		}
-		l = nil
-	}
-	if l != nil && l.Err() != nil {
-		return nil, l.Err()
-	}
-	if l == nil && m.mayBeInFailedDir(mp) {
-		return nil, fmt.Errorf("%w: it has failed, and the replica may be in it", log.ErrDirOffline)
-	}
-	if l == nil {
-		var err error
-		if l, err = m.makeLog(p, mp); err != nil {
-			return nil, err
-		}
-	}
-	if metadata.UUID(l.TopicID()).IsZero() && !p.id.IsZero() {
-		if err := l.AssignTopicID(p.id); err != nil {
-			m.logger.Warn("cannot write the topic id of a log", "dir", l.Dir(), "error", err.Error())
-		}
-	}
-	l.SetConfig(p.config.Load().Log.Provisional())
-	return l, nil
-}
-
-func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
-	dir := mp.Dir(m.o.NodeID)
-	if dir.IsReserved() {
-		dir = metadata.DirUnassigned
-		if preferred, ok := m.preferredDir(p.topic, p.index); ok {
-			dir = preferred
-		}
-	}
-	l, err := m.o.Dirs.Create(p.topic, p.id, p.index, dir, p.config.Load().Log)
-	if log.Retriable(err) && !dir.IsReserved() {
-		m.preferDir(p.topic, p.index, dir) // for the next attempt
-	}
-	if errors.Is(err, log.ErrExists) {
-		if l = m.o.Dirs.Get(p.topic, p.index); l != nil {
-			return l, nil
-		}
-	}
-	if errors.Is(err, log.ErrDirOffline) && len(m.o.Dirs.Offline()) == 0 {
-		// The directory is unknown here, and none has failed: the disk was replaced. As in Apache Kafka, the replica is created
-		// again. This broker left the ISRs when it registered without that directory.
-		m.logger.Warn("the log directory of a replica is gone; creating the replica in another one", "topic", p.topic, "partition", p.index, "dir_id", dir.String())
-		l, err = m.o.Dirs.Create(p.topic, p.id, p.index, metadata.DirUnassigned, p.config.Load().Log)
-	}
-	return l, err
-}
-
 func (m *Manager) deleteTopic(mt *metadata.Topic) {
 	t := m.byID[mt.ID]
 	if t == nil {
@@ -423,35 +358,7 @@ func (m *Manager) remove(p *Partition) {
 	p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: p.role.Load().leaderEpoch, gone: true})
 	p.log.Store(nil)
 	m.placements.forget(p.key())
-	m.removed = append(m.removed, log.Name{Topic: p.topic, Partition: p.index})
+	m.losses.forget(p)
+	m.removed = append(m.removed, p.name())
 	p.advanced()
-}
-
-// deleteRemoved deletes the logs of all partitions that a change of the metadata has removed, together.
-func (m *Manager) deleteRemoved() {
-	gone := m.removed
-	m.removed = nil
-	if len(gone) == 0 {
-		return
-	}
-	if err := m.o.Dirs.Delete(gone...); err != nil {
-		m.logger.Error("cannot delete logs", "error", err.Error())
-	}
-}
-
-// markStrays marks logs as stray that the metadata does not place here. Their files are kept, because they contain records.
-func (m *Manager) markStrays(image *metadata.Image) {
-	for l := range m.o.Dirs.All() {
-		if l.Topic() == "__cluster_metadata" {
-			continue
-		}
-		mp := image.Partition(l.Topic(), l.Partition())
-		if mp != nil && slices.Contains(mp.Replicas, m.o.NodeID) {
-			continue
-		}
-		m.logger.Warn("marking a log as stray: this broker has no replica of the partition", "dir", l.Dir())
-		if err := m.o.Dirs.MarkStray(l.Topic(), l.Partition()); err != nil {
-			m.logger.Error("cannot mark a log as stray", "dir", l.Dir(), "error", err.Error())
-		}
-	}
 }

@@ -38,7 +38,7 @@ func (m *Manager) offline(p *Partition) {
 // mayBeInFailedDir reports whether a replica's log may be in a failed directory: the replica is in sync, and the metadata does
 // not know its directory. A new log would lose acknowledged records.
 func (m *Manager) mayBeInFailedDir(mp *metadata.Partition) bool {
-	if !mp.Dir(m.o.NodeID).IsReserved() || !mp.InISR(m.o.NodeID) || mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 {
+	if !mp.Dir(m.o.NodeID).IsReserved() || !mp.InISR(m.o.NodeID) || isNew(mp) {
 		return false
 	}
 	return len(m.o.Dirs.Offline()) > 0

@@ -20,6 +20,8 @@ type Partition struct {
 	manager *Manager
 	traffic *Traffic
 
+	sinceStart bool // it was in the first metadata of this process
+
 	configMu sync.Mutex // held to change config or log, so that the log has the newest config
 	config   atomic.Pointer[TopicConfig]
 
@@ -109,6 +111,8 @@ func (p *Partition) checkEpoch(r *role, epoch int32) error {
 }
 
 func (p *Partition) errorf(err error) error { return fmt.Errorf("%w: %s-%d", err, p.topic, p.index) }
+
+func (p *Partition) name() log.Name { return log.Name{Topic: p.topic, Partition: p.index} }
 
 // compare orders partitions by name and number.
 func (p *Partition) compare(o *Partition) int {

@@ -321,16 +321,28 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	}
 }
 
-// recreate deletes a replica's log and creates an empty one, which is then filled by fetches. publishing is held.
+// recreate replaces a replica's log with an empty one, which is then filled by fetches. publishing is held.
+//
+// The old log is deleted if it has followed the leader, which then has all its records. A log that could not be opened was never
+// compared with the leader's, and may have records that an election has lost. It is set aside.
 func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
+	old := p.log.Load()
 	m.offline(p)
-	if err := m.o.Dirs.Delete(log.Name{Topic: p.topic, Partition: p.index}); err != nil {
+	var err error
+	if old == nil || old.Unconfirmed() {
+		err = m.o.Dirs.SetAside(p.name(), "the log was damaged, and the replica was copied again from another one")
+	} else {
+		err = m.o.Dirs.Delete(p.name())
+	}
+	if err != nil {
 		m.logger.Error("cannot delete a damaged log; the replica is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+		m.openLater(p)
 		return
 	}
 	fresh, err := m.o.Dirs.Create(p.topic, p.id, p.index, metadata.DirUnassigned, p.config.Load().Log)
 	if err != nil {
 		m.logger.Error("cannot create a damaged replica again; it is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+		m.openLater(p)
 		return
 	}
 	p.use(fresh)

@@ -7,12 +7,13 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A replica whose disk was replaced by an empty one is made anew on another, and the controller hears where. As long as
-// a directory has failed, its log may be there.
+// A replica whose disk was replaced by an empty one is created again while another broker leads, and the controller hears
+// where. As long as a directory has failed, its log may be there.
 func TestReplacedDirectory(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		gone := metadata.UUID{7, 7, 7}
-		p := place("t", 0, node, node, 2)
+		p := place("t", 0, 2, node, 2)
+		p.ISR = []int32{2}
 		p.Directories = []metadata.UUID{gone, {9}}
 		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, p)
 		if d.partition("t", 0).Log() == nil {
@@ -24,7 +25,8 @@ func TestReplacedDirectory(t *testing.T) {
 		bad := "/b"
 		d.fails.Store(&bad)
 		d.dirs.Checkpoint() // which finds out
-		u := place("u", 0, node, node, 2)
+		u := place("u", 0, 2, node, 2)
+		u.ISR = []int32{2}
 		u.Directories = []metadata.UUID{gone, {9}}
 		d.publish(&metadata.TopicRecord{Name: "u", TopicID: id("u")}, u)
 		if d.partition("u", 0).Log() != nil {

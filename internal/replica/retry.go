@@ -41,6 +41,10 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	if !now || ctx.Err() != nil {
 		return
 	}
+	if p.role.Load().gone { // the log of its name may belong to the next topic
+		m.forgetClosed(p)
+		return
+	}
 	if m.o.Dirs.Broken(p.topic, p.index) != nil { // otherwise there is no log yet
 		if _, err := m.o.Dirs.Reopen(p.topic, p.index); err != nil {
 			if errors.Is(err, log.ErrCorrupt) {
@@ -52,7 +56,11 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 			return
 		}
 	}
-	if err := m.takeBack(p); err != nil {
+	err := m.takeBack(p)
+	if errors.Is(err, log.ErrCorrupt) {
+		m.forgetClosed(p)
+		m.noteBroken(p, err)
+	} else if err != nil {
 		m.stillOffline(p, r, err)
 	}
 }
@@ -66,7 +74,13 @@ func (m *Manager) takeBack(p *Partition) error {
 		m.forgetClosed(p)
 		return nil
 	}
+	defer m.reviewLosses()
 	l, err := m.findLog(p, mp)
+	if errors.Is(err, errLost) { // it waits for a change of the partition, and the controller must know
+		m.forgetClosed(p)
+		p.become(m, mp)
+		return nil
+	}
 	if err == nil {
 		err = l.FlushRecovered()
 	}

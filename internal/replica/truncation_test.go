@@ -229,10 +229,10 @@ func TestFollowerBeyondTheLeader(t *testing.T) {
 	w.produce(1, "t", AcksLeader, nil, "c")
 	w.settle()
 	w.brokers[1].kill()
-	if err := w.brokers[1].fs.RemoveAll("/d/t-0"); err != nil { // its disk was wiped, and it is made the leader
+	if err := w.brokers[1].fs.RemoveAll("/d/t-0"); err != nil { // its disk was wiped, and the operator makes it the leader
 		t.Fatal(err)
 	}
-	w.change(elect("t", 1, 1))
+	w.change(electUncleanly("t", 1))
 	w.brokers[1].start()
 	w.produce(1, "t", AcksLeader, nil, "x")
 	w.settle()

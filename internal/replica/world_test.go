@@ -334,6 +334,13 @@ func elect(topic string, leader int32, isr ...int32) *metadata.PartitionChangeRe
 	return r
 }
 
+// electUncleanly makes a broker the leader that is not in sync.
+func electUncleanly(topic string, leader int32) *metadata.PartitionChangeRecord {
+	r := elect(topic, leader, leader)
+	r.LeaderRecoveryState = int8(metadata.LeaderRecovering)
+	return r
+}
+
 // fetch takes one request of a broker to another there and back. It reports whether there was one.
 func (w *world) fetch(from, to int32) bool {
 	w.t.Helper()

@@ -1,0 +1,151 @@
+package log
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// A partition can be in several log directories: a disk was away while the replica was created again, or somebody has copied
+// it. The start opens none of the copies, because only the metadata says which one is right.
+
+// Placement is what the metadata says about a replica on this node.
+type Placement struct {
+	Name
+	TopicID [16]byte
+	Dir     [16]byte // the id of its log directory; anything else if that is unknown
+	Sole    bool     // the partition has no other replica
+}
+
+// Select prepares the use of a replica's log if the start has not opened it. Logs of other topics with the same name become
+// stray logs. Of several copies it opens the best one, and sets the others aside. Get and Broken then tell the result.
+func (d *Dirs) Select(p Placement) error {
+	d.mu.Lock()
+	_, broken := d.broken[p.key()]
+	several := len(d.notOpen.copies[p.key()]) > 0
+	d.mu.Unlock()
+	if !broken && !several {
+		return nil
+	}
+	d.moving.Lock()
+	defer d.moving.Unlock()
+	if several {
+		return d.selectCopy(p)
+	}
+	b, err := d.brokenOf(p.Topic, p.Partition)
+	if err != nil {
+		return nil // it was opened meanwhile, or its directory has failed
+	}
+	if id, err := readTopicID(d.fs, b.path); err != nil || isOfTopic(id, p.TopicID) {
+		return nil // Broken says what is wrong
+	}
+	_, err = d.setAside(p.Name, reasonStray)
+	return err
+}
+
+// isOfTopic reports whether a log with a topic id belongs to a topic. A log without one belongs to the topic of its name.
+func isOfTopic(id, topic [16]byte) bool { return id == topic || id == [16]byte{} }
+
+// candidate is one of the copies of a partition.
+type candidate struct {
+	brokenLog
+	summary
+	ofTopic bool
+}
+
+// selectCopy sets all copies aside except the best one, and opens that. After an error or a crash, the copies that are left
+// give the same result. moving is held.
+func (d *Dirs) selectCopy(p Placement) error {
+	list, err := d.candidates(p)
+	if err != nil {
+		return err
+	}
+	best := slices.MaxFunc(list, p.compare)
+	for _, c := range list {
+		reason := reasonStray
+		if c.ofTopic && c.path == best.path {
+			continue
+		}
+		if c.ofTopic {
+			reason = fmt.Sprintf("the partition was also in %s, and that copy is served", best.dir.path)
+		}
+		if err := d.setCopyAside(p.Name, c.brokenLog, reason); err != nil {
+			return err
+		}
+	}
+	if !best.ofTopic {
+		return nil
+	}
+	d.mu.Lock()
+	delete(d.notOpen.copies, p.key())
+	d.broken[p.key()] = best.brokenLog
+	d.mu.Unlock()
+	_, err = d.reopen(p.key())
+	return err
+}
+
+func (d *Dirs) candidates(p Placement) ([]candidate, error) {
+	d.mu.Lock()
+	copies := slices.Clone(d.notOpen.copies[p.key()])
+	d.mu.Unlock()
+	if len(copies) == 0 {
+		return nil, fmt.Errorf("%w: %s", ErrNotFound, PartitionDirName(p.Topic, p.Partition))
+	}
+	var list []candidate
+	for _, b := range copies {
+		c := candidate{brokenLog: b}
+		id, err := readTopicID(d.fs, b.path)
+		if err == nil {
+			c.summary, err = summarize(d.fs, b.path)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("comparing the copies of %s: %w", PartitionDirName(p.Topic, p.Partition), err)
+		}
+		c.ofTopic = isOfTopic(id, p.TopicID)
+		list = append(list, c)
+	}
+	return list, nil
+}
+
+// compare orders copies, the best one last.
+//
+// With other replicas, the order is that of an election: the later leader epoch, then the longer log. The copy that the
+// metadata names has followed the leader last, so it loses only if it has not caught up with the other one.
+//
+// A sole replica was created again at offset 0 while its disk was away. Its later epoch does not show that it has the earlier
+// records, so the longer log wins.
+func (p Placement) compare(a, b candidate) int {
+	epoch := cmp.Compare(a.lastEpoch, b.lastEpoch)
+	if p.Sole {
+		epoch = 0
+	}
+	return cmp.Or(compareBool(a.ofTopic, b.ofTopic), epoch, cmp.Compare(a.end, b.end),
+		compareBool(a.dir.id == p.Dir, b.dir.id == p.Dir), cmp.Compare(b.path, a.path))
+}
+
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// setCopyAside sets one of several copies aside. moving is held.
+func (d *Dirs) setCopyAside(name Name, b brokenLog, reason string) error {
+	l := removedLog{Name: name, dir: b.dir, path: b.path, offsets: b.offsets}
+	if err := d.writeNote(&l, reason); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	rest := slices.DeleteFunc(d.notOpen.copies[name.key()], func(c brokenLog) bool { return c.path == b.path })
+	d.notOpen.copies[name.key()] = rest
+	if len(rest) == 0 {
+		delete(d.notOpen.copies, name.key())
+	}
+	b.dir.logs--
+	d.mu.Unlock()
+	return d.retire(b.dir, []removedLog{l})
+}

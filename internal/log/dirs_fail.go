@@ -1,0 +1,87 @@
+package log
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"gregor/internal/log/vfs"
+)
+
+// failsDir reports whether an error with one log means that its whole directory has failed.
+func (d *Dirs) failsDir(dir *logDir, err error) bool {
+	return isDiskFailure(err) && (!mayConcernOneLog(err) || !d.works(dir))
+}
+
+// works reports whether a log directory is still there, and takes new files.
+func (d *Dirs) works(dir *logDir) bool {
+	_, err := d.fs.Stat(MetaPropertiesPath(dir.path))
+	if err == nil {
+		probe := filepath.Join(dir.path, probeFile)
+		err = vfs.WriteFile(d.fs, probe, nil, false)
+		_ = removeFile(d.fs, probe) // an empty file does no harm
+	}
+	return !isDiskFailure(err)
+}
+
+// explain returns an error with one log in the form for callers, and takes its directory offline if that has failed.
+func (d *Dirs) explain(dir *logDir, err error) error {
+	if again := retriable(err); again != nil {
+		return again
+	}
+	if d.failsDir(dir, err) {
+		d.fail(dir, err)
+		return dir.offline()
+	}
+	return err
+}
+
+// fullInterval is how often a full disk is logged.
+const fullInterval = time.Minute
+
+// full logs that a directory's disk is full, at most once per fullInterval.
+func (d *Dirs) full(dir *logDir, cause error) {
+	now := d.o.Clock().UnixMilli()
+	if said := dir.fullLoggedMs.Load(); (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now) {
+		d.slog.Error("disk full: appends are refused until there is space", "dir", dir.path, "error", cause)
+	}
+}
+
+// fail takes a directory and its logs offline.
+func (d *Dirs) fail(dir *logDir, cause error) {
+	err := fmt.Errorf("%w: %s: %w", ErrDirOffline, dir.path, cause)
+	if !dir.err.CompareAndSwap(nil, &err) {
+		return
+	}
+	d.notePagesLost(dir)
+	d.slog.Error("log directory goes offline", "dir", dir.path, "error", cause)
+	d.background.run(func() {
+		for _, p := range d.list(dir) {
+			p.l.Fail(cause)
+		}
+		if d.o.Offline != nil && d.background.awaitBegin() {
+			d.o.Offline(d.describe(dir), cause)
+		}
+	})
+}
+
+// logFailed reports a log that failed while its directory works.
+func (d *Dirs) logFailed(l *Log, cause error) {
+	d.slog.Error("log failed; the partition is offline", "dir", l.Dir(), "error", cause)
+	if d.o.LogFailed != nil {
+		d.background.run(func() { d.o.LogFailed(l.Topic(), l.Partition(), cause) })
+	}
+}
+
+// probe checks that the directories still exist. When a directory was removed, or its disk unmounted, writes to open files
+// succeed but are lost.
+func (d *Dirs) probe() {
+	for _, dir := range d.dirs {
+		if dir.offline() != nil {
+			continue
+		}
+		if _, err := d.fs.Stat(filepath.Join(dir.path, metaPropertiesFile)); err != nil && isDiskFailure(err) {
+			d.fail(dir, err)
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package log
+
+import (
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/log/vfs"
+)
+
+// A log is missing if it had records, this node has not removed it, and it is gone. It keeps its entries in the checkpoints. So
+// every later start knows that it is missing, and it has its log start offset again when the operator puts it back.
+
+// errNoLog: a log that must exist has no directory, or no segments.
+var errNoLog = errors.New("the files of the log were removed")
+
+// missingIdentity is the identity of a missing log in the run file.
+const missingIdentity = "missing"
+
+// Missing reports whether a partition's log had records and is gone, although this node has not removed it. That ends with
+// Create, Restore, Delete or MarkStray. A log is not missing if it only became a stray log, which Restore brings back.
+func (d *Dirs) Missing(name Name, topicID [16]byte) bool {
+	d.mu.Lock()
+	m, missing := d.notOpen.missing[name.key()]
+	d.mu.Unlock()
+	if !missing {
+		return false
+	}
+	s, found, err := d.fullestStray(name, topicID)
+	return err != nil || !found || s.end < max(m.offsets[recoveryPointCheckpoint], m.offsets[highWatermarkCheckpoint])
+}
+
+// findMissing looks for logs that were removed or replaced while the broker was down. here has the partitions with a log or a
+// future log in this directory, and places counts the logs of each partition in all directories.
+func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[partitionKey]bool, places map[partitionKey]int) {
+	// The value says whether the log may have had records. The name of a log is on disk before a checkpoint gives it records
+	// (see syncNewNames), so a power failure cannot make it look missing.
+	listed := map[partitionKey]bool{}
+	for _, kind := range [...]checkpointKind{recoveryPointCheckpoint, highWatermarkCheckpoint} {
+		for key, offset := range c[kind] {
+			listed[key] = listed[key] || offset > 0
+		}
+	}
+	if dir.lastRun != nil {
+		for name, identity := range dir.lastRun.logs {
+			topic, partition, ok := ParsePartitionDirName(name)
+			if !ok {
+				continue
+			}
+			// After a kill the checkpoints may be older than the first records.
+			key := partitionKey{topic, partition}
+			listed[key] = listed[key] || !dir.clean || identity == missingIdentity
+			if logIdentity(d.fs, filepath.Join(dir.path, name)) != identity {
+				dir.changed.Store(true)
+			}
+		}
+	}
+	for key, hadRecords := range listed {
+		if here[key] || PartitionDirName(key.topic, key.partition) == metadataTopicDir {
+			continue
+		}
+		dir.changed.Store(true)
+		if hadRecords && places[key] == 0 {
+			d.noteMissing(key, brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key)})
+		}
+	}
+}
+
+func (d *Dirs) noteMissing(key partitionKey, m brokenLog) {
+	m.dir.changed.Store(true)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notOpen.missing[key] = m
+}
+
+// forgetMissing removes a missing log from the checkpoints, so that the next log of the partition does not inherit its offsets.
+func (d *Dirs) forgetMissing(key partitionKey) error {
+	d.mu.Lock()
+	m, missing := d.notOpen.missing[key]
+	delete(d.notOpen.missing, key)
+	d.mu.Unlock()
+	if !missing || m.dir.offline() != nil {
+		return nil
+	}
+	if err := d.rewriteCheckpoints(m.dir); err != nil {
+		d.noteMissing(key, m)
+		return err
+	}
+	m.dir.run.remove(m.path)
+	return nil
+}
+
+// NotOpen lists the partitions that have no open log here, but files or entries in the checkpoints: logs that are broken,
+// missing, or in several directories, and future logs without a log.
+func (d *Dirs) NotOpen() []Name {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	keys := slices.Collect(maps.Keys(d.broken))
+	keys = slices.AppendSeq(keys, maps.Keys(d.notOpen.missing))
+	keys = slices.AppendSeq(keys, maps.Keys(d.notOpen.copies))
+	keys = slices.AppendSeq(keys, maps.Keys(d.futures))
+	var names []Name
+	for _, key := range keys {
+		if d.logs[key].l == nil {
+			names = append(names, Name{key.topic, key.partition})
+		}
+	}
+	slices.SortFunc(names, Name.compare)
+	return slices.Compact(names)
+}
+
+// DirMayBeMissing reports whether this node may have had logs that no directory tells of: a directory is new or was emptied, or
+// the caller of Open knew that one is gone. It stays true, also after a restart, until ForgetMissingDir.
+func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
+
+// ForgetMissingDir is called when every replica of this node has a log again.
+func (d *Dirs) ForgetMissingDir() {
+	if !d.notOpen.dirMissing.Swap(false) {
+		return
+	}
+	for _, dir := range d.dirs {
+		path := filepath.Join(dir.path, dirMissingFile)
+		if dir.offline() != nil || !exists(d.fs, path) {
+			continue
+		}
+		if err := errors.Join(removeFile(d.fs, path), d.fs.SyncDir(dir.path)); err != nil {
+			d.slog.Warn("cannot remove a file; the next start does it", "file", path, "error", err)
+		}
+	}
+}
+
+// rememberMissingDir creates the empty file that keeps DirMayBeMissing true. The first checkpoint, which ends the time in which
+// the directory looks new, syncs its name.
+func (d *Dirs) rememberMissingDir(dir *logDir, known bool) error {
+	path := filepath.Join(dir.path, dirMissingFile)
+	isNew := !exists(d.fs, filepath.Join(dir.path, recoveryPointCheckpointFile))
+	if isNew {
+		dir.changed.Store(true) // rm * leaves the marker of a clean shutdown, whose name begins with a dot
+	}
+	if exists(d.fs, path) {
+		d.notOpen.dirMissing.Store(true)
+		return nil
+	}
+	if !isNew && !known {
+		return nil
+	}
+	d.notOpen.dirMissing.Store(true)
+	return vfs.WriteFile(d.fs, path, nil, false)
+}
+
+// HasDir reports whether this node has a log directory with an id, online or not.
+func (d *Dirs) HasDir(id [16]byte) bool {
+	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.id == id })
+}

@@ -1,0 +1,168 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
+
+// This file matches the replicas in the metadata with the logs on disk.
+
+// openLog opens or creates the log of a new partition. After an error the partition is offline, and is tried again if that may
+// help.
+func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
+	l, err := m.findLog(p, mp)
+	if err == nil {
+		if err = l.FlushRecovered(); err == nil {
+			p.use(l)
+			return
+		}
+	}
+	if errors.Is(err, errLost) {
+		return // until the partition changes
+	}
+	m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+	switch {
+	case errors.Is(err, log.ErrCorrupt):
+		m.noteBroken(p, err)
+	case m.o.Dirs.Broken(p.topic, p.index) != nil, !errors.Is(err, log.ErrDirOffline):
+		m.openLater(p)
+	}
+}
+
+// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use. publishing is
+// held.
+func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
+	l, err := m.existingLog(p, mp)
+	if err != nil {
+		return nil, err
+	}
+	if l == nil || l.EndOffset() == 0 {
+		if l, err = m.logForEmptyReplica(p, mp, l); err != nil {
+			return nil, err
+		}
+	}
+	m.losses.forget(p)
+	if metadata.UUID(l.TopicID()).IsZero() && !p.id.IsZero() {
+		if err := l.AssignTopicID(p.id); err != nil {
+			m.logger.Warn("cannot write the topic id of a log", "dir", l.Dir(), "error", err.Error())
+		}
+	}
+	l.SetConfig(p.config.Load().Log.Provisional())
+	return l, nil
+}
+
+// existingLog returns the log that the partition's directory has, or nil.
+func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
+	if err := m.o.Dirs.Select(log.Placement{Name: p.name(), TopicID: p.id, Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
+		return nil, err
+	}
+	l := m.o.Dirs.Get(p.topic, p.index)
+	if l == nil {
+		return nil, m.o.Dirs.Broken(p.topic, p.index)
+	}
+	if metadata.UUID(l.TopicID()) != p.id && !metadata.UUID(l.TopicID()).IsZero() {
+		// The topic was deleted and created again while this broker was down.
+		m.logger.Warn("marking a log as stray: it belongs to a deleted topic of the same name", "dir", l.Dir(), "topic_id", metadata.UUID(l.TopicID()).String(), "want", p.id.String())
+		if err := m.o.Dirs.MarkStray(p.topic, p.index); err != nil {
+			return nil, fmt.Errorf("marking %s as stray: %w", l.Dir(), err)
+		}
+		return nil, nil
+	}
+	return l, l.Err()
+}
+
+// logForEmptyReplica finds out whether a replica's records are somewhere else, before it begins without any. empty is its log
+// if it has one.
+func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty *log.Log) (*log.Log, error) {
+	if empty == nil && m.mayBeInFailedDir(mp) || m.inAbsentDir(mp) && len(m.o.Dirs.Offline()) > 0 {
+		return nil, fmt.Errorf("%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker", log.ErrDirOffline)
+	}
+	// A stray log does not stand in for a log that is known to be lost: it may be much older.
+	lost := m.isLost(p, mp, empty) || empty == nil && mp.Dir(m.o.NodeID).IsLostDir() && m.mayBeLost(p, mp)
+	if lost {
+		if err := m.replaceLost(p, mp); err != nil {
+			return nil, err
+		}
+	}
+	if err := m.o.Dirs.Restore(p.name(), p.id); err != nil {
+		return nil, err
+	}
+	if l := m.o.Dirs.Get(p.topic, p.index); l != nil {
+		return l, nil
+	}
+	if !lost && m.mayBeLost(p, mp) {
+		if err := m.replaceLost(p, mp); err != nil {
+			return nil, err
+		}
+	}
+	return m.makeLog(p, mp)
+}
+
+func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
+	dir := mp.Dir(m.o.NodeID)
+	if dir.IsReserved() || m.inAbsentDir(mp) {
+		dir = metadata.DirUnassigned
+		if preferred, ok := m.preferredDir(p.topic, p.index); ok && m.o.Dirs.HasDir(preferred) {
+			dir = preferred
+		}
+	}
+	l, err := m.o.Dirs.Create(p.topic, p.id, p.index, dir, p.config.Load().Log)
+	if log.Retriable(err) && !dir.IsReserved() {
+		m.preferDir(p.topic, p.index, dir) // for the next attempt
+	}
+	if errors.Is(err, log.ErrExists) {
+		if l = m.o.Dirs.Get(p.topic, p.index); l != nil {
+			return l, nil
+		}
+	}
+	return l, err
+}
+
+// deleteRemoved deletes the logs of all partitions that a change of the metadata has removed, together.
+//
+// A snapshot only lacks a partition, and does not say that it was deleted: it may have been restored, or rebuilt from an older
+// copy. Then the logs become stray logs, as at a start.
+func (m *Manager) deleteRemoved(delta *metadata.Delta) {
+	gone := m.removed
+	m.removed = nil
+	if len(gone) == 0 {
+		return
+	}
+	if delta.FromSnapshot() {
+		for _, name := range gone {
+			m.markStray(name)
+		}
+		return
+	}
+	if err := m.o.Dirs.Delete(gone...); err != nil {
+		m.logger.Error("cannot delete logs", "error", err.Error())
+	}
+}
+
+// markStrays marks logs as stray that the metadata does not place here. Their files are kept, because they contain records.
+func (m *Manager) markStrays(image *metadata.Image) {
+	names := m.o.Dirs.NotOpen()
+	for l := range m.o.Dirs.All() {
+		names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
+	}
+	for _, name := range names {
+		mp := image.Partition(name.Topic, name.Partition)
+		if name.Topic != "__cluster_metadata" && (mp == nil || !slices.Contains(mp.Replicas, m.o.NodeID)) {
+			m.markStray(name)
+		}
+	}
+}
+
+func (m *Manager) markStray(name log.Name) {
+	if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil {
+		l.SetConfig(l.Config().Provisional())
+		m.logger.Warn("marking a log as stray: this broker has no replica of the partition", "dir", l.Dir())
+	}
+	if err := m.o.Dirs.MarkStray(name.Topic, name.Partition); err != nil && !errors.Is(err, log.ErrNotFound) {
+		m.logger.Error("cannot mark a log as stray", "topic", name.Topic, "partition", name.Partition, "error", err.Error())
+	}
+}

@@ -1,0 +1,135 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
+
+// A replica is lost if it may have had records and its log is gone: a disk is not mounted or was replaced, an entry of log.dirs
+// was dropped, or somebody has removed the partition's directory. The log may still exist, and may be the only one. An empty log
+// in its place would hand out the same offsets again, and as the leader it would make the other replicas truncate theirs.
+//
+// So a lost replica gets a new log in two cases only:
+//
+//   - Another broker leads, and the controller no longer counts on this replica. It is filled from the leader.
+//   - The controller knew of the loss, and has elected this replica uncleanly. The operator has given the records up.
+//
+// Otherwise it stays offline, and is whole again when the broker starts with the log back in its place.
+
+// errLost: the replica's log is gone, and it may not get a new one now.
+var errLost = errors.New("the replica's log is lost")
+
+// losses are the replicas that are lost.
+type losses struct {
+	mu sync.Mutex
+	// The value says that the metadata has shown the loss. A controller of Apache Kafka that does not know of it may elect the
+	// replica uncleanly, without the operator.
+	shown      map[*Partition]bool
+	unreported []string // the names of those that wait and have not been logged
+}
+
+// isLost reports whether a replica's log is gone. l is the log that it has now, or nil.
+func (m *Manager) isLost(p *Partition, mp *metadata.Partition, l *log.Log) bool {
+	if l != nil && l.EndOffset() > 0 {
+		return false // somebody has moved it here, or the controller has not heard of a move yet
+	}
+	return m.inAbsentDir(mp) || l == nil && m.o.Dirs.Missing(p.name(), p.id)
+}
+
+// inAbsentDir reports whether the metadata places this broker's replica in a directory that the broker does not have.
+func (m *Manager) inAbsentDir(mp *metadata.Partition) bool {
+	dir := mp.Dir(m.o.NodeID)
+	return !dir.IsReserved() && !m.o.Dirs.HasDir(dir)
+}
+
+// mayBeLost reports whether a replica without a log may have had one of which nothing is left, not even an entry in a
+// checkpoint. That cannot be if it is newer than this process.
+func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
+	if !p.sinceStart || isNew(mp) {
+		return false
+	}
+	return m.o.Dirs.DirMayBeMissing() || mp.Dir(m.o.NodeID).IsReserved() && len(m.o.Dirs.Offline()) > 0
+}
+
+// isNew reports whether a partition has not changed since it was created. The restart of a broker changes the partitions in
+// which it was in sync.
+func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
+
+// replaceLost returns errLost unless a lost replica may get a new log.
+func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
+	me := m.o.NodeID
+	dir := mp.Dir(me)
+	shownNow := dir.IsLostDir() || m.inAbsentDir(mp) || !m.image.HasDirectories()
+	shown, isNews := m.losses.add(p, shownNow)
+	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
+	// Apache Kafka's controller leaves a replica eligible when its directory is lost. Nothing more can be done about that.
+	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !dir.IsLostDir()
+	switch {
+	case otherLeads && !countedOn:
+		m.logger.Warn("the log of a replica is gone; creating it again from the leader", "topic", p.topic, "partition", p.index, "dir_id", dir.String(), "leader", mp.Leader)
+		return nil
+	case mp.Leader == me && mp.RecoveryState == metadata.LeaderRecovering && shown:
+		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again", "topic", p.topic, "partition", p.index)
+		return nil
+	}
+	if (!shownNow || mp.Leader != metadata.NoLeader) && !dir.IsLostDir() && m.o.AssignDirs != nil && m.image.HasDirectories() {
+		m.placements.tell(p.key(), m.image.LostDir())
+	}
+	if isNews {
+		m.losses.report(p)
+	}
+	return errLost
+}
+
+// add marks a replica as lost. It returns whether the metadata has ever shown that, and whether it is the first time.
+func (ls *losses) add(p *Partition, shownNow bool) (shown, first bool) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.shown == nil {
+		ls.shown = make(map[*Partition]bool)
+	}
+	shown, known := ls.shown[p]
+	ls.shown[p] = shown || shownNow
+	p.lost.Store(true)
+	return shown || shownNow, !known
+}
+
+// forget is for a replica that has a log, or that was removed from this broker.
+func (ls *losses) forget(p *Partition) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	delete(ls.shown, p)
+	p.lost.Store(false)
+}
+
+func (ls *losses) report(p *Partition) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.unreported = append(ls.unreported, fmt.Sprintf("%s-%d", p.topic, p.index))
+}
+
+// maxNamedLosses is how many partitions one line of the log names.
+const maxNamedLosses = 20
+
+// reviewLosses logs the replicas that were found to be lost, in one line. When none is left, a new or missing directory has no
+// more consequences. publishing is held.
+func (m *Manager) reviewLosses() {
+	m.losses.mu.Lock()
+	names, left := m.losses.unreported, len(m.losses.shown)
+	m.losses.unreported = nil
+	m.losses.mu.Unlock()
+	if len(names) > 0 {
+		slices.Sort(names)
+		m.logger.Error("replicas offline: their logs are gone, and no other replica leads to fill them again; mount the disk, put the entry of log.dirs or "+
+			"the partition's directory back, and restart the broker; if the records are gone for good, see `gregor recover --bootstrap-server HOST:PORT`",
+			"replicas", len(names), "partitions", names[:min(len(names), maxNamedLosses)])
+	}
+	if left == 0 && m.o.Dirs.DirMayBeMissing() && len(m.o.Dirs.Offline()) == 0 {
+		m.o.Dirs.ForgetMissingDir()
+	}
+}
