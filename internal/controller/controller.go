@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
@@ -29,8 +30,8 @@ type Caller struct {
 	IDInUse bool
 }
 
-// Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, Random, Stepped, OnFail,
-// OnActive and OnLeader are required.
+// Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, WallClock, Random, Stepped,
+// OnFail, OnActive and OnLeader are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -39,7 +40,10 @@ type Options struct {
 	// Bootstrap returns the first records of an empty metadata log; nil: BootstrapRecords().
 	Bootstrap func() ([]metadata.Versioned, error)
 	Logger    *slog.Logger
-	Now       func() time.Time
+	// Now measures durations, such as the sessions of brokers; nil: time.Now.
+	Now func() time.Time
+	// WallClock returns the time for timestamps, and may step at any moment; nil: Now.
+	WallClock func() time.Time
 	// Random returns a number in [0, n); nil: rand.IntN.
 	Random func(n int) int
 	// Stepped disables the goroutines. The caller runs the controller with Step, StepLoader and Tick, as the
@@ -58,6 +62,7 @@ type Options struct {
 // Controller follows the metadata log. While its journal is the leader, it also decides what is written to it.
 type Controller struct {
 	o      Options
+	clock  clock.Clock
 	loader *loader
 	wake   chan struct{} // has room for one signal
 	done   chan struct{}
@@ -114,7 +119,7 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 	if o.Bootstrap == nil {
 		o.Bootstrap = func() ([]metadata.Versioned, error) { return BootstrapRecords(), nil }
 	}
-	c := &Controller{o: o, wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), published: -1}
+	c := &Controller{o: o, clock: clock.New(o.Now, o.WallClock), wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), published: -1}
 	c.leader.Store(-1)
 	c.loader = newLoader(o.ClusterID, o.Logger)
 	c.loader.stepped = o.Stepped

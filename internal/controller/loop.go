@@ -68,9 +68,10 @@ func (c *Controller) handle(e event, closed bool) {
 }
 
 func (c *Controller) env() env {
-	values := c.o.Config.Load()
+	values, now := c.o.Config.Load(), c.clock.Now()
 	return env{
-		nowMs: c.o.Now().UnixMilli(), config: values, kraftVersion: c.KRaftVersion(), newUUID: metadata.NewUUID, random: c.o.Random,
+		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
+		config: values, kraftVersion: c.KRaftVersion(), newUUID: metadata.NewUUID, random: c.o.Random,
 		hasAuthorizer: values.HasAuthorizer(),
 	}
 }
@@ -151,7 +152,7 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 		return refuse(kerr.UnknownServerError, "%v", err), nil
 	}
 	c.commits.begin(offset, c.epoch, c.o.Now())
-	return nil, c.o.Journal.Append(c.epoch, offset, c.o.Now().UnixMilli(), values)
+	return nil, c.o.Journal.Append(c.epoch, offset, c.clock.WallMs(), values)
 }
 
 // recordOverhead is an upper limit for what a batch adds to the value of a record.
@@ -178,7 +179,7 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 		c.fail(fmt.Errorf("the metadata image ends at offset %d, but the next record gets offset %d", image.Offset(), nextOffset))
 		return
 	}
-	m, err := newMachine(c.o.ClusterID, image, c.o.Now().UnixMilli())
+	m, err := newMachine(c.o.ClusterID, image, c.clock.MonotonicMs())
 	if err != nil {
 		c.fail(err)
 		return

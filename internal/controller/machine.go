@@ -17,8 +17,9 @@ const (
 
 // env is the input of the machine besides the event.
 type env struct {
-	nowMs  int64
-	config *config.Values // of this broker, with changes made at run time
+	nowMs       int64          // by the monotonic clock, for sessions and timers; never stored or shown
+	wallAheadMs int64          // see wallMs
+	config      *config.Values // of this broker, with changes made at run time
 	// kraftVersion is the feature level of the quorum. It is stored in the metadata log next to the records
 	// (KIP-853).
 	kraftVersion  int16
@@ -30,6 +31,9 @@ type env struct {
 	// mayPostpone says that the request may wait for reports: see decision.awaitsReports.
 	mayPostpone bool
 }
+
+// wallMs returns the time for timestamps that are stored or shown. It may step at any moment.
+func (e env) wallMs() int64 { return e.nowMs + e.wallAheadMs }
 
 // decision is the result of an event.
 type decision struct {

@@ -23,8 +23,8 @@ type saver struct {
 	now     func() time.Time
 	stepped bool // write before maybeSave returns
 
-	bytes  int64 // committed since the last snapshot started
-	lastMs int64
+	bytes  int64     // committed since the last snapshot started
+	last   time.Time // when that was
 	busy   atomic.Bool
 	cancel context.CancelFunc
 	ctx    context.Context
@@ -34,18 +34,18 @@ type saver struct {
 func (s *saver) grow(bytes int) { s.bytes += int64(bytes) }
 
 func (s *saver) maybeSave(image *metadata.Image, timestampMs int64) {
-	nowMs := s.now().UnixMilli()
-	if s.lastMs == 0 {
-		s.lastMs = nowMs
+	now := s.now()
+	if s.last.IsZero() {
+		s.last = now
 	}
 	v := s.config.Load()
 	interval := v.Int64("metadata.log.max.snapshot.interval.ms")
 	enough := s.bytes >= v.Int64("metadata.log.max.record.bytes.between.snapshots")
-	due := interval > 0 && nowMs-s.lastMs >= interval && s.bytes > 0
+	due := interval > 0 && now.Sub(s.last).Milliseconds() >= interval && s.bytes > 0
 	if !enough && !due || !s.busy.CompareAndSwap(false, true) {
 		return
 	}
-	s.bytes, s.lastMs = 0, nowMs
+	s.bytes, s.last = 0, now
 	write := func() {
 		defer s.busy.Store(false)
 		s.save(image, timestampMs)

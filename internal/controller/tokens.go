@@ -37,7 +37,7 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 		resp.ErrorCode = err.number()
 		return decision{reply: resp}
 	}
-	r := &metadata.DelegationTokenRecord{Owner: owner, Requester: from.Principal, IssueTimestamp: e.nowMs, Renewers: []string{}}
+	r := &metadata.DelegationTokenRecord{Owner: owner, Requester: from.Principal, IssueTimestamp: e.wallMs(), Renewers: []string{}}
 	for _, renewer := range req.Renewers {
 		if renewer.PrincipalType != "User" {
 			resp.ErrorCode = kerr.InvalidPrincipalType.Code
@@ -49,8 +49,8 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 	if req.MaxLifetimeMillis > 0 {
 		lifetime = min(lifetime, req.MaxLifetimeMillis)
 	}
-	r.MaxTimestamp = later(e.nowMs, lifetime)
-	r.ExpirationTimestamp = min(r.MaxTimestamp, later(e.nowMs, e.config.Int64("delegation.token.expiry.time.ms")))
+	r.MaxTimestamp = later(e.wallMs(), lifetime)
+	r.ExpirationTimestamp = min(r.MaxTimestamp, later(e.wallMs(), e.config.Int64("delegation.token.expiry.time.ms")))
 	r.TokenID = e.newUUID().String()
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = r.IssueTimestamp, r.ExpirationTimestamp, r.MaxTimestamp
 	resp.TokenID, resp.HMAC = r.TokenID, token.HMAC(e.config.String(token.SecretKey), r.TokenID)
@@ -100,7 +100,7 @@ func (m *machine) renewToken(e env, from Caller, req *kmsg.RenewDelegationTokenR
 	if req.RenewTimeMillis > 0 {
 		period = min(period, req.RenewTimeMillis)
 	}
-	resp.ExpiryTimestamp = min(r.MaxTimestamp, later(e.nowMs, period))
+	resp.ExpiryTimestamp = min(r.MaxTimestamp, later(e.wallMs(), period))
 	return decision{records: []metadata.Record{expiringAt(r, resp.ExpiryTimestamp)}, reply: resp}
 }
 
@@ -114,10 +114,10 @@ func (m *machine) expireToken(e env, from Caller, req *kmsg.ExpireDelegationToke
 		return decision{reply: resp}
 	}
 	if now {
-		resp.ExpiryTimestamp = e.nowMs
+		resp.ExpiryTimestamp = e.wallMs()
 		return decision{records: []metadata.Record{&metadata.RemoveDelegationTokenRecord{TokenID: r.TokenID}}, reply: resp}
 	}
-	resp.ExpiryTimestamp = min(r.MaxTimestamp, later(e.nowMs, req.ExpiryPeriodMillis))
+	resp.ExpiryTimestamp = min(r.MaxTimestamp, later(e.wallMs(), req.ExpiryPeriodMillis))
 	return decision{records: []metadata.Record{expiringAt(r, resp.ExpiryTimestamp)}, reply: resp}
 }
 
@@ -130,7 +130,7 @@ func (m *machine) tokenOf(e env, from Caller, hmac []byte, mustBeValid bool) (*m
 	switch {
 	case r == nil:
 		return nil, plain(kerr.DelegationTokenNotFound)
-	case mustBeValid && hasExpired(r, e.nowMs):
+	case mustBeValid && hasExpired(r, e.wallMs()):
 		return nil, plain(kerr.DelegationTokenExpired)
 	case r.Owner != from.Principal && !slices.Contains(r.Renewers, from.Principal):
 		return nil, plain(kerr.DelegationTokenOwnerMismatch)
@@ -157,7 +157,7 @@ func (m *machine) removeExpiredTokens(e env) (records []metadata.Record, nextMs 
 	if e.nowMs >= m.soft.tokensDueMs {
 		m.soft.tokensDueMs = later(e.nowMs, interval)
 		for r := range m.hard.image.DelegationTokens() {
-			if hasExpired(r, e.nowMs) {
+			if hasExpired(r, e.wallMs()) {
 				records = append(records, &metadata.RemoveDelegationTokenRecord{TokenID: r.TokenID})
 			}
 		}
