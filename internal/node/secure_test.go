@@ -71,12 +71,18 @@ func TestListenerWithoutCertificate(t *testing.T) {
 // A broker's certificate is replaced while it runs. One that cannot be used is refused.
 func TestStoreChangesAtRunTime(t *testing.T) {
 	t.Parallel()
+	t.Run("controller", func(t *testing.T) { changeStore(t) })
+	t.Run("ZooKeeper", func(t *testing.T) { changeStore(t, startZooKeeper(t).connect()) })
+}
+
+func changeStore(t *testing.T, more ...string) {
 	props, secured := stores(t)
 	dir := filepath.Dir(strings.TrimPrefix(props[0], "ssl.keystore.location="))
 	props = []string{
 		"ssl.keystore.location=" + filepath.Join(dir, "server.p12"), "ssl.keystore.password=secret", "ssl.keystore.type=PKCS12",
 		"ssl.truststore.location=" + filepath.Join(dir, "trust.jks"), "ssl.truststore.password=secret",
 	}
+	props = append(props, more...)
 	n := run(t, t.TempDir(), append(props, "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")...)
 	admin := kadm.NewClient(kit.Client(t, n.Addr(""), kgo.DialTLSConfig(secured)))
 	alter := func(configs map[string]string) error {
