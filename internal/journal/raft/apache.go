@@ -100,6 +100,7 @@ func (e *Engine) attendApache() error {
 			if s.LeadTransferee == 0 && e.voters.find(p.id) != nil && !p.follows(e.quorum.LeaderEpoch) {
 				e.announce(p)
 			}
+		case e.guard.refused[p.id] != nil: // the offset of a fetch would acknowledge its batches
 		case s.Lead == raftID(p.id) || s.Lead == 0: // without a leader, the answers show who leads
 			e.pull(p)
 		}

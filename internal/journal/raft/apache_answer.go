@@ -84,6 +84,10 @@ func (e *Engine) answerIn(epoch int32) answer {
 // vote decides about a candidate in the current epoch.
 func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error) {
 	complete := v.LastOffsetEpoch > e.log.lastEpoch() || v.LastOffsetEpoch == e.log.lastEpoch() && v.LastOffset >= e.log.endOffset()
+	m := e.message(pb.MsgVote, v.CandidateID, v.CandidateEpoch)
+	m.LogTerm = new(uint64(v.LastOffsetEpoch))
+	e.noteReport(m, nil)
+	complete = complete && e.mayVoteFor(m, Offsets{End: v.LastOffset})
 	if s := e.node.BasicStatus(); v.PreVote || !complete {
 		// A pre-vote promises nothing. It only keeps a voter from disturbing a leader that works.
 		if granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0); granted {
@@ -91,8 +95,6 @@ func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error
 		}
 		return granted, nil
 	}
-	m := e.message(pb.MsgVote, v.CandidateID, v.CandidateEpoch)
-	m.LogTerm = new(uint64(v.LastOffsetEpoch))
 	err = e.handleAt(m, Offsets{End: v.LastOffset})
 	s := e.node.BasicStatus()
 	return s.GetTerm() == m.GetTerm() && s.GetVote() == m.GetFrom(), err
@@ -108,7 +110,7 @@ func (e *Engine) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) error 
 	if p := e.apacheVoter(q.from); p != nil {
 		p.paused = false
 	}
-	return e.handle(e.message(pb.MsgHeartbeat, q.from, q.epoch))
+	return e.handleUnnumbered(e.message(pb.MsgHeartbeat, q.from, q.epoch))
 }
 
 // epochEnds starts an election because the leader resigns; at once if this node is its first choice.
@@ -126,7 +128,7 @@ func (e *Engine) epochEnds(q question, end kmsg.EndQuorumEpochRequestTopicPartit
 		first = end.PreferredSuccessors[0]
 	}
 	if first == e.o.NodeID {
-		return e.handle(e.message(pb.MsgTimeoutNow, q.from, q.epoch))
+		return e.handleUnnumbered(e.message(pb.MsgTimeoutNow, q.from, q.epoch))
 	}
 	e.quick = quickElection{left: 2 * electionTicks, of: electionTicks / 2} // if that voter does not win soon
 	return nil

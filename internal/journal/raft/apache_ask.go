@@ -3,6 +3,7 @@ package raft
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"gregor/internal/journal"
 	"gregor/internal/peer"
@@ -30,7 +31,7 @@ func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 		switch {
 		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
 			// A voter that knows no pre-vote cannot object. The election then waits for its timeout, as in Kafka 3.
-			return e.handle(e.message(kind, p.id, epoch))
+			return e.handleUnnumbered(e.message(kind, p.id, epoch))
 		case a.err == nil || a.err == kerr.FencedLeaderEpoch:
 			no := e.message(kind, p.id, a.epoch)
 			no.Reject = new(true)
@@ -96,8 +97,11 @@ func (e *Engine) pull(p *apacheVoter) {
 
 // pulled handles a leader's answer to a fetch.
 func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
+	if d := read.Diverging; d != nil && d.Offset < e.committedEnd() && uint64(epoch) == e.node.BasicStatus().GetTerm() {
+		return e.refuse(e.message(pb.MsgHeartbeat, p.id, epoch), fmt.Sprintf("it lacks the committed records from offset %d on", d.Offset))
+	}
 	if read.Diverging != nil || read.Snapshot != nil {
-		if err := e.handle(e.message(pb.MsgHeartbeat, p.id, epoch)); err != nil {
+		if err := e.handleUnnumbered(e.message(pb.MsgHeartbeat, p.id, epoch)); err != nil {
 			return err
 		}
 	}
@@ -117,7 +121,7 @@ func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition,
 		if cs := m.Snapshot.Metadata.ConfState; len(cs.Voters) == 0 {
 			cs.Voters = []uint64{raftID(p.id)} // Raft needs one; the file has them all
 		}
-		return e.handle(m)
+		return e.handleUnnumbered(m)
 	}
 	batches, err := following(read.Records, from.Offset, from.LastEpoch)
 	if err != nil || len(batches) > 0 && batches[len(batches)-1].LeaderEpoch() > epoch {
@@ -138,5 +142,5 @@ func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition,
 		m.Entries, p.from = append(m.Entries, entry), b.NextOffset()
 	}
 	p.paused = false
-	return e.handleAt(m, Offsets{End: from.Offset, Commit: read.HighWatermark})
+	return e.handleAt(m, Offsets{End: from.Offset, Commit: read.HighWatermark, Report: &Report{HighWatermark: read.HighWatermark}})
 }

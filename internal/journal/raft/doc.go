@@ -10,8 +10,10 @@
 //
 //	raft.go, loop.go                                              the engine: a voter, and its goroutine
 //	member.go, observer.go, observer_fetch.go, observer_route.go  a node that may vote, or only follows
-//	observer_takeover.go, observer_aside.go                       an observer that starts with the log of a voter
-//	elect.go, join.go                                             elections; a voter whose disk was replaced
+//	observer_takeover.go                                          an observer that starts with the log of a voter
+//	history.go, guard.go, report.go, observer_check.go            leaders with an older or another log
+//	aside.go                                                      copies of a log whose records are replaced
+//	elect.go, join.go, leaderless.go                              elections; a voter whose disk was replaced; why nobody leads
 //	voters.go, change.go                                          who votes, and changes of that
 //	change_check.go, removal.go                                   changes that a leader refuses; a voter that is being removed
 //	addresses.go, endpoints.go                                    where the other controllers are; this voter's own endpoints

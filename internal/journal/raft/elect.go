@@ -95,7 +95,7 @@ func (e *Engine) campaignAlone() error {
 // campaign starts an election, unless there is a leader or an election of this node.
 func (e *Engine) campaign() {
 	s := e.node.BasicStatus()
-	if e.join != nil || e.voters.find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
+	if e.join != nil || e.awaitsLog() || e.voters.find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
 		return
 	}
 	if err := e.node.Campaign(); err != nil {
@@ -106,6 +106,7 @@ func (e *Engine) campaign() {
 // peerUp reports that a voter is connected again. It gets missed messages before the next tick.
 func (e *Engine) peerUp(id int32) {
 	e.enqueue(func() error {
+		delete(e.guard.refused, id) // it may be a new process, with the right log
 		if e.asking() {
 			return e.askEpochs()
 		}
@@ -120,6 +121,9 @@ func (e *Engine) peerUp(id int32) {
 // newer change in this log may contain it again.
 func (e *Engine) leftOutBy(id int32, offset int64) {
 	e.enqueue(func() error {
+		if e.voters.find(e.o.NodeID) != nil && offset < e.committedEnd() {
+			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
+		}
 		if e.isRemovedAt(offset) {
 			e.removed(id)
 		}
@@ -132,7 +136,10 @@ func (e *Engine) removed(by int32) {
 		return
 	}
 	e.wasRemoved = true
-	if e.join != nil {
+	if e.join != nil && e.voters.version == 0 {
+		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer", "by", by, "directory_id", directoryText(e.o.DirectoryID),
+			"action", "after gregor recover it is added again by itself; if its disk was replaced, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)")
+	} else if e.join != nil {
 		e.o.Logger.Warn("the other voters know this node with another directory id, since its disk was replaced: remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller); until then it follows as an observer",
 			"by", by, "directory_id", directoryText(e.o.DirectoryID))
 	} else {
@@ -155,6 +162,8 @@ func (e *Engine) Tick() { e.enqueue(e.tick) }
 
 func (e *Engine) tick() error {
 	e.tickApache()
+	e.tickGuard()
+	e.tickLeaderless()
 	if e.join != nil {
 		return e.tickJoining()
 	}
@@ -174,6 +183,13 @@ func (e *Engine) tick() error {
 		}
 		if e.silent > electionTicks {
 			return e.node.ForgetLeader()
+		}
+		return nil
+	}
+	if e.awaitsLog() {
+		e.silent++
+		if e.silent > electionTicks {
+			return e.node.ForgetLeader() // Raft's ticks would start an election
 		}
 		return nil
 	}

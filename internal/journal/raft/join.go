@@ -37,10 +37,19 @@ func (e *Engine) openJoining(found bool) error {
 	empty := e.log.lastIndex() == 0
 	switch {
 	case len(others) == 0 || e.voters.find(e.o.NodeID) == nil:
-		e.quorum.Joining = nil
+		e.quorum.Joining, e.quorum.NewVoter = nil, false
 	case e.quorum.Joining != nil:
 		e.join = &joining{epochs: map[int32]uint64{}}
-	case empty && e.o.Joining:
+	case empty && e.o.NeverVoted:
+		next := e.quorum
+		next.NewVoter = true
+		return e.saveQuorum(next)
+	case e.quorum.NewVoter:
+	case !empty && e.log.lacks(e.o.Seen):
+		e.o.Logger.Warn("the metadata log lacks records that this node has used: it does not vote until it has caught up with a leader",
+			"directory", e.dir, "end", e.log.endOffset(), "used_offset", e.o.Seen.Offset)
+		return e.startJoining()
+	case empty && (e.o.Joining || !e.o.Seen.IsZero()):
 		e.o.Logger.Warn("this voter has no metadata log: it does not vote until it has caught up with a leader", "voters", e.voters.ids())
 		return e.startJoining()
 	case !empty && !found:
@@ -58,11 +67,14 @@ func (e *Engine) startJoining() error {
 }
 
 // joinAgain starts to join because the leader knows that this voter acknowledged more than it has.
-func (e *Engine) joinAgain(index uint64) error {
+func (e *Engine) joinAgain(heartbeat *pb.Message) error {
 	e.o.Logger.Error("acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
-		"directory", e.dir, "entries", e.log.lastIndex(), "acknowledged", index, "offset", e.log.endOffset())
+		"directory", e.dir, "entries", e.log.lastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.endOffset())
 	if err := e.startJoining(); err != nil {
 		return err
+	}
+	if len(e.voters.others(e.o.NodeID)) == 0 {
+		return e.beginEpoch(heartbeat.GetTerm()) // the list of voters was lost with the log, so there is nobody else to ask
 	}
 	return e.askEpochs()
 }
@@ -108,10 +120,6 @@ func (e *Engine) askEpochs() error {
 // tickJoining is a tick of a joining voter.
 func (e *Engine) tickJoining() error {
 	e.join.ticks++
-	if e.join.ticks%(10*askTicks) == 0 {
-		e.o.Logger.Warn("this voter still waits for a leader to catch up with; the others that run must be a majority of all voters",
-			"voters", e.voters.ids(), "answered", len(e.join.epochs))
-	}
 	if !e.asking() {
 		// A leader may have been elected in the epoch that this voter started, perhaps with an earlier vote of this voter. It
 		// would remain leader, and this voter would never vote. So it starts the next epoch.
@@ -148,12 +156,8 @@ func (e *Engine) beginEpoch(highest uint64) error {
 		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, maxEpoch)
 	}
 	epoch := highest + 1
-	// The library has no function to start an epoch, but a rejected pre-vote does it.
-	some := e.voters.others(e.o.NodeID)[0]
-	no := &pb.Message{
-		Type: new(pb.MsgPreVoteResp), From: new(raftID(some.ID)), To: new(raftID(e.o.NodeID)), Term: new(epoch), Reject: new(true),
-	}
-	if err := e.node.Step(no); err != nil {
+	// The library has no function to start an epoch, but this message does nothing else.
+	if err := e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, int32(epoch))); err != nil {
 		return err
 	}
 	// Term and stage are stored in one file, before a message of the new epoch is sent.
@@ -167,6 +171,13 @@ func (e *Engine) Joining() bool { return e.join != nil }
 
 // afterJoining ends the second stage when this voter has an entry of a leader that was elected without it.
 func (e *Engine) afterJoining() error {
+	if e.quorum.NewVoter && e.leader >= 0 && e.log.lastEpoch() == e.quorum.LeaderEpoch {
+		next := e.quorum
+		next.NewVoter = false
+		if err := e.saveQuorum(next); err != nil {
+			return err
+		}
+	}
 	if e.join == nil || e.asking() || e.log.lastEpoch() <= *e.quorum.Joining {
 		return nil
 	}
@@ -178,4 +189,15 @@ func (e *Engine) afterJoining() error {
 	}
 	e.o.Logger.Info("this node has caught up with the leader and votes again", "epoch", e.quorum.LeaderEpoch, "offset", e.log.endOffset())
 	return nil
+}
+
+// awaitsLog reports whether this voter is new in a quorum that has a log. It has forgotten nothing, so it may vote. But new voters
+// can be a majority, and must not elect one of themselves: the log was committed without them. So it starts no election, and votes
+// for no candidate with an empty log. With Options.NeverVoted that lasts until it has a batch of a leader's own epoch, and so all
+// that was committed before.
+func (e *Engine) awaitsLog() bool {
+	if e.quorum.NewVoter {
+		return true
+	}
+	return e.log.endOffset() == 0 && len(e.votersWithLog()) > 0
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log/slog"
 	"net"
@@ -263,7 +264,7 @@ func write(t *testing.T, nodes []*voterProcess, value string) (int64, *voterProc
 		var err error
 		p.change(func() {
 			if at, epoch = p.next, p.epoch; epoch > 0 {
-				err = p.e.Append(epoch, at, 1, [][]byte{[]byte(value)})
+				err = p.e.Append(epoch, at, int64(crc32.ChecksumIEEE([]byte(value))), [][]byte{[]byte(value)}) // other values have other timestamps
 				p.next++
 			} else {
 				err = journal.ErrNotLeader

@@ -102,6 +102,7 @@ func (e *Engine) work(queue []func() error) (err error) {
 	if err := e.drain(); err != nil {
 		return err
 	}
+	e.showLeader()
 	return e.attendApache()
 }
 
@@ -333,6 +334,9 @@ func (e *Engine) handOver(entries []*pb.Entry) error {
 				}
 				b.Values = append(b.Values, r.Value)
 			}
+			if b.LastOffset >= e.guard.seen.Offset {
+				e.guard.seen = b.Mark()
+			}
 		}
 		batches[i] = b
 	}
@@ -368,10 +372,11 @@ func (e *Engine) resign() {
 	e.leadChanges++
 	e.mu.Unlock()
 	e.setStatus()
-	leader := e.leader
+	leader := e.shownLeader()
 	if e.isLeader {
 		leader = -1 // it transfers leadership, or changes the voters
 	}
+	e.guard.named = leader
 	e.handler.Follow(e.quorum.LeaderEpoch, leader)
 }
 
@@ -381,19 +386,15 @@ func (e *Engine) setStatus() {
 		committed = e.log.at(e.applied).next()
 	}
 	s := journal.Status{
-		Leader: e.leader, Epoch: e.quorum.LeaderEpoch, Voters: e.voters.ids(),
+		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.ids(),
 		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: committed, Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID,
+		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(),
 	}
 	e.mu.Lock()
 	old := e.status
-	s.LeaderCommitted = old.LeaderCommitted
-	if _, epoch, _ := e.endOf(e.applied); e.leader >= 0 && epoch == s.Epoch {
-		s.LeaderCommitted = committed
-	}
 	e.status, e.known = s, e.voters
 	e.mu.Unlock()
-	if old.Leader != s.Leader || old.Epoch != s.Epoch || old.Committed != s.Committed {
+	if old.Leader != s.Leader || old.Epoch != s.Epoch || old.Committed != s.Committed || old.LeaderCommitted != s.LeaderCommitted {
 		e.notify()
 	}
 }

@@ -51,7 +51,9 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if opensAsVoter(&o.Options, l) {
+	// A log that lacks Seen may be of another history. An observer finds that out, and then makes this node a voter again.
+	doubtful := l.endOffset() > 0 && len(l.voters().others(o.NodeID)) > 0 && l.lacks(o.Seen)
+	if opensAsVoter(&o.Options, l) && !doubtful {
 		m.engine, err = openOn(o.Options, l)
 	} else {
 		l.close()
@@ -87,6 +89,9 @@ func (m *Member) change(vote bool) {
 	if m.closed || !m.started || m.changed != nil || (m.engine != nil) == vote {
 		return
 	}
+	if m.observer != nil && m.observer.forgetful.Load() {
+		return // it asks again when it has caught up
+	}
 	old := journal.Journal(m.observer)
 	if m.engine != nil {
 		old = m.engine
@@ -120,7 +125,7 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 		return nil, o, err
 	}
 	options := m.o.Options
-	options.Joining = false // it followed so far, and has its own disk
+	options.Joining, options.NeverVoted = false, false // it followed so far, and has its own disk
 	if e, err = Open(options); err == nil {
 		err = e.Start(&m.relay)
 	}

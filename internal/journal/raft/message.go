@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -60,7 +61,7 @@ func (r *MessageResponse) RequestKind() kmsg.Request  { return &MessageRequest{V
 var errMessage = errors.New("not a Raft message request of this version")
 
 // AppendTo writes the fields in their order: a string as INT16 length and bytes, messages as INT32 count, and INT32 length
-// and bytes each. Two INT64 for each of Offsets follow.
+// and bytes each. Two INT64 for each of Offsets follow, and then their reports.
 func (r *MessageRequest) AppendTo(b []byte) []byte {
 	b = appendText(b, r.ClusterID)
 	b = binary.BigEndian.AppendUint32(b, uint32(r.From))
@@ -75,6 +76,11 @@ func (r *MessageRequest) AppendTo(b []byte) []byte {
 	}
 	for _, at := range r.Offsets {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(at.End)), uint64(at.Commit))
+	}
+	if !slices.ContainsFunc(r.Offsets, func(at Offsets) bool { return at.Report == nil }) {
+		for _, at := range r.Offsets {
+			b = at.Report.appendTo(b)
+		}
 	}
 	return b
 }
@@ -109,7 +115,13 @@ func (r *MessageRequest) ReadFrom(b []byte) error {
 		return nil
 	}
 	for ; n > 0; n, b = n-1, b[16:] {
-		r.Offsets = append(r.Offsets, Offsets{int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))})
+		r.Offsets = append(r.Offsets, Offsets{End: int64(binary.BigEndian.Uint64(b)), Commit: int64(binary.BigEndian.Uint64(b[8:]))})
+	}
+	if len(b) < reportBytes*len(r.Offsets) {
+		return nil
+	}
+	for i := range r.Offsets {
+		r.Offsets[i].Report = readReport(b[i*reportBytes:])
 	}
 	return nil
 }

@@ -56,6 +56,8 @@ func FuzzMessageRequest(f *testing.F) {
 	withOffsets := encoded(f, 0, 1, &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(5)), Entries: []*pb.Entry{entryOf(6, 0, 2)}})
 	withOffsets.Offsets = []Offsets{{End: 0, Commit: 1}}
 	f.Add(withOffsets.AppendTo(nil))
+	withOffsets.Offsets[0].Report = &Report{Flags: 0xff, Epoch: 1, CRC: 2, Committed: journal.Mark{Offset: 3, Epoch: 1}, HighWatermark: 4}
+	f.Add(withOffsets.AppendTo(nil))
 	add(&pb.Message{Type: new(pb.MsgHeartbeat), Term: new(uint64(1)), Commit: new(uint64(0))})
 	add(&pb.Message{Type: new(pb.MsgHeartbeat), Term: new(uint64(1)), Commit: new(uint64(7))})
 	add(&pb.Message{Type: new(pb.MsgVote), Term: new(uint64(3)), Index: new(uint64(1)), LogTerm: new(uint64(1))})
@@ -149,7 +151,7 @@ func TestDamageWithOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Open(Options{Dir: dir, NodeID: 1, Voters: []journal.Voter{{ID: 1}, {ID: 2}, {ID: 3}}})
-	if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "[2 3]") || !strings.Contains(err.Error(), "delete "+filepath.Join(dir, TopicDir)) {
+	if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "[2 3]") || !strings.Contains(err.Error(), "move "+filepath.Join(dir, TopicDir)) {
 		t.Fatal(err)
 	}
 }

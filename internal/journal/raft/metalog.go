@@ -27,6 +27,10 @@ type entry struct {
 	pos     int64
 	size    int32
 	data    []byte // the batch until the handler has it; nil: it is in the file only
+
+	control     bool
+	timestampMs int64
+	crc         uint32
 }
 
 func (e *entry) next() int64 { return e.offset + int64(e.records) }
@@ -172,6 +176,7 @@ func (l *metaLog) enter(b record.Batch, size int, seg *segment, pos int64, keep 
 	e := entry{
 		epoch: b.LeaderEpoch(), offset: b.BaseOffset(), records: b.LastOffsetDelta() + 1,
 		seg: seg, pos: pos, size: int32(size),
+		control: b.IsControl(), timestampMs: b.MaxTimestamp(), crc: b.CRC(),
 	}
 	if keep {
 		e.data = b

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/journal"
@@ -48,6 +49,9 @@ type Observer struct {
 
 	finished bool // Close was called
 
+	// forgetful says that the log has lacked Options.Seen, and has not caught up since. Such a controller must not vote.
+	forgetful atomic.Bool
+
 	// What follows belongs to the goroutine, and to OpenObserver before it runs.
 	handler journal.Handler
 	log     *metaLog
@@ -57,8 +61,8 @@ type Observer struct {
 	route   route
 	fetch   *fetching // a snapshot on its way
 
-	leaderCommitted int64 // see journal.Status
-
+	check    leaderCheck
+	aside    aside
 	takeover *takeover // nil if the whole log is known to be committed
 }
 
@@ -81,14 +85,14 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 		o.FetchLimit = 2 * time.Second
 	}
 	e := &Observer{
-		o: o, dir: filepath.Join(o.Dir, TopicDir), wake: make(chan struct{}, 1), leader: -1, leaderCommitted: -1,
+		o: o, dir: filepath.Join(o.Dir, TopicDir), wake: make(chan struct{}, 1), leader: -1,
 		learned: make(map[int32]journal.Endpoint), route: route{last: -1},
 	}
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	var err error
-	if e.log, err = openLog(o.FS, e.dir, o.SegmentBytes, voterSet{voters: sorted(slices.Clone(o.Voters))}, o.Logger); err != nil {
+	if e.log, err = openLog(o.FS, e.dir, o.SegmentBytes, e.configured(), o.Logger); err != nil {
 		if errors.Is(err, journal.ErrCorrupt) {
-			err = fmt.Errorf("%w; this node does not vote: if the controllers work, delete %s, and it fetches the log from them", err, e.dir)
+			err = fmt.Errorf("%w; this node does not vote: if the controllers work, move %s out of %s, and it fetches the log from them", err, e.dir, o.Dir)
 		}
 		return nil, err
 	}
@@ -96,12 +100,17 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 		e.log.close()
 		return nil, err
 	}
-	e.applied, e.epoch = e.log.first-1, e.log.lastEpoch()
+	e.forgetful.Store(e.log.lacks(o.Seen))
+	e.check = leaderCheck{seen: o.Seen, told: -1, withheld: e.forgetful.Load() && e.log.endOffset() > 0}
+	e.applied, e.epoch = e.log.first-1, e.lowestEpoch()
 	e.setStatus()
 	return e, nil
 }
 
-// Start implements journal.Journal. The handler gets the log on disk before the first fetch.
+// configured returns the voters until the log names others.
+func (e *Observer) configured() voterSet { return voterSet{voters: sorted(slices.Clone(e.o.Voters))} }
+
+// Start implements journal.Journal. The handler gets the log on disk before the first fetch, unless that lacks Options.Seen.
 func (e *Observer) Start(h journal.Handler) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -161,14 +170,15 @@ func (e *Observer) run() {
 }
 
 func (e *Observer) begin() error {
-	if err := e.load(); err != nil {
-		return err
-	}
-	if err := e.handOver(); err != nil {
-		return err
+	if !e.check.withheld {
+		if err := e.load(); err != nil {
+			return err
+		}
+		if err := e.handOver(); err != nil {
+			return err
+		}
 	}
 	e.handler.Follow(e.epoch, -1)
-	e.remindOfTakeover(takeoverPatience)
 	e.connect()
 	return nil
 }
@@ -206,6 +216,9 @@ func (e *Observer) handOver() error {
 			}
 			batches = append(batches, b)
 			size += b.SizeBytes
+			if len(b.Values) > 0 && b.LastOffset >= e.check.seen.Offset {
+				e.check.seen = b.Mark()
+			}
 		}
 		e.applied = index
 		e.log.release(index)
@@ -242,7 +255,10 @@ func (e *Observer) setStatus() {
 	s := journal.Status{
 		Leader: e.shownLeader(), Epoch: e.epoch, Voters: e.log.voters().ids(),
 		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: e.committedEnd(), Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.log.voters().version, LeaderCommitted: e.leaderCommitted,
+		KRaftVersion: e.log.voters().version, LeaderCommitted: e.check.told,
+	}
+	if e.check.withheld {
+		s.Committed = 0
 	}
 	e.mu.Lock()
 	e.status, e.known = s, e.log.voters().voters

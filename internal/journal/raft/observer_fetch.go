@@ -23,8 +23,11 @@ var errAnswer = errors.New("not an answer to a fetch of the metadata log")
 // request returns the next fetch, for everything after the end of the log (KIP-595). The leader uses the epoch of the last
 // record to detect a different log.
 func (e *Observer) request() *kmsg.FetchRequest {
+	if len(e.check.probes) > 0 {
+		return e.probeRequest()
+	}
 	wait := e.o.FetchWait
-	if e.leader < 0 {
+	if !e.check.passed {
 		wait = 0 // the answer names the leader, which a starting node needs
 	}
 	from := journal.FetchPosition{Offset: e.log.endOffset(), LastEpoch: e.log.lastEpoch()}
@@ -80,6 +83,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	for _, b := range f.Brokers {
 		e.learn(b.NodeID, strings.Clone(b.Host), int(b.Port)) // the buffer of the answer is reused
 	}
+	e.check.answered = true
 	switch p.ErrorCode {
 	case 0:
 	case kerr.NotLeaderForPartition.Code, kerr.FencedLeaderEpoch.Code, kerr.UnknownLeaderEpoch.Code:
@@ -88,13 +92,13 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 			e.ask()
 			return nil
 		}
-		if p.ErrorCode == kerr.UnknownLeaderEpoch.Code && e.takeover != nil {
-			e.logOnce("a controller is behind the metadata log of this node; was it formatted again, or restored from an old copy?", to, kerr.UnknownLeaderEpoch)
+		if p.ErrorCode == kerr.UnknownLeaderEpoch.Code && e.olderEpoch(to, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch) {
+			return nil
 		}
 		e.redirect(p.CurrentLeader.LeaderEpoch, p.CurrentLeader.LeaderID)
 		return nil
 	case kerr.OffsetOutOfRange.Code:
-		return e.otherLog(fmt.Sprintf("it ends at offset %d, after the end of theirs", e.log.endOffset()))
+		return e.otherLog(to, fmt.Sprintf("it ends before offset %d", e.log.endOffset()))
 	default:
 		e.logOnce("a controller does not serve the metadata log", to, answerError(p.ErrorCode))
 		e.lost(to)
@@ -102,36 +106,42 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	e.leads(to, p)
 	switch {
+	case len(e.check.probes) > 0:
+		return e.handleProbe(conn, to, p)
 	case p.DivergingEpoch.EndOffset >= 0:
-		return e.otherLog(fmt.Sprintf("they differ from offset %d on", p.DivergingEpoch.EndOffset))
+		return e.otherLog(to, fmt.Sprintf("it lacks the records of this node from offset %d on", p.DivergingEpoch.EndOffset))
 	case e.takeover != nil:
 		return e.compare(conn, to, p)
 	case p.SnapshotID.EndOffset >= 0:
-		return e.startSnapshot(to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch})
+		return e.startSnapshot(conn, to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch}, p.HighWatermark)
 	}
-	e.leaderCommitted = max(e.leaderCommitted, p.HighWatermark)
-	e.setStatus()
 	batches, err := following(bytes.Clone(p.RecordBatches), e.log.endOffset(), e.log.lastEpoch()) // the buffer is reused
 	if err != nil {
 		e.logOnce("a controller sent an invalid answer", to, err)
 		e.lost(to)
 		return nil
 	}
-	if conn.IsApacheController() && e.o.added != nil && e.isAdded(batches) {
+	if conn.IsApacheController() && e.o.added != nil && !e.forgetful.Load() && e.isAdded(batches) {
 		defer e.o.added()
 	}
 	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })
-	if len(batches) == 0 && len(p.RecordBatches) > 0 {
-		e.askLater(conn, minLook) // the records are not yet committed
-		return nil
-	}
 	if len(batches) > 0 {
 		if err := e.log.append(batches); err != nil {
 			return err
 		}
-		if err := e.handOver(); err != nil {
-			return err
-		}
+	}
+	if err := e.pass(p.HighWatermark); err != nil {
+		return err
+	}
+	if err := e.handOver(); err != nil {
+		return err
+	}
+	if err := e.returnToVoters(p.HighWatermark); err != nil {
+		return err
+	}
+	if len(batches) == 0 && len(p.RecordBatches) > 0 {
+		e.askLater(conn, minLook) // the records are not yet committed
+		return nil
 	}
 	e.ask()
 	return nil
@@ -157,22 +167,13 @@ func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
 		e.learn(leader, host, port)
 		e.route.to.id = leader
 	}
-	e.route.tried, e.route.logged, e.route.slow = 0, nil, ""
+	e.route.slow = ""
+	if e.check.passed {
+		e.route.tried, e.route.logged = 0, nil
+	}
 	if leader >= 0 {
 		e.follow(max(epoch, e.epoch), leader)
 	}
-}
-
-// otherLog returns the error for a log that differs from the controllers'. It stops the observer, which has already used these
-// records.
-func (e *Observer) otherLog(how string) error {
-	if e.takeover != nil {
-		return fmt.Errorf("%w: the metadata log in %s differs from that of the controllers: %s. It is unchanged, and may be the only copy of the cluster's metadata. "+
-			"If this node was a voter, start it with its previous process.roles and controller.quorum.voters. "+
-			"If the controllers are right, move %s out of %s, and this node fetches the log from them", journal.ErrCorrupt, e.dir, how, TopicDir, e.o.Dir)
-	}
-	return fmt.Errorf("%w: the metadata log in %s differs from that of the controllers: %s. Were the controllers formatted again, or restored from an old copy? "+
-		"If the controllers are right, delete %s, and this node fetches the log from them", journal.ErrCorrupt, e.dir, how, e.dir)
 }
 
 // isAdded reports whether this node is a voter after the next batches, committed or not. A leader that runs Apache Kafka does not
@@ -219,14 +220,20 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 }
 
 // startSnapshot starts to fetch a snapshot of the leader, whose log begins after the end of this one (KIP-630).
-func (e *Observer) startSnapshot(to target, c checkpoint) error {
+func (e *Observer) startSnapshot(conn *peer.Conn, to target, c checkpoint, highWatermark int64) error {
 	if c.end <= e.log.endOffset() && c.epoch > e.log.lastEpoch() {
-		return e.otherLog(fmt.Sprintf("they differ before offset %d", c.end))
+		return e.otherLog(to, differsAt(idOfEnd(c.end, c.epoch)))
 	}
 	if c.end <= e.log.endOffset() || c.epoch < e.log.lastEpoch() || c.epoch > maxEpoch {
 		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.name(), e.log.endOffset()))
 		e.lost(to)
 		return nil
+	}
+	if e.log.isRecovered(c) && !e.setAside(conn, asideForRecovery) {
+		return nil
+	}
+	if err := e.pass(highWatermark); err != nil {
+		return err
 	}
 	e.dropSnapshot()
 	f := &fetching{leader: to.id, c: c, path: filepath.Join(e.dir, fetchName(c))}

@@ -16,13 +16,14 @@ import (
 
 // route finds the leader for an observer: it asks all known controllers until one leads or names the leader.
 type route struct {
-	conn   *peer.Conn // nil: no connection yet
-	to     target
-	last   int32           // the previous leader, which is asked first
-	next   int             // in the list of candidates
-	tried  int             // attempts since the last leader
-	slow   string          // address that did not answer in time; "" for none
-	logged map[string]bool // failures that were logged since the last leader
+	conn    *peer.Conn // nil: no connection yet
+	to      target
+	last    int32           // the previous leader, which is asked first
+	next    int             // in the list of candidates
+	tried   int             // attempts since the last leader
+	slow    string          // address that did not answer in time; "" for none
+	avoided int             // attempts since then
+	logged  map[string]bool // failures that were logged since the last leader
 }
 
 // target is a controller that is asked.
@@ -40,6 +41,7 @@ const (
 
 // connect connects to the leader, or to the next candidate.
 func (e *Observer) connect() {
+	e.startReminding()
 	to, ok := e.nextTarget()
 	if !ok {
 		e.logOnce("no controller is known; set controller.quorum.bootstrap.servers or controller.quorum.voters", target{}, nil)
@@ -62,6 +64,10 @@ func (e *Observer) connect() {
 }
 
 func (e *Observer) nextTarget() (target, bool) {
+	e.route.avoided++
+	if e.route.slow != "" && e.route.avoided > 4*len(e.candidates()) {
+		e.route.slow = "" // it may work again, and may be the leader that the others name
+	}
 	if e.leader >= 0 {
 		if addr, ok := e.Address(e.leader); ok {
 			return target{e.leader, addr}, true
@@ -79,7 +85,7 @@ func (e *Observer) nextTarget() (target, bool) {
 	}
 	to := list[e.route.next%len(list)]
 	e.route.next++
-	if to.addr == e.route.slow && len(list) > 1 && e.route.tried%(4*len(list)) != 0 {
+	if to.addr == e.route.slow && len(list) > 1 {
 		// It would cost a timeout each time, while another one may already lead.
 		to = list[e.route.next%len(list)]
 		e.route.next++
@@ -128,6 +134,7 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 		return nil
 	}
 	e.route.conn = conn
+	e.beginCheck()
 	e.ask()
 	return nil
 }
@@ -135,13 +142,14 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 // noteSlow stores the address of a controller that does not answer: the process hangs, or packets are lost.
 func (e *Observer) noteSlow(to target, err error) {
 	if errors.Is(err, peer.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
-		e.route.slow = to.addr
+		e.route.slow, e.route.avoided = to.addr, 0
 	}
 }
 
 // lost closes a connection, and looks for the leader.
 func (e *Observer) lost(to target) {
 	e.dropSnapshot()
+	e.endCheck()
 	if e.route.conn != nil {
 		e.route.conn.Abort()
 		e.route.conn = nil
@@ -181,6 +189,7 @@ func (e *Observer) later(d time.Duration, f func()) {
 // redirect connects to the leader that a controller has named.
 func (e *Observer) redirect(epoch, leader int32) {
 	e.dropSnapshot()
+	e.endCheck()
 	from := e.route.to
 	if e.route.conn != nil {
 		e.route.conn.Abort()

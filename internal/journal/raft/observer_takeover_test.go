@@ -1,14 +1,12 @@
 package raft
 
 import (
-	"errors"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
-	"gregor/internal/journal"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,6 +35,18 @@ func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
 func stoppedLog(p *voterProcess) string {
 	p.kill()
 	return filepath.Join(p.o.Dir, TopicDir)
+}
+
+// uncommittedEnd returns the log of a leader whose last value no other voter has got, and the log of such another voter.
+func uncommittedEnd(t *testing.T, committed []string, last string) (log, common string) {
+	t.Helper()
+	p := soleVoter(t, "", committed...)
+	common = filepath.Join(t.TempDir(), TopicDir)
+	if err := os.CopyFS(common, os.DirFS(filepath.Join(p.o.Dir, TopicDir))); err != nil {
+		t.Fatal(err)
+	}
+	write(t, []*voterProcess{p}, last)
+	return stoppedLog(p), common
 }
 
 // observeFrom starts an observer on the log that a voter has left.
@@ -126,7 +136,7 @@ func TestFormerVoterWaitsForConfirmation(t *testing.T) {
 	}
 }
 
-// A former voter stops, with its log unchanged, if a leader with its cluster id has another history. That holds even if all
+// A former voter waits, with its log unchanged, if a leader with its cluster id has another history. That holds even if all
 // offsets and epochs are the same.
 func TestFormerVoterRefusesOtherHistory(t *testing.T) {
 	for name, leader := range map[string]func(t *testing.T) *voterProcess{
@@ -139,11 +149,9 @@ func TestFormerVoterRefusesOtherHistory(t *testing.T) {
 			log := stoppedLog(soleVoter(t, "", "a", "b"))
 			before := durableFiles(t, log)
 			w := observeFrom(t, log, leader(t))
-			w.await(t, "an error, or records", func() bool { return w.failed != nil || len(w.state) > 0 })
+			kit.AwaitText(t, w.said.String, differsText, "previous process.roles")
+			w.expectWaiting(t)
 			_ = w.e.Close()
-			if !errors.Is(w.failed, journal.ErrCorrupt) || len(w.state) != 0 {
-				t.Errorf("the handler got %v and the error %v, want no records and %v", w.state, w.failed, journal.ErrCorrupt)
-			}
 			expectDurableFiles(t, log, before)
 		})
 	}
@@ -170,10 +178,9 @@ func TestFormerVoterFollowsTheSameHistory(t *testing.T) {
 func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 	for name, snapshot := range map[string]bool{"by records": false, "by a snapshot": true} {
 		t.Run(name, func(t *testing.T) {
-			common := stoppedLog(soleVoter(t, "", "a"))
-			log := stoppedLog(soleVoter(t, common, "replaced"))
+			log, common := uncommittedEnd(t, []string{"a"}, "replaced")
 			before := durableFiles(t, log)
-			leader := soleVoter(t, stoppedLog(soleVoter(t, common)), "b", "c")
+			leader := soleVoter(t, common, "b", "c")
 			if snapshot {
 				leader.save(t)
 			}
@@ -186,4 +193,12 @@ func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A former voter follows a true leader although they have no record in common: its first records were never committed.
+func TestFormerVoterWithoutCommittedRecords(t *testing.T) {
+	log, common := uncommittedEnd(t, nil, "replaced")
+	w := observeFrom(t, log, soleVoter(t, common, "a"))
+	w.until(t, []string{"a"})
+	copiesOf(t, log, 1)
 }

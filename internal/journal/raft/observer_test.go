@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -67,18 +68,20 @@ func (s *server) fetch(e process, h wire.RequestHeader, body []byte) kmsg.Respon
 func (s *server) read(e process, req *kmsg.FetchRequest, p *kmsg.FetchResponseTopicPartition) {
 	asked := &req.Topics[0].Partitions[0]
 	from := journal.FetchPosition{Offset: asked.FetchOffset, LastEpoch: asked.LastFetchedEpoch}
-	read, err := e.ReadLog(from, 200)
+	read, err := e.ReadLog(from, min(200, int(req.MaxBytes)))
 	if err == nil && read.Records == nil && read.Snapshot == nil && read.Diverging == nil {
 		ctx, cancel := context.WithTimeout(s.t.Context(), time.Duration(req.MaxWaitMillis)*time.Millisecond)
 		defer cancel()
 		_ = e.WaitCommitted(ctx, asked.FetchOffset)
-		read, err = e.ReadLog(from, 200)
+		read, err = e.ReadLog(from, min(200, int(req.MaxBytes)))
 	}
 	if err != nil {
 		p.ErrorCode = kerr.OffsetOutOfRange.Code
 		return
 	}
-	e.ObserverFetched(req.ReplicaState.ID, asked.ReplicaDirectoryID, asked.FetchOffset, time.Now().UnixMilli())
+	if req.ReplicaState.ID >= 0 {
+		e.ObserverFetched(req.ReplicaState.ID, asked.ReplicaDirectoryID, asked.FetchOffset, time.Now().UnixMilli())
+	}
 	p.HighWatermark, p.LogStartOffset = read.HighWatermark, read.StartOffset
 	switch {
 	case read.Diverging != nil:
@@ -92,10 +95,13 @@ func (s *server) read(e process, req *kmsg.FetchRequest, p *kmsg.FetchResponseTo
 
 // watcher is an observer and what it was told.
 type watcher struct {
-	o ObserverOptions
-	e *Observer
+	o    ObserverOptions
+	e    *Observer
+	said *kit.Buffer
 	*keeper
 }
+
+func loggerOf(b *kit.Buffer) *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
 
 func observe(t *testing.T, nodes []*voterProcess) *watcher {
 	t.Helper()
@@ -108,6 +114,8 @@ func observe(t *testing.T, nodes []*voterProcess) *watcher {
 
 func (w *watcher) start(t *testing.T) {
 	t.Helper()
+	w.said = new(kit.Buffer)
+	w.o.Logger = loggerOf(w.said)
 	e, err := OpenObserver(w.o)
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +145,7 @@ func (w *watcher) await(t *testing.T, what string, holds func() bool) {
 		if failed != nil {
 			t.Fatal(failed)
 		}
-		return fmt.Errorf("the observer has %v at %+v, not %s", state, w.e.Status(), what)
+		return fmt.Errorf("the observer has %v at %+v, not %s; it said:\n%s", state, w.e.Status(), what, w.said)
 	})
 }
 
@@ -339,57 +347,6 @@ func TestObserverSurvivesBadAnswers(t *testing.T) {
 			nodes[0].s.spoil = nil
 			nodes[0].s.mu.Unlock()
 			w.until(t, []string{"a", "b"})
-		})
-	}
-}
-
-// An observer whose log is not that of the controllers says so and ends: it has acted on what never was.
-func TestObserverOfOtherHistory(t *testing.T) {
-	for _, behind := range []bool{true, false} {
-		t.Run(fmt.Sprint(behind), func(t *testing.T) {
-			old := cluster(t, 1)
-			old[0].o.Voters = nil
-			old[0].start(t)
-			for range 10 {
-				write(t, old, "a")
-			}
-			w := &watcher{o: ObserverOptions{Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c"}, Bootstrap: []string{old[0].s.l.Addr().String()}}}
-			w.start(t)
-			w.await(t, "ten", func() bool { return len(w.state) == 10 })
-			_ = w.e.Close()
-			old[0].kill()
-
-			// The controllers lost everything and began anew.
-			fresh := cluster(t, 1)
-			fresh[0].o.Voters = nil
-			for range 3 { // three starts: epoch 3
-				fresh[0].start(t)
-				leaderOf(t, fresh)
-				_ = fresh[0].e.Close()
-			}
-			fresh[0].start(t)
-			n := 1
-			if behind {
-				n = 20
-			}
-			for range n {
-				write(t, fresh, "b")
-			}
-			w.o.Bootstrap = []string{fresh[0].s.l.Addr().String()}
-			w.start(t)
-			var failed error
-			kit.Until(t, "the observer fails", func() bool {
-				w.mu.Lock()
-				defer w.mu.Unlock()
-				failed = w.failed
-				return failed != nil
-			})
-			if !errors.Is(failed, journal.ErrCorrupt) || !strings.Contains(failed.Error(), "delete "+w.e.dir) {
-				t.Errorf("it says %v", failed)
-			}
-			if slices.Contains(w.state, "b") {
-				t.Error("it mixed the two")
-			}
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 type Offsets struct {
 	End    int64 // of Index; in a rejection, of RejectHint
 	Commit int64
+	Report *Report // nil from an older version
 }
 
 // unmatched is added to the index of an append that does not fit this log. Raft then rejects it, and the rejection returns the
@@ -98,6 +99,9 @@ func (e *Engine) matching(offset int64, epoch int32) (index uint64, ok bool) {
 
 // handleAt is handle for a message with offsets.
 func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
+	if ok, err := e.admits(m, at); !ok || err != nil {
+		return err
+	}
 	claimed := func(offset int64) *uint64 {
 		if offset > e.log.endOffset() {
 			return new(e.log.lastIndex() + 1) // handle knows what that means
@@ -112,6 +116,9 @@ func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
 		m.Index = claimed(at.End)
 	case pb.MsgHeartbeat:
 		m.Commit = claimed(at.Commit)
+		if b := subject(m, at); b.end > e.log.snapshot.end && e.log.idAt(b.end).excludes(b) {
+			m.Commit = new(e.log.lastIndex() + 1) // this voter has acknowledged other batches than it has now
+		}
 	case pb.MsgAppResp:
 		if m.GetReject() {
 			m.RejectHint = new(e.log.indexUpTo(at.End))
@@ -122,6 +129,34 @@ func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
 		if err := e.numberAppend(m, at); err != nil {
 			return err
 		}
+	}
+	return e.handle(m)
+}
+
+// handleUnnumbered is handle for a message without offsets. Its sender has the same indexes as this node, or the message has none.
+func (e *Engine) handleUnnumbered(m *pb.Message) error {
+	offset := func(index uint64) int64 {
+		if index == 0 {
+			return 0
+		}
+		if end, _, ok := e.endOf(index); ok {
+			return end
+		}
+		return -1
+	}
+	at := Offsets{End: offset(m.GetIndex()), Commit: offset(m.GetCommit())}
+	if _, epoch, _ := e.endOf(m.GetIndex()); m.GetIndex() > e.log.indexUpTo(e.committedEnd()) && uint64(epoch) != m.GetLogTerm() {
+		at.End = -1 // the batches before the index may have other sizes there
+	}
+	if entries := m.GetEntries(); len(entries) > 0 {
+		first, err := batchOf(entries[0])
+		if err != nil {
+			return err
+		}
+		at.End = first.BaseOffset()
+	}
+	if ok, err := e.admits(m, at); !ok || err != nil {
+		return err
 	}
 	return e.handle(m)
 }

@@ -128,8 +128,18 @@ func (e *Engine) Voters() []journal.Voter {
 // ReadLog implements journal.Quorum. Readers before the newest snapshot are told to fetch that.
 func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	s := e.Status()
-	return e.log.readFrom(s, from, s.Committed, maxBytes)
+	r, err := e.log.readFrom(s, from, s.Committed, maxBytes)
+	if maxBytes == oneBatch && r.Snapshot != nil && from.Offset < r.Snapshot.End {
+		if b := e.log.olderBatch(from.Offset); b != nil {
+			r.Records, r.Snapshot = b, nil
+		}
+	}
+	return r, err
 }
+
+// oneBatch is the size that a reader asks for to compare one batch with its own. It gets that batch also from before the newest
+// snapshot, as long as a segment has it.
+const oneBatch = 1
 
 // readFrom reads the batches from a reader's position up to an offset.
 func (l *metaLog) readFrom(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error) {

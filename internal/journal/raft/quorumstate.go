@@ -26,6 +26,8 @@ type quorumState struct {
 	// Joining is gregor's field, which Kafka ignores: this voter may have forgotten votes and acknowledgements, see joining. 0:
 	// it asks the others for their epochs. Above 0: it does not vote until it has an entry of a later epoch.
 	Joining *int32 `json:"gregorJoining,omitempty"`
+	// NewVoter is gregor's field: this voter has begun with Options.NeverVoted, and has not caught up with a leader yet.
+	NewVoter bool `json:"gregorNewVoter,omitempty"`
 	// Observer is gregor's field: the whole log is committed, because this node did not vote when it wrote it.
 	Observer bool `json:"gregorObserver,omitempty"`
 }

@@ -127,6 +127,8 @@ type Engine struct {
 	ended        bool
 	quick        quickElection
 	join         *joining
+	guard        guard
+	leaderless   leaderless
 	fetch        *fetching   // of a snapshot of the leader
 	fetched      *checkpoint // a complete one that still has its temporary name
 	wasRemoved   bool
@@ -174,7 +176,6 @@ func openOn(o Options, l *metaLog) (*Engine, error) {
 		e.log.close()
 		return nil, err
 	}
-	e.status.LeaderCommitted = -1
 	e.setStatus()
 	return e, nil
 }
@@ -183,8 +184,8 @@ func openOn(o Options, l *metaLog) (*Engine, error) {
 func explainCorrupt(o *Options, err error) error {
 	if others := configured(o).others(o.NodeID); len(others) > 0 && errors.Is(err, journal.ErrCorrupt) {
 		ids := voterSet{voters: others}.ids()
-		return fmt.Errorf("%w; this node is one of several voters: if the others (%v) work, delete %s, and this node fetches the log from them",
-			err, ids, filepath.Join(o.Dir, TopicDir))
+		return fmt.Errorf("%w; this node is one of several voters: if the others (%v) work, move %s out of %s, and this node fetches the log from them",
+			err, ids, filepath.Join(o.Dir, TopicDir), o.Dir)
 	}
 	return err
 }
@@ -196,6 +197,9 @@ func (e *Engine) openRaft() (err error) {
 	}
 	e.voters = e.log.voters()
 	e.config = e.voters
+	if err := e.openGuard(); err != nil {
+		return err
+	}
 	e.warnOfOtherVoters()
 	if e.quorum.Observer {
 		next := e.quorum

@@ -53,7 +53,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 		e.addUnlisted(from)
 		for i := 0; i < len(messages) && err == nil; i++ {
 			if offsets == nil {
-				err = e.handle(messages[i])
+				err = e.handleUnnumbered(messages[i])
 			} else {
 				err = e.handleAt(messages[i], offsets[i])
 			}
@@ -225,7 +225,7 @@ func (e *Engine) handle(m *pb.Message) error {
 	case pb.MsgHeartbeat:
 		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.lastIndex() {
 			// The leader knows that this node had acknowledged this index. The library would panic.
-			return e.joinAgain(m.GetCommit())
+			return e.joinAgain(m)
 		}
 	case pb.MsgAppResp:
 		if !m.GetReject() && m.GetTerm() == now.GetTerm() && m.GetIndex() > e.log.lastIndex() {

@@ -101,7 +101,12 @@ func (l *metaLog) openSegments(bases []int64, logger *slog.Logger) error {
 		}
 		l.segments = append(l.segments, seg)
 		if end, err = l.scan(seg, i == len(bases)-1, logger); errors.Is(err, errOtherHistory) {
-			logger.Warn("deleted a metadata log that does not match its snapshot", "file", seg.log.Name(), "snapshot", l.snapshot.name(), "cause", err)
+			name, copyErr := copyAside(l.fs, l.dir)
+			if copyErr != nil {
+				return fmt.Errorf("%s does not match the snapshot %s, and cannot be set aside: %w; if the disk is full, make room for a copy of %s",
+					seg.log.Name(), l.snapshot.name(), copyErr, l.dir)
+			}
+			reportAside(l.fs, logger, name, fmt.Sprintf("%v: %s", err, l.snapshot.name()))
 			l.old = append(l.old, bases[i+1:]...)
 			return l.restart()
 		} else if err != nil {

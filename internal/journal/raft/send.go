@@ -40,6 +40,7 @@ func (e *Engine) sendOne(m *pb.Message) error {
 			return err
 		}
 	}
+	at.Report = e.reportFor(m, at)
 	data, err := proto.Marshal(m)
 	if err != nil {
 		return err

@@ -76,7 +76,10 @@ func (e *Engine) stepOffer(m *pb.Message) error {
 		return err
 	}
 	c, _ := snapshotOf(m.GetSnapshot())
-	index, _ := e.numberSnapshot(c)
+	index, have := e.numberSnapshot(c)
+	if !have && m.GetTerm() >= e.node.BasicStatus().GetTerm() && !e.admitsSnapshot(c) {
+		return nil // the leader repeats the offer
+	}
 	m.Snapshot.Metadata.Index = &index
 	if cs := m.GetSnapshot().GetMetadata().GetConfState(); e.config.find(e.o.NodeID) == nil {
 		cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.GetVoters()})
@@ -207,7 +210,7 @@ func (e *Engine) install(s *pb.Snapshot) error {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(e.o.NodeID))}}})
 	}
 	e.followVoters()
-	e.applied = c.index
+	e.applied, e.guard.uncertain = c.index, 0
 	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", c.name(), "index", c.index)
 	if e.handlerLeads {
 		e.resign()

@@ -7,10 +7,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // replacedLog is a former voter's log on a simulated disk, and a leader that has replaced its last record.
@@ -24,11 +26,11 @@ const replacedDir = "/metadata"
 
 func newReplacedLog(t *testing.T) replacedLog {
 	t.Helper()
-	common := stoppedLog(soleVoter(t, "", "a"))
+	replaced, common := uncommittedEnd(t, []string{"a"}, "replaced")
 	r := replacedLog{
 		disk:   vfs.NewMem(nil),
-		files:  durableFiles(t, stoppedLog(soleVoter(t, common, "replaced"))),
-		leader: soleVoter(t, stoppedLog(soleVoter(t, common)), "b"),
+		files:  durableFiles(t, replaced),
+		leader: soleVoter(t, common, "b"),
 	}
 	log := filepath.Join(replacedDir, TopicDir)
 	err := r.disk.MkdirAll(log)
@@ -106,21 +108,27 @@ func TestTakeoverSurvivesPowerFailures(t *testing.T) {
 	}
 }
 
-// An observer that has no space for the copy stops, and leaves the log as it is and no part of a copy.
-func TestTakeoverStopsOnFullDisk(t *testing.T) {
+// An observer that has no space for the copy leaves the log as it is and no part of a copy. It goes on when there is space.
+func TestTakeoverWaitsOnFullDisk(t *testing.T) {
+	t.Parallel()
 	r := newReplacedLog(t)
+	var hasSpace atomic.Bool
 	w := r.observe(t, &vfs.Fault{FS: r.disk, Hook: func(op vfs.Op, name string) error {
-		if op == vfs.OpWrite && strings.Contains(name, "-delete") {
+		if op == vfs.OpWrite && strings.Contains(name, "-delete") && !hasSpace.Load() {
 			return syscall.ENOSPC
 		}
 		return nil
 	}})
-	w.await(t, "an error, or records", func() bool { return w.failed != nil || len(w.state) > 0 })
-	_ = w.e.Close()
-	if !errors.Is(w.failed, syscall.ENOSPC) {
-		t.Errorf("the observer has stopped with %v, want %v", w.failed, syscall.ENOSPC)
+	kit.AwaitText(t, w.said.String, "cannot set a copy of the metadata log aside")
+	err := w.e.do(t.Context(), func() error { // between two attempts
+		if got := dirsEndingIn(t, r.disk, ""); !slices.Equal(got, []string{TopicDir}) || !r.isIn(r.disk, TopicDir) {
+			return fmt.Errorf("the disk has %v, want only the unchanged %s", got, TopicDir)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
 	}
-	if got := dirsEndingIn(t, r.disk, ""); !slices.Equal(got, []string{TopicDir}) || !r.isIn(r.disk, TopicDir) {
-		t.Errorf("the disk has %v, want only the unchanged %s", got, TopicDir)
-	}
+	hasSpace.Store(true)
+	w.until(t, []string{"a", "b"})
 }

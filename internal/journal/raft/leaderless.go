@@ -1,0 +1,62 @@
+package raft
+
+import "slices"
+
+// leaderless is the time for which a voter has known no leader.
+type leaderless struct {
+	ticks int
+	next  int // the earliest tick for the next warning that too many voters are joining
+}
+
+const (
+	// hopelessTicks is how long a voter waits before it says that too many voters are joining.
+	hopelessTicks = 3 * electionTicks
+	// leaderlessTicks is the same for any other lack of a leader.
+	leaderlessTicks = 10 * electionTicks
+)
+
+const leaderlessAction = "start all voters, and read their warnings; only if most have lost their disks for good, " +
+	"stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"
+
+// tickLeaderless says why there is no leader, if that lasts, and how to get one.
+func (e *Engine) tickLeaderless() {
+	if e.leader >= 0 || len(e.guard.refused) > 0 || e.voters.find(e.o.NodeID) == nil {
+		e.leaderless = leaderless{}
+		return
+	}
+	e.leaderless.ticks++
+	ticks := e.leaderless.ticks
+	joining := e.joiningVoters()
+	hopeless := 2*(len(e.voters.voters)-len(joining)) <= len(e.voters.voters)
+	switch {
+	case hopeless && ticks >= hopelessTicks && ticks >= e.leaderless.next:
+		e.leaderless.next = ticks + reminderTicks
+		e.o.Logger.Warn("no leader can be elected: too many voters have lost their metadata log, and do not vote", "voters", e.voters.ids(),
+			"joining", joining, "with_log", e.votersWithLog(),
+			"action", "put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log")
+	case !hopeless && ticks%reminderTicks == leaderlessTicks:
+		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs", "voters", e.voters.ids(),
+			"joining", joining, "with_log", e.votersWithLog(),
+			"action", leaderlessAction)
+	}
+}
+
+// joiningVoters returns the voters that were joining when they were last heard.
+func (e *Engine) joiningVoters() []int32 {
+	return slices.DeleteFunc(e.voters.ids(), func(id int32) bool {
+		if id == e.o.NodeID {
+			return e.join == nil
+		}
+		return !e.guard.reports[id].joining
+	})
+}
+
+// votersWithLog returns the voters that are known to have metadata records.
+func (e *Engine) votersWithLog() []int32 {
+	return slices.DeleteFunc(e.voters.ids(), func(id int32) bool {
+		if id == e.o.NodeID {
+			return !e.log.hasMetadata()
+		}
+		return !e.guard.reports[id].hasLog
+	})
+}
