@@ -136,6 +136,7 @@ func (n *Node) open(ctx context.Context, r *run) (*node.Node, error) {
 		}
 		return p.Intercept(l)
 	}}
+	o.NoOlderCluster = true // the ports were free a moment ago
 	started, err := node.Start(ctx, o)
 	if err != nil && r.wanted.Err() != nil {
 		err = errors.New("stopped while it started")

@@ -5,6 +5,7 @@
 //	plane.go           the interface, and what both kinds share
 //	quorum.go          the metadata log in a Raft quorum, and the controller's server
 //	zookeeper.go       the metadata log in ZooKeeper, where every broker may be the controller
+//	watched.go         each engine of the log, with the Member between it and its handler
 //	zookeeper_dial.go  how a broker connects to ZooKeeper
 //	zookeeper_fencing.go  a broker that has lost ZooKeeper asks to be fenced
 package controlplane

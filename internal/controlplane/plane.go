@@ -28,9 +28,11 @@ import (
 type Plane interface {
 	// Join finds out which cluster the node belongs to, and may wait for other nodes. It completes [membership.Member.ID].
 	Join(ctx context.Context) error
-	// Open opens the metadata log, the controller and the forwarder. When it returns, this node takes part in elections. It does not
-	// wait for a leader, except in a quorum of this node alone. dirs is nil if the node is not a broker.
-	Open(ctx context.Context, dirs *log.Dirs) error
+	// Open opens the metadata log, the controller and the forwarder. When it returns, a voter takes part in elections. It does not
+	// wait for a leader, except in a quorum of this node alone.
+	Open(ctx context.Context) error
+	// LogsOpened says that the broker has accepted the metadata, and has opened its log directories.
+	LogsOpened(ctx context.Context, dirs *log.Dirs) error
 	// NewBroker creates the server of a broker, with what it must serve for the controller.
 	NewBroker(o broker.Options) *broker.Broker
 	// AdmitBroker does what must be done before the broker registers with the active controller.
@@ -114,7 +116,6 @@ func (p *parts) Journal() journal.Journal           { return p.journal }
 // first records of an empty one.
 func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap func() ([]metadata.Versioned, error)) (err error) {
 	p.journal = j
-	p.o.Member.JournalOpened(j)
 	p.controller, err = controller.Open(ctx, controller.Options{
 		NodeID:    p.o.Member.ID().NodeID,
 		ClusterID: p.o.Member.ID().ClusterID,

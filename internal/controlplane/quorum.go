@@ -20,19 +20,15 @@ import (
 // quorum is a metadata log on the node's own disk, which a Raft quorum of controllers replicates.
 type quorum struct {
 	parts
-	joining bool                       // see raft.Options
-	server  *broker.ControllerListener // nil without controller listeners
-	broker  *broker.Broker             // nil if the node is not a broker
+	server *broker.ControllerListener // nil without controller listeners
+	broker *broker.Broker             // nil if the node is not a broker
 }
 
-func (q *quorum) alone() bool { return q.o.Live.Load().IsAlone() }
+func (q *quorum) alone() bool { return q.o.Member.Alone() }
 
-func (q *quorum) Join(ctx context.Context) (err error) {
-	q.joining, err = q.o.Member.JoinQuorum(ctx)
-	return err
-}
+func (q *quorum) Join(ctx context.Context) error { return q.o.Member.JoinQuorum(ctx) }
 
-func (q *quorum) Open(ctx context.Context, _ *log.Dirs) error {
+func (q *quorum) Open(ctx context.Context) error {
 	open := q.openObserver
 	if q.o.Live.Load().Roles().Controller {
 		open = q.openMember
@@ -54,11 +50,11 @@ func (q *quorum) Open(ctx context.Context, _ *log.Dirs) error {
 		return err
 	}
 	q.o.Member.RegisterController(q.forwarder)
-	if !q.alone() {
-		q.o.Member.VerifyQuorum()
-	}
 	return nil
 }
+
+// LogsOpened has nothing to do: a broker's directory already has a copy of the metadata log.
+func (q *quorum) LogsOpened(context.Context, *log.Dirs) error { return nil }
 
 // openMember opens the log of a controller, which may be a voter.
 func (q *quorum) openMember(ctx context.Context) error {
@@ -66,7 +62,7 @@ func (q *quorum) openMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := q.openController(ctx, member, q.bootstrap); err != nil {
+	if err := q.openController(ctx, watchedMember{member, q.o.Member}, q.bootstrap); err != nil {
 		return err
 	}
 	q.openForwarder(forward.Options{Endpoint: member.Address, Local: q.controller})
@@ -80,7 +76,7 @@ func (q *quorum) openObserver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := q.openController(ctx, observer, q.bootstrap); err != nil {
+	if err := q.openController(ctx, watchedObserver{observer, q.o.Member}, q.bootstrap); err != nil {
 		return err
 	}
 	q.openForwarder(forward.Options{Endpoint: observer.Address})
@@ -105,7 +101,9 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 			ElectionTimeout: v.Millis("controller.quorum.election.timeout.ms"),
 			Listener:        v.ControllerListener().Name,
 			Self:            q.self(),
-			Joining:         q.joining,
+			Joining:         q.o.Member.Plan().Joining,
+			NeverVoted:      q.o.Member.Plan().NeverVoted,
+			Seen:            q.o.Member.Seen(),
 		},
 		FetchLimit: v.Millis("controller.quorum.fetch.timeout.ms"),
 	}

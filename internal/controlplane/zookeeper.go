@@ -19,6 +19,7 @@ type zooKeeper struct {
 	parts
 	client    *zk.Client
 	directory string // see lockedDirectory
+	engine    *zk.Engine
 	mirror    *zk.Mirror
 	broker    *broker.Broker
 }
@@ -30,26 +31,24 @@ func (z *zooKeeper) Join(ctx context.Context) error {
 		return err
 	}
 	o.Logger, o.Now = z.o.Logs.Part("zookeeper"), z.o.Now
-	if z.client, err = zk.Connect(ctx, o); err != nil {
-		return err
-	}
-	return z.o.Member.JoinZooKeeper(ctx, z.client)
+	z.client, err = z.o.Member.JoinZooKeeper(ctx, o)
+	return err
 }
 
-func (z *zooKeeper) Open(ctx context.Context, dirs *log.Dirs) error {
-	z.directory = lockedDirectory(dirs)
+func (z *zooKeeper) Open(ctx context.Context) error {
 	engine, err := zk.Open(z.client, zk.EngineOptions{
-		NodeID:    z.o.Member.ID().NodeID,
-		Endpoint:  z.o.Listeners.Addr(z.o.Listeners.Configured.ControlPlane),
-		Directory: z.directory,
-		Logger:    z.o.Logs.Part("journal"),
-		Now:       z.o.Now,
+		NodeID:   z.o.Member.ID().NodeID,
+		Endpoint: z.o.Listeners.Addr(z.o.Listeners.Configured.ControlPlane),
+		Passive:  true,
+		Logger:   z.o.Logs.Part("journal"),
+		Now:      z.o.Now,
 	})
 	if err != nil {
 		return err
 	}
+	z.engine = engine
 	bootstrap := func() ([]metadata.Versioned, error) { return BootstrapOnZooKeeper(), nil }
-	if err := z.openController(ctx, engine, bootstrap); err != nil {
+	if err := z.openController(ctx, watchedEngine{engine, z.o.Member}, bootstrap); err != nil {
 		return err
 	}
 	// The members of this log do not talk to each other. So the log knows the address of the active controller, and must be told
@@ -63,6 +62,13 @@ func (z *zooKeeper) Open(ctx context.Context, dirs *log.Dirs) error {
 		return forward.Ask[kmsg.Response](ctx, z.controller, req)
 	})
 	return z.addPublishers(ctx, z.mirror)
+}
+
+// LogsOpened lets the broker take part in elections, and keep a copy of the metadata.
+func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *log.Dirs) error {
+	z.directory = lockedDirectory(dirs)
+	z.engine.Activate(z.directory)
+	return z.addPublishers(ctx, z.o.Member.KeepMetadataCopy())
 }
 
 // BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual ones without

@@ -1,17 +1,37 @@
 // Package membership decides whether a node may start, and keeps it in its cluster.
 //
-// Files:
+// A start is one pure decision, [Decide]: from the settings, what the disks hold, what other nodes answer and the current metadata,
+// to serve, wait or refuse. Begin with the table in decide.go. A [Member] gathers the facts, and does what the decision says. See
+// docs/decisions/0025-the-start-is-one-decision.md.
 //
-//	member.go                      Member: what this node tells others about itself
-//	memory.go, memory_accept.go    gregor-node.json: what a directory remembers of its node
-//	metadatacopy.go                gregor-metadata.checkpoint: a broker's copy of the metadata in ZooKeeper
-//	identity.go                    node id and cluster id from the directories and the configuration
-//	join.go                        the cluster id from the voters
-//	zookeeper.go                   the cluster id and the node id from ZooKeeper
-//	quorum.go, discovery.go        which cluster a voter belongs to, and whether it joins an existing quorum
-//	greeter.go                     answers to other nodes while the cluster id is not known yet
-//	unauthenticated.go             logins at the greeter
-//	selfcheck.go                   does the advertised address lead to this broker?
-//	register.go                    what a broker and a controller register
-//	registration.go                registration and heartbeats of the broker
+// The decision:
+//
+//	decide.go            the table of cases
+//	decide_facts.go      what it knows
+//	decide_plan.go       how a node that serves goes on
+//	decide_disks.go      the cases of the directories
+//	decide_quorum.go     those of the controllers that a node knows, and of a new cluster
+//	decide_voters.go     those of a changed list of voters, and of a voter with an empty log
+//	decide_metadata.go   those of older metadata, an older directory and a clone
+//	decide_zookeeper.go  those of ZooKeeper
+//
+// Its facts:
+//
+//	survey.go, identity.go           what the directories hold, and the ids that follow from it
+//	hello.go, peers.go               what other nodes answer
+//	greeter.go, unauthenticated.go   answers to other nodes until the controller's server runs
+//	history.go                       whether the metadata log has the batch that the directories have seen
+//
+// What a node stores for its next start:
+//
+//	memory.go, memory_accept.go, keeper.go  gregor-node.json
+//	metadatacopy.go, copier.go              gregor-metadata.checkpoint, on ZooKeeper
+//
+// The node in its cluster:
+//
+//	member.go               Member: what this node tells others about itself
+//	start.go, zookeeper.go  the steps of a start
+//	selfcheck.go            does the advertised address lead to this broker?
+//	register.go             what a broker and a controller register
+//	registration.go         registration and heartbeats of the broker
 package membership

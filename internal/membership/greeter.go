@@ -2,11 +2,15 @@ package membership
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
+	"gregor/internal/journal/raft"
 	"gregor/internal/listeners"
 	"gregor/internal/peer"
 	"gregor/internal/wire"
@@ -26,6 +30,7 @@ const (
 // connection at any other request. The client reconnects, and finds the controller's own server later.
 type greeter struct {
 	who    func() peer.Identity
+	called func(Callers) // gets what each request shows about its sender
 	shapes func() *wire.Shapes
 
 	accepting sync.WaitGroup
@@ -37,8 +42,8 @@ type greeter struct {
 	closed bool
 }
 
-func greet(ports []*listeners.Bound, who func() peer.Identity) *greeter {
-	g := &greeter{who: who, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
+func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Callers)) *greeter {
+	g := &greeter{who: who, called: called, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
 	for _, b := range ports {
 		g.listeners = append(g.listeners, b.Socket)
 		g.accepting.Go(func() { g.accept(b) })
@@ -130,12 +135,16 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 	if err != nil {
 		return nil
 	}
+	defer g.noteCaller(h, from) // after a login that this request completes
 	var resp kmsg.Response
 	switch {
 	case h.Key == peer.HelloKey && h.Version == 0 && from.mayAsk():
 		var req peer.HelloRequest
 		if req.ReadFrom(body) != nil {
 			return nil
+		}
+		if req.From.HasPast {
+			g.called(Callers{WithPast: fmt.Sprintf("node %d of cluster %q", req.From.NodeID, req.From.ClusterID)})
 		}
 		resp = &peer.HelloResponse{Identity: g.who()}
 	case h.Key == wire.ApiVersionsKey:
@@ -158,6 +167,21 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		}
 	}
 	return wire.AppendResponse(nil, h.CorrelationID, resp)
+}
+
+// noteCaller reports the requests of Raft, which only a node that has a cluster sends. Both gregor and Apache Kafka give such a
+// connection the client id raft-client-N.
+func (g *greeter) noteCaller(h wire.RequestHeader, from *unauthenticatedConn) {
+	number, isRaft := strings.CutPrefix(string(h.ClientID), "raft-client-")
+	id, err := strconv.ParseInt(number, 10, 32)
+	if !isRaft || err != nil || !from.mayAsk() {
+		return
+	}
+	callers := Callers{Reader: fmt.Sprintf("node %d", id)}
+	if h.Key == raft.MessageKey {
+		callers.Voter = callers.Reader
+	}
+	g.called(callers)
 }
 
 // softwareOf returns the client's software name in an ApiVersions request, or "".

@@ -76,7 +76,7 @@ func TestIdentity(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || id.NodeID != c.node || c.cluster != "" && id.ClusterID != c.cluster || len(id.ClusterID) == 0 {
+		if err != nil || id.NodeID != c.node || c.cluster != "" && id.ClusterID != c.cluster {
 			t.Errorf("%s: %+v, %v", c.name, id, err)
 		}
 	}

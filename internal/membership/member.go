@@ -24,17 +24,29 @@ type Options struct {
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the node cannot stay in the cluster
 	Logger    *slog.Logger
+	// NoOlderCluster says that no cluster has had this node's address before, so a first start need not listen for one.
+	NoOlderCluster bool
 }
 
-// Member is this process as a member of its cluster. The caller must Close it.
+// Member is this process as a member of its cluster. A node calls Greet, then JoinQuorum or JoinZooKeeper, locks its directories, and
+// calls DirsLocked, Watch and AwaitMetadata. A broker then opens its logs, and calls LogsOpened. The caller must Close it.
 type Member struct {
-	o       Options
-	id      Identity
-	quorum  config.Quorum
+	o  Options
+	id Identity
+
+	// Only the goroutine of the start changes these.
+	facts  Facts
+	plan   Plan
+	warned map[Finding]bool
+
 	who     atomic.Pointer[peer.Identity]   // what this node reports to others, see Hello
 	journal atomic.Pointer[journal.Journal] // nil until the metadata log is open
 	greeter *greeter
+	peers   *peers
+	history *history
+	keeper  *keeper
 
+	news          chan struct{} // another node has answered or called; has room for one signal
 	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
 	heartbeatSoon chan struct{} // see HeartbeatNow
 
@@ -44,31 +56,52 @@ type Member struct {
 }
 
 // New returns a Member with the identity that [Identify] has found. It asks no other node yet.
-func New(id Identity, o Options) (*Member, error) {
-	v := o.Live.Load()
-	quorum, err := v.Quorum()
-	if err != nil {
-		return nil, err
-	}
-	m := &Member{o: o, id: id, quorum: quorum, heartbeatSoon: make(chan struct{}, 1)}
+func New(id Identity, o Options) *Member {
+	m := &Member{o: o, id: id, facts: id.facts, warned: map[Finding]bool{}, news: make(chan struct{}, 1), heartbeatSoon: make(chan struct{}, 1)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.who.Store(&peer.Identity{ClusterID: id.ClusterID, NodeID: id.NodeID, Process: newProcess(), Controller: v.Roles().Controller})
-	return m, nil
+	m.facts.Process = metadata.NewUUID()
+	m.facts.Listened = o.NoOlderCluster
+	m.peers = newPeers(m)
+	m.history = newHistory()
+	m.who.Store(&peer.Identity{
+		ClusterID: id.ClusterID, NodeID: id.NodeID, Process: m.facts.Process, Controller: m.facts.Settings.Roles.Controller, Voters: m.facts.Settings.configuredVoters(),
+	})
+	m.reportDisks()
+	return m
 }
 
 // ID returns the identity of this node. It is complete after JoinQuorum or JoinZooKeeper.
 func (m *Member) ID() Identity { return m.id }
 
+// Plan returns what the start has decided so far.
+func (m *Member) Plan() Plan { return m.plan }
+
+// Seen returns the batch of the metadata log that the directories had seen before this start.
+func (m *Member) Seen() journal.Mark { return m.facts.Disks.memory().Seen }
+
+// SeenNextProducerID returns the next producer id that the directories had seen before this start.
+func (m *Member) SeenNextProducerID() int64 { return m.facts.Disks.memory().NextProducerID }
+
 // Quorum returns the configured controllers.
-func (m *Member) Quorum() config.Quorum { return m.quorum }
+func (m *Member) Quorum() config.Quorum { return m.facts.Settings.Quorum }
+
+// Alone reports whether this node is the only voter, and its settings name no other. A quorum may grow while it runs.
+func (m *Member) Alone() bool {
+	j := m.journal.Load()
+	return m.plan.Alone && (j == nil || len((*j).Status().Voters) <= 1)
+}
 
 // DirectoryID returns the id of the metadata directory, or zero if it has none yet.
-func (m *Member) DirectoryID() [16]byte { return directoryID(m.o.Disk, m.o.Live.Load()) }
+func (m *Member) DirectoryID() [16]byte { return m.who.Load().DirectoryID }
 
 // Hello returns the identity that this node reports to others.
 func (m *Member) Hello() peer.Identity {
 	who := *m.who.Load()
 	who.ClockMs = m.o.Now().UnixMilli()
+	if latest := m.history.latest(); !latest.IsZero() {
+		who.HasPast, who.Newcomers = true, nil
+		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = latest.Offset, latest.Epoch, latest.TimestampMs
+	}
 	if j := m.journal.Load(); j != nil && !who.HasLog {
 		s := (*j).Status()
 		who.HasLog = s.EndOffset > 0 || s.Epoch > 0
@@ -83,8 +116,21 @@ func (m *Member) updateIdentity(change func(*peer.Identity)) {
 	m.who.Store(&next)
 }
 
-// Greet answers Hello on the controller listeners until StopGreeting.
-func (m *Member) Greet() { m.greeter = greet(m.o.Listeners.Controller(), m.Hello) }
+// reportDisks makes Hello report what the survey has found.
+func (m *Member) reportDisks() {
+	s := newSituation(m.facts)
+	m.updateIdentity(func(who *peer.Identity) {
+		who.ClusterID, who.DirectoryID, who.HasLog, who.HasPast = s.clusterID, s.own.id(), s.own.MetadataLog.Used, s.past != nil
+		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = s.memory.Seen.Offset, s.memory.Seen.Epoch, s.memory.Seen.TimestampMs
+		who.Newcomers = s.newcomers()
+	})
+}
+
+// Greet answers Hello on the controller listeners until StopGreeting. The listeners must be open.
+func (m *Member) Greet() {
+	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
+	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.peers.called)
+}
 
 // StopGreeting leaves the controller listeners to the controller's own server.
 func (m *Member) StopGreeting() {
@@ -93,16 +139,24 @@ func (m *Member) StopGreeting() {
 	}
 }
 
-// Imported tells the incarnation that a migration has registered for this process.
-func (m *Member) Imported(incarnation metadata.UUID) { m.imported = incarnation }
-
-// DirsOpened makes Hello report the ids that the directories have now.
-func (m *Member) DirsOpened() {
-	m.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = m.id.ClusterID, m.DirectoryID() })
+// Imported tells the incarnation that a migration has registered for this process, or zero if it has not. Apache Kafka may have
+// changed the directories since the survey. An import begins a new history, so what they remember of an earlier one does not count.
+func (m *Member) Imported(incarnation metadata.UUID) {
+	m.imported = incarnation
+	m.facts.Disks = SurveyDisks(m.o.Disk, m.o.Live.Load())
+	if incarnation.IsZero() {
+		return
+	}
+	for i := range m.facts.Disks {
+		m.facts.Disks[i].Memory, m.facts.Disks[i].CleanStopEpoch = nil, 0
+	}
 }
 
-// JournalOpened makes Hello report whether the metadata log has been part of a quorum.
-func (m *Member) JournalOpened(j journal.Journal) { m.journal.Store(&j) }
+// Watch tells the Member the metadata log, and returns what the log must be started with in place of h.
+func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
+	m.journal.Store(&j)
+	return m.history.watch(h, m.Seen())
+}
 
 // StopAsking ends the requests that this node sends in the background, except for heartbeats.
 func (m *Member) StopAsking() { m.cancel() }

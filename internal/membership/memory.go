@@ -71,7 +71,8 @@ type KnownDirectory struct {
 	ID          ID     `json:"id"`
 	Path        string `json:"path"`
 	MetadataLog bool   `json:"metadataLog,omitempty"`
-	BrokerEpoch int64  `json:"brokerEpoch,omitempty"` // of the last registration in which it was online; 0: none
+	// The last registration in which it was online.
+	KnownRegistration
 }
 
 // KnownVoter is a voter of the quorum.
@@ -82,8 +83,8 @@ type KnownVoter struct {
 
 // KnownRegistration is a registration of a broker. The zero value is none.
 type KnownRegistration struct {
-	BrokerEpoch int64 `json:"brokerEpoch"`
-	Incarnation ID    `json:"incarnation"`
+	BrokerEpoch int64 `json:"brokerEpoch,omitempty"`
+	Incarnation ID    `json:"incarnation,omitzero"`
 }
 
 // ID is the id of a directory or an incarnation. In JSON it is Kafka's text of a UUID.

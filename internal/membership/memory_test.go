@@ -40,7 +40,7 @@ func TestMemoryIsReadAsItWasWritten(t *testing.T) {
 		t.Fatalf("got %+v, %v from a directory without the file, want nothing", m, err)
 	}
 	want := &Memory{
-		Version: 1, Sequence: 4, ClusterID: "ours", NodeID: 2, DirectoryID: ID{1}, Directories: []KnownDirectory{{ID{1}, "/a", true, 7}},
+		Version: 1, Sequence: 4, ClusterID: "ours", NodeID: 2, DirectoryID: ID{1}, Directories: []KnownDirectory{{ID{1}, "/a", true, KnownRegistration{7, ID{3}}}},
 		Voter: true, Voters: []KnownVoter{{2, "b:9093"}}, Seen: journal.Mark{Offset: 9, Epoch: 1, TimestampMs: 5}, Registration: KnownRegistration{7, ID{3}},
 	}
 	must(t, WriteMemory(disk, "/a", want))

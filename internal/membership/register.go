@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"fmt"
 
 	"gregor/internal/controller"
 	"gregor/internal/forward"
@@ -31,11 +30,15 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 	g := &Registration{
 		to: o.To, id: m.id.NodeID, live: m.o.Live, log: m.o.Logger, image: o.Image, cordoned: o.Dirs.Cordoned,
 		dirs:          func() [][16]byte { return offlineDirs(o.Dirs) },
-		onEpoch:       o.Dirs.SetBrokerEpoch,
+		onAttempt:     m.keeper.registering,
 		inUse:         func(ctx context.Context) error { return m.idInUse(ctx, o.BrokerAddr) },
 		fail:          m.o.Fail,
 		lostZooKeeper: o.LostZooKeeper,
 		soon:          m.heartbeatSoon,
+	}
+	g.onEpoch = func(r KnownRegistration) {
+		o.Dirs.SetBrokerEpoch(r.BrokerEpoch)
+		m.keeper.registered(r)
 	}
 	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs, g.last.Load() == nil) }
 	g.epoch.Store(-1)
@@ -84,13 +87,11 @@ func (m *Member) idInUse(ctx context.Context, brokerAddr func(id int32) (string,
 	if err != nil || addr == m.o.Listeners.Addr(m.o.Listeners.Configured.InterBroker) {
 		return nil
 	}
-	d := &discovery{asker: asker{dial: m.o.Listeners.DialBrokers, self: m.Hello}, log: m.o.Logger, now: m.o.Now}
-	who, err := d.hello(ctx, addr)
-	if err != nil || who.NodeID != m.id.NodeID || who.Process == m.Hello().Process {
+	who, err := asker{dial: m.o.Listeners.DialBrokers, self: m.Hello}.hello(ctx, addr)
+	if err != nil || who.NodeID != m.id.NodeID || who.ClusterID != m.id.ClusterID || who.Process == m.Hello().Process {
 		return nil
 	}
-	return fmt.Errorf("%w: node.id=%d belongs to another process of this cluster, which answers at %s; stop that process, or give this one a node.id of its own",
-		ErrNodeInUse, m.id.NodeID, addr)
+	return inUseAt(m.id.NodeID, addr).err()
 }
 
 func offlineDirs(dirs *log.Dirs) (ids [][16]byte) {

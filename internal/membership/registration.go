@@ -30,7 +30,8 @@ type Registration struct {
 
 	cordoned func() (dirs [][16]byte) // see cordoned.log.dirs
 
-	onEpoch       func(epoch int64)               // called with each broker epoch that the controller assigns
+	onAttempt     func(incarnation ID)            // called before the controller learns of an incarnation
+	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns
 	inUse         func(ctx context.Context) error // returns an error if another process has this broker's id
 	fail          func(error)                     // called if the broker cannot stay in the cluster
 	lostZooKeeper func() bool                     // true: no longer receives metadata, must be fenced
@@ -41,6 +42,8 @@ type Registration struct {
 	soon    chan struct{}                                  // send the next heartbeat immediately; has room for one signal
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
+
+	warnedOfOlder time.Time // used by the one goroutine that sends heartbeats
 }
 
 const (
@@ -58,6 +61,7 @@ func (g *Registration) Register(ctx context.Context) error {
 	began, warned := time.Now(), time.Time{}
 	duplicateUntil := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
+	g.onAttempt(req.IncarnationID)
 	for {
 		resp, err := forward.Ask[*kmsg.BrokerRegistrationResponse](ctx, g.to, req)
 		if err == nil {
@@ -66,7 +70,7 @@ func (g *Registration) Register(ctx context.Context) error {
 		switch {
 		case err == nil:
 			g.epoch.Store(resp.BrokerEpoch)
-			g.onEpoch(resp.BrokerEpoch)
+			g.onEpoch(KnownRegistration{resp.BrokerEpoch, req.IncarnationID})
 			g.last.Store(req)
 			return nil
 		case ctx.Err() != nil:
@@ -154,7 +158,7 @@ func (g *Registration) unfence(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
 		case isUnknown(err):
-			if err := g.Register(ctx); err != nil {
+			if err := g.registerAgain(ctx, err); err != nil {
 				return err
 			}
 			if err := g.CaughtUp(ctx); err != nil {
@@ -167,6 +171,45 @@ func (g *Registration) unfence(ctx context.Context) error {
 			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
 		}
 	}
+}
+
+// registerAgain follows a heartbeat that the controller has refused for its epoch. It returns an error if this broker has to stop.
+//
+// A controller that was restored from an old copy refuses the epoch too, and registering with it would make its metadata this broker's.
+// So the broker first waits until the metadata that it follows shows that its registration has ended. If that takes long, it returns
+// for another heartbeat, which the right controller accepts when it is back.
+func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
+	for began := time.Now(); !g.hasEnded(); {
+		if time.Since(began) > helloPatience {
+			g.warnOfOlderController(refusal)
+			return nil
+		}
+		if !pause(ctx, shutdownRetry) {
+			return ctx.Err()
+		}
+	}
+	g.log.Warn("the controller does not know this broker; registering again", "epoch", g.epoch.Load(), "error", refusal.Error())
+	// Another process may have registered with this id. Both would lead the same partitions, so if it answers, this one has to stop.
+	if err := g.inUse(ctx); err != nil {
+		return err
+	}
+	return g.Register(ctx)
+}
+
+// hasEnded reports whether the metadata has gone past this process's registration, and no longer has it.
+func (g *Registration) hasEnded() bool {
+	image, epoch := g.image(), g.epoch.Load()
+	b := image.Broker(g.id)
+	return image.Offset() >= epoch && (b == nil || b.Epoch != epoch)
+}
+
+func (g *Registration) warnOfOlderController(refusal error) {
+	if time.Since(g.warnedOfOlder) < helloRepeat {
+		return
+	}
+	g.warnedOfOlder = time.Now()
+	g.log.Warn("the controller does not know this broker, but the committed metadata does; the controller may have older metadata, so the broker does not register with it",
+		"epoch", g.epoch.Load(), "error", refusal.Error(), "action", "put the newest data of the controllers back; if it is lost for good, run "+recoverCommand+" on one voter")
 }
 
 // errNoZooKeeper is why a broker does not ask to be unfenced.
@@ -237,13 +280,7 @@ func (g *Registration) heartbeats() {
 				return
 			case isUnknown(err):
 				fenced = true
-				g.log.Warn("the controller does not know this broker; registering again", "epoch", g.epoch.Load(), "error", err.Error())
-				// Another process may have registered with this id. If it answers, this one has to stop.
-				err := g.inUse(ctx)
-				if err == nil {
-					err = g.Register(ctx)
-				}
-				if err != nil && ctx.Err() == nil {
+				if err := g.registerAgain(ctx, err); err != nil && ctx.Err() == nil {
 					g.fail(err)
 					return
 				}

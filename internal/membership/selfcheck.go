@@ -26,7 +26,7 @@ func (m *Member) CheckAdvertised() {
 			m.o.Logger.Warn("cannot check the advertised address of a listener", "listener", l.String(), "error", err.Error())
 			continue
 		}
-		d := &discovery{asker: asker{dial: dial, self: m.Hello}, log: m.o.Logger, now: m.o.Now}
+		d := asker{dial: dial, self: m.Hello}
 		m.background.Go(func() {
 			addr := l.Addr()
 			asking, cancel := context.WithTimeout(ctx, helloTimeout)

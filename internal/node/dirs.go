@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,8 +18,9 @@ import (
 
 // storage is the directories of a node.
 type storage struct {
-	dirs          *log.Dirs    // read after opened is closed; nil if they could not be opened, or if this node is not a broker
-	metadata      *metadataDir // nil unless metadata.log.dir is separate from log.dirs
+	locked        *log.LockedDirs // nil if this node is not a broker
+	dirs          *log.Dirs       // read after opened is closed; nil if they could not be opened, or if this node is not a broker
+	metadata      io.Closer       // the lock of the metadata directory; nil unless metadata.log.dir is separate from log.dirs
 	opened        chan struct{}
 	reportFailure atomic.Pointer[func()] // see watchDirs
 	syncs         timing.Histogram       // of the files in the log directories
@@ -28,29 +28,36 @@ type storage struct {
 
 func (s *storage) close() error {
 	var errs []error
+	if s.locked != nil {
+		errs = append(errs, s.locked.Close())
+	}
 	if s.dirs != nil {
 		errs = append(errs, s.dirs.Close())
 	}
 	if s.metadata != nil {
-		errs = append(errs, s.metadata.close())
+		errs = append(errs, s.metadata.Close())
 	}
 	return errors.Join(errs...)
 }
 
-// openDirs locks the log directories, formats new ones, and loads their logs. If another process holds the lock, the
-// error names that process.
-func (n *Node) openDirs(v *config.Values) error {
-	defer close(n.storage.opened)
+// lockDirs locks the directories. It creates only the metadata directory, and writes only lock files. If another process holds a
+// lock, the error names that process.
+func (n *Node) lockDirs(v *config.Values) error {
 	if !v.Roles().Broker { // a controller without the broker role has no partitions
-		return n.openMetadataDir(v)
+		return n.lockMetadataDir(v)
 	}
 	defaults, err := settings.Topic(v, nil)
 	if err != nil {
 		return err
 	}
-	n.storage.dirs, err = log.OpenDirs(log.DirsOptions{
+	metadataDir := v.MetadataDir()
+	if v.OnZooKeeper() {
+		metadataDir = ""
+	}
+	n.storage.locked, err = log.LockDirs(log.DirsOptions{
 		FS:                      n.hooks.disk(vfs.Timed{Synced: n.storage.syncs.Add}),
 		Paths:                   v.LogDirs(),
+		MetadataDir:             metadataDir,
 		ClusterID:               n.ClusterID(),
 		NodeID:                  n.NodeID(),
 		ZooKeeper:               v.OnZooKeeper(),
@@ -75,20 +82,32 @@ func (n *Node) openDirs(v *config.Values) error {
 		LogFailed: n.logFailed,
 	})
 	if err != nil {
-		n.storage.dirs = nil
 		return membership.ExplainDir(err, "log.dirs")
 	}
 	if len(v.Directories()) > len(v.LogDirs()) {
-		return n.openMetadataDir(v)
+		return n.lockMetadataDir(v)
 	}
 	return nil
 }
 
-func (n *Node) openMetadataDir(v *config.Values) (err error) {
-	if n.storage.metadata, err = openMetadataDir(n.disk, v.MetadataDir(), n.member.ID()); err != nil {
+// lockMetadataDir locks metadata.log.dir if it is not one of a broker's log.dirs.
+func (n *Node) lockMetadataDir(v *config.Values) error {
+	if err := n.disk.MkdirAll(v.MetadataDir()); err != nil {
 		return membership.ExplainDir(err, "metadata.log.dir")
 	}
+	lock, err := n.disk.Lock(log.LockPath(v.MetadataDir()))
+	if err != nil {
+		return membership.ExplainDir(err, "metadata.log.dir")
+	}
+	n.storage.metadata = lock
 	return nil
+}
+
+// openLogs formats the empty log directories, removes the markers of a clean shutdown, and recovers and loads the logs.
+func (n *Node) openLogs(plan membership.Plan) (err error) {
+	defer close(n.storage.opened)
+	n.storage.dirs, err = n.storage.locked.Open(log.OpenOptions{DirectoryIDs: plan.DirectoryIDs, Unclean: plan.Unclean, DirMissing: plan.DirMissing})
+	return membership.ExplainDir(err, "log.dirs")
 }
 
 // dirOffline is called when a log directory has failed. The node continues with the others. If the directory held the
@@ -131,29 +150,3 @@ func (n *Node) watchDirs() {
 		report()
 	}
 }
-
-// metadataDir is metadata.log.dir if it is not one of log.dirs. It has its own lock and its own meta.properties.
-type metadataDir struct {
-	lock io.Closer
-}
-
-func openMetadataDir(disk vfs.FS, dir string, id membership.Identity) (*metadataDir, error) {
-	if err := disk.MkdirAll(dir); err != nil {
-		return nil, err
-	}
-	lock, err := disk.Lock(filepath.Join(dir, ".lock"))
-	if err != nil {
-		return nil, err
-	}
-	m, err := log.ReadMetaProperties(disk, dir)
-	if err == nil && m == nil {
-		err = log.Format(disk, dir, id.ClusterID, id.NodeID)
-	}
-	if err != nil {
-		_ = lock.Close()
-		return nil, err
-	}
-	return &metadataDir{lock}, nil
-}
-
-func (d *metadataDir) close() error { return d.lock.Close() }

@@ -25,6 +25,8 @@ type Options struct {
 	// Now is the wall clock of the metadata, the coordinators and Hello; nil: [time.Now]. It may step at any moment. It is only for
 	// timestamps: sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of the machine.
 	Now func() time.Time
+	// NoOlderCluster says that no cluster has had this node's addresses before, so its first start need not listen for one.
+	NoOlderCluster bool
 }
 
 // Node is a running process of a cluster: a broker, a controller, or both. A single node is both.

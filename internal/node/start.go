@@ -20,7 +20,7 @@ import (
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
 	n := newNode(o)
-	if err := n.configure(o.Config); err != nil {
+	if err := n.configure(o); err != nil {
 		return nil, err
 	}
 	// Open the ports first: if the same node is started twice, the second start fails here and does not touch the
@@ -58,15 +58,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 
 // configure reads the identity of this node from the configuration and the directories, and creates the parts that come before the
 // metadata. It opens nothing.
-func (n *Node) configure(v *config.Values) error {
-	v, err := settings.SingleNode(v)
+func (n *Node) configure(o Options) error {
+	v, err := settings.SingleNode(o.Config)
 	if err != nil {
-		return err
-	}
-	if _, err := v.Quorum(); err != nil {
-		return err
-	}
-	if _, err := v.Listeners(); err != nil {
 		return err
 	}
 	id, err := membership.Identify(n.disk, v)
@@ -83,12 +77,9 @@ func (n *Node) configure(v *config.Values) error {
 	if err != nil {
 		return err
 	}
-	n.member, err = membership.New(id, membership.Options{
-		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logger: n.log,
+	n.member = membership.New(id, membership.Options{
+		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logger: n.log, NoOlderCluster: o.NoOlderCluster,
 	})
-	if err != nil {
-		return err
-	}
 	n.plane = controlplane.New(controlplane.Options{
 		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,
 		Publishers: n.settingsPublishers,
@@ -117,17 +108,23 @@ func (n *Node) listen(ctx context.Context) (started func(), err error) {
 	return s.Close, nil
 }
 
-// start starts the parts, from the directories to the listeners.
+// start starts the parts, from the directories to the listeners. Join and AwaitMetadata are the two places where the node may wait or
+// refuse, as [membership.Decide] says. Nothing is written before the first, and no partition is touched before the second.
 func (n *Node) start(ctx context.Context) error {
 	n.member.Greet()
 	if err := n.plane.Join(ctx); err != nil {
 		return err
 	}
-	if err := n.openDirs(n.live.Load()); err != nil {
+	if err := n.lockDirs(n.live.Load()); err != nil {
 		return err
 	}
-	n.member.DirsOpened()
-	if err := n.plane.Open(ctx, n.storage.dirs); err != nil {
+	if err := n.member.DirsLocked(); err != nil {
+		return err
+	}
+	if err := n.plane.Open(ctx); err != nil {
+		return err
+	}
+	if err := n.member.AwaitMetadata(ctx, n.Image); err != nil {
 		return err
 	}
 	if n.live.Load().Roles().Broker {
@@ -141,6 +138,13 @@ func (n *Node) start(ctx context.Context) error {
 // startBroker starts the parts that serve clients. The broker registers before it follows the metadata, as in Kafka:
 // after a kill the metadata may still name it as leader, and it would become leader only to step down at once.
 func (n *Node) startBroker(ctx context.Context) error {
+	if err := n.openLogs(n.member.Plan()); err != nil {
+		return err
+	}
+	n.member.LogsOpened(n.storage.dirs)
+	if err := n.plane.LogsOpened(ctx, n.storage.dirs); err != nil {
+		return err
+	}
 	n.newRegistration()
 	n.openGroups()
 	n.openTransactions()
@@ -162,7 +166,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.log.Debug("opened the replicas")
-	if err := n.broker.replicas.AwaitKnown(ctx, 0); err != nil {
+	if err := n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID()); err != nil {
 		return err
 	}
 	if err := n.broker.registration.Start(ctx); err != nil {

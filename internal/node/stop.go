@@ -31,7 +31,9 @@ func (n *Node) close(ctx context.Context) error {
 	n.member.Close()
 	n.listeners.CloseController()
 	n.listeners.Wait()
-	errs = append(errs, n.plane.CloseJournal(), n.storage.close())
+	errs = append(errs, n.plane.CloseJournal())
+	n.member.LeaveDirs()
+	errs = append(errs, n.storage.close())
 	n.plane.Leave()
 	return errors.Join(errs...)
 }
@@ -46,7 +48,7 @@ func (n *Node) closeBroker(ctx context.Context) error {
 	}
 	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
 	// clients first.
-	alone := n.live.Load().IsAlone()
+	alone := n.member.Alone()
 	if !alone {
 		b.registration.Close(ctx)
 	}

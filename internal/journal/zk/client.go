@@ -24,6 +24,8 @@ type Options struct {
 	Dial              func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
 	Logger            *slog.Logger
 	Now               func() time.Time // for timestamps in znodes
+	// Check may refuse what the path holds. Connect calls it before it creates a znode.
+	Check func(Cluster) error
 }
 
 func (o *Options) setDefaults() {

@@ -32,6 +32,9 @@ func (c *Client) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := c.check(ctx, s); err != nil {
+		return err
+	}
 	if c.chroot != "" {
 		if err := s.ensure(ctx, "/", nil); err != nil {
 			return fmt.Errorf("cannot create the path %s in ZooKeeper: %w", c.chroot, err)
@@ -46,6 +49,33 @@ func (c *Client) prepare(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// Cluster is what the path in zookeeper.connect holds.
+type Cluster struct {
+	ID     string // "" if there is none
+	HasLog bool   // it has a metadata log of this program
+}
+
+// check shows Options.Check what the path holds.
+func (c *Client) check(ctx context.Context, s *session) error {
+	if c.o.Check == nil {
+		return nil
+	}
+	var found Cluster
+	n, err := s.get(ctx, clusterIDPath)
+	if err == nil {
+		found.ID, err = parseClusterID(n.data)
+	}
+	if err != nil && !errors.Is(err, gozk.ErrNoNode) {
+		return fmt.Errorf("znode %s: %w", c.path(clusterIDPath), err)
+	}
+	stat, err := s.exists(ctx, ownPath)
+	if err != nil {
+		return fmt.Errorf("znode %s: %w", c.path(ownPath), err)
+	}
+	found.HasLog = stat != nil
+	return c.o.Check(found)
 }
 
 // prepareLog creates an empty log, completely or not at all.

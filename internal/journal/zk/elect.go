@@ -23,6 +23,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	e.depose()
 	takeOver := int64(0)
 	switch {
+	case e.passive: // it learns of the leader when it is activated
+		return 0, nil
 	case !e.controller.exists:
 		if wait := time.Until(e.yieldUntil); wait > 0 {
 			e.follow(e.head.Epoch, -1, "")

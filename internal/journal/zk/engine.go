@@ -22,8 +22,11 @@ type EngineOptions struct {
 	// directory must be an earlier process that is dead. Without Directory, this is known only after the broker has
 	// registered.
 	Directory string
-	Logger    *slog.Logger
-	Now       func() time.Time
+	// Passive says that the node only reads the log until Activate. A broker that may yet refuse to start must not become the
+	// controller: it would stall the others, or depose the process of which it is a clone.
+	Passive bool
+	Logger  *slog.Logger
+	Now     func() time.Time
 }
 
 // Engine is a journal.Journal in ZooKeeper. One goroutine talks to ZooKeeper and calls the handler. All methods queue
@@ -61,6 +64,7 @@ type Engine struct {
 	reportedEpoch  int32
 	reportedLeader int32
 	controller     owner
+	passive        bool      // see EngineOptions
 	yieldUntil     time.Time // set by Resign: other nodes are elected first
 }
 
@@ -92,7 +96,7 @@ func Open(c *Client, o EngineOptions) (*Engine, error) {
 	}
 	e := &Engine{
 		c: c, o: o, log: o.Logger, writer: c.id, wake: make(chan struct{}, 1), endedID: -1, reportedLeader: -1, reportedEpoch: -1,
-		changed: make(chan struct{}), status: journal.Status{Leader: -1, Epoch: 0}, controller: owner{id: -1},
+		changed: make(chan struct{}), status: journal.Status{Leader: -1, Epoch: 0, LeaderCommitted: -1}, passive: o.Passive, controller: owner{id: -1},
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	c.mu.Lock()
@@ -149,6 +153,14 @@ func (e *Engine) Campaign() {
 	defer e.mu.Unlock()
 	e.campaigns = true
 	e.signal()
+}
+
+// Activate lets a passive node take part in elections. directory replaces EngineOptions.Directory. Start must have been called.
+func (e *Engine) Activate(directory string) {
+	e.enqueue(func(context.Context) {
+		e.o.Directory, e.passive = directory, false
+		e.Campaign()
+	})
 }
 
 // PeerEnded reports that the process of a node has ended. If that node is the leader, this node takes over at once

@@ -59,7 +59,7 @@ func (e *Engine) setHead(h head, version int32) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.status.Committed = h.EndOffset
+	e.status.Committed, e.status.LeaderCommitted = h.EndOffset, h.EndOffset
 	if e.fence == nil {
 		e.status.EndOffset = h.EndOffset
 	}

@@ -25,6 +25,8 @@ type BrokerInfo struct {
 	// Directory is the id of a log directory that this process has locked, or "". It proves that a znode of an
 	// earlier process with the same directory is left over from a dead process.
 	Directory string
+	// Dial connects to the address of an earlier process, to see whether it runs; nil: TCP.
+	Dial peer.Dialer
 }
 
 // ErrInUse is returned if a running process has registered the same broker id.
@@ -205,7 +207,10 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 	if json.Unmarshal(old.data, &v) != nil {
 		return false, "", nil
 	}
-	refused := 0
+	dial, refused := r.info.Dial, 0
+	if dial == nil {
+		dial = dialTCP
+	}
 	for _, url := range v.Endpoints {
 		_, addr, _ := strings.Cut(url, "://")
 		for _, own := range r.info.Endpoints {
@@ -214,7 +219,7 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 			}
 		}
 		limit, cancel := context.WithTimeout(ctx, minDial)
-		conn, err := dialTCP(limit, addr)
+		conn, err := dial(limit, addr)
 		cancel()
 		if err == nil {
 			_ = conn.Close()

@@ -1,0 +1,34 @@
+package controlplane
+
+import (
+	"gregor/internal/journal"
+	"gregor/internal/journal/raft"
+	"gregor/internal/journal/zk"
+	"gregor/internal/membership"
+)
+
+// The Member compares the batches of the log with what the directories have seen, so it must get them before the controller does.
+// Each engine has a type of its own for that, because the controller also uses methods that only some of them have.
+
+type watchedMember struct {
+	*raft.Member
+	by *membership.Member
+}
+
+func (w watchedMember) Start(h journal.Handler) error { return w.Member.Start(w.by.Watch(w.Member, h)) }
+
+type watchedObserver struct {
+	*raft.Observer
+	by *membership.Member
+}
+
+func (w watchedObserver) Start(h journal.Handler) error {
+	return w.Observer.Start(w.by.Watch(w.Observer, h))
+}
+
+type watchedEngine struct {
+	*zk.Engine
+	by *membership.Member
+}
+
+func (w watchedEngine) Start(h journal.Handler) error { return w.Engine.Start(w.by.Watch(w.Engine, h)) }

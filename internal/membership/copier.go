@@ -1,0 +1,96 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/metadata"
+)
+
+// copyPauseFactor keeps a large copy of the metadata from taking more than a twentieth of the disks' time.
+const copyPauseFactor = 20
+
+// copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
+type copier struct {
+	k       *keeper
+	changed chan struct{} // has room for one signal
+	failing bool
+}
+
+// KeepMetadataCopy returns the publisher that a broker on ZooKeeper must add after LogsOpened.
+func (m *Member) KeepMetadataCopy() metadata.Publisher {
+	c := &copier{k: m.keeper, changed: make(chan struct{}, 1)}
+	m.keeper.copier = c
+	m.background.Go(c.run)
+	return c
+}
+
+// Publish implements metadata.Publisher. New leaders and ISRs alone are not worth a copy.
+func (c *copier) Publish(delta *metadata.Delta, _ *metadata.Image) {
+	if changesDefinitions(delta) {
+		signal(c.changed)
+	}
+}
+
+func changesDefinitions(delta *metadata.Delta) bool {
+	for range delta.Configs() {
+		return true
+	}
+	for range delta.ACLs() {
+		return true
+	}
+	for t := range delta.Topics() {
+		reassigned := func(id int32) bool {
+			old := t.OldPartition(id)
+			return old == nil || !slices.Equal(old.Replicas, t.New.Partitions[id].Replicas)
+		}
+		if t.Created() || t.Deleted() || slices.ContainsFunc(t.Changed(), reassigned) {
+			return true
+		}
+	}
+	return delta.ClientsChanged() || len(delta.Features()) > 0
+}
+
+func (c *copier) run() {
+	ctx := c.k.m.ctx
+	for wait := rememberAfter; ; {
+		select {
+		case <-c.changed:
+		case <-ctx.Done():
+			return
+		}
+		if !pause(ctx, wait) {
+			return
+		}
+		began := time.Now()
+		c.write()
+		wait = max(rememberAfter, copyPauseFactor*time.Since(began))
+		if c.failing {
+			wait = max(wait, helloRepeat)
+			signal(c.changed)
+		}
+	}
+}
+
+func (c *copier) write() {
+	o, image := c.k.m.o, c.k.image()
+	if image.Offset() < 0 {
+		return
+	}
+	warned := c.failing
+	c.failing = false
+	for _, d := range c.k.onlineLogDirs() {
+		err := WriteMetadataCopy(o.Disk, d.Path, image, o.Now().UnixMilli())
+		if err != nil && !warned {
+			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it", "dir", d.Path, "error", err.Error())
+		}
+		c.failing = c.failing || err != nil
+	}
+}
+
+// close writes the last copy, which also has the last leader epochs. The goroutine must have ended.
+func (c *copier) close() {
+	if c != nil {
+		c.write()
+	}
+}

@@ -1,0 +1,164 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+)
+
+// cases is the start of a node, as one decision. The first case that waits or refuses decides. A case that serves only warns, and
+// the search goes on. If none waits or refuses, the node takes its next step.
+//
+// The facts grow during a start, and the table is read again with each new one. A case never applies before the facts that it needs
+// are there. So the first three parts decide before anything is written, and the last before any partition is touched.
+var cases = []startCase{
+	// The directories and the settings. See decide_disks.go.
+	{"the metadata directory, or every log directory, cannot be read", Refuse, neededDirectoryUnreadable},
+	{"switched between ZooKeeper and controllers", Refuse, otherKindOfCluster},
+	{"a directory of another cluster", Refuse, directoryOfOtherCluster},
+	{"a directory of another node", Refuse, directoryOfOtherNode},
+	{"no valid node id", Refuse, noValidNodeID},
+	{"two directories with one id", Refuse, sameDirectoryTwice},
+	{"a controller's metadata log is in another directory", Refuse, metadataLogElsewhere},
+	{"the only voter has two metadata logs", Refuse, twoMetadataLogs},
+	{"the only voter has lost its metadata log", Refuse, onlyVoterWithoutLog},
+	{"the only voter has an older metadata log than it has seen", Refuse, onlyVoterWithOlderLog},
+	{"the only voter has lost its cluster id", Refuse, onlyVoterWithoutClusterID},
+	{"a new cluster beside an unreadable directory", Refuse, foundingBesideUnreadable},
+	{"a metadata log that is not used", Serve, unusedMetadataLog},
+	{"meta.properties is missing beside data", Serve, missingMetaProperties},
+	{"the memory is damaged", Serve, damagedMemory},
+
+	// The controllers. See decide_quorum.go and decide_voters.go.
+	{"a static voter without controller.quorum.voters", Refuse, staticVotersRemoved},
+	{"the old voters cannot confirm the new list", Refuse, votersReplaced},
+	{"this voter's own address has not been asked", Wait, ownAddressNotAsked},
+	{"another process answers at this voter's address", Refuse, otherProcessAtOwnAddress},
+	{"this voter's own address does not answer", Serve, ownAddressUnreachable},
+	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
+	{"a controller is not the one that the settings name", Serve, someControllersForeign},
+	{"the old voters have not confirmed the new list", Wait, votersNotConfirmed},
+	{"a cluster already knows this address", Refuse, calledByExistingCluster},
+	{"a new cluster listens for an existing one", Wait, stillListening},
+	{"no voter has the metadata log that once existed", Wait, noVoterHasTheLog},
+	{"the voters have not agreed on a cluster", Wait, votersNotAgreed},
+	{"the other first voters have not been asked", Wait, firstVotersNotAsked},
+	{"no controller has told the cluster id", Wait, clusterIDUnknown},
+
+	// ZooKeeper. See decide_zookeeper.go.
+	{"ZooKeeper has another cluster", Refuse, zooKeeperHasOtherCluster},
+	{"ZooKeeper has lost the cluster", Refuse, zooKeeperHasNoCluster},
+
+	// The current metadata. See decide_metadata.go and decide_zookeeper.go.
+	{"the metadata is not current", Wait, metadataNotCurrent},
+	{"the registered address has not been asked", Wait, registeredAddressNotAsked},
+	{"a clone of a running broker", Refuse, cloneOfRunningBroker},
+	{"the only voter has older metadata", Refuse, onlyVoterHasOlderMetadata},
+	{"the controllers have older metadata", Wait, controllersHaveOlderMetadata},
+	{"ZooKeeper is older and lacks something", Refuse, olderZooKeeperDiffers},
+	{"ZooKeeper is older and lacks nothing", Serve, olderZooKeeper},
+	{"an older copy of the only replica", Refuse, olderCopyOfOnlyReplica},
+	{"an older copy of a directory", Serve, olderCopy},
+	{"a log directory is empty or gone", Serve, logDirectoryMissing},
+}
+
+// casesAfterStart is what a node still looks at when it has started, because it need not have waited for the other controllers.
+var casesAfterStart = []startCase{
+	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
+	{"a controller is not the one that the settings name", Serve, someControllersForeign},
+}
+
+// startCase is one row of the table. find returns nil if the case does not apply.
+type startCase struct {
+	name    string
+	verdict Verdict
+	find    func(*situation) *Finding
+}
+
+// Verdict is what a node does.
+type Verdict int
+
+// The verdicts.
+const (
+	Serve  Verdict = iota // take the next step of the start
+	Wait                  // decide again when there are new facts
+	Refuse                // end the start
+)
+
+func (v Verdict) String() string { return [...]string{"serve", "wait", "refuse"}[v] }
+
+// Finding is a case that applies.
+type Finding struct {
+	Case   string // the name of its row
+	Cause  string // what is wrong or missing, and where
+	Action string // what the operator can do; never a step that loses data without saying so
+	kind   error  // ErrIdentity, ErrNodeInUse or nil
+}
+
+// Decision is the result of Decide.
+type Decision struct {
+	Verdict  Verdict
+	Finding            // why the node waits or refuses
+	Warnings []Finding // what is wrong, but does not keep it from serving
+	Plan     Plan      // as far as it is known
+	Ask      []Peer    // whose answers to Hello may change the decision
+}
+
+// Decide says whether a node serves, waits or refuses. It is a pure function.
+func Decide(f Facts) Decision { return decideBy(cases, f) }
+
+func decideBy(table []startCase, f Facts) Decision {
+	s := newSituation(f)
+	d := Decision{Plan: s.plan(), Ask: s.peersToAsk()}
+	for _, c := range table {
+		found := c.find(s)
+		if found == nil {
+			continue
+		}
+		found.Case = c.name
+		if c.verdict != Serve {
+			d.Verdict, d.Finding = c.verdict, *found
+			return d
+		}
+		d.Warnings = append(d.Warnings, *found)
+	}
+	return d
+}
+
+// Err returns the error of a refusal, or nil.
+func (d Decision) Err() error {
+	if d.Verdict != Refuse {
+		return nil
+	}
+	return d.err()
+}
+
+func (f Finding) err() error {
+	if f.kind == nil {
+		return errors.New(f.String())
+	}
+	return fmt.Errorf("%w: %s", f.kind, f)
+}
+
+func (f Finding) String() string {
+	if f.Action == "" {
+		return f.Cause
+	}
+	return f.Cause + "; " + f.Action
+}
+
+func because(format string, args ...any) *Finding {
+	return &Finding{Cause: fmt.Sprintf(format, args...)}
+}
+
+func (f *Finding) advise(format string, args ...any) *Finding {
+	f.Action = fmt.Sprintf(format, args...)
+	return f
+}
+
+func (f *Finding) as(kind error) *Finding {
+	f.kind = kind
+	return f
+}
+
+// recoverCommand is the way out of all that no node may decide by itself. Without --execute it only prints what it would do.
+const recoverCommand = "gregor recover --config FILE"

@@ -1,0 +1,122 @@
+package membership
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/metadata"
+)
+
+func zooKeeperHasOtherCluster(s *situation) *Finding {
+	if s.ZooKeeper == nil || s.ZooKeeper.ID == "" || s.clusterID == "" || s.ZooKeeper.ID == s.clusterID {
+		return nil
+	}
+	return because("%s says cluster %s, but ZooKeeper at %s holds cluster %s", s.clusterIDFrom, s.clusterID, s.Settings.ZooKeeper.Connect, s.ZooKeeper.ID).
+		advise("correct zookeeper.connect or log.dirs; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).as(ErrIdentity)
+}
+
+// The broker would begin an empty cluster on top of its data. cluster.id lets only a directory without any data do that.
+func zooKeeperHasNoCluster(s *situation) *Finding {
+	if s.ZooKeeper == nil || s.ZooKeeper.HasLog && s.ZooKeeper.ID != "" {
+		return nil
+	}
+	var found *Finding
+	switch connect := s.Settings.ZooKeeper.Connect; {
+	case s.ZooKeeper.ID == "" && s.past != nil:
+		found = because("%s has been part of cluster %s, but ZooKeeper at %s has no cluster", s.past.Path, cmp.Or(s.clusterID, "(unknown)"), connect)
+	case s.ZooKeeper.ID == "" && s.clusterID != "" && s.Settings.ClusterID == "":
+		found = because("%s belongs to cluster %s, but ZooKeeper at %s has no cluster", s.clusterIDFrom, s.clusterID, connect)
+	case !s.memory.Seen.IsZero():
+		found = because("%s has been part of a cluster, but ZooKeeper at %s has no metadata log in /gregor", s.past.Path, connect)
+	default:
+		return nil
+	}
+	return found.advise("correct zookeeper.connect; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).as(ErrIdentity)
+}
+
+// An older ZooKeeper that defines the same as the broker's copy lacks only leaders, epochs and producer ids. The replicas know those
+// better, and report them to the controller. Anything else would be lost without a word, or a deleted right would return.
+func olderZooKeeperDiffers(s *situation) *Finding {
+	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
+		return nil
+	}
+	differences := []string{"this broker has no " + MetadataCopyFile + " to compare it with"}
+	if s.MetadataCopy != nil {
+		differences = differencesOf(s.Metadata, s.MetadataCopy)
+	}
+	for _, d := range s.Disks { // the copy lacks the changes of the last seconds
+		for _, name := range d.Topics {
+			if s.Metadata.Topic(name) == nil && !slices.Contains(differences, missingTopic(name)) {
+				differences = append(differences, missingTopic(name))
+			}
+		}
+	}
+	if len(differences) == 0 {
+		return nil
+	}
+	return because("the metadata in ZooKeeper at %s is older than what this broker has seen (%s), and differs: %s", s.Settings.ZooKeeper.Connect, s.whyOlder(), someOf(differences)).
+		advise("put the newest data of ZooKeeper back; if it is lost for good, stop all brokers and run %s", recoverCommand)
+}
+
+func olderZooKeeper(s *situation) *Finding {
+	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
+		return nil
+	}
+	return because("the metadata in ZooKeeper is older than what this broker has seen (%s), but has the same topics, configurations, ACLs, users and quotas; "+
+		"the most complete replica of each partition leads when all of them have started", s.whyOlder())
+}
+
+func missingTopic(name string) string { return "topic " + name + " is missing" }
+
+// differencesOf lists what an operator has defined differently in two images. A topic that only the current one has does not count:
+// it takes nothing away, and the brokers that have started earlier may have created it.
+func differencesOf(current, known *metadata.Image) (differences []string) {
+	for t := range known.Topics() {
+		now := current.TopicByID(t.ID)
+		switch {
+		case now == nil:
+			differences = append(differences, missingTopic(t.Name))
+		case !slices.EqualFunc(now.Partitions, t.Partitions, func(a, b *metadata.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }):
+			differences = append(differences, "the partitions or replicas of topic "+t.Name)
+		}
+	}
+	now, then := definitionsOf(current, known), definitionsOf(known, known)
+	all := maps.Clone(now)
+	maps.Copy(all, then)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if now[name] != then[name] {
+			differences = append(differences, name)
+		}
+	}
+	return differences
+}
+
+// definitionsOf returns the name and the value of each configuration, ACL, user and quota. It leaves out the configurations of topics
+// that known lacks. The names are shown to the operator, the values never.
+func definitionsOf(image, known *metadata.Image) map[string]string {
+	all := map[string]string{}
+	for resource, values := range image.Configs() {
+		if len(values) > 0 && (resource.Kind != metadata.TopicConfig || known.Topic(resource.Name) != nil) {
+			all[fmt.Sprintf("the configuration of %s %q", resource.Kind, resource.Name)] = fmt.Sprintf("%q", values)
+		}
+	}
+	for acl := range image.ACLs() {
+		all[fmt.Sprintf("ACL %s of %s on %q", acl.ID, acl.Principal, acl.ResourceName)] = "exists"
+	}
+	for user := range image.ScramCredentials() {
+		all[fmt.Sprintf("user %q", user.Name)] += fmt.Sprintf("%d:%x ", user.Mechanism, user.StoredKey)
+	}
+	for quota := range image.Quotas() {
+		name := "the quota of"
+		for _, e := range quota.Entity {
+			name += " " + e.EntityType
+			if e.EntityName != nil {
+				name += fmt.Sprintf(" %q", *e.EntityName)
+			}
+		}
+		all[name] = fmt.Sprint(quota.Values)
+	}
+	return all
+}

@@ -1,0 +1,122 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/peer"
+)
+
+// peers sends Hello to other nodes, and keeps their last answers.
+//
+// During the start it asks each address again and again. Afterwards it asks a controller until that has told its cluster, and
+// whenever this node has no leader: a controller that has lost its disk learns in this way that its cluster exists.
+type peers struct {
+	m        *Member
+	answered chan struct{} // has room for one signal
+
+	mu      sync.Mutex
+	asking  map[Peer]context.CancelFunc
+	answers map[string]Answer
+	callers Callers
+	started bool
+}
+
+func newPeers(m *Member) *peers {
+	return &peers{m: m, answered: make(chan struct{}, 1), asking: map[Peer]context.CancelFunc{}, answers: map[string]Answer{}}
+}
+
+// known returns the answers so far, and who has called.
+func (p *peers) known() (map[string]Answer, Callers) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.answers), p.callers
+}
+
+// called notes who has called the greeter.
+func (p *peers) called(c Callers) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.callers = Callers{Reader: cmp.Or(p.callers.Reader, c.Reader), Voter: cmp.Or(p.callers.Voter, c.Voter), WithPast: cmp.Or(p.callers.WithPast, c.WithPast)}
+	signal(p.m.news)
+}
+
+// ask makes list the peers that are asked. The last answers of the others stay known.
+func (p *peers) ask(list []Peer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for other, cancel := range p.asking {
+		if !slices.Contains(list, other) {
+			cancel()
+			delete(p.asking, other)
+		}
+	}
+	for _, other := range list {
+		if p.asking[other] == nil {
+			ctx, cancel := context.WithCancel(p.m.ctx)
+			p.asking[other] = cancel
+			p.m.background.Go(func() { p.keepAsking(ctx, other) })
+		}
+	}
+}
+
+// keepOnly says that the start is over, and which controllers are asked from now on.
+func (p *peers) keepOnly(controllers []Peer) {
+	p.ask(controllers)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.started = true
+}
+
+func (p *peers) keepAsking(ctx context.Context, other Peer) {
+	a := asker{dial: p.m.o.Listeners.DialControllers, self: p.m.Hello}
+	if other.Broker {
+		a.dial = p.m.o.Listeners.DialBrokers
+	}
+	warnedOfClock := false
+	for wait := helloRetry; ; wait = min(2*wait, helloSlow) {
+		asked := p.m.o.Now()
+		who, err := a.hello(ctx, other.Addr)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil && !warnedOfClock {
+			warnedOfClock = p.warnOfClock(other, who, asked)
+		}
+		started := p.store(other.Addr, Answer{who, err})
+		if started && who.ClusterID != "" {
+			p.m.history.awaitNoLeader(ctx)
+		}
+		if !pause(ctx, wait) {
+			return
+		}
+	}
+}
+
+func (p *peers) store(addr string, a Answer) (started bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.answers[addr] = a
+	signal(p.m.news)
+	signal(p.answered)
+	return p.started
+}
+
+// warnOfClock warns if the clock of another node differs from ours. It reports whether it did.
+func (p *peers) warnOfClock(other Peer, who peer.Identity, asked time.Time) bool {
+	skew := clockSkew(who, asked, p.m.o.Now())
+	if skew == 0 {
+		return false
+	}
+	how := "ahead of"
+	if skew < 0 {
+		how, skew = "behind", -skew
+	}
+	p.m.o.Logger.Warn("clocks differ: the clock of another node is "+skew.Round(time.Second).String()+" "+how+" the clock of this machine; "+
+		"records get wrong timestamps, and are kept too long or deleted too early; synchronize both with NTP", "node", other.String())
+	return true
+}
