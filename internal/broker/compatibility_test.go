@@ -101,6 +101,9 @@ func TestTable(t *testing.T) {
 				t.Errorf("%s is in the table twice", a.Key.Name())
 			}
 			seen[a.Key] = true
+			if a.Private { // its own decoder limits what it allocates
+				continue
+			}
 			for v := a.Min; v <= a.Max; v++ {
 				req := a.Key.Request()
 				req.SetVersion(v)
