@@ -99,6 +99,9 @@ func servedVersions() []servedVersion {
 	var all []servedVersion
 	add := func(rows []api, controller bool) {
 		for _, row := range rows {
+			if row.Private { // see TestPrivateRowsNeedClusterAction
+				continue
+			}
 			for v := row.Min; v <= row.Max; v++ {
 				all = append(all, servedVersion{row, v, controller})
 			}
@@ -294,6 +297,24 @@ func TestClusterAPIsNeedTheirOperation(t *testing.T) {
 			want := slices.Contains(needed, op) || slices.Contains(needed, implies[op])
 			if got := refusal == nil; got != want {
 				t.Errorf("%v with %v on the cluster: served is %v, want %v", s, op, got, want)
+			}
+		}
+	}
+}
+
+// The private requests in the tables are served with ClusterAction, and not without it.
+func TestPrivateRowsNeedClusterAction(t *testing.T) {
+	tb := startGuardedBroker(t)
+	addACLs(t, tb.b.authorizer, allowACL("User:node", toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName))
+	rows := slices.DeleteFunc(new(ControllerListener).apis(), func(row api) bool { return !row.Private })
+	if len(rows) == 0 {
+		t.Fatal("the tables have no private request")
+	}
+	for _, row := range rows {
+		for principal, want := range map[string]bool{"User:node": true, "User:ann": false} {
+			refusal, _ := row.needs(callerNamed(tb, principal, row.Key), row.New())
+			if got := refusal == nil; got != want {
+				t.Errorf("request %d of %s: served is %v, want %v", row.Key, principal, got, want)
 			}
 		}
 	}
