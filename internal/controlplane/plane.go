@@ -123,6 +123,7 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 		Bootstrap: bootstrap,
 		Config:    p.o.Live,
 		Logger:    p.o.Logs.Part("controller"),
+		WallClock: p.o.Now,
 		OnFail:    p.o.Fail,
 		OnActive: func(image *metadata.Image) {
 			if prober := p.prober.Load(); prober != nil {
