@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
+	"maps"
+	"slices"
 
 	"gregor/internal/config"
-	"gregor/internal/coordinator/sharestate"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,41 +53,20 @@ func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
 	v := b.config.Load()
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = name
-	set := func(key, value string) {
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = key, &value
-		t.Configs = append(t.Configs, c)
+	if internal, ok := v.InternalTopics()[name]; ok {
+		t.NumPartitions, t.ReplicationFactor = v.Int32(internal.PartitionsKey), int16(v.Int(internal.ReplicasKey))
+		for _, key := range slices.Sorted(maps.Keys(internal.Config)) {
+			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(internal.Config[key])})
+		}
+		return t
 	}
-	switch name {
-	case "__consumer_offsets":
-		t.NumPartitions, t.ReplicationFactor = v.Int32("offsets.topic.num.partitions"), int16(v.Int("offsets.topic.replication.factor"))
-		set("compression.type", "producer")
-		set("cleanup.policy", "compact")
-		set("segment.bytes", strconv.Itoa(v.Int("offsets.topic.segment.bytes")))
-	case "__transaction_state":
-		t.NumPartitions, t.ReplicationFactor = v.Int32("transaction.state.log.num.partitions"), int16(v.Int("transaction.state.log.replication.factor"))
-		set("compression.type", "uncompressed")
-		set("cleanup.policy", "compact")
-		set("min.insync.replicas", strconv.Itoa(v.Int("transaction.state.log.min.isr")))
-		set("segment.bytes", strconv.Itoa(v.Int("transaction.state.log.segment.bytes")))
-		set("unclean.leader.election.enable", "false")
-	case sharestate.Topic:
-		t.NumPartitions, t.ReplicationFactor = v.Int32("share.coordinator.state.topic.num.partitions"), int16(v.Int("share.coordinator.state.topic.replication.factor"))
-		set("compression.type", "producer")
-		set("cleanup.policy", "delete")
-		set("retention.ms", "-1") // only the coordinator knows what can be deleted
-		set("retention.bytes", "-1")
-		set("min.insync.replicas", strconv.Itoa(v.Int("share.coordinator.state.topic.min.isr")))
-		set("segment.bytes", strconv.Itoa(v.Int("share.coordinator.state.topic.segment.bytes")))
-	default:
-		// The controller uses its own values for what this broker does not configure.
-		t.NumPartitions, t.ReplicationFactor = -1, -1
-		if v.Source("num.partitions") != config.SourceDefault {
-			t.NumPartitions = v.Int32("num.partitions")
-		}
-		if v.Source("default.replication.factor") != config.SourceDefault {
-			t.ReplicationFactor = int16(v.Int("default.replication.factor"))
-		}
+	// The controller uses its own values for what this broker does not configure.
+	t.NumPartitions, t.ReplicationFactor = -1, -1
+	if v.Source("num.partitions") != config.SourceDefault {
+		t.NumPartitions = v.Int32("num.partitions")
+	}
+	if v.Source("default.replication.factor") != config.SourceDefault {
+		t.ReplicationFactor = int16(v.Int("default.replication.factor"))
 	}
 	return t
 }

@@ -21,6 +21,7 @@
 //	gregor version, gregor links                                               install
 //	gregor up                                                                  up
 //	gregor doctor                                                              doctor
+//	gregor recover                                                             recover
 //	gregor tutorial                                                            tutorial
 //	zookeeper-shell                                                            internal/zookeeper/shell
 //

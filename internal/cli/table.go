@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/install"
 	"gregor/internal/cli/migrate"
 	"gregor/internal/cli/perf"
+	"gregor/internal/cli/recover"
 	"gregor/internal/cli/replicas"
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/server"
@@ -56,6 +57,7 @@ func Commands() []tool.Command {
 		storage.Command(),
 		storage.CheckCommand(),
 		doctor.Command(),
+		recover.Command(),
 		install.VersionCommand(),
 		install.LinksCommand(Scripts),
 		migrate.Command(),

@@ -15,6 +15,7 @@
 //	group.go                          limits and assignors of groups
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics
+//	internaltopics.go                 how the topics of the coordinators are created
 //	describe.go                       the answers to DescribeConfigs
 //	properties.go, providers.go       properties files, and values from elsewhere (KIP-297)
 package config

@@ -41,5 +41,6 @@
 //	damage_*     flipped bits: found, never served, repaired from another replica
 //	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice
 //	setaside     directories that are kept but not served; summary.go: what one holds
+//	inspect      what the directory of a partition says, for a recovery
 //	vfs          the file system as an interface
 package log

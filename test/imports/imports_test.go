@@ -59,6 +59,12 @@ var rules = []rule{
 		"a client of the cluster, which also knows what a node of this program would refuse"},
 	{"internal/cli/secure", []string{"internal/auth/tls/issue", "internal/cli/tool", "internal/config", "internal/metadata"},
 		"files for servers and clients: it starts no node and asks no cluster"},
+	{"internal/cli/recover", []string{"internal/cli/client", "internal/cli/tool", "internal/config", "internal/recovery"},
+		"only the options of gregor recover: the simulation calls the same recovery without them"},
+	{"internal/recovery", []string{"internal/config", "internal/controller", "internal/controlplane", "internal/holder", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/settings"},
+		"it reads and writes the files of stopped nodes, and starts none"},
+	{"internal/recovery/rebuild", []string{"internal/controller", "internal/journal", "internal/metadata"},
+		"what the metadata becomes is a function of the evidence, wherever that was read"},
 	{"internal/cli/storage", []string{"internal/auth/sasl", "internal/cli/tool", "internal/config", "internal/log", "internal/membership", "internal/metadata", "internal/format"},
 		"it formats and checks directories, and starts no node"},
 	{"internal/cli/client", []string{"internal/auth", "internal/cli/java", "internal/javaregex", "internal/cli/tool", "internal/config", "internal/wire"},
@@ -145,9 +151,9 @@ var keep = []struct {
 	for_   []string
 	reason string
 }{
-	{"gregor/internal/journal/raft", []string{"internal/controlplane", "internal/format", "internal/membership", "internal/journal", "test", "bench"},
+	{"gregor/internal/journal/raft", []string{"internal/controlplane", "internal/format", "internal/membership", "internal/recovery", "internal/journal", "test", "bench"},
 		"the parts that serve clients do not know which engine runs"},
-	{"gregor/internal/journal/zk", []string{"internal/controlplane", "internal/membership", "internal/standby", "internal/cli/migrate/znodes", "internal/journal", "test", "bench"},
+	{"gregor/internal/journal/zk", []string{"internal/controlplane", "internal/membership", "internal/standby", "internal/recovery", "internal/cli/migrate/znodes", "internal/journal", "test", "bench"},
 		"the parts that serve clients do not know which engine runs"},
 	{"github.com/go-zookeeper/zk", []string{"internal/journal/zk", "test", "bench"},
 		"one engine of the journal is on ZooKeeper; nothing else may come to need it"},
@@ -171,6 +177,8 @@ var pure = []struct {
 }{
 	{"internal/zookeeper/tree", []string{"time", "os", "net", "io/fs", "sync", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
 		"time comes in with the request, and one goroutine owns the tree: what the log says is all that it becomes"},
+	{"internal/recovery/rebuild", []string{"os", "net", "io/fs", "sync", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
+		"a dry run must decide what the real one decides, and every kind of evidence can be tested without a disk"},
 	{"internal/share/flight", []string{"time", "os", "net", "io/fs", "sync", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
 		"locks expire at times that the caller passes, so every order of events can be tested"},
 	{"internal/quota", []string{"os", "net", "io/fs", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},

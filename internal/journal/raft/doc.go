@@ -24,4 +24,5 @@
 //	metalog.go, segment.go, recover.go, torn.go                   the log on disk
 //	storage.go, control.go, quorumstate.go                        what Raft needs of it, in Kafka's format
 //	snapshot.go, checkpoint.go, snapshot_fetch.go                 snapshots, also from the leader
+//	rebuild.go, rebuild_read.go                                   the log of a stopped node, for gregor recover
 package raft

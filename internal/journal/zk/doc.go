@@ -27,4 +27,5 @@
 //	orders.go                                      requests that people write below /admin
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka
 //	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it
+//	rebuild.go                                     reading and replacing the log, for gregor recover
 package zk

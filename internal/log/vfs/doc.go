@@ -33,6 +33,7 @@
 //	errors.go    the errors of this package
 //	files.go     writing and replacing whole files
 //	rewrite.go   syncing what an earlier process wrote
+//	probe*.go    whether a lock is held, without taking it
 //	owner.go     the content of a lock file
 //	identity*.go what tells a file from its copies
 //	disk*.go     syncing a whole disk

@@ -1,0 +1,37 @@
+package config
+
+import "strconv"
+
+// InternalTopic is how a broker creates a topic in which a coordinator keeps its state.
+type InternalTopic struct {
+	PartitionsKey string // the setting with the number of partitions
+	ReplicasKey   string // the setting with the replication factor
+	Config        map[string]string
+}
+
+// InternalTopics returns the internal topics by name.
+func (v *Values) InternalTopics() map[string]InternalTopic {
+	number := func(key string) string { return strconv.Itoa(v.Int(key)) }
+	return map[string]InternalTopic{
+		"__consumer_offsets": {"offsets.topic.num.partitions", "offsets.topic.replication.factor", map[string]string{
+			"compression.type": "producer",
+			"cleanup.policy":   "compact",
+			"segment.bytes":    number("offsets.topic.segment.bytes"),
+		}},
+		"__transaction_state": {"transaction.state.log.num.partitions", "transaction.state.log.replication.factor", map[string]string{
+			"compression.type":               "uncompressed",
+			"cleanup.policy":                 "compact",
+			"min.insync.replicas":            number("transaction.state.log.min.isr"),
+			"segment.bytes":                  number("transaction.state.log.segment.bytes"),
+			"unclean.leader.election.enable": "false",
+		}},
+		"__share_group_state": {"share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", map[string]string{
+			"compression.type":    "producer",
+			"cleanup.policy":      "delete",
+			"retention.ms":        "-1", // only the coordinator knows what can be deleted
+			"retention.bytes":     "-1",
+			"min.insync.replicas": number("share.coordinator.state.topic.min.isr"),
+			"segment.bytes":       number("share.coordinator.state.topic.segment.bytes"),
+		}},
+	}
+}

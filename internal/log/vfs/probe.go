@@ -1,0 +1,43 @@
+package vfs
+
+import (
+	"errors"
+	"io/fs"
+)
+
+// CheckUnlocked returns a *LockedError if a process holds a lock file. Unlike Lock it creates and writes nothing, so it also works
+// on a disk that is mounted read-only. Where a lock cannot be tested, it is taken for a moment.
+func CheckUnlocked(fsys FS, name string) error {
+	f, err := fsys.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	locked, known := isLocked(f)
+	if locked {
+		return &LockedError{Path: name, PID: ownerOf(f).PID}
+	}
+	if known {
+		return nil
+	}
+	lock, err := fsys.Lock(name)
+	if err != nil {
+		return err
+	}
+	return lock.Close()
+}
+
+func isLocked(f File) (locked, known bool) {
+	if file, ok := f.(*memFile); ok {
+		file.m.mu.Lock()
+		defer file.m.mu.Unlock()
+		return file.m.locks[file.n] != nil, true
+	}
+	if fd, ok := f.Fd(); ok {
+		return isDescriptorLocked(fd)
+	}
+	return false, false
+}

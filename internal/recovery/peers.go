@@ -1,0 +1,204 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/listeners"
+	"gregor/internal/metadata"
+	"gregor/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	askTimeout = 3 * time.Second
+	clientID   = "gregor-recover"
+)
+
+// errUnreachable wraps the errors of connections that were not opened at all.
+var errUnreachable = errors.New("cannot connect")
+
+// question is a node to ask, and its answer.
+type question struct {
+	id   int32 // noNodeID if it is not known
+	addr string
+	dial peer.Dialer
+
+	who    peer.Identity
+	leader int32 // of the quorum, as far as the node tells; noNodeID otherwise
+	err    error
+}
+
+func (q *question) String() string {
+	if q.id == noNodeID {
+		return "the controller at " + q.addr
+	}
+	return fmt.Sprintf("node %d at %s", q.id, q.addr)
+}
+
+// checkPeers refuses the recovery if a controller runs that has a metadata log, or a broker that has seen more than the best copy.
+//
+// Such a controller may lead, or have a longer log than the sources, or be elected with the votes of others that come back. Which of
+// these holds cannot be known while it runs. Once it is stopped, its directory is one more source.
+func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best *metadata.Image) error {
+	set, err := listeners.New(listeners.Options{Live: config.NewLive(r.Config), Disk: r.FS, Dial: r.dialMarked, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	for _, q := range controllers {
+		q.dial = set.DialControllers
+	}
+	brokers := r.registeredBrokers(best, set)
+	var wg sync.WaitGroup
+	for _, q := range append(brokers, controllers...) {
+		wg.Go(func() { q.err = q.ask(ctx) })
+	}
+	wg.Wait()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	for _, q := range controllers {
+		if q.err == nil && q.who.ClusterID == r.clusterID && q.leader != noNodeID {
+			return fmt.Errorf("%w: %s answers, and node %d leads the quorum. If that quorum has the cluster's topics, nothing has to be recovered: start this node, with an empty metadata directory if its own is damaged. "+
+				"If the quorum was formatted again or restored from a backup, stop all controllers first", ErrRunning, q, q.leader)
+		}
+	}
+	for _, q := range controllers {
+		if err := r.judgeController(q); err != nil {
+			return err
+		}
+	}
+	for _, q := range brokers {
+		if q.err != nil || q.who.ClusterID != r.clusterID {
+			continue
+		}
+		if q.who.SeenOffset > best.Offset() || q.who.SeenEpoch > best.Epoch() {
+			return fmt.Errorf("%w: %s has seen the metadata up to offset %d, but the best copy ends at offset %d. Stop that broker, and add its directories with --from. "+
+				"On another machine, `gregor recover --config FILE --export OUT` writes a file for --from", ErrRunning, q, q.who.SeenOffset, best.Offset())
+		}
+		add(&r.notes, "Broker %d runs at %s. Restart it after the recovery.", q.id, q.addr)
+	}
+	return nil
+}
+
+func (r *recovery) judgeController(q *question) error {
+	switch {
+	case isSilence(q.err):
+		if q.id != r.nodeID {
+			add(&r.notes, "No answer from %s: %v.", q, q.err)
+		}
+	case q.err != nil:
+		return fmt.Errorf("%w: something listens where %s should be, but cannot be asked whether it leads: %v. Stop it, or correct the TLS and SASL settings of the controller listener", ErrRunning, q, q.err)
+	case q.who.ClusterID != "" && q.who.ClusterID != r.clusterID:
+		add(&r.notes, "An answer from %s, which belongs to the other cluster %s. It cannot take part until its directories are moved to another place.", q, q.who.ClusterID)
+	case q.who.HasLog:
+		return fmt.Errorf("%w: %s answers, and has a metadata log that may be longer. If most voters have their logs, start them, and nothing has to be recovered. "+
+			"Otherwise stop that node, and add its directories with --from", ErrRunning, q)
+	default:
+		add(&r.notes, "An answer from %s, which has no metadata log.", q)
+	}
+	return nil
+}
+
+// isSilence reports whether an error shows no node at an address. A proxy in front of a stopped node accepts and closes.
+func isSilence(err error) bool {
+	for _, silence := range []error{errUnreachable, context.DeadlineExceeded, peer.ErrTimeout, peer.ErrPeerClosed, io.EOF} {
+		if errors.Is(err, silence) {
+			return true
+		}
+	}
+	return peer.IsReset(err)
+}
+
+func (r *recovery) dialMarked(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := r.Dial(ctx, addr)
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		err = op.Err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
+	}
+	return conn, nil
+}
+
+// registeredBrokers returns the brokers whose directories were not given, and that have a listener which this node can call.
+func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) (brokers []*question) {
+	given := map[int32]bool{r.nodeID: true}
+	for _, d := range r.Directories {
+		given[d.NodeID] = true
+	}
+	for b := range image.Brokers() {
+		var q *question
+		for _, e := range b.Endpoints {
+			switch {
+			case e.Name == set.Configured.InterBroker:
+				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: set.DialBrokers}
+			case e.SecurityProtocol == metadata.Plaintext && q == nil:
+				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: r.Dial}
+			}
+		}
+		if q != nil && !given[b.ID] {
+			brokers = append(brokers, q)
+		}
+	}
+	return brokers
+}
+
+func addrOf(host string, port uint16) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+
+func (q *question) ask(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	q.leader = noNodeID
+	c, err := peer.Dial(ctx, peer.Options{Addr: q.addr, ClientID: clientID, Dial: q.dial, MaxResponseBytes: 4 << 20})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if c.IsApacheController() { // it does not know Hello
+		const controllers = 2
+		resp, err := c.Do(ctx, &kmsg.DescribeClusterRequest{EndpointType: controllers})
+		if err != nil {
+			return err
+		}
+		cluster := resp.(*kmsg.DescribeClusterResponse)
+		q.who, q.leader = peer.Identity{ClusterID: cluster.ClusterID, HasLog: true}, cluster.ControllerID
+		return kerr.ErrorForCode(cluster.ErrorCode)
+	}
+	resp, err := c.Do(ctx, &peer.HelloRequest{From: peer.Identity{NodeID: noNodeID}})
+	if err != nil {
+		return err
+	}
+	q.who = resp.(*peer.HelloResponse).Identity
+	if q.who.Controller && q.who.HasLog {
+		q.leader = leaderAt(ctx, c)
+	}
+	return nil
+}
+
+// leaderAt returns the id of a controller if it leads the quorum, and noNodeID otherwise.
+func leaderAt(ctx context.Context, c *peer.Conn) int32 {
+	topic := kmsg.DescribeQuorumRequestTopic{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}
+	resp, err := c.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}})
+	if err != nil {
+		return noNodeID
+	}
+	for _, t := range resp.(*kmsg.DescribeQuorumResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				return p.LeaderID
+			}
+		}
+	}
+	return noNodeID
+}
