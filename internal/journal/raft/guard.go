@@ -21,6 +21,7 @@ type guard struct {
 	// are set aside before they are replaced.
 	uncertain int64
 	aside     aside
+	ticks     int // since the start
 
 	leader  followedLeader
 	named   int32 // the leader that the handler knows
@@ -52,6 +53,8 @@ const (
 	refusalTicks = 2 * electionTicks
 	// reminderTicks is the time between two warnings about the same thing.
 	reminderTicks = 30 * electionTicks
+	// deferTicks is how long after its start a voter defers to others that know more to be committed.
+	deferTicks = 5 * electionTicks
 	// idleHeartbeats shows that a leader of an older version has nothing to send. It answers the response to a heartbeat with an
 	// append otherwise.
 	idleHeartbeats = 3
@@ -86,6 +89,23 @@ func (e *Engine) requiredEnd() int64 {
 		return e.committedEnd()
 	}
 	return max(e.committedEnd(), e.guard.seen.Offset+1)
+}
+
+// reportedEnd returns the offset up to which other voters know the log to be committed, for a while after the start; otherwise 0.
+//
+// Among voters that forget nothing, no candidate with a shorter log can win. But this voter may have been restored from an old copy,
+// and then it could elect one. So it gives the voter with the records time to win. That time is limited, because the other voter may
+// be the wrong one, and must not keep the rest from electing a leader.
+func (e *Engine) reportedEnd() (end int64) {
+	if e.guard.ticks >= deferTicks || e.guard.told >= 0 {
+		return 0
+	}
+	for _, r := range e.guard.reports {
+		if !r.committed.IsZero() && !e.contradicts(idOfMark(r.committed)) {
+			end = max(end, r.committed.Offset+1)
+		}
+	}
+	return end
 }
 
 // contradicts reports whether a batch of another voter belongs to another history.
@@ -220,6 +240,7 @@ func (e *Engine) warnOfRefusal(id int32, r *refusedLeader) {
 
 // tickGuard ends refusals whose leaders are gone, and reminds of the others.
 func (e *Engine) tickGuard() {
+	e.guard.ticks++
 	e.guard.aside.tick()
 	for id, r := range e.guard.refused {
 		r.silent++
@@ -311,7 +332,7 @@ func (e *Engine) mayVoteFor(m *pb.Message, at Offsets) bool {
 	switch {
 	case m.GetLogTerm() == 0 && e.awaitsLog():
 		return false
-	case at.End >= 0 && at.End < e.requiredEnd():
+	case at.End >= 0 && at.End < max(e.requiredEnd(), e.reportedEnd()):
 		return false
 	}
 	return e.guard.refused[nodeID(m.GetFrom())] == nil && !e.contradicts(subject(m, at)) && !e.senderContradicts(at.Report)

@@ -551,6 +551,26 @@ func TestRestoredVoterDoesNotVote(t *testing.T) {
 	s.until("it votes again", func() bool { return !b.e.Joining() })
 }
 
+// Two voters that were restored with all their memory let the third one lead if they hear that it has committed more.
+func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("first")
+	s.stop(a, b, c)
+	restore := s.backup(b, c)
+	s.start(a, b, c)
+	s.write("second")
+	s.stop(a)
+	restore()
+	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.From != 0 }
+	s.start(a, b, c)
+	s.run(1)
+	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.To == 0 } // the two are faster
+	s.run(2 * electionTicks)
+	s.drop = nil
+	s.awaitState(b, "first", "second")
+}
+
 // The only voter does not start with a log that lacks what its node has seen, whether it is shorter or another one.
 func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 	s, a, _, _ := newScene(t, "")

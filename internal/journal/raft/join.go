@@ -191,12 +191,14 @@ func (e *Engine) afterJoining() error {
 	return nil
 }
 
-// awaitsLog reports whether this voter is new in a quorum that has a log. It has forgotten nothing, so it may vote. But new voters
-// can be a majority, and must not elect one of themselves: the log was committed without them. So it starts no election, and votes
-// for no candidate with an empty log. With Options.NeverVoted that lasts until it has a batch of a leader's own epoch, and so all
-// that was committed before.
+// awaitsLog reports whether this voter must leave the lead to others that have the log. Then it starts no election, and votes for no
+// candidate with an empty log.
+//
+// A new voter has forgotten nothing, so it may vote. But new voters can be a majority, and must not elect one of themselves: the log
+// was committed without them. With Options.NeverVoted it waits until it has a batch of a leader's own epoch, and so all that was
+// committed before. A voter that may have been restored waits too, see reportedEnd.
 func (e *Engine) awaitsLog() bool {
-	if e.quorum.NewVoter {
+	if e.quorum.NewVoter || e.log.endOffset() < e.reportedEnd() {
 		return true
 	}
 	return e.log.endOffset() == 0 && len(e.votersWithLog()) > 0
