@@ -38,6 +38,7 @@ type replicaLog struct {
 	endOffset int64
 	graceOver bool // it was reported at least broker.session.timeout.ms ago
 	live      bool // its broker may lead
+	filling   bool // it is a new copy that may never have caught up: it replaces a lost log, or a reassignment adds it
 }
 
 // hasMoreThan reports whether a log is more complete than another one.
@@ -112,8 +113,11 @@ func (c *partitionChange) electByReports() int32 {
 		// The last leader has lost nothing (see suspect), so whoever has as much has all committed records.
 		return c.mostComplete(c.canLead)
 	}
+	anyLost := false
 	for _, id := range c.replicas {
 		switch c.logOf(id).state {
+		case logLost:
+			anyLost = true
 		case logNotReported, logUnreadable:
 			return none
 		case logNeverReported:
@@ -123,6 +127,14 @@ func (c *partitionChange) electByReports() int32 {
 		}
 	}
 	best := c.mostComplete(func(int32) bool { return true })
+	if best != none && anyLost && c.logOf(best).filling {
+		// The original of a copy that is still being made may be on the missing disk. Only a finished copy stands in for it.
+		finished := c.mostComplete(func(id int32) bool { return !c.logOf(id).filling })
+		if finished == none || c.logOf(best).hasMoreThan(c.logOf(finished)) {
+			return none
+		}
+		best = finished
+	}
 	if best == none || !c.canLead(best) {
 		return none
 	}

@@ -92,7 +92,7 @@ func (c *Controller) tick() time.Duration {
 // decide appends the records of a decision and lets the reply wait for them. A reply without records may still depend
 // on earlier decisions, so it waits for those.
 func (c *Controller) decide(e event, d decision) {
-	for _, w := range d.warnings {
+	for _, w := range append(d.warnings, c.machine.electionWarnings(d.records)...) {
 		c.o.Logger.Warn(w.message, w.attrs...)
 	}
 	for len(d.records) > 0 {

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"math"
+	"slices"
 
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
@@ -93,7 +94,8 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 	}
 	l := replicaLog{state: logUnreadable, live: m.hard.isActive(broker)}
 	switch {
-	case r.State == logreport.Present:
+	case r.State == logreport.Present, r.State == logreport.Filling:
+		l.filling = r.State == logreport.Filling || slices.Contains(at.p.Adding, broker)
 		l.state, l.lastEpoch, l.endOffset = logPresent, r.LastEpoch, r.EndOffset
 		l.graceOver = e.nowMs-r.sinceMs >= e.config.Int64("broker.session.timeout.ms")
 	case r.State == logreport.Lost, at.p.Dir(broker).IsLostDir():

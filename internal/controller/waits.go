@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/metadata"
 )
 
 // warning is a line for the log. The machine returns it, and the event loop writes it.
@@ -108,12 +110,41 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 		return slices.Concat(at.p.ISR, at.p.ELR)
 	}
 	canLead := m.withDir(at.p, m.hard.isActive)
-	var ids []int32
+	var ids, lost []int32
 	for _, id := range at.p.Replicas {
-		state := m.logOf(e, at, id).state
-		if state != logLost && (state != logPresent || !canLead(id)) {
+		switch state := m.logOf(e, at, id).state; {
+		case state == logLost:
+			lost = append(lost, id)
+		case state != logPresent || !canLead(id):
 			ids = append(ids, id)
 		}
 	}
+	if len(ids) == 0 && len(lost) < len(at.p.Replicas) { // the others are unfinished copies
+		return lost
+	}
 	return ids
+}
+
+// electionWarnings tells of the elections in records whose winners were not known to be complete. It leaves out sole replicas, for
+// which there is no choice.
+func (m *machine) electionWarnings(records []metadata.Record) []warning {
+	var elected someNames
+	for _, record := range records {
+		r, ok := record.(*metadata.PartitionChangeRecord)
+		if !ok || r.Leader < 0 || len(r.ISR) > 1 {
+			continue
+		}
+		topic := m.hard.image.TopicByID(r.TopicID)
+		if topic == nil || int(r.PartitionID) >= len(topic.Partitions) {
+			continue
+		}
+		p := topic.Partitions[r.PartitionID]
+		if len(p.Replicas) > 1 && (inRecovery(p) || !p.InISR(r.Leader) && !slices.Contains(p.ELR, r.Leader)) {
+			elected.add(partitionAt{topic: topic, id: r.PartitionID})
+		}
+	}
+	if elected.count == 0 {
+		return nil
+	}
+	return []warning{{"no replica that is known to be complete can lead; electing the most complete of the others", elected.attrs()}}
 }

@@ -21,6 +21,8 @@ const (
 	// Unreadable means that the log may still exist, but cannot be opened now. A state that the controller does not know counts
 	// as this one.
 	Unreadable State = 2
+	// Filling means that the log is open, but that it replaces a lost one and has not caught up with a leader yet.
+	Filling State = 3
 )
 
 // Log is the report about one replica.

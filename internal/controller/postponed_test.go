@@ -1,0 +1,58 @@
+package controller
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/journal"
+	"gregor/internal/logreport"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An unclean election waits for the reports of running brokers. It is answered when they come, when they take too long, and when
+// the controller loses its place.
+func TestUncleanElectionWaitsForReports(t *testing.T) {
+	for _, ending := range []string{"report", "timeout", "failover"} {
+		t.Run(ending, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
+				c, j := shellOn(t, nil, journalInRecovery())
+				answer := make(chan kmsg.Response, 1)
+				c.Do(t.Context(), Caller{}, uncleanElection(), func(r kmsg.Response) { answer <- r })
+				synctest.Wait()
+				if len(answer) > 0 {
+					t.Fatal("the election did not wait")
+				}
+				began := time.Now()
+				var want error
+				switch ending {
+				case "report":
+					c.Do(t.Context(), Caller{}, &logreport.Request{BrokerID: 1, Logs: []logreport.Log{{TopicID: metadata.OneUUID}}}, func(kmsg.Response) {})
+				case "failover":
+					j.depose()
+					want = kerr.NotController
+				}
+				if err := electionError(<-answer); err != want {
+					t.Errorf("the answer is %v, want %v", err, want)
+				}
+				if waited := time.Since(began); (waited > 0) != (ending == "timeout") || waited > 2*maxPostponeMs*time.Millisecond {
+					t.Errorf("the answer took %v", waited)
+				}
+			})
+		})
+	}
+}
+
+// journalInRecovery has a partition in recovery. Of its two brokers only the first is registered.
+func journalInRecovery() *memJournal {
+	records := append(recordsOf(BootstrapRecords()),
+		&metadata.RegisterBrokerRecord{BrokerID: 1, Features: []metadata.RecordFeature{{Name: logreport.Feature, MaxSupportedVersion: 1}}},
+		&metadata.TopicRecord{Name: "t", TopicID: metadata.OneUUID},
+		&metadata.PartitionRecord{TopicID: metadata.OneUUID, Replicas: []int32{1, 2}, Leader: metadata.NoLeader})
+	next := int64(len(records))
+	return &memJournal{next: next, batches: []journal.Batch{{LastOffset: next - 1, Values: encode(metadata.NewImage("test"), records)}}}
+}

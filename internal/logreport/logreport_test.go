@@ -1,0 +1,67 @@
+package logreport
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func example() *Request {
+	return &Request{BrokerID: 3, BrokerEpoch: 1 << 40, NextProducerID: 1 << 50, Logs: []Log{
+		{TopicID: [16]byte{1, 15: 2}, Partition: 7, LeaderEpoch: 9, State: Filling, LastEpoch: 4, HighestEpoch: 5, EndOffset: 1 << 33},
+		{State: Lost, LastEpoch: -1, HighestEpoch: -1},
+	}}
+}
+
+// Messages are decoded as they were encoded, also with more bytes at their end. Messages that are cut short are refused.
+func TestEncoding(t *testing.T) {
+	type message interface {
+		AppendTo([]byte) []byte
+		ReadFrom([]byte) error
+	}
+	for _, c := range []struct{ sent, got message }{
+		{example(), new(Request)},
+		{&Response{ErrorCode: -1, ControllerEpoch: 12}, new(Response)},
+	} {
+		b := c.sent.AppendTo(nil)
+		for n := range len(b) {
+			if c.got.ReadFrom(b[:n]) == nil {
+				t.Errorf("%d of %d bytes of %T were accepted", n, len(b), c.sent)
+			}
+		}
+		err := c.got.ReadFrom(append(b, 1, 2, 3))
+		if err != nil || !reflect.DeepEqual(c.got, c.sent) {
+			t.Errorf("got %+v and %v, want %+v", c.got, err, c.sent)
+		}
+	}
+}
+
+func FuzzRequest(f *testing.F) {
+	f.Add(example().AppendTo(nil))
+	f.Add(bytes.Repeat([]byte{0xff}, 100))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var r Request
+		if r.ReadFrom(b) == nil && !bytes.HasPrefix(b, r.AppendTo(nil)) {
+			t.Errorf("%x is decoded as %+v", b, r)
+		}
+	})
+}
+
+// The feature and the epoch survive the encoding of a registration.
+func TestAnnounce(t *testing.T) {
+	for _, epoch := range []int64{-1, 0, 1 << 40} {
+		sent, got := kmsg.NewPtrBrokerRegistrationRequest(), kmsg.NewPtrBrokerRegistrationRequest()
+		Announce(sent, epoch)
+		if err := got.ReadFrom(sent.AppendTo(nil)); err != nil {
+			t.Fatal(err)
+		}
+		if since := IntactSince(got); since != epoch {
+			t.Errorf("intact since %d, want %d", since, epoch)
+		}
+		if f := got.Features[0]; f.Name != Feature || f.MinSupportedVersion != 0 || f.MaxSupportedVersion != 1 {
+			t.Errorf("feature %+v, want %s from 0 to 1", f, Feature)
+		}
+	}
+}
