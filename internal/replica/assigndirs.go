@@ -40,7 +40,7 @@ const (
 // place compares the directory of a replica's log with the metadata, and tells the controller if they differ.
 func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
-	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || m.image == nil || !m.image.HasDirectories() {
+	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || m.image == nil || !m.image.HasDirectories() || m.awaitsLeader(p, l, mp) {
 		return
 	}
 	if dir := metadata.UUID(m.o.Dirs.DirOf(l)); dir != mp.Dir(m.o.NodeID) && !dir.IsZero() {
@@ -51,13 +51,18 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 }
 
 func (ps *placements) tell(key partitionKey, dir metadata.UUID) {
+	ps.tellLater(key, dir)
+	ps.send()
+}
+
+// tellLater leaves the placement to the next request.
+func (ps *placements) tellLater(key partitionKey, dir metadata.UUID) {
 	ps.mu.Lock()
+	defer ps.mu.Unlock()
 	if ps.want == nil {
 		ps.want = make(map[partitionKey]metadata.UUID)
 	}
 	ps.want[key] = dir
-	ps.mu.Unlock()
-	ps.send()
 }
 
 // known removes a placement that the metadata contains.

@@ -18,7 +18,7 @@
 //	logs.go, lost.go                                 finds the log of a replica; replicas whose logs are gone
 //	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role
-//	report.go, report_log.go                         tells the controller how complete the logs are
+//	report.go, report_log.go, report_filling.go      tells the controller how complete the logs are
 //	append.go, read.go, offsets.go, delete.go        requests of clients
 //	acks.go, waiters.go                              requests that wait: acks=all, long polls
 //	leader.go, remotereplica.go                      the leader: high watermark, followers

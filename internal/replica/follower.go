@@ -84,6 +84,7 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 			return err
 		}
 	}
+	f.p.noteAnswer(l, highWatermark)
 	moved := l.SetHighWatermark(highWatermark)
 	if leaderStart > l.StartOffset() {
 		if err := l.SetStartOffset(leaderStart); err != nil {

@@ -30,8 +30,11 @@ type Partition struct {
 	log     atomic.Pointer[log.Log] // nil while its directory is offline
 	leaving atomic.Bool             // it must be copied again: see giveUp
 	lost    atomic.Bool             // see LogLost
-	waiters waiters
-	held    held
+	// refill says how far a log has come that replaces a lost one, and refilled is that log: see report_filling.go.
+	refill   atomic.Int32
+	refilled *log.Log
+	waiters  waiters
+	held     held
 }
 
 // role is the current role of a replica. It is immutable; a new one replaces it.

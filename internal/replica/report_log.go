@@ -40,11 +40,14 @@ func isAhead(l *log.Log, mp *metadata.Partition) bool {
 func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 	r := logreport.Log{TopicID: p.id, Partition: p.index, LeaderEpoch: leaderEpoch, LastEpoch: -1, HighestEpoch: -1}
 	switch {
-	case p.LogLost():
+	case p.LogLost(), p.refill.Load() == refillUnanswered:
 		r.State = logreport.Lost
 	case l == nil, p.leaving.Load():
 		r.State = logreport.Unreadable
 	default:
+		if p.refill.Load() == refillRunning {
+			r.State = logreport.Filling
+		}
 		r.EndOffset = l.EndOffset()
 		r.HighestEpoch = l.LatestEpoch()
 		// A leader stores its epoch before it appends, so the latest epoch may have no record, and proves nothing.

@@ -56,8 +56,8 @@ var mutations = []mutation{
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
 		"if d.state == fetchAskEnd || d.state == fetchAskStart {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524848"},
-	{"found: leave the replicas of a replaced disk offline", "replica/manager.go",
-		"if errors.Is(err, log.ErrDirOffline) && len(m.o.Dirs.Offline()) == 0 {", "if false {", "-sim.power=2; -sim.faults=wipe"},
+	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
+		"case otherLeads && !countedOn:", "case false && otherLeads && !countedOn:", "-sim.power=2; -sim.faults=wipe"},
 }
 
 const moduleRoot = "../.."
