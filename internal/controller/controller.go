@@ -79,6 +79,7 @@ type Controller struct {
 	// Only the event loop uses the following fields.
 	machine   *machine // nil unless this node is the active controller
 	ticking   bool     // the machine existed after the last turn, so the timer runs
+	machines  uint32   // how many there have been
 	stopped   bool
 	epoch     int32
 	waiting   []waiting // replies that wait for their records, ordered by offset

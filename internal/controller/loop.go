@@ -184,7 +184,8 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 		c.fail(err)
 		return
 	}
-	m.epoch = epoch
+	c.machines++
+	m.tenure = int64(epoch)<<32 | int64(c.machines) // an epoch has one leader, but a change of the voters makes it lead anew
 	c.machine, c.epoch = m, epoch
 	c.leader.Store(c.o.NodeID)
 	c.o.Logger.Info("this node is the active controller", "epoch", epoch, "offset", nextOffset)

@@ -53,7 +53,7 @@ type decision struct {
 // is not any longer.
 type machine struct {
 	clusterID string
-	epoch     int32 // in which this node is the active controller
+	tenure    int64 // no other machine of the cluster has the same
 	hard      *hardState
 	soft      *softState
 	tokens    tokenIndex

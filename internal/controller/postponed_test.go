@@ -47,6 +47,28 @@ func TestUncleanElectionWaitsForReports(t *testing.T) {
 	}
 }
 
+// A controller that begins again in the same epoch has forgotten the reports, so it must name another tenure.
+func TestTenureChangesWithinAnEpoch(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, j := shellOn(t, nil, journalInRecovery())
+		tenure := func() int64 {
+			answer := make(chan kmsg.Response, 1)
+			c.Do(t.Context(), Caller{}, &logreport.Request{BrokerID: 1}, func(r kmsg.Response) { answer <- r })
+			return (<-answer).(*logreport.Response).Tenure
+		}
+		first := tenure()
+		if again := tenure(); again != first {
+			t.Fatalf("the tenure went from %d to %d under one controller", first, again)
+		}
+		j.h.Follow(j.epoch, -1)
+		j.h.Lead(j.epoch, j.next)
+		synctest.Wait()
+		if next := tenure(); next == first || next == 0 {
+			t.Errorf("the tenure is %d after %d", next, first)
+		}
+	})
+}
+
 // journalInRecovery has a partition in recovery. Of its two brokers only the first is registered.
 func journalInRecovery() *memJournal {
 	records := append(recordsOf(BootstrapRecords()),

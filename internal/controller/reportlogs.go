@@ -108,7 +108,7 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 // reportLogs handles ReportLogs.
 func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	resp := req.ResponseKind().(*logreport.Response)
-	resp.ControllerEpoch = m.epoch
+	resp.Tenure = m.tenure
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
 	if err != nil {
 		resp.ErrorCode = err.number()

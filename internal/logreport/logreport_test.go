@@ -23,7 +23,7 @@ func TestEncoding(t *testing.T) {
 	}
 	for _, c := range []struct{ sent, got message }{
 		{example(), new(Request)},
-		{&Response{ErrorCode: -1, ControllerEpoch: 12}, new(Response)},
+		{&Response{ErrorCode: -1, Tenure: 1 << 40}, new(Response)},
 	} {
 		b := c.sent.AppendTo(nil)
 		for n := range len(b) {

@@ -40,7 +40,7 @@ type Log struct {
 	EndOffset    int64
 }
 
-// Request is ReportLogs. Without logs it only asks for the controller's epoch.
+// Request is ReportLogs. Without logs it only asks for the controller's tenure.
 type Request struct {
 	Version     int16
 	BrokerID    int32
@@ -54,9 +54,9 @@ type Request struct {
 type Response struct {
 	Version   int16
 	ErrorCode int16
-	// ControllerEpoch names the controller that has the reports. It keeps them only in memory, so the broker sends all of them
-	// again when this changes.
-	ControllerEpoch int32
+	// Tenure is another number each time a node becomes the active controller, which can happen more than once in an epoch. The
+	// controller keeps the reports only in memory, so the broker sends all of them again when this changes.
+	Tenure int64
 }
 
 var (
@@ -81,7 +81,7 @@ func (r *Response) RequestKind() kmsg.Request  { return &Request{Version: r.Vers
 const (
 	headBytes     = 4 + 8 + 8 + 4
 	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8
-	responseBytes = 2 + 4
+	responseBytes = 2 + 8
 )
 
 var errInvalid = errors.New("invalid ReportLogs message")
@@ -136,7 +136,7 @@ func (r *Request) ReadFrom(b []byte) error {
 // AppendTo encodes the response.
 func (r *Response) AppendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(r.ErrorCode))
-	return binary.BigEndian.AppendUint32(b, uint32(r.ControllerEpoch))
+	return binary.BigEndian.AppendUint64(b, uint64(r.Tenure))
 }
 
 // ReadFrom decodes the response. It ignores bytes at the end, which a later version may add.
@@ -145,7 +145,7 @@ func (r *Response) ReadFrom(b []byte) error {
 		return errInvalid
 	}
 	r.ErrorCode = int16(binary.BigEndian.Uint16(b))
-	r.ControllerEpoch = int32(binary.BigEndian.Uint32(b[2:]))
+	r.Tenure = int64(binary.BigEndian.Uint64(b[2:]))
 	return nil
 }
 

@@ -19,7 +19,8 @@ func TestReplacedDirectory(t *testing.T) {
 		if d.partition("t", 0).Log() == nil {
 			t.Fatal("the replica has no log")
 		}
-		time.Sleep(maxPlacePause) // fake time
+		d.partition("t", 0).noteAnswer(d.partition("t", 0).Log(), 0) // of the leader
+		time.Sleep(maxPlacePause)                                    // fake time
 		d.wantTold("t", 0)
 
 		bad := "/b"

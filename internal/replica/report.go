@@ -26,12 +26,12 @@ type reports struct {
 	// nextProducerID is what the controller must still be told, or 0.
 	nextProducerID int64
 
-	brokerEpoch     int64 // of the last request
-	controllerEpoch int32 // of the last answer
-	asked           bool
-	askAt           time.Time // of the next request, if it has nothing new or follows an error
-	err             error     // of the last request
-	known           []chan<- error
+	brokerEpoch int64 // of the last request
+	tenure      int64 // of the last answer
+	asked       bool
+	askAt       time.Time // of the next request, if it has nothing new or follows an error
+	err         error     // of the last request
+	known       []chan<- error
 }
 
 const (
@@ -140,8 +140,8 @@ func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logr
 	case errors.Is(err, kerr.StaleBrokerEpoch):
 		r.tell(fmt.Errorf("reporting the logs to the controller: %w", err))
 	case err == nil:
-		if resp.ControllerEpoch != r.controllerEpoch {
-			r.controllerEpoch = resp.ControllerEpoch
+		if resp.Tenure != r.tenure {
+			r.tenure = resp.Tenure
 			r.sendAgain()
 		}
 		for i, p := range sent {
