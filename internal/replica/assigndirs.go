@@ -40,7 +40,11 @@ const (
 // place compares the directory of a replica's log with the metadata, and tells the controller if they differ.
 func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
-	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || m.image == nil || !m.image.HasDirectories() || m.awaitsLeader(p, l, mp) {
+	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || m.image == nil || !m.image.HasDirectories() {
+		return
+	}
+	if m.awaitsLeader(p, l, mp) {
+		m.placements.known(p.key(), mp.Dir(m.o.NodeID))
 		return
 	}
 	if dir := metadata.UUID(m.o.Dirs.DirOf(l)); dir != mp.Dir(m.o.NodeID) && !dir.IsZero() {

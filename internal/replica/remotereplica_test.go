@@ -80,7 +80,6 @@ func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 				w.withoutFetches()
 				w.isEmptyAndOut()
 			}
-			w.clock = w.clock.Add(maxPlacePause) // the answers of this controller get lost
 			w.settle()
 			w.same("t", want, 1, 2)
 			w.isr("t", 1, 2)
