@@ -46,7 +46,7 @@ type Log struct {
 	producers producers
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
-	cut       bool // the recovery has removed a torn write, or records after a gap
+	cut       bool // the start has removed a torn write or records after a gap, or has missed the first segments
 	recovered bool // by this start, and syncRecovered must sync it
 
 	checkpointed [checkpointKinds]int64 // offsets in the checkpoints; guarded by logDir.checkpoints

@@ -21,7 +21,7 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 			return
 		}
 	}
-	if errors.Is(err, errLost) {
+	if errors.Is(err, ErrLogLost) {
 		return // until the partition changes
 	}
 	m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -20,9 +19,6 @@ import (
 //   - The controller knew of the loss, and has elected this replica uncleanly. The operator has given the records up.
 //
 // Otherwise it stays offline, and is whole again when the broker starts with the log back in its place.
-
-// errLost: the replica's log is gone, and it may not get a new one now.
-var errLost = errors.New("the replica's log is lost")
 
 // losses are the replicas that are lost.
 type losses struct {
@@ -60,7 +56,7 @@ func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 // which it was in sync.
 func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
 
-// replaceLost returns errLost unless a lost replica may get a new log.
+// replaceLost returns ErrLogLost unless a lost replica may get a new log.
 func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	me := m.o.NodeID
 	dir := mp.Dir(me)
@@ -83,7 +79,7 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	if isNews {
 		m.losses.report(p)
 	}
-	return errLost
+	return ErrLogLost
 }
 
 // add marks a replica as lost. It returns whether the metadata has ever shown that, and whether it is the first time.

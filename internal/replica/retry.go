@@ -76,7 +76,7 @@ func (m *Manager) takeBack(p *Partition) error {
 	}
 	defer m.reviewLosses()
 	l, err := m.findLog(p, mp)
-	if errors.Is(err, errLost) { // it waits for a change of the partition, and the controller must know
+	if errors.Is(err, ErrLogLost) { // it waits for a change of the partition, and the controller must know
 		m.forgetClosed(p)
 		p.become(m, mp)
 		return nil

@@ -61,9 +61,7 @@ func newWorld(t testing.TB, ids ...int32) *world {
 	w := &world{t: t, cluster: metadata.NewUUID().String(), clock: time.UnixMilli(1_700_000_000_000), lag: 30 * time.Second, partitionMax: 1 << 20, brokers: make(map[int32]*testBroker)}
 	w.truth = metadata.NewImage(w.cluster)
 	for _, id := range ids {
-		b := &testBroker{w: w, id: id, fs: vfs.NewMem(w.now), paths: []string{"/d"}}
-		w.brokers[id] = b
-		b.start()
+		w.addBroker(id, "/d")
 	}
 	t.Cleanup(func() {
 		for _, id := range w.ids() {
@@ -74,6 +72,11 @@ func newWorld(t testing.TB, ids ...int32) *world {
 		}
 	})
 	return w
+}
+
+func (w *world) addBroker(id int32, paths ...string) {
+	w.brokers[id] = &testBroker{w: w, id: id, fs: vfs.NewMem(w.now), paths: paths}
+	w.brokers[id].start()
 }
 
 func (w *world) now() time.Time { return w.clock }
