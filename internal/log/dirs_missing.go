@@ -111,8 +111,24 @@ func (d *Dirs) NotOpen() []Name {
 }
 
 // DirMayBeMissing reports whether this node may have had logs that no directory tells of: a directory is new or was emptied, or
-// the caller of Open knew that one is gone. It stays true, also after a restart, until ForgetMissingDir.
+// the caller knows that one is gone. It stays true, also after a restart, until ForgetMissingDir.
 func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
+
+// RememberMissingDir makes DirMayBeMissing true. It is called when the metadata names a directory that this node does not have.
+func (d *Dirs) RememberMissingDir() {
+	if d.notOpen.dirMissing.Swap(true) {
+		return
+	}
+	for _, dir := range d.dirs {
+		path := filepath.Join(dir.path, dirMissingFile)
+		if dir.offline() != nil {
+			continue
+		}
+		if err := vfs.ReplaceFile(d.fs, path, nil, true); err != nil {
+			d.slog.Warn("cannot write a file; the next start may not know that a log directory is missing", "file", path, "error", err)
+		}
+	}
+}
 
 // ForgetMissingDir is called when every replica of this node has a log again.
 func (d *Dirs) ForgetMissingDir() {
@@ -130,9 +146,9 @@ func (d *Dirs) ForgetMissingDir() {
 	}
 }
 
-// rememberMissingDir creates the empty file that keeps DirMayBeMissing true. The first checkpoint, which ends the time in which
+// findMissingDir creates the empty file that keeps DirMayBeMissing true. The first checkpoint, which ends the time in which
 // the directory looks new, syncs its name.
-func (d *Dirs) rememberMissingDir(dir *logDir, known bool) error {
+func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, dirMissingFile)
 	isNew := !exists(d.fs, filepath.Join(dir.path, recoveryPointCheckpointFile))
 	if isNew {

@@ -144,7 +144,7 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	if err := d.format(dir, o.DirectoryIDs); err != nil {
 		return err
 	}
-	if err := d.rememberMissingDir(dir, o.DirMissing); err != nil {
+	if err := d.findMissingDir(dir, o.DirMissing); err != nil {
 		return err
 	}
 	dir.unconfirmed = exists(d.fs, filepath.Join(dir.path, unconfirmedFile))

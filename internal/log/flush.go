@@ -187,7 +187,10 @@ var errFlushAgain = errors.New("changed during a flush")
 // FlushIfDue flushes if the last flush is longer ago than flush.ms.
 func (l *Log) FlushIfDue(now time.Time) error {
 	ms := l.config.Load().FlushMs
-	if ms == math.MaxInt64 || l.EndOffset() <= l.RecoveryPoint() || now.UnixMilli()-l.flush.lastMs.Load() < ms {
+	if ms == math.MaxInt64 || l.EndOffset() <= l.RecoveryPoint() {
+		return nil
+	}
+	if ageMs := now.UnixMilli() - l.flush.lastMs.Load(); ageMs >= 0 && ageMs < ms { // below 0 the clock was set back
 		return nil
 	}
 	return l.Flush(l.EndOffset())

@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"gregor/test/kit"
 )
@@ -69,5 +70,18 @@ func TestSettingsChangeDuringFlush(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestFlushIsDueAfterTheClockWasSetBack(t *testing.T) {
+	f := newSteppedFixture(t)
+	l := f.committed(f.open(), "/a", 0, "a")
+	c := DefaultConfig()
+	c.FlushMs = time.Hour.Milliseconds()
+	l.SetConfig(c)
+	for want, now := range []time.Time{time.Now(), time.Now().Add(-time.Minute)} {
+		if err := l.FlushIfDue(now); err != nil || l.RecoveryPoint() != int64(want) {
+			t.Errorf("flushed up to %d, %v; want %d", l.RecoveryPoint(), err, want)
+		}
 	}
 }

@@ -29,6 +29,19 @@ type losses struct {
 	unreported []string // the names of those that wait and have not been logged
 }
 
+// noteStart is called with the replicas of the first metadata, before they get their logs. If one of them is in a directory that
+// is gone, those whose directory is unknown may have been there too.
+func (m *Manager) noteStart(steps []*step) {
+	absent := false
+	for _, s := range steps {
+		s.p.sinceStart = true
+		absent = absent || m.inAbsentDir(s.to)
+	}
+	if absent && len(m.o.Dirs.Offline()) == 0 { // a directory that cannot be read has no id
+		m.o.Dirs.RememberMissingDir()
+	}
+}
+
 // isLost reports whether a replica's log is gone. l is the log that it has now, or nil.
 func (m *Manager) isLost(p *Partition, mp *metadata.Partition, l *log.Log) bool {
 	if l != nil && l.EndOffset() > 0 {

@@ -36,6 +36,7 @@ type Logs interface {
 	Restore(name log.Name, topicID [16]byte) error
 	Missing(name log.Name, topicID [16]byte) bool
 	DirMayBeMissing() bool
+	RememberMissingDir()
 	ForgetMissingDir()
 	HasDir(id [16]byte) bool
 	NotOpen() []log.Name
@@ -232,14 +233,14 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 		}
 		for _, index := range td.Changed() {
 			if s := m.prepare(td.New, index); s != nil {
-				if first {
-					s.p.sinceStart = true
-				}
 				steps = append(steps, s)
 			}
 		}
 	}
 	m.deleteRemoved(delta) // before new ones of the same names are made
+	if first {
+		m.noteStart(steps)
+	}
 	m.take(steps)
 	m.configure(delta, image)
 	if first {

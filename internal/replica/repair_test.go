@@ -170,6 +170,9 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 				}
 			}
 			w.isr("t", 1, 2, 3)
+			if aside := b.setAside(); (len(aside) == 1) != c.anew {
+				t.Errorf("set aside: %+v, want the damaged log if it was not repaired in place", aside)
+			}
 			if len(b.manager.brokenPartitions()) > 0 && b.manager.repairStep(t.Context()) && len(b.manager.brokenPartitions()) > 0 {
 				t.Error("the replica is still held for broken")
 			}
