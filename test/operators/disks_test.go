@@ -1,0 +1,139 @@
+package operators
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A single node whose disk with the metadata log is not mounted refuses to start, and has all records when the disk is back.
+func TestMetadataDiskIsNotMounted(t *testing.T) {
+	t.Parallel()
+	n, first, second := singleWithTwoDisks(t)
+	orders := createTopic(t, n, "orders", "1,1,1,1")
+	stop(n)
+	mount := unmount(t, first)
+	n.expectRefusal([]string{first, second}, `mount`, `gregor recover`)
+	mount()
+	up(n)
+	orders.expectWorking(n)
+}
+
+// The partitions of a data disk that is missing stay offline, while the other disk is served. They do not begin again at offset
+// 0, also not after another restart, and they are whole when the disk is back.
+func TestDataDiskIsMissing(t *testing.T) {
+	t.Parallel()
+	for name, takeAway := range map[string]func(n *node, first, second string) (putBack func()){
+		"not mounted": func(n *node, _, second string) func() { return unmount(n.t, second) },
+		"dropped from log.dirs": func(n *node, first, second string) func() {
+			n.set(logDirs(first))
+			return func() { n.set(logDirs(first, second)) }
+		},
+		"meta.properties cannot be read": func(n *node, _, second string) func() {
+			mount := unmount(n.t, second)
+			must(n.t, os.Mkdir(filepath.Join(second, "meta.properties"), 0o755))
+			return mount
+		},
+		"each access fails": func(n *node, _, second string) func() {
+			must(n.t, os.Rename(second, n.path("disk")))
+			must(n.t, os.Symlink(second, second))
+			return func() {
+				must(n.t, os.Remove(second))
+				must(n.t, os.Rename(n.path("disk"), second))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n, first, second := singleWithTwoDisks(t)
+			orders := createTopic(t, n, "orders", "1,1,1,1")
+			good, missing := partitionsIn(t, first, "orders"), partitionsIn(t, second, "orders")
+			stop(n)
+			putBack := takeAway(n, first, second)
+			for range 2 {
+				up(n)
+				orders.write(n, good...)
+				orders.expect(n, good...)
+				orders.awaitOffline(n, missing...)
+				stop(n)
+			}
+			putBack()
+			up(n)
+			orders.expectWorking(n)
+		})
+	}
+}
+
+// A node whose log.dirs were reordered, so that its metadata log is not in the first, refuses to start and names the setting
+// that helps.
+func TestLogDirsAreReordered(t *testing.T) {
+	t.Parallel()
+	n, first, second := singleWithTwoDisks(t)
+	orders := createTopic(t, n, "orders", "1,1,1,1")
+	stop(n)
+	n.set(logDirs(second, first))
+	advice := "metadata.log.dir=" + first
+	n.expectRefusal([]string{first, second}, regexp.QuoteMeta(advice))
+	n.set(advice)
+	up(n)
+	orders.expectWorking(n)
+}
+
+// A voter whose meta.properties was deleted gets the same ids again.
+func TestMetaPropertiesAreDeleted(t *testing.T) {
+	t.Parallel()
+	nodes := threeVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "3:1:2")
+	n := nodes[2]
+	file := filepath.Join(n.dataDir(), "meta.properties")
+	ids := func() []string {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		return slices.Sorted(slices.Values(regexp.MustCompile(`(?m)^\w+\.id=.*$`).FindAllString(string(text), -1)))
+	}
+	stop(n)
+	want := ids()
+	must(t, os.Remove(file))
+	up(n)
+	orders.awaitInSync(n)
+	orders.expectWorking(n)
+	if got := ids(); !slices.Equal(got, want) || len(got) != 3 {
+		t.Errorf("meta.properties has %q, want %q", got, want)
+	}
+}
+
+// A topic with the longest name can be moved to another disk, and no disk goes offline.
+func TestTopicWithTheLongestNameIsMoved(t *testing.T) {
+	t.Parallel()
+	n, from, to := singleWithTwoDisks(t)
+	long := createTopic(t, n, strings.Repeat("x", 249), "1")
+	others := createTopic(t, n, "others", "1,1,1")
+	exists := func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, long.name+"-0"))
+		return err == nil
+	}
+	if exists(to) {
+		from, to = to, from
+	}
+	move := &kmsg.AlterReplicaLogDirsRequest{Version: 2, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{
+		{Dir: to, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: long.name, Partitions: []int32{0}}}},
+	}}
+	moved := kit.Do[*kmsg.AlterReplicaLogDirsResponse](kit.Dial(t, n.addr), move)
+	must(t, kerr.ErrorForCode(moved.Topics[0].Partitions[0].ErrorCode))
+	kit.Until(t, fmt.Sprintf("the topic is only in %s", to), func() bool { return exists(to) && !exists(from) })
+	for range 2 {
+		long.expectWorking(n)
+		others.expectWorking(n)
+		stop(n)
+		up(n)
+	}
+}

@@ -1,0 +1,94 @@
+package operators
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// A clone of a running broker is refused, and the broker goes on.
+func TestCloneOfRunningBroker(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 1)
+	live := brokers[0]
+	orders := createTopic(t, live, "orders", "2")
+	stop(live)
+	disk := backUp(t, live.dataDir())
+	up(live)
+	orders.write(live)
+
+	clone := newNodes(t, 2)[1]
+	clone.configure(broker, voters(c), logDirs(disk))
+	clone.expectRefusal([]string{disk + "/orders-0"}, `node.id=2`)
+	live.expectRunning()
+	orders.expectWorking(live)
+}
+
+// Voters go on, also after their restarts, when the address of the third belongs to another cluster.
+func TestOneVoterBelongsToAnotherCluster(t *testing.T) {
+	t.Parallel()
+	nodes := threeVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "1:2:3")
+	foreign := nodes[2]
+	stop(foreign)
+	must(t, os.RemoveAll(foreign.dataDir()))
+	foreign.set(voters(foreign))
+	foreign.format(otherID)
+	up(foreign)
+	for _, n := range nodes[:2] {
+		stop(n)
+		up(n)
+		n.await(otherID)
+	}
+	orders.expectWorking(nodes[0])
+	for _, n := range nodes {
+		n.expectRunning()
+	}
+}
+
+// A voter whose list names only itself is refused. It would be a second leader.
+func TestOneVoterNamesOnlyItself(t *testing.T) {
+	t.Parallel()
+	nodes := threeVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "1:2:3")
+	wrong := nodes[2]
+	stop(wrong)
+	wrong.set(voters(wrong))
+	wrong.expectRefusal([]string{wrong.dataDir()}, `controller.quorum.voters`)
+	orders.write(nodes[0])
+	wrong.set(voters(nodes...))
+	up(wrong)
+	orders.awaitInSync(wrong)
+	orders.expect(wrong)
+}
+
+// The first controller of a quorum that has grown names only itself in controller.quorum.bootstrap.servers. When it loses its
+// disk, it does not found a second cluster.
+func TestFirstControllerLosesItsDisk(t *testing.T) {
+	t.Parallel()
+	nodes := grownQuorum(t, combined)
+	first := nodes[0]
+	orders := createTopic(t, first, "orders", "1:2:3")
+	crash(first)
+	must(t, os.RemoveAll(first.dataDir()))
+	launch(first)
+	first.await(ownID)
+	if strings.Contains(first.process.Out.String(), "started a new cluster") {
+		t.Error("node 1 has founded a second cluster")
+	}
+	orders.expectWorking(nodes[1])
+}
+
+// A broker with a wrong path in zookeeper.connect is refused, also if its properties have the cluster id.
+func TestWrongPathInZooKeeper(t *testing.T) {
+	t.Parallel()
+	zooKeeper, brokers := onZooKeeper(t, 1, "cluster.id="+ownID)
+	n := brokers[0]
+	orders := createTopic(t, n, "orders", "1")
+	stop(n)
+	n.set("zookeeper.connect=" + zooKeeper.addr)
+	n.expectRefusal([]string{n.dataDir()}, `zookeeper.connect`)
+	n.set("zookeeper.connect=" + zooKeeper.addr + "/kafka")
+	up(n)
+	orders.expectWorking(n)
+}
