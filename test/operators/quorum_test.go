@@ -148,8 +148,8 @@ func TestFirstVoterHasTwoListeners(t *testing.T) {
 	b.configure(broker, bootstrapServers(c))
 	up(c, b)
 	want := `"name":"CONTROLLER","host":"127.0.0.1","port":` + strings.TrimPrefix(c.controllerAddr, "127.0.0.1:")
-	if stored := c.dumpMetadata(); !strings.Contains(stored, want) {
-		t.Errorf("the metadata log lacks %s:\n%s", want, stored)
+	if stored := c.dumpMetadata(); !regexp.MustCompile(`KRaftVoters.*` + regexp.QuoteMeta(want)).MatchString(stored) {
+		t.Errorf("the voters in the metadata log lack %s:\n%s", want, stored)
 	}
 }
 

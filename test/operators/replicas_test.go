@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -60,11 +61,15 @@ func TestLastStoppedBrokerComesBackWithLess(t *testing.T) {
 // Three nodes are killed at once, and one comes back empty, after the others.
 func TestPowerFailsAndOneDiskIsLost(t *testing.T) {
 	t.Parallel()
-	nodes := threeVoters(t, "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300")
+	nodes := threeVoters(t)
 	orders := createTopic(t, nodes[0], "orders", "3:1:2", "min.insync.replicas=2")
 	crash(nodes...)
 	must(t, os.RemoveAll(nodes[2].dataDir()))
+	// While its port is open, the controller does not fence the third node. So that one stays in the ISR longest.
+	port, err := net.Listen("tcp", nodes[2].addr)
+	must(t, err)
 	up(nodes[:2]...)
+	must(t, port.Close())
 	up(nodes[2])
 	orders.awaitInSync(nodes[2])
 	orders.expectWorking(nodes[2])
