@@ -3,7 +3,7 @@ package operators
 import (
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"testing"
 
 	"gregor/test/kit"
@@ -41,35 +41,20 @@ func (n *node) expectMetadataFiles(want map[string]string) {
 	}
 }
 
-// Voters that all start as observers, because controller.quorum.voters was replaced by controller.quorum.bootstrap.servers, say
-// what they wait for and keep their metadata logs. With the old setting the cluster has all its records.
+// Static voters whose controller.quorum.voters was replaced by controller.quorum.bootstrap.servers refuse to start, and name the
+// old setting. With it the cluster has all its records.
 func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
 	t.Parallel()
-	nodes := newNodes(t, 3)
-	var addrs []string
-	for _, n := range nodes {
-		n.start(combined, voters(nodes...))
-		addrs = append(addrs, n.controllerAddr)
-	}
-	awaitWhole(t, nodes...)
-	want := fill(t, nodes, "orders", 0, nil)
+	nodes := threeVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "1:2:3")
 	stop(nodes...)
-
-	var before []map[string]string
 	for _, n := range nodes {
-		before = append(before, n.metadataFiles())
-		n.start(combined, "controller.quorum.bootstrap.servers="+strings.Join(addrs, ","))
+		n.configure(combined, bootstrapServers(nodes...))
+		n.expectRefusal([]string{n.dataDir()}, regexp.QuoteMeta(voters(nodes...)))
+		n.configure(combined, voters(nodes...))
 	}
-	for _, n := range nodes {
-		n.await(`waiting for a leader that confirms this node's metadata log|no longer a voter`)
-	}
-	stop(nodes...)
-	for i, n := range nodes {
-		n.expectMetadataFiles(before[i])
-		n.start(combined, voters(nodes...))
-	}
-	awaitWhole(t, nodes...)
-	expectRecords(t, nodes[0], want)
+	up(nodes...)
+	orders.expectWorking(nodes[0])
 }
 
 // A single node that is made the broker of a new controller is refused, also if that controller was formatted with the same

@@ -13,8 +13,8 @@ import (
 // month is an age beyond the default retention of seven days.
 const month = 30 * 24 * time.Hour
 
-// retentionChecked matches the log of a broker after a retention check of logs without settings, whatever it has decided.
-const retentionChecked = `retention and compaction wait for the settings of topics|deleted old segments`
+// hasWaited matches the log of a node that has waited for its controllers for as long as many retention checks take.
+const hasWaited = `WARN .*waiting for`
 
 // A broker that waits for its controller deletes no records that the settings of a topic or of the cluster keep. When the
 // controller is there, retention works again.
@@ -37,7 +37,7 @@ func TestBrokerStartsBeforeItsController(t *testing.T) {
 	stop(c)
 
 	b.start(broker, voters(c))
-	b.await(retentionChecked)
+	b.await(hasWaited)
 	c.start(controller, voters(c))
 	awaitWhole(t, b)
 	fill(t, nodes[1:], "expired", 3*month, nil)
@@ -69,7 +69,7 @@ func TestOneNodeStartsBeforeTheOthers(t *testing.T) {
 	stop(nodes...)
 
 	first.start(combined, voters(nodes...))
-	first.await(retentionChecked)
+	first.await(hasWaited)
 	for _, n := range nodes {
 		if n != first {
 			n.start(combined, voters(nodes...))
