@@ -16,12 +16,14 @@ func TestVoterReportsToApacheKafka(t *testing.T) {
 	t.Parallel()
 	leader, voter := newMachine(t, k, 1), newMachine(t, k, 2)
 	voters := fmt.Sprintf("controller.quorum.voters=1@%s,2@%s", leader.controller(), voter.controller())
-	leader.configure("controller", voters, "controller.quorum.fetch.timeout.ms=60000")
-	leader.format()
-	leader.start("apache")
+	leader.configure("controller", voters, "controller.quorum.fetch.timeout.ms=60000", "log.dirs="+t.TempDir())
 	voter.configure("controller", voters)
+	leader.start("gregor")
 	voter.start("gregor")
 	status := []string{"--bootstrap-controller", leader.controller(), "describe", "--status"}
+	awaitTool(t, `HighWatermark:\s+[1-9]`, "metadata-quorum", status...)
+	leader.stop(syscall.SIGTERM)
+	leader.start("apache")
 	for awaitTool(t, `LeaderId:\s+(\d)`, "metadata-quorum", status...)[1] != "1" {
 		voter.stop(syscall.SIGTERM) // it hands the leadership over
 		voter.start("gregor")
