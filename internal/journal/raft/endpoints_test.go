@@ -119,3 +119,21 @@ func TestFormerVotersAreTakenBack(t *testing.T) {
 	awaitListed(0)
 	recovered.awaitVoters(t, 0, 2)
 }
+
+// A controller that the leader cannot reach learns from the log that it was added. Otherwise it would never tell where it is.
+func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
+	t.Parallel()
+	nodes := knownByLog(t, 3, 2)
+	for _, p := range nodes {
+		p.o.Self = Self{} // the leader does not look for the new voter
+	}
+	for _, p := range nodes[:2] {
+		p.startMember(t)
+	}
+	added := nodes[2]
+	added.startMember(t, nodes[0].s.l.Addr().String(), nodes[1].s.l.Addr().String())
+	elsewhere := added.voter()
+	elsewhere.Endpoints[0].Port = uint16(kit.FreePort(t))
+	change(t, nodes[:2], journal.VoterChange{Add: &elsewhere})
+	kit.Until(t, "the added controller votes", added.votes)
+}

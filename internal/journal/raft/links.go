@@ -322,7 +322,7 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	repeated := r.Text == l.text
 	l.text = r.Text
 	l.mu.Unlock()
-	if r.ErrorCode != 0 && !repeated {
+	if r.ErrorCode != 0 && r.ErrorCode != kerr.BrokerNotAvailable.Code && !repeated {
 		l.s.e.o.Logger.Error("a voter rejects the messages of this node", "voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
 	}
 }

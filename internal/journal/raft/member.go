@@ -35,7 +35,7 @@ var (
 )
 
 // errChanging refuses requests during a change between voter and observer.
-var errChanging = errors.New("this node is changing between voter and observer; try again")
+var errChanging = fmt.Errorf("%w: this node is changing between voter and observer; try again", kerr.BrokerNotAvailable)
 
 // OpenMember opens the log. Without Voters but with Bootstrap, the log says who votes, and this node follows until it is one of
 // them.

@@ -302,8 +302,12 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 		return nil
 	}
 	set := e.log.voters()
-	if !set.has(e.o.NodeID, e.o.DirectoryID) || set.version > 0 && !e.forgetful.Load() {
+	if !set.has(e.o.NodeID, e.o.DirectoryID) {
 		e.forgetful.Store(false)
+		return nil
+	}
+	if set.version > 0 && !e.forgetful.Load() {
+		e.o.added() // it was added, but has got no message of the leader: it may have moved since
 		return nil
 	}
 	state, _, err := readQuorumState(e.o.FS, e.dir)
