@@ -121,9 +121,9 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 		ClusterID: p.o.Member.ID().ClusterID,
 		Journal:   j,
 		Bootstrap: bootstrap,
+		WallClock: p.o.Now,
 		Config:    p.o.Live,
 		Logger:    p.o.Logs.Part("controller"),
-		WallClock: p.o.Now,
 		OnFail:    p.o.Fail,
 		OnActive: func(image *metadata.Image) {
 			if prober := p.prober.Load(); prober != nil {

@@ -38,6 +38,7 @@ var cases = []startCase{
 	{"a controller is not the one that the settings name", Serve, someControllersForeign},
 	{"the old voters have not confirmed the new list", Wait, votersNotConfirmed},
 	{"a cluster already knows this address", Refuse, calledByExistingCluster},
+	{"another cluster knows this address", Serve, calledByOtherCluster},
 	{"a new cluster listens for an existing one", Wait, stillListening},
 	{"no voter has the metadata log that once existed", Wait, noVoterHasTheLog},
 	{"the voters have not agreed on a cluster", Wait, votersNotAgreed},

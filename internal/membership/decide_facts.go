@@ -19,7 +19,7 @@ type Facts struct {
 	Process  [16]byte // by which this process knows its own answers
 
 	Answers  map[string]Answer // by address; an address that is missing has not been tried yet
-	Callers  Callers
+	Callers  []Caller
 	Listened bool // the controller listeners have been open for listenForCallers
 
 	ZooKeeper *zk.Cluster // what the path in zookeeper.connect holds; nil until it was read
@@ -43,11 +43,13 @@ type Answer struct {
 	Err error
 }
 
-// Callers names the nodes that have called this node's controller listeners before it knew its cluster. Each is "" if none has.
-type Callers struct {
-	Reader   string // wants to read the metadata log, so it has a cluster id; it may never have had a controller
-	Voter    string // counts this node as a voter of its quorum
-	WithPast string // has seen metadata of its cluster
+// Caller is a node that has called this node's controller listeners before it knew its cluster. It has a cluster id. Unless it has
+// one of the flags, it only wants to read the metadata log, and may never have had a controller.
+type Caller struct {
+	NodeID    int32
+	ClusterID string // "" if its request did not say
+	Voter     bool   // it counts this node as a voter of its quorum
+	HasPast   bool   // it has seen metadata of its cluster
 }
 
 // Settings are the properties that decide a start.

@@ -97,7 +97,7 @@ func (s *situation) mismatch(p Peer) string {
 	switch {
 	case !ok:
 		return ""
-	case s.isOtherCluster(who):
+	case s.isOtherCluster(who.ClusterID):
 		return "belongs to cluster " + who.ClusterID
 	case !who.Controller:
 		return "does not have the role controller"
@@ -107,8 +107,8 @@ func (s *situation) mismatch(p Peer) string {
 	return ""
 }
 
-func (s *situation) isOtherCluster(who peer.Identity) bool {
-	return who.ClusterID != "" && s.clusterID != "" && who.ClusterID != s.clusterID
+func (s *situation) isOtherCluster(id string) bool {
+	return id != "" && s.clusterID != "" && id != s.clusterID
 }
 
 // fellows returns the answers of the controllers that are what the settings say.
@@ -216,7 +216,7 @@ func (s *situation) foreignControllers() []Peer {
 // One wrong node must not stop the others. Only if so many are foreign that no quorum can remain is this node the wrong one. A
 // leader of its own cluster proves the opposite.
 func mostControllersForeign(s *situation) *Finding {
-	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool { return !s.isOtherCluster(s.Answers[p.Addr].Identity) })
+	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool { return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) })
 	enough := len(s.controllers())
 	if s.isStaticVoter() || s.isDynamicVoter() {
 		foreign, enough = s.foreignControllers(), majorityOf(len(s.voters()))
@@ -241,28 +241,36 @@ func someControllersForeign(s *situation) *Finding {
 		advise("correct the settings or the directories of that node, or its address in the controller.quorum settings of this one")
 }
 
-// A node with an empty disk cannot tell a first start from a lost disk. But the nodes of its old cluster keep calling it. One that
-// only wants to read the log counts if this node would make up a cluster id, because that node has another one.
+// A node with an empty disk cannot tell a first start from a lost disk. But the nodes of its old cluster keep calling it. If it would
+// make up a cluster id, each caller counts, because that one has another. If the operator has given it one, only the callers count that
+// have run in that cluster.
 func calledByExistingCluster(s *situation) *Finding {
 	if !s.foundsAlone() {
 		return nil
 	}
-	callers := []string{s.Callers.WithPast, s.Callers.Voter}
+	callers := slices.Clone(s.Callers)
 	for _, who := range s.fellows() {
 		if who.HasPast {
-			callers = append(callers, fmt.Sprintf("node %d", who.NodeID))
+			callers = append(callers, Caller{NodeID: who.NodeID, ClusterID: who.ClusterID, HasPast: true})
 		}
 	}
-	if s.clusterID == "" {
-		callers = append(callers, s.Callers.Reader)
-	}
-	callers = slices.DeleteFunc(callers, func(name string) bool { return name == "" })
-	if len(callers) == 0 {
+	i := slices.IndexFunc(callers, func(c Caller) bool { return s.clusterID == "" || c.ClusterID == s.clusterID && (c.Voter || c.HasPast) })
+	if i < 0 {
 		return nil
 	}
-	return because("%s has no metadata log, so this node would begin a new cluster, but %s knows it as a controller of an existing one", s.own.Path, callers[0]).
+	return because("%s has no metadata log, so this node would begin a new cluster, but node %d knows it as a controller of an existing one", s.own.Path, callers[i].NodeID).
 		advise("mount the disk with the metadata log; if it is lost and other voters run, name them in controller.quorum.bootstrap.servers in place of this node, "+
 			"and start it with a directory that is not formatted; if it was the only voter, run %s; for a new cluster, stop the old nodes first", recoverCommand)
+}
+
+func calledByOtherCluster(s *situation) *Finding {
+	i := slices.IndexFunc(s.Callers, func(c Caller) bool { return s.isOtherCluster(c.ClusterID) })
+	if i < 0 {
+		return nil
+	}
+	c := s.Callers[i]
+	return because("node %d of cluster %q calls this node as one of its controllers, but %s says cluster %s", c.NodeID, c.ClusterID, s.clusterIDFrom, s.clusterID).
+		advise("if this node belongs to that cluster, stop it and mount its old disk; otherwise correct the controller.quorum settings of the other node")
 }
 
 func stillListening(s *situation) *Finding {

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -174,7 +175,12 @@ func noVoterHasTheLog(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
 	}
-	witness := s.Callers.WithPast
+	witness := ""
+	for _, c := range s.Callers {
+		if c.HasPast && !s.isOtherCluster(c.ClusterID) {
+			witness = fmt.Sprintf("node %d", c.NodeID)
+		}
+	}
 	for _, who := range s.fellows() {
 		if who.HasPast && !who.HasLog {
 			witness = fmt.Sprintf("node %d", who.NodeID)
@@ -187,7 +193,8 @@ func noVoterHasTheLog(s *situation) *Finding {
 		return nil
 	}
 	return because("waiting for a voter that has the metadata log: %s has none, but %s has been part of a cluster; asked %s", s.own.Path, witness, s.statusOf(s.controllers())).
-		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter", recoverCommand)
+		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter; "+
+			"for a new cluster, stop the old nodes, and start all with new directories", recoverCommand)
 }
 
 // A new quorum needs the answers of all voters, because a silent one may have a log. Only the voter with the lowest id creates the
@@ -199,9 +206,15 @@ func votersNotAgreed(s *situation) *Finding {
 	others, fellows := s.controllers(), s.fellows()
 	id := s.agreedClusterID()
 	inOtherCluster := func(who peer.Identity) bool { return who.ClusterID != "" && who.ClusterID != id }
+	running := 1 + len(fellows)
+	for _, p := range others {
+		if errors.Is(s.Answers[p.Addr].Err, errApacheWithoutMetadata) { // it tells nothing more until this node has voted
+			running++
+		}
+	}
 	switch {
 	case slices.ContainsFunc(fellows, inOtherCluster):
-	case s.own.Meta != nil && id != "" && s.allTried(others) && len(fellows)+1 >= majorityOf(len(others)+1):
+	case s.own.Meta != nil && id != "" && s.allTried(others) && running >= majorityOf(len(others)+1):
 		return nil
 	case len(fellows) == len(others) && (id != "" || s.nodeID == s.configuredVoters()[0]):
 		return nil

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"strconv"
@@ -30,7 +29,7 @@ const (
 // connection at any other request. The client reconnects, and finds the controller's own server later.
 type greeter struct {
 	who    func() peer.Identity
-	called func(Callers) // gets what each request shows about its sender
+	called func(Caller) // gets what each request shows about its sender
 	shapes func() *wire.Shapes
 
 	accepting sync.WaitGroup
@@ -42,7 +41,7 @@ type greeter struct {
 	closed bool
 }
 
-func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Callers)) *greeter {
+func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller)) *greeter {
 	g := &greeter{who: who, called: called, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
 	for _, b := range ports {
 		g.listeners = append(g.listeners, b.Socket)
@@ -135,7 +134,7 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 	if err != nil {
 		return nil
 	}
-	defer g.noteCaller(h, from) // after a login that this request completes
+	defer g.noteCaller(h, body, from) // after a login that this request completes
 	var resp kmsg.Response
 	switch {
 	case h.Key == peer.HelloKey && h.Version == 0 && from.mayAsk():
@@ -144,7 +143,7 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 			return nil
 		}
 		if req.From.HasPast {
-			g.called(Callers{WithPast: fmt.Sprintf("node %d of cluster %q", req.From.NodeID, req.From.ClusterID)})
+			g.called(Caller{NodeID: req.From.NodeID, ClusterID: req.From.ClusterID, HasPast: true})
 		}
 		resp = &peer.HelloResponse{Identity: g.who()}
 	case h.Key == wire.ApiVersionsKey:
@@ -171,17 +170,17 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 
 // noteCaller reports the requests of Raft, which only a node that has a cluster sends. Both gregor and Apache Kafka give such a
 // connection the client id raft-client-N.
-func (g *greeter) noteCaller(h wire.RequestHeader, from *unauthenticatedConn) {
+func (g *greeter) noteCaller(h wire.RequestHeader, body []byte, from *unauthenticatedConn) {
 	number, isRaft := strings.CutPrefix(string(h.ClientID), "raft-client-")
 	id, err := strconv.ParseInt(number, 10, 32)
 	if !isRaft || err != nil || !from.mayAsk() {
 		return
 	}
-	callers := Callers{Reader: fmt.Sprintf("node %d", id)}
-	if h.Key == raft.MessageKey {
-		callers.Voter = callers.Reader
+	caller := Caller{NodeID: int32(id)}
+	if message := (raft.MessageRequest{Version: h.Version}); h.Key == raft.MessageKey && message.ReadFrom(body) == nil {
+		caller.ClusterID, caller.Voter = message.ClusterID, true
 	}
-	g.called(callers)
+	g.called(caller)
 }
 
 // softwareOf returns the client's software name in an ApiVersions request, or "".

@@ -21,7 +21,7 @@ func greeted(t *testing.T, who func() peer.Identity) (*greeter, int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := greet([]*listeners.Bound{{Socket: l}}, who, func(Callers) {})
+	g := greet([]*listeners.Bound{{Socket: l}}, who, func(Caller) {})
 	t.Cleanup(func() { g.stop(); l.Close() })
 	return g, l.Addr().(*net.TCPAddr).Port
 }
@@ -91,16 +91,16 @@ func TestGreeterNotesCallers(t *testing.T) {
 	for _, c := range []struct {
 		clientID string
 		req      kmsg.Request
-		want     Callers
+		want     Caller
 	}{
-		{"adminclient-1", &kmsg.ApiVersionsRequest{}, Callers{}},
-		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2}}, Callers{}},
-		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2, ClusterID: "c", HasPast: true}}, Callers{WithPast: `node 2 of cluster "c"`}},
-		{"raft-client-4", &kmsg.ApiVersionsRequest{}, Callers{Reader: "node 4"}},
-		{"raft-client-3", &raft.MessageRequest{}, Callers{Reader: "node 3", Voter: "node 3"}},
+		{"adminclient-1", &kmsg.ApiVersionsRequest{}, Caller{}},
+		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2}}, Caller{}},
+		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2, ClusterID: "c", HasPast: true}}, Caller{NodeID: 2, ClusterID: "c", HasPast: true}},
+		{"raft-client-4", &kmsg.ApiVersionsRequest{}, Caller{NodeID: 4}},
+		{"raft-client-3", &raft.MessageRequest{ClusterID: "c"}, Caller{NodeID: 3, ClusterID: "c", Voter: true}},
 	} {
-		var got Callers
-		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(c Callers) { got = c })
+		var got Caller
+		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(c Caller) { got = c })
 		frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, c.req, 1)
 		g.answer(frame[4:], new(unauthenticatedConn))
 		if got != c.want {

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -48,6 +49,9 @@ func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	return h.Identity, nil
 }
 
+// errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader since its start.
+var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has no metadata yet")
+
 // apacheIdentity is what a controller of Apache Kafka tells, which does not know Hello. Its node id and its clock are missing.
 func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
 	const controllers = 2 // KIP-919
@@ -56,6 +60,9 @@ func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
 		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
 	}
 	r := resp.(*kmsg.DescribeClusterResponse)
+	if r.ErrorCode == kerr.UnsupportedVersion.Code {
+		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), errApacheWithoutMetadata)
+	}
 	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
 	}

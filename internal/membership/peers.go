@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -10,6 +9,9 @@ import (
 
 	"gregor/internal/peer"
 )
+
+// maxCallers is how many callers are noted. One is enough to refuse a start.
+const maxCallers = 64
 
 // peers sends Hello to other nodes, and keeps their last answers.
 //
@@ -22,7 +24,7 @@ type peers struct {
 	mu      sync.Mutex
 	asking  map[Peer]context.CancelFunc
 	answers map[string]Answer
-	callers Callers
+	callers []Caller
 	started bool
 }
 
@@ -31,18 +33,20 @@ func newPeers(m *Member) *peers {
 }
 
 // known returns the answers so far, and who has called.
-func (p *peers) known() (map[string]Answer, Callers) {
+func (p *peers) known() (map[string]Answer, []Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return maps.Clone(p.answers), p.callers
+	return maps.Clone(p.answers), slices.Clone(p.callers)
 }
 
 // called notes who has called the greeter.
-func (p *peers) called(c Callers) {
+func (p *peers) called(c Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.callers = Callers{Reader: cmp.Or(p.callers.Reader, c.Reader), Voter: cmp.Or(p.callers.Voter, c.Voter), WithPast: cmp.Or(p.callers.WithPast, c.WithPast)}
-	signal(p.m.news)
+	if len(p.callers) < maxCallers && !slices.Contains(p.callers, c) {
+		p.callers = append(p.callers, c)
+		signal(p.m.news)
+	}
 }
 
 // ask makes list the peers that are asked. The last answers of the others stay known.

@@ -247,8 +247,20 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	return resp, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// Start waits until the broker is unfenced, and then sends heartbeats in the background until Close.
-func (g *Registration) Start(ctx context.Context) error {
+// Start waits until the broker is unfenced, and then sends heartbeats in the background until Close. First it calls report, which tells
+// the controller what it must know before this broker may lead. It does so again if the registration has ended meanwhile.
+func (g *Registration) Start(ctx context.Context, report func(context.Context) error) error {
+	for err := report(ctx); err != nil; err = report(ctx) {
+		if !isUnknown(err) {
+			return err
+		}
+		if err := g.registerAgain(ctx, err); err != nil {
+			return err
+		}
+		if err := g.CaughtUp(ctx); err != nil {
+			return err
+		}
+	}
 	if err := g.unfence(ctx); err != nil {
 		return err
 	}

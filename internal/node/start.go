@@ -166,10 +166,10 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.log.Debug("opened the replicas")
-	if err := n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID()); err != nil {
-		return err
+	report := func(ctx context.Context) error {
+		return n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID())
 	}
-	if err := n.broker.registration.Start(ctx); err != nil {
+	if err := n.broker.registration.Start(ctx, report); err != nil {
 		return err
 	}
 	close(n.broker.ready)

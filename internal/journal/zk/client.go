@@ -113,12 +113,19 @@ func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Contex
 		c.log.Info("waiting for ZooKeeper", "connect", c.o.Connect, "timeout", c.o.ConnectionTimeout, "error", c.lastError())
 	})
 	defer said.Stop()
-	if s, err := c.live(limit); err == nil {
+	for {
+		s, err := c.live(limit)
+		if err != nil {
+			break
+		}
 		err = s.await(limit)
 		if err == nil {
 			err = prepare(c, limit)
 		}
-		if err == nil || limit.Err() == nil {
+		if err != nil && limit.Err() != nil {
+			break
+		}
+		if !errors.Is(err, errSessionOver) { // otherwise the next session tries again
 			return err
 		}
 	}

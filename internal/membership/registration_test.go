@@ -1,0 +1,65 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/controller"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// forgetfulController knows no broker epoch but the one that it gives out.
+type forgetfulController struct{ registrations atomic.Int32 }
+
+const forgetfulEpoch = 99
+
+func (c *forgetfulController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	switch req := req.(type) {
+	case *kmsg.BrokerRegistrationRequest:
+		c.registrations.Add(1)
+		done(&kmsg.BrokerRegistrationResponse{BrokerEpoch: forgetfulEpoch})
+	case *kmsg.BrokerHeartbeatRequest:
+		resp := &kmsg.BrokerHeartbeatResponse{ShouldShutdown: req.WantShutdown}
+		if req.BrokerEpoch != forgetfulEpoch {
+			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
+		}
+		done(resp)
+	}
+}
+
+// A broker registers again only when the metadata that it follows has dropped its registration. A controller that merely does not know
+// it may be an old copy.
+func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		var image atomic.Pointer[metadata.Image]
+		image.Store(clusterWith(nil).image())
+		to, out := &forgetfulController{}, &kit.Buffer{}
+		none := func() [][16]byte { return nil }
+		g := &Registration{
+			to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.NewTextHandler(out, nil)), image: image.Load, dirs: none, cordoned: none,
+			request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
+			inUse: func(context.Context) error { return nil }, fail: func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
+		}
+		g.epoch.Store(lastRun.BrokerEpoch)
+		g.heartbeats()
+		defer g.Close(t.Context())
+		pause(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 0 {
+			t.Fatalf("the broker has registered %d times, although its metadata has its registration", n)
+		}
+		kit.AwaitText(t, out.String, "may have older metadata", recoverAdvice)
+		image.Store(imageOf(101))
+		pause(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
+			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
+		}
+	})
+}
