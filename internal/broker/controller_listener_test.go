@@ -208,7 +208,7 @@ func (q *testQuorum) Describe() journal.QuorumState {
 func (q *testQuorum) Voters() []journal.Voter {
 	return []journal.Voter{
 		{ID: testController2, Endpoints: []journal.Endpoint{{Name: "OTHER", Host: "x", Port: 1}, {Name: "CONTROLLER", Host: "c0", Port: 9093}}},
-		{ID: 3001, Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "c1", Port: 9094}}},
+		{ID: 3001, Endpoints: []journal.Endpoint{{Name: "OTHER", Host: "y", Port: 2}, {Name: "CONTROLLER", Host: "c1", Port: 9094}}},
 		{ID: 3002},
 	}
 }
