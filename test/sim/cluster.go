@@ -49,7 +49,6 @@ type cluster struct {
 	check   *checker
 	clients []*producer
 	readers []*consumer
-	lost    bool // records that others still have to bring back
 }
 
 func newCluster(seed uint64, o Options) *cluster {

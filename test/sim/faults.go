@@ -69,9 +69,6 @@ func (c *cluster) fault(kind fault) {
 		n.end(true)
 		w.after(back, n.start)
 	case faultFuse:
-		if c.recovering() {
-			return
-		}
 		n.disk.fuse = 1 + w.rnd.IntN(50)
 		n.disk.kill = w.chance(0.5)
 		w.after(w.between(0, time.Second)+back, func() {
@@ -80,6 +77,12 @@ func (c *cluster) fault(kind fault) {
 		})
 	case faultAllDown:
 		power := c.o.Power == powerFlushed && w.chance(0.5) // else what was not synced stays in memory, and goes with a later loss of power
+		if c.o.Power == powerLost && c.mayLosePower() { // one of them loses records, or its disk
+			n.end(true)
+			if w.chance(0.5) {
+				n.newDisk()
+			}
+		}
 		for _, n := range c.nodes {
 			w.after(w.between(0, 20*time.Millisecond), func() { n.end(power) })
 			w.after(20*time.Millisecond+w.between(0, back), n.start)
@@ -143,26 +146,14 @@ func (c *cluster) fault(kind fault) {
 	}
 }
 
-// end ends the process of a node, unless that could cost records: where they are not flushed only one machine may lose
-// power, and no other process end, until everybody has everything again. That is what min.insync.replicas=2 promises
-// (KIP-966): who ended without saying so may have lost records, as far as anybody else can tell.
-func (n *node) end(power bool) {
-	if !n.c.recovering() {
-		n.down(power && n.c.mayLosePower())
-	}
-}
+// end ends the process of a node. Where records are not flushed, only one machine may lose power until everybody has
+// everything again: that is what min.insync.replicas=2 promises. Processes may end at any time. Then no replica is known
+// to be complete, and the controller must find the most complete one.
+func (n *node) end(power bool) { n.down(power && n.c.mayLosePower()) }
 
 // mayLosePower reports whether a machine may lose what is not on disk.
 func (c *cluster) mayLosePower() bool {
 	return c.o.Power == powerFlushed || c.o.Power == powerLost && c.healthy()
-}
-
-// recovering reports whether records were lost that others still have to bring back.
-func (c *cluster) recovering() bool {
-	if c.lost && c.healthy() {
-		c.lost = false
-	}
-	return c.lost
 }
 
 // healthy reports whether every replica is in sync.

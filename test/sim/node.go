@@ -311,10 +311,7 @@ func (n *node) down(power bool) {
 	n.c.w.note(n.id, "down "+strconv.FormatBool(power))
 	n.c.check.gone(n.proc)
 	if power && n.c.o.Power == powerLost {
-		n.lossy, n.c.lost = true, true
-		for _, n := range n.c.nodes {
-			n.disk.fuse = 0
-		}
+		n.lossy = true
 	}
 	n.disk = n.disk.after(power, n.c.w.rnd)
 	n.proc, n.paused, n.parked = nil, false, nil
