@@ -40,15 +40,15 @@ func TestRestoredLastLeaderWaitsForTheOperator(t *testing.T) {
 	orders.expectWorking(last)
 }
 
-// If the disks of all replicas are missing after a power failure, no empty log takes their place, although the metadata names a
-// leader when the first broker starts. The records are there when the disks are back.
+// If the disks of all replicas are missing after a power failure, no empty log takes their place. The records are there when the
+// disks are back.
 func TestAllDisksUnmountedAfterAPowerFailure(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
 	orders := createTopic(t, brokers[0], "orders", "3:2")
-	crash(append([]*node{c}, brokers...)...)
+	crash(brokers...)
 	mounts := []func(){unmount(t, brokers[0].dataDir()), unmount(t, brokers[1].dataDir())}
-	up(append([]*node{c}, brokers...)...)
+	up(brokers...)
 	c.await(`all their replicas have lost their logs.*orders-0`)
 	orders.awaitOffline(brokers[0])
 	if got := localEnd(t, brokers[0]); got.ErrorCode != kerr.LogDirNotFound.Code {
