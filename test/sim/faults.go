@@ -77,7 +77,7 @@ func (c *cluster) fault(kind fault) {
 		})
 	case faultAllDown:
 		power := c.o.Power == powerFlushed && w.chance(0.5) // else what was not synced stays in memory, and goes with a later loss of power
-		if c.o.Power == powerLost && c.mayLosePower() { // one of them loses records, or its disk
+		if c.o.Power == powerLost && c.mayLosePower() {     // one of them loses records, or its disk
 			n.end(true)
 			if w.chance(0.5) {
 				n.newDisk()
