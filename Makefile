@@ -17,10 +17,10 @@ export CGO_ENABLED := 0
 export RAPID_SEED ?= 1
 
 # Every package is tested with the race detector, except these:
-#   test/sim     is one goroutine, and would be seven times slower.
+#   test/sim     is one goroutine, and would be seven times slower. test/sim/nodes runs on one processor, and too many nodes.
 #   test/memory  measures another process under full load, which the detector would not let it make.
 #   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
-NORACE := test/(sim|memory|faults|interop|upgrade|packages|console)$$
+NORACE := test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console)$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 
@@ -28,7 +28,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -136,17 +136,26 @@ faults-groups: play = -run UnderGroups $(if $(GROUPROUNDS),-group-rounds $(GROUP
 $(FAULTS): build
 	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
 
-# Simulated clusters, SEEDS of them from SEED on. `make sim-mutants` makes mistakes in the program, and looks whether the
-# simulation finds each within MUTANTS worlds.
-SEEDS   ?= 2000
-SEED    ?= 0
-MUTANTS ?= 300
+# Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes
+# and an operator's mistakes, in PROCESSES processes. `make sim-mutants` makes mistakes in the program, and looks whether the
+# simulations find each within MUTANTS worlds.
+SEEDS     ?= 2000
+SEED      ?= $(or $(GREGOR_SEED),0)
+MUTANTS   ?= 300
+PROCESSES ?= $(shell getconf _NPROCESSORS_ONLN)
 
-sim:
+sim: sim-replicas sim-nodes
+
+sim-nodes:
+	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestSeeds$$|TestSame' -timeout 120m -nodes.exact \
+		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
+
+sim-replicas:
 	$(GO) test ./test/sim -count=1 -run 'TestSeeds|TestSame' -timeout 60m -sim.seeds=$(SEEDS) -sim.seed=$(SEED)
 
 sim-mutants:
 	$(GO) test ./test/sim -count=1 -run TestMutants -timeout 60m -v -sim.mutants=$(MUTANTS)
+	$(GO) test ./test/sim/nodes -count=1 -run TestMutants -timeout 60m -v -nodes.mutants=$(MUTANTS)
 
 # Breaks the places that matter most for durability and permissions, one at a time, and looks whether a test notices.
 mutants:

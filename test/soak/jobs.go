@@ -33,6 +33,7 @@ var suites = []job{
 	{name: "packages", kind: "releases", command: "make packages", narrow: narrowMake},
 	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
+	{name: "sim-nodes", kind: "nodes", command: "make sim-nodes SEEDS=1000"},
 	{name: "sim-mutants", kind: "mutants", command: "make sim-mutants", once: true},
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }

@@ -1,0 +1,123 @@
+package nodes
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+)
+
+// The commands and settings that nodes advise. The operator takes a step only after a node has printed it.
+var (
+	adviceToRecover     = regexp.MustCompile(`gregor recover --config`)
+	adviceToAccept      = regexp.MustCompile(`EXIT .*gregor recover --config`)
+	adviceToGiveUp      = regexp.MustCompile(`gregor recover --bootstrap-server`)
+	adviceOnMetadataDir = regexp.MustCompile(`EXIT .*metadata\.log\.dir=(/[\w/]+)`)
+)
+
+// awaitAdvice waits until a node has printed an advice since a position in the history, and returns the groups of its pattern.
+// It returns nil if the advice proves needless.
+func (w *world) awaitAdvice(advice *regexp.Regexp, since int, needless func() error) (groups []string) {
+	w.await(fmt.Sprintf("the cluster does not serve, and no node advises %q", advice), func() error {
+		err := needless()
+		if err == nil {
+			return nil
+		}
+		if _, groups = w.history.find(since, advice); groups != nil {
+			return nil
+		}
+		return err
+	})
+	return groups
+}
+
+// awaitRefusal waits until a node has started, or has refused to start with an advice.
+func (w *world) awaitRefusal(m *machine, advice *regexp.Regexp) (groups []string) {
+	return w.awaitAdvice(advice, m.process.firstLine, func() error {
+		if !m.hasStarted() {
+			return fmt.Errorf("%v has not started", m)
+		}
+		return nil
+	})
+}
+
+// nameMetadataDir sets metadata.log.dir if a node refuses to start and advises that.
+func (w *world) nameMetadataDir(m *machine) {
+	if groups := w.awaitRefusal(m, adviceOnMetadataDir); groups != nil {
+		w.stop(m)
+		w.edit(m, func() { m.settings["metadata.log.dir"] = groups[1] })
+	}
+	w.forgive()
+	w.start(m)
+}
+
+// acceptOlderCopy runs gregor recover on a node that refuses to start with an older copy of its directories.
+func (w *world) acceptOlderCopy(m *machine) {
+	if w.awaitRefusal(m, adviceToAccept) != nil {
+		w.stop(m)
+		w.runRecover(m, nil)
+	}
+	w.forgive()
+	w.start(m)
+}
+
+// recoverMetadata waits for the advice to recover, and follows it: it stops all nodes, and runs gregor recover on one with what
+// the others export. It does nothing if the cluster serves by itself.
+func (w *world) recoverMetadata(m *machine, since int) {
+	if w.awaitAdvice(adviceToRecover, since, w.inService) != nil {
+		w.stop(w.nodes()...)
+		w.runRecover(m, without(w.nodes(), m))
+		w.dynamic = !w.onZooKeeper()
+		w.forgetTopicsWithoutLog()
+	}
+	for _, m := range w.machines {
+		m.foreign.Store(false)
+	}
+	w.forgive()
+	if w.oneIn(2) {
+		w.start(m)
+	}
+	w.startInAnyOrder()
+}
+
+// forgetTopicsWithoutLog releases the cluster from topics that a recovery need not find: those with a partition that has no
+// directory, if none of their records is owed.
+func (w *world) forgetTopicsWithoutLog() {
+	for _, t := range w.ledger.allTopics() {
+		hasAllLogs := !slices.ContainsFunc(w.partitionsWithoutLog(), func(name partitionName) bool { return name.topic == t.name })
+		isOwed := slices.ContainsFunc(w.ledger.partitions(), func(name partitionName) bool { return name.topic == t.name && len(w.ledger.owed(name)) > 0 })
+		if !hasAllLogs && !isOwed {
+			w.ledger.removeTopic(t)
+		}
+	}
+}
+
+// giveUp gives up partitions whose last log is gone, if they get no leader by themselves and a node advises it.
+func (w *world) giveUp(lost []partitionName) {
+	if len(lost) == 0 {
+		return
+	}
+	since := w.history.end()
+	for _, m := range w.nodes() {
+		since = min(since, m.process.firstLine)
+	}
+	if w.awaitAdvice(adviceToGiveUp, since, w.inService) == nil {
+		return
+	}
+	for _, m := range w.machines {
+		w.awaitStart(m)
+	}
+	w.await("partitions cannot be given up", func() error {
+		v, err := w.anyView()
+		if err != nil {
+			return err
+		}
+		var errs []error
+		for _, name := range lost {
+			if _, _, err := v.leader(name); err != nil && slices.Contains(w.ledger.partitions(), name) {
+				errs = append(errs, err, w.runElection(name))
+			}
+		}
+		return errors.Join(errs...)
+	})
+}

@@ -1,0 +1,229 @@
+package nodes
+
+import (
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"gregor/internal/log/vfs"
+)
+
+// processDisk is the disk of a machine as one process sees it. Nothing gets through after the process has ended, because the
+// goroutines of a killed process run on until they have noticed it.
+type processDisk struct {
+	*vfs.Mem
+	process    *process
+	unreadable string // a directory in which everything fails; "": none
+
+	open         atomic.Int64 // the number of open files
+	openLimit    atomic.Int64 // like ulimit -n, but sockets do not count; 0: none
+	changesToEnd atomic.Int64 // the process is killed instead of making the change that brings this to 0
+}
+
+// access returns why a path cannot be used.
+func (d *processDisk) access(op, name string) error {
+	if d.process.ended.Load() || d.unreadable != "" && strings.HasPrefix(name+"/", d.unreadable+"/") {
+		return &fs.PathError{Op: op, Path: name, Err: syscall.EIO}
+	}
+	return nil
+}
+
+// change is access for an operation that changes the disk.
+func (d *processDisk) change(op, name string) error {
+	if d.changesToEnd.Add(-1) == 0 {
+		d.process.log("is killed before it can %s %s", op, name)
+		d.process.end(false)
+	}
+	return d.access(op, name)
+}
+
+// descriptor returns an error if the process cannot open one more file.
+func (d *processDisk) descriptor(name string) error {
+	if limit := d.openLimit.Load(); limit > 0 && d.open.Load() >= limit {
+		return &fs.PathError{Op: "open", Path: name, Err: syscall.EMFILE}
+	}
+	return nil
+}
+
+func (d *processDisk) openFile(name string, check func(op, name string) error, open func(string) (vfs.File, error)) (vfs.File, error) {
+	if err := check("open", name); err != nil {
+		return nil, err
+	}
+	if err := d.descriptor(name); err != nil {
+		return nil, err
+	}
+	f, err := open(name)
+	if err != nil {
+		return nil, err
+	}
+	d.open.Add(1)
+	return &processFile{File: f, disk: d}, nil
+}
+
+func (d *processDisk) Open(name string) (vfs.File, error) {
+	return d.openFile(name, d.access, d.Mem.Open)
+}
+
+func (d *processDisk) Reopen(name string) (vfs.File, error) {
+	return d.openFile(name, d.access, d.Mem.Reopen)
+}
+
+func (d *processDisk) OpenWrite(name string) (vfs.File, error) {
+	return d.openFile(name, d.change, d.Mem.OpenWrite)
+}
+
+func (d *processDisk) Create(name string) (vfs.File, error) {
+	return d.openFile(name, d.change, d.Mem.Create)
+}
+
+func (d *processDisk) Remove(name string) error {
+	if err := d.change("remove", name); err != nil {
+		return err
+	}
+	return d.Mem.Remove(name)
+}
+
+func (d *processDisk) RemoveAll(name string) error {
+	if err := d.change("remove", name); err != nil {
+		return err
+	}
+	if info, err := d.Mem.Stat(name); err == nil && info.IsDir() {
+		if entries, _ := d.Mem.ReadDir(name); len(entries) > 0 {
+			if err := d.descriptor(name); err != nil {
+				return err
+			}
+		}
+	}
+	return d.Mem.RemoveAll(name)
+}
+
+func (d *processDisk) Rename(oldName, newName string) error {
+	if err := d.change("rename", oldName); err != nil {
+		return err
+	}
+	if err := d.Mem.Rename(oldName, newName); err != nil {
+		return err
+	}
+	if filepath.Base(newName) == quorumStateFile {
+		d.process.world.checkQuorumState(d.process, readFile(d.Mem, newName))
+	}
+	return nil
+}
+
+func (d *processDisk) MkdirAll(name string) error {
+	if err := d.change("mkdir", name); err != nil {
+		return err
+	}
+	return d.Mem.MkdirAll(name)
+}
+
+func (d *processDisk) ReadDir(name string) ([]fs.DirEntry, error) {
+	if err := d.access("open", name); err != nil {
+		return nil, err
+	}
+	if err := d.descriptor(name); err != nil {
+		return nil, err
+	}
+	return d.Mem.ReadDir(name)
+}
+
+func (d *processDisk) Stat(name string) (fs.FileInfo, error) {
+	if err := d.access("stat", name); err != nil {
+		return nil, err
+	}
+	return d.Mem.Stat(name)
+}
+
+func (d *processDisk) SyncDir(name string) error {
+	if err := d.change("sync", name); err != nil {
+		return err
+	}
+	if err := d.descriptor(name); err != nil {
+		return err
+	}
+	return d.Mem.SyncDir(name)
+}
+
+func (d *processDisk) Lock(name string) (vfs.Lock, error) {
+	if err := d.change("lock", name); err != nil {
+		return nil, err
+	}
+	lock, err := d.Mem.Lock(name)
+	if err != nil {
+		return nil, err
+	}
+	return processLock{lock, d, name}, nil
+}
+
+func (d *processDisk) OpenDisk(name string) (vfs.Disk, error) {
+	if err := d.access("open", name); err != nil {
+		return nil, err
+	}
+	whole, err := d.Mem.OpenDisk(name)
+	if err != nil {
+		return nil, err
+	}
+	return wholeDisk{whole, d, name}, nil
+}
+
+type processFile struct {
+	vfs.File
+	disk *processDisk
+}
+
+func (f *processFile) WriteAt(b []byte, offset int64) (int, error) {
+	if err := f.disk.change("write", f.Name()); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(b, offset)
+}
+
+func (f *processFile) Truncate(size int64) error {
+	if err := f.disk.change("truncate", f.Name()); err != nil {
+		return err
+	}
+	return f.File.Truncate(size)
+}
+
+func (f *processFile) Sync() error {
+	if err := f.disk.change("sync", f.Name()); err != nil {
+		return err
+	}
+	return f.File.Sync()
+}
+
+func (f *processFile) Close() error {
+	if err := f.File.Close(); err != nil {
+		return err
+	}
+	f.disk.open.Add(-1)
+	return nil
+}
+
+type processLock struct {
+	vfs.Lock
+	disk *processDisk
+	name string
+}
+
+func (l processLock) NoteBoot(id string) error {
+	if err := l.disk.change("write", l.name); err != nil {
+		return err
+	}
+	return l.Lock.NoteBoot(id)
+}
+
+type wholeDisk struct {
+	vfs.Disk
+	disk *processDisk
+	name string
+}
+
+func (w wholeDisk) Sync() error {
+	if err := w.disk.change("sync", w.name); err != nil {
+		return err
+	}
+	return w.Disk.Sync()
+}

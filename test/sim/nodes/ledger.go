@@ -1,0 +1,196 @@
+package nodes
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing/synctest"
+
+	"gregor/internal/log/vfs"
+	"gregor/internal/record"
+)
+
+// topic is a topic whose creation was acknowledged.
+type topic struct {
+	name     string
+	id       [16]byte
+	replicas [][]int32 // by partition
+	minISR   int
+}
+
+// ackedRecord is a record that a broker has acknowledged with acks=all.
+type ackedRecord struct {
+	value      string // unique in a world
+	offset     int64
+	producerID int64
+	destroyed  bool // the operator or a power failure has destroyed its last copy
+}
+
+// ledger is what the cluster has promised to its clients.
+type ledger struct {
+	mu           sync.Mutex
+	topics       []*topic
+	records      map[partitionName][]*ackedRecord
+	destructions int
+}
+
+func (l *ledger) addTopic(t *topic) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.topics = append(l.topics, t)
+}
+
+// removeTopic forgets a topic and its records.
+func (l *ledger) removeTopic(t *topic) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.topics = slices.DeleteFunc(l.topics, func(other *topic) bool { return other == t })
+	for i := range t.replicas {
+		delete(l.records, partitionName{t.name, int32(i)})
+	}
+	l.destructions++
+}
+
+func (l *ledger) allTopics() []*topic {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.topics)
+}
+
+func (l *ledger) partitions() (names []partitionName) {
+	for _, t := range l.allTopics() {
+		for i := range t.replicas {
+			names = append(names, partitionName{t.name, int32(i)})
+		}
+	}
+	return names
+}
+
+func (l *ledger) destructionCount() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.destructions
+}
+
+// acknowledge notes a record, unless something was destroyed since it was sent, when destructionCount returned destructions. The
+// acknowledgement may then have been under way while the last copy was destroyed.
+func (l *ledger) acknowledge(name partitionName, r *ackedRecord, destructions int) (noted bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if destructions != l.destructions {
+		return false
+	}
+	l.records[name] = append(l.records[name], r)
+	return true
+}
+
+// owed returns the records of a partition that must be readable.
+func (l *ledger) owed(name partitionName) (records []*ackedRecord) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range l.records[name] {
+		if !r.destroyed {
+			records = append(records, r)
+		}
+	}
+	return records
+}
+
+// destroy runs a step of the operator or a power failure, and releases the cluster from the records whose last copy that step
+// has taken. It compares the disks before and after, so a record that the nodes themselves have removed stays owed.
+func (w *world) destroy(step func()) { w.destroyIn(w.ledger.allTopics(), step) }
+
+// destroyIn is destroy for a step that excuses only records of these topics.
+func (w *world) destroyIn(topics []*topic, step func()) {
+	synctest.Wait()
+	before := w.copies(topics)
+	step()
+	after := w.copies(topics)
+	var lost []string
+	l := &w.ledger
+	names := l.partitions()
+	l.mu.Lock()
+	l.destructions++
+	for _, name := range names {
+		for _, r := range l.records[name] {
+			if !r.destroyed && before[r.value] && !after[r.value] {
+				r.destroyed = true
+				lost = append(lost, r.value)
+			}
+		}
+	}
+	l.mu.Unlock()
+	if len(lost) > 0 {
+		w.logf("that was the last copy of these records: %s", strings.Join(lost, " "))
+	}
+}
+
+// copies returns the values of all records that have a copy which counts.
+//
+// A partition with one replica must wait for its disk, so its log counts wherever the operator has put it on the machine. A
+// partition with more replicas goes on without a replica that has lost its log, so only the current log.dirs count.
+func (w *world) copies(topics []*topic) map[string]bool {
+	values := map[string]bool{}
+	for _, t := range topics {
+		for i, replicas := range t.replicas {
+			name := partitionName{t.name, int32(i)}.String()
+			for _, m := range w.brokers() {
+				dirs := m.logDirs()
+				if len(replicas) == 1 {
+					dirs = slices.Concat(subdirectories(m.disk, dataRoot), subdirectories(m.disk, shelf))
+				}
+				for _, dir := range dirs {
+					if dir != m.unreadable || len(replicas) == 1 {
+						readLog(m.disk, path.Join(dir, name), values)
+					}
+				}
+			}
+		}
+	}
+	return values
+}
+
+func subdirectories(disk *vfs.Mem, dir string) (dirs []string) {
+	entries, _ := disk.ReadDir(dir)
+	for _, e := range entries {
+		dirs = append(dirs, path.Join(dir, e.Name()))
+	}
+	return dirs
+}
+
+// readLog adds the values of a log, up to the first batch that is torn or does not follow the one before.
+func readLog(disk *vfs.Mem, dir string, values map[string]bool) {
+	entries, _ := disk.ReadDir(dir)
+	next := int64(0)
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), ".log") {
+			continue
+		}
+		for offset, value := range recordsOf(readFile(disk, path.Join(dir, e.Name()))) {
+			if offset != next {
+				return
+			}
+			values[value] = true
+			next++
+		}
+	}
+}
+
+// recordsOf yields the offsets and values in batches, up to the first one that is not whole.
+func recordsOf(batches []byte) func(yield func(int64, string) bool) {
+	return func(yield func(int64, string) bool) {
+		for len(batches) > 0 {
+			batch, rest, err := record.Next(batches)
+			if err != nil || batch.CheckCRC() != nil {
+				return
+			}
+			for r, err := range batch.Records() {
+				if err != nil || !yield(r.Offset, string(r.Value)) {
+					return
+				}
+			}
+			batches = rest
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package nodes
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/log/vfs"
+	"gregor/internal/properties"
+)
+
+const (
+	clientHost     = "127.0.1.200"
+	brokerPort     = 9092
+	controllerPort = 9093
+	zooKeeperPort  = 2181
+
+	// dataRoot has all directories of a machine's server.
+	dataRoot = "/data"
+	// diskBytes is so small that a broker keeps no ballast file, which would take longer to write than a whole world to run.
+	diskBytes = 12 << 20
+)
+
+// machine is a computer that runs one server: a node, or ZooKeeper. Only the operator's goroutine uses the fields that change.
+type machine struct {
+	name string
+	host string
+	id   int32 // of the node that belongs here, whatever the settings say
+
+	isZooKeeper bool
+	settings    map[string]string // the properties file
+	disk        *vfs.Mem
+	unreadable  string   // a directory on a dead disk; "": none
+	process     *process // the last one; nil before the first start
+
+	clockOffset atomic.Int64 // of its wall clock, in nanoseconds
+	// suspect means that the operator has made a mistake for which this node may refuse to start, or exit.
+	suspect atomic.Bool
+	// foreign means that the operator has made this node a cluster of its own. Clients and checks leave it alone.
+	foreign atomic.Bool
+}
+
+func newMachine(name string, id int32, number int) *machine {
+	m := &machine{name: name, id: id, host: fmt.Sprintf("127.0.1.%d", number), settings: map[string]string{}}
+	m.disk = vfs.NewMem(m.now)
+	m.disk.SetLimit(diskBytes)
+	return m
+}
+
+func (m *machine) String() string { return m.name }
+
+// now is the wall clock.
+func (m *machine) now() time.Time { return time.Now().Add(time.Duration(m.clockOffset.Load())) }
+
+func (m *machine) isBroker() bool {
+	return !m.isZooKeeper && m.settings["process.roles"] != "controller"
+}
+
+func (m *machine) isController() bool {
+	return strings.Contains(m.settings["process.roles"], "controller")
+}
+
+func (m *machine) isRunning() bool { return m.process != nil && !m.process.ended.Load() }
+
+// hasStarted reports whether the server runs and has finished its start.
+func (m *machine) hasStarted() bool { return m.isRunning() && m.process.started.Load() }
+
+// address returns where a listener listens, or "" if there is none of that name.
+func (m *machine) address(listener string) string {
+	for entry := range strings.SplitSeq(m.settings["listeners"], ",") {
+		if addr, ok := strings.CutPrefix(entry, listener+"://"); ok {
+			return addr
+		}
+	}
+	return ""
+}
+
+func (m *machine) brokerAddress() string     { return m.address("PLAINTEXT") }
+func (m *machine) controllerAddress() string { return m.address("CONTROLLER") }
+
+func (m *machine) controllerPort() uint16 {
+	return netip.MustParseAddrPort(m.controllerAddress()).Port()
+}
+
+// setRoles sets process.roles, and the listeners for them. A listener that exists keeps its address.
+func (m *machine) setRoles(roles string) {
+	var listeners []string
+	if strings.Contains(roles, "broker") {
+		listeners = append(listeners, "PLAINTEXT://"+cmp.Or(m.brokerAddress(), fmt.Sprintf("%s:%d", m.host, brokerPort)))
+	}
+	if strings.Contains(roles, "controller") {
+		listeners = append(listeners, "CONTROLLER://"+cmp.Or(m.controllerAddress(), fmt.Sprintf("%s:%d", m.host, controllerPort)))
+	}
+	m.settings["listeners"] = strings.Join(listeners, ",")
+	if m.settings["zookeeper.connect"] == "" {
+		m.settings["process.roles"] = roles
+		m.settings["controller.listener.names"] = "CONTROLLER"
+	}
+}
+
+// roles returns the value for setRoles that the machine has now.
+func (m *machine) roles() string {
+	if roles := m.settings["process.roles"]; roles != "" {
+		return roles
+	}
+	return "broker"
+}
+
+// moveListener gives the listener at an address another port.
+func (m *machine) moveListener(addr string) {
+	moved := fmt.Sprintf("%s:%d", m.host, netip.MustParseAddrPort(addr).Port()+100)
+	m.settings["listeners"] = strings.Replace(m.settings["listeners"], addr, moved, 1)
+}
+
+func (m *machine) logDirs() []string { return strings.Split(m.settings["log.dirs"], ",") }
+
+func (m *machine) metadataDir() string {
+	if dir := m.settings["metadata.log.dir"]; dir != "" {
+		return dir
+	}
+	return m.logDirs()[0]
+}
+
+// allDirs returns log.dirs and metadata.log.dir.
+func (m *machine) allDirs() []string {
+	dirs := m.logDirs()
+	if !slices.Contains(dirs, m.metadataDir()) {
+		dirs = append(dirs, m.metadataDir())
+	}
+	return dirs
+}
+
+// propertiesFile returns the text of the node's file.
+func (m *machine) propertiesFile() []byte {
+	var text []byte
+	for _, key := range slices.Sorted(maps.Keys(m.settings)) {
+		text = fmt.Appendf(text, "%s=%s\n", key, m.settings[key])
+	}
+	return text
+}
+
+func parseConfig(file []byte) (*config.Values, error) {
+	settings, err := properties.Parse(file)
+	if err != nil {
+		return nil, err
+	}
+	values, _, err := config.ParseBroker(settings)
+	return values, err
+}

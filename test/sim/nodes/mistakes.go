@@ -1,0 +1,102 @@
+package nodes
+
+import "slices"
+
+// mistake is something that an operator does wrong, with the way out of it.
+type mistake struct {
+	name    string
+	applies func(*world) bool
+	// play gets a cluster that serves. When it returns, the cluster must come to serve again without another step.
+	play func(*world)
+}
+
+// mistakes are all that a seed chooses from.
+var mistakes = []mistake{
+	{"faults", always, faultsOnly},
+	{"early-start", hasSeveralServers, earlyStart},
+	{"clock-step", always, clockStep},
+	{"few-descriptors", always, fewDescriptors},
+
+	{"replaced-disk", hasReplaceableDisk, replacedDisk},
+	{"unmounted-disk", always, unmountedDisk},
+	{"unreadable-disk", hasBrokerWithTwoDisks, unreadableDisk},
+	{"swapped-disks", hasTwoDisks, swappedDisks},
+	{"removed-partition", always, removedPartition},
+	{"removed-meta-properties", always, removedMetaProperties},
+	{"restored-node", hasRestorableNode, restoredNode},
+	{"cloned-broker", hasClonableBroker, clonedBroker},
+
+	{"dropped-log-dir", hasBrokerWithTwoDisks, droppedLogDir},
+	{"reordered-log-dirs", always, reorderedLogDirs},
+	{"changed-node-id", always, changedNodeID},
+	{"changed-roles", hasControllers, changedRoles},
+	{"moved-broker", always, movedBroker},
+	{"wrong-chroot", (*world).onZooKeeper, wrongChroot},
+
+	{"voters-to-bootstrap", hasStaticQuorum, votersToBootstrap},
+	{"wrong-voter-list", hasThreeStaticVoters, wrongVoterList},
+	{"foreign-voter", hasThreeVoters, foreignVoter},
+	{"grown-quorum", hasOneVoter, grownQuorum},
+	{"moved-controller", hasControllers, movedController},
+
+	{"removed-metadata-log", hasControllers, removedMetadataLog},
+	{"lost-voters", hasThreeVoters, lostVoters},
+	{"lost-metadata", hasSeparateMetadataServer, lostMetadata},
+	{"restored-metadata", hasSeparateMetadataServers, restoredMetadata},
+}
+
+// MistakeNames returns the names for Options.Mistakes.
+func MistakeNames() (names []string) {
+	for _, m := range mistakes {
+		names = append(names, m.name)
+	}
+	return names
+}
+
+// LayoutNames returns the names for Options.Layouts.
+func LayoutNames() (names []string) {
+	for _, l := range layouts {
+		names = append(names, l.name)
+	}
+	return names
+}
+
+func (w *world) allowedMistakes() []mistake {
+	return slices.DeleteFunc(slices.Clone(mistakes), func(m mistake) bool { return !isAllowed(w.options.Mistakes, m.name) })
+}
+
+func isAllowed(allowed []string, name string) bool {
+	return len(allowed) == 0 || slices.Contains(allowed, name)
+}
+
+// chooseFirstMistake draws a mistake, and then builds a cluster in which it can be made. So each mistake is equally frequent.
+func (w *world) chooseFirstMistake() mistake {
+	allowedLayouts := slices.DeleteFunc(slices.Clone(layouts), func(l layout) bool { return !isAllowed(w.options.Layouts, l.name) })
+	for _, m := range shuffled(w, w.allowedMistakes()) {
+		for range 100 {
+			w.build(pick(w, allowedLayouts))
+			if m.applies(w) {
+				return m
+			}
+		}
+	}
+	w.fail("none of the mistakes %v can be made in the layouts %v", w.options.Mistakes, w.options.Layouts)
+	return mistake{}
+}
+
+func always(*world) bool                 { return true }
+func hasSeveralServers(w *world) bool    { return len(w.machines) > 1 }
+func hasControllers(w *world) bool       { return !w.onZooKeeper() }
+func hasOneVoter(w *world) bool          { return len(w.controllers()) == 1 }
+func hasThreeVoters(w *world) bool       { return len(w.controllers()) == 3 }
+func hasStaticQuorum(w *world) bool      { return hasControllers(w) && !w.dynamic }
+func hasThreeStaticVoters(w *world) bool { return hasThreeVoters(w) && !w.dynamic }
+
+// hasSeparateMetadataServers reports whether the controllers are no brokers, or the metadata is in ZooKeeper.
+func hasSeparateMetadataServers(w *world) bool {
+	return !slices.ContainsFunc(w.metadataServers(), (*machine).isBroker)
+}
+
+func hasSeparateMetadataServer(w *world) bool {
+	return hasSeparateMetadataServers(w) && len(w.metadataServers()) == 1
+}

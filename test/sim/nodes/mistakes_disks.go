@@ -1,0 +1,285 @@
+package nodes
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// shelf is where a machine keeps the disks that are not mounted.
+const shelf = "/shelf"
+
+// place is a directory of a machine. Each stands for a disk of its own.
+type place struct {
+	machine *machine
+	dir     string
+}
+
+func (p place) String() string { return p.machine.name + ":" + p.dir }
+
+// disksThat returns the directories of nodes that match.
+func (w *world) disksThat(match func(place) bool) (disks []place) {
+	for _, m := range w.nodes() {
+		for _, dir := range m.allDirs() {
+			if match(place{m, dir}) {
+				disks = append(disks, place{m, dir})
+			}
+		}
+	}
+	return disks
+}
+
+func (w *world) disks() []place { return w.disksThat(func(place) bool { return true }) }
+
+// hasVotersLog reports whether a disk has the metadata log of a controller.
+func (p place) hasVotersLog() bool {
+	return p.machine.isController() && p.dir == p.machine.metadataDir()
+}
+
+// replaceableDisks are those whose loss leaves a majority of the voters.
+func (w *world) replaceableDisks() []place {
+	return w.disksThat(func(p place) bool { return !p.hasVotersLog() || !w.isOnlyVoter(p.machine) })
+}
+
+func hasReplaceableDisk(w *world) bool    { return len(w.replaceableDisks()) > 0 }
+func hasTwoDisks(w *world) bool           { return len(w.disks()) > 1 }
+func hasBrokerWithTwoDisks(w *world) bool { return len(w.brokersWithTwoDisks()) > 0 }
+
+func (w *world) brokersWithTwoDisks() []*machine {
+	return w.machinesThat(func(m *machine) bool { return m.isBroker() && len(m.logDirs()) > 1 })
+}
+
+// erase removes files or directories of a machine for good.
+func (w *world) erase(m *machine, names ...string) {
+	w.logf("erase %v at %v", names, m)
+	w.destroy(func() {
+		for _, name := range names {
+			remove(m.disk, name)
+		}
+	})
+}
+
+// restore replaces a directory by a copy.
+func (w *world) restore(p place, backup tree) {
+	w.logf("replace %v by a copy", p)
+	w.destroy(func() { writeTree(p.machine.disk, p.dir, backup) })
+}
+
+// unmount puts a disk on the shelf, and leaves an empty directory. mount puts it back, which hides what was written there.
+func (w *world) unmount(p place) (mount func()) {
+	onShelf := path.Join(shelf, path.Base(p.dir))
+	earlier := w.ledger.allTopics()
+	w.logf("unmount %v", p)
+	w.destroy(func() {
+		move(p.machine.disk, p.dir, onShelf)
+		writeTree(p.machine.disk, p.dir, nil)
+	})
+	return func() {
+		w.logf("mount %v again", p)
+		// The only replica of an earlier topic must have waited for its disk. Records below the mount point are not excused.
+		excusable := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return len(t.replicas[0]) == 1 && slices.Contains(earlier, t) })
+		w.destroyIn(excusable, func() { move(p.machine.disk, onShelf, p.dir) })
+	}
+}
+
+// replacedDisk gives a node one empty disk, or only empty disks. Often it is the broker that has stopped last.
+func replacedDisk(w *world) {
+	p := pick(w, w.replaceableDisks())
+	m := p.machine
+	dirs := []string{p.dir}
+	if !w.isOnlyVoter(m) && w.oneIn(2) {
+		dirs = m.allDirs()
+	}
+	w.haltWithOthers(m)
+	w.erase(m, dirs...)
+	lost := w.partitionsWithoutLog()
+	if !w.onZooKeeper() && w.oneIn(3) {
+		w.format(m, w.clusterID(), nil)
+	}
+	if w.oneIn(2) {
+		w.start(m)
+	}
+	w.startInAnyOrder()
+	if w.dynamic && m.isController() {
+		w.makeVoter(m)
+	}
+	w.giveUp(lost)
+}
+
+// unmountedDisk starts a node while one of its disks is not mounted, and mounts it later.
+func unmountedDisk(w *world) {
+	p := pick(w, w.disks())
+	m := p.machine
+	// The only voter cannot tell the loss of its only disk from a first start. That is lostMetadata.
+	foundsCluster := w.isOnlyVoter(m) && len(m.allDirs()) == 1
+	w.haltWithOthers(m)
+	w.blame(m)
+	if foundsCluster {
+		w.blame(w.nodes()...)
+		m.foreign.Store(true)
+	}
+	mount := w.unmount(p)
+	w.liveWithMistake()
+	w.undo(func() {
+		mount()
+		m.foreign.Store(false)
+		w.waitForRefusals()
+	}, m)
+}
+
+// unreadableDisk starts a broker whose second disk is dead. It must start all the same. Later the disk works again.
+func unreadableDisk(w *world) {
+	m := pick(w, w.brokersWithTwoDisks())
+	dir := m.logDirs()[1]
+	w.haltWithOthers(m)
+	if dir == m.metadataDir() {
+		w.blame(m)
+	}
+	w.logf("%v cannot be read", place{m, dir})
+	w.destroy(func() { m.unreadable = dir })
+	w.liveWithMistake()
+	if dir != m.metadataDir() {
+		w.awaitStart(m)
+	}
+	w.undo(func() {
+		w.logf("%v can be read again", place{m, dir})
+		m.unreadable = ""
+	}, m)
+}
+
+// swappedDisks mounts two disks in each other's place, in one machine or in two, and swaps them back later.
+func swappedDisks(w *world) {
+	disks := shuffled(w, w.disks())
+	a, b := disks[0], disks[1]
+	machines := slices.Compact([]*machine{a.machine, b.machine})
+	swap := func() {
+		w.logf("swap %v and %v", a, b)
+		first, second := readTree(a.machine.disk, a.dir), readTree(b.machine.disk, b.dir)
+		writeTree(a.machine.disk, a.dir, second)
+		writeTree(b.machine.disk, b.dir, first)
+	}
+	w.halt(machines...)
+	w.blame(machines...)
+	swap()
+	w.liveWithMistake()
+	w.stop(machines...) // a power failure would be judged while the logs are in the wrong place
+	swap()
+	w.forgive()
+	w.startInAnyOrder()
+}
+
+// removedPartition removes the directory of a replica or only its segments, or puts an older copy in its place.
+func removedPartition(w *world) {
+	t := pick(w, w.ledger.allTopics())
+	index := w.random.IntN(len(t.replicas))
+	name := partitionName{t.name, int32(index)}
+	id := pick(w, t.replicas[index])
+	m := w.machinesThat(func(m *machine) bool { return m.id == id })[0]
+	backup := readTree(m.disk, m.logOf(name))
+	w.write()
+	w.haltWithOthers(m)
+	dir := m.logOf(name)
+	how := w.random.IntN(3)
+	switch {
+	case dir == "": // the power failure has taken it
+	case how == 0:
+		w.erase(m, dir)
+	case how == 1:
+		w.restore(place{m, dir}, backup)
+	default:
+		maps.DeleteFunc(backup, func(file string, _ []byte) bool { return path.Ext(file) == ".log" })
+		w.restore(place{m, dir}, backup)
+	}
+	w.startInAnyOrder()
+	if len(t.replicas[index]) == 1 {
+		w.giveUp([]partitionName{name})
+	}
+}
+
+// logOf returns the directory of a partition, or "" if it is in none of log.dirs.
+func (m *machine) logOf(name partitionName) string {
+	for _, dir := range m.logDirs() {
+		if dir := path.Join(dir, name.String()); exists(m.disk, dir) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// partitionsWithoutLog returns the partitions for which no broker has a directory.
+func (w *world) partitionsWithoutLog() []partitionName {
+	return slices.DeleteFunc(w.ledger.partitions(), func(name partitionName) bool {
+		return slices.ContainsFunc(w.brokers(), func(m *machine) bool { return m.logOf(name) != "" })
+	})
+}
+
+// removedMetaProperties removes meta.properties from one directory of a node, or from all. The node must start all the same.
+func removedMetaProperties(w *world) {
+	p := pick(w, w.disks())
+	dirs := pick(w, [][]string{{p.dir}, p.machine.allDirs()})
+	w.haltWithOthers(p.machine)
+	for _, dir := range dirs {
+		w.erase(p.machine, path.Join(dir, metaProperties))
+	}
+	w.startInAnyOrder()
+}
+
+// restorableNodes are those whose older copy leaves a majority of the voters with the present metadata.
+func (w *world) restorableNodes() []*machine {
+	return slices.DeleteFunc(w.nodes(), w.isOnlyVoter)
+}
+
+func hasRestorableNode(w *world) bool { return len(w.restorableNodes()) > 0 }
+
+// restoredNode replaces one disk of a node, or all, by a backup. The backup is taken while the node runs, or while it does not.
+func restoredNode(w *world) {
+	m := pick(w, w.restorableNodes())
+	p := place{m, pick(w, append(m.allDirs(), dataRoot, dataRoot))}
+	if w.oneIn(2) {
+		w.stop(m)
+	}
+	w.logf("back up %v", p)
+	backup := readTree(m.disk, p.dir)
+	w.letTimePass()
+	w.haltWithOthers(m)
+	w.restore(p, backup)
+	lost := w.partitionsWithoutLog()
+	w.blame(m)
+	isVoter := m.isController() && (p.dir == dataRoot || p.hasVotersLog())
+	if isVoter {
+		w.forgetMetadataLeaders() // it has forgotten its votes
+	}
+	w.startInAnyOrder()
+	if isVoter && w.within(5*sessionTimeout, w.quorumIsWhole) != nil && m.isRunning() {
+		// With a voter that was behind, it has elected a leader that lacks committed records. The third voter does not follow.
+		w.recoverMetadata(pick(w, without(w.controllers(), m)), m.process.firstLine)
+	}
+	w.acceptOlderCopy(m)
+	w.giveUp(lost)
+}
+
+// clonableBrokers are those whose clone is not a whole cluster by itself.
+func (w *world) clonableBrokers() []*machine { return slices.DeleteFunc(w.brokers(), w.isOnlyVoter) }
+
+func hasClonableBroker(w *world) bool { return len(w.clonableBrokers()) > 0 }
+
+// clonedBroker starts a copy of a running broker at another address. The broker must stay, and the clone must not serve.
+func clonedBroker(w *world) {
+	m := pick(w, w.clonableBrokers())
+	clone := newMachine("clone", m.id, 50)
+	clone.settings = maps.Clone(m.settings)
+	clone.settings["listeners"] = strings.ReplaceAll(m.settings["listeners"], m.host, clone.host)
+	w.logf("clone %v", m)
+	writeTree(clone.disk, dataRoot, readTree(m.disk, dataRoot))
+	if w.oneIn(2) {
+		w.write()
+	}
+	w.blame(clone)
+	w.start(clone)
+	w.liveWithMistake()
+	if clone.process.started.Load() {
+		w.fail("two nodes with one id: the clone of %v has started", m)
+	}
+	w.kill(clone)
+}

@@ -1,0 +1,146 @@
+package nodes
+
+import (
+	"path"
+	"slices"
+)
+
+// removedMetadataLog removes the metadata log of one node. A broker or one of three voters must get it from the others. The only
+// voter needs it back, or gregor recover.
+func removedMetadataLog(w *world) {
+	m := pick(w, w.nodes())
+	metadataLog := place{m, path.Join(m.metadataDir(), metadataLogDir)}
+	w.haltWithOthers(m)
+	backup := readTree(m.disk, metadataLog.dir)
+	w.erase(m, metadataLog.dir)
+	if !w.isOnlyVoter(m) {
+		w.startInAnyOrder()
+		return
+	}
+	w.blame(m)
+	since := w.history.end()
+	w.liveWithMistake()
+	if w.oneIn(2) {
+		w.undo(func() { w.restore(metadataLog, backup) }, m)
+	} else {
+		w.recoverMetadata(m, since)
+	}
+}
+
+// lostVoters gives two of three voters empty disks, and perhaps formats them. The operator recovers from the third.
+func lostVoters(w *world) {
+	voters := shuffled(w, w.controllers())
+	survivor, emptied := voters[0], voters[1:]
+	w.halt(pick(w, [][]*machine{emptied, voters, w.machines})...)
+	formats := w.oneIn(2)
+	initialVoters := w.initialVoters(voters)
+	for _, m := range emptied {
+		w.erase(m, m.allDirs()...)
+		if formats {
+			w.format(m, w.clusterID(), initialVoters)
+		}
+	}
+	lost := w.partitionsWithoutLog()
+	w.forgetMetadataLeaders()
+	w.blame(w.nodes()...)
+	since := w.history.end()
+	if w.oneIn(2) {
+		w.start(emptied...)
+		w.pause(w.upTo(2 * sessionTimeout))
+	}
+	w.startInAnyOrder()
+	// No new topic: a formatted majority cannot know that it is not a new cluster, and its metadata will be given up.
+	w.liveWithFault()
+	w.recoverMetadata(survivor, since)
+	w.giveUp(lost)
+}
+
+// lostMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from what the brokers have.
+func lostMetadata(w *world) {
+	server := w.metadataServers()[0]
+	w.halt(w.machines...)
+	w.erase(server, dataRoot)
+	if w.oneIn(3) {
+		w.eraseBrokersMetadata()
+	}
+	w.blame(w.nodes()...)
+	server.foreign.Store(!server.isZooKeeper) // it cannot tell this start from the first one of a new cluster
+	since := w.history.end()
+	w.liveWithMistake()
+	w.recoverMetadata(w.recoveringNode(), since)
+}
+
+// eraseBrokersMetadata removes the copies of the metadata that the brokers have.
+func (w *world) eraseBrokersMetadata() {
+	for _, m := range w.brokers() {
+		names := []string{path.Join(m.metadataDir(), metadataLogDir)}
+		if w.onZooKeeper() {
+			names = nil
+			for _, dir := range m.logDirs() {
+				names = append(names, path.Join(dir, "gregor-metadata.checkpoint"))
+			}
+		}
+		w.erase(m, names...)
+	}
+}
+
+// recoveringNode returns a node on which gregor recover can rebuild the metadata.
+func (w *world) recoveringNode() *machine {
+	if w.onZooKeeper() {
+		return pick(w, w.brokers())
+	}
+	return pick(w, w.controllers())
+}
+
+// restoredMetadata restores all controllers, or ZooKeeper, from a backup. Perhaps the operator also removes the brokers' copies
+// of the metadata. Then the operator returns to the newer data, or recovers.
+func restoredMetadata(w *world) {
+	servers := w.metadataServers()
+	w.stop(w.brokers()...)
+	w.stop(servers...)
+	backups := w.backUp(servers)
+	w.letTimePass()
+	w.halt(w.machines...)
+	newer := w.backUp(servers)
+	w.restoreAll(servers, backups)
+	if w.oneIn(3) {
+		w.eraseBrokersMetadata()
+	}
+	w.blame(w.brokers()...)
+	since := w.history.end()
+	w.liveWithMistake()
+	hasServed := slices.ContainsFunc(w.brokers(), func(m *machine) bool { return m.process.started.Load() })
+	// On ZooKeeper a broker goes on by itself if nothing but epochs is missing. The newer data is then no longer the newest.
+	if w.oneIn(2) && !(hasServed && w.onZooKeeper()) {
+		w.undo(func() {
+			w.restoreAll(servers, newer)
+			w.waitForRefusals()
+		}, w.serversAndWaitingBrokers()...)
+	} else {
+		w.recoverMetadata(w.recoveringNode(), since)
+	}
+}
+
+// serversAndWaitingBrokers returns who must restart when the right metadata is back. Brokers must notice it by themselves, except on
+// ZooKeeper, whose sessions do not survive a restore.
+func (w *world) serversAndWaitingBrokers() []*machine {
+	if w.onZooKeeper() {
+		return w.machines
+	}
+	return w.controllers()
+}
+
+func (w *world) backUp(machines []*machine) (backups []tree) {
+	w.logf("back up %v", machines)
+	for _, m := range machines {
+		backups = append(backups, readTree(m.disk, dataRoot))
+	}
+	return backups
+}
+
+func (w *world) restoreAll(machines []*machine, backups []tree) {
+	for i, m := range machines {
+		w.restore(place{m, dataRoot}, backups[i])
+	}
+	w.forgetMetadataLeaders()
+}

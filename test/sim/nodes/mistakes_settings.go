@@ -1,0 +1,129 @@
+package nodes
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// tryFile restarts a node with a changed file, and later puts the old file back.
+func (w *world) tryFile(m *machine, change func()) {
+	w.haltWithOthers(m)
+	w.blame(m)
+	putBack := w.edit(m, change)
+	w.liveWithMistake()
+	w.undo(putBack, m)
+}
+
+// droppedLogDir takes the second entry out of log.dirs. The operator puts it back, or gives its partitions up.
+func droppedLogDir(w *world) {
+	m := pick(w, w.brokersWithTwoDisks())
+	dropped := m.logDirs()[1]
+	drop := func() { m.settings["log.dirs"] = m.logDirs()[0] }
+	if w.oneIn(2) {
+		w.tryFile(m, drop)
+		return
+	}
+	w.haltWithOthers(m)
+	w.edit(m, drop)
+	if dropped != m.metadataDir() {
+		w.erase(m, dropped)
+	}
+	lost := w.partitionsWithoutLog()
+	w.startInAnyOrder()
+	w.giveUp(lost)
+}
+
+// reorderedLogDirs reverses log.dirs, or puts a new disk at its front. The operator puts the old file back, or follows the advice.
+func reorderedLogDirs(w *world) {
+	m := pick(w, w.brokers())
+	dirs := m.logDirs()
+	slices.Reverse(dirs)
+	addsDisk := len(dirs) == 1
+	if addsDisk {
+		dirs = slices.Insert(dirs, 0, dirs[0]+"2")
+	}
+	reorder := func() { m.settings["log.dirs"] = strings.Join(dirs, ",") }
+	if !addsDisk && w.oneIn(2) {
+		w.tryFile(m, reorder)
+		return
+	}
+	w.haltWithOthers(m)
+	w.blame(m)
+	w.edit(m, reorder)
+	lost := w.partitionsWithoutLog()
+	w.startInAnyOrder()
+	w.nameMetadataDir(m)
+	w.giveUp(lost)
+}
+
+// changedNodeID gives a node a new id, or that of another node.
+func changedNodeID(w *world) {
+	m := pick(w, w.nodes())
+	id := int32(9)
+	if other := pick(w, w.nodes()); other != m {
+		id = other.id
+	}
+	w.tryFile(m, func() { m.settings["node.id"] = strconv.Itoa(int(id)) })
+}
+
+// changedRoles takes a role from a node or gives it one. A controller that becomes a mere broker is pointed at the other
+// controllers, or at a new one of another cluster if there are none.
+func changedRoles(w *world) {
+	m := pick(w, w.nodes())
+	roles := pick(w, slices.DeleteFunc([]string{"broker", "controller", combined}, func(roles string) bool { return roles == m.roles() }))
+	controllers := w.controllers()
+	if roles == "broker" {
+		controllers = without(controllers, m)
+	}
+	if len(controllers) == 0 {
+		other := w.startForeignController()
+		controllers = []*machine{other}
+		defer w.kill(other)
+	}
+	w.haltWithOthers(m)
+	w.blame(m)
+	before := maps.Clone(m.settings)
+	m.setRoles(roles)
+	m.setQuorum(m.settings["controller.quorum.voters"] == "", controllers)
+	w.logf("edit the file of %v: %s", m, describeSettings(m.settings, before))
+	w.startInAnyOrder()
+	w.liveWithFault() // no new topic, because it could get a replica on a broker that is about to vanish
+	w.stop(m)         // a power failure would be judged while the node is no broker
+	m.settings = before
+	w.logf("put the old file of %v back", m)
+	w.forgive()
+	w.startInAnyOrder()
+}
+
+// startForeignController starts the only controller of another cluster.
+func (w *world) startForeignController() *machine {
+	m := newMachine("other", 60, 60)
+	m.foreign.Store(true)
+	w.blame(m) // it may notice that its callers belong to a cluster
+	m.settings = map[string]string{"node.id": "60", "log.dirs": dataRoot + "/a"}
+	m.setRoles("controller")
+	m.setQuorum(false, []*machine{m})
+	w.start(m)
+	return m
+}
+
+// movedBroker restarts a broker with another port for its clients.
+func movedBroker(w *world) {
+	m := pick(w, w.brokers())
+	w.haltWithOthers(m)
+	w.edit(m, func() { m.moveListener(m.brokerAddress()) })
+	w.startInAnyOrder()
+}
+
+// wrongChroot starts a broker with another path in zookeeper.connect, with or without cluster.id in its file.
+func wrongChroot(w *world) {
+	m := pick(w, w.brokers())
+	w.tryFile(m, func() {
+		m.settings["zookeeper.connect"] = w.zooKeeperAddress() + pick(w, []string{"", "/other"})
+		if w.oneIn(2) {
+			m.settings["cluster.id"] = w.clusterID()
+		}
+	})
+}

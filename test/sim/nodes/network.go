@@ -1,0 +1,249 @@
+package nodes
+
+import (
+	"context"
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	// silenceLimit is how long a connection outlives a cut or the power of the other machine, as with peer.NoticeLoss.
+	silenceLimit = 4 * time.Second
+	// redialAfter is how often a dial tries again while the other machine is silent.
+	redialAfter = time.Second
+)
+
+// network is TCP in memory. Its addresses look like loopback addresses, so that code which ignores the hooks of a node cannot
+// reach another computer. A write never blocks, and a dial blocks only while the other machine is silent.
+type network struct {
+	seed uint64
+
+	mu        sync.Mutex // also guards all listeners and connections
+	listeners map[string]*listener
+	ports     map[*port]bool
+	off       map[string]bool // hosts without power
+	cut       map[string]bool // hosts that are cut off from the hosts that are not; clients reach both sides
+	stalled   map[string]bool // hosts that accept connections, but neither send nor receive
+	dials     map[[2]string]uint64
+}
+
+func newNetwork(seed uint64) *network {
+	return &network{seed: seed, listeners: map[string]*listener{}, ports: map[*port]bool{}, off: map[string]bool{},
+		cut: map[string]bool{}, stalled: map[string]bool{}, dials: map[[2]string]uint64{}}
+}
+
+// port is the access of one process to the network.
+type port struct {
+	network *network
+	host    string
+	conns   []*conn // the open ones, oldest first
+	closed  bool
+	foreign bool // the process belongs to another cluster, and clients stay away from it
+}
+
+func (n *network) attach(host string, foreign bool) *port {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	p := &port{network: n, host: host, foreign: foreign}
+	n.ports[p] = true
+	n.off[host] = false
+	return p
+}
+
+// close is the end of a process. Its peers see their connections closed, or only silence if the machine has lost power.
+func (p *port) close(powerLost bool) {
+	n := p.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if p.closed {
+		return
+	}
+	p.closed = true
+	delete(n.ports, p)
+	n.off[p.host] = powerLost
+	for _, l := range n.listeners {
+		if l.port == p {
+			l.closeLocked()
+		}
+	}
+	for _, c := range slices.Clone(p.conns) {
+		if powerLost {
+			c.peer.failAt(time.Now().Add(silenceLimit))
+		}
+		c.closeLocked(!powerLost)
+	}
+}
+
+// separated reports whether packets between two hosts are lost.
+func (n *network) separated(a, b string) bool {
+	return a != clientHost && b != clientHost && n.cut[a] != n.cut[b]
+}
+
+// setCut cuts these hosts off from the others, and heals the cut before.
+func (n *network) setCut(hosts ...string) {
+	n.update(func() {
+		clear(n.cut)
+		for _, host := range hosts {
+			n.cut[host] = true
+		}
+	})
+}
+
+func (n *network) setStalled(host string, stalled bool) {
+	n.update(func() { n.stalled[host] = stalled })
+}
+
+// update changes the state of the network, and tells all connections.
+func (n *network) update(change func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	change()
+	var conns []*conn
+	for p := range n.ports {
+		conns = append(conns, p.conns...)
+	}
+	slices.SortFunc(conns, func(a, b *conn) int { return a.local.AddrPort().Compare(b.local.AddrPort()) })
+	for _, c := range conns {
+		c.networkChanged()
+	}
+}
+
+// dial implements peer.Dialer.
+func (p *port) dial(ctx context.Context, addr string) (net.Conn, error) {
+	to, err := netip.ParseAddrPort(addr)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}}
+	}
+	for {
+		c, err := p.connect(to)
+		if c != nil {
+			return c, nil
+		}
+		if err == nil && !sleep(ctx, redialAfter) {
+			err = ctx.Err()
+		}
+		if err != nil {
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: err}
+		}
+	}
+}
+
+// connect returns neither a connection nor an error if the other machine is silent.
+func (p *port) connect(to netip.AddrPort) (*conn, error) {
+	n := p.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	host := to.Addr().String()
+	if p.closed {
+		return nil, syscall.ENETDOWN
+	}
+	if n.off[host] || n.separated(p.host, host) {
+		return nil, nil
+	}
+	l := n.listeners[to.String()]
+	if l == nil || l.port.foreign && p.host == clientHost {
+		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
+	}
+	// Each connection draws its delays by itself, so that they do not depend on the order in which goroutines run.
+	route := [2]string{p.host, to.String()}
+	n.dials[route]++
+	name := fnv.New64a()
+	fmt.Fprint(name, route, n.dials[route])
+	from := netip.AddrPortFrom(netip.MustParseAddr(p.host), uint16(20000+name.Sum64()%40000))
+	near := newConn(p, from, to, rand.NewPCG(n.seed, name.Sum64()))
+	far := newConn(l.port, to, from, rand.NewPCG(name.Sum64(), n.seed))
+	near.peer, far.peer = far, near
+	l.waiting = append(l.waiting, far)
+	l.alarm.ring()
+	return near, nil
+}
+
+// listen implements the hook Listen of nodes and of ZooKeeper.
+func (p *port) listen(_ context.Context, addr string) (net.Listener, error) {
+	n := p.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	at, err := netip.ParseAddrPort(addr)
+	switch {
+	case p.closed:
+		err = syscall.ENETDOWN
+	case err != nil || at.Addr().String() != p.host:
+		err = syscall.EADDRNOTAVAIL
+	case n.listeners[addr] != nil:
+		err = fmt.Errorf("%s is in use", addr)
+	}
+	if err != nil {
+		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: err}
+	}
+	l := &listener{port: p, addr: net.TCPAddrFromAddrPort(at), alarm: newAlarm()}
+	n.listeners[addr] = l
+	return l, nil
+}
+
+// listener implements net.Listener for one goroutine at a time.
+type listener struct {
+	port     *port
+	addr     *net.TCPAddr
+	alarm    alarm
+	waiting  []*conn
+	deadline time.Time
+	closed   bool
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	mu := &l.port.network.mu
+	mu.Lock()
+	defer mu.Unlock()
+	for {
+		switch {
+		case l.closed:
+			return nil, net.ErrClosed
+		case isDue(l.deadline):
+			return nil, os.ErrDeadlineExceeded
+		case len(l.waiting) > 0:
+			c := l.waiting[0]
+			l.waiting = l.waiting[1:]
+			return c, nil
+		}
+		l.alarm.wait(mu, l.deadline)
+	}
+}
+
+func (l *listener) SetDeadline(t time.Time) error {
+	l.port.network.mu.Lock()
+	defer l.port.network.mu.Unlock()
+	l.deadline = t
+	l.alarm.ring()
+	return nil
+}
+
+func (l *listener) Close() error {
+	l.port.network.mu.Lock()
+	defer l.port.network.mu.Unlock()
+	if l.closed {
+		return net.ErrClosed
+	}
+	waiting := l.waiting
+	l.closeLocked()
+	for _, c := range waiting {
+		c.closeLocked(true)
+	}
+	return nil
+}
+
+func (l *listener) closeLocked() {
+	l.closed = true
+	l.waiting = nil
+	delete(l.port.network.listeners, l.addr.String())
+	l.alarm.ring()
+}
+
+func (l *listener) Addr() net.Addr { return l.addr }

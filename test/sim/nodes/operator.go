@@ -1,0 +1,298 @@
+package nodes
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// start starts the servers that do not run, at once.
+func (w *world) start(machines ...*machine) {
+	for _, m := range machines {
+		if !m.isRunning() {
+			w.logf("start %v", m)
+			w.launch(m)
+			w.pause(w.upTo(5 * time.Millisecond))
+		}
+	}
+}
+
+// startInAnyOrder starts all servers that do not run, at once or with pauses between them.
+func (w *world) startInAnyOrder() {
+	longestPause := pick(w, []time.Duration{time.Millisecond, 300 * time.Millisecond, 2 * time.Second})
+	for _, m := range shuffled(w, w.machines) {
+		pause := w.upTo(longestPause)
+		if !m.isRunning() {
+			w.start(m)
+			w.pause(pause)
+		}
+	}
+}
+
+// stop sends SIGTERM to servers, and waits until they have ended.
+func (w *world) stop(machines ...*machine) {
+	w.logf("stop %v", machines)
+	for _, m := range machines {
+		if m.isRunning() {
+			m.process.terminate()
+		}
+	}
+	for _, m := range machines {
+		if m.isRunning() && sleep(m.process.killed, 2*stopLimit) {
+			w.fail("%v does not stop", m)
+		}
+	}
+}
+
+// kill sends SIGKILL to servers.
+func (w *world) kill(machines ...*machine) {
+	w.logf("kill %v", machines)
+	synctest.Wait()
+	for _, m := range machines {
+		if m.process != nil {
+			m.process.end(false)
+		}
+	}
+}
+
+// cutPower takes the power from machines until their next start. Their disks lose some of what was not synced.
+func (w *world) cutPower(machines ...*machine) {
+	w.logf("the power fails at %v", machines)
+	w.destroy(func() {
+		for _, m := range machines {
+			if m.process != nil {
+				m.process.end(true)
+			}
+			// What a disk holds must not change the operator's later choices, so the failure has its own source.
+			m.disk = m.disk.CrashSectors(rand.New(rand.NewPCG(w.random.Uint64(), 0)))
+			m.disk.SetLimit(diskBytes)
+		}
+	})
+}
+
+// halt ends servers in any way.
+func (w *world) halt(machines ...*machine) {
+	switch w.random.IntN(6) {
+	case 0:
+		w.kill(machines...)
+	case 1:
+		w.cutPower(machines...)
+	case 2:
+		w.stop(machines...)
+	default:
+		w.haltOneByOne(shuffled(w, machines))
+	}
+}
+
+// haltOneByOne ends the brokers in this order and then the others, mostly cleanly. Clients write between two of them.
+func (w *world) haltOneByOne(machines []*machine) {
+	brokers := slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return !m.isBroker() })
+	for i, m := range slices.Concat(brokers, without(machines, brokers...)) {
+		if i > 0 && m.isBroker() && w.oneIn(2) {
+			w.tryToWrite()
+		}
+		if w.oneIn(6) {
+			w.kill(m)
+		} else {
+			w.stop(m)
+		}
+	}
+}
+
+// haltWithOthers ends a server, and half of the time also all brokers or all servers.
+func (w *world) haltWithOthers(m *machine) {
+	others := pick(w, [][]*machine{nil, nil, w.brokers(), w.machines})
+	if len(others) > 0 && w.oneIn(2) {
+		w.haltOneByOne(append(shuffled(w, without(others, m)), m))
+	} else {
+		w.halt(append(without(others, m), m)...)
+	}
+}
+
+// blame allows nodes to refuse their start or to exit, until forgive.
+func (w *world) blame(machines ...*machine) {
+	for _, m := range machines {
+		m.suspect.Store(true)
+	}
+}
+
+// forgive is called when no mistake is left. From now on no node may refuse or exit.
+func (w *world) forgive() {
+	for _, m := range w.machines {
+		m.suspect.Store(false)
+	}
+}
+
+// edit changes the file of a node, and returns a function that puts the old file back.
+func (w *world) edit(m *machine, change func()) (undo func()) {
+	before := maps.Clone(m.settings)
+	w.destroy(change)
+	w.logf("edit the file of %v: %s", m, describeSettings(m.settings, before))
+	return func() {
+		w.logf("put the old file of %v back", m)
+		w.destroy(func() { m.settings = before })
+	}
+}
+
+// liveWithMistake starts all servers while a mistake is in effect, and lets clients use whatever serves.
+func (w *world) liveWithMistake() {
+	w.startInAnyOrder()
+	w.pause(pick(w, []time.Duration{300 * time.Millisecond, time.Second, 4 * time.Second}))
+	if w.oneIn(3) {
+		w.tryToCreateTopic()
+	}
+	w.tryToWrite()
+}
+
+// undo ends the servers that a mistake concerns, takes the mistake back, and starts all servers. A power failure
+// may have taken the directory of a new partition meanwhile, which its broker then could not tell from one on a missing disk.
+func (w *world) undo(takeBack func(), machines ...*machine) {
+	w.halt(machines...)
+	takeBack()
+	lost := w.partitionsWithoutLog()
+	w.forgive()
+	w.startInAnyOrder()
+	w.giveUp(lost)
+}
+
+// awaitService waits until the cluster serves without any further step of the operator.
+func (w *world) awaitService() { w.await("the cluster does not serve", w.inService) }
+
+func (w *world) awaitStart(m *machine) {
+	w.await("a node does not start", func() error {
+		if !m.hasStarted() {
+			return fmt.Errorf("%v has not started", m)
+		}
+		return nil
+	})
+}
+
+// waitForRefusals gives the nodes time to act on answers that are under way, before they are forgiven.
+func (w *world) waitForRefusals() { w.pause(time.Second) }
+
+// anyView asks the first broker that answers.
+func (w *world) anyView() (v view, err error) {
+	err = errors.New("no broker serves")
+	for _, addr := range w.bootstrap.list() {
+		if v, err = w.client.describe(addr); err == nil {
+			break
+		}
+	}
+	return v, err
+}
+
+// write writes a record to each partition.
+func (w *world) write() {
+	w.await("the cluster accepts no records", func() error {
+		v, err := w.anyView()
+		if err != nil {
+			return err
+		}
+		return w.producer.writeToAll(v)
+	})
+}
+
+// tryToWrite writes a record to each partition that accepts one.
+func (w *world) tryToWrite() {
+	if v, err := w.anyView(); err == nil {
+		_ = w.producer.writeToAll(v) // only what is acknowledged counts
+	}
+}
+
+// newTopic draws a topic.
+func (w *world) newTopic() *topic { return w.newTopicWith(1 + w.random.IntN(len(w.brokers()))) }
+
+func (w *world) newTopicWith(replicationFactor int) *topic {
+	w.topicCount++
+	t := &topic{name: fmt.Sprintf("t%d", w.topicCount), minISR: 1 + w.random.IntN(min(2, replicationFactor))}
+	for range 1 + w.random.IntN(2) {
+		var replicas []int32
+		for _, m := range shuffled(w, w.brokers())[:replicationFactor] {
+			replicas = append(replicas, m.id)
+		}
+		t.replicas = append(t.replicas, replicas)
+	}
+	return t
+}
+
+// createTopic creates a topic, and waits until all brokers know it.
+func (w *world) createTopic(t *topic) {
+	w.awaitCreation(t, pick(w, w.brokers()))
+	w.awaitService()
+}
+
+func (w *world) awaitCreation(t *topic, via *machine) {
+	w.await("the cluster creates no topic", func() error {
+		err := w.createTopicAt(via.brokerAddress(), t)
+		if errors.Is(err, kerr.TopicAlreadyExists) { // an earlier attempt has succeeded without an answer
+			t.name += "x"
+		}
+		return err
+	})
+}
+
+// tryToCreateTopic asks any broker that serves for a new topic.
+func (w *world) tryToCreateTopic() {
+	t := w.newTopic()
+	choice := w.random.Uint32()
+	if servers := w.bootstrap.list(); len(servers) > 0 {
+		_ = w.createTopicAt(servers[choice%uint32(len(servers))], t) // only what is acknowledged counts
+	}
+}
+
+func (w *world) createTopicAt(addr string, t *topic) (err error) {
+	if t.id, err = w.client.createTopic(addr, t); err != nil {
+		return err
+	}
+	w.logf("%s has created topic %s with the replicas %v and min.insync.replicas=%d", addr, t.name, t.replicas, t.minISR)
+	w.ledger.addTopic(t)
+	return nil
+}
+
+// deleteTopic deletes a topic.
+func (w *world) deleteTopic(t *topic) {
+	w.logf("delete topic %s", t.name)
+	w.ledger.removeTopic(t)
+	via := pick(w, w.brokers())
+	w.await("the cluster deletes no topic", func() error {
+		err := w.client.deleteTopic(via.brokerAddress(), t.name)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) { // an earlier attempt has succeeded without an answer
+			return nil
+		}
+		return err
+	})
+}
+
+// letTimePass is ordinary life between a backup and its restore: new records, and perhaps a new topic and restarts.
+func (w *world) letTimePass() {
+	w.startInAnyOrder()
+	w.awaitService()
+	if !w.oneIn(3) {
+		w.createTopic(w.newTopic())
+	}
+	if w.oneIn(2) {
+		w.halt(pick(w, w.brokers()))
+		w.startInAnyOrder()
+		w.awaitService()
+	}
+	w.write()
+	w.age()
+}
+
+// age mostly lets the operating system write all it has to the disks, and the nodes do what they do in the background.
+func (w *world) age() {
+	if w.oneIn(4) {
+		return
+	}
+	w.pause(w.upTo(2 * time.Second))
+	w.logf("all disks are synced")
+	for _, m := range w.machines {
+		syncAll(m.disk)
+	}
+}

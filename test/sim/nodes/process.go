@@ -1,0 +1,156 @@
+package nodes
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/log/vfs"
+	"gregor/internal/logging"
+	"gregor/internal/node"
+	"gregor/internal/zookeeper"
+)
+
+// stopLimit is how long a server may take to stop after SIGTERM.
+const stopLimit = 30 * time.Second
+
+// process is one run of a server or of a tool, from its start to its end.
+type process struct {
+	world     *world
+	machine   *machine
+	port      *port
+	disk      *processDisk
+	firstLine int // the position in the history at which it began
+
+	terminate context.CancelFunc // sends SIGTERM
+	started   atomic.Bool        // the server serves
+	ended     atomic.Bool        // it has exited or was killed, and has no effect on the world any more
+	killed    context.Context    // ends together with ended
+	kill      context.CancelFunc
+}
+
+func (w *world) newProcess(m *machine) *process {
+	m.disk.Kill() // releases the locks of the process before
+	p := &process{world: w, machine: m, port: w.network.attach(m.host, m.foreign.Load()), firstLine: w.history.end()}
+	w.processes = append(w.processes, p)
+	p.disk = &processDisk{Mem: m.disk, process: p, unreadable: m.unreadable}
+	p.killed, p.kill = context.WithCancel(context.Background())
+	return p
+}
+
+// launch starts the server of a machine, and does not wait for it.
+func (w *world) launch(m *machine) { w.launchUntil(m, 0) }
+
+// launchUntil is launch for a server that is killed before its nth change of the disk, unless n is 0.
+func (w *world) launchUntil(m *machine, n int64) {
+	p := w.newProcess(m)
+	p.disk.changesToEnd.Store(n)
+	m.process = p
+	ctx, terminate := context.WithCancel(p.killed)
+	p.terminate = terminate
+	if m.isZooKeeper {
+		w.goroutines.Go(func() { p.runZooKeeper(ctx) })
+		return
+	}
+	if m.isBroker() && !m.foreign.Load() {
+		w.bootstrap.add(m.brokerAddress(), p)
+	}
+	file := m.propertiesFile()
+	before := readTree(m.disk, dataRoot)
+	w.goroutines.Go(func() { p.runNode(ctx, file, before) })
+}
+
+// runNode does what kafka-server-start.sh does. before is what the disks held before.
+func (p *process) runNode(ctx context.Context, propertiesFile []byte, before tree) {
+	defer p.end(false)
+	values, err := parseConfig(propertiesFile)
+	if err != nil {
+		p.exited(err)
+		return
+	}
+	n, err := node.Start(ctx, node.Options{
+		Config: values,
+		Logs:   logging.New(p, p.world.options.LogLevel),
+		Dial:   p.port.dial,
+		Now:    p.machine.now,
+		Hooks:  node.Hooks{Listen: p.port.listen, Disk: func(vfs.FS) vfs.FS { return p.disk }},
+	})
+	if err != nil {
+		if ctx.Err() == nil {
+			p.exited(err)
+			p.world.checkRefusal(p, before)
+		}
+		return
+	}
+	p.started.Store(true)
+	p.world.checkClusterID(p, n.ClusterID())
+	select {
+	case <-ctx.Done():
+	case <-n.Failed():
+		p.exited(n.Err())
+	}
+	stopping, cancel := context.WithTimeout(p.killed, stopLimit)
+	defer cancel()
+	_ = n.Close(stopping) // the node logs the error
+}
+
+// runZooKeeper does what zookeeper-server-start.sh does.
+func (p *process) runZooKeeper(ctx context.Context) {
+	defer p.end(false)
+	server, err := zookeeper.Start(ctx, zookeeper.Config{
+		DataDir:           dataRoot + "/zookeeper",
+		ClientPortAddress: p.machine.host,
+		ClientPort:        zooKeeperPort,
+		TickTime:          500 * time.Millisecond,
+		PreAllocBytes:     -1,
+		Hooks:             zookeeper.Hooks{Listen: p.port.listen, Disk: p.disk},
+	}, logging.New(p, max(p.world.options.LogLevel, slog.LevelInfo)).Part("zookeeper"))
+	if err != nil {
+		if ctx.Err() == nil {
+			p.exited(err)
+		}
+		return
+	}
+	p.started.Store(true)
+	select {
+	case <-ctx.Done():
+	case <-server.Done():
+		p.exited(server.Err())
+	}
+	_ = server.Close(context.Background()) // the server logs the error
+}
+
+// exited is called when a server ends by its own decision.
+func (p *process) exited(reason error) {
+	p.log("EXIT %v", reason)
+	p.world.checkExit(p, reason)
+}
+
+// end takes the network and the disk from the process.
+func (p *process) end(powerLost bool) {
+	if p.ended.Swap(true) {
+		return
+	}
+	p.port.close(powerLost)
+	p.kill()
+}
+
+// Write takes the output of the process. The history has its own times, so the time of a log line is left out.
+func (p *process) Write(output []byte) (int, error) {
+	for text := range bytes.Lines(output) {
+		if _, rest, ok := bytes.Cut(text, []byte("] ")); ok && text[0] == '[' {
+			text = rest
+		}
+		p.log("%s", bytes.TrimSpace(text))
+	}
+	return len(output), nil
+}
+
+func (p *process) log(format string, args ...any) {
+	if !p.ended.Load() {
+		p.world.history.add(p.machine, fmt.Sprintf(format, args...))
+	}
+}

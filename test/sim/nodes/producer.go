@@ -1,0 +1,126 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"gregor/internal/record"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// producer is an idempotent producer with acks=all that is started again after a few records or an error. So logs remember the
+// first sequence numbers of many producer ids, and an id that is handed out twice loses a record.
+type producer struct {
+	world  *world
+	client *client
+	name   string // makes its records unique
+	sent   int
+
+	id        int64 // -1: it needs a new one
+	epoch     int16
+	sequences map[partitionName]int32
+}
+
+func (w *world) newProducer(name string) *producer {
+	return &producer{world: w, client: w.newClient(), name: name, id: -1}
+}
+
+// restart makes the producer ask for a new id.
+func (p *producer) restart() { p.id = -1 }
+
+// write writes one record to the leader that a view names, and notes it in the ledger if it is acknowledged.
+func (p *producer) write(v view, name partitionName) error {
+	addr, epoch, err := v.leader(name)
+	if err != nil {
+		return err
+	}
+	if p.id < 0 {
+		if err := p.begin(addr); err != nil {
+			return err
+		}
+	}
+	p.sent++
+	value := fmt.Sprintf("%s%d", p.name, p.sent)
+	destructions := p.world.ledger.destructionCount()
+	offset, err := p.produce(addr, name, value)
+	if err != nil {
+		p.restart()
+		return fmt.Errorf("writing to %v: %w", name, err)
+	}
+	p.sequences[name]++
+	acked := &ackedRecord{value: value, offset: offset, producerID: p.id}
+	if !p.world.ledger.acknowledge(name, acked, destructions) {
+		return nil
+	}
+	p.world.logf("%s acknowledges record %s at offset %d of %v (producer id %d)", addr, value, offset, name, p.id)
+	if p.client.leads(addr, name, epoch) {
+		p.world.checkPartitionLeader(name, epoch, addr, acked)
+	}
+	return nil
+}
+
+func (p *producer) begin(addr string) error {
+	req := kmsg.NewPtrInitProducerIDRequest()
+	req.Version = 4
+	resp, err := ask[*kmsg.InitProducerIDResponse](p.client, addr, req)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return fmt.Errorf("asking for a producer id: %w", err)
+	}
+	p.world.checkProducerID(resp.ProducerID)
+	p.id = resp.ProducerID
+	p.epoch = resp.ProducerEpoch
+	p.sequences = map[partitionName]int32{}
+	return nil
+}
+
+func (p *producer) produce(addr string, name partitionName, value string) (offset int64, err error) {
+	batch := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: p.sequences[name]}})
+	batch.Append(time.Now().UnixMilli(), nil, []byte(value))
+	req := kmsg.NewPtrProduceRequest()
+	req.Version = 9
+	req.Acks = -1
+	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: name.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: name.index, Records: batch.Build()}}}}
+	resp, err := ask[*kmsg.ProduceResponse](p.client, addr, req)
+	if err != nil {
+		return 0, err
+	}
+	got := resp.Topics[0].Partitions[0]
+	return got.BaseOffset, kerr.ErrorForCode(got.ErrorCode)
+}
+
+// writeToAll writes a record to each partition, as a new producer. It goes on after an error.
+func (p *producer) writeToAll(v view) error {
+	p.restart()
+	var errs []error
+	for _, name := range p.world.ledger.partitions() {
+		errs = append(errs, p.write(v, name))
+	}
+	return errors.Join(errs...)
+}
+
+// keepWriting writes to any partition through any broker, a few times a second, until ctx ends.
+func (p *producer) keepWriting(ctx context.Context, random *rand.Rand) {
+	for sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
+		// Each round draws the same amount, so that what the cluster does has no influence on later rounds.
+		server, partition, restarts := random.Uint32(), random.Uint32(), random.Uint32()%3 == 0
+		servers, partitions := p.world.bootstrap.list(), p.world.ledger.partitions()
+		if len(servers) == 0 || len(partitions) == 0 {
+			continue
+		}
+		if restarts {
+			p.restart()
+		}
+		if v, err := p.client.describe(servers[server%uint32(len(servers))]); err == nil {
+			_ = p.write(v, partitions[partition%uint32(len(partitions))]) // only what is acknowledged counts
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package nodes
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/pprof"
+	"slices"
+	"strings"
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"gregor/test/kit"
+)
+
+var (
+	firstSeed    = flag.Uint64("nodes.seed", kit.Seed(), "the first seed; without -nodes.seeds the only one")
+	seedCount    = flag.Int("nodes.seeds", kit.Size(100, 600), "how many worlds to simulate")
+	onlyMistakes = flag.String("nodes.mistakes", "", "only these mistakes, separated by commas")
+	onlyLayouts  = flag.String("nodes.layouts", "", "only these layouts, separated by commas")
+	trace        = flag.Bool("nodes.trace", false, "print the history while it happens")
+	debugLog     = flag.Bool("nodes.debug", false, "let the nodes log at the level DEBUG")
+	brief        = flag.Bool("nodes.brief", false, "print no histories of failing seeds")
+	tries        = flag.Int("nodes.tries", 1, "simulate each world up to so many times, until it fails")
+)
+
+// hangLimit is the real time after which a world counts as hung. A bubble's clock stands still while a goroutine is busy or
+// waits for a mutex, so nothing inside the world can notice that.
+const hangLimit = 2 * time.Minute
+
+func isSet(name string) (set bool) {
+	flag.Visit(func(f *flag.Flag) { set = set || f.Name == name })
+	return set
+}
+
+func optionsFromFlags(t *testing.T) Options {
+	o := Options{Mistakes: names(t, *onlyMistakes, MistakeNames()), Layouts: names(t, *onlyLayouts, LayoutNames())}
+	if *trace {
+		o.Trace = os.Stdout
+	}
+	if *debugLog {
+		o.LogLevel = slog.LevelDebug
+	}
+	return o
+}
+
+func names(t *testing.T, list string, known []string) []string {
+	chosen := strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
+	for _, name := range chosen {
+		if !slices.Contains(known, name) {
+			t.Fatalf("%q is none of %s", name, strings.Join(known, ","))
+		}
+	}
+	return chosen
+}
+
+// simulate runs one world on one processor, and collects garbage only before it. So goroutines run in an order that depends only
+// on the runtime's own random choices and on its preemption. See runtimeChanges for those.
+func simulate(t *testing.T, seed uint64, o Options) (result Result) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
+	runtime.GC()
+	watchdog := time.AfterFunc(hangLimit, func() {
+		_ = pprof.Lookup("goroutine").WriteTo(os.Stdout, 2)
+		panic(fmt.Sprintf("seed %d hangs: a goroutine is in a busy loop, or holds a mutex while it waits", seed))
+	})
+	defer watchdog.Stop()
+	cryptotest.SetGlobalRandom(t, seed)
+	kit.Bubble(t, func(*testing.T) { result = Run(seed, o) })
+	return result
+}
+
+// TestSeeds simulates worlds. A seed that fails prints its history, and the command that replays it.
+func TestSeeds(t *testing.T) {
+	count := *seedCount
+	if isSet("nodes.seed") && !isSet("nodes.seeds") {
+		count = 1
+	}
+	if *exact {
+		runExact(t)
+		return
+	}
+	if *processes > 1 && count > 1 {
+		shareSeeds(t, *firstSeed, count)
+		return
+	}
+	o := optionsFromFlags(t)
+	for i := range uint64(count) {
+		t.Run(fmt.Sprint(*firstSeed+i), func(t *testing.T) { checkSeed(t, *firstSeed+i, o) })
+	}
+}
+
+func checkSeed(t *testing.T, seed uint64, o Options) {
+	r := simulate(t, seed, o)
+	for try := 1; try < *tries && r.Err == nil; try++ {
+		r = simulate(t, seed, o)
+	}
+	world := fmt.Sprintf("%s: %s; %v", r.Layout, strings.Join(r.Mistakes, ", "), r.Took.Round(time.Second))
+	if r.Err == nil {
+		t.Log(world)
+		return
+	}
+	if !*brief && !*trace {
+		t.Logf("the history:\n%v", r.History)
+	}
+	t.Errorf("seed %d: %v (%s)\nagain: %s", seed, r.Err, world, replayCommand(seed, o))
+}
+
+func replayCommand(seed uint64, o Options) string {
+	command := fmt.Sprintf("go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seed=%d", seed)
+	if *runtimeIsExact {
+		command += " -nodes.exact"
+	} else {
+		command += " -nodes.tries=100"
+	}
+	if len(o.Mistakes) > 0 {
+		command += " -nodes.mistakes=" + strings.Join(o.Mistakes, ",")
+	}
+	if len(o.Layouts) > 0 {
+		command += " -nodes.layouts=" + strings.Join(o.Layouts, ",")
+	}
+	return command
+}

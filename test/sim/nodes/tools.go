@@ -1,0 +1,85 @@
+package nodes
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/internal/log/vfs"
+	"gregor/internal/recovery"
+)
+
+// runRecover runs gregor recover --config FILE --execute on a stopped node, with the exports of other stopped nodes. Sometimes the
+// tool is killed in the middle, and the operator runs it again.
+func (w *world) runRecover(m *machine, others []*machine) {
+	var exports []string
+	for _, other := range others {
+		exports = append(exports, w.export(other, m))
+	}
+	if w.oneIn(4) {
+		w.logf("run gregor recover on %v, to be killed soon", m)
+		_ = w.tryToRecover(m, exports, 1+w.random.Int64N(20)) // the next run must cope with whatever this one has left
+	}
+	w.logf("run gregor recover on %v", m)
+	w.await("gregor recover does not get to work", func() error {
+		err := w.tryToRecover(m, exports, 0)
+		if errors.Is(err, recovery.ErrRunning) { // ZooKeeper has not noticed yet that a broker is gone
+			return err
+		}
+		if errors.Is(err, recovery.ErrNotNeeded) {
+			w.logf("%v", err)
+		} else if err != nil {
+			w.fail("gregor recover fails: %v", err)
+		}
+		return nil
+	})
+}
+
+// export runs gregor recover --export on a node, copies the file to another machine, and returns its path there.
+func (w *world) export(from, to *machine) string {
+	tool := w.newProcess(from)
+	defer tool.end(false)
+	content, err := recovery.Export(tool.recoveryOptions())
+	if err != nil {
+		w.fail("gregor recover --export fails on %v: %v", from, err)
+	}
+	path := fmt.Sprintf("/%v.export", from)
+	must(vfs.WriteFile(to.disk, path, content, true))
+	return path
+}
+
+// tryToRecover runs the tool once. It is killed before its nth change of the disk, unless n is 0.
+func (w *world) tryToRecover(m *machine, exports []string, n int64) error {
+	tool := w.newProcess(m)
+	defer tool.end(false)
+	o := tool.recoveryOptions()
+	o.From = exports
+	plan, err := recovery.Prepare(tool.killed, o)
+	if err != nil {
+		return err
+	}
+	plan.Print(tool)
+	tool.disk.changesToEnd.Store(n)
+	return plan.Execute(tool.killed, tool)
+}
+
+func (p *process) recoveryOptions() recovery.Options {
+	values, err := parseConfig(p.machine.propertiesFile())
+	must(err)
+	return recovery.Options{Config: values, FS: p.disk, Dial: p.port.dial, Now: p.machine.now}
+}
+
+// runElection runs gregor recover --bootstrap-server --execute for one partition.
+func (w *world) runElection(name partitionName) error {
+	w.logf("run gregor recover for %v", name)
+	plan, err := recovery.PrepareElections(w.failed, recovery.ElectionOptions{
+		Bootstrap: w.bootstrap.list(),
+		Ask:       recovery.AskOver(w.clientPort.dial),
+		Topic:     name.topic,
+		Partition: &name.index,
+	})
+	if err != nil {
+		return err
+	}
+	plan.Print(w.history)
+	return plan.Execute(w.failed, w.history)
+}

@@ -1,0 +1,211 @@
+package nodes
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+)
+
+// patience is how long the operator waits for anything that must happen.
+const patience = time.Minute
+
+// Options narrow down what a seed decides.
+type Options struct {
+	Mistakes []string   // the names of the mistakes to choose from; empty: all
+	Layouts  []string   // the names of the layouts to choose from; empty: all
+	Trace    io.Writer  // gets the history while it happens; may be nil
+	LogLevel slog.Level // of the nodes
+}
+
+// Result is the outcome of a world.
+type Result struct {
+	Err      error // the first check that failed
+	Layout   string
+	Mistakes []string // those that were begun
+	Took     time.Duration
+	History  fmt.Stringer
+}
+
+// world is a cluster with its clients and its operator. The operator is the goroutine that calls Run.
+type world struct {
+	options Options
+	random  *rand.Rand // the operator's choices
+	history *history
+	network *network
+
+	layout   string
+	machines []*machine // those that belong to the cluster
+	dynamic  bool       // the voters are in the metadata log (kraft.version 1)
+
+	clientPort *port
+	bootstrap  bootstrapServers
+	client     *client   // the operator's
+	producer   *producer // the operator's
+	topicCount int
+
+	ledger ledger
+	seen   observations
+
+	goroutines sync.WaitGroup
+	processes  []*process
+	failed     context.Context // its cause is the first check that failed
+	setFailed  context.CancelCauseFunc
+}
+
+// aborted is the panic that ends the operator's steps after a check has failed.
+type aborted struct{}
+
+func newWorld(seed uint64, o Options) *world {
+	w := &world{
+		options:   o,
+		random:    rand.New(rand.NewPCG(seed, 1)),
+		history:   &history{began: time.Now(), trace: o.Trace},
+		network:   newNetwork(seed),
+		bootstrap: bootstrapServers{processes: map[string]*process{}},
+		ledger:    ledger{records: map[partitionName][]*ackedRecord{}},
+		seen:      observations{metadataLeaders: map[int32]*machine{}, partitionLeaders: map[partitionEpoch]partitionLeader{}},
+	}
+	w.failed, w.setFailed = context.WithCancelCause(context.Background())
+	w.clientPort = w.network.attach(clientHost, false)
+	w.client = w.newClient()
+	w.producer = w.newProducer("a")
+	return w
+}
+
+// Run simulates one world. It must be called in a bubble of testing/synctest.
+func Run(seed uint64, o Options) Result {
+	w := newWorld(seed, o)
+	result := Result{History: w.history}
+	w.play(seed, &result)
+	result.Err = context.Cause(w.failed)
+	result.Took = time.Since(w.history.began)
+	w.close()
+	return result
+}
+
+// play sets up a cluster and makes one or two mistakes. The cluster must serve all records after each.
+func (w *world) play(seed uint64, result *Result) {
+	defer func() {
+		if reason := recover(); reason != nil && reason != (aborted{}) {
+			panic(reason)
+		}
+	}()
+	first := w.chooseFirstMistake()
+	result.Layout = w.layout
+	w.setUp()
+	w.goroutines.Go(func() { w.newProducer("b").keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
+	w.make(first, result)
+	if w.oneIn(4) {
+		possible := slices.DeleteFunc(w.allowedMistakes(), func(m mistake) bool { return !m.applies(w) })
+		if len(possible) > 0 {
+			w.make(pick(w, possible), result)
+		}
+	}
+	w.createTopic(w.newTopic())
+	w.checkRecords()
+}
+
+func (w *world) make(m mistake, result *Result) {
+	w.logf("MISTAKE %s", m.name)
+	result.Mistakes = append(result.Mistakes, m.name)
+	m.play(w)
+	w.awaitService()
+	w.checkRecords()
+}
+
+// close kills all processes, and waits until their goroutines have ended.
+func (w *world) close() {
+	w.setFailed(nil)
+	for _, p := range w.processes {
+		p.end(false)
+	}
+	w.clientPort.close(false)
+	w.goroutines.Wait()
+	// ZooKeeper's client library ends its goroutines only after a pause, and the clock of a bubble stops with its test.
+	time.Sleep(5 * time.Second)
+}
+
+func (w *world) logf(format string, args ...any) { w.history.add(nil, fmt.Sprintf(format, args...)) }
+
+// violate notes that a check has failed. Any goroutine may call it.
+func (w *world) violate(format string, args ...any) {
+	if w.failed.Err() == nil {
+		w.logf("FAILED: "+format, args...)
+		w.setFailed(fmt.Errorf(format, args...))
+	}
+}
+
+// fail is violate for the operator. It does not return.
+func (w *world) fail(format string, args ...any) {
+	w.violate(format, args...)
+	panic(aborted{})
+}
+
+// pause lets the cluster run. It does not return if a check fails meanwhile.
+func (w *world) pause(d time.Duration) {
+	if !sleep(w.failed, d) {
+		panic(aborted{})
+	}
+}
+
+// within calls try until it succeeds or the time is up, and returns its last error.
+func (w *world) within(limit time.Duration, try func() error) error {
+	deadline := time.Now().Add(limit)
+	for interval := 20 * time.Millisecond; ; interval = min(2*interval, 500*time.Millisecond) {
+		err := try()
+		if err == nil || isDue(deadline) {
+			return err
+		}
+		w.pause(interval)
+	}
+}
+
+// await calls try until it succeeds. If it does not, the world fails with this complaint.
+func (w *world) await(complaint string, try func() error) {
+	if err := w.within(patience, try); err != nil {
+		w.fail("%s: %v", complaint, err)
+	}
+}
+
+func (w *world) oneIn(n int) bool { return w.random.IntN(n) == 0 }
+
+func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.random.Int64N(int64(d))) }
+
+func pick[T any](w *world, list []T) T { return list[w.random.IntN(len(list))] }
+
+func shuffled[T any](w *world, list []T) []T {
+	list = slices.Clone(list)
+	w.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
+
+func (w *world) machinesThat(match func(*machine) bool) []*machine {
+	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return !match(m) })
+}
+
+func (w *world) brokers() []*machine     { return w.machinesThat((*machine).isBroker) }
+func (w *world) controllers() []*machine { return w.machinesThat((*machine).isController) }
+
+// nodes returns all machines but ZooKeeper's.
+func (w *world) nodes() []*machine {
+	return w.machinesThat(func(m *machine) bool { return !m.isZooKeeper })
+}
+
+func (w *world) onZooKeeper() bool { return w.machines[0].isZooKeeper }
+
+// metadataServers returns the controllers, or ZooKeeper.
+func (w *world) metadataServers() []*machine {
+	return w.machinesThat(func(m *machine) bool { return m.isZooKeeper || m.isController() })
+}
+
+// isOnlyVoter reports whether no other machine decides about the metadata.
+func (w *world) isOnlyVoter(m *machine) bool { return m.isController() && len(w.controllers()) == 1 }
+
+func without(list []*machine, left ...*machine) []*machine {
+	return slices.DeleteFunc(slices.Clone(list), func(m *machine) bool { return slices.Contains(left, m) })
+}
