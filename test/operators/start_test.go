@@ -12,7 +12,7 @@ import (
 )
 
 // A static quorum grows from one voter to three when all files are edited. The old voter may start long before the new ones.
-func TestStaticQuorumGrowsFromOneToThree(t *testing.T) {
+func TestStaticQuorumGrowsByEditingAllFiles(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)
 	first := nodes[0]
