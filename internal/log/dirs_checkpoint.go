@@ -159,14 +159,12 @@ func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 	return nil
 }
 
-// rewriteCheckpoints is called when logs have come or gone. writeCheckpoint counts the logs that are not open, but does not
-// notice when one has replaced another.
+// rewriteCheckpoints writes all checkpoints. writeCheckpoint counts the logs that are not open, but does not notice when one has
+// replaced another.
 func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
-	if d.hasBroken(dir) {
-		dir.checkpoints.Lock()
-		dir.written = [checkpointKinds]int{-1, -1, -1, -1}
-		dir.checkpoints.Unlock()
-	}
+	dir.checkpoints.Lock()
+	dir.written = [checkpointKinds]int{-1, -1, -1, -1}
+	dir.checkpoints.Unlock()
 	return d.checkpoint(dir, true)
 }
 

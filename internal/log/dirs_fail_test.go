@@ -150,3 +150,31 @@ func TestLogThatCouldNotBeCreatedIsNotInTheWay(t *testing.T) {
 		}
 	}
 }
+
+func TestTooFewDescriptorsAtTheStartTakeNoDirectoryOffline(t *testing.T) {
+	for n, complete := 0, false; !complete; n++ {
+		f := newSteppedFixture(t)
+		hook := f.refusing()
+		d := f.open()
+		f.committed(d, "/b", 0, "a")
+		f.close(d)
+		left := n
+		*hook = func(op vfs.Op, _ string) error {
+			if op != vfs.OpOpen && op != vfs.OpCreate && op != vfs.OpSyncDir {
+				return nil
+			}
+			left--
+			if left == -1 {
+				return syscall.EMFILE
+			}
+			return nil
+		}
+		d, err := OpenDirs(f.o)
+		complete = left >= 0
+		if err != nil {
+			expectError(t, err, ErrTooManyFiles)
+			continue
+		}
+		f.wantAllOnline(d)
+	}
+}

@@ -242,8 +242,8 @@ func parseRetiredName(name, suffix string) (topic string, partition int32, digit
 }
 
 // finishMoves finishes moves that a crash interrupted, before the logs are loaded. It returns in how many directories each
-// partition has a log then.
-func (d *Dirs) finishMoves() (places map[partitionKey]int) {
+// partition has a log then. The error is a shortage of the system.
+func (d *Dirs) finishMoves() (places map[partitionKey]int, err error) {
 	type move struct {
 		key    partitionKey
 		digits string
@@ -260,6 +260,9 @@ func (d *Dirs) finishMoves() (places map[partitionKey]int) {
 			continue
 		}
 		names, err := d.fs.ReadDir(dir.path)
+		if isShortage(err) {
+			return nil, retriable(err)
+		}
 		if err != nil {
 			d.fail(dir, err) // without its names a second copy of a log would not be noticed
 			continue
@@ -284,6 +287,9 @@ func (d *Dirs) finishMoves() (places map[partitionKey]int) {
 		if err == nil {
 			err = d.fs.SyncDir(f.dir.path)
 		}
+		if isShortage(err) {
+			return nil, retriable(err)
+		}
 		if err != nil {
 			d.fail(f.dir, err)
 			continue
@@ -291,5 +297,5 @@ func (d *Dirs) finishMoves() (places map[partitionKey]int) {
 		d.slog.Info("finished an interrupted move of a replica between log directories", "dir", path)
 		places[key]++
 	}
-	return places
+	return places, nil
 }

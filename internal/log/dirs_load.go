@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,8 +10,24 @@ import (
 	"strings"
 )
 
-// loadDir loads the logs of one directory. places counts the logs of each partition in all directories.
-func (d *Dirs) loadDir(dir *logDir, places map[partitionKey]int) {
+// loadDirs loads the logs of all directories. Errors: a shortage of the system; that of a directory if all have failed.
+func (d *Dirs) loadDirs() error {
+	places, err := d.finishMoves()
+	if err != nil {
+		return err
+	}
+	errs := make([]error, len(d.dirs))
+	parallel(len(d.dirs), d.dirThreads(), func(i int) {
+		if d.dirs[i].offline() == nil {
+			errs[i] = d.loadDir(d.dirs[i], places)
+		}
+	})
+	return cmp.Or(errors.Join(errs...), d.anyOnline())
+}
+
+// loadDir loads the logs of one directory. places counts the logs of each partition in all directories. It returns a shortage
+// of the system; another error takes the directory offline.
+func (d *Dirs) loadDir(dir *logDir, places map[partitionKey]int) error {
 	begun := d.o.Clock()
 	n, err := d.loadLogs(dir, places)
 	if err == nil {
@@ -23,12 +40,16 @@ func (d *Dirs) loadDir(dir *logDir, places map[partitionKey]int) {
 	if err == nil {
 		err = d.writeBoot(dir)
 	}
+	if isShortage(err) {
+		return fmt.Errorf("loading log directory %s: %w", dir.path, retriable(err))
+	}
 	if err != nil && !errors.Is(err, ErrNoSpace) {
 		d.fail(dir, err)
-		return
+		return nil
 	}
 	// An empty directory counts as clean.
 	d.slog.Info("logs loaded", "dir", dir.path, "logs", n, "clean", dir.clean || n == 0, "ms", d.o.Clock().Sub(begun).Milliseconds())
+	return nil
 }
 
 func (d *Dirs) loadLogs(dir *logDir, places map[partitionKey]int) (int, error) {

@@ -70,6 +70,9 @@ func (d *Dirs) takeDirs(create func(*logDir) bool) error {
 		if errors.Is(err, ErrLocked) || errors.Is(err, ErrInconsistent) {
 			return err
 		}
+		if isShortage(err) {
+			return retriable(err)
+		}
 		if err != nil {
 			d.leaveOffline(dir, err)
 		}

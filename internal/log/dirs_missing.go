@@ -83,7 +83,7 @@ func (d *Dirs) forgetMissing(key partitionKey) error {
 	if !missing || m.dir.offline() != nil {
 		return nil
 	}
-	if err := d.rewriteCheckpoints(m.dir); err != nil {
+	if err := d.checkpoint(m.dir, true); err != nil {
 		d.noteMissing(key, m)
 		return err
 	}

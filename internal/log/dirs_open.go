@@ -47,13 +47,7 @@ func (l *LockedDirs) Open(o OpenOptions) (*Dirs, error) {
 		return nil, err
 	}
 	d.background.start(d)
-	places := d.finishMoves()
-	parallel(len(d.dirs), d.dirThreads(), func(i int) {
-		if d.dirs[i].offline() == nil {
-			d.loadDir(d.dirs[i], places)
-		}
-	})
-	if err := d.anyOnline(); err != nil {
+	if err := d.loadDirs(); err != nil {
 		d.background.stop()
 		d.unlock()
 		return nil, err
@@ -129,7 +123,7 @@ func (d *Dirs) prepareDirs(o OpenOptions) error {
 		}
 		err := d.prepareDir(dir, o)
 		if retriable(err) != nil {
-			return fmt.Errorf("preparing log directory %s: %w", dir.path, err)
+			return fmt.Errorf("preparing log directory %s: %w", dir.path, retriable(err))
 		}
 		if err != nil {
 			d.leaveOffline(dir, err)

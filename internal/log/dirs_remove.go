@@ -106,7 +106,7 @@ func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	// The checkpoints must not have the offsets of this log when a partition of the same name is created. A full disk is no
 	// reason to stop: the deletion makes space.
-	if err := d.rewriteCheckpoints(dir); err != nil && retriable(err) == nil {
+	if err := d.checkpoint(dir, true); err != nil && retriable(err) == nil {
 		return err
 	}
 	var errs []error

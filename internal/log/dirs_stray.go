@@ -3,7 +3,6 @@ package log
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 )
 
@@ -231,23 +230,4 @@ func (d *Dirs) bringBack(key partitionKey, s strayLog) error {
 		return err
 	}
 	return d.syncNamesOf(s.dir)
-}
-
-// SetAsideSize counts the directories that were set aside on this node, also metadata logs, and their bytes.
-func (d *Dirs) SetAsideSize() (directories int, bytes int64) {
-	var paths []string
-	if d.o.MetadataDir != "" && !slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return samePath(dir.path, d.o.MetadataDir) }) {
-		paths = append(paths, filepath.Clean(d.o.MetadataDir))
-	}
-	for _, dir := range d.dirs {
-		if dir.offline() == nil {
-			paths = append(paths, dir.path)
-		}
-	}
-	for _, path := range paths {
-		n, size, _ := SetAsideSize(d.fs, path) // a write will report an error
-		directories += n
-		bytes += size
-	}
-	return directories, bytes
 }

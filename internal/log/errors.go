@@ -112,6 +112,9 @@ func retriable(err error) error {
 // Retriable reports whether an operation that failed with err may succeed later without a repair.
 func Retriable(err error) bool { return retriable(err) != nil }
 
+// isShortage reports whether the process lacks descriptors or memory. A start then fails: it must not take a good disk offline.
+func isShortage(err error) bool { return isTooManyFiles(err) || isBusy(err) }
+
 // retryTimeout is how long retryBriefly tries again.
 const retryTimeout = 5 * time.Second
 

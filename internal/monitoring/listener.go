@@ -39,6 +39,7 @@ type Parts struct {
 	Probes     controlplane.Probes
 	Broker     *collect.Broker // nil if the node is not a broker; Start sets its Send
 	Brokers    interbroker.Dialer
+	SetAside   func() (directories int, bytes int64) // counts what is kept on the disks but not served
 }
 
 // Listener is the HTTP listener of a node. Without web.listener its methods do nothing.

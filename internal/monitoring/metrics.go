@@ -18,6 +18,7 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 		Controller:       h.parts.Controller,
 		ControllerServer: h.parts.Probes.ControllerServer,
 		Broker:           h.parts.Broker,
+		SetAside:         h.parts.SetAside,
 		MaxSeries:        func() int { return h.o.Live.Load().Int("metrics.max.series") },
 	})
 	return h.parts.Controller.AddPublisher(ctx, h.collector)

@@ -62,7 +62,7 @@ func (n *Node) newBroker() {
 
 // monitoredParts returns the parts that the HTTP listener reports on.
 func (n *Node) monitoredParts() monitoring.Parts {
-	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer()}
+	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer(), SetAside: n.setAside}
 	if b := &n.broker; b.server != nil {
 		parts.Broker = &collect.Broker{
 			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,

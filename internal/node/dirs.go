@@ -100,7 +100,26 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 		return membership.ExplainDir(err, "metadata.log.dir")
 	}
 	n.storage.metadata = lock
+	if directories, bytes, _ := log.SetAsideSize(n.disk, v.MetadataDir()); directories > 0 { // the journal reports an error
+		n.log.Warn("set-aside data found; it is kept but not served", "dir", v.MetadataDir(), "bytes", bytes, "remove_with", log.RemoveSetAsideCommand)
+	}
 	return nil
+}
+
+// setAside counts what was set aside in the directories of a running node. It leaves failed disks alone, which may hang.
+func (n *Node) setAside() (directories int, bytes int64) {
+	paths := slices.Clone(n.live.Load().Directories())
+	if n.storage.dirs != nil {
+		for _, d := range n.storage.dirs.Dirs() {
+			paths = slices.DeleteFunc(paths, func(path string) bool { return d.Err != nil && path == d.Path })
+		}
+	}
+	for _, path := range paths {
+		count, size, _ := log.SetAsideSize(n.disk, path) // a write will report an error
+		directories += count
+		bytes += size
+	}
+	return directories, bytes
 }
 
 // openLogs formats the empty log directories, removes the markers of a clean shutdown, and recovers and loads the logs.

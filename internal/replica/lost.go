@@ -22,11 +22,16 @@ import (
 
 // losses are the replicas that are lost.
 type losses struct {
-	mu sync.Mutex
-	// The value says that the metadata has shown the loss. A controller of Apache Kafka that does not know of it may elect the
+	mu       sync.Mutex
+	replicas map[*Partition]loss
+	unlogged []string // the names of those that wait for the operator
+}
+
+type loss struct {
+	// shown says that the metadata has shown the loss. A controller of Apache Kafka that does not know of it may elect the
 	// replica uncleanly, without the operator.
-	shown      map[*Partition]bool
-	unreported []string // the names of those that wait and have not been logged
+	shown    bool
+	reported bool
 }
 
 // noteStart is called with the replicas of the first metadata, before they get their logs. If one of them is in a directory that
@@ -74,7 +79,7 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	me := m.o.NodeID
 	dir := mp.Dir(me)
 	shownNow := dir.IsLostDir() || m.inAbsentDir(mp) || !m.image.HasDirectories()
-	shown, isNews := m.losses.add(p, shownNow)
+	shown := m.losses.add(p, shownNow)
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
 	// Apache Kafka's controller leaves a replica eligible when its directory is lost. Nothing more can be done about that.
 	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !dir.IsLostDir()
@@ -89,37 +94,44 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	if (!shownNow || mp.Leader != metadata.NoLeader) && !dir.IsLostDir() && m.o.AssignDirs != nil && m.image.HasDirectories() {
 		m.placements.tell(p.key(), m.image.LostDir())
 	}
-	if isNews {
+	if !otherLeads {
 		m.losses.report(p)
 	}
 	return ErrLogLost
 }
 
-// add marks a replica as lost. It returns whether the metadata has ever shown that, and whether it is the first time.
-func (ls *losses) add(p *Partition, shownNow bool) (shown, first bool) {
+// add marks a replica as lost. It returns whether the metadata has ever shown that.
+func (ls *losses) add(p *Partition, shownNow bool) (shown bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if ls.shown == nil {
-		ls.shown = make(map[*Partition]bool)
+	if ls.replicas == nil {
+		ls.replicas = make(map[*Partition]loss)
 	}
-	shown, known := ls.shown[p]
-	ls.shown[p] = shown || shownNow
+	l := ls.replicas[p]
+	l.shown = l.shown || shownNow
+	ls.replicas[p] = l
 	p.lost.Store(true)
-	return shown || shownNow, !known
+	return l.shown
 }
 
 // forget is for a replica that has a log, or that was removed from this broker.
 func (ls *losses) forget(p *Partition) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	delete(ls.shown, p)
+	delete(ls.replicas, p)
 	p.lost.Store(false)
 }
 
+// report has a replica logged, once.
 func (ls *losses) report(p *Partition) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	ls.unreported = append(ls.unreported, fmt.Sprintf("%s-%d", p.topic, p.index))
+	l := ls.replicas[p]
+	if !l.reported {
+		ls.unlogged = append(ls.unlogged, fmt.Sprintf("%s-%d", p.topic, p.index))
+	}
+	l.reported = true
+	ls.replicas[p] = l
 }
 
 // maxNamedLosses is how many partitions one line of the log names.
@@ -129,8 +141,8 @@ const maxNamedLosses = 20
 // more consequences. publishing is held.
 func (m *Manager) reviewLosses() {
 	m.losses.mu.Lock()
-	names, left := m.losses.unreported, len(m.losses.shown)
-	m.losses.unreported = nil
+	names, left := m.losses.unlogged, len(m.losses.replicas)
+	m.losses.unlogged = nil
 	m.losses.mu.Unlock()
 	if len(names) > 0 {
 		slices.Sort(names)

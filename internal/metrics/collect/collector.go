@@ -33,6 +33,7 @@ import (
 type Parts struct {
 	NodeID           int32
 	MaxSeries        func() int
+	SetAside         func() (directories int, bytes int64)
 	Controller       *controller.Controller
 	ControllerServer *server.Server // nil without a controller listener
 	Broker           *Broker        // nil if the node is no broker
@@ -89,6 +90,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 	s.requests()
 	s.cluster()
 	s.quorum()
+	s.setAside()
 	if c.Broker != nil {
 		s.disks()
 		s.topics()

@@ -97,10 +97,14 @@ func (s *scrape) disks() {
 		}
 	}
 	s.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.").Int("", offline)
-	directories, bytes := s.Broker.Dirs.SetAsideSize()
-	s.Gauge("gregor_set_aside_directories", "Directories with records that are kept but not served.").Int("", int64(directories))
-	s.Gauge("gregor_set_aside_bytes", "Bytes of the directories that are kept but not served.").Int("", bytes)
 	s.Histogram("gregor_fsync_seconds", "Time to sync a file of a partition.").Times("", timing.Read(s.Broker.Syncs))
 	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Int("", metrics.ProcValue("io", "read_bytes:"))
 	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Int("", metrics.ProcValue("io", "write_bytes:"))
+}
+
+// setAside has what is kept on the disks but not served. Controllers have it too, for metadata logs.
+func (s *scrape) setAside() {
+	directories, bytes := s.SetAside()
+	s.Gauge("gregor_set_aside_directories", "Directories with records that are kept but not served.").Int("", int64(directories))
+	s.Gauge("gregor_set_aside_bytes", "Bytes of the directories that are kept but not served.").Int("", bytes)
 }
