@@ -125,6 +125,7 @@ func (e *Engine) leftOutBy(id int32, offset int64) {
 			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
 		}
 		if e.isRemovedAt(offset) {
+			e.removalEnd = max(e.removalEnd, offset+1)
 			e.removed(id)
 		}
 		return nil

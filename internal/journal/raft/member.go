@@ -89,7 +89,7 @@ func (m *Member) change(vote bool) {
 	if m.closed || !m.started || m.changed != nil || (m.engine != nil) == vote {
 		return
 	}
-	if m.observer != nil && m.observer.forgetful.Load() {
+	if m.observer != nil && (m.observer.forgetful.Load() || m.observer.lacksRemoval()) {
 		return // it asks again when it has caught up
 	}
 	old := journal.Journal(m.observer)
@@ -118,7 +118,7 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 	if !vote {
 		m.relay.Follow(m.last.Epoch, -1)
 		options := m.o
-		options.committed = m.last.Committed
+		options.committed, options.removalEnd = m.last.Committed, old.(*Engine).removalEnd
 		if o, err = OpenObserver(options); err == nil {
 			err = o.Start(&m.relay)
 		}

@@ -21,6 +21,7 @@ type ObserverOptions struct {
 	Bootstrap  []string // "host:port" of controllers (controller.quorum.bootstrap.servers), beside Voters
 	FetchWait  time.Duration
 	committed  int64         // after a change from voter to observer: the known committed offset
+	removalEnd int64         // the same: where the change ends that has removed this node; 0 if that is not known
 	added      func()        // called when the log of an Apache Kafka leader names this node as a voter
 	FetchLimit time.Duration // longest time without an answer of the leader (controller.quorum.fetch.timeout.ms); 0: two seconds
 }

@@ -295,10 +295,14 @@ func (e *Observer) remind(round, times int) {
 	})
 }
 
+// lacksRemoval reports whether this node was told of its removal, and has not fetched that change yet. Until then its log still names
+// it as a voter, and so do those of the others that a recovery has left out. They must not make each other voters again.
+func (e *Observer) lacksRemoval() bool { return e.Status().EndOffset < e.o.removalEnd }
+
 // returnToVoters makes a controller a voter again that has caught up as an observer, although it was not removed: its log lacked
 // Options.Seen, or a node of another history has said that it was removed. It may have forgotten votes, so it joins.
 func (e *Observer) returnToVoters(highWatermark int64) error {
-	if e.o.added == nil || highWatermark < 0 || e.log.endOffset() < highWatermark || e.log.lastEpoch() != e.epoch {
+	if e.o.added == nil || highWatermark < 0 || e.log.endOffset() < highWatermark || e.log.lastEpoch() != e.epoch || e.lacksRemoval() {
 		return nil
 	}
 	set := e.log.voters()

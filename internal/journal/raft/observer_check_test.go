@@ -226,6 +226,33 @@ func TestNodesFollowARecoveredLog(t *testing.T) {
 	}
 }
 
+// A voter that was told of its removal does not vote again because a leader from before the removal still counts it.
+func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3)
+	for _, p := range nodes {
+		p.startMember(t)
+	}
+	_, leader := write(t, nodes, "a")
+	p := without(nodes, leader)[0]
+	m := p.e.(*Member)
+	e, _ := m.now()
+	e.leftOutBy(leader.o.NodeID, 1<<20)
+	var o *Observer
+	kit.Until(t, "it is an observer", func() bool {
+		_, o = m.now()
+		return o != nil
+	})
+	for _, value := range []string{"b", "c"} {
+		at, _ := write(t, without(nodes, p), value)
+		p.has(t, at)
+	}
+	m.Handle(&MessageRequest{ClusterID: "c", From: leader.o.NodeID, To: p.o.NodeID, ToDirectory: p.o.DirectoryID})
+	if _, now := m.now(); now != o {
+		t.Error("it has become a voter again")
+	}
+}
+
 // A controller whose log is of another history than its node has seen sets it aside, fetches the right one, and votes again.
 func TestVoterWithAWrongLogVotesAgain(t *testing.T) {
 	t.Parallel()

@@ -132,8 +132,9 @@ type Engine struct {
 	fetch        *fetching   // of a snapshot of the leader
 	fetched      *checkpoint // a complete one that still has its temporary name
 	wasRemoved   bool
-	silent       int // ticks since the last message of a leader
-	offered      int // ticks since snapshots were offered again
+	removalEnd   int64 // after the committed change without this node that another voter has reported; 0: none has
+	silent       int   // ticks since the last message of a leader
+	offered      int   // ticks since snapshots were offered again
 	replicas     map[int32]*replica
 	unsaved      unsaved
 	appended     appended
