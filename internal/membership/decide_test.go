@@ -62,6 +62,9 @@ var directoryExamples = []example{
 	{"two metadata logs, and the memory knows which", single, all(ranWith(1), secondLog), serves("ours alone", "not used")},
 	{"the disk with the metadata is not mounted", single, all(ranWith(1), emptied("/a")), refuses("/a has no metadata log (it was in /a)", "mount the disk", recoverAdvice)},
 	{"the same with directories of a released version", single, all(ranWith(1), withoutMemory, emptied("/a")), refuses("has no metadata log")},
+	{"the same on a node that had only just registered", single, all(ranWith(), emptied("/a"), in("/b", func(d *Directory) {
+		d.Topics, d.Memory = nil, &Memory{ClusterID: "ours", NodeID: 1, NextIncarnation: ID{1}}
+	})), refuses("has no metadata log")},
 	{"the same with cluster.id", onlyVoter + " cluster.id=ours", all(ranWith(1), emptied("/a"), listened), refuses("has no metadata log")},
 	{"the same with a bootstrap server", bySelf, all(ranWith(1), emptied("/a"), listened), refuses("has no metadata log")},
 	{"the same after format --standalone", byThree, all(ranWith(1), emptied("/a"), formatted, logNames(1)), refuses("has no metadata log")},

@@ -155,6 +155,11 @@ func (m *Memory) directory(id ID) *KnownDirectory {
 	return &m.Directories[i]
 }
 
+// hasPast reports whether the node has seen its cluster run.
+func (m *Memory) hasPast() bool {
+	return !m.Seen.IsZero() || !m.NextIncarnation.IsZero() || len(m.Voters) > 0
+}
+
 // registeredAs reports whether an incarnation is the last one of this directory's broker.
 func (m *Memory) registeredAs(incarnation ID) bool {
 	return !incarnation.IsZero() && (incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation)

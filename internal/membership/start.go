@@ -106,15 +106,14 @@ func (m *Member) JoinQuorum(ctx context.Context) error {
 // joined completes the identity of this node.
 func (m *Member) joined(clusterID string) {
 	m.id.ClusterID, m.facts.Joined, m.facts.Settings.NodeID = clusterID, clusterID, m.id.NodeID
-	m.updateIdentity(func(who *peer.Identity) {
-		who.ClusterID, who.NodeID, who.Newcomers = clusterID, m.id.NodeID, m.plan.Newcomers
-	})
+	m.updateIdentity(func(who *peer.Identity) { who.NodeID, who.Newcomers = m.id.NodeID, m.plan.Newcomers })
 }
 
 // DirsLocked says that this process has locked its directories. It formats the metadata directory if that is new.
 func (m *Member) DirsLocked() error {
 	m.keeper = newKeeper(m)
 	if m.facts.Settings.ZooKeeper != nil {
+		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })
 		return nil
 	}
 	dir := m.o.Live.Load().MetadataDir()
@@ -129,7 +128,8 @@ func (m *Member) DirsLocked() error {
 	if err != nil {
 		return ExplainDir(err, "metadata.log.dir")
 	}
-	m.updateIdentity(func(who *peer.Identity) { who.DirectoryID = meta.DirectoryID })
+	// Others may take a new cluster id only now. Otherwise a kill could leave them with an id that no controller has.
+	m.updateIdentity(func(who *peer.Identity) { who.ClusterID, who.DirectoryID = m.id.ClusterID, meta.DirectoryID })
 	m.keeper.useMetadataDir(dir, meta.DirectoryID)
 	if m.plan.OldVoters != nil {
 		m.keeper.keepOldVoters(newSituation(m.facts).own, m.plan.OldVoters)
@@ -191,6 +191,9 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	m.facts.Metadata, m.facts.MetadataCopy = nil, nil
 	if !m.facts.Settings.Roles.Broker {
 		m.keeper.start()
+		if m.facts.HadLeader && !m.facts.Disks.memory().hasPast() { // a broker does this before it registers
+			m.keeper.write()
+		}
 	}
 	m.watchControllers()
 	return nil

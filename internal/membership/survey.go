@@ -92,21 +92,23 @@ func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) 
 }
 
 // topicsIn returns the topics that have a partition in a directory. Somebody else's directory may be named like a partition, so at
-// least one of them must have a segment.
+// least one of them must have a segment or a topic id, or be empty as after a power failure.
 func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) {
-	hasSegment := false
+	isPartition := false
 	for _, e := range entries {
 		topic, _, ok := log.ParsePartitionDirName(e.Name())
 		if !ok || e.Type().IsRegular() || e.Name() == raft.TopicDir {
 			continue
 		}
 		topics = append(topics, topic)
-		if !hasSegment {
+		if !isPartition {
 			files, err := fsys.ReadDir(filepath.Join(dir, e.Name()))
-			hasSegment = err != nil || slices.ContainsFunc(files, func(f fs.DirEntry) bool { return strings.HasSuffix(f.Name(), ".log") })
+			isPartition = err != nil || len(files) == 0 || slices.ContainsFunc(files, func(f fs.DirEntry) bool {
+				return strings.HasSuffix(f.Name(), ".log") || f.Name() == "partition.metadata"
+			})
 		}
 	}
-	if !hasSegment {
+	if !isPartition {
 		return nil
 	}
 	slices.Sort(topics)
@@ -139,7 +141,7 @@ func (disks Disks) withPast() *Directory {
 	if d := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }); d != nil {
 		return d
 	}
-	return disks.first(func(d *Directory) bool { return d.hasMetadata() || d.Memory != nil && !d.Memory.Seen.IsZero() })
+	return disks.first(func(d *Directory) bool { return d.hasMetadata() || d.Memory != nil && d.Memory.hasPast() })
 }
 
 // hasMetadata reports whether the directory has a metadata log with records.

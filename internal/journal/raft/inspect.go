@@ -28,7 +28,7 @@ type Summary struct {
 	Voters []journal.Voter
 
 	// The rest is from quorum-state.
-	ClusterID  string  // Apache Kafka leaves it empty
+	ClusterID  string  // empty unless an observer of gregor has written the file
 	LastVoters []int32 // sorted: the voters when this node last took part in an election
 	Observer   bool    // the node did not vote when it wrote the log
 }
