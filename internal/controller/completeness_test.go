@@ -549,7 +549,8 @@ func TestBrokersWithoutReports(t *testing.T) {
 				return
 			}
 			w.assignDir(2, dirID(102))
-			w.pass(sessionMs)
+			w.kill(2)
+			w.start(2, restart{clean: true, newDisk: true}, logreport.Log{})
 			w.wantLeader(none, "with a new disk")
 		})
 	})

@@ -147,3 +147,43 @@ func TestProducerIDsAreReported(t *testing.T) {
 		}
 	}
 }
+
+// The new log of a lost replica counts as lost until a leader has answered, also after a restart. Then it is unfinished until it has
+// caught up.
+func TestNewLogOfALostReplica(t *testing.T) {
+	w := worldWithDirs(t, 2, 1)
+	w.produce(2, "t", AcksLeader, nil, "c")
+	w.settle()
+	w.partitionMax = 1
+	b := w.stop(1)
+	b.moveAway("/e")
+	wantState := func(want logreport.State) {
+		t.Helper()
+		in := w.reportsOf(1)
+		w.publish(elect("t", metadata.NoLeader))
+		w.withoutFetches()
+		if len(in.logs) == 0 || in.logs[len(in.logs)-1].State != want {
+			t.Fatalf("reports %+v, want state %d", in.logs, want)
+		}
+	}
+	b.start()
+	w.withoutFetches()
+	w.wantLost(1, false)
+	wantState(logreport.Lost)
+	if _, err := w.partition(1, "t").LocalEnd(); !errors.Is(err, ErrLogLost) {
+		t.Fatalf("the end of the log: %v, want that it is lost", err)
+	}
+	w.stop(1)
+	b.start()
+	wantState(logreport.Lost)
+
+	w.publish(elect("t", 2))
+	w.fetch(1, 2)
+	wantState(logreport.Filling)
+	w.publish(elect("t", 2))
+	w.settle()
+	wantState(logreport.Present)
+	if end, err := w.partition(1, "t").LocalEnd(); err != nil || end.Offset != 3 || end.LeaderEpoch != 0 {
+		t.Errorf("the log ends at %+v, error %v; want offset 3 in epoch 0", end, err)
+	}
+}
