@@ -19,6 +19,8 @@ type lastRun struct {
 
 // dirHistory is the part of one directory in that.
 type dirHistory struct {
+	noBoot      bool        // its lock file had no boot id
+	isNew       bool        // it had no checkpoints, so no broker has used it as it is
 	clean       bool        // it had the marker of a clean shutdown
 	stopEpoch   int64       // of that marker
 	lastRun     *runRecord  // nil if the machine was restarted since, or nothing is known

@@ -150,15 +150,14 @@ func (d *Dirs) ForgetMissingDir() {
 // the directory looks new, syncs its name.
 func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, dirMissingFile)
-	isNew := !exists(d.fs, filepath.Join(dir.path, recoveryPointCheckpointFile))
-	if isNew {
+	if dir.isNew {
 		dir.changed.Store(true) // rm * leaves the marker of a clean shutdown, whose name begins with a dot
 	}
 	if exists(d.fs, path) {
 		d.notOpen.dirMissing.Store(true)
 		return nil
 	}
-	if !isNew && !known {
+	if !dir.isNew && !known {
 		return nil
 	}
 	d.notOpen.dirMissing.Store(true)

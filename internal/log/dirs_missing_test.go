@@ -111,3 +111,21 @@ func TestMissingDirIsRememberedUntilItIsForgotten(t *testing.T) {
 	want(true, "if the caller says so", OpenOptions{DirMissing: true})
 	want(true, "at the start after that", OpenOptions{})
 }
+
+// After a power failure, damage above the recovery point is a lost write, and all behind it is removed.
+func TestLogCopiedIntoANewDirectoryIsNotCutAtItsDamage(t *testing.T) {
+	f := newSteppedFixture(t)
+	d := f.open()
+	threeSegments(f, d)
+	f.close(d)
+	f.copyTree("/a/t-0", "/new/t-0")
+	f.must(updateFile(f.disk, segmentPath("/new/t-0", 0, logSuffix), writeAll(make([]byte, 30))))
+	f.o.Paths = []string{"/new"}
+	for range 2 {
+		expectError(t, f.open().Broken("t", 0), ErrCorrupt)
+		if s, err := summarize(f.disk, "/new/t-0"); s.end != 6 {
+			t.Fatalf("the files end at offset %d, %v; want 6", s.end, err)
+		}
+		f.disk.Kill()
+	}
+}

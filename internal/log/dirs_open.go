@@ -138,6 +138,10 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	if err := d.format(dir, o.DirectoryIDs); err != nil {
 		return err
 	}
+	dir.isNew = !exists(d.fs, filepath.Join(dir.path, recoveryPointCheckpointFile))
+	if err := d.adoptNewDir(dir); err != nil {
+		return err
+	}
 	if err := d.findMissingDir(dir, o.DirMissing); err != nil {
 		return err
 	}

@@ -23,6 +23,21 @@ func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	dir.pagesLost = failed
 	dir.boot = now != "" && strings.TrimSpace(boot) == now
 	dir.noted.Store(dir.boot)
+	dir.noBoot = owner.BootID == ""
+}
+
+// adoptNewDir notes the current boot id in a directory that no broker has used. If it has logs, somebody has copied them there.
+// They have no recovery points, so a recovery as after a power failure would remove everything behind the first damage.
+func (d *Dirs) adoptNewDir(dir *logDir) error {
+	if !dir.isNew || !dir.noBoot {
+		return nil
+	}
+	if err := dir.lock.NoteBoot(d.fs.BootID()); err != nil && retriable(err) == nil {
+		return err
+	}
+	dir.boot = true
+	dir.noted.Store(true)
+	return nil
 }
 
 // notePagesLost makes the next start write the records again that may not be on disk. The file need not be synced: after a
