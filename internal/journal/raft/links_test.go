@@ -137,7 +137,7 @@ func (s *server) answer(e process, h wire.RequestHeader, body []byte) kmsg.Respo
 			s.t.Error(err)
 		}
 		if e == nil {
-			return &MessageResponse{ErrorCode: kerr.BrokerNotAvailable.Code}
+			return &MessageResponse{ErrorCode: kerr.BrokerNotAvailable.Code, VotersOffset: -1}
 		}
 		return e.Handle(req)
 	case 59:
