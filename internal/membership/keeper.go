@@ -17,6 +17,8 @@ import (
 const (
 	// rememberAfter is how long the keeper collects changes before it writes them.
 	rememberAfter = time.Second
+	// urgentPause is the least time between two writes.
+	urgentPause = 50 * time.Millisecond
 	// maxKnownDirectories limits how many directories are remembered that the node no longer has.
 	maxKnownDirectories = 256
 )
@@ -33,6 +35,7 @@ type keeper struct {
 	copier      *copier // nil unless the metadata is in ZooKeeper
 	started     bool
 
+	urgent  chan struct{} // write without rememberAfter; has room for one signal
 	writing chan struct{} // holds a value during a write; no mutex, because that waits for the disk
 	written Memory        // guarded by writing
 	failing map[string]bool
@@ -42,7 +45,7 @@ type keeper struct {
 }
 
 func newKeeper(m *Member) *keeper {
-	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), writing: make(chan struct{}, 1), failing: map[string]bool{}}
+	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), urgent: make(chan struct{}, 1), writing: make(chan struct{}, 1), failing: map[string]bool{}}
 	k.memory.ClusterID, k.memory.NodeID, k.memory.ZooKeeper = m.id.ClusterID, m.id.NodeID, m.facts.Settings.ZooKeeper != nil
 	k.memory.ProcessID, k.memory.Stopped, k.memory.OlderCopyAccepted = os.Getpid(), false, false
 	return k
@@ -98,10 +101,14 @@ func (k *keeper) start() {
 			case <-ctx.Done():
 				return
 			}
-			if !pause(ctx, rememberAfter) {
+			select {
+			case <-time.After(rememberAfter):
+			case <-k.urgent:
+			case <-ctx.Done():
 				return
 			}
 			k.write()
+			pause(ctx, urgentPause)
 		}
 	})
 }
@@ -123,6 +130,25 @@ func (k *keeper) registered(r KnownRegistration) {
 			}
 		}
 	})
+	k.hurry()
+}
+
+// RememberTopics returns a publisher that has the memory written at once when a topic is created. Otherwise a broker that is killed in
+// that second could not tell metadata from before the topic from metadata in which it was deleted.
+func (m *Member) RememberTopics() metadata.Publisher { return m.keeper }
+
+// Publish implements metadata.Publisher.
+func (k *keeper) Publish(delta *metadata.Delta, _ *metadata.Image) {
+	for t := range delta.Topics() {
+		if t.Created() {
+			k.hurry()
+			return
+		}
+	}
+}
+
+func (k *keeper) hurry() {
+	signal(k.urgent)
 	signal(k.m.history.changed)
 }
 
