@@ -238,8 +238,21 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 		f.disown(conn)
 		f.retry(c)
 	case err != nil || controller.IsNotController(resp):
+		if conn != nil && f.leaderIsElsewhere(conn) {
+			f.disown(conn)
+		}
 		f.retry(c)
 	default:
 		f.finish(c, resp)
 	}
+}
+
+// leaderIsElsewhere reports whether the leader has another address than a connection. Another controller may have taken its old one.
+func (f *Forwarder) leaderIsElsewhere(conn *peer.Conn) bool {
+	leader := f.o.Leader()
+	if leader < 0 {
+		return false
+	}
+	addr, ok := f.o.Endpoint(leader)
+	return ok && addr != conn.Addr()
 }

@@ -188,14 +188,15 @@ func TestChangeThatWouldStopTheQuorumIsRefused(t *testing.T) {
 	createTopic(t, nodes[0], "orders", "1:2")
 }
 
-// A voter keeps an address at which it is reached if only listeners gives it another one.
+// A voter keeps an address at which it is reached if only listeners gives it another one, and adds a new listener.
 func TestVoterKeepsAnAddressThatWorks(t *testing.T) {
 	t.Parallel()
 	n := newNodes(t, 1)[0]
 	_, port, _ := strings.Cut(n.controllerAddr, ":")
 	admin := fmt.Sprint("127.0.0.1:", kit.FreePort(t))
-	n.configure(controller, bootstrapServers(n), "controller.listener.names=CONTROLLER,ADMIN", "listeners=ADMIN://"+admin+",CONTROLLER://"+n.controllerAddr)
+	n.configure(controller, bootstrapServers(n))
 	n.format(ownID, "--initial-controllers", "1@localhost:"+port+":"+firstDirectoryID(n))
+	n.set("controller.listener.names=CONTROLLER,ADMIN", "listeners=ADMIN://"+admin+",CONTROLLER://"+n.controllerAddr)
 	up(n)
 	want := []string{`"CONTROLLER://localhost:` + port + `"`, `"ADMIN://` + admin + `"`}
 	kit.Eventually(t, func() error {

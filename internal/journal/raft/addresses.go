@@ -66,14 +66,14 @@ func (l *link) announce(addr string) {
 	}
 }
 
-// address returns where the voter is connected, or else its stored address.
-func (l *link) address() string {
+// address returns where the voter is connected, or else its stored address. ok is false if another process is there.
+func (l *link) address() (addr string, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != nil && l.conn.Err() == nil {
-		return l.conn.Addr()
+		return l.conn.Addr(), l.confirmed
 	}
-	return l.at.stored
+	return l.at.stored, true
 }
 
 // voterConn is a connection of a link.
@@ -184,7 +184,7 @@ func (e *Engine) Address(id int32) (string, bool) {
 	e.mu.Unlock()
 	if links != nil {
 		if l := links.link(id); l != nil {
-			return l.address(), true
+			return l.address()
 		}
 	}
 	if v == nil || len(v.Endpoints) == 0 {

@@ -149,6 +149,10 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) ([]j
 		return own, nil
 	}
 	who, err := e.identify(ctx, at.Addr())
+	if err != nil && !peer.IsRefused(err) && pause(ctx, updatePause) {
+		// A node closes its connections once during its start, and this one is starting.
+		who, err = e.identify(ctx, at.Addr())
+	}
 	switch {
 	case err != nil:
 		return own, ctx.Err()

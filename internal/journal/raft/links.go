@@ -358,7 +358,8 @@ func (s *links) stopFetch() {
 }
 
 func (l *link) fetch(ctx context.Context, f *fetching) error {
-	conn, err := l.s.e.dial(ctx, l.address())
+	addr, _ := l.address() // a node that does not lead refuses the request
+	conn, err := l.s.e.dial(ctx, addr)
 	if err != nil {
 		return err
 	}

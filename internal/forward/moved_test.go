@@ -1,0 +1,29 @@
+package forward
+
+import (
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+// A leader that has moved is asked at its new address, also if another controller answers at the old one.
+func TestLeaderHasMoved(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add("old", refusing)
+		w.add("new", created(2))
+		w.leader.Store(2)
+		known := time.Now().Add(time.Second)
+		f := New(Options{NodeID: 1, Leader: w.leader.Load, Dial: w.dial, Endpoint: func(int32) (string, bool) {
+			if time.Now().Before(known) {
+				return "old", true
+			}
+			return "new", true
+		}})
+		defer f.Close()
+		if got := by(t, <-do(f, createTopic(7, 20_000))); got != 2 {
+			t.Errorf("answered by %d, want 2", got)
+		}
+	})
+}
