@@ -154,7 +154,7 @@ func TestCloneOnZooKeeperLeavesTheControllerAlone(t *testing.T) {
 	clone := newNodes(t, 1)[0]
 	clone.set(original.properties...)
 	clone.set("listeners=PLAINTEXT://"+clone.addr, logDirs(dir))
-	clone.expectRefusal([]string{dir}, "node.id=1 belongs to another process")
+	clone.expectRefusal([]string{dir}, "node id in use: node.id=1 belongs to another process")
 	orders.expectWorking(original)
 	if strings.Contains(original.process.Out.String(), "no longer the leader") {
 		t.Error("the clone has deposed the original")
