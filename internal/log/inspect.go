@@ -13,7 +13,6 @@ import (
 type Inspection struct {
 	TopicID        [16]byte // zero if partition.metadata is missing or damaged
 	CreatedMs      int64    // when partition.metadata was written
-	StartOffset    int64    // of the first segment
 	EndOffset      int64
 	LatestEpoch    int32 // -1 if there is none
 	NextProducerID int64 // above the ids of all producers that the log remembers
@@ -67,7 +66,7 @@ func Inspect(fsys vfs.FS, dir string) (Inspection, error) {
 		if i+1 < len(bases) && bases[i+1] <= from {
 			continue
 		}
-		in.StartOffset, in.EndOffset = bases[0], base
+		in.EndOffset = base
 		if err := in.readBatches(fsys, dir, base, from); err != nil {
 			return in, err
 		}

@@ -83,8 +83,8 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 			continue
 		}
 		if q.who.SeenOffset > best.Offset() || q.who.SeenEpoch > best.Epoch() {
-			return fmt.Errorf("%w: %s has seen the metadata up to offset %d, but the best copy ends at offset %d. Stop that broker, and add its directories with --from. "+
-				"On another machine, `gregor recover --config FILE --export OUT` writes a file for --from", ErrRunning, q, q.who.SeenOffset, best.Offset())
+			return fmt.Errorf("%w: %s has seen the metadata up to offset %d, but the best copy ends at offset %d. Stop that broker, and add its directories with --from. %s",
+				ErrRunning, q, q.who.SeenOffset, best.Offset(), exportAdvice)
 		}
 		add(&r.notes, "Broker %d runs at %s. Restart it after the recovery.", q.id, q.addr)
 	}
@@ -95,7 +95,7 @@ func (r *recovery) judgeController(q *question) error {
 	switch {
 	case isSilence(q.err):
 		if q.id != r.nodeID {
-			add(&r.notes, "No answer from %s: %v.", q, q.err)
+			add(&r.notes, "No answer from %s: %v.", q, rootOf(q.err))
 		}
 	case q.err != nil:
 		return fmt.Errorf("%w: something listens where %s should be, but cannot be asked whether it leads: %v. Stop it, or correct the TLS and SASL settings of the controller listener", ErrRunning, q, q.err)
@@ -120,11 +120,20 @@ func isSilence(err error) bool {
 	return peer.IsReset(err)
 }
 
+// rootOf returns the innermost error, usually that of the operating system.
+func rootOf(err error) error {
+	inner := errors.Unwrap(err)
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		inner = joined.Unwrap()[len(joined.Unwrap())-1]
+	}
+	if inner == nil {
+		return err
+	}
+	return rootOf(inner)
+}
+
 func (r *recovery) dialMarked(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := r.Dial(ctx, addr)
-	if op, ok := errors.AsType[*net.OpError](err); ok {
-		err = op.Err
-	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}

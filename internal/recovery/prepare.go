@@ -30,7 +30,8 @@ type Options struct {
 	ConfigFile string // for the commands in the output; "": FILE
 	// From are log directories of other nodes, metadata logs, snapshot files of brokers on ZooKeeper, and results of Export.
 	From          []string
-	WithStrays    bool // see rebuild.Settings
+	Prefer        string // see rebuild.Settings
+	WithStrays    bool
 	StopRetention bool
 
 	FS   vfs.FS           // nil: that of the operating system
@@ -93,6 +94,9 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	if r.Config.OnZooKeeper() {
 		return r.prepareZooKeeper(ctx)
 	}
+	if r.prepareOlderCopy(r.replaced()) {
+		return nil
+	}
 	if !r.Config.Roles().Controller {
 		return fmt.Errorf("%w on this node: it is only a broker, and its directories are not known to be an older copy. To rebuild the metadata, "+
 			"run `gregor recover --config %s --export OUT` here, and `gregor recover --config FILE --from OUT` on one controller. "+
@@ -105,30 +109,33 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) {
 	result, err := rebuild.Metadata(r.Evidence, rebuild.Settings{
 		ClusterID: r.clusterID, NodeID: r.nodeID, NowMs: r.Now().UnixMilli(), First: first, Internal: r.internal,
-		Authorizer: r.authorizer, AllowEveryone: r.allowEveryone, WithStrays: r.WithStrays, StopRetention: r.StopRetention,
+		Authorizer: r.authorizer, AllowEveryone: r.allowEveryone, Prefer: r.Prefer, WithStrays: r.WithStrays, StopRetention: r.StopRetention,
 	})
 	if err != nil {
 		return nil, err
 	}
 	r.plan.Found, r.plan.Steps, r.plan.Losses = result.Found, result.Changes, result.Losses
-	if result.Chosen == nil && result.Image.NumTopics() == 0 {
+	// A controller has no partitions, so finding none says nothing before a broker's directory has been looked at.
+	hasSeenBroker := r.Config.Roles().Broker || len(r.Directories)+len(r.Empty) > len(r.own)
+	if result.Chosen == nil && result.Image.NumTopics() == 0 && !hasSeenBroker {
 		return nil, errNoSource
 	}
 	return result, nil
 }
 
-var errNoSource = errors.New("no metadata and no partition was found. Mount this node's disks, or name the directories of other nodes with --from. " +
-	"On another machine, `gregor recover --config FILE --export OUT` writes a file for --from")
+var errNoSource = errors.New("no metadata and no partition was found. Mount this node's disks, or name the directories of other nodes with --from. " + exportAdvice)
+
+const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
 // notNeeded is the refusal if the sources know no more than the metadata that would be replaced. A recovery would make brokers
 // accept that metadata, also those that rightly wait for a newer one.
 func notNeeded(where string, result *rebuild.Result) error {
-	text := "start the nodes"
+	unseen := ""
 	if len(result.Unseen) > 0 {
-		text = fmt.Sprintf("it has not seen %s. If a broker says that the metadata is older than what it has seen, stop it and add its directories with --from. "+
-			"On another machine, `gregor recover --config FILE --export OUT` writes a file for --from", rebuild.Named("broker", result.Unseen))
+		unseen = " This command has not seen " + rebuild.Named("broker", result.Unseen) + "."
 	}
-	return fmt.Errorf("%w: %s has all that these sources know; %s", ErrNotNeeded, where, text)
+	return fmt.Errorf("%w: %s has all that these sources know.%s If a broker refuses this metadata, stop it and add its directories with --from. %s",
+		ErrNotNeeded, where, unseen, exportAdvice)
 }
 
 func (r *recovery) snapshotOf(image *metadata.Image) journal.Snapshot {
@@ -165,10 +172,10 @@ func (r *recovery) locked(create string, change func() error) error {
 		}
 	}()
 	for _, dir := range r.Config.Directories() {
-		if _, err := r.FS.Stat(lockPath(dir)); err != nil && filepath.Clean(dir) != filepath.Clean(create) {
+		if _, err := r.FS.Stat(log.LockPath(dir)); err != nil && filepath.Clean(dir) != filepath.Clean(create) {
 			continue
 		}
-		lock, err := r.FS.Lock(lockPath(dir))
+		lock, err := r.FS.Lock(log.LockPath(dir))
 		if err != nil {
 			return explainLock(dir, err)
 		}

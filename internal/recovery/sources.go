@@ -38,8 +38,6 @@ type sources struct {
 
 const noNodeID = -1
 
-func lockPath(dir string) string { return filepath.Join(dir, ".lock") }
-
 func explainLock(dir string, err error) error {
 	var locked *vfs.LockedError
 	if errors.As(err, &locked) {
@@ -115,7 +113,7 @@ func (s *sources) readPath(path string) error {
 		return fmt.Errorf("--from: %w", err)
 	}
 	if isMetadataLog(path, entries) {
-		if err := vfs.CheckUnlocked(s.fs, lockPath(filepath.Dir(path))); err != nil {
+		if err := vfs.CheckUnlocked(s.fs, log.LockPath(filepath.Dir(path))); err != nil {
 			return explainLock(filepath.Dir(path), err)
 		}
 		return s.readMetadataLog(path, rebuild.OtherLog, s.around(path))
@@ -158,7 +156,7 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 	if err != nil {
 		return nil, err
 	}
-	if err := vfs.CheckUnlocked(s.fs, lockPath(path)); err != nil {
+	if err := vfs.CheckUnlocked(s.fs, log.LockPath(path)); err != nil {
 		return nil, explainLock(path, err)
 	}
 	d, err := s.identify(path)
@@ -216,7 +214,12 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	}
 	d.ClusterID, d.NodeID, d.ZooKeeper = cmp.Or(meta.ClusterID, d.ClusterID), max(meta.NodeID, d.NodeID), meta.Version == 0
 	d.ID = cmp.Or(meta.DirectoryID, d.ID)
-	return d, nil
+	if d.ID.IsZero() { // the epochs of Apache Kafka on ZooKeeper are no offsets
+		return d, nil
+	}
+	epoch, _, err := log.ReadCleanShutdown(s.fs, path)
+	d.BrokerEpoch = max(d.BrokerEpoch, epoch)
+	return d, err
 }
 
 func remember(d *rebuild.Directory, m *membership.Memory) {
@@ -281,6 +284,9 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 		return err
 	}
 	c.Directory = d.ID
+	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog { // an older version keeps no memory, but has acted on this log
+		d.Seen = c.LastData()
+	}
 	s.Copies = append(s.Copies, c)
 	return nil
 }
@@ -295,7 +301,7 @@ func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID stri
 		return nil, errNotUnderstood(path, loader.Err)
 	}
 	c := loader.Copy(stored.End, stored.Epoch, stored.Damage)
-	c.Voters = stored.Voters
+	c.Voters, c.IsCommitted = stored.Voters, stored.IsCommitted
 	if c.FormerVoters, err = raft.ReadFormerVoters(fsys, path); err != nil {
 		c.Damage = append(c.Damage, err.Error())
 	}

@@ -26,6 +26,9 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.prepareOlderCopy(old) {
+		return nil
+	}
 	if len(stored.Running) > 0 {
 		return fmt.Errorf("%w: %s has the registration of %s. Stop all brokers first. After a kill, or a restore of ZooKeeper, registrations stay for zookeeper.session.timeout.ms",
 			ErrRunning, where, rebuild.Named("broker", stored.Running))

@@ -23,10 +23,10 @@ type options struct {
 	*tool.Flags
 	connection *client.Connection
 
-	config, override, from, withStrays, stopRetention *tool.Flag
-	export, removeSetAside                            *tool.Flag
-	topic, partition                                  *tool.Flag
-	execute                                           *tool.Flag
+	config, override, from, prefer, withStrays, stopRetention *tool.Flag
+	export, removeSetAside                                    *tool.Flag
+	topic, partition                                          *tool.Flag
+	execute                                                   *tool.Flag
 }
 
 func build(flags *tool.Flags) tool.Action {
@@ -41,10 +41,12 @@ func build(flags *tool.Flags) tool.Action {
 		"gregor recover --bootstrap-server localhost:9092 --topic orders --partition 0",
 		"gregor recover --config config/server.properties --remove-set-aside",
 	}
+	flags.TakesWords() // to refuse them: a source that is ignored would be lost
 	o := &options{Flags: flags}
 	o.config = o.String("config", "file", "The properties file of this node.")
 	o.override = o.String("override", "key=value", "A setting that this node is started with besides its file.").Repeatable()
 	o.from = o.String("from", "path", "One more source: a log directory of another node, a __cluster_metadata-0, a gregor-metadata.checkpoint, or a file of --export. Give all that still exist.").Repeatable()
+	o.prefer = o.String("prefer", "copy", "Take the metadata from this copy instead of the best one. Write it as it is listed under Found.")
 	o.withStrays = o.Switch("with-stray-logs", "Also serve the logs that brokers have set aside because the metadata did not name them.")
 	o.stopRetention = o.Switch("stop-retention", "Set retention.ms=-1 and retention.bytes=-1 for all topics, in case the metadata has outdated settings.")
 	o.export = o.String("export", "file", "Write what this stopped node knows to a new file, for --from on another machine. It changes nothing else.")
@@ -59,6 +61,8 @@ func build(flags *tool.Flags) tool.Action {
 func (o *options) check() error {
 	bootstrap := o.connection.Bootstrap
 	switch {
+	case len(o.Rest) > 0:
+		return tool.Usagef("%s follows no option; give each path its own --from", o.Rest[0])
 	case !tool.ExactlyOne(o.config, bootstrap):
 		return tool.Usagef("give either --config FILE or --bootstrap-server HOST:PORT")
 	case o.partition.Seen() && !o.topic.Seen():
@@ -67,10 +71,10 @@ func (o *options) check() error {
 		return tool.Usagef("--topic needs the name of a topic")
 	}
 	for _, excluded := range [][]*tool.Flag{
-		{bootstrap, o.override, o.from, o.withStrays, o.stopRetention, o.export, o.removeSetAside},
+		{bootstrap, o.override, o.from, o.prefer, o.withStrays, o.stopRetention, o.export, o.removeSetAside},
 		{o.config, o.connection.Config, o.topic},
-		{o.export, o.from, o.withStrays, o.stopRetention, o.removeSetAside},
-		{o.removeSetAside, o.from, o.withStrays, o.stopRetention},
+		{o.export, o.from, o.prefer, o.withStrays, o.stopRetention, o.removeSetAside},
+		{o.removeSetAside, o.from, o.prefer, o.withStrays, o.stopRetention},
 	} {
 		if err := tool.Exclude(excluded[0], excluded[1:]...); err != nil {
 			return err
@@ -103,7 +107,7 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 }
 
 func (o *options) node() (recovery.Options, error) {
-	node := recovery.Options{ConfigFile: o.config.Value(), From: o.from.Values(), WithStrays: o.withStrays.Seen(), StopRetention: o.stopRetention.Seen()}
+	node := recovery.Options{ConfigFile: o.config.Value(), From: o.from.Values(), Prefer: o.prefer.Value(), WithStrays: o.withStrays.Seen(), StopRetention: o.stopRetention.Seen()}
 	props, err := config.ReadProperties(node.ConfigFile)
 	if err != nil {
 		return node, err

@@ -13,10 +13,11 @@ import (
 
 // Stored is what the files of a metadata log say besides its records.
 type Stored struct {
-	End    int64           // the highest offset that a file names, also behind damage
-	Epoch  int32           // the highest epoch that a file names
-	Voters []journal.Voter // of the log; without any there, the ids in quorum-state
-	Damage []string        // what could not be read, or keeps a node from opening the log
+	End         int64           // the highest offset that a file names, also behind damage
+	Epoch       int32           // the highest epoch that a file names
+	Voters      []journal.Voter // of the log; without any there, the ids in quorum-state
+	IsCommitted bool            // all of it is, because its node has written it as an observer
+	Damage      []string        // what could not be read, or keeps a node from opening the log
 }
 
 // ReadStored reads the directory of a metadata log that no process uses, and changes nothing. It passes the newest snapshot that
@@ -54,7 +55,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 		r.Damage = append(r.Damage, err.Error())
 	}
 	r.reach(0, state.LeaderEpoch)
-	r.Voters = r.voters.voters
+	r.Voters, r.IsCommitted = r.voters.voters, state.Observer
 	if len(r.Voters) == 0 {
 		for _, v := range state.CurrentVoters {
 			r.Voters = append(r.Voters, journal.Voter{ID: v.VoterID})

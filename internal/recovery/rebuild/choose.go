@@ -21,22 +21,22 @@ const (
 
 func (c *Copy) relationTo(d *Directory) relation {
 	seen, image := d.Seen, c.Image
+	b := image.Broker(d.NodeID)
+	lacksRegistration := image.Offset() < d.BrokerEpoch || b != nil && b.Epoch < d.BrokerEpoch
 	switch {
+	case lacksRegistration && (seen.IsZero() || c.has(seen)):
+		return behind
 	case seen.IsZero():
 		return unknown
 	case c.has(seen):
 		return confirmed
 	case image.Offset() < seen.Offset:
 		// In one history a lower offset has no later epoch, and was not written later.
-		if image.Epoch() > seen.Epoch || c.lastData().TimestampMs > seen.TimestampMs {
+		if image.Epoch() > seen.Epoch || c.LastData().TimestampMs > seen.TimestampMs {
 			return forked
 		}
 		return behind
-	case seen.Offset >= c.MarksFrom, image.Epoch() < seen.Epoch:
-		return forked
-	}
-	b := image.Broker(d.NodeID)
-	if image.NextProducerID() < d.NextProducerID || b != nil && b.Epoch < d.BrokerEpoch {
+	case seen.Offset >= c.MarksFrom, image.Epoch() < seen.Epoch, image.NextProducerID() < d.NextProducerID, lacksRegistration:
 		return forked
 	}
 	return presumed
@@ -56,8 +56,8 @@ func (c *Copy) has(m journal.Mark) bool {
 	return found && c.Marks[i].Epoch == m.Epoch && (c.Marks[i].TimestampMs == m.TimestampMs || c.Marks[i].TimestampMs == 0)
 }
 
-// lastData returns the last batch with metadata records in the copy's log; zero if it has none.
-func (c *Copy) lastData() journal.Mark {
+// LastData returns the last batch with metadata records in the copy's log; zero if it has none.
+func (c *Copy) LastData() journal.Mark {
 	for _, m := range slices.Backward(c.Marks) {
 		if m.TimestampMs != 0 {
 			return m
@@ -68,7 +68,7 @@ func (c *Copy) lastData() journal.Mark {
 
 // includes reports whether c is known to have all that other has.
 func (c *Copy) includes(other *Copy) bool {
-	last := other.lastData()
+	last := other.LastData()
 	if last.IsZero() || other.Marks[len(other.Marks)-1].Offset < other.Image.Offset() {
 		return false
 	}
@@ -111,11 +111,15 @@ func rank(e Evidence) []*Copy {
 func brokersWith(e Evidence, c *Copy, r relation) int {
 	nodes := map[int32]bool{}
 	for _, d := range e.Directories {
-		if len(d.Replicas) > 0 && c.relationTo(d) == r {
+		if c.relationTo(d) == r && e.hasPartitions(d.NodeID) {
 			nodes[d.NodeID] = true
 		}
 	}
 	return len(nodes)
+}
+
+func (e Evidence) hasPartitions(node int32) bool {
+	return slices.ContainsFunc(e.Directories, func(d *Directory) bool { return d.NodeID == node && len(d.Replicas) > 0 })
 }
 
 // unknownTopics counts the topics in the directories that a copy neither has nor has deleted.

@@ -74,9 +74,10 @@ type Copy struct {
 	ChangedMs int64           `json:"changedMs"` // when its last record was written
 
 	// Marks are the batches that its log has, in order. From the offset MarksFrom on none is missing. A control batch has no time.
-	Marks     []journal.Mark  `json:"marks"`
-	MarksFrom int64           `json:"marksFrom"`
-	Deleted   []metadata.UUID `json:"deleted"` // the topics that those batches delete
+	Marks       []journal.Mark  `json:"marks"`
+	MarksFrom   int64           `json:"marksFrom"`
+	IsCommitted bool            `json:"isCommitted"` // all of it is, because its node does not vote
+	Deleted     []metadata.UUID `json:"deleted"`     // the topics that those batches delete
 
 	// The highest offset and epoch that its files name. They are above those of the image if the files are damaged.
 	HighestOffset int64 `json:"highestOffset"`

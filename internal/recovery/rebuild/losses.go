@@ -13,6 +13,9 @@ import (
 func (b *builder) describeLosses() {
 	ofTopics := b.Losses
 	b.Losses = nil
+	if b.Image.NumTopics() == 0 {
+		b.lose("WARNING: NO TOPIC WAS FOUND, so the cluster will have none. If it had any, a source is missing: add the directories of all brokers with --from.")
+	}
 	if b.Chosen == nil {
 		b.allIsLost()
 	} else {
@@ -29,6 +32,7 @@ func (b *builder) allIsLost() {
 	b.lose("WARNING: all SCRAM users and delegation tokens are lost, except users that kafka-storage format has added to this node. " +
 		"Clients and nodes that log in with them are locked out. Users in the properties files still work.")
 	b.lose("WARNING: all quotas are lost, so no client is limited. All settings that were changed with kafka-configs are lost, so the properties files count again.")
+	b.lose("Topics of which no directory was found are lost, and so are partitions above the highest one found of a topic. Keys of such a topic then go to other partitions.")
 	b.lose("The levels of metadata.version and of the other features are lost. They become those of a new cluster, which brokers of an older version may not support.")
 }
 
@@ -74,11 +78,14 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool { return c.Kind == SnapshotFile && c.Directory == d.ID && !d.ID.IsZero() })
 	for _, d := range b.Directories {
 		r := c.relationTo(d)
-		isFollower := len(d.Replicas) > 0 || r == behind // a controller alone may have seen a history that never counted
-		if (r == behind || r == forked) && isFollower {
+		// A controller alone may have seen a history that no broker has acted on.
+		if r == behind || r == forked && b.hasPartitions(d.NodeID) {
 			evidence = fmt.Sprintf("node %d has seen offset %d (%s)", d.NodeID, d.Seen.Offset, timeOf(d.Seen.TimestampMs))
-			if r == forked {
+			switch {
+			case r == forked:
 				evidence += " of another history"
+			case d.BrokerEpoch > d.Seen.Offset:
+				evidence = fmt.Sprintf("broker %d has registered at offset %d", d.NodeID, d.BrokerEpoch)
 			}
 			if !isBrokersFile || r == forked || unknownTopics(b.Evidence, c) > 0 {
 				return evidence, true
@@ -103,11 +110,11 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 // otherCopies names what copies have that the result lacks, unless they are known to be earlier states of the chosen one.
 func (b *builder) otherCopies() {
 	for _, c := range b.ranked[1:] {
-		if c.Kind == SetAsideLog || b.Chosen.includes(c) {
+		if c.Kind == SetAsideLog && !b.lent[c] || b.Chosen.includes(c) {
 			continue
 		}
 		if lacking := b.onlyIn(c.Image); len(lacking) > 0 {
-			b.lose("%s differs from the result. Not taken from it: %s.", c.Path, strings.Join(lacking, "; "))
+			b.lose("%s differs from the result. Not taken from it: %s. If that is the right copy, name it with --prefer.", c.Path, strings.Join(lacking, "; "))
 		}
 	}
 	if c := b.Chosen; c.HighestOffset > c.Image.Offset()+1 || len(c.Damage) > 0 {
@@ -120,7 +127,7 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 	var topics, users, settings []string
 	var acls, quotas int
 	for t := range other.Topics() {
-		if b.Image.TopicByID(t.ID) == nil {
+		if b.Image.TopicByID(t.ID) == nil && !slices.Contains(b.Chosen.Deleted, t.ID) {
 			topics = append(topics, t.Name)
 		}
 	}
@@ -140,7 +147,7 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 		}
 	}
 	for r, values := range other.Configs() {
-		if !maps.Equal(values, b.Image.Config(r.Kind, r.Name)) && !(r.Kind == metadata.TopicConfig && slices.Contains(topics, r.Name)) {
+		if !maps.Equal(values, b.Image.Config(r.Kind, r.Name)) && (r.Kind != metadata.TopicConfig || b.Image.Topic(r.Name) != nil) {
 			settings = append(settings, strings.TrimSpace(strings.ToLower(r.Kind.String())+" "+r.Name))
 		}
 	}
@@ -165,13 +172,7 @@ func (b *builder) missingSources() {
 	case len(b.Unseen) > 0:
 		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", Named("broker", b.Unseen), cost)
 	case b.Chosen == nil:
-		brokers := map[int32]bool{}
-		for _, d := range b.Directories {
-			if len(d.Replicas) > 0 {
-				brokers[d.NodeID] = true
-			}
-		}
-		b.lose("WARNING: nothing tells which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", Named("broker", slices.Sorted(maps.Keys(brokers))), cost)
+		b.lose("WARNING: nothing tells which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
 	}
 	given := map[metadata.UUID]bool{}
 	for _, d := range b.Directories {
@@ -207,7 +208,8 @@ func (b *builder) missingLogs() {
 			}
 		}
 		if len(gone) > 0 {
-			b.lose("WARNING: no directory has %s of topic %s. Either the topic was deleted later, or its records are on a disk that was not given, or they are lost.",
+			b.lose("WARNING: no directory has %s of topic %s. Either the topic was deleted later, or its records are on a disk that was not given, or they are lost. "+
+				"Such a partition stays offline if its broker knows of the loss, and begins empty otherwise.",
 				Named("partition", gone), name)
 		}
 		if len(elsewhere) > 0 {

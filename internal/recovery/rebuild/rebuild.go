@@ -22,8 +22,9 @@ type Settings struct {
 	Authorizer    bool // authorizer.class.name is set
 	AllowEveryone bool // allow.everyone.if.no.acl.found
 
-	WithStrays    bool // stray logs count like the others
-	StopRetention bool // no topic deletes records by age or size afterwards
+	Prefer        string // the path of the copy to take; "": the best
+	WithStrays    bool   // stray logs count like the others
+	StopRetention bool   // no topic deletes records by age or size afterwards
 }
 
 // InternalTopic is how brokers create a topic of their own.
@@ -52,13 +53,14 @@ type builder struct {
 	Result
 	ranked []*Copy
 	base   *metadata.Image
+	lent   map[*Copy]bool // other copies from which a topic was taken
 	topics map[string]*topic
 	seen   map[int32]bool // nodes of which a directory was given
 }
 
 // Metadata returns the metadata that a cluster can go on with. No broker is registered in it, and no partition has a leader.
 func Metadata(e Evidence, s Settings) (*Result, error) {
-	b := &builder{Evidence: e, Settings: s, ranked: rank(e), topics: map[string]*topic{}}
+	b := &builder{Evidence: e, Settings: s, ranked: rank(e), topics: map[string]*topic{}, lent: map[*Copy]bool{}}
 	if err := b.chooseBase(); err != nil {
 		return nil, err
 	}
@@ -75,6 +77,13 @@ func Metadata(e Evidence, s Settings) (*Result, error) {
 }
 
 func (b *builder) chooseBase() error {
+	if b.Prefer != "" {
+		i := slices.IndexFunc(b.ranked, func(c *Copy) bool { return c.Path == b.Prefer })
+		if i < 0 {
+			return fmt.Errorf("--prefer %s: no usable copy of the metadata has that name; write it as it is listed under Found without this option", b.Prefer)
+		}
+		b.ranked = slices.Concat(b.ranked[i:i+1], b.ranked[:i], b.ranked[i+1:])
+	}
 	if len(b.ranked) > 0 {
 		b.Chosen = b.ranked[0]
 		b.base = b.Chosen.Image
@@ -114,6 +123,7 @@ func (b *builder) findUnseen() {
 	for _, d := range b.Directories {
 		b.seen[d.NodeID] = true
 	}
+	delete(b.seen, -1) // a broker on ZooKeeper with an empty disk may have no id
 	for _, id := range b.Empty {
 		b.seen[id] = true
 	}
@@ -152,6 +162,9 @@ func (b *builder) describeSources() {
 			}
 		}
 		text := fmt.Sprintf("%s: a directory of node %d with %s (%s).", d.Path, d.NodeID, Count(live, "partition"), Bytes(bytes))
+		if live == 0 {
+			text = fmt.Sprintf("%s: a directory of node %d without partitions.", d.Path, d.NodeID)
+		}
 		if !d.Seen.IsZero() {
 			text += fmt.Sprintf(" It has seen the metadata up to offset %d (%s).", d.Seen.Offset, timeOf(d.Seen.TimestampMs))
 		}
@@ -174,6 +187,8 @@ func (b *builder) verdictOn(c *Copy) string {
 	switch {
 	case b.Chosen == nil:
 		return ""
+	case c == b.Chosen && b.Prefer != "":
+		return " This counts as the best copy, because of --prefer."
 	case c == b.Chosen:
 		return " This is the best copy."
 	case b.Chosen.includes(c):
@@ -184,6 +199,8 @@ func (b *builder) verdictOn(c *Copy) string {
 		return " It is older than what " + Named("node", b.nodesWith(c, behind)) + " saw."
 	case unknownTopics(b.Evidence, c) > unknownTopics(b.Evidence, b.Chosen):
 		return " It lacks " + Count(unknownTopics(b.Evidence, c), "topic") + " of the directories."
+	case c.Image.Epoch() > b.base.Epoch() || c.Image.Epoch() == b.base.Epoch() && c.Image.Offset() > b.base.Offset():
+		return " It goes further than the best copy, but is not used."
 	}
 	return " It is no newer than the best copy."
 }

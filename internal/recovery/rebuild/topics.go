@@ -200,7 +200,7 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	}
 	for _, c := range b.ranked {
 		if t := c.Image.TopicByID(id); t != nil && t.Name == name {
-			b.topics[name] = topicOf(c.Image, t)
+			b.topics[name], b.lent[c] = topicOf(c.Image, t), true
 			b.change("Add topic %s (id %s) with its settings and replicas from %s.", name, id, c.Path)
 			return
 		}

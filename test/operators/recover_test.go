@@ -1,0 +1,353 @@
+package operators
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+func expectOutput(t *testing.T, output string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(output) {
+			t.Fatalf("the output does not match %#q:\n%s", pattern, output)
+		}
+	}
+}
+
+// recoverOn runs gregor recover with a node's properties: as a dry run, which must match the patterns and change no byte in the
+// directories of the stopped nodes, and then with --execute.
+func recoverOn(n *node, stopped []*node, args []string, patterns ...string) {
+	t := n.t
+	t.Helper()
+	var dirs []string
+	for _, s := range stopped {
+		dirs = append(dirs, s.dir)
+	}
+	args = append([]string{"--config", n.file()}, args...)
+	before := contentOf(t, dirs...)
+	plan := kit.MustTool(t, "recover", args...)
+	expectContent(t, before, dirs...)
+	expectOutput(t, plan, append(patterns, `Nothing was changed`)...)
+	done := kit.MustTool(t, "recover", append(args, "--execute")...)
+	expectOutput(t, done, append(patterns, `Done\.`)...)
+}
+
+// expectNoRecovery checks that gregor recover refuses with a message, although it is told to act.
+func expectNoRecovery(n *node, pattern string, args ...string) {
+	n.t.Helper()
+	r := kit.Tool(kit.Context(n.t), n.t, "", "recover", append([]string{"--config", n.file(), "--execute"}, args...)...)
+	if r.Code != 1 {
+		n.t.Fatalf("gregor recover ended with code %d, want 1:\n%s%s", r.Code, r.Stdout, r.Stderr)
+	}
+	expectOutput(n.t, r.Stderr, pattern)
+}
+
+func fromDirs(nodes ...*node) (args []string) {
+	for _, n := range nodes {
+		args = append(args, "--from", n.dataDir())
+	}
+	return args
+}
+
+func fromExports(nodes ...*node) (args []string) {
+	for _, n := range nodes {
+		file := filepath.Join(n.t.TempDir(), "export")
+		kit.MustTool(n.t, "recover", "--config", n.file(), "--export", file)
+		args = append(args, "--from", file)
+	}
+	return args
+}
+
+func loseDisks(nodes ...*node) {
+	for _, n := range nodes {
+		must(n.t, os.RemoveAll(n.dataDir()))
+	}
+}
+
+// expectTopicSetting checks a setting of a topic.
+func expectTopicSetting(t *testing.T, via *node, topic, setting string) {
+	t.Helper()
+	expectOutput(t, kit.MustTool(t, "configs", "--bootstrap-server", via.addr, "--describe", "--topic", topic), regexp.QuoteMeta(" "+setting+" "))
+}
+
+func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T) []*node{
+		"static":  func(t *testing.T) []*node { return threeVoters(t) },
+		"dynamic": dynamicVoters,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := start(t)
+			survivor := nodes[2]
+			orders := createTopic(t, survivor, "orders", "1:2:3,2:3:1", "retention.ms=123456789")
+			expectNoRecovery(survivor, `is held by .*stop it first`)
+			stop(survivor)
+			kit.Eventually(t, func() error {
+				r := kit.Tool(kit.Context(t), t, "", "recover", "--config", survivor.file(), "--execute")
+				if r.Code != 1 {
+					t.Fatalf("gregor recover ended with code %d beside two running voters:\n%s", r.Code, r.Stdout)
+				}
+				if !strings.Contains(r.Stderr, "leads the quorum") {
+					return fmt.Errorf("the refusal does not name the leader: %s", r.Stderr)
+				}
+				return nil
+			})
+			crash(nodes[:2]...)
+			loseDisks(nodes[:2]...)
+
+			recoverOn(survivor, nodes, nil, `with node 3 as the only voter`, `add voters 1, 2 to the quorum again`, `Not seen: brokers 1, 2`)
+			expectNoRecovery(survivor, `nothing to recover`)
+			launch(survivor)
+			up(nodes[:2]...)
+			orders.awaitInSync(survivor)
+			orders.expectWorking(survivor)
+			expectTopicSetting(t, survivor, "orders", "retention.ms=123456789")
+
+			awaitEndpoints(t, nodes...)
+			stop(survivor)
+			createTopic(t, nodes[0], "later", "1:2").expect(nodes[1])
+		})
+	}
+}
+
+// The empty controller has begun a cluster of its own before the operator notices.
+func TestRecoverALostControllerFromTheCopiesOfBrokers(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 2)
+	orders := createTopic(t, brokers[0], "orders", "2:3,3:2", "cleanup.policy=delete", "retention.ms=123456789")
+	stop(brokers...)
+	crash(c)
+	loseDisks(c)
+	expectNoRecovery(c, `no metadata and no partition was found`)
+	up(c)
+	stop(c)
+
+	recoverOn(c, append(brokers, c), fromExports(brokers...), `Take .* out of cluster`, `Take the metadata from .*__cluster_metadata-0 in `, `Nothing, as far as these sources show`)
+	up(c)
+	up(brokers...)
+	orders.expectWorking(brokers[0])
+	expectTopicSetting(t, brokers[0], "orders", "retention.ms=123456789")
+}
+
+func TestRecoverFromPartitionDirectoriesAlone(t *testing.T) {
+	t.Parallel()
+	n := newNodes(t, 1)[0]
+	n.configure(combined, voters(n), "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=5", "log.segment.bytes=1048576")
+	up(n)
+	orders := createTopic(t, n, "orders", "1,1,1")
+	offsets := kadm.Offsets{}
+	offsets.Add(kadm.Offset{Topic: "orders", At: 7, LeaderEpoch: -1})
+	kit.Eventually(t, func() error { return kadm.NewClient(clientOf(t, n)).CommitAllOffsets(kit.Context(t), "billing", offsets) })
+	crash(n)
+	must(t, os.RemoveAll(filepath.Join(n.dataDir(), "__cluster_metadata-0")))
+	must(t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-1")))
+	n.set("log.retention.ms=1")
+
+	recoverOn(n, []*node{n}, nil, `ALL ACLS ARE LOST`, `Add topic orders .* with 3 partitions`, `__consumer_offsets .* with 5 partitions`, `no directory has partition 1 of topic orders`)
+	up(n)
+	orders.write(n, 0, 2)
+	orders.expect(n, 0, 2)
+	orders.awaitOffline(n, 1)
+	expectTopicSetting(t, n, "orders", "retention.ms=-1")
+	kit.Eventually(t, func() error {
+		got, err := kadm.NewClient(clientOf(t, n)).FetchOffsets(kit.Context(t), "billing")
+		if o, _ := got.Lookup("orders", 0); o.At != 7 {
+			return fmt.Errorf("the committed offset is %+v (%v), want 7", o, err)
+		}
+		return nil
+	})
+
+	expectOutput(t, kit.MustTool(t, "recover", "--bootstrap-server", n.addr, "--execute"), `orders-1: ALL RECORDS`)
+	orders.records[1] = nil
+	orders.expectWorking(n)
+}
+
+func TestRecoverAControllerThatWasRestoredFromABackup(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 2)
+	orders := createTopic(t, brokers[0], "orders", "2:3")
+	createTopic(t, brokers[0], "deleted", "2")
+	stop(c)
+	backup := backUp(t, c.dataDir())
+	up(c)
+	kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr, "--delete", "--topic", "deleted")
+	newer := createTopic(t, brokers[0], "newer", "3:2,2:3", "retention.ms=123456789")
+	orders.write(brokers[0])
+	stop(brokers...)
+	stop(c)
+	putInPlace(t, c.dataDir(), backup)
+	up(c) // it goes on from the backup, in a history of its own
+	stop(c)
+
+	expectNoRecovery(c, `nothing to recover.*has not seen brokers 2, 3`)
+	recoverOn(c, append(brokers, c), fromDirs(brokers...), `Set a copy of the old metadata log aside`)
+	up(c)
+	up(brokers...)
+	orders.expectWorking(brokers[0])
+	newer.expectWorking(brokers[0])
+	expectTopicSetting(t, brokers[0], "newer", "retention.ms=123456789")
+	if topics := strings.Fields(kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr, "--list")); slices.Contains(topics, "deleted") {
+		t.Errorf("the topics are %v, but deleted was deleted", topics)
+	}
+
+	recoverOn(c, nil, []string{"--remove-set-aside"}, `Remove .*__cluster_metadata-0\.[0-9a-f]{32}-stray`)
+	expectOutput(t, kit.MustTool(t, "recover", "--config", c.file(), "--remove-set-aside"), `nothing is set aside`)
+	orders.expectWorking(brokers[0])
+}
+
+// Brokers go on serving their partitions without a controller, so an operator may not have stopped them.
+func TestRecoverBesideRunningBrokers(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 2)
+	stop(c)
+	backup := backUp(t, c.dataDir())
+	up(c)
+	orders := createTopic(t, brokers[0], "orders", "2:3,3:2")
+	crash(c)
+	putInPlace(t, c.dataDir(), backup)
+	expectNoRecovery(c, `has seen the metadata up to offset \d+, but the best copy ends`)
+	expectNoRecovery(c, `is held by`, fromDirs(brokers[0])...)
+
+	crash(brokers...)
+	recoverOn(c, append(brokers, c), fromDirs(brokers...))
+	up(c)
+	up(brokers...)
+	orders.expectWorking(brokers[0])
+}
+
+func TestABrokerThatRunsFollowsARecovery(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 2)
+	orders := createTopic(t, brokers[0], "orders", "2:3,3:2")
+	// The tool ends when both brokers have the change.
+	kit.MustTool(t, "configs", "--bootstrap-server", brokers[0].addr, "--alter", "--topic", "orders", "--add-config", "retention.ms=-1")
+	crash(c)
+	crash(brokers[0])
+	loseDisks(c)
+	recoverOn(c, []*node{c, brokers[0]}, fromDirs(brokers[0]), `Broker 3 runs at`)
+	up(c, brokers[0])
+	orders.awaitInSync(brokers[0])
+	orders.expectWorking(brokers[1])
+	brokers[1].expectRunning()
+}
+
+func TestRecoverZooKeeper(t *testing.T) {
+	t.Parallel()
+	for _, restored := range []bool{false, true} {
+		t.Run(map[bool]string{false: "lost", true: "restored"}[restored], func(t *testing.T) {
+			t.Parallel()
+			zooKeeper, brokers := onZooKeeper(t, 2)
+			orders := createTopic(t, brokers[0], "orders", "1:2")
+			stop(brokers...)
+			stop(zooKeeper)
+			backup := backUp(t, zooKeeper.dataDir())
+			up(zooKeeper)
+			up(brokers...)
+			newer := createTopic(t, brokers[0], "newer", "2:1,1:2", "retention.ms=123456789")
+			orders.write(brokers[0])
+			stop(brokers[0])
+			expectNoRecovery(brokers[0], `has the registration of broker 2`)
+			stop(brokers[1])
+			expectNoRecovery(brokers[0], `nothing to recover`, fromDirs(brokers[1])...)
+			stop(zooKeeper)
+			if !restored {
+				backup = t.TempDir()
+			}
+			putInPlace(t, zooKeeper.dataDir(), backup)
+			up(zooKeeper)
+
+			znodes := func() string {
+				return kit.Tool(kit.Context(t), t, "", "zookeeper-shell", zooKeeper.addr, "ls", "-R", "/").Stdout
+			}
+			before := znodes()
+			kit.MustTool(t, "recover", "--config", brokers[0].file())
+			if after := znodes(); after != before || !strings.Contains(before, "/zookeeper") {
+				t.Fatalf("a dry run has changed the znodes from\n%s\nto\n%s", before, after)
+			}
+			recoverOn(brokers[0], brokers, fromExports(brokers[1]), `Take the metadata from .*gregor-metadata.checkpoint`)
+			expectNoRecovery(brokers[0], `nothing to recover`, fromDirs(brokers[1])...)
+			if aside, _ := filepath.Glob(filepath.Join(brokers[0].dataDir(), "__cluster_metadata-0.*-stray")); (len(aside) == 1) != restored {
+				t.Errorf("set aside: %v, want the old metadata if there was any", aside)
+			}
+			up(brokers...)
+			orders.expectWorking(brokers[0])
+			newer.expectWorking(brokers[1])
+			expectTopicSetting(t, brokers[0], "newer", "retention.ms=123456789")
+		})
+	}
+}
+
+func TestRecoverGivesUpADisk(t *testing.T) {
+	t.Parallel()
+	n, _, second := singleWithTwoDisks(t)
+	orders := createTopic(t, n, "orders", "1,1,1,1")
+	expectOutput(t, kit.MustTool(t, "recover", "--bootstrap-server", n.addr, "--execute"), `no partition is without a leader`)
+	stop(n)
+	lost := partitionsIn(t, second, "orders")
+	must(t, os.RemoveAll(second))
+	up(n)
+	orders.awaitOffline(n, lost...)
+
+	first := fmt.Sprint(lost[0])
+	args := []string{"--bootstrap-server", n.addr, "--topic", "orders", "--partition", first}
+	expectOutput(t, kit.MustTool(t, "recover", args...), `broker 1 has lost its log`, `orders-`+first+`: ALL RECORDS`, `Nothing was changed`)
+	orders.awaitOffline(n, lost...)
+	expectOutput(t, kit.MustTool(t, "recover", append(args, "--execute")...), `orders-`+first+` has a leader now`)
+	orders.records[lost[0]] = nil
+	orders.expect(n, lost[0])
+	orders.awaitOffline(n, lost[len(lost)-1])
+
+	kit.MustTool(t, "recover", "--bootstrap-server", n.addr, "--execute")
+	for _, p := range lost {
+		orders.records[p] = nil
+	}
+	orders.expectWorking(n)
+}
+
+func TestRecoverElectsTheFullestReplicaWithoutABrokerThatIsGone(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 3)
+	orders := createTopic(t, brokers[0], "orders", "2:3:4")
+	stop(brokers[0])
+	orders.write(brokers[1])
+	stop(brokers[1])
+	stop(brokers[2]) // the last leader never comes back
+	up(brokers[:2]...)
+	orders.awaitOffline(brokers[0])
+	c.expectRunning()
+
+	expectOutput(t, kit.MustTool(t, "recover", "--bootstrap-server", brokers[0].addr, "--execute"),
+		`broker 2 has the records before offset 20 .*broker 3 has the records before offset 40 .*broker 4 is down`,
+		`Let broker 3 lead orders-0`, `the records from offset 40 on, if there were any on broker 4`)
+	orders.expectWorking(brokers[0])
+}
+
+func TestRecoverAcceptsAnOlderCopyOfABroker(t *testing.T) {
+	t.Parallel()
+	_, brokers := controllerAndBrokers(t, 1)
+	b := brokers[0]
+	orders := createTopic(t, b, "orders", "2")
+	stop(b)
+	expectNoRecovery(b, `it is only a broker`)
+	backup := backUp(t, b.dataDir())
+	up(b)
+	orders.write(b)
+	stop(b)
+	putInPlace(t, b.dataDir(), backup)
+	b.expectRefusal(nil, `older copy`, `gregor recover --config`)
+
+	recoverOn(b, brokers, nil, `is an older copy`, `orders-0: the records from offset 20 on`)
+	up(b)
+	orders.records[0] = orders.records[0][:20]
+	orders.expectWorking(b)
+}
