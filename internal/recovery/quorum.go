@@ -198,8 +198,8 @@ func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted 
 	r.addLastSteps()
 }
 
-// writeQuorum writes meta.properties last. A node refuses to start on a log whose voter has another directory id, or finds the ids in
-// its memory, and the next recovery takes that log as a source.
+// writeQuorum writes meta.properties last. Before that a new directory lacks the id that its log names as the voter, so the node
+// cannot lead, and the next recovery takes that log as a source.
 func (r *recovery) writeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted bool) error {
 	if err := r.leaveOtherCluster(); err != nil {
 		return err

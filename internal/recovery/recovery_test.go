@@ -16,6 +16,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/controller"
+	"gregor/internal/format"
 	"gregor/internal/journal"
 	"gregor/internal/journal/raft"
 	"gregor/internal/log"
@@ -308,6 +309,35 @@ func TestAClusterWithoutTopicsIsRecoveredOnlyIfABrokerWasSeen(t *testing.T) {
 	p, err := Prepare(t.Context(), d.options())
 	must(t, err)
 	expectText(t, textOf(p), "NO TOPIC WAS FOUND")
+}
+
+func TestUsersOfAFormatStepSurviveARecoveryWithoutMetadata(t *testing.T) {
+	d := newDisk(t)
+	must(t, log.Format(d, "/1", ownCluster, 1))
+	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 1}})
+	must(t, err)
+	must(t, raft.Format(d, "/1", nil, first, 0))
+	must(t, log.Format(d, "/2", ownCluster, 2))
+	d.partition("/2/orders-0")
+	must(t, recoverWith(t.Context(), d.options("/2")))
+	if image := d.ownLog().Image; image.ScramCredential(1, "admin") == nil || image.Topic("orders") == nil {
+		t.Errorf("want the user admin and the topic orders")
+	}
+}
+
+func TestABrokerOfAnOlderVersionHasSeenItsOwnLog(t *testing.T) {
+	d := newDisk(t)
+	d.node("/1", ownCluster, 1)
+	d.node("/2", ownCluster, 2)
+	d.metadataLog("/2/"+raft.TopicDir, append(orders(1, 1, 2), &metadata.NoOpRecord{})...)
+	d.write("/2/"+raft.TopicDir+"/quorum-state", []byte(`{"gregorObserver":true}`))
+	const segment = "/1/" + raft.TopicDir + firstSegment
+	own, err := journal.Encode(7, d.ownLog().Image.Offset()+1, 9000, slices.Repeat([][]byte{metadata.Versioned{Record: &metadata.NoOpRecord{}}.Append(nil)}, 9))
+	must(t, err)
+	d.write(segment, append(d.read(segment), own...))
+	p, err := Prepare(t.Context(), d.options("/2"))
+	must(t, err)
+	expectText(t, textOf(p), "Take the metadata from /2/", "not the history that node 2 saw")
 }
 
 func TestAPlanIsNotExecutedAfterTheNodeHasRun(t *testing.T) {

@@ -120,6 +120,60 @@ func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
 	}
 }
 
+// The other two voters were restored from a backup, and have elected a leader of the old history.
+func TestRecoverWhenTheOtherVotersComeBackWithOldLogs(t *testing.T) {
+	t.Parallel()
+	nodes := threeVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "1:2:3")
+	stop(nodes...)
+	backups := []string{backUp(t, nodes[0].dataDir()), backUp(t, nodes[1].dataDir())}
+	up(nodes...)
+	newer := createTopic(t, nodes[2], "newer", "1:2:3")
+	orders.awaitInSync(nodes[2])
+	orders.write(nodes[2])
+	stop(nodes...)
+	for i, backup := range backups {
+		putInPlace(t, nodes[i].dataDir(), backup)
+	}
+	up(nodes[:2]...)
+	crash(nodes[:2]...)
+	launch(nodes[0])
+	nodes[0].await(`waiting for`)
+	expectNoRecovery(nodes[2], `node 1 at .* has a metadata log that may be longer`)
+	crash(nodes[0])
+
+	recoverOn(nodes[2], nodes, nil, `Not seen: voters 1, 2`)
+	up(nodes[2])
+	up(nodes[:2]...)
+	for _, tp := range []*topic{orders, newer} {
+		tp.awaitInSync(nodes[2])
+		tp.expectWorking(nodes[0])
+	}
+	awaitEndpoints(t, nodes...)
+}
+
+func TestRecoverASingleNodeWithoutRolesAndWithoutItsFirstDisk(t *testing.T) {
+	t.Parallel()
+	n := newNodes(t, 1)[0]
+	first, second := n.path("a"), n.path("b")
+	n.set("listeners=PLAINTEXT://"+n.addr, logDirs(first, second))
+	up(n)
+	orders := createTopic(t, n, "orders", "1,1,1,1")
+	stop(n)
+	expectNoRecovery(n, `nothing to recover`)
+	must(t, os.RemoveAll(first))
+	left := partitionsIn(t, second, "orders")
+	n.expectRefusal([]string{first, second}, `gregor recover --config`)
+
+	recoverOn(n, []*node{n}, nil, `Not seen: the directory that node 1 had at `+regexp.QuoteMeta(first))
+	for range 2 {
+		up(n)
+		orders.write(n, left...)
+		orders.expect(n, left...)
+		stop(n)
+	}
+}
+
 // The empty controller has begun a cluster of its own before the operator notices.
 func TestRecoverALostControllerFromTheCopiesOfBrokers(t *testing.T) {
 	t.Parallel()
