@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	askTimeout = 3 * time.Second
+	askTimeout = 5 * time.Second
 	clientID   = "gregor-recover"
 )
 
@@ -110,9 +110,10 @@ func (r *recovery) judgeController(q *question) error {
 	return nil
 }
 
-// isSilence reports whether an error shows no node at an address. A proxy in front of a stopped node accepts and closes.
+// isSilence reports whether an error shows no node at an address. A proxy in front of a stopped node accepts and closes. What
+// accepts and then says nothing may be a leader that is paused or overloaded.
 func isSilence(err error) bool {
-	for _, silence := range []error{errUnreachable, context.DeadlineExceeded, peer.ErrTimeout, peer.ErrPeerClosed, io.EOF} {
+	for _, silence := range []error{errUnreachable, peer.ErrPeerClosed, io.EOF} {
 		if errors.Is(err, silence) {
 			return true
 		}

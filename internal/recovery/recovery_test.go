@@ -23,8 +23,10 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/membership"
 	"gregor/internal/metadata"
+	"gregor/internal/peer"
 	"gregor/internal/record"
 	"gregor/internal/recovery/rebuild"
+	"gregor/test/kit"
 )
 
 const (
@@ -352,17 +354,36 @@ func TestAPlanIsNotExecutedAfterTheNodeHasRun(t *testing.T) {
 }
 
 func TestAControllerThatCannotBeAskedIsNotTakenForStopped(t *testing.T) {
-	d := newDisk(t)
-	d.node("/1", ownCluster, 1)
-	o := d.options()
-	o.Dial = func(context.Context, string) (net.Conn, error) {
-		client, server := net.Pipe()
-		go func() { _, _ = io.Copy(io.Discard, server) }()
-		go func() { _, _ = server.Write(bytes.Repeat([]byte{0x15, 3, 3, 0, 2, 2, 50}, 4)) }() // an alert of TLS
-		return client, nil
+	serving := func(serve func(net.Conn)) peer.Dialer {
+		return func(context.Context, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go func() { _, _ = io.Copy(io.Discard, server) }()
+			go serve(server)
+			return client, nil
+		}
 	}
-	_, err := Prepare(t.Context(), o)
-	expectText(t, fmt.Sprint(err), "cannot be asked whether it leads")
+	for name, c := range map[string]struct {
+		dial peer.Dialer
+		want string
+	}{
+		"it requires TLS": {serving(func(c net.Conn) { _, _ = c.Write(bytes.Repeat([]byte{0x15, 3, 3, 0, 2, 2, 50}, 4)) }), "cannot be asked whether it leads"},
+		"it is paused":    {serving(func(net.Conn) {}), "cannot be asked whether it leads"},
+		"its machine is off": {func(ctx context.Context, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}, "No answer from node 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
+				d := newDisk(t)
+				d.node("/1", ownCluster, 1)
+				o := d.options()
+				o.Dial = c.dial
+				p, err := Prepare(t.Context(), o)
+				expectText(t, fmt.Sprint(textOf(p), err), c.want)
+			})
+		})
+	}
 }
 
 func TestDamageIsToldFromATornWrite(t *testing.T) {
