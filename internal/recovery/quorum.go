@@ -175,6 +175,11 @@ func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted 
 	if !isFormatted {
 		add(&p.Steps, "Write %s for node %d of cluster %s.", log.MetaPropertiesPath(dir), r.nodeID, r.clusterID)
 	}
+	for _, d := range r.own {
+		if d.Path != dir && !slices.Contains(r.foreign, d) && exists(r.FS, filepath.Join(d.Path, raft.TopicDir)) {
+			add(&p.Next, "Set metadata.log.dir=%s in %s, because %s has a metadata log too.", dir, r.ConfigFile, d.Path)
+		}
+	}
 	add(&p.Next, "Start this node first: gregor server-start %s", r.ConfigFile)
 	add(&p.Next, "Start or restart the other nodes, with their files and directories as they are. Do not run this recovery on any of them.")
 	var ids, unseen []int32

@@ -342,6 +342,20 @@ func TestABrokerOfAnOlderVersionHasSeenItsOwnLog(t *testing.T) {
 	expectText(t, textOf(p), "Take the metadata from /2/", "not the history that node 2 saw")
 }
 
+func TestASecondMetadataLogOfTheNodeIsASourceAndIsMentioned(t *testing.T) {
+	d := newDisk(t)
+	d.node("/other", ownCluster, 1)
+	o := d.options()
+	var err error
+	o.Config, err = o.Config.Set(map[string]string{"log.dirs": "/1,/other"})
+	must(t, err)
+	p, err := Prepare(t.Context(), o)
+	must(t, err)
+	var said strings.Builder
+	must(t, p.Execute(t.Context(), &said))
+	expectText(t, textOf(p)+said.String(), "/1: empty or missing", "Take the metadata from /other/", "Set metadata.log.dir=/1 ")
+}
+
 func TestAPlanIsNotExecutedAfterTheNodeHasRun(t *testing.T) {
 	d := newDisk(t)
 	d.node("/1", ownCluster, 1)

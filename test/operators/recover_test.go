@@ -201,7 +201,9 @@ func TestRecoverFromPartitionDirectoriesAlone(t *testing.T) {
 	orders := createTopic(t, n, "orders", "1,1,1")
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: "orders", At: 7, LeaderEpoch: -1})
-	kit.Eventually(t, func() error { return kadm.NewClient(clientOf(t, n)).CommitAllOffsets(kit.Context(t), "billing", offsets) })
+	kit.Eventually(t, func() error {
+		return kadm.NewClient(clientOf(t, n)).CommitAllOffsets(kit.Context(t), "billing", offsets)
+	})
 	crash(n)
 	must(t, os.RemoveAll(filepath.Join(n.dataDir(), "__cluster_metadata-0")))
 	must(t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-1")))
