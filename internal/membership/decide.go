@@ -18,6 +18,7 @@ var cases = []startCase{
 	{"a directory of another node", Refuse, directoryOfOtherNode},
 	{"no valid node id", Refuse, noValidNodeID},
 	{"two directories with one id", Refuse, sameDirectoryTwice},
+	{"the metadata directory and a log directory are swapped", Refuse, swappedWithMetadataDir},
 	{"a controller's metadata log is in another directory", Refuse, metadataLogElsewhere},
 	{"the only voter has two metadata logs", Refuse, twoMetadataLogs},
 	{"the only voter has lost its metadata log", Refuse, onlyVoterWithoutLog},

@@ -150,6 +150,17 @@ func (s *situation) otherMetadataLog() *Directory {
 	return s.Disks.first(func(d *Directory) bool { return !d.ForMetadata && d.hasMetadata() })
 }
 
+// The broker would not see its partitions, and would put new ones where they are not seen once the disks are swapped back.
+func swappedWithMetadataDir(s *situation) *Finding {
+	other := s.otherMetadataLog()
+	wasLogDir := len(s.own.Topics) > 0 || s.own.Memory != nil
+	if other == nil || !other.ForLogs || s.own.ForLogs || s.own.hasMetadata() || !wasLogDir {
+		return nil
+	}
+	return because("%s has the metadata log and %s was a log directory, but the settings say the opposite", other.Path, s.own.Path).
+		advise("mount each disk in its place, or exchange the two in log.dirs and metadata.log.dir")
+}
+
 // A broker's metadata log is only a copy, which it fetches again. That of a controller has its votes.
 func metadataLogElsewhere(s *situation) *Finding {
 	other := s.otherMetadataLog()

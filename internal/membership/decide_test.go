@@ -58,6 +58,8 @@ var directoryExamples = []example{
 	{"log.dirs was reordered", "log.dirs=/b,/a", ranWith(1), refuses("set metadata.log.dir=/a")},
 	{"log.dirs was reordered, as advised", "log.dirs=/b,/a metadata.log.dir=/a", ranWith(1), serves("ours alone")},
 	{"log.dirs of a broker was reordered", brokerOf3 + " log.dirs=/b,/a", ranWith(2, 3, 4), serves("ours", "/a has a metadata log that is not used")},
+	{"a broker's two disks were swapped", brokerOf3 + " log.dirs=/a metadata.log.dir=/b", ranWith(2, 3, 4), refuses("/a has the metadata log and /b was a log directory")},
+	{"a broker's metadata log gets a new disk", brokerOf3 + " metadata.log.dir=/c", ranWith(2, 3, 4), serves("ours", "not used")},
 	{"two metadata logs", single, all(ranWith(1), withoutMemory, secondLog), refuses("two metadata logs", "set metadata.log.dir")},
 	{"two metadata logs, and the memory knows which", single, all(ranWith(1), secondLog), serves("ours alone", "not used")},
 	{"the disk with the metadata is not mounted", single, all(ranWith(1), emptied("/a")), refuses("/a has no metadata log (it was in /a)", "mount the disk", recoverAdvice)},
