@@ -148,6 +148,9 @@ func (e *Engine) handleUnnumbered(m *pb.Message) error {
 	if _, epoch, _ := e.endOf(m.GetIndex()); m.GetIndex() > e.log.indexUpTo(e.committedEnd()) && uint64(epoch) != m.GetLogTerm() {
 		at.End = -1 // the batches before the index may have other sizes there
 	}
+	if _, epoch, _ := e.endOf(m.GetCommit()); uint64(epoch) != m.GetTerm() {
+		at.Commit = -1 // the leader may be about to replace the batch with that index
+	}
 	if entries := m.GetEntries(); len(entries) > 0 {
 		first, err := batchOf(entries[0])
 		if err != nil {
