@@ -91,8 +91,8 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestMessages: each log message or error that a page explains is one of the program's. The tables are those whose first column
-// is called message; … stands for what the program fills in.
+// TestMessages: each log message or error that a page explains is one of the program's. It stands in a column that is called
+// "message" or "what the node says"; … stands for what the program fills in, and *or* separates two messages.
 func TestMessages(t *testing.T) {
 	var program strings.Builder
 	each(t, []string{".go"}, func(path, text string) {
@@ -102,17 +102,19 @@ func TestMessages(t *testing.T) {
 	})
 	messages := 0
 	each(t, []string{".md"}, func(path, text string) {
-		inside := false
+		column := -1
 		for line := range strings.Lines(text) {
+			cells := strings.Split(line, "|")
+			heading := slices.IndexFunc(cells, func(cell string) bool { return cell == " message " || cell == " what the node says " })
 			switch {
-			case strings.HasPrefix(line, "| message |"):
-				inside = true
 			case !strings.HasPrefix(line, "|"):
-				inside = false
-			case inside && !strings.HasPrefix(line, "|---"):
+				column = -1
+			case heading >= 0:
+				column = heading
+			case column >= 0 && !strings.HasPrefix(line, "|---"):
 				messages++
-				message := strings.TrimSpace(strings.Split(line, "|")[1])
-				for part := range strings.SplitSeq(message, "…") {
+				message := strings.TrimSpace(cells[column])
+				for part := range strings.SplitSeq(strings.ReplaceAll(message, "*or*", "…"), "…") {
 					if !strings.Contains(program.String(), strings.TrimSpace(part)) {
 						t.Errorf("%s explains %q, which the program does not say", path, message)
 					}
