@@ -1,5 +1,5 @@
 // Package mutants checks the tests: it puts a known mistake into the program, and a test must notice it. The mistakes
-// are in durability_test.go and permissions_test.go, and those for the simulation in test/sim. The sources stay as
+// are in durability_test.go and permissions_test.go, and those for the simulations in test/sim and test/sim/nodes. The sources stay as
 // they are, because the go command gets the changed file as an overlay.
 //
 //	go test ./test/mutants                                   # each mutation still fits the source, and its test exists
@@ -29,26 +29,49 @@ func (c Change) path(root string) string {
 
 // Apply returns the changed source, or an error if the change does not fit. root is the directory of the module.
 func (c Change) Apply(root string) (string, error) {
-	content, err := os.ReadFile(c.path(root))
-	if err != nil {
-		return "", err
+	sources, err := ApplyAll(root, []Change{c})
+	return sources[c.path(root)], err
+}
+
+// ApplyAll is Apply for several changes, which may be in one file. It returns the changed sources by their paths.
+func ApplyAll(root string, changes []Change) (map[string]string, error) {
+	sources := map[string]string{}
+	for _, c := range changes {
+		source, ok := sources[c.path(root)]
+		if !ok {
+			content, err := os.ReadFile(c.path(root))
+			if err != nil {
+				return nil, err
+			}
+			source = strings.ReplaceAll(string(content), "\r\n", "\n")
+		}
+		if n := strings.Count(source, c.Old); n != 1 {
+			return nil, fmt.Errorf("the mutation no longer fits: internal/%s has this text %d times, want once: %s", c.File, n, c.Old)
+		}
+		sources[c.path(root)] = strings.Replace(source, c.Old, c.New, 1)
 	}
-	source := strings.ReplaceAll(string(content), "\r\n", "\n")
-	if n := strings.Count(source, c.Old); n != 1 {
-		return "", fmt.Errorf("the mutation no longer fits: internal/%s has this text %d times, want once: %s", c.File, n, c.Old)
-	}
-	return strings.Replace(source, c.Old, c.New, 1), nil
+	return sources, nil
 }
 
 // GoTest runs go test with these arguments on the changed program, and returns the output and whether it passed. It
 // ends the test if the change does not fit or the program does not build. root is the directory of the module.
 func GoTest(t *testing.T, root string, c Change, args ...string) (output string, passed bool) {
 	t.Helper()
+	return GoTestAll(t, root, []Change{c}, args...)
+}
+
+// GoTestAll is GoTest with several changes at once, for a fault against which the program has more than one guard.
+func GoTestAll(t *testing.T, root string, changes []Change, args ...string) (output string, passed bool) {
+	t.Helper()
 	root, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	overlay, err := writeOverlay(t.TempDir(), root, c)
+	sources, err := ApplyAll(root, changes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	overlay, err := WriteOverlay(t.TempDir(), sources)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,17 +90,16 @@ func GoTest(t *testing.T, root string, c Change, args ...string) (output string,
 	return output, err == nil
 }
 
-// writeOverlay writes the changed source into dir, and returns the file for the flag -overlay.
-func writeOverlay(dir, root string, c Change) (string, error) {
-	source, err := c.Apply(root)
-	if err != nil {
-		return "", err
+// WriteOverlay writes sources into dir, and returns the file for the flag -overlay that puts each in the place of its path.
+func WriteOverlay(dir string, sources map[string]string) (string, error) {
+	replace := map[string]string{}
+	for path, source := range sources {
+		replace[path] = filepath.Join(dir, fmt.Sprintf("mutant%d.go", len(replace)))
+		if err := os.WriteFile(replace[path], []byte(source), 0o600); err != nil {
+			return "", err
+		}
 	}
-	mutant := filepath.Join(dir, "mutant.go")
-	if err := os.WriteFile(mutant, []byte(source), 0o600); err != nil {
-		return "", err
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{c.path(root): mutant}})
+	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return "", err
 	}

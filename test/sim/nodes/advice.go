@@ -68,7 +68,6 @@ func (w *world) recoverMetadata(m *machine, since int) {
 		w.stop(w.nodes()...)
 		w.runRecover(m, without(w.nodes(), m))
 		w.dynamic = !w.onZooKeeper()
-		w.forgetTopicsWithoutLog()
 	}
 	for _, m := range w.machines {
 		m.foreign.Store(false)
@@ -78,18 +77,6 @@ func (w *world) recoverMetadata(m *machine, since int) {
 		w.start(m)
 	}
 	w.startInAnyOrder()
-}
-
-// forgetTopicsWithoutLog releases the cluster from topics that a recovery need not find: those with a partition that has no
-// directory, if none of their records is owed.
-func (w *world) forgetTopicsWithoutLog() {
-	for _, t := range w.ledger.allTopics() {
-		hasAllLogs := !slices.ContainsFunc(w.partitionsWithoutLog(), func(name partitionName) bool { return name.topic == t.name })
-		isOwed := slices.ContainsFunc(w.ledger.partitions(), func(name partitionName) bool { return name.topic == t.name && len(w.ledger.owed(name)) > 0 })
-		if !hasAllLogs && !isOwed {
-			w.ledger.removeTopic(t)
-		}
-	}
 }
 
 // giveUp gives up partitions whose last log is gone, if they get no leader by themselves and a node advises it.

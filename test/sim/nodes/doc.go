@@ -27,6 +27,9 @@
 // A disk takes no time. A process cannot be paused, only its connections. Sockets need no file descriptors. There are no TLS,
 // logins, groups or transactions, and no nodes of other versions.
 //
+// The operator leaves out a few combinations against which no node can guard. Each has a comment where it is left out. The main
+// one is a voter that is restored from a backup and elects a leader with one that is behind, while the third is down.
+//
 // # Files
 //
 //	world.go              a run, and how the operator waits and fails

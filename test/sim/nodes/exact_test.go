@@ -1,14 +1,14 @@
 package nodes
 
 import (
-	"encoding/json"
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/test/mutants"
 )
 
 var exact = flag.Bool("nodes.exact", false, "run the worlds on a runtime that makes the same choices each time; the first build takes minutes")
@@ -98,23 +98,12 @@ func changedRuntime(t *testing.T) map[string]string {
 // overlay, so the installation of Go stays as it is.
 func buildExact(t *testing.T) string {
 	dir := t.TempDir()
-	write := func(name string, content []byte) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	replace := map[string]string{}
-	for path, source := range changedRuntime(t) {
-		replace[path] = write(fmt.Sprintf("%d.go", len(replace)), []byte(source))
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
+	overlay, err := mutants.WriteOverlay(dir, changedRuntime(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	program := filepath.Join(dir, "nodes.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-c", "-o", program, "-overlay", write("overlay.json", overlay), ".")
+	build := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-c", "-o", program, "-overlay", overlay, ".")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("cannot build with the changed runtime: %v\n%s", err, out)
 	}

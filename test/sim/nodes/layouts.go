@@ -46,6 +46,13 @@ var commonSettings = map[string]string{
 	"log.message.timestamp.after.max.ms": "9223372036854775807",
 }
 
+// variations are settings that some clusters have. They make a young cluster look like an old one.
+var variations = []map[string]string{
+	{"log.roll.ms": "300"},
+	{"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.max.retention.bytes": "1", "metadata.max.retention.ms": "1"},
+	{"replica.high.watermark.checkpoint.interval.ms": "700", "log.flush.offset.checkpoint.interval.ms": "900"},
+}
+
 // sessionTimeout is broker.session.timeout.ms and zookeeper.session.timeout.ms.
 const sessionTimeout = 2 * time.Second
 
@@ -53,6 +60,12 @@ const sessionTimeout = 2 * time.Second
 func (w *world) build(l layout) {
 	w.layout = l.name
 	w.machines = nil
+	w.settings = maps.Clone(commonSettings)
+	for _, settings := range variations {
+		if w.oneIn(3) {
+			maps.Copy(w.settings, settings)
+		}
+	}
 	w.dynamic = !l.zooKeeper && w.oneIn(2)
 	if l.zooKeeper {
 		zooKeeper := newMachine("zk", -1, 100)
@@ -73,7 +86,7 @@ func (w *world) build(l layout) {
 func (w *world) addNode(roles string) *machine {
 	id := len(w.nodes()) + 1
 	m := newMachine(fmt.Sprintf("n%d", id), int32(id), id)
-	m.settings = maps.Clone(commonSettings)
+	maps.Copy(m.settings, w.settings)
 	m.settings["node.id"] = strconv.Itoa(id)
 	if len(w.machines) > 0 && w.onZooKeeper() {
 		m.settings["zookeeper.connect"] = w.zooKeeperAddress() + "/kafka"

@@ -23,7 +23,7 @@ var mistakes = []mistake{
 	{"swapped-disks", hasTwoDisks, swappedDisks},
 	{"removed-partition", always, removedPartition},
 	{"removed-meta-properties", always, removedMetaProperties},
-	{"restored-node", hasRestorableNode, restoredNode},
+	{"restored-node", hasReplaceableDisk, restoredNode},
 	{"cloned-broker", hasClonableBroker, clonedBroker},
 
 	{"dropped-log-dir", hasBrokerWithTwoDisks, droppedLogDir},
@@ -40,6 +40,7 @@ var mistakes = []mistake{
 	{"moved-controller", hasControllers, movedController},
 
 	{"removed-metadata-log", hasControllers, removedMetadataLog},
+	{"restored-metadata-log", hasControllers, restoredMetadataLog},
 	{"lost-voters", hasThreeVoters, lostVoters},
 	{"lost-metadata", hasSeparateMetadataServer, lostMetadata},
 	{"restored-metadata", hasSeparateMetadataServers, restoredMetadata},

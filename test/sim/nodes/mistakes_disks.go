@@ -162,7 +162,8 @@ func swappedDisks(w *world) {
 	w.halt(machines...)
 	w.blame(machines...)
 	swap()
-	w.liveWithMistake()
+	w.startInAnyOrder()
+	w.liveWithFault()   // no new topic, because its logs could end up on a disk that is not in log.dirs
 	w.stop(machines...) // a power failure would be judged while the logs are in the wrong place
 	swap()
 	w.forgive()
@@ -225,17 +226,13 @@ func removedMetaProperties(w *world) {
 	w.startInAnyOrder()
 }
 
-// restorableNodes are those whose older copy leaves a majority of the voters with the present metadata.
-func (w *world) restorableNodes() []*machine {
-	return slices.DeleteFunc(w.nodes(), w.isOnlyVoter)
-}
-
-func hasRestorableNode(w *world) bool { return len(w.restorableNodes()) > 0 }
-
 // restoredNode replaces one disk of a node, or all, by a backup. The backup is taken while the node runs, or while it does not.
 func restoredNode(w *world) {
-	m := pick(w, w.restorableNodes())
-	p := place{m, pick(w, append(m.allDirs(), dataRoot, dataRoot))}
+	p := pick(w, w.replaceableDisks())
+	m := p.machine
+	if !w.isOnlyVoter(m) && w.oneIn(2) {
+		p.dir = dataRoot
+	}
 	if w.oneIn(2) {
 		w.stop(m)
 	}
@@ -246,17 +243,19 @@ func restoredNode(w *world) {
 	w.restore(p, backup)
 	lost := w.partitionsWithoutLog()
 	w.blame(m)
-	isVoter := m.isController() && (p.dir == dataRoot || p.hasVotersLog())
-	if isVoter {
-		w.forgetMetadataLeaders() // it has forgotten its votes
+	if m.isController() && (p.dir == dataRoot || p.hasVotersLog()) {
+		w.electWithout(m)
 	}
 	w.startInAnyOrder()
-	if isVoter && w.within(5*sessionTimeout, w.quorumIsWhole) != nil && m.isRunning() {
-		// With a voter that was behind, it has elected a leader that lacks committed records. The third voter does not follow.
-		w.recoverMetadata(pick(w, without(w.controllers(), m)), m.process.firstLine)
-	}
 	w.acceptOlderCopy(m)
 	w.giveUp(lost)
+}
+
+// electWithout lets the other voters elect a leader before a restored one starts. That one has forgotten its votes and what it has
+// acknowledged, and its disk may not show it. With a voter that is behind, it would elect a leader that lacks committed records.
+func (w *world) electWithout(restored *machine) {
+	w.start(without(w.controllers(), restored)...)
+	w.pause(sessionTimeout)
 }
 
 // clonableBrokers are those whose clone is not a whole cluster by itself.

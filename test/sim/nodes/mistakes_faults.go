@@ -53,9 +53,7 @@ func (w *world) stall(m *machine) {
 // killDuringStart restarts a server, and kills it between two changes of its disk. Half of the time the power fails then.
 func (w *world) killDuringStart(m *machine) {
 	w.halt(m)
-	w.logf("start %v, to be killed soon", m)
-	w.launchUntil(m, 1+w.random.Int64N(80))
-	sleep(m.process.killed, time.Second)
+	w.startToBeKilled(m)
 	if w.oneIn(2) {
 		w.kill(m)
 	} else {

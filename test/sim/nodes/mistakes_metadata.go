@@ -5,14 +5,35 @@ import (
 	"slices"
 )
 
-// removedMetadataLog removes the metadata log of one node. A broker or one of three voters must get it from the others. The only
-// voter needs it back, or gregor recover.
+// removedMetadataLog removes the metadata log of one node.
 func removedMetadataLog(w *world) {
 	m := pick(w, w.nodes())
+	w.replaceMetadataLog(m, func(metadataLog place) { w.erase(m, metadataLog.dir) })
+}
+
+// restoredMetadataLog replaces the metadata log of one node by an older copy, and leaves its other files as they are.
+func restoredMetadataLog(w *world) {
+	m := pick(w, w.nodes())
+	w.logf("back up the metadata log of %v", m)
+	backup := readTree(m.disk, path.Join(m.metadataDir(), metadataLogDir))
+	w.createTopic(w.newTopic())
+	w.letTimePass()
+	w.replaceMetadataLog(m, func(metadataLog place) {
+		w.restore(metadataLog, backup)
+		if m.isController() {
+			w.electWithout(m)
+		}
+	})
+}
+
+// replaceMetadataLog restarts a node with another metadata log. A broker or one of three voters must get the right one from the
+// others. The only voter needs its own back, or gregor recover.
+func (w *world) replaceMetadataLog(m *machine, replace func(metadataLog place)) {
 	metadataLog := place{m, path.Join(m.metadataDir(), metadataLogDir)}
+	w.syncDisks()
 	w.haltWithOthers(m)
-	backup := readTree(m.disk, metadataLog.dir)
-	w.erase(m, metadataLog.dir)
+	right := readTree(m.disk, metadataLog.dir)
+	replace(metadataLog)
 	if !w.isOnlyVoter(m) {
 		w.startInAnyOrder()
 		return
@@ -21,7 +42,7 @@ func removedMetadataLog(w *world) {
 	since := w.history.end()
 	w.liveWithMistake()
 	if w.oneIn(2) {
-		w.undo(func() { w.restore(metadataLog, backup) }, m)
+		w.undo(func() { w.restore(metadataLog, right) }, m)
 	} else {
 		w.recoverMetadata(m, since)
 	}
@@ -58,6 +79,7 @@ func lostVoters(w *world) {
 // lostMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from what the brokers have.
 func lostMetadata(w *world) {
 	server := w.metadataServers()[0]
+	w.syncDisks()
 	w.halt(w.machines...)
 	w.erase(server, dataRoot)
 	if w.oneIn(3) {
@@ -100,6 +122,7 @@ func restoredMetadata(w *world) {
 	w.stop(servers...)
 	backups := w.backUp(servers)
 	w.letTimePass()
+	w.syncDisks()
 	w.halt(w.machines...)
 	newer := w.backUp(servers)
 	w.restoreAll(servers, backups)

@@ -12,15 +12,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// start starts the servers that do not run, at once.
+// start starts the servers that do not run, at once. Now and then a start is killed halfway, and repeated.
 func (w *world) start(machines ...*machine) {
 	for _, m := range machines {
-		if !m.isRunning() {
-			w.logf("start %v", m)
-			w.launch(m)
-			w.pause(w.upTo(5 * time.Millisecond))
+		if m.isRunning() {
+			continue
 		}
+		if w.oneIn(20) {
+			w.startToBeKilled(m)
+			w.kill(m)
+		}
+		w.logf("start %v", m)
+		w.launch(m)
+		w.pause(w.upTo(5 * time.Millisecond))
 	}
+}
+
+// startToBeKilled starts a server that is killed between two changes of its disk. It returns then, or when that takes too long.
+func (w *world) startToBeKilled(m *machine) {
+	w.logf("start %v, to be killed soon", m)
+	w.launchUntil(m, 1+w.random.Int64N(100))
+	sleep(m.process.killed, time.Second)
 }
 
 // startInAnyOrder starts all servers that do not run, at once or with pauses between them.
@@ -291,6 +303,12 @@ func (w *world) age() {
 		return
 	}
 	w.pause(w.upTo(2 * time.Second))
+	w.syncDisks()
+}
+
+// syncDisks is what the operating systems do within half a minute. Mistakes that take all copies of the metadata begin with it:
+// nothing could find a topic whose directories a power failure has taken in its first seconds.
+func (w *world) syncDisks() {
 	w.logf("all disks are synced")
 	for _, m := range w.machines {
 		syncAll(m.disk)

@@ -33,7 +33,9 @@ type process struct {
 }
 
 func (w *world) newProcess(m *machine) *process {
-	m.disk.Kill() // releases the locks of the process before
+	if !m.isRunning() {
+		m.disk.Kill() // releases the locks of the processes before
+	}
 	p := &process{world: w, machine: m, port: w.network.attach(m.host, m.foreign.Load()), firstLine: w.history.end()}
 	w.processes = append(w.processes, p)
 	p.disk = &processDisk{Mem: m.disk, process: p, unreadable: m.unreadable}

@@ -68,6 +68,22 @@ func (p *process) recoveryOptions() recovery.Options {
 	return recovery.Options{Config: values, FS: p.disk, Dial: p.port.dial, Now: p.machine.now}
 }
 
+// removeSetAside runs gregor recover --remove-set-aside --execute beside each running node.
+func (w *world) removeSetAside() {
+	for _, m := range w.nodes() {
+		tool := w.newProcess(m)
+		// The tool refuses if there is nothing, or only what the cluster may still need.
+		if plan, err := recovery.PrepareRemoval(tool.recoveryOptions()); err == nil {
+			w.logf("remove what %v has set aside", m)
+			plan.Print(tool)
+			if err := plan.Execute(tool.killed, tool); err != nil {
+				w.fail("gregor recover --remove-set-aside fails: %v", err)
+			}
+		}
+		tool.end(false)
+	}
+}
+
 // runElection runs gregor recover --bootstrap-server --execute for one partition.
 func (w *world) runElection(name partitionName) error {
 	w.logf("run gregor recover for %v", name)

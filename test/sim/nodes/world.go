@@ -39,8 +39,9 @@ type world struct {
 	network *network
 
 	layout   string
-	machines []*machine // those that belong to the cluster
-	dynamic  bool       // the voters are in the metadata log (kraft.version 1)
+	settings map[string]string // those that all nodes have
+	machines []*machine        // those that belong to the cluster
+	dynamic  bool              // the voters are in the metadata log (kraft.version 1)
 
 	clientPort *port
 	bootstrap  bootstrapServers
@@ -105,6 +106,14 @@ func (w *world) play(seed uint64, result *Result) {
 		if len(possible) > 0 {
 			w.make(pick(w, possible), result)
 		}
+	}
+	if w.oneIn(3) {
+		w.removeSetAside()
+	}
+	if w.oneIn(4) { // nothing that the mistakes have left may trouble a later start
+		w.halt(w.machines...)
+		w.startInAnyOrder()
+		w.awaitService()
 	}
 	w.createTopic(w.newTopic())
 	w.checkRecords()

@@ -1,0 +1,129 @@
+package nodes
+
+import (
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"testing"
+
+	"gregor/test/mutants"
+)
+
+var mutantWorlds = flag.Int("nodes.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
+
+// mutation takes the guards against one mistake of an operator out of the program. Most mistakes have several guards, and a
+// world that passes with one of them gone shows only that the next one holds.
+type mutation struct {
+	name     string
+	mistakes string // for -nodes.mistakes
+	layouts  string // for -nodes.layouts
+	changes  []mutants.Change
+}
+
+func change(file, old, new string) []mutants.Change {
+	return []mutants.Change{{File: file, Old: old, New: new}}
+}
+
+// withoutCases takes rows out of the table that decides a start. They are named by their functions.
+func withoutCases(functions ...string) (changes []mutants.Change) {
+	for _, f := range functions {
+		changes = append(changes, change("membership/decide.go", ", "+f+"},", ", func(*situation) *Finding { return nil }},")...)
+	}
+	return changes
+}
+
+var (
+	electLostReplica = change("controller/completeness.go", "anyLost = true", "if anyLost = true; c.logOf(id).live { return id }")
+
+	eraseLogOfFormerVoter = change("journal/raft/observer_takeover.go",
+		"e.takeover = &takeover{proven: e.log.provenEnd(e.o.Seen)}", "_, _ = e.log.truncate(e.log.snapshot.end), e.markObserver()")
+
+	forgetWhatWasSeen = slices.Concat(
+		change("controlplane/quorum.go", "q.o.Member.Seen(),", "journal.Mark{},"),
+		change("membership/decide_metadata.go", "func (s *situation) whyOlder() string {", `func (s *situation) whyOlder() string { if true { return "" }`))
+
+	beginEmptyMetadataLog = slices.Concat(forgetWhatWasSeen,
+		withoutCases("metadataLogElsewhere", "twoMetadataLogs", "onlyVoterWithoutLog", "onlyVoterWithOlderLog"))
+)
+
+var mutations = []mutation{
+	{"a broker that waits applies the default retention", "early-start", "", slices.Concat(
+		withoutCases("metadataNotCurrent"),
+		change("log/config.go", "p.provisional = true", "p.provisional = false"))},
+
+	{"an empty replica is elected", "replaced-disk,removed-partition", "combined,controller-and-brokers", electLostReplica},
+	{"an empty replica is elected on ZooKeeper", "replaced-disk,removed-partition", "zookeeper-and-brokers", electLostReplica},
+
+	{"bootstrap servers for voters erase the metadata log", "voters-to-bootstrap", "", slices.Concat(
+		withoutCases("staticVotersRemoved"), eraseLogOfFormerVoter)},
+	{"other roles erase the metadata log", "changed-roles", "single,controller-and-broker", eraseLogOfFormerVoter},
+
+	{"a metadata disk that is not mounted is formatted", "unmounted-disk", "single", beginEmptyMetadataLog},
+	{"reordered log.dirs begin a new metadata log", "reordered-log-dirs", "single", beginEmptyMetadataLog},
+	{"the logs of a missing disk begin again at offset 0", "unmounted-disk,dropped-log-dir", "single,controller-and-broker", electLostReplica},
+	{"a removed partition directory is not noticed", "removed-partition", "combined,controller-and-brokers", slices.Concat(
+		change("log/dirs_missing.go", "if hadRecords && places[key] == 0 {", "if false && hadRecords {"),
+		change("log/dirs_last_run.go", " && !dir.changed.Load()", ""))},
+
+	{"a clone takes the place of its broker", "cloned-broker", "controller-and-broker,controller-and-brokers", slices.Concat(
+		withoutCases("cloneOfRunningBroker"),
+		change("controller/registration.go", "from.IDInUse ||", "false && from.IDInUse ||"))},
+
+	{"one foreign voter stops the healthy ones", "foreign-voter", "",
+		change("membership/decide_quorum.go", "|| len(foreign) < enough {", "|| enough < 0 {")},
+	{"a voter elects itself with a list of its own", "wrong-voter-list", "", withoutCases("votersReplaced", "votersNotConfirmed")},
+
+	{"the first voter of a grown quorum thinks that it is alone", "grown-quorum", "", slices.Concat(
+		change("membership/decide_plan.go", "s.Settings.Alone && s.onlyVoter(),", "s.Settings.Alone,"),
+		change("membership/member.go", "(j == nil ||", "(true ||"))},
+	{"the first voter of a grown quorum founds a second cluster", "grown-quorum", "", withoutCases("calledByExistingCluster", "stillListening")},
+	{"a controller does not tell its new address", "moved-controller", "combined,controllers-and-brokers",
+		change("journal/raft/links.go", "s.wg.Go(func() { s.keepEndpoints(s.ctx) })", "")},
+
+	{"formatted voters overwrite the survivor", "lost-voters", "", slices.Concat(forgetWhatWasSeen,
+		change("journal/raft/guard.go", "if m.GetTerm() < e.node.BasicStatus().GetTerm() {", "if true {"))},
+	{"brokers accept restored controllers", "restored-metadata", "controller-and-broker,controller-and-brokers", forgetWhatWasSeen},
+	{"brokers accept a restored ZooKeeper", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", withoutCases("olderZooKeeperDiffers")},
+	{"producer ids repeat after a restore", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", slices.Concat(
+		change("replica/report_log.go", "if next <= image.NextProducerID() {", "if true {"),
+		change("replica/report_log.go", "return l != nil && l.LatestEpoch() > mp.LeaderEpoch", "return false"))},
+	{"a broker founds a cluster under a wrong chroot", "wrong-chroot", "", slices.Concat(withoutCases("zooKeeperHasNoCluster"), forgetWhatWasSeen)},
+
+	{"sessions follow the wall clock", "clock-step", "",
+		change("clock/clock.go", "return originMs + c.now().Sub(c.origin).Milliseconds()", "return c.WallMs()")},
+	{"a log that could not be created stays in the way", "few-descriptors", "", slices.Concat(
+		change("log/dirs.go", "d.clearLeftover(place, key, id); err", "error(nil); err"),
+		change("log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
+}
+
+const moduleRoot = "../../.."
+
+func TestMutationsFitTheSource(t *testing.T) {
+	for _, m := range mutations {
+		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+}
+
+// failedCheck matches a world that has failed. A panic does not count: it shows that the mutation is wrong.
+var failedCheck = regexp.MustCompile(`seed \d+: .*`)
+
+// TestMutants builds the simulation with one mutation at a time, and looks whether a world fails. It takes minutes.
+func TestMutants(t *testing.T) {
+	if *mutantWorlds == 0 {
+		t.Skip("needs -nodes.mutants=N")
+	}
+	for _, m := range mutations {
+		t.Run(m.name, func(t *testing.T) {
+			out, _ := mutants.GoTestAll(t, moduleRoot, m.changes, "-run", "TestSeeds$", "./test/sim/nodes", "-nodes.brief",
+				fmt.Sprint("-nodes.seeds=", *mutantWorlds), "-nodes.mistakes="+m.mistakes, "-nodes.layouts="+m.layouts)
+			found := failedCheck.FindString(out)
+			if found == "" {
+				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
+			}
+			t.Log(found)
+		})
+	}
+}
