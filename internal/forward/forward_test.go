@@ -33,12 +33,13 @@ type world struct {
 type remote struct {
 	w *world
 	// answer is called for each request; inside says that it came in an Envelope. nil hangs.
-	answer func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response
-	down   bool
-	raw    []byte // what it answers instead
-	offset int64  // of its metadata
-	conns  []net.Conn
-	asked  int
+	answer   func(from controller.Caller, req kmsg.Request, inside bool) kmsg.Response
+	down     bool
+	starting bool   // it answers only ApiVersions, as before its controller is open
+	raw      []byte // what it answers instead
+	offset   int64  // of its metadata
+	conns    []net.Conn
+	asked    int
 }
 
 func newWorld(t *testing.T) *world {
@@ -109,6 +110,11 @@ func (r *remote) serve(c net.Conn) {
 			v := kmsg.NewPtrApiVersionsResponse()
 			v.SetVersion(h.Version)
 			v.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: 58}, {ApiKey: 63, MaxVersion: 1}, {ApiKey: 18, MaxVersion: 4}}
+			r.w.mu.Lock()
+			if r.starting {
+				v.ApiKeys = v.ApiKeys[2:]
+			}
+			r.w.mu.Unlock()
 			resp = v
 		} else if resp = r.request(h, body); resp == nil {
 			continue // it hangs

@@ -101,6 +101,10 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 	if ok {
 		conn, err = peer.Dial(ctx, peer.Options{Addr: addr, ClientID: clientID, Dial: f.o.Dial, Logger: f.o.Logger})
 	}
+	if err == nil && conn.IsStarting() {
+		conn.Close()
+		err = errors.New("it has been restarted, and is not ready yet")
+	}
 	f.mu.Lock()
 	gaveUp := errors.Is(ctx.Err(), context.Canceled)
 	f.giveUp()

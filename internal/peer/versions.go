@@ -33,6 +33,10 @@ func (c *Conn) IsApacheController() bool {
 	return votes && !c.gregor
 }
 
+// IsStarting reports whether the peer offers nothing but ApiVersions, as a node does until its controller is open. What it will
+// support is not known yet, and needs a new connection.
+func (c *Conn) IsStarting() bool { return len(c.versions) == 1 }
+
 type versionRange struct{ min, max int16 }
 
 // negotiate asks which versions the peer supports. A peer that does not support our version of ApiVersions answers in

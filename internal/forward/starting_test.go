@@ -1,0 +1,27 @@
+package forward
+
+import (
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+// A leader that has just been restarted offers no request yet. That is no answer: a broker whose registration is refused as
+// unsupported exits.
+func TestRequestWaitsForAControllerThatIsStarting(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		w := newWorld(t)
+		controller := w.add("c", created(2))
+		controller.starting = true
+		w.leader.Store(2)
+		time.AfterFunc(time.Second, func() {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			controller.starting = false
+		})
+		if got := by(t, <-do(w.forwarder(nil), createTopic(7, 20_000))); got != 2 {
+			t.Errorf("answered by %d, want 2", got)
+		}
+	})
+}
