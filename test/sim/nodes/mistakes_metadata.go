@@ -41,7 +41,8 @@ func (w *world) replaceMetadataLog(m *machine, replace func(metadataLog place)) 
 	w.blame(m)
 	since := w.history.end()
 	w.liveWithMistake()
-	if w.oneIn(2) {
+	// A log that is less than a second old may pass for the right one. Once the voter has led with it, there are two histories.
+	if w.oneIn(2) && !m.process.started.Load() {
 		w.undo(func() { w.restore(metadataLog, right) }, m)
 	} else {
 		w.recoverMetadata(m, since)
