@@ -138,8 +138,13 @@ func TestRecoverWhenTheOtherVotersComeBackWithOldLogs(t *testing.T) {
 	up(nodes[:2]...)
 	crash(nodes[:2]...)
 	launch(nodes[0])
-	nodes[0].await(`waiting for`)
-	expectNoRecovery(nodes[2], `node 1 at .* has a metadata log that may be longer`)
+	kit.Eventually(t, func() error {
+		r := kit.Tool(kit.Context(t), t, "", "recover", "--config", nodes[2].file())
+		if !strings.Contains(r.Stderr, "has a metadata log that may be longer") {
+			return fmt.Errorf("no refusal beside a running voter:\n%s%s", r.Stdout, r.Stderr)
+		}
+		return nil
+	})
 	crash(nodes[0])
 
 	recoverOn(nodes[2], nodes, nil, `Not seen: voters 1, 2`)
