@@ -63,7 +63,7 @@ func (g *guide) note(m *member, err error, what, advice string) {
 }
 
 func uncordonCommand(id int32) string {
-	return fmt.Sprintf("kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", id, cordonKey)
+	return fmt.Sprintf("kafka-configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", id, cordonKey)
 }
 
 // uncordon takes back a cordon of all directories of a broker. It leaves what the operator has set for single directories.

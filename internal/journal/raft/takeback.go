@@ -15,7 +15,7 @@ import (
 // list as soon as a committed set has it. So it does not return if an operator removes it later.
 func (s *links) takeBack(ctx context.Context) {
 	e := s.e
-	const byHand = "add it with kafka-metadata-quorum.sh --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
+	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
 	left, err := ReadFormerVoters(e.o.FS, e.dir)
 	if err != nil {
 		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
