@@ -108,12 +108,13 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set voterS
 		}
 		return err
 	}
-	if s.own.Load() == nil {
-		own, err := e.chooseEndpoints(ctx, stored)
+	if !s.ownIsFinal {
+		own, final, err := e.chooseEndpoints(ctx, stored)
 		if err != nil {
 			return err
 		}
 		s.own.Store(&own)
+		s.ownIsFinal = final
 	}
 	own := *s.own.Load()
 	if sameEndpoints(own, stored.Endpoints) {
@@ -141,12 +142,13 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set voterS
 // the voter's place, now or when the voter restarts, because it lacks the voter's later votes and acknowledgements.
 //
 // If it is this process, the stored address is kept unless advertised.listeners has another. It is known to work, whereas an
-// address that follows from listeners may be a host name that only this machine knows.
-func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) ([]journal.Endpoint, error) {
-	own := slices.Clone(e.o.Self.Endpoints)
+// address that follows from listeners may be a host name that only this machine knows. So the choice of such an address is not final
+// while nobody answers at the stored one: the name of a pod resolves only some time after its start.
+func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own []journal.Endpoint, final bool, err error) {
+	own = slices.Clone(e.o.Self.Endpoints)
 	at, ok := stored.Endpoint(e.o.Listener)
 	if !ok || at.Addr() == own[0].Addr() {
-		return own, nil
+		return own, true, nil
 	}
 	who, err := e.identify(ctx, at.Addr())
 	if err != nil && !peer.IsRefused(err) && pause(ctx, updatePause) {
@@ -155,18 +157,18 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) ([]j
 	}
 	switch {
 	case err != nil:
-		return own, ctx.Err()
+		return own, e.o.Self.Given, ctx.Err()
 	case who.Process == e.o.Self.Identity().Process:
 		isOtherListener := slices.ContainsFunc(own[1:], func(o journal.Endpoint) bool { return o.Port == at.Port })
 		if !e.o.Self.Given && !isOtherListener {
 			own[0].Host, own[0].Port = at.Host, at.Port
 		}
 	case !who.apache && e.isVoter(who, stored):
-		return nil, fmt.Errorf("%w: another process answers at %s as controller %d with directory id %s, so %s is a copy of its directory. "+
+		return nil, false, fmt.Errorf("%w: another process answers at %s as controller %d with directory id %s, so %s is a copy of its directory. "+
 			"To move the controller, stop it first and copy its directory afterwards. To add a controller, give this node another node.id and empty directories",
 			ErrVoterRuns, at.Addr(), stored.ID, directoryText(stored.DirectoryID), e.o.Dir)
 	}
-	return own, nil
+	return own, true, nil
 }
 
 // requestUpdate sends UpdateRaftVoter to another voter.

@@ -1,11 +1,14 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"gregor/internal/journal"
@@ -136,4 +139,31 @@ func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
 	elsewhere.Endpoints[0].Port = uint16(kit.FreePort(t))
 	change(t, nodes[:2], journal.VoterChange{Add: &elsewhere})
 	kit.Until(t, "the added controller votes", added.votes)
+}
+
+// The name of a pod resolves only some time after its start. Its voter must not replace that name with one that follows from listeners.
+func TestStoredAddressThatAnswersLateIsKept(t *testing.T) {
+	t.Parallel()
+	nodes := knownByLog(t, 2, 2)
+	late := nodes[0]
+	stored := late.voter().Endpoints[0]
+	second := journal.Endpoint{Name: "SECOND", Host: "127.0.0.1", Port: uint16(kit.FreePort(t))}
+	late.o.Self.Endpoints = []journal.Endpoint{{Name: stored.Name, Host: "127.0.0.1", Port: uint16(kit.FreePort(t))}, second}
+	var lookups atomic.Int32
+	late.o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr == stored.Addr() && lookups.Add(1) <= 2 {
+			return nil, &net.DNSError{Err: "no such host", IsNotFound: true}
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	late.startMember(t)
+	kit.Until(t, "the voter looks for its stored address again", func() bool { return lookups.Load() > 2 })
+	nodes[1].startMember(t)
+	kit.Eventually(t, func() error {
+		got := nodes[1].e.(*Member).Voters()[0].Endpoints
+		if want := []journal.Endpoint{stored, second}; !sameEndpoints(got, want) {
+			return fmt.Errorf("the log has %v, want %v", got, want)
+		}
+		return nil
+	})
 }

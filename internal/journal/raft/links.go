@@ -26,7 +26,8 @@ type links struct {
 	to     map[int32]*link
 	closed bool
 
-	own atomic.Pointer[[]journal.Endpoint] // what the log should have for this voter; nil until keepEndpoints has chosen them
+	own        atomic.Pointer[[]journal.Endpoint] // what the log should have for this voter; nil until keepEndpoints has chosen them
+	ownIsFinal bool                               // only keepEndpoints uses it, see chooseEndpoints
 
 	stop context.CancelFunc // stops the running fetch
 	over chan struct{}      // closed when it has ended
