@@ -48,7 +48,7 @@ func changesDefinitions(delta *metadata.Delta) bool {
 			return true
 		}
 	}
-	return delta.ClientsChanged() || len(delta.Features()) > 0
+	return delta.ClientsChanged() || delta.TokensChanged() || len(delta.Features()) > 0
 }
 
 func (c *copier) run() {

@@ -17,6 +17,7 @@ type Facts struct {
 	Settings Settings
 	Disks    Disks
 	Process  [16]byte // by which this process knows its own answers
+	NowMs    int64    // the wall clock
 
 	Answers  map[string]Answer // by address; an address that is missing has not been tried yet
 	Callers  []Caller
@@ -50,6 +51,7 @@ type Caller struct {
 	ClusterID string // "" if its request did not say
 	Voter     bool   // it counts this node as a voter of its quorum
 	HasPast   bool   // it has seen metadata of its cluster
+	New       bool   // it says that it has seen none; that only takes back HasPast, and is not among Facts.Callers
 }
 
 // Settings are the properties that decide a start.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 )
 
@@ -92,10 +93,16 @@ func (s *situation) whyOlder() string {
 }
 
 // epochOfOtherProgram returns the latest broker epoch at which a program that keeps no memory has stopped cleanly, or 0. A directory
-// without an id is one of Apache Kafka on ZooKeeper, whose epochs are no offsets.
+// without an id is one of Apache Kafka on ZooKeeper, whose epochs are no offsets. A marker alone shows nothing: it is a hidden file,
+// which `rm -r DIR/*` leaves behind for the next cluster.
 func (disks Disks) epochOfOtherProgram() (epoch int64) {
+	hasPartitions := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }) != nil
 	for _, d := range disks {
-		if !d.id().IsZero() && (d.Memory == nil || d.CleanStopEpoch > d.Memory.Registration.BrokerEpoch) {
+		isLater := hasPartitions
+		if d.Memory != nil {
+			isLater = d.CleanStopEpoch > d.Memory.Registration.BrokerEpoch
+		}
+		if isLater && !d.id().IsZero() {
 			epoch = max(epoch, d.CleanStopEpoch)
 		}
 	}
@@ -133,7 +140,8 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 		if b != nil && b.Epoch >= last.BrokerEpoch && slices.Contains(b.Dirs, metadata.UUID(d.id())) {
 			last = KnownRegistration{b.Epoch, ID(b.Incarnation)}
 		}
-		if d.unusedSince(last) {
+		byOtherProgram := b != nil && b.Epoch == last.BrokerEpoch && b.Features[logreport.Feature].Max < 1
+		if d.unusedSince(last, byOtherProgram) {
 			older = append(older, d)
 		}
 	}
@@ -142,19 +150,22 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 
 // unusedSince reports whether the directory shows that it took no part in a registration that had a directory with its id.
 //
-// The memory alone does not show that, because Apache Kafka and older versions register without updating it. But each of them removes
-// the marker of a clean shutdown when it starts and writes its own epoch when it stops, and older versions put their process id into
-// the lock file. What remains is a broker that was killed, then run by Apache Kafka, and killed again: that looks like an older copy.
-func (d *Directory) unusedSince(r KnownRegistration) bool {
+// The memory alone does not show that, because Apache Kafka and older versions register without updating it. Of their runs only the
+// marker of a clean shutdown tells: they remove it when they load the logs, and write their own epoch when they stop. A directory that
+// has no marker starts as after an unclean stop anyway.
+func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
 	m := d.Memory
 	switch {
 	case m != nil && (m.registeredAs(r.Incarnation) || m.Registration.BrokerEpoch >= r.BrokerEpoch):
 		return false
+	case byOtherProgram && m != nil && d.CleanStopEpoch == m.Registration.BrokerEpoch && d.LockedBy == 0:
+		return false // Apache Kafka registers before it loads the logs. It has stopped between the two, and has deleted the lock file.
 	case d.CleanStopEpoch > 0:
 		return d.CleanStopEpoch < r.BrokerEpoch
-	case m == nil:
+	case m == nil || byOtherProgram:
 		return false
 	}
+	// A run that could not write the memory has left other traces.
 	return m.Stopped == d.CleanStop && m.ProcessID == d.LockedBy
 }
 

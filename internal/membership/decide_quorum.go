@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/config"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
 )
@@ -215,11 +216,19 @@ func (s *situation) foreignControllers() []Peer {
 
 // One wrong node must not stop the others. Only if so many are foreign that no quorum can remain is this node the wrong one. A
 // leader of its own cluster proves the opposite.
+//
+// The addresses of dynamic voters come from the metadata log, and may be old. Only a leader can correct them, and its election may need
+// this node. So they count only where the settings name them too, and another cluster answers.
 func mostControllersForeign(s *situation) *Finding {
-	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool { return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) })
+	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool {
+		return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) || !s.Settings.namesController(p.Addr)
+	})
 	enough := len(s.controllers())
-	if s.isStaticVoter() || s.isDynamicVoter() {
+	switch {
+	case s.isStaticVoter():
 		foreign, enough = s.foreignControllers(), majorityOf(len(s.voters()))
+	case s.isDynamicVoter():
+		enough = majorityOf(len(s.voters()))
 	}
 	if s.HadLeader || s.onlyVoter() || len(foreign) == 0 || len(foreign) < enough {
 		return nil
@@ -230,6 +239,11 @@ func mostControllersForeign(s *situation) *Finding {
 	}
 	return found.as(ErrIdentity).advise("correct controller.quorum.voters, controller.quorum.bootstrap.servers or log.dirs; "+
 		"if the controllers were started with empty disks, mount their old ones, or run %s on one of them", recoverCommand)
+}
+
+// namesController reports whether one of the controller.quorum settings has an address.
+func (s Settings) namesController(addr string) bool {
+	return slices.Contains(s.Quorum.Bootstrap, addr) || slices.ContainsFunc(s.Quorum.Voters, func(v config.Voter) bool { return v.Addr() == addr })
 }
 
 func someControllersForeign(s *situation) *Finding {

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/journal/raft"
 	"gregor/internal/journal/zk"
 	"gregor/internal/log"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 )
@@ -187,6 +188,7 @@ func zooKeeperHas(c zk.Cluster) change { return func(f *Facts) { f.ZooKeeper = &
 type cluster struct {
 	offset         int64
 	registration   KnownRegistration // zero: none
+	byOtherProgram bool              // Apache Kafka or an older version has registered
 	host           string
 	nextProducerID int64
 	replicas       []int32 // nil: there is no topic
@@ -195,9 +197,13 @@ type cluster struct {
 
 func (c cluster) image() *metadata.Image {
 	records := []metadata.Record{&metadata.ProducerIdsRecord{NextProducerID: c.nextProducerID}}
+	features := []metadata.RecordFeature{{Name: logreport.Feature, MaxSupportedVersion: 1}}
+	if c.byOtherProgram {
+		features = nil
+	}
 	if c.registration.BrokerEpoch > 0 {
 		records = append(records, &metadata.RegisterBrokerRecord{
-			BrokerID: 1, BrokerEpoch: c.registration.BrokerEpoch, IncarnationID: metadata.UUID(c.registration.Incarnation),
+			Features: features, BrokerID: 1, BrokerEpoch: c.registration.BrokerEpoch, IncarnationID: metadata.UUID(c.registration.Incarnation),
 			EndPoints: []metadata.RecordEndpoint{{Name: "PLAINTEXT", Host: c.host, Port: 9092}}, LogDirs: []metadata.UUID{metadata.UUID(idA), metadata.UUID(idB)},
 		})
 	}
@@ -233,6 +239,14 @@ func restored(c *cluster)   { c.offset, c.registration = 40, KnownRegistration{2
 func ranAgain(c *cluster)   { c.registration = KnownRegistration{95, ID{95}} }
 func replicated(c *cluster) { c.replicas = []int32{1, 2} }
 func elsewhere(c *cluster)  { c.host = "other" }
+
+func newCluster(c *cluster) { *c = cluster{offset: 5} }
+
+// ranByOther is a later run of Apache Kafka or of an older version.
+func ranByOther(c *cluster) {
+	ranAgain(c)
+	c.byOtherProgram = true
+}
 
 func having(records ...metadata.Record) func(*cluster) {
 	return func(c *cluster) { c.more = append(c.more, records...) }

@@ -111,6 +111,10 @@ var firstStartExamples = []example{
 	{"but it does not let this node create an id", ofTwo, fails("c2:9093", errApacheWithoutMetadata), waits("Apache Kafka")},
 	{"the other two disagree", ofThree, all(answers(2, "ours+log"), answers(3, "other+log")), waits("cluster ours", "cluster other")},
 	{"a new or wiped voter joins", ofThree, all(answers(2, "ours+log"), silent(3)), serves("ours joining")},
+	{"the power failed during the first election", ofThree, all(formatted, onlyCampaigned(2), answers(3, "ours", 1, 2, 3)), serves("ours")},
+	{"but a silent voter may have won it", ofThree, all(formatted, onlyCampaigned(2), silent(3)), serves("ours joining")},
+	{"and an older version does not tell", ofThree, all(formatted, answersAs(2, peer.Identity{NodeID: 2, ClusterID: "ours", Controller: true, HasLog: true}), answers(3, "ours", 1, 2, 3)),
+		serves("ours joining")},
 	{"also if it was formatted", ofThree, all(formatted, answers(2, "ours+log"), silent(3)), serves("ours joining")},
 	{"but it first tries all", ofThree, all(formatted, answers(2, "ours+log")), waits("3@c3:9093 (no answer yet)")},
 	{"it does not follow a lone voter with another list", ofThree, all(silent(2), answers(3, "other+log", 3)), waits("agree on a cluster")},
@@ -143,6 +147,12 @@ var quorumExamples = []example{
 	{"a voter cannot reach itself", ofThree, all(ranWith(1, 2, 3), silent(1)), serves("ours", "cannot connect to this node")},
 
 	{"the quorum has grown, and the file is old", onlyVoter, all(ranWith(1), logNames(1, 2, 3)), serves("ours")},
+	{"the other dynamic voters have moved to each other's addresses", byThree,
+		all(ranWith(1, 2, 3), logNames(1, 2, 3), answersAs(2, voterOfOurs(3)), answersAs(3, voterOfOurs(2))), serves("ours", "node 3 answers there")},
+	{"they have moved, and another cluster has their old addresses", bySelf + ",new2:9093,new3:9093",
+		all(ranWith(1, 2, 3), logNames(1, 2, 3), answers(2, "other+log"), answers(3, "other+log")), serves("ours", "belongs to cluster other")},
+	{"the settings of a dynamic voter name another cluster", byThree,
+		all(ranWith(1, 2, 3), logNames(1, 2, 3), answers(2, "other+log"), answers(3, "other+log")), refuses("not those of that cluster")},
 	{"a recovery has left only this voter", ofThree, all(ranWith(1, 2, 3), logNames(1)), serves("ours")},
 	{"the voters were replaced by bootstrap servers", byThree, ranWith(1, 2, 3), refuses("set controller.quorum.voters=1@c1:9093,2@c2:9093,3@c3:9093 again")},
 	{"which a dynamic quorum allows", byThree, all(ranWith(1, 2, 3), logNames(1, 2, 3)), serves("ours")},
@@ -166,9 +176,18 @@ func votedWith(voters ...int32) change {
 	return in("/a", func(d *Directory) { d.MetadataLog.LastVoters = voters })
 }
 
+func voterOfOurs(id int32) peer.Identity {
+	return peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, HasPast: true}
+}
+
+// onlyCampaigned is the answer of a voter that has begun the first election, and has no records.
+func onlyCampaigned(id int32) change {
+	return answersAs(id, peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, Voters: []int32{1, 2, 3}})
+}
+
 // grewFrom is the answer of a controller that was the only voter before.
 func grewFrom(id int32) change {
-	return answersAs(id, peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{1, 3}})
+	return answersAs(id, peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{1, 3}})
 }
 
 var (
@@ -213,6 +232,13 @@ var metadataExamples = []example{
 	{"another program has run and stopped", brokerOf3, all(broker, inBoth(func(d *Directory) { d.CleanStopEpoch = 95 }), current(ranAgain)), serves("ours")},
 	{"another program has run and was killed", brokerOf3, all(broker, inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch = false, -1 }), current(ranAgain)), serves("ours")},
 	{"this version was killed, and then an older one", brokerOf3, all(broker, killed, inBoth(func(d *Directory) { d.LockedBy++ }), current(ranAgain)), serves("ours")},
+	{"this version was killed, and then Apache Kafka", brokerOf3, all(broker, killed, current(ranByOther)), serves("ours")},
+	{"Apache Kafka has registered, and failed before it loaded the logs", brokerOf3, all(broker, inBoth(func(d *Directory) { d.LockedBy = 0 }), current(ranByOther)), serves("ours")},
+	{"a copy from before another program ran", brokerOf3, all(broker, current(ranByOther)), refuses("older copy")},
+	{"a copy from the first of two runs of Apache Kafka", brokerOf3, all(broker, inBoth(func(d *Directory) { d.LockedBy, d.CleanStopEpoch = 0, 70 }), current(ranByOther)),
+		refuses("older copy")},
+	{"rm -r * has left the marker of a clean shutdown, and the node was formatted again", single,
+		all(formatted, inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch = true, 50 }), current(newCluster)), serves("ours alone")},
 	{"the second disk is not mounted", brokerOf3, all(broker, emptied("/b"), current()), serves("ours dir-missing", "no longer in log.dirs: /b")},
 	{"the second disk was dropped", brokerOf3, all(broker, func(f *Facts) { f.Disks = f.Disks[:1] }, current()), serves("ours dir-missing", "/b")},
 }
@@ -223,6 +249,7 @@ var (
 	anACL          = &metadata.AccessControlEntryRecord{ID: metadata.UUID{1}, Principal: "User:bob", ResourceName: "orders"}
 	aUser          = &metadata.UserScramCredentialRecord{Name: "bob", Mechanism: 1, StoredKey: []byte{1}}
 	aQuota         = &metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "user", EntityName: new("bob")}}, Key: "producer_byte_rate", Value: 5}
+	aToken         = &metadata.DelegationTokenRecord{TokenID: "t", Owner: "User:bob", ExpirationTimestamp: 5000}
 	newerTopic     = &metadata.TopicRecord{Name: "newer", TopicID: metadata.UUID{0x78}}
 )
 
@@ -246,6 +273,11 @@ var zooKeeperExamples = []example{
 	{"restored without a setting, a user and a quota", onZK, all(onItsZooKeeper, current(restored), copied(having(retention, aUser, aQuota))),
 		refuses("the configuration of", `user "bob"`, "the quota of")},
 	{"restored with a deleted ACL", onZK, all(onItsZooKeeper, current(restored, having(anACL)), copied()), refuses("of User:bob")},
+	{"restored with a revoked token", onZK, all(onItsZooKeeper, current(restored, having(aToken)), copied()), refuses("delegation token t of User:bob")},
+	{"restored with a token that has expired", onZK, all(onItsZooKeeper, func(f *Facts) { f.NowMs = 5001 }, current(restored, having(aToken)), copied()),
+		serves("ours forget unclean", "has the same topics")},
+	{"restored, and an older version has run since the copy", onZK, all(onItsZooKeeper, inBoth(func(d *Directory) { d.CleanStopEpoch = 120 }), current(), copied()),
+		refuses("is from before the last run")},
 	{"restored, and the broker has no copy", onZK, all(onItsZooKeeper, current(restored)), refuses("has no " + MetadataCopyFile)},
 }
 

@@ -162,7 +162,17 @@ func (s *situation) mustJoin() bool {
 		return s.past != nil || slices.ContainsFunc(s.fellows(), func(who peer.Identity) bool { return who.HasPast })
 	}
 	id := s.agreedClusterID()
-	return id != "" && slices.ContainsFunc(s.fellows(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
+	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.fellows(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
+}
+
+// quorumIsNew reports whether all other voters say that they have seen no metadata, and nothing else shows that there was some. Then
+// nothing was committed that this voter could have forgotten. A power failure during the first election leaves a voter that has
+// stored only an epoch. If the others joined because of that, no leader could ever be elected.
+func (s *situation) quorumIsNew() bool {
+	fellows := s.fellows()
+	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 } // older versions tell neither
+	return s.past == nil && len(fellows) == len(s.controllers()) && !slices.ContainsFunc(fellows, mayHavePast) &&
+		!slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
 // wouldFoundTogether reports whether this is an empty static voter that has found no quorum to join.

@@ -42,9 +42,14 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
 		return nil
 	}
-	differences := []string{"this broker has no " + MetadataCopyFile + " to compare it with"}
-	if s.MetadataCopy != nil {
-		differences = differencesOf(s.Metadata, s.MetadataCopy)
+	var differences []string
+	switch {
+	case s.MetadataCopy == nil:
+		differences = []string{"this broker has no " + MetadataCopyFile + " to compare it with"}
+	case s.MetadataCopy.Offset() < s.Disks.epochOfOtherProgram():
+		differences = []string{"this broker's " + MetadataCopyFile + " is from before the last run, in which an older version has not updated it"}
+	default:
+		differences = differencesOf(s.Metadata, s.MetadataCopy, s.NowMs)
 	}
 	for _, d := range s.Disks { // the copy lacks the changes of the last seconds
 		for _, name := range d.Topics {
@@ -72,7 +77,7 @@ func missingTopic(name string) string { return "topic " + name + " is missing" }
 
 // differencesOf lists what an operator has defined differently in two images. A topic that only the current one has does not count:
 // it takes nothing away, and the brokers that have started earlier may have created it.
-func differencesOf(current, known *metadata.Image) (differences []string) {
+func differencesOf(current, known *metadata.Image, nowMs int64) (differences []string) {
 	for t := range known.Topics() {
 		now := current.TopicByID(t.ID)
 		switch {
@@ -82,7 +87,7 @@ func differencesOf(current, known *metadata.Image) (differences []string) {
 			differences = append(differences, "the partitions or replicas of topic "+t.Name)
 		}
 	}
-	now, then := definitionsOf(current, known), definitionsOf(known, known)
+	now, then := definitionsOf(current, known, nowMs), definitionsOf(known, known, nowMs)
 	all := maps.Clone(now)
 	maps.Copy(all, then)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -93,9 +98,9 @@ func differencesOf(current, known *metadata.Image) (differences []string) {
 	return differences
 }
 
-// definitionsOf returns the name and the value of each configuration, ACL, user and quota. It leaves out the configurations of topics
-// that known lacks. The names are shown to the operator, the values never.
-func definitionsOf(image, known *metadata.Image) map[string]string {
+// definitionsOf returns the name and the value of each configuration, ACL, user, quota and valid delegation token. It leaves out the
+// configurations of topics that known lacks. The names are shown to the operator, the values never.
+func definitionsOf(image, known *metadata.Image, nowMs int64) map[string]string {
 	all := map[string]string{}
 	for resource, values := range image.Configs() {
 		if len(values) > 0 && (resource.Kind != metadata.TopicConfig || known.Topic(resource.Name) != nil) {
@@ -107,6 +112,11 @@ func definitionsOf(image, known *metadata.Image) map[string]string {
 	}
 	for user := range image.ScramCredentials() {
 		all[fmt.Sprintf("user %q", user.Name)] += fmt.Sprintf("%d:%x ", user.Mechanism, user.StoredKey)
+	}
+	for token := range image.DelegationTokens() {
+		if token.ExpirationTimestamp >= nowMs {
+			all[fmt.Sprintf("delegation token %s of %s", token.TokenID, token.Owner)] = fmt.Sprint(token.ExpirationTimestamp)
+		}
 	}
 	for quota := range image.Quotas() {
 		name := "the quota of"

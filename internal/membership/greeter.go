@@ -144,6 +144,8 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		}
 		if req.From.HasPast {
 			g.called(Caller{NodeID: req.From.NodeID, ClusterID: req.From.ClusterID, HasPast: true})
+		} else {
+			g.called(Caller{NodeID: req.From.NodeID, New: true})
 		}
 		resp = &peer.HelloResponse{Identity: g.who()}
 	case h.Key == wire.ApiVersionsKey:

@@ -94,7 +94,7 @@ func TestGreeterNotesCallers(t *testing.T) {
 		want     Caller
 	}{
 		{"adminclient-1", &kmsg.ApiVersionsRequest{}, Caller{}},
-		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2}}, Caller{}},
+		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2}}, Caller{NodeID: 2, New: true}},
 		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2, ClusterID: "c", HasPast: true}}, Caller{NodeID: 2, ClusterID: "c", HasPast: true}},
 		{"raft-client-4", &kmsg.ApiVersionsRequest{}, Caller{NodeID: 4}},
 		{"raft-client-3", &raft.MessageRequest{ClusterID: "c"}, Caller{NodeID: 3, ClusterID: "c", Voter: true}},

@@ -21,6 +21,8 @@ const (
 	urgentPause = 50 * time.Millisecond
 	// maxKnownDirectories limits how many directories are remembered that the node no longer has.
 	maxKnownDirectories = 256
+	// maxUnanswered limits Memory.Unanswered.
+	maxUnanswered = 32
 )
 
 // keeper writes the Memory of a running node to its directories. No change of the metadata waits for it. If a write fails, the node
@@ -113,17 +115,26 @@ func (k *keeper) start() {
 	})
 }
 
-// registering returns when the directories know the incarnation with which the broker is about to register.
+// registering returns when the directories know the incarnation with which the broker is about to register. One that cannot
+// store it must not look like an older copy at the next start. The lock file would not show this run if each has the same process
+// id, as in a container.
 func (k *keeper) registering(incarnation ID) {
-	k.change(func(m *Memory) { m.NextIncarnation = incarnation })
-	k.write()
+	k.change(func(m *Memory) {
+		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
+			m.Unanswered = append(m.Unanswered[max(0, len(m.Unanswered)+1-maxUnanswered):], last)
+		}
+		m.NextIncarnation = incarnation
+	})
+	for _, dir := range k.write() {
+		_ = disownMemory(k.m.o.Disk, dir) // write has warned of this directory
+	}
 }
 
 // registered notes a registration that the controller has accepted.
 func (k *keeper) registered(r KnownRegistration) {
 	online := k.logDirs()
 	k.change(func(m *Memory) {
-		m.Registration = r
+		m.Registration, m.Unanswered = r, nil
 		for _, d := range online {
 			if known := m.directory(d.ID); known != nil && d.Err == nil {
 				known.KnownRegistration = r
@@ -191,14 +202,14 @@ func (k *keeper) dirs() []log.Dir {
 	return dirs
 }
 
-// write stores the memory in each directory, if it has changed.
-func (k *keeper) write() {
+// write stores the memory in each directory, if it has changed. It returns the directories in which that has failed.
+func (k *keeper) write() (failed []string) {
 	k.writing <- struct{}{}
 	defer func() { <-k.writing }()
 	dirs := k.dirs()
 	next := k.refresh(dirs)
 	if reflect.DeepEqual(next, k.written) && len(k.failing) == 0 {
-		return
+		return nil
 	}
 	next.Sequence++
 	k.change(func(m *Memory) { m.Sequence = next.Sequence })
@@ -213,7 +224,11 @@ func (k *keeper) write() {
 	writes.Wait()
 	for i, d := range dirs {
 		k.report(d.Path, errs[i])
+		if errs[i] != nil {
+			failed = append(failed, d.Path)
+		}
 	}
+	return failed
 }
 
 // report warns of the first of a series of failed writes.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,6 +57,8 @@ type Memory struct {
 	// recognizes its registration also if it was killed before it got the answer.
 	Registration    KnownRegistration `json:"registration,omitzero"`
 	NextIncarnation ID                `json:"nextIncarnation,omitzero"`
+	// Unanswered are the incarnations before NextIncarnation that got no answer. A slow controller may still commit one of them.
+	Unanswered []ID `json:"unansweredIncarnations,omitempty"`
 
 	// ProcessID is that of the process that wrote the file, and Stopped says that it was about to mark its stop as clean. Compared
 	// with the lock file and that marker, they show whether another program has used the directory since.
@@ -139,10 +142,30 @@ func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
 	return vfs.ReplaceFile(fsys, filepath.Join(dir, MemoryFile), append(text, '\n'), true)
 }
 
+// disownMemory overwrites the process id in a MemoryFile with zero, which says that the directory was used after the file was
+// written. It changes a few bytes in place, so it needs no free space.
+func disownMemory(fsys vfs.FS, dir string) error {
+	const key = `"processId": `
+	path := filepath.Join(dir, MemoryFile)
+	text, err := readUpTo(fsys, path, maxMemoryBytes)
+	before, after, found := bytes.Cut(text, []byte(key))
+	if err != nil || !found {
+		return err
+	}
+	digits := len(after) - len(bytes.TrimLeft(after, "0123456789"))
+	f, err := fsys.Reopen(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(fmt.Appendf(nil, "%-*d", digits, 0), int64(len(before)+len(key)))
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
 // clone returns a copy that shares nothing with m.
 func (m Memory) clone() Memory {
 	m.Directories = slices.Clone(m.Directories)
 	m.Voters = slices.Clone(m.Voters)
+	m.Unanswered = slices.Clone(m.Unanswered)
 	return m
 }
 
@@ -162,7 +185,8 @@ func (m *Memory) hasPast() bool {
 
 // registeredAs reports whether an incarnation is the last one of this directory's broker.
 func (m *Memory) registeredAs(incarnation ID) bool {
-	return !incarnation.IsZero() && (incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation)
+	isLast := incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation
+	return !incarnation.IsZero() && (isLast || slices.Contains(m.Unanswered, incarnation))
 }
 
 // readUpTo returns the first bytes of a file.

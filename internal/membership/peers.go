@@ -39,10 +39,14 @@ func (p *peers) known() (map[string]Answer, []Caller) {
 	return maps.Clone(p.answers), slices.Clone(p.callers)
 }
 
-// called notes who has called the greeter.
+// called notes who has called the greeter. A node whose directories were emptied since is no longer a witness of its old cluster.
 func (p *peers) called(c Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if c.New {
+		p.callers = slices.DeleteFunc(p.callers, func(old Caller) bool { return old.NodeID == c.NodeID && old.HasPast })
+		return
+	}
 	if len(p.callers) < maxCallers && !slices.Contains(p.callers, c) {
 		p.callers = append(p.callers, c)
 		signal(p.m.news)

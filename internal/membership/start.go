@@ -31,6 +31,7 @@ func (m *Member) decide(ctx context.Context, refresh func()) error {
 	for look := firstLook; ; look = min(2*look, slowestLook) {
 		refresh()
 		m.facts.Answers, m.facts.Callers = m.peers.known()
+		m.facts.NowMs = m.o.Now().UnixMilli()
 		d := Decide(m.facts)
 		m.warnOnce(d.Warnings)
 		switch d.Verdict {
@@ -151,7 +152,26 @@ func (m *Member) formatMetadataDir(dir string) (*log.MetaProperties, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.formatUnusedDirs()
 	return log.ReadMetaProperties(m.o.Disk, dir)
+}
+
+// formatUnusedDirs formats the other entries of log.dirs at the first start of a node that is only a controller. It does not use them,
+// but Apache Kafka refuses a node that has one without meta.properties. If the metadata log is not in log.dirs, that setting may be
+// the default, which other nodes on the machine share.
+func (m *Member) formatUnusedDirs() {
+	v := m.o.Live.Load()
+	if v.Roles().Broker || m.facts.Disks.withPast() != nil || len(v.Directories()) > len(v.LogDirs()) {
+		return
+	}
+	for _, d := range m.facts.Disks {
+		if d.ForMetadata || !d.isEmpty() {
+			continue
+		}
+		if err := log.Format(m.o.Disk, d.Path, m.id.ClusterID, m.id.NodeID); err != nil {
+			m.o.Logger.Warn("cannot format a directory of log.dirs; this controller does not need it, but Apache Kafka would", "dir", d.Path, "error", err.Error())
+		}
+	}
 }
 
 // syncAbove makes a new directory survive a power failure, also if an earlier start has created it and was killed. It stops at a

@@ -56,8 +56,10 @@ func (d *Delta) Apply(record Record) error {
 		d.scram = true
 		d.next.scram = d.next.scram.without(scramKey(r.Mechanism, r.Name))
 	case *DelegationTokenRecord:
+		d.tokens = true
 		d.next.tokens = d.next.tokens.with([]byte(r.TokenID), r)
 	case *RemoveDelegationTokenRecord:
+		d.tokens = true
 		d.next.tokens = d.next.tokens.without([]byte(r.TokenID))
 	case *NoOpRecord, *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:

@@ -28,6 +28,7 @@ func DeltaBetween(base, target *Image) *Delta {
 	d.quotas = !sameTree(base.quotas, target.quotas)
 	d.aclsTo(target)
 	d.scram = !sameTree(base.scram, target.scram)
+	d.tokens = !sameTree(base.tokens, target.tokens)
 	d.next.quotas, d.next.scram = target.quotas, target.scram
 	d.next.controllers, d.next.tokens, d.next.nextProducerID = target.controllers, target.tokens, target.nextProducerID
 	return d

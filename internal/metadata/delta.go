@@ -25,6 +25,7 @@ type Delta struct {
 	quotas   bool
 	acls     map[UUID]struct{} // changed access control entries
 	scram    bool
+	tokens   bool
 	snapshot bool // see FromSnapshot
 }
 
@@ -75,7 +76,7 @@ func (d *Delta) Image(offset int64, epoch int32) *Image {
 
 // IsEmpty reports whether no record changed anything.
 func (d *Delta) IsEmpty() bool {
-	return len(d.topics)+len(d.brokers)+len(d.configs)+len(d.features)+len(d.acls) == 0 && !d.quotas && !d.scram
+	return len(d.topics)+len(d.brokers)+len(d.configs)+len(d.features)+len(d.acls) == 0 && !d.quotas && !d.scram && !d.tokens
 }
 
 // Topics returns the changed topics: first the deleted ones, then the others, each sorted by name. So if a topic was
@@ -124,6 +125,9 @@ func (d *Delta) QuotasChanged() bool { return d.quotas }
 
 // ClientsChanged reports whether a client quota or a SCRAM credential changed.
 func (d *Delta) ClientsChanged() bool { return d.quotas || d.scram }
+
+// TokensChanged reports whether a delegation token was created, renewed or removed.
+func (d *Delta) TokensChanged() bool { return d.tokens }
 
 // ACLs returns the changed access control entries, old and new. One of the two is nil if the entry was created or
 // removed.

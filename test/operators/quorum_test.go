@@ -64,24 +64,6 @@ func TestGrownQuorumWithOldProperties(t *testing.T) {
 	orders.expectWorking(first)
 }
 
-// A quorum with its voters in the properties grows from one to three when all files are changed.
-func TestStaticQuorumGrowsFromOneToThree(t *testing.T) {
-	t.Parallel()
-	nodes := newNodes(t, 3)
-	first := nodes[0]
-	first.configure(combined, voters(first))
-	up(first)
-	orders := createTopic(t, first, "orders", "1")
-	stop(first)
-	for _, n := range nodes {
-		n.configure(combined, voters(nodes...))
-	}
-	up(nodes...)
-	orders.expectWorking(nodes[2])
-	stop(first)
-	createTopic(t, nodes[1], "later", "2:3")
-}
-
 // When two of three voters come back empty, the survivor keeps its log and names the command. After it the cluster serves again.
 func TestTwoVotersComeBackEmpty(t *testing.T) {
 	t.Parallel()

@@ -28,7 +28,9 @@ func TestStaticQuorumGrowsByEditingAllFiles(t *testing.T) {
 	crash(first)
 	up(nodes...)
 	orders.expectWorking(nodes[1])
-	stop(nodes...)
+	stop(first)
+	createTopic(t, nodes[1], "later", "2:3")
+	stop(nodes[1:]...)
 	first.set(voters(first))
 	first.expectRefusal([]string{first.dataDir()}, `the voters were \[1 2 3\]`)
 }
