@@ -36,9 +36,10 @@ type replicaLog struct {
 	state     logState
 	lastEpoch int32 // leader epoch of the last record, or -1
 	endOffset int64
-	graceOver bool // it was reported at least broker.session.timeout.ms ago
-	live      bool // its broker may lead
-	filling   bool // it is a new copy that may never have caught up: it replaces a lost log, or a reassignment adds it
+	holeEnd   int64 // records below it are missing, because the operator has removed segments; 0 if none are
+	graceOver bool  // it was reported at least broker.session.timeout.ms ago
+	live      bool  // its broker may lead
+	filling   bool  // it is a new copy that may never have caught up: it replaces a lost log, or a reassignment adds it
 }
 
 // hasMoreThan reports whether a log is more complete than another one.
@@ -50,7 +51,15 @@ func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	if l.lastEpoch != other.lastEpoch && l.lastEpoch >= 0 && other.lastEpoch >= 0 {
 		return l.lastEpoch > other.lastEpoch
 	}
+	if l.endOffset == other.endOffset {
+		return l.holeEnd < other.holeEnd
+	}
 	return l.endOffset > other.endOffset
+}
+
+// lacksRecordsOf reports whether the hole of a log may cover records that another one has.
+func (l replicaLog) lacksRecordsOf(other replicaLog) bool {
+	return other.state == logPresent && other.endOffset > 0 && other.holeEnd < l.holeEnd
 }
 
 // hasDoubtfulISR reports whether the ISR only names the last leader of a partition in recovery.
@@ -135,10 +144,21 @@ func (c *partitionChange) electByReports() int32 {
 		}
 		best = finished
 	}
-	if best == none || !c.canLead(best) {
+	if best == none || !c.canLead(best) || c.recordsAreSplit() {
 		return none
 	}
 	return best
+}
+
+// recordsAreSplit reports whether only a log with a hole has the latest records, and another one may have those of the hole. Each
+// choice loses some, so the operator must make it.
+func (c *partitionChange) recordsAreSplit() bool {
+	best := c.mostComplete(func(int32) bool { return true })
+	if best == none {
+		return false
+	}
+	bestLog := c.logOf(best)
+	return slices.ContainsFunc(c.replicas, func(id int32) bool { return bestLog.lacksRecordsOf(c.logOf(id)) })
 }
 
 // mostComplete returns the candidate that has reported the most complete log, or none. Among equal logs it takes the first one

@@ -56,16 +56,20 @@ const (
 	nextWarningMs  = 30_000
 )
 
-// waitWarnings says why partitions have no leader although some of their brokers run. It returns at most two warnings in
+// waitWarnings says why partitions have no leader although some of their brokers run. It returns at most three warnings in
 // nextWarningMs. The reports must be pruned.
 func (m *machine) waitWarnings(e env) []warning {
 	if e.nowMs < m.soft.warnAtMs {
 		return nil
 	}
-	var waiting, lost someNames
+	var waiting, lost, split someNames
 	awaited, lostOn := map[int32]bool{}, map[int32]bool{}
 	for at := range m.partitions(e, m.soft.reports.partitions) {
 		if !m.hasWaited(e, at) {
+			continue
+		}
+		if inRecovery(at.p) && m.changeOf(e, at).recordsAreSplit() {
+			split.add(at)
 			continue
 		}
 		names, brokers, ids := &waiting, awaited, m.awaitedBrokers(e, at)
@@ -89,6 +93,12 @@ func (m *machine) waitWarnings(e env) []warning {
 			"partitions have no leader, because all their replicas have lost their logs; start these brokers with the disks that had them. " +
 				"If the disks are gone for good, `gregor recover --bootstrap-server HOST:PORT` gives the records up",
 			append(lost.attrs(), "brokers", slices.Sorted(maps.Keys(lostOn)))})
+	}
+	if split.count > 0 {
+		warnings = append(warnings, warning{
+			"partitions have no leader, because segments were removed from the replica with the latest records; stop its broker and put them back. " +
+				"If they are gone for good, `gregor recover --bootstrap-server HOST:PORT` elects it without them",
+			split.attrs()})
 	}
 	if len(warnings) > 0 {
 		m.soft.warnAtMs = e.nowMs + nextWarningMs

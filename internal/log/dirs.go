@@ -123,6 +123,7 @@ type brokenLog struct {
 	offsets [checkpointKinds]int64 // for the checkpoints; -1: none
 	clean   bool                   // see Options.CleanShutdown
 	here    bool                   // this process has written to it
+	atStop  segmentList            // see Options.atStop
 	minEnd  int64                  // the log was in use with this high watermark, so it must reach it
 }
 

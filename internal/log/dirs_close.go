@@ -66,7 +66,11 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	if err := vfs.WriteFile(d.fs, filepath.Join(dir.path, cleanShutdownFile), marker.encode(), true); err != nil {
 		return err
 	}
-	return d.fs.SyncDir(dir.path)
+	if err := d.fs.SyncDir(dir.path); err != nil {
+		return err
+	}
+	d.writeSegmentLists(dir, list, marker.BrokerEpoch)
+	return nil
 }
 
 // dirThreads is how many directories are opened and closed at the same time: all, because they are on different disks.

@@ -19,13 +19,14 @@ type lastRun struct {
 
 // dirHistory is the part of one directory in that.
 type dirHistory struct {
-	noBoot      bool        // its lock file had no boot id
-	isNew       bool        // it had no checkpoints, so no broker has used it as it is
-	clean       bool        // it had the marker of a clean shutdown
-	stopEpoch   int64       // of that marker
-	lastRun     *runRecord  // nil if the machine was restarted since, or nothing is known
-	changed     atomic.Bool // a log is missing, shorter than it was, or another copy
-	unconfirmed bool        // it had unconfirmedFile
+	noBoot      bool                   // its lock file had no boot id
+	isNew       bool                   // it had no checkpoints, so no broker has used it as it is
+	clean       bool                   // it had the marker of a clean shutdown
+	stopEpoch   int64                  // of that marker
+	lastRun     *runRecord             // nil if the machine was restarted since, or nothing is known
+	changed     atomic.Bool            // a log is missing, shorter than it was, or another copy
+	unconfirmed bool                   // it had unconfirmedFile
+	atStop      map[string]segmentList // by the names of the partitions' directories; nil after the start
 	run         runFile
 }
 
@@ -86,7 +87,7 @@ func (d *Dirs) judgeLastRun(unclean bool) {
 		if dir.offline() == nil {
 			dir.run.begin(d.fs, dir.path, runRecord{dirs: dirs, since: since, logs: d.logIdentities(dir)})
 		}
-		dir.lastRun = nil
+		dir.lastRun, dir.atStop = nil, nil
 	}
 }
 

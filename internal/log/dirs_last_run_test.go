@@ -140,6 +140,7 @@ func TestStopIsNotCleanWithoutTheFirstSegment(t *testing.T) {
 	}
 	d.SetBrokerEpoch(4)
 	l := d.Get("t", 0)
+	f.must(l.ForgetHole())
 	_, err := l.DeleteRecordsBefore(4)
 	f.must(err)
 	l.SetConfig(DefaultConfig())

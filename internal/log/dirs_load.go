@@ -69,6 +69,7 @@ func (d *Dirs) loadLogs(dir *logDir, places map[partitionKey]int) (int, error) {
 	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
 		key := keys[i]
 		b := brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key), clean: dir.clean}
+		b.atStop = dir.atStop[filepath.Base(b.path)]
 		if places[key] > 1 {
 			d.foundCopy(key, b)
 			return
@@ -122,6 +123,7 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.here
 	o.PagesLost = b.dir.pagesLost && !b.here
 	o.unconfirmed = b.dir.unconfirmed
+	o.atStop = b.atStop
 	o.mustExist = true
 	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure takes files
 	l, err := Open(o)

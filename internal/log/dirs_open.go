@@ -155,7 +155,10 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	dir.lastRun = takeRunFile(d.fs, dir.path)
 	marker, found, err := takeCleanShutdown(d.fs, dir.path)
 	dir.clean, dir.stopEpoch = found, marker.BrokerEpoch
-	return err
+	if err != nil {
+		return err
+	}
+	return d.takeSegmentLists(dir)
 }
 
 // format writes meta.properties unless it is complete.

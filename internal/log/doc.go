@@ -23,8 +23,9 @@
 // # After a mistake of the operator
 //
 // Directories may have been removed, copied or restored while the node was down. Then its stop does not count as clean
-// (dirs_last_run.go), and a log that is gone is known to be missing (dirs_missing.go). Records that may be the last copy are set
-// aside and not erased: stray logs, second copies of a partition, and committed records that a truncation removes.
+// (dirs_last_run.go), and a log that is gone is known to be missing (dirs_missing.go), as are segments (recover_removed.go). Records
+// that may be the last copy are set aside and not erased: stray logs, second copies of a partition, and committed records that a
+// truncation removes.
 //
 // # Files
 //

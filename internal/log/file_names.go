@@ -36,12 +36,14 @@ const (
 	lockFile                    = ".lock"
 
 	// The files of our own. Apache Kafka ignores them.
-	runFileName     = ".gregor_run"           // see file_run.go
-	dirMissingFile  = ".gregor_dir_missing"   // empty; see Dirs.DirMayBeMissing
-	unconfirmedFile = ".gregor_unconfirmed"   // empty; a log was closed while it was Unconfirmed
-	probeFile       = ".gregor_probe"         // exists for a moment; see Dirs.works
-	setAsideFile    = "gregor-set-aside.json" // in a directory named -stray; see file_set_aside.go
-	topicNameFile   = "gregor-topic-name"     // in a directory named -future, if that name is shortened
+	runFileName     = ".gregor_run"             // see file_run.go
+	dirMissingFile  = ".gregor_dir_missing"     // empty; see Dirs.DirMayBeMissing
+	unconfirmedFile = ".gregor_unconfirmed"     // empty; a log was closed while it was Unconfirmed
+	segmentListFile = ".gregor_segments"        // see file_segment_list.go
+	holeFile        = "gregor-removed-segments" // the same, in the directory of a partition
+	probeFile       = ".gregor_probe"           // exists for a moment; see Dirs.works
+	setAsideFile    = "gregor-set-aside.json"   // in a directory named -stray; see file_set_aside.go
+	topicNameFile   = "gregor-topic-name"       // in a directory named -future, if that name is shortened
 
 	// metadataTopicDir belongs to the journal, not to the replicas.
 	metadataTopicDir = "__cluster_metadata-0"

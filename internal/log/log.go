@@ -46,7 +46,7 @@ type Log struct {
 	producers producers
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
-	cut       bool // the start has removed a torn write or records after a gap, or has missed the first segments
+	cut       bool // the start has removed a torn write or records after a gap, or has found a hole
 	recovered bool // by this start, and syncRecovered must sync it
 
 	checkpointed [checkpointKinds]int64 // offsets in the checkpoints; guarded by logDir.checkpoints
@@ -54,7 +54,8 @@ type Log struct {
 	unsyncedSnapshots []int64 // taken since the last flush, and still .tmp
 	truncations       int     // number of truncations, for running flushes
 
-	gap        atomic.Pointer[gap] // at the end of the log, after a truncation
+	hole       atomic.Pointer[Hole] // see recover_removed.go
+	gap        atomic.Pointer[gap]  // at the end of the log, after a truncation
 	flush      flusher
 	compaction cleanState
 }

@@ -73,6 +73,8 @@ type Options struct {
 	mustExist   bool // Open returns errNoLog if the directory is missing
 	hadRecords  bool // Open returns errNoLog if there are no segments
 
+	atStop segmentList // the segments at the last stop, if they are known
+
 	files *openFiles // of all logs of a node; nil: not counted
 }
 

@@ -414,12 +414,6 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	l.epochs.forgetFromEnd(l.next)
 	start := min(l.start.Load(), l.next)
 	l.start.Store(start)
-	if epochs := l.epochs.entries(); clean && len(epochs) > 0 && epochs[0].start < start && l.o.LogStartOffset < start {
-		// A clean stop stores epochs that begin at the log start.
-		l.slog.Warn("the first segments of a log were removed; when this replica leads, the others delete those records too; if that was a mistake, stop the broker and put them back",
-			"dir", l.dir, "log_start", start, "was", epochs[0].start)
-		l.cut = true
-	}
 	l.epochs.truncateFromStart(start)
 	if err := l.dropStraySnapshots(list); err != nil {
 		return err

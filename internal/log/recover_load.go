@@ -43,6 +43,9 @@ func (l *Log) load() error {
 	if err != nil {
 		return err
 	}
+	if err := l.findHole(list, names); err != nil {
+		return err
+	}
 	return l.recover(list, lost)
 }
 

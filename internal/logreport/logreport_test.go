@@ -10,7 +10,7 @@ import (
 
 func example() *Request {
 	return &Request{BrokerID: 3, BrokerEpoch: 1 << 40, NextProducerID: 1 << 50, Logs: []Log{
-		{TopicID: [16]byte{1, 15: 2}, Partition: 7, LeaderEpoch: 9, State: Filling, LastEpoch: 4, HighestEpoch: 5, EndOffset: 1 << 33},
+		{TopicID: [16]byte{1, 15: 2}, Partition: 7, LeaderEpoch: 9, State: Filling, LastEpoch: 4, HighestEpoch: 5, EndOffset: 1 << 33, HoleEnd: 1 << 32},
 		{State: Lost, LastEpoch: -1, HighestEpoch: -1},
 	}}
 }

@@ -38,6 +38,8 @@ type Log struct {
 	// LeaderEpoch, the metadata is older than the log.
 	HighestEpoch int32
 	EndOffset    int64
+	// HoleEnd is the offset after the last record that is missing because the operator has removed segments; 0 if none is.
+	HoleEnd int64
 }
 
 // Request is ReportLogs. Without logs it only asks for the controller's tenure.
@@ -80,7 +82,7 @@ func (r *Response) RequestKind() kmsg.Request  { return &Request{Version: r.Vers
 // The sizes of the encoded parts. All fields have a fixed size, and are in the order of their structs.
 const (
 	headBytes     = 4 + 8 + 8 + 4
-	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8
+	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8 + 8
 	responseBytes = 2 + 8
 )
 
@@ -100,6 +102,7 @@ func (r *Request) AppendTo(b []byte) []byte {
 		b = binary.BigEndian.AppendUint32(b, uint32(l.LastEpoch))
 		b = binary.BigEndian.AppendUint32(b, uint32(l.HighestEpoch))
 		b = binary.BigEndian.AppendUint64(b, uint64(l.EndOffset))
+		b = binary.BigEndian.AppendUint64(b, uint64(l.HoleEnd))
 	}
 	return b
 }
@@ -127,6 +130,7 @@ func (r *Request) ReadFrom(b []byte) error {
 			LastEpoch:    int32(binary.BigEndian.Uint32(b[25:])),
 			HighestEpoch: int32(binary.BigEndian.Uint32(b[29:])),
 			EndOffset:    int64(binary.BigEndian.Uint64(b[33:])),
+			HoleEnd:      int64(binary.BigEndian.Uint64(b[41:])),
 		}
 		b = b[logBytes:]
 	}

@@ -52,6 +52,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
 		return
 	}
+	p.acceptHole(m, l)
 	ld := newLeader(p, l, mp)
 	p.swap(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 	ld.advance()

@@ -61,6 +61,9 @@ func (f *follower) position() (position, error) {
 	if f.log != l {
 		f.log, f.dir = l, f.p.manager.o.Dirs.DirOf(l)
 	}
+	if h, found := l.Hole(); found {
+		return f.positionAtHole(l, h), nil
+	}
 	return position{l.EndOffset(), l.LatestEpoch(), l.StartOffset(), f.dir}, nil
 }
 
@@ -73,6 +76,9 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 		return err
 	}
 	defer release()
+	if err := f.truncateAtHole(l); err != nil {
+		return err
+	}
 	if records = wholeBatches(records); len(records) > 0 {
 		_, err := l.AppendFetched(records, f.epoch)
 		if errors.Is(err, log.ErrUnexpectedOffset) {
@@ -149,6 +155,9 @@ func (f *follower) diverged(leader EpochEnd) error {
 		return err
 	}
 	defer release()
+	if err := f.truncateAtHole(l); err != nil {
+		return err
+	}
 	to := leader.EndOffset
 	epoch, end := l.EndOffsetForEpoch(leader.Epoch)
 	switch {
@@ -183,8 +192,11 @@ func (f *follower) beyond(leaderEnd int64) (done bool, err error) {
 		return false, err
 	}
 	defer release()
-	if leaderEnd >= l.EndOffset() {
+	if h, found := l.Hole(); leaderEnd >= l.EndOffset() || found && leaderEnd >= h.From {
 		return false, nil
+	}
+	if err := f.truncateAtHole(l); err != nil {
+		return false, err
 	}
 	// The leader was elected uncleanly, and the records that it does not have are lost.
 	return true, f.truncate(l, leaderEnd)
@@ -198,6 +210,9 @@ func (f *follower) below(leaderStart int64) error {
 		return err
 	}
 	defer release()
+	if err := f.skipHole(l, leaderStart); err != nil {
+		return err
+	}
 	if leaderStart <= l.EndOffset() {
 		return nil
 	}

@@ -52,6 +52,9 @@ func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 		r.HighestEpoch = l.LatestEpoch()
 		// A leader stores its epoch before it appends, so the latest epoch may have no record, and proves nothing.
 		r.LastEpoch = l.EpochForOffset(r.EndOffset - 1)
+		if h, found := l.Hole(); found {
+			r.HoleEnd = h.To
+		}
 	}
 	return r
 }

@@ -1,0 +1,179 @@
+package log
+
+import (
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/log/vfs"
+)
+
+// On a full disk an operator may remove segments by hand. What is left looks like a log after retention or compaction. If it led,
+// the other replicas would delete the oldest records too, and consumers would skip those in the middle.
+//
+// Offsets cannot show the difference: a compacted log has gaps, also on a follower that has never compacted. So a clean stop lists
+// the segments, and the next start compares. The list counts only beside the marker of the same stop, so not if Apache Kafka or
+// an older version has run in between. After a crash there is no evidence.
+//
+// The log then keeps its own part of the list, until the segments are back or the replica has dealt with the loss.
+
+// Hole is the range of offsets from the first to the last record that was removed by hand. To is not in it.
+type Hole struct{ From, To int64 }
+
+// Hole returns what the log lacks because segments were removed; false if it is whole.
+func (l *Log) Hole() (Hole, bool) {
+	h := l.hole.Load()
+	if h == nil {
+		return Hole{}, false
+	}
+	return *h, true
+}
+
+// ForgetHole makes the log count as whole.
+func (l *Log) ForgetHole() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	err := l.removeHoleFile()
+	if err == nil {
+		l.hole.Store(nil)
+	}
+	return l.writeFailed(err)
+}
+
+func (l *Log) removeHoleFile() error {
+	if err := removeFile(l.fs, filepath.Join(l.dir, holeFile)); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(l.dir)
+}
+
+// holeIn returns what is missing from a log with these segments. Missing last segments are no hole: the log is only shorter.
+func (had segmentList) holeIn(list []*segment) (h Hole, found bool) {
+	if had.start < list[0].base {
+		h, found = Hole{had.start, list[0].base}, true
+	}
+	for _, base := range had.bases {
+		i := floor(list, base)
+		if i < 0 || i == len(list)-1 || list[i].base == base || list[i+1].base <= had.start {
+			continue
+		}
+		if !found {
+			h.From, found = max(base, had.start), true
+		}
+		h.To = list[i+1].base
+	}
+	return h, found
+}
+
+// findHole compares the segments with those that the log has had. names are the files in its directory.
+func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
+	if len(list) == 0 || !l.o.mustExist { // only the logs of Dirs have replicas that deal with holes
+		return nil
+	}
+	path, name := filepath.Join(l.dir, holeFile), PartitionDirName(l.o.Topic, l.o.Partition)
+	had, known := l.segmentsAtStop(list)
+	noted := slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == holeFile })
+	if noted {
+		b, err := readFile(l.fs, path)
+		if err != nil {
+			return err
+		}
+		if earlier, ok := decodeSegmentLists(b, -1)[name]; ok {
+			had, known = segmentList{earlier.start, slices.Concat(earlier.bases, had.bases)}, true
+			slices.Sort(had.bases)
+			l.restoreStart(earlier.start, list[0].base)
+		}
+	}
+	h, found := had.holeIn(list)
+	if !known || !found {
+		if noted {
+			return l.removeHoleFile()
+		}
+		return nil
+	}
+	l.slog.Warn("segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
+		"stop the broker and put the segments back; to free space, use kafka-delete-records.sh or a shorter retention",
+		"dir", l.dir, "from", h.From, "to", h.To)
+	l.hole.Store(&h)
+	l.cut = true
+	// Only the missing ones: retention and compaction may remove others.
+	had.bases = slices.DeleteFunc(slices.Compact(slices.Clone(had.bases)), func(base int64) bool {
+		i := floor(list, base)
+		return base >= h.To || i >= 0 && list[i].base == base
+	})
+	err := vfs.ReplaceFile(l.fs, path, encodeSegmentLists(-1, map[string]segmentList{name: had}), true)
+	if isNoSpace(err) { // only this process knows then
+		return nil
+	}
+	return err
+}
+
+// restoreStart keeps records deleted that were below the log start when their segment, which is back now, was removed.
+func (l *Log) restoreStart(start, firstBase int64) {
+	if firstBase < start {
+		l.o.LogStartOffset = max(l.o.LogStartOffset, start)
+	}
+}
+
+// segmentsAtStop returns what the last stop has left; false if that is unknown.
+func (l *Log) segmentsAtStop(list []*segment) (segmentList, bool) {
+	if had := l.o.atStop; len(had.bases) > 0 {
+		// With a segment that it has not had, it is a copy of another replica, whose segments begin at other offsets.
+		other := slices.ContainsFunc(list, func(s *segment) bool {
+			_, listed := slices.BinarySearch(had.bases, s.base)
+			return !listed
+		})
+		if other {
+			return segmentList{}, false
+		}
+		return had, true
+	}
+	// A clean stop of any version, and of Apache Kafka, stores epochs that begin at the log start.
+	epochs := l.epochs.entries()
+	if !l.o.CleanShutdown || len(epochs) == 0 {
+		return segmentList{}, false
+	}
+	return segmentList{start: max(epochs[0].start, l.o.LogStartOffset)}, true
+}
+
+// writeSegmentLists is the last step of a clean stop. A log with one segment needs no list: without that it is missing.
+func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) {
+	lists := map[string]segmentList{}
+	for _, p := range logs {
+		segments := *p.l.segments.Load()
+		if len(segments) == 1 {
+			continue
+		}
+		list := segmentList{start: max(p.l.StartOffset(), segments[0].base)}
+		for _, s := range segments {
+			list.bases = append(list.bases, s.base)
+		}
+		lists[filepath.Base(p.l.Dir())] = list
+	}
+	if len(lists) == 0 || brokerEpoch < 0 { // other stops have the epoch -1 too
+		return
+	}
+	path := filepath.Join(dir.path, segmentListFile)
+	if err := vfs.ReplaceFile(d.fs, path, encodeSegmentLists(brokerEpoch, lists), true); err != nil {
+		d.slog.Warn("cannot write a file; the next start may not notice removed segments", "file", path, "error", err)
+	}
+}
+
+// takeSegmentLists reads and removes the lists of the last stop. The marker of that stop has been read.
+func (d *Dirs) takeSegmentLists(dir *logDir) error {
+	path := filepath.Join(dir.path, segmentListFile)
+	b, err := readFile(d.fs, path)
+	if isNotExist(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if dir.clean {
+		dir.atStop = decodeSegmentLists(b, dir.stopEpoch)
+	}
+	return removeFile(d.fs, path)
+}
