@@ -16,8 +16,8 @@ func judgeOffline(f *facts) (found findings) {
 		}
 	}
 	found.addFor(offline, statusError, fmt.Sprintf("%s without a leader: nobody can read or write there.", count(len(offline), "partition")),
-		"Start the brokers of the replicas, and check their disks. As a last resort, which can lose records, "+
-			"run kafka-leader-election.sh --election-type unclean.")
+		"Start the brokers of the replicas, and check their disks. If they are gone for good, gregor recover --bootstrap-server HOST:PORT "+
+			"shows what would be lost without them. With --execute it elects leaders, as kafka-leader-election.sh --election-type unclean does.")
 	return found
 }
 

@@ -69,6 +69,7 @@ func TestJudge(t *testing.T) {
 		{"even quorum", func() { f.Quorum.Voters = f.Quorum.Voters[:2] }, "quorum note", ""},
 		{"not healthy", func() { b.refusals = map[string]string{"/health": "why"} }, "health error", `"why"`},
 		{"offline", func() { p.Leader, p.ISR = -1, nil }, "offline-partitions error", "t-0 (replicas [1 2 3])"},
+		{"offline for good", func() { p.Leader, p.ISR = -1, nil }, "offline-partitions error", "--bootstrap-server"},
 		{"lagging", func() { p.ISR = p.ISR[:2] }, "replicas warning", "Broker 3 is out of sync"},
 		{"below minimum", func() { p.ISR = p.ISR[:1] }, "replicas warning, min-insync-replicas error", "1 error, 2 warnings."},
 		{"minimum equals factor", func() { s["min.insync.replicas"] = "3" }, "min-insync-replicas warning", "equals"},
