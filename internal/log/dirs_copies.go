@@ -39,8 +39,7 @@ func (d *Dirs) Select(p Placement) error {
 	if id, err := readTopicID(d.fs, b.path); err != nil || isOfTopic(id, p.TopicID) {
 		return nil // Broken says what is wrong
 	}
-	_, err = d.setAside(p.Name, reasonStray)
-	return err
+	return d.setAside(reasonStray, p.Name)
 }
 
 // isOfTopic reports whether a log with a topic id belongs to a topic. A log without one belongs to the topic of its name.

@@ -83,12 +83,42 @@ func (d *Dirs) forgetMissing(key partitionKey) error {
 	if !missing || m.dir.offline() != nil {
 		return nil
 	}
-	if err := d.checkpoint(m.dir, true); err != nil {
-		d.noteMissing(key, m)
-		return err
+	if m.offsets != noOffsets {
+		if err := d.checkpoint(m.dir, true); err != nil {
+			d.noteMissing(key, m)
+			return err
+		}
 	}
 	m.dir.run.remove(m.path)
 	return nil
+}
+
+// PrepareReplacing removes those of some logs that are missing from the checkpoints, all at once. It only saves time: otherwise the
+// end of each would write checkpoints that list all the others. They stay Missing until then. Nobody may create one of them meanwhile.
+func (d *Dirs) PrepareReplacing(names ...Name) {
+	byDir := map[*logDir]map[partitionKey]brokenLog{}
+	d.mu.Lock()
+	for _, name := range names {
+		m, missing := d.notOpen.missing[name.key()]
+		if !missing || m.offsets == noOffsets {
+			continue
+		}
+		if byDir[m.dir] == nil {
+			byDir[m.dir] = map[partitionKey]brokenLog{}
+		}
+		byDir[m.dir][name.key()] = m
+		m.offsets = noOffsets
+		d.notOpen.missing[name.key()] = m
+	}
+	d.mu.Unlock()
+	for _, dir := range d.dirs {
+		if len(byDir[dir]) == 0 || d.checkpoint(dir, true) == nil {
+			continue
+		}
+		d.mu.Lock()
+		maps.Copy(d.notOpen.missing, byDir[dir]) // forgetMissing tries again, and returns the error
+		d.mu.Unlock()
+	}
 }
 
 // NotOpen lists the partitions that have no open log here, but files or entries in the checkpoints: logs that are broken,

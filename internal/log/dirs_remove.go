@@ -42,6 +42,7 @@ type removedLog struct {
 
 // delete is Delete with moving held.
 func (d *Dirs) delete(logs []Name) error {
+	d.PrepareReplacing(logs...)
 	var errs []error
 	byDir := map[*logDir][]removedLog{}
 	for _, name := range logs {

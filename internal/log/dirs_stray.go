@@ -32,31 +32,56 @@ func (d *Dirs) MarkStray(topic string, partition int32) error {
 func (d *Dirs) SetAside(name Name, reason string) error {
 	d.moving.Lock()
 	defer d.moving.Unlock()
-	found, err := d.setAside(name, reason)
-	if err == nil && !found {
-		return fmt.Errorf("%w: %s", ErrNotFound, PartitionDirName(name.Topic, name.Partition))
-	}
-	return err
-}
-
-// setAside is SetAside with moving held.
-func (d *Dirs) setAside(name Name, reason string) (found bool, err error) {
-	list := d.filesOf(name)
-	for i := range list {
-		if err := d.writeNote(&list[i], reason); err != nil {
-			return true, err
-		}
-	}
 	d.mu.Lock()
 	_, missing := d.notOpen.missing[name.key()]
-	found = len(list) > 0 || missing || d.futures[name.key()].l != nil
+	hasFuture := d.futures[name.key()].l != nil
 	d.mu.Unlock()
-	errs := []error{d.deleteFuture(name.Topic, name.Partition), d.forgetMissing(name.key())}
-	d.takeOut(name)
-	for _, l := range list {
-		errs = append(errs, d.retire(l.dir, []removedLog{l}))
+	if !missing && !hasFuture && len(d.filesOf(name)) == 0 {
+		return fmt.Errorf("%w: %s", ErrNotFound, PartitionDirName(name.Topic, name.Partition))
 	}
-	return found, errors.Join(errs...)
+	return d.setAside(reason, name)
+}
+
+// MarkStrays is MarkStray for many logs, with one checkpoint. It ignores names without a log. An error about one log does not
+// stop the others.
+func (d *Dirs) MarkStrays(names ...Name) error {
+	d.moving.Lock()
+	defer d.moving.Unlock()
+	return d.setAside(reasonStray, names...)
+}
+
+// setAside sets logs aside. moving is held.
+func (d *Dirs) setAside(reason string, names ...Name) error {
+	d.PrepareReplacing(names...)
+	var errs []error
+	byDir := map[*logDir][]removedLog{}
+	for _, name := range names {
+		list := d.filesOf(name)
+		if err := d.writeNotes(list, reason); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", PartitionDirName(name.Topic, name.Partition), err))
+			continue
+		}
+		errs = append(errs, d.deleteFuture(name.Topic, name.Partition), d.forgetMissing(name.key()))
+		d.takeOut(name)
+		for _, l := range list {
+			byDir[l.dir] = append(byDir[l.dir], l)
+		}
+	}
+	for _, dir := range d.dirs {
+		if list := byDir[dir]; len(list) > 0 {
+			errs = append(errs, d.retire(dir, list))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (d *Dirs) writeNotes(list []removedLog, reason string) error {
+	for i := range list {
+		if err := d.writeNote(&list[i], reason); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeNote prepares a log for being set aside. It stores the offsets that the checkpoints are about to forget, and syncs the

@@ -133,9 +133,7 @@ func (m *Manager) deleteRemoved(delta *metadata.Delta) {
 		return
 	}
 	if delta.FromSnapshot() {
-		for _, name := range gone {
-			m.markStray(name)
-		}
+		m.markAsStray(gone)
 		return
 	}
 	if err := m.o.Dirs.Delete(gone...); err != nil {
@@ -149,20 +147,20 @@ func (m *Manager) markStrays(image *metadata.Image) {
 	for l := range m.o.Dirs.All() {
 		names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
 	}
-	for _, name := range names {
+	m.markAsStray(slices.DeleteFunc(names, func(name log.Name) bool {
 		mp := image.Partition(name.Topic, name.Partition)
-		if name.Topic != "__cluster_metadata" && (mp == nil || !slices.Contains(mp.Replicas, m.o.NodeID)) {
-			m.markStray(name)
-		}
-	}
+		return name.Topic == "__cluster_metadata" || mp != nil && slices.Contains(mp.Replicas, m.o.NodeID)
+	}))
 }
 
-func (m *Manager) markStray(name log.Name) {
-	if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil {
-		l.SetConfig(l.Config().Provisional())
-		m.logger.Warn("marking a log as stray: this broker has no replica of the partition", "dir", l.Dir())
+func (m *Manager) markAsStray(names []log.Name) {
+	for _, name := range names {
+		if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil {
+			l.SetConfig(l.Config().Provisional())
+			m.logger.Warn("marking a log as stray: this broker has no replica of the partition", "dir", l.Dir())
+		}
 	}
-	if err := m.o.Dirs.MarkStray(name.Topic, name.Partition); err != nil && !errors.Is(err, log.ErrNotFound) {
-		m.logger.Error("cannot mark a log as stray", "topic", name.Topic, "partition", name.Partition, "error", err.Error())
+	if err := m.o.Dirs.MarkStrays(names...); err != nil {
+		m.logger.Error("cannot mark a log as stray", "error", err.Error())
 	}
 }

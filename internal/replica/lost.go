@@ -74,34 +74,61 @@ func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 // which it was in sync.
 func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
 
-// replaceLost returns ErrLogLost unless a lost replica may get a new log.
-func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
+// showsLoss reports whether the metadata says that this broker's replica has lost its log, or has no way to say so.
+func (m *Manager) showsLoss(mp *metadata.Partition) bool {
+	return mp.Dir(m.o.NodeID).IsLostDir() || m.inAbsentDir(mp) || !m.image.HasDirectories()
+}
+
+// mayRefill reports whether a lost replica may be filled from the leader. The metadata must show the loss first, because that keeps
+// the new log from passing for a whole one: see report_filling.go.
+func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	me := m.o.NodeID
-	dir := mp.Dir(me)
-	shownNow := dir.IsLostDir() || m.inAbsentDir(mp) || !m.image.HasDirectories()
-	shown := m.losses.add(p, shownNow)
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
 	// Apache Kafka's controller leaves a replica eligible when its directory is lost. Nothing more can be done about that.
-	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !dir.IsLostDir()
+	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !mp.Dir(me).IsLostDir()
+	return otherLeads && !countedOn && (m.showsLoss(mp) || m.o.AssignDirs == nil)
+}
+
+// isGivenUp reports whether a controller that knew of the loss has elected a lost replica.
+func (m *Manager) isGivenUp(p *Partition, mp *metadata.Partition) bool {
+	elected := mp.Leader == m.o.NodeID && mp.RecoveryState == metadata.LeaderRecovering
+	return elected && (m.showsLoss(mp) || m.losses.wasShown(p))
+}
+
+// prepareReplacing saves each lost replica that is about to get a new log a checkpoint of its own.
+func (m *Manager) prepareReplacing(steps []*step) {
+	var names []log.Name
+	for _, s := range steps {
+		if s.p.log.Load() == nil && (m.mayRefill(s.to) || m.isGivenUp(s.p, s.to)) {
+			names = append(names, s.p.name())
+		}
+	}
+	m.o.Dirs.PrepareReplacing(names...)
+}
+
+// replaceLost returns ErrLogLost unless a lost replica may get a new log.
+func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
+	dir, shownNow := mp.Dir(m.o.NodeID), m.showsLoss(mp)
+	m.losses.add(p, shownNow)
 	switch {
-	case otherLeads && !countedOn:
+	case m.mayRefill(mp):
 		m.logger.Warn("the log of a replica is gone; creating it again from the leader", "topic", p.topic, "partition", p.index, "dir_id", dir.String(), "leader", mp.Leader)
 		return nil
-	case mp.Leader == me && mp.RecoveryState == metadata.LeaderRecovering && shown:
+	case m.isGivenUp(p, mp):
 		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again", "topic", p.topic, "partition", p.index)
 		return nil
 	}
 	if (!shownNow || mp.Leader != metadata.NoLeader) && !dir.IsLostDir() && m.o.AssignDirs != nil && m.image.HasDirectories() {
 		m.placements.tell(p.key(), m.image.LostDir())
 	}
-	if !otherLeads {
+	if mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader {
 		m.losses.report(p)
 	}
 	return ErrLogLost
 }
 
-// add marks a replica as lost. It returns whether the metadata has ever shown that.
-func (ls *losses) add(p *Partition, shownNow bool) (shown bool) {
+// add marks a replica as lost.
+func (ls *losses) add(p *Partition, shownNow bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if ls.replicas == nil {
@@ -111,7 +138,13 @@ func (ls *losses) add(p *Partition, shownNow bool) (shown bool) {
 	l.shown = l.shown || shownNow
 	ls.replicas[p] = l
 	p.lost.Store(true)
-	return l.shown
+}
+
+// wasShown reports whether the metadata has ever shown the loss of a replica.
+func (ls *losses) wasShown(p *Partition) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.replicas[p].shown
 }
 
 // forget is for a replica that has a log, or that was removed from this broker.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -274,4 +275,20 @@ func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 	if aside := w.brokers[1].setAside(); len(aside) != 1 || aside[0].StartOffset != 2 || aside[0].EndOffset != 3 {
 		t.Errorf("set aside: %+v, want the record at offset 2", aside)
 	}
+}
+
+// The leader that the metadata names may be dead, and may have lost its log too. The new log must not pass for the partition's.
+func TestNewLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
+	eachLoss(t, func(t *testing.T, lose func(*testBroker) func()) {
+		w := worldWithDirs(t, 1, 2)
+		lose(w.stop(1))
+		w.publish(elect("t", 2, 2))
+		w.brokers[2].kill()
+		w.brokers[1].start()
+		w.settle()
+		w.wantLost(1, false)
+		if end, err := w.partition(1, "t").LocalEnd(); !errors.Is(err, ErrLogLost) {
+			t.Errorf("the replica says %+v and %v of its log, want that it is lost", end, err)
+		}
+	})
 }

@@ -31,6 +31,8 @@ type Logs interface {
 	Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error)
 	Delete(logs ...log.Name) error
 	MarkStray(topic string, partition int32) error
+	MarkStrays(names ...log.Name) error
+	PrepareReplacing(names ...log.Name)
 	SetAside(name log.Name, reason string) error
 	Select(p log.Placement) error
 	Restore(name log.Name, topicID [16]byte) error
@@ -241,6 +243,7 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if first {
 		m.noteStart(steps)
 	}
+	m.prepareReplacing(steps)
 	m.take(steps)
 	m.configure(delta, image)
 	if first {

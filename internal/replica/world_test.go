@@ -55,6 +55,8 @@ type testBroker struct {
 	image   *metadata.Image
 	seen    int // steps of the metadata
 	paths   []string
+
+	diskHook func(vfs.Op, string) error // for the next process; nil: none
 }
 
 func newWorld(t testing.TB, ids ...int32) *world {
@@ -139,7 +141,11 @@ func (b *testBroker) start() {
 	w := b.w
 	w.t.Helper()
 	var err error
-	b.dirs, err = log.OpenDirs(log.DirsOptions{Paths: b.paths, ClusterID: w.cluster, NodeID: b.id, FS: b.fs, Clock: w.now, Stepped: true})
+	var disk vfs.FS = b.fs
+	if b.diskHook != nil {
+		disk = &vfs.Fault{FS: b.fs, Hook: b.diskHook}
+	}
+	b.dirs, err = log.OpenDirs(log.DirsOptions{Paths: b.paths, ClusterID: w.cluster, NodeID: b.id, FS: disk, Clock: w.now, Stepped: true})
 	if err != nil {
 		w.t.Fatal(err)
 	}

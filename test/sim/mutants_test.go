@@ -61,7 +61,7 @@ var mutations = []mutation{
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
 		"if d.state == fetchAskEnd || d.state == fetchAskStart {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524848"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
-		"case otherLeads && !countedOn:", "case false && otherLeads && !countedOn:", "-sim.power=2; -sim.faults=wipe"},
+		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }
 
 const moduleRoot = "../.."
