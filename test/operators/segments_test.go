@@ -1,0 +1,39 @@
+package operators
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// A segment that was removed from the last leader by hand is copied from the other replica. No consumer misses its records, also
+// when that broker leads again.
+func TestSegmentIsRemovedByHand(t *testing.T) {
+	t.Parallel()
+	for name, index := range map[string]int{"the oldest": 0, "a middle one": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, brokers := controllerAndBrokers(t, 2)
+			other, last := brokers[0], brokers[1]
+			orders := createTopic(t, last, "orders", "3:2", "internal.segment.bytes=1024")
+			for range 12 {
+				orders.write(last)
+			}
+			stop(other)
+			stop(last)
+			segments, err := filepath.Glob(filepath.Join(last.dataDir(), "orders-0", "*.log"))
+			if len(segments) < 3 {
+				t.Fatalf("the log has the segments %q, %v; want three or more", segments, err)
+			}
+			must(t, os.Remove(segments[index]))
+			up(last)
+			last.await(`segments of a log were removed.*orders-0`)
+			orders.awaitOffline(last)
+			up(other)
+			orders.awaitInSync(other)
+			orders.expect(other)
+			stop(other)
+			orders.expectWorking(last)
+		})
+	}
+}
