@@ -13,7 +13,7 @@ type Mark struct {
 // IsZero reports whether m names no batch.
 func (m Mark) IsZero() bool { return m == Mark{} }
 
-// Mark returns the mark of a batch. That of a control batch identifies nothing, because each voter writes its own.
+// Mark returns the mark of a batch.
 func (b Batch) Mark() Mark {
 	return Mark{Offset: b.LastOffset, Epoch: b.Epoch, TimestampMs: b.TimestampMs}
 }

@@ -33,6 +33,7 @@ type leaderCheck struct {
 	round     int // counts those times
 	reminding bool
 	differs   string // how a leader's log differs
+	differsIn int32  // the epoch of that leader
 	behind    int    // answers of leaders that lack what this node has
 	answered  bool   // a controller of this cluster has answered
 }
@@ -97,6 +98,11 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		return e.otherLog(to, lacksMark(journal.Mark{Offset: probe.end - 1, Epoch: probe.epoch}))
 	case p.SnapshotID.EndOffset >= 0:
 		got = idOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
+		// A snapshot proves little. It must not clear a history whose batches have differed until retention removed them.
+		if c.differs != "" && !c.hasSeen && got.end > probe.end && (e.epoch == c.differsIn || got.epoch == c.differsIn) {
+			e.distrust(to)
+			return nil
+		}
 	case len(p.RecordBatches) > 0:
 		b, _, err := record.Next(p.RecordBatches)
 		if err == nil {
@@ -186,7 +192,7 @@ func (e *Observer) otherLog(to target, how string) error {
 	if e.check.differs == "" {
 		e.warnOfOtherLog(how)
 	}
-	e.check.differs = how
+	e.check.differs, e.check.differsIn = how, e.epoch
 	e.distrust(to)
 	return nil
 }

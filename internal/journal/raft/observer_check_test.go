@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"gregor/internal/journal"
@@ -110,6 +111,30 @@ func TestObserverWaitsForItsHistory(t *testing.T) {
 			copiesOf(t, log, 0)
 		})
 	}
+}
+
+// A leader that has shown another history does not become the right one when retention has left only its snapshot.
+func TestSnapshotDoesNotHideAnotherHistory(t *testing.T) {
+	t.Parallel()
+	w := observerOf(t, journal.Mark{}, soleVoter(t, "", "a", "b"))
+	w.until(t, []string{"a", "b"})
+	wrong := soleVoter(t, "", "x", "y", "z")
+	w.restart(t, wrong)
+	kit.AwaitText(t, w.said.String, differsText)
+
+	wrong.save(t)
+	status := wrong.e.Status()
+	var answers atomic.Int32
+	wrong.s.mu.Lock()
+	wrong.s.spoil = func(_ *kmsg.FetchRequest, r *kmsg.FetchResponse) {
+		if p := &r.Topics[0].Partitions[0]; p.ErrorCode == 0 {
+			p.RecordBatches, p.SnapshotID.EndOffset, p.SnapshotID.Epoch = []byte{}, status.Committed, status.Epoch
+			answers.Add(1)
+		}
+	}
+	wrong.s.mu.Unlock()
+	kit.Until(t, "the observer has seen the snapshot's id", func() bool { return answers.Load() >= 2 })
+	w.expectWaiting(t, "a", "b")
 }
 
 // An observer without a log stores nothing from a leader that lacks what the node has seen, and finds the right one among others.
