@@ -74,6 +74,21 @@ func TestAllVotersMove(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
+// Voters that come back at each other's addresses, as containers may, find each other.
+func TestVotersGetEachOthersAddresses(t *testing.T) {
+	t.Parallel()
+	nodes := dynamicVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "1:2:3")
+	stop(nodes...)
+	nodes[0].controllerAddr, nodes[1].controllerAddr, nodes[2].controllerAddr = nodes[1].controllerAddr, nodes[2].controllerAddr, nodes[0].controllerAddr
+	for _, n := range nodes {
+		n.set("listeners=PLAINTEXT://" + n.addr + ",CONTROLLER://" + n.controllerAddr)
+	}
+	up(nodes...)
+	awaitEndpoints(t, nodes...)
+	orders.expectWorking(nodes[0])
+}
+
 // The only voter stores its own new address, and a broker whose log has the old one finds it.
 func TestOnlyVoterMoves(t *testing.T) {
 	t.Parallel()
