@@ -88,3 +88,24 @@ func TestLogWithAHoleStaysUntilALeaderAnswers(t *testing.T) {
 	w.same("t", slices.Delete(all, 2, 4), 1)
 	w.wantHole(1, false)
 }
+
+// A copy on another disk would not know of the hole.
+func TestMoveWaitsUntilTheHoleIsFilled(t *testing.T) {
+	for _, removed := range []int64{0, 2} {
+		w, all := worldWithHole(t, []int32{1, 2}, removed)
+		w.publish(elect("t", metadata.NoLeader, 2))
+		b := w.brokers[1]
+		b.start()
+		_, err := b.dirs.CreateFuture("t", 0, b.dirs.Dirs()[1].ID)
+		w.must(err)
+		b.manager.resumeMove(w.partition(1, "t"))
+		w.settle()
+		w.wantHole(1, true)
+		w.publish(elect("t", 2, 2))
+		w.settle()
+		w.same("t", all, 1, 2)
+		if dir := w.partition(1, "t").Log().Dir(); dir != "/d/t-0" {
+			t.Errorf("the log is in %s, want /d/t-0", dir)
+		}
+	}
+}

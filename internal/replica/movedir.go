@@ -205,6 +205,9 @@ func (ms *moves) end(mv *move) {
 // moveBytes is how much is copied at a time.
 const moveBytes = 1 << 20
 
+// errHole delays a move, because the future log would count as whole.
+var errHole = errors.New("segments of the log were removed; the move waits until the partition has a leader")
+
 // moveOn does one step of a move. done says that the move has ended: it is complete, or the replica was removed.
 func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 	p := mv.p
@@ -217,6 +220,9 @@ func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 			m.logger.Error("replica not moved: the new log directory has failed", "topic", p.topic, "partition", p.index, "error", err.Error())
 		}
 		return true, false, nil
+	}
+	if _, found := l.Hole(); found {
+		return false, false, errHole
 	}
 	f.SetConfig(l.Config().ForFuture())
 	if err := follow(l, f); err != nil {
@@ -236,7 +242,7 @@ func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 
 // follow makes a future log a prefix of the replica's log, after that was truncated or its start has moved.
 func follow(l, f *log.Log) error {
-	if start := l.StartOffset(); start > f.EndOffset() {
+	if start := l.StartOffset(); start > f.EndOffset() || start < f.StartOffset() {
 		if err := f.TruncateFullyAndStartAt(start); err != nil {
 			return err
 		}
