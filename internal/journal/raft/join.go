@@ -123,8 +123,14 @@ func (e *Engine) tickJoining() error {
 	if !e.asking() {
 		// A leader may have been elected in the epoch that this voter started, perhaps with an earlier vote of this voter. It
 		// would remain leader, and this voter would never vote. So it starts the next epoch.
-		if s := e.node.BasicStatus(); s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
+		s := e.node.BasicStatus()
+		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
+		}
+		// No leader calls a node that only its own controller.quorum.voters makes a voter, while the log of the others names its
+		// former disk. They may not have known what is committed when they answered in the first stage.
+		if s.Lead == 0 && e.join.ticks%electionTicks == 0 {
+			e.askWhetherLeftOut()
 		}
 		return nil
 	}

@@ -56,7 +56,14 @@ func (e *Engine) checkRemoval() {
 		e.removed(-1)
 		return
 	}
-	if e.links == nil || e.silent%electionTicks != 0 {
+	if e.silent%electionTicks == 0 {
+		e.askWhetherLeftOut()
+	}
+}
+
+// askWhetherLeftOut asks the other voters whether they have a committed set of voters without this node.
+func (e *Engine) askWhetherLeftOut() {
+	if e.links == nil {
 		return
 	}
 	for _, v := range e.voters.voters {
