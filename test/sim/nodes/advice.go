@@ -12,6 +12,7 @@ var (
 	adviceToRecover     = regexp.MustCompile(`gregor recover --config`)
 	adviceToAccept      = regexp.MustCompile(`EXIT .*gregor recover --config`)
 	adviceToGiveUp      = regexp.MustCompile(`gregor recover --bootstrap-server`)
+	adviceOnStrays      = regexp.MustCompile(`add --with-stray-logs`)
 	adviceOnMetadataDir = regexp.MustCompile(`EXIT .*metadata\.log\.dir=(/[\w/]+)`)
 )
 
@@ -55,18 +56,21 @@ func (w *world) nameMetadataDir(m *machine) {
 func (w *world) acceptOlderCopy(m *machine) {
 	if w.awaitRefusal(m, adviceToAccept) != nil {
 		w.stop(m)
-		w.runRecover(m, nil)
+		w.logf("run gregor recover on %v", m)
+		if err := w.tryToRecover(m, nil, 0); err != nil {
+			w.fail("gregor recover does not accept the older copy: %v", err)
+		}
 	}
 	w.forgive()
 	w.start(m)
 }
 
 // recoverMetadata waits for the advice to recover, and follows it: it stops all nodes, and runs gregor recover on one with what
-// the others export. It does nothing if the cluster serves by itself.
+// the others export. It does nothing if the nodes come to agree by themselves.
 func (w *world) recoverMetadata(m *machine, since int) {
-	if w.awaitAdvice(adviceToRecover, since, w.inService) != nil {
+	if w.awaitAdvice(adviceToRecover, since, w.nodesAgree) != nil {
 		w.stop(w.nodes()...)
-		w.runRecover(m, without(w.nodes(), m))
+		w.runRecover(m, w.exportTo(m))
 		w.dynamic = !w.onZooKeeper()
 	}
 	for _, m := range w.machines {

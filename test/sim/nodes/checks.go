@@ -156,10 +156,8 @@ func hasMetadata(files tree) bool {
 // inService returns why the cluster does not serve: all servers have started, all controllers vote, and each broker knows all
 // brokers, and a leader and a full ISR for each partition.
 func (w *world) inService() error {
-	for _, m := range w.machines {
-		if !m.hasStarted() {
-			return fmt.Errorf("%v has not started", m)
-		}
+	if err := w.nodesAgree(); err != nil {
+		return err
 	}
 	for _, m := range w.brokers() {
 		v, err := w.client.describe(m.brokerAddress())
@@ -168,6 +166,16 @@ func (w *world) inService() error {
 		}
 		if err != nil {
 			return fmt.Errorf("at %v: %w", m, err)
+		}
+	}
+	return nil
+}
+
+// nodesAgree returns an error unless all servers have started, and all nodes follow one metadata log.
+func (w *world) nodesAgree() error {
+	for _, m := range w.machines {
+		if !m.hasStarted() {
+			return fmt.Errorf("%v has not started", m)
 		}
 	}
 	return w.quorumIsWhole()

@@ -80,6 +80,8 @@ func (w *world) build(l layout) {
 			m.setQuorum(w.dynamic, w.controllers())
 		}
 	}
+	// Some static quorums are upgraded to kraft.version 1 after their first start, and keep their files.
+	w.dynamic = w.dynamic || !l.zooKeeper && w.oneIn(4)
 }
 
 // addNode adds a machine with the next node id. The caller tells it the quorum.
@@ -128,6 +130,10 @@ func (m *machine) setQuorum(bootstrap bool, controllers []*machine) {
 // setUp starts a new cluster, with or without the format step, and fills two topics.
 func (w *world) setUp() {
 	w.logf("LAYOUT %s, dynamic quorum: %v", w.layout, w.dynamic)
+	upgrades := w.dynamic && w.nodes()[0].settings["controller.quorum.voters"] != ""
+	if upgrades {
+		w.dynamic = false
+	}
 	needsFormat := w.dynamic && len(w.controllers()) > 1
 	if needsFormat || !w.onZooKeeper() && w.oneIn(2) {
 		clusterID := metadata.NewUUID().String()
@@ -141,6 +147,9 @@ func (w *world) setUp() {
 	}
 	w.start(shuffled(w, w.machines)...)
 	w.awaitService()
+	if upgrades {
+		w.makeQuorumDynamic()
+	}
 	w.createTopic(w.newTopicWith(len(w.brokers())))
 	w.createTopic(w.newTopic())
 	w.write()

@@ -55,6 +55,9 @@ var mutations = []mutation{
 	{"an empty replica is elected", "replaced-disk,removed-partition", "combined,controller-and-brokers", electLostReplica},
 	{"an empty replica is elected on ZooKeeper", "replaced-disk,removed-partition", "zookeeper-and-brokers", electLostReplica},
 
+	{"a voter with a new disk never learns that the log names its old one", "replaced-disk", "combined,controllers-and-brokers",
+		change("journal/raft/join.go", "if s.Lead == 0 && e.join.ticks%electionTicks == 0 {", "if false {")},
+
 	{"bootstrap servers for voters erase the metadata log", "voters-to-bootstrap", "", slices.Concat(
 		withoutCases("staticVotersRemoved"), eraseLogOfFormerVoter)},
 	{"other roles erase the metadata log", "changed-roles", "single,controller-and-broker", eraseLogOfFormerVoter},

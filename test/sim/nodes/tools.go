@@ -3,6 +3,7 @@ package nodes
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/recovery"
@@ -10,11 +11,7 @@ import (
 
 // runRecover runs gregor recover --config FILE --execute on a stopped node, with the exports of other stopped nodes. Sometimes the
 // tool is killed in the middle, and the operator runs it again.
-func (w *world) runRecover(m *machine, others []*machine) {
-	var exports []string
-	for _, other := range others {
-		exports = append(exports, w.export(other, m))
-	}
+func (w *world) runRecover(m *machine, exports []string) {
 	if w.oneIn(4) {
 		w.logf("run gregor recover on %v, to be killed soon", m)
 		_ = w.tryToRecover(m, exports, 1+w.random.Int64N(20)) // the next run must cope with whatever this one has left
@@ -34,7 +31,14 @@ func (w *world) runRecover(m *machine, others []*machine) {
 	})
 }
 
-// export runs gregor recover --export on a node, copies the file to another machine, and returns its path there.
+// exportTo runs gregor recover --export on all other nodes, copies the files to a machine, and returns their paths there.
+func (w *world) exportTo(m *machine) (paths []string) {
+	for _, other := range without(w.nodes(), m) {
+		paths = append(paths, w.export(other, m))
+	}
+	return paths
+}
+
 func (w *world) export(from, to *machine) string {
 	tool := w.newProcess(from)
 	defer tool.end(false)
@@ -54,6 +58,11 @@ func (w *world) tryToRecover(m *machine, exports []string, n int64) error {
 	o := tool.recoveryOptions()
 	o.From = exports
 	plan, err := recovery.Prepare(tool.killed, o)
+	if slices.ContainsFunc(plan.Losses, adviceOnStrays.MatchString) {
+		w.logf("add --with-stray-logs, as the tool advises")
+		o.WithStrays = true
+		plan, err = recovery.Prepare(tool.killed, o)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,10 @@
 package nodes
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"path"
 
 	"gregor/internal/log"
 
@@ -51,6 +53,11 @@ func (w *world) quorumIsWhole() error {
 		replica := findReplica(replicas, m)
 		if replica == nil {
 			return fmt.Errorf("%v is not %s", m, role)
+		}
+		// For a moment the leader still shows what a voter had on its former disk.
+		state := readFile(m.disk, path.Join(m.metadataDir(), metadataLogDir, quorumStateFile))
+		if m.isController() && bytes.Contains(state, []byte("gregorJoining")) {
+			return fmt.Errorf("%v does not vote yet", m)
 		}
 		if replica.LogEndOffset < quorum.HighWatermark {
 			return fmt.Errorf("%v has the metadata log up to offset %d of %d", m, replica.LogEndOffset, quorum.HighWatermark)
