@@ -29,7 +29,7 @@ var cases = []startCase{
 	{"meta.properties is missing beside data", Serve, missingMetaProperties},
 	{"the memory is damaged", Serve, damagedMemory},
 
-	// The controllers. See decide_quorum.go and decide_voters.go.
+	// The controllers. See decide_quorum.go, decide_voters.go and decide_recovered.go.
 	{"a static voter without controller.quorum.voters", Refuse, staticVotersRemoved},
 	{"the old voters cannot confirm the new list", Refuse, votersReplaced},
 	{"this voter's own address has not been asked", Wait, ownAddressNotAsked},
@@ -38,6 +38,8 @@ var cases = []startCase{
 	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
 	{"a controller is not the one that the settings name", Serve, someControllersForeign},
 	{"the old voters have not confirmed the new list", Wait, votersNotConfirmed},
+	{"the voters from before a recovery have not been asked", Wait, formerVotersNotAsked},
+	{"a voter from before a recovery has a quorum of its own", Refuse, formerVoterHasOwnQuorum},
 	{"a cluster already knows this address", Refuse, calledByExistingCluster},
 	{"another cluster knows this address", Serve, calledByOtherCluster},
 	{"a new cluster listens for an existing one", Wait, stillListening},

@@ -194,7 +194,7 @@ func (s *situation) statusOf(peers []Peer) string {
 
 // peersToAsk returns the addresses whose answers some case looks at.
 func (s *situation) peersToAsk() []Peer {
-	peers := s.controllers()
+	peers := append(s.controllers(), s.formerVoters()...)
 	if own, ok := s.ownVoterAddress(); ok {
 		peers = append(peers, own)
 	}

@@ -284,7 +284,7 @@ var zooKeeperExamples = []example{
 // TestDecide checks the decision in each scene, and that each row of the table decides or warns in one of them.
 func TestDecide(t *testing.T) {
 	reached := map[string]bool{}
-	for _, e := range slices.Concat(directoryExamples, firstStartExamples, quorumExamples, metadataExamples, zooKeeperExamples) {
+	for _, e := range slices.Concat(directoryExamples, firstStartExamples, quorumExamples, recoveredExamples, metadataExamples, zooKeeperExamples) {
 		d := Decide(scene(t, e.properties, []change{e.facts}))
 		findings := d.Warnings
 		if d.Verdict != Serve {

@@ -12,6 +12,7 @@
 //	decide_disks.go      the cases of the directories
 //	decide_quorum.go     those of the controllers that a node knows, and of a new cluster
 //	decide_voters.go     those of a changed list of voters, and of a voter with an empty log
+//	decide_recovered.go  those of a node on which gregor recover has run
 //	decide_metadata.go   those of older metadata, an older directory and a clone
 //	decide_zookeeper.go  those of ZooKeeper
 //

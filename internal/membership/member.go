@@ -102,9 +102,9 @@ func (m *Member) Hello() peer.Identity {
 		who.HasPast, who.Newcomers = true, nil
 		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = latest.Offset, latest.Epoch, latest.TimestampMs
 	}
-	if j := m.journal.Load(); j != nil && !who.HasLog {
+	if j := m.journal.Load(); j != nil {
 		s := (*j).Status()
-		who.HasLog = s.EndOffset > 0 || s.Epoch > 0
+		who.HasLog, who.Quorum = who.HasLog || s.EndOffset > 0 || s.Epoch > 0, s.Voters
 	}
 	return who
 }
@@ -122,7 +122,7 @@ func (m *Member) reportDisks() {
 	m.updateIdentity(func(who *peer.Identity) {
 		who.ClusterID, who.DirectoryID, who.HasLog, who.HasPast = s.clusterID, s.own.id(), s.own.MetadataLog.Used, s.past != nil
 		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = s.memory.Seen.Offset, s.memory.Seen.Epoch, s.memory.Seen.TimestampMs
-		who.Newcomers = s.newcomers()
+		who.Newcomers, who.Quorum = s.newcomers(), s.quorum()
 	})
 }
 

@@ -49,6 +49,8 @@ type Identity struct {
 	SeenOffset      int64
 	SeenEpoch       int32
 	SeenTimestampMs int64
+
+	Quorum []int32 // the voters that its metadata log follows
 }
 
 var (
@@ -88,7 +90,8 @@ func (i *Identity) appendTo(b []byte) []byte {
 	b = appendIDs(b, i.Newcomers)
 	b = binary.BigEndian.AppendUint64(b, uint64(i.SeenOffset))
 	b = binary.BigEndian.AppendUint32(b, uint32(i.SeenEpoch))
-	return binary.BigEndian.AppendUint64(b, uint64(i.SeenTimestampMs))
+	b = binary.BigEndian.AppendUint64(b, uint64(i.SeenTimestampMs))
+	return appendIDs(b, i.Quorum)
 }
 
 func appendIDs(b []byte, ids []int32) []byte {
@@ -157,5 +160,6 @@ func (i *Identity) readPast(b []byte) (err error) {
 	i.SeenOffset = int64(binary.BigEndian.Uint64(b))
 	i.SeenEpoch = int32(binary.BigEndian.Uint32(b[8:]))
 	i.SeenTimestampMs = int64(binary.BigEndian.Uint64(b[12:]))
-	return nil
+	i.Quorum, _, err = readIDs(b[20:])
+	return err
 }

@@ -8,7 +8,7 @@ import (
 
 func TestHello(t *testing.T) {
 	id := Identity{ClusterID: "c", NodeID: -1, DirectoryID: [16]byte{1}, Process: [16]byte{2}, Controller: true, ClockMs: -5,
-		HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{3}, SeenOffset: 7, SeenEpoch: 2, SeenTimestampMs: 9}
+		HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{3}, SeenOffset: 7, SeenEpoch: 2, SeenTimestampMs: 9, Quorum: []int32{2}}
 	for _, more := range []string{"", "later fields"} {
 		var resp HelloResponse
 		if err := resp.ReadFrom(append((&HelloResponse{Identity: id}).AppendTo(nil), more...)); err != nil || !reflect.DeepEqual(resp.Identity, id) {

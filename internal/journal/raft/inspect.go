@@ -26,6 +26,8 @@ type Summary struct {
 
 	// Voters are those that the log itself names (kraft.version 1), committed or not. A static quorum has none.
 	Voters []journal.Voter
+	// FormerVoters are those that a recovery has left out, and that are not back yet.
+	FormerVoters []journal.Voter
 
 	// The rest is from quorum-state.
 	ClusterID  string  // empty unless an observer of gregor has written the file
@@ -39,6 +41,7 @@ func Inspect(fsys vfs.FS, dir string, mark journal.Mark) (Summary, error) {
 	i := inspection{fs: fsys, dir: filepath.Join(dir, TopicDir), mark: mark}
 	err := i.run()
 	i.Voters = i.voters.voters
+	i.FormerVoters, _ = ReadFormerVoters(fsys, i.dir) // takeBack warns of an error
 	switch {
 	case errors.Is(err, journal.ErrCorrupt):
 		i.Used, i.Damaged = true, true
