@@ -1,9 +1,12 @@
 package membership
 
 import (
+	"path/filepath"
 	"slices"
 	"time"
 
+	"gregor/internal/journal/raft"
+	"gregor/internal/log"
 	"gregor/internal/metadata"
 )
 
@@ -80,12 +83,27 @@ func (c *copier) write() {
 	warned := c.failing
 	c.failing = false
 	for _, d := range c.k.onlineLogDirs() {
-		err := WriteMetadataCopy(o.Disk, d.Path, image, o.Now().UnixMilli())
+		err := c.writeIn(d.Path, image)
 		if err != nil && !warned {
 			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it", "dir", d.Path, "error", err.Error())
 		}
 		c.failing = c.failing || err != nil
 	}
+}
+
+// writeIn replaces the copy in a directory. One from before a recovery is set aside: if this broker was not among its sources, that
+// copy may be the only one with later topics, settings and ACLs.
+func (c *copier) writeIn(dir string, image *metadata.Image) error {
+	o := c.k.m.o
+	aside, err := raft.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
+	if err != nil {
+		return err
+	}
+	if aside != "" {
+		o.Logger.Warn("set a copy of the metadata log aside", "copy", aside, "cause", "ZooKeeper has metadata that gregor recover has made",
+			"action", "if the cluster has all its topics, remove the copy with "+log.RemoveSetAsideCommand+"; otherwise stop the brokers, and give it to "+recoverCommand+" with --from")
+	}
+	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
 }
 
 // close writes the last copy, which also has the last leader epochs. The goroutine must have ended.

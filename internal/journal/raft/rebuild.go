@@ -63,6 +63,30 @@ func SnapshotName(id journal.SnapshotID) string {
 	return checkpoint{end: id.End, epoch: id.Epoch}.name()
 }
 
+// SetAsideBeforeRecovery makes a file of WriteSnapshotFile a metadata log that is set aside in its directory, if a recovery lies
+// between it and an epoch. It returns that log's path, or "". A file that cannot be read is left.
+func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, error) {
+	s, err := ReadSnapshotFile(fsys, path)
+	if err != nil || int64(s.Epoch)+RecoveryEpochGap > int64(epoch) {
+		return "", nil
+	}
+	dir := filepath.Dir(path)
+	aside := asideName(filepath.Join(dir, TopicDir)) + "-stray"
+	if err := fsys.MkdirAll(aside); err != nil {
+		return "", err
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return "", err
+	}
+	if err := fsys.Rename(path, filepath.Join(aside, SnapshotName(journal.SnapshotID{End: s.LastOffset + 1, Epoch: s.Epoch}))); err != nil {
+		return "", errors.Join(err, fsys.RemoveAll(aside))
+	}
+	if err := fsys.SyncDir(aside); err != nil {
+		return "", err
+	}
+	return aside, log.WriteSetAsideReason(fsys, aside, "gregor recover has replaced this metadata")
+}
+
 // removeAllBefore removes the segments, from the last to the first so that a crash leaves no gap, and the other snapshots.
 func removeAllBefore(fsys vfs.FS, logDir string, keep checkpoint) error {
 	files, err := fsys.ReadDir(logDir)
