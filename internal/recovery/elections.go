@@ -136,7 +136,8 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	if len(electable) == 0 {
 		return plan, errors.New("none of these partitions has a replica that can lead")
 	}
-	add(&plan.Next, "Reset the consumer groups that had read beyond the new end of a partition: gregor consumer-groups --reset-offsets")
+	add(&plan.Next, "Reset the consumer groups that had read beyond the new end of a partition: "+
+		"gregor consumer-groups --bootstrap-server HOST:PORT --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset OFFSET --execute")
 	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
 	plan.execute = func(ctx context.Context, w io.Writer) error { return o.elect(ctx, via, electable, w) }
 	return plan, nil

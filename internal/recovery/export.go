@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"gregor/internal/journal"
 	"gregor/internal/journal/raft"
@@ -24,7 +26,10 @@ const (
 // maxExportedMarks keeps an export small. Older batches only tell histories apart that parted long ago.
 const maxExportedMarks = 100_000
 
-// export is the JSON after exportHead.
+// maxExportBytes is enough for millions of partitions.
+const maxExportBytes = 1 << 30
+
+// export is the JSON between exportHead and the checksum.
 type export struct {
 	NodeID        int32                            `json:"nodeId"`
 	Directories   []*rebuild.Directory             `json:"directories"`
@@ -61,7 +66,12 @@ func Export(o Options) ([]byte, error) {
 		e.Copies = append(e.Copies, exportedCopy{c, journal.Mark{Offset: c.Image.Offset(), Epoch: c.Image.Epoch()}, rebuild.Records(c.Image)})
 	}
 	text, err := json.Marshal(e)
-	return append([]byte(exportHead), text...), err
+	return slices.Concat([]byte(exportHead), text, checksumOf(text)), err
+}
+
+// checksumOf returns the last line of an export. Without it a changed byte could give a partition another id, or an ACL another user.
+func checksumOf(text []byte) []byte {
+	return fmt.Appendf(nil, "\n%08x\n", crc32.ChecksumIEEE(text))
 }
 
 // ExportTo writes the result of Export to a new file that only its owner may read, and says what it has.
@@ -114,7 +124,10 @@ func (s *sources) readFile(path string) error {
 		s.readSnapshot(path, s.around(path))
 		return nil
 	}
-	data, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<62))
+	if size, err := f.Size(); err == nil && size > maxExportBytes {
+		return fmt.Errorf("--from %s: %s is too large for a file of --export; export and copy it again, or name that node's directories", path, rebuild.Bytes(size))
+	}
+	data, err := io.ReadAll(io.NewSectionReader(f, 0, maxExportBytes))
 	if err != nil {
 		return fmt.Errorf("--from: %w", err)
 	}
@@ -135,6 +148,11 @@ func (s *sources) readExport(path string, data []byte) error {
 	}
 	damaged := func(cause any) error {
 		return fmt.Errorf("--from %s: the file is incomplete or damaged (%v); export and copy it again", path, cause)
+	}
+	end := max(0, len(text)-len(checksumOf(nil)))
+	text, checksum := text[:end], text[end:]
+	if !bytes.Equal(checksum, checksumOf(text)) {
+		return damaged("its checksum is wrong")
 	}
 	var e export
 	if err := json.Unmarshal(text, &e); err != nil {
@@ -166,6 +184,9 @@ func (s *sources) readExport(path string, data []byte) error {
 		s.Copies = append(s.Copies, c.Copy)
 	}
 	for name, t := range e.Internal { // a controller's file often lacks the settings of the brokers
+		if t.Partitions > rebuild.MaxMissingPartitions {
+			return damaged("an internal topic has too many partitions")
+		}
 		if own, known := s.internal[name]; known && t.IsSet && !own.IsSet && t.Partitions > 0 {
 			s.internal[name] = t
 		}

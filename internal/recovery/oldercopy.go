@@ -34,7 +34,7 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	add(&r.plan.Losses, "The records that the later copy has of the following partitions, which have no other replica. New records get their offsets, "+
 		"so consumers that have read further skip records or are reset. If the later copy still exists, put it back instead.")
 	r.plan.Losses = append(r.plan.Losses, only...)
-	add(&r.plan.Next, "Start this node: gregor server-start %s", r.ConfigFile)
+	add(&r.plan.Next, "Start this node: %s", r.startCommand())
 	r.plan.execute = func(context.Context, io.Writer) error {
 		return r.locked("", func() error { return membership.AcceptOlderCopy(r.FS, dirs) })
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"gregor/internal/listeners"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
+	"gregor/internal/recovery/rebuild"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +53,7 @@ func (q *question) String() string {
 // Such a controller may lead, or have a longer log than the sources, or be elected with the votes of others that come back. Which of
 // these holds cannot be known while it runs. Once it is stopped, its directory is one more source.
 func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best *metadata.Image) error {
-	set, err := listeners.New(listeners.Options{Live: config.NewLive(r.Config), Disk: r.FS, Dial: r.dialMarked, Logger: slog.New(slog.DiscardHandler)})
+	set, err := r.listeners()
 	if err != nil {
 		return err
 	}
@@ -59,12 +61,10 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 		q.dial = set.DialControllers
 	}
 	brokers := r.registeredBrokers(best, set)
-	var wg sync.WaitGroup
-	for _, q := range append(brokers, controllers...) {
-		wg.Go(func() { q.err = q.ask(ctx) })
-	}
-	wg.Wait()
-	if err := ctx.Err(); err != nil {
+	brokers = slices.DeleteFunc(brokers, func(q *question) bool {
+		return slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.NodeID == q.id })
+	})
+	if err := askAll(ctx, slices.Concat(brokers, controllers)); err != nil {
 		return err
 	}
 	for _, q := range controllers {
@@ -89,6 +89,40 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 		add(&r.notes, "Broker %d runs at %s. Restart it after the recovery.", q.id, q.addr)
 	}
 	return nil
+}
+
+// checkBrokers refuses a recovery of ZooKeeper while a broker runs that is not registered there. Either it uses another ZooKeeper or
+// another path, which has the true metadata, or it still serves by the metadata that was lost.
+func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error {
+	set, err := r.listeners()
+	if err != nil {
+		return err
+	}
+	brokers := r.registeredBrokers(best, set)
+	if err := askAll(ctx, brokers); err != nil {
+		return err
+	}
+	for _, q := range brokers {
+		if q.err == nil && q.who.ClusterID == r.clusterID {
+			return fmt.Errorf("%w: %s runs in this cluster, but is not registered in this ZooKeeper. If it has another zookeeper.connect, the metadata is there, and nothing has to be recovered. "+
+				"Otherwise stop all brokers, and add their directories with --from", ErrRunning, q)
+		}
+	}
+	return nil
+}
+
+// listeners returns how this node calls others. It opens none.
+func (r *recovery) listeners() (*listeners.Set, error) {
+	return listeners.New(listeners.Options{Live: config.NewLive(r.Config), Disk: r.FS, Dial: r.dialMarked, Logger: slog.New(slog.DiscardHandler)})
+}
+
+func askAll(ctx context.Context, questions []*question) error {
+	var wg sync.WaitGroup
+	for _, q := range questions {
+		wg.Go(func() { q.err = q.ask(ctx) })
+	}
+	wg.Wait()
+	return ctx.Err()
 }
 
 func (r *recovery) judgeController(q *question) error {
@@ -141,12 +175,8 @@ func (r *recovery) dialMarked(ctx context.Context, addr string) (net.Conn, error
 	return conn, nil
 }
 
-// registeredBrokers returns the brokers whose directories were not given, and that have a listener which this node can call.
+// registeredBrokers returns the other brokers that have a listener which this node can call.
 func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) (brokers []*question) {
-	given := map[int32]bool{r.nodeID: true}
-	for _, d := range r.Directories {
-		given[d.NodeID] = true
-	}
 	for b := range image.Brokers() {
 		var q *question
 		for _, e := range b.Endpoints {
@@ -157,7 +187,7 @@ func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) 
 				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: r.Dial}
 			}
 		}
-		if q != nil && !given[b.ID] {
+		if q != nil && b.ID != r.nodeID {
 			brokers = append(brokers, q)
 		}
 	}

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
+	"unicode"
 )
 
 var (
@@ -59,10 +62,29 @@ func printSection(w io.Writer, title string, items []string) {
 	}
 	fmt.Fprintf(w, "%s:\n", title)
 	for _, item := range items {
-		fmt.Fprintf(w, "  - %s\n", item)
+		fmt.Fprintf(w, "  - %s\n", printable(item))
 	}
 	fmt.Fprintln(w)
 }
+
+// printable escapes what is no text. Clients choose the names of users and groups, and must not write to the operator's terminal.
+func printable(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if unicode.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
+}
+
+// printableError is an error that may quote a source.
+type printableError struct{ error }
+
+func (e printableError) Error() string { return printable(e.error.Error()) }
+func (e printableError) Unwrap() error { return e.error }
 
 func add(list *[]string, format string, args ...any) {
 	*list = append(*list, fmt.Sprintf(format, args...))

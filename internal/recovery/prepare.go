@@ -26,8 +26,9 @@ import (
 
 // Options say on which node a recovery runs, and from what.
 type Options struct {
-	Config     *config.Values
-	ConfigFile string // for the commands in the output; "": FILE
+	Config       *config.Values
+	ConfigFile   string // for the commands in the output; "": FILE
+	HasOverrides bool   // Config has settings that are not in that file
 	// From are log directories of other nodes, metadata logs, snapshot files of brokers on ZooKeeper, and results of Export.
 	From          []string
 	Prefer        string // see rebuild.Settings
@@ -54,6 +55,15 @@ func (o *Options) setDefaults() (err error) {
 	return err
 }
 
+// startCommand returns the command that starts the node with the settings that the recovery has used. Their values may be secret.
+func (o *Options) startCommand() string {
+	command := "gregor server-start " + o.ConfigFile
+	if o.HasOverrides {
+		command += ", with the same --override options as here"
+	}
+	return command
+}
+
 // recovery is the state of one call of Prepare.
 type recovery struct {
 	Options
@@ -73,7 +83,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 		r.plan.Found = append(r.plan.Found, r.notes...)
 	}
 	if err != nil {
-		return &Plan{Found: r.plan.Found}, err
+		return &Plan{Found: r.plan.Found}, printableError{err}
 	}
 	return r.plan, nil
 }

@@ -180,7 +180,12 @@ func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted 
 			add(&p.Next, "Set metadata.log.dir=%s in %s, because %s has a metadata log too.", dir, r.ConfigFile, d.Path)
 		}
 	}
-	add(&p.Next, "Start this node first: gregor server-start %s", r.ConfigFile)
+	for _, c := range r.Copies {
+		if c.Kind == rebuild.OtherLog && !c.IsCommitted && len(c.Voters) == 1 && c.Voters[0].ID != r.nodeID && r.isLogOf(c, c.Voters[0].ID) {
+			add(&p.Losses, "WARNING: node %d is the only voter of %s, so it would lead beside this node. Move that directory out of its log directories before it starts again.", c.Voters[0].ID, c.Path)
+		}
+	}
+	add(&p.Next, "Start this node first: %s", r.startCommand())
 	add(&p.Next, "Start or restart the other nodes, with their files and directories as they are. Do not run this recovery on any of them.")
 	var ids, unseen []int32
 	for _, v := range rebuilt.Former {
@@ -201,6 +206,11 @@ func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted 
 		add(&p.Steps, "From now on the voters are stored in the metadata log (kraft.version 1). controller.quorum.voters may stay in the files.")
 	}
 	r.addLastSteps()
+}
+
+// isLogOf reports whether a copy was found in a directory of a node.
+func (r *recovery) isLogOf(c *rebuild.Copy, nodeID int32) bool {
+	return slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.ID == c.Directory && d.NodeID == nodeID })
 }
 
 // writeQuorum writes meta.properties last. Before that a new directory lacks the id that its log names as the voter, so the node

@@ -484,3 +484,63 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 		})
 	}
 }
+
+// Broker 1 was not given, and its log may have been the only or the fullest one.
+func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
+	const stray = "/1/orders-0.00000000000000000000000000000001-stray"
+	for name, records := range map[string][]metadata.Record{"the topic is on another broker": orders(2, 2), "the topic is unknown": nil} {
+		d := newDisk(t)
+		must(t, log.Format(d, "/1", ownCluster, 1))
+		d.metadataLog("/1/"+raft.TopicDir, records...)
+		must(t, recoverWith(t.Context(), d.options()))
+		if own := d.ownLog().Image; records != nil {
+			elected := &metadata.PartitionChangeRecord{TopicID: ordersID, Leader: 2, LeaderRecoveryState: -1}
+			b, err := journal.Encode(own.Epoch(), own.Offset()+1, 2000, [][]byte{metadata.Versioned{Record: elected}.Append(nil)})
+			must(t, err)
+			d.write(fmt.Sprintf("/1/%s/%020d.log", raft.TopicDir, own.Offset()+1), b)
+		}
+		d.partition(stray)
+		p, err := PrepareRemoval(d.options())
+		if err == nil {
+			must(t, p.Execute(t.Context(), io.Discard))
+		}
+		if !exists(d, stray) || !strings.Contains(textOf(p), "a recovery may not have seen it") {
+			t.Errorf("%s: want the log kept, got\n%s", name, textOf(p))
+		}
+	}
+}
+
+func TestRemovalKeepsAMetadataLogThatItCannotRead(t *testing.T) {
+	const oldLog = "/1/" + raft.TopicDir + ".00000000000000000000000000000002-stray"
+	d := newDisk(t)
+	d.node("/1", ownCluster, 1)
+	d.metadataLog(oldLog, &metadata.RemoveTopicRecord{TopicID: ordersID})
+	p, err := PrepareRemoval(d.options())
+	expectText(t, fmt.Sprint(textOf(p), err), "KEPT: it cannot be read", "nothing is removed")
+}
+
+func TestThePlanNamesASourceThatWouldLeadBesideThisNode(t *testing.T) {
+	d := newDisk(t)
+	d.node("/1", ownCluster, 1)
+	d.node("/2", ownCluster, 2)
+	d.write("/2/"+raft.TopicDir+"/quorum-state", []byte(`{"leaderEpoch":1,"currentVoters":[{"voterId":2}]}`))
+	p, err := Prepare(t.Context(), d.options("/2"))
+	must(t, err)
+	expectText(t, textOf(p), "node 2 is the only voter of /2/"+raft.TopicDir)
+}
+
+// The controller was formatted again, and the brokers are of a version that remembers nothing.
+func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
+	d := newDisk(t)
+	must(t, log.Format(d, "/1", ownCluster, 1))
+	d.metadataLog("/1/" + raft.TopicDir)
+	must(t, log.Format(d, "/2", ownCluster, 2))
+	d.partition("/2/orders-0")
+	o := d.options("/2")
+	var err error
+	o.Config, err = o.Config.Set(map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
+	must(t, err)
+	p, err := Prepare(t.Context(), o)
+	must(t, err)
+	expectText(t, textOf(p), "IS OPEN TO EVERY CLIENT")
+}

@@ -20,6 +20,7 @@ type aside struct {
 	log.SetAside
 	dir  string
 	copy *rebuild.Copy // of a metadata log of this cluster
+	err  error         // why that log cannot be read
 }
 
 func (a aside) path() string { return filepath.Join(a.dir, a.Name) }
@@ -89,7 +90,7 @@ func (r *removal) readDirectories(o Options) error {
 		for _, a := range list {
 			entry := aside{SetAside: a, dir: dir}
 			if meta, _ := log.ReadMetaProperties(r.fs, entry.path()); a.MetadataLog && (meta == nil || meta.ClusterID == d.ClusterID) {
-				entry.copy, _ = loadMetadataLog(r.fs, entry.path(), rebuild.SetAsideLog, d.ClusterID) // what cannot be read is of no use
+				entry.copy, entry.err = loadMetadataLog(r.fs, entry.path(), rebuild.SetAsideLog, d.ClusterID)
 			}
 			r.all = append(r.all, entry)
 		}
@@ -132,6 +133,8 @@ func (r *removal) whyNeeded(a aside) string {
 		return ""
 	case r.current == nil:
 		return "this node has no current metadata, so it may be the only copy; start the node, and wait until it serves"
+	case a.err != nil:
+		return fmt.Sprintf("it cannot be read, so it may have topics that the cluster lacks (%v); to give it up, delete the directory by hand", a.err)
 	case a.MetadataLog:
 		if a.copy == nil {
 			return ""
@@ -148,7 +151,11 @@ func (r *removal) whyNeeded(a aside) string {
 		return "older metadata has this topic, and the cluster lacks it and has not deleted it; " + byHand
 	}
 	t := r.current.Image.TopicByID(a.TopicID)
+	unseen := "a recovery may not have seen it, so it may have records that no other broker has; " + byHand
+	hasRecords := a.EndOffset > a.StartOffset
 	switch {
+	case t == nil && hasRecords && rebuild.IsRecovered(r.current.Image) && !slices.Contains(r.current.Deleted, a.TopicID):
+		return unseen
 	case t == nil:
 		return ""
 	case int(a.Partition) >= len(t.Partitions):
@@ -157,8 +164,17 @@ func (r *removal) whyNeeded(a aside) string {
 		return "the metadata places this partition on this broker, so the log comes back"
 	case t.Partitions[a.Partition].Leader == metadata.NoLeader:
 		return "its partition has no leader, so it may be the only copy"
+	case hasRecords && r.isFromBeforeRecovery(a, t.Partitions[a.Partition]):
+		return unseen
 	}
 	return ""
+}
+
+// isFromBeforeRecovery reports whether a stray log has taken no part in its partition since a recovery raised the leader epoch. A
+// replica that is moved away has been copied first. One that a recovery has left out has not.
+func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
+	in, err := log.Inspect(r.fs, a.path())
+	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+raft.RecoveryEpochGap <= int64(p.LeaderEpoch)
 }
 
 // isForgotten reports whether a metadata log that was set aside has a topic that the cluster has lost.

@@ -105,8 +105,10 @@ func (s *sources) readPath(path string) error {
 		return fmt.Errorf("--from: %w", err)
 	case s.read[path]:
 		return nil
-	case !info.IsDir():
+	case info.Mode().IsRegular():
 		return s.readFile(path)
+	case !info.IsDir():
+		return fmt.Errorf("--from %s: this is a pipe or a device; copy its content to a file", path)
 	}
 	entries, err := s.fs.ReadDir(path)
 	if err != nil {

@@ -45,6 +45,11 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if result.Chosen != nil {
+		if err := r.checkBrokers(ctx, result.Chosen.Image); err != nil {
+			return err
+		}
+	}
 	if !result.Differs && stored.ClusterID == r.clusterID && len(r.foreign) == 0 {
 		return notNeeded(where, result)
 	}

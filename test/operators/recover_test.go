@@ -412,3 +412,50 @@ func TestRecoverAcceptsAnOlderCopyOfABroker(t *testing.T) {
 	orders.records[0] = orders.records[0][:20]
 	orders.expectWorking(b)
 }
+
+func TestOfTwoRecoveredVotersOnlyOneLeads(t *testing.T) {
+	t.Parallel()
+	nodes := threeVoters(t)
+	orders := createTopic(t, nodes[0], "orders", "1:2:3")
+	stop(nodes...)
+	recoverOn(nodes[0], nodes, nil)
+	recoverOn(nodes[1], nodes, nil)
+	up(nodes[0])
+	nodes[1].expectRefusal([]string{nodes[1].dataDir()}, `the cluster would have two leaders; .* move \S+__cluster_metadata-0 out of`)
+
+	must(t, os.Rename(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0"), filepath.Join(t.TempDir(), "moved")))
+	up(nodes[1:]...)
+	orders.awaitInSync(nodes[1])
+	orders.expectWorking(nodes[1])
+	awaitEndpoints(t, nodes...)
+}
+
+// The path is only misspelled, so ZooKeeper shows no registration there.
+func TestRecoverRefusesAnEmptyPathInZooKeeperWhileBrokersRun(t *testing.T) {
+	t.Parallel()
+	zooKeeper, brokers := onZooKeeper(t, 2)
+	createTopic(t, brokers[0], "orders", "1:2")
+	stop(brokers[0])
+	expectNoRecovery(brokers[0], `node 2 at \S+ runs in this cluster`, "--override", "zookeeper.connect="+zooKeeper.addr+"/typo")
+}
+
+func TestABrokerThatARecoveryOfZooKeeperHasNotSeenKeepsItsTopicsAndTheirSettings(t *testing.T) {
+	t.Parallel()
+	zooKeeper, brokers := onZooKeeper(t, 2)
+	stop(brokers[0])
+	late := createTopic(t, brokers[1], "late", "2", "retention.ms=123456789")
+	stop(brokers[1])
+	stop(zooKeeper)
+	loseDisks(zooKeeper)
+	up(zooKeeper)
+	recoverOn(brokers[0], brokers, nil)
+	up(brokers...)
+	brokers[1].await(`marking a log as stray`)
+	stop(brokers...)
+	expectNoRecovery(brokers[1], `may still be needed`, "--remove-set-aside")
+
+	recoverOn(brokers[0], brokers, append(fromDirs(brokers[1]), "--with-stray-logs"), `Add topic late .* with its settings`)
+	up(brokers...)
+	late.expectWorking(brokers[1])
+	expectTopicSetting(t, brokers[1], "late", "retention.ms=123456789")
+}

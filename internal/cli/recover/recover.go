@@ -108,6 +108,7 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 
 func (o *options) node() (recovery.Options, error) {
 	node := recovery.Options{ConfigFile: o.config.Value(), From: o.from.Values(), Prefer: o.prefer.Value(), WithStrays: o.withStrays.Seen(), StopRetention: o.stopRetention.Seen()}
+	node.HasOverrides = o.override.Seen()
 	props, err := config.ReadProperties(node.ConfigFile)
 	if err != nil {
 		return node, err

@@ -50,6 +50,11 @@ func (c *Copy) Covers(dirs []*Directory) bool {
 	})
 }
 
+// isConfirmedByAll reports whether each directory with partitions remembers metadata that the copy has.
+func (c *Copy) isConfirmedByAll(e Evidence) bool {
+	return !slices.ContainsFunc(e.Directories, func(d *Directory) bool { return len(d.Replicas) > 0 && c.relationTo(d) != confirmed })
+}
+
 // has reports whether the copy's log has a batch.
 func (c *Copy) has(m journal.Mark) bool {
 	i, found := slices.BinarySearchFunc(c.Marks, m.Offset, func(m journal.Mark, offset int64) int { return cmp.Compare(m.Offset, offset) })

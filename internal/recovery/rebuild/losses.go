@@ -96,6 +96,9 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	if evidence != "" {
 		return evidence, false
 	}
+	if n := unknownTopics(b.Evidence, c); n > 0 && !c.isConfirmedByAll(b.Evidence) {
+		return "the directories have " + Count(n, "topic") + " that it does not know", true
+	}
 	for _, d := range b.Directories {
 		for _, r := range d.Replicas {
 			t := b.base.TopicByID(r.TopicID)

@@ -3,6 +3,8 @@ package rebuild
 import (
 	"fmt"
 	"math"
+
+	"gregor/internal/metadata"
 )
 
 // counter is a number that must never repeat. A recovery raises it in two ways, because it may not have seen the highest one.
@@ -29,6 +31,11 @@ const (
 	// maxFloorSeconds is 34 years. A clock that is far ahead uses up at most half of the epochs.
 	maxFloorSeconds = 1 << 30
 )
+
+// IsRecovered reports whether metadata has numbers that only a recovery reaches.
+func IsRecovered(image *metadata.Image) bool {
+	return image.Offset() >= offsets.margin-1 && int64(image.Epoch()) >= epochs.margin
+}
 
 // above returns a number far above the highest known one. Near the limit the margin shrinks to half of what is left. A hundredth
 // of it must remain: nodes recognize a recovered log by that gap in its epoch, see raft.RecoveryEpochGap.

@@ -27,6 +27,9 @@ type located struct {
 // maxPartitions is more than a topic has. A directory with a higher number is no partition.
 const maxPartitions = 1_000_000
 
+// MaxMissingPartitions limits the partitions that are added without a log, only because a directory has a higher number.
+const MaxMissingPartitions = 100_000
+
 func topicOf(image *metadata.Image, t *metadata.Topic) *topic {
 	config := map[string]string{}
 	maps.Copy(config, image.Config(metadata.TopicConfig, t.Name))
@@ -39,6 +42,9 @@ func (b *builder) mergeTopics() error {
 		b.topics[t.Name] = topicOf(b.base, t)
 	}
 	logs := b.usableLogs()
+	if err := b.checkGaps(logs); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(logs)) {
 		id := b.newestID(name, logs[name])
 		if t := b.topics[name]; t == nil || t.id != id {
@@ -59,6 +65,25 @@ func (b *builder) mergeTopics() error {
 	}
 	if b.StopRetention {
 		b.stopRetention()
+	}
+	return nil
+}
+
+// checkGaps refuses directories whose numbers are far above the others. Such a one is rather a copy with a date in its name.
+func (b *builder) checkGaps(logs map[string]map[metadata.UUID][]located) error {
+	missing := 0
+	for _, name := range slices.Sorted(maps.Keys(logs)) {
+		all := slices.Concat(slices.Collect(maps.Values(logs[name]))...)
+		last := slices.MaxFunc(all, func(x, y located) int { return cmp.Compare(x.Partition, y.Partition) })
+		known := len(all)
+		if t := b.topics[name]; t != nil {
+			known = max(known, len(t.partitions))
+		}
+		missing += max(0, int(last.Partition)+1-known)
+		if missing > MaxMissingPartitions {
+			return fmt.Errorf("with %s-%d in %s, more than %d partitions would be added that no directory has. If that is no partition, move it out of the log directory; "+
+				"otherwise add the other brokers with --from", name, last.Partition, last.dir.Path, MaxMissingPartitions)
+		}
 	}
 	return nil
 }
@@ -213,7 +238,7 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	}
 	if internal, ok := b.Internal[name]; ok {
 		count, t.config = internalPartitions(internal, count, logs), maps.Clone(internal.Config)
-		b.change("Add the internal topic %s (id %s) with %s and its usual settings: %s. If it had more partitions, set %s in the properties file and run this again.",
+		b.change("Add the internal topic %s (id %s) with %s and its usual settings: %s. If it had another number of partitions, set %s in the properties file before you add --execute.",
 			name, id, Count(count, "partition"), whereAre(logs), internal.Setting)
 	} else {
 		t.config = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
