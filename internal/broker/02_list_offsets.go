@@ -39,8 +39,14 @@ func (b *Broker) listOffsets(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// debuggingReplica is the replica id of a tool that may also ask a broker that does not lead, as in Kafka.
+// debuggingReplica is the replica id with which `gregor recover` asks where the logs of a partition without a leader end. Apache Kafka
+// refuses that. A follower of a leader refuses it here too.
 const debuggingReplica = -2
+
+func isLeaderless(p *replica.Partition) bool {
+	leader, _ := p.Leader()
+	return leader < 0
+}
 
 func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
 	switch {
@@ -53,7 +59,7 @@ func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.
 	var found replica.OffsetInfo
 	switch {
 	case err != nil:
-	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTimestamp && part.ISR() == nil:
+	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTimestamp && isLeaderless(part):
 		found, err = part.LocalEnd()
 	default:
 		isolation := replica.Isolation(req.IsolationLevel)

@@ -16,8 +16,8 @@ type LockedDirs struct {
 	d *Dirs // nil after Open or Close
 }
 
-// LockDirs locks the directories that exist, and checks that they belong to this node. It writes only their lock files. A
-// directory that cannot be read is offline, as long as another one works.
+// LockDirs locks the directories that exist, and checks that they belong to this node. It writes only their lock files, and
+// on a full disk it removes the ballast. A directory that cannot be read is offline, as long as another one works.
 //
 // Errors: ErrLocked with the process that uses a directory; ErrInconsistent if a directory belongs to another cluster or node;
 // the last directory's error if all fail.
@@ -27,6 +27,11 @@ func LockDirs(o DirsOptions) (*LockedDirs, error) {
 	if err := d.lockDirs(); err != nil {
 		d.unlock()
 		return nil, err
+	}
+	for _, dir := range d.dirs {
+		if dir.lock != nil && dir.offline() == nil {
+			d.dropBallast(dir) // the metadata log is written before the directories are opened
+		}
 	}
 	return &LockedDirs{d}, nil
 }
