@@ -114,6 +114,9 @@ func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
 			expectTopicSetting(t, survivor, "orders", "retention.ms=123456789")
 
 			awaitEndpoints(t, nodes...)
+			if said := survivor.process.Out.String(); strings.Contains(said, "a voter rejects") {
+				t.Errorf("the return of the voters has logged an error")
+			}
 			stop(survivor)
 			createTopic(t, nodes[0], "later", "1:2").expect(nodes[1])
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -323,7 +324,11 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	repeated := r.Text == l.text
 	l.text = r.Text
 	l.mu.Unlock()
-	if r.ErrorCode != 0 && r.ErrorCode != kerr.BrokerNotAvailable.Code && !repeated {
+	switch {
+	case r.ErrorCode == 0 || r.ErrorCode == kerr.BrokerNotAvailable.Code || repeated:
+	case strings.HasSuffix(r.Text, doesNotVote): // usual just before a node is added to the voters
+		l.s.e.o.Logger.Info("a node follows as an observer, and does not vote yet", "node", l.id)
+	default:
 		l.s.e.o.Logger.Error("a voter rejects the messages of this node", "voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
 	}
 }

@@ -214,6 +214,9 @@ func (m *Member) Close() error {
 	return nil
 }
 
+// doesNotVote ends the answer of an observer to a message for a voter.
+const doesNotVote = "does not vote"
+
 // Handle handles messages of a voter. If this node is an observer, they mean that it is a voter now: the change is committed
 // only after this node has it, so it cannot fetch it.
 func (m *Member) Handle(r *MessageRequest) *MessageResponse {
@@ -228,7 +231,7 @@ func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 			m.change(true)
 			return resp
 		} else if err == nil {
-			err = fmt.Errorf("%w: node %d does not vote", kerr.InconsistentVoterSet, m.o.NodeID)
+			err = fmt.Errorf("%w: node %d %s", kerr.InconsistentVoterSet, m.o.NodeID, doesNotVote)
 		}
 	}
 	resp.fail(err)
