@@ -53,6 +53,7 @@ var cases = []startCase{
 	{"ZooKeeper has lost the cluster", Refuse, zooKeeperHasNoCluster},
 
 	// The current metadata. See decide_metadata.go and decide_zookeeper.go.
+	{"a disk was mounted or taken away during the start", Refuse, directoryChanged},
 	{"the metadata is not current", Wait, metadataNotCurrent},
 	{"the registered address has not been asked", Wait, registeredAddressNotAsked},
 	{"a clone of a running broker", Refuse, cloneOfRunningBroker},

@@ -251,3 +251,11 @@ func damagedMemory(s *situation) *Finding {
 	}
 	return because("ignoring what a directory remembers of its cluster, so this start cannot notice older metadata by it: %v", d.MemoryErr)
 }
+
+// All that was decided rests on what the directory held before, and its lock is on a file that is now hidden or gone.
+func directoryChanged(s *situation) *Finding {
+	if s.Changed == "" {
+		return nil
+	}
+	return because("%s has changed while this node waited: a disk was mounted there, or taken away", s.Changed).advise("start the node again")
+}

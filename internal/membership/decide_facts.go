@@ -28,6 +28,8 @@ type Facts struct {
 	// Joined is the cluster id with which the node has opened its metadata log; "" until then. The cases that had to be decided
 	// before that no longer apply.
 	Joined string
+	// Changed is a log directory that is no longer the one that Disks describes; "" if there is none.
+	Changed string
 	// HadLeader says that a leader of that cluster has told this node its high watermark.
 	HadLeader bool
 	// Metadata is nil until a leader has told its high watermark and the node has applied all up to it.

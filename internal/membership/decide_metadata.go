@@ -66,7 +66,7 @@ func cloneOfRunningBroker(s *situation) *Finding {
 
 func inUseAt(nodeID int32, addr string) *Finding {
 	return because("node.id=%d belongs to another process of this cluster, which answers at %s", nodeID, addr).
-		advise("stop that process if this one replaces it, or give this one a node.id and directories of its own").as(ErrNodeInUse)
+		advise("stop that process if this one replaces it, or give this one its own id and directories").as(ErrNodeInUse)
 }
 
 // whyOlder says how the current metadata is older than what the directories have seen, or returns "". Metadata of one history only

@@ -205,6 +205,7 @@ var (
 var metadataExamples = []example{
 	{"no leader yet", brokerOf3, all(broker, joined, silent(2, 3, 4)), waits("current metadata", "2@c2:9093 (connection refused)")},
 	{"the metadata of the last run", brokerOf3, all(broker, current()), serves("ours")},
+	{"a disk was mounted meanwhile", brokerOf3, all(broker, current(), func(f *Facts) { f.Changed = "/a" }), refuses("/a has changed", "start the node again")},
 	{"the same after a kill", brokerOf3, all(broker, killed, current()), serves("ours")},
 	{"a new broker", brokerOf3, current(func(c *cluster) { c.registration = KnownRegistration{} }), serves("ours")},
 	{"the broker was unregistered, or the metadata recovered", brokerOf3, all(broker, current(func(c *cluster) { c.registration = KnownRegistration{} })), serves("ours")},

@@ -198,6 +198,7 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 		m.facts.HadLeader, m.facts.Metadata, m.facts.OtherHistory = target >= 0, nil, m.history.differs()
 		if target >= 0 && applied.Offset()+1 >= target {
 			m.facts.Metadata = applied
+			m.facts.Changed = m.facts.Disks.changed(m.o.Disk, m.Hello().DirectoryID)
 			m.readMetadataCopyIfNeeded()
 		}
 	})

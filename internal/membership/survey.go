@@ -57,6 +57,27 @@ func SurveyDisks(fsys vfs.FS, v *config.Values) Disks {
 	return disks
 }
 
+// changed returns a log directory whose meta.properties is not the one of the survey, or "". The node may have formatted the metadata
+// directory since, and metadataID is the id that this has now.
+func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
+	for _, d := range disks {
+		if !d.ForLogs || d.Err != nil {
+			continue
+		}
+		now, err := log.ReadMetaProperties(fsys, d.Path)
+		switch {
+		case err != nil: // the directory goes offline when the logs are opened
+		case d.ForMetadata:
+			if now == nil || now.DirectoryID != metadataID {
+				return d.Path
+			}
+		case (now == nil) != (d.Meta == nil), now != nil && *now != *d.Meta:
+			return d.Path
+		}
+	}
+	return ""
+}
+
 // with returns the directory after one more step of the survey. After an error nothing of what was read counts.
 func (d Directory) with(fsys vfs.FS, read func(*Directory, vfs.FS) error) Directory {
 	if d.Err != nil {

@@ -86,14 +86,11 @@ func ExportTo(o Options, path string, w io.Writer) error {
 	if _, err := o.FS.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("--export %s: that exists already; name a new file", path)
 	}
-	f, err := o.FS.Create(path)
+	f, err := vfs.CreatePrivate(o.FS, path)
 	if err != nil {
 		return err
 	}
-	err = vfs.MakePrivate(f)
-	if err == nil {
-		_, err = f.WriteAt(data, 0)
-	}
+	_, err = f.WriteAt(data, 0)
 	if err := errors.Join(err, f.Sync(), f.Close(), o.FS.SyncDir(filepath.Dir(path))); err != nil {
 		return errors.Join(err, o.FS.Remove(path))
 	}

@@ -73,6 +73,31 @@ func TestDataDiskIsMissing(t *testing.T) {
 	}
 }
 
+// A broker whose disk is mounted while it waits for the controller does not go on with what it has decided without that disk.
+func TestDiskIsMountedWhileBrokerWaits(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 2)
+	c, b := nodes[0], nodes[1]
+	second := b.path("second")
+	c.configure(controller, voters(c))
+	b.configure(broker, voters(c), logDirs(b.dataDir(), second))
+	up(c, b)
+	orders := createTopic(t, b, "orders", "2,2")
+	stop(b)
+	stop(c)
+	mount := unmount(t, second)
+	launch(b)
+	b.await(`waiting for the current metadata`)
+	mount()
+	before := contentOf(t, second)
+	up(c)
+	b.await(`has changed while this node waited`)
+	b.process.Wait(t)
+	expectContent(t, before, second)
+	up(b)
+	orders.expectWorking(b)
+}
+
 // A node whose log.dirs were reordered, so that its metadata log is not in the first, refuses to start and names the setting
 // that helps.
 func TestLogDirsAreReordered(t *testing.T) {

@@ -14,15 +14,12 @@ import (
 // read it, because metadata has credentials. The name need not tell the offset: the header has the end where others have a Raft index.
 func WriteSnapshotFile(fsys vfs.FS, path string, s journal.Snapshot) error {
 	part := path + vfs.TmpSuffix
-	f, err := fsys.Create(part)
+	f, err := vfs.CreatePrivate(fsys, part)
 	if err != nil {
 		return err
 	}
-	err = vfs.MakePrivate(f)
-	if err == nil {
-		w := checkpointWriter{file: f, epoch: s.Epoch, nowMs: s.TimestampMs}
-		err = w.write(snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: uint64(s.LastOffset + 1)}, s.Values)
-	}
+	w := checkpointWriter{file: f, epoch: s.Epoch, nowMs: s.TimestampMs}
+	err = w.write(snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: uint64(s.LastOffset + 1)}, s.Values)
 	if err == nil {
 		err = f.Sync()
 	}

@@ -35,6 +35,7 @@
 //	rewrite.go   syncing what an earlier process wrote
 //	probe*.go    whether a lock is held, without taking it
 //	owner.go     the content of a lock file
+//	private.go   files that only their owner may read
 //	identity*.go what tells a file from its copies
 //	disk*.go     syncing a whole disk
 //	os*.go       the operating system's file system
