@@ -72,6 +72,11 @@ func (e *Engine) openGuard() error {
 		seen: seen, committed: l.provenEnd(seen), named: -1, told: -1,
 		refused: map[int32]*refusedLeader{}, reports: map[int32]voterReport{},
 	}
+	// Seen is stored in the background, so after a recovery it may still name a batch of a history that the recovery has replaced.
+	// Voters that came from different histories would refuse each other for that.
+	if seen.Offset < l.snapshot.end && int64(l.snapshot.epoch)-int64(seen.Epoch) >= RecoveryEpochGap {
+		e.guard.seen = journal.Mark{}
+	}
 	if e.quorum.Observer {
 		e.guard.committed = l.endOffset()
 	} else if seen.IsZero() {
