@@ -39,9 +39,9 @@ func (d *processDisk) change(op, name string) error {
 	return d.access(op, name)
 }
 
-// descriptor returns an error if the process cannot open one more file.
-func (d *processDisk) descriptor(name string) error {
-	if limit := d.openLimit.Load(); limit > 0 && d.open.Load() >= limit {
+// descriptors returns an error if the process cannot open so many more files.
+func (d *processDisk) descriptors(name string, needed int64) error {
+	if limit := d.openLimit.Load(); limit > 0 && d.open.Load()+needed > limit {
 		return &fs.PathError{Op: "open", Path: name, Err: syscall.EMFILE}
 	}
 	return nil
@@ -51,7 +51,7 @@ func (d *processDisk) openFile(name string, check func(op, name string) error, o
 	if err := check("open", name); err != nil {
 		return nil, err
 	}
-	if err := d.descriptor(name); err != nil {
+	if err := d.descriptors(name, 1); err != nil {
 		return nil, err
 	}
 	f, err := open(name)
@@ -91,7 +91,7 @@ func (d *processDisk) RemoveAll(name string) error {
 	}
 	if info, err := d.Mem.Stat(name); err == nil && info.IsDir() {
 		if entries, _ := d.Mem.ReadDir(name); len(entries) > 0 {
-			if err := d.descriptor(name); err != nil {
+			if err := d.descriptors(name, 2); err != nil { // os.RemoveAll opens the directory and its parent
 				return err
 			}
 		}
@@ -123,7 +123,7 @@ func (d *processDisk) ReadDir(name string) ([]fs.DirEntry, error) {
 	if err := d.access("open", name); err != nil {
 		return nil, err
 	}
-	if err := d.descriptor(name); err != nil {
+	if err := d.descriptors(name, 1); err != nil {
 		return nil, err
 	}
 	return d.Mem.ReadDir(name)
@@ -140,7 +140,7 @@ func (d *processDisk) SyncDir(name string) error {
 	if err := d.change("sync", name); err != nil {
 		return err
 	}
-	if err := d.descriptor(name); err != nil {
+	if err := d.descriptors(name, 1); err != nil {
 		return err
 	}
 	return d.Mem.SyncDir(name)

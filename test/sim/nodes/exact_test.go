@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -112,7 +113,7 @@ func buildExact(t *testing.T) string {
 
 // runExact runs this test once more, with the same flags of the simulation, on the changed runtime.
 func runExact(t *testing.T) {
-	args := []string{"-test.run=^" + t.Name() + "$", "-nodes.runtime-is-exact"}
+	args := []string{"-test.run=^" + t.Name() + "$", fmt.Sprint("-test.v=", testing.Verbose()), "-nodes.runtime-is-exact"}
 	flag.Visit(func(f *flag.Flag) {
 		if strings.HasPrefix(f.Name, "nodes.") && f.Name != "nodes.exact" {
 			args = append(args, "-"+f.Name+"="+f.Value.String())

@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -121,11 +122,12 @@ func (w *world) leaderEpochs() (epochs string) {
 func fewDescriptors(w *world) {
 	m := pick(w, w.brokers())
 	disk := m.process.disk
-	spare := w.random.Int64N(8)
+	spare := w.random.Int64N(4)
 	w.logf("leave %v only %d more file descriptors", m, spare)
 	w.blame(m) // it cannot go on if it cannot write its metadata log
 	disk.openLimit.Store(disk.open.Load() + spare)
 	t := w.newTopicWith(len(w.brokers()))
+	t.replicas = slices.Repeat(t.replicas, 3)
 	for range 1 + w.random.IntN(2) {
 		pause := w.upTo(time.Second)
 		// Nothing is written to these topics, and they may stay if the broker exits. So the ledger does not know them.
@@ -138,7 +140,7 @@ func fewDescriptors(w *world) {
 	w.logf("give %v enough file descriptors", m)
 	disk.openLimit.Store(0)
 	w.pause(100 * time.Millisecond)
-	if w.oneIn(2) {
+	if w.oneIn(2) || m.process.exiting.Load() {
 		w.halt(m)
 	}
 	w.forgive()

@@ -3,6 +3,7 @@ package nodes
 import (
 	"path"
 	"slices"
+	"time"
 )
 
 // removedMetadataLog removes the metadata log of one node.
@@ -69,6 +70,11 @@ func lostVoters(w *world) {
 	if w.oneIn(2) {
 		w.start(emptied...)
 		w.pause(w.upTo(2 * sessionTimeout))
+		for range w.random.IntN(4) { // a formatted pair raises its epoch, perhaps above that of the survivor
+			w.stop(emptied...)
+			w.start(emptied...)
+			w.pause(w.upTo(time.Second))
+		}
 	}
 	w.startInAnyOrder()
 	// No new topic: a formatted majority cannot know that it is not a new cluster, and its metadata will be given up.

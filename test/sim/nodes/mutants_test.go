@@ -85,7 +85,7 @@ var mutations = []mutation{
 		change("journal/raft/links.go", "s.wg.Go(func() { s.keepEndpoints(s.ctx) })", "")},
 
 	{"formatted voters overwrite the survivor", "lost-voters", "", slices.Concat(forgetWhatWasSeen,
-		change("journal/raft/guard.go", "if m.GetTerm() < e.node.BasicStatus().GetTerm() {", "if true {"))},
+		change("journal/raft/guard.go", "return e.log.contradicts(b, e.committedEnd()) ||", "return false &&"))},
 	{"brokers accept restored controllers", "restored-metadata", "controller-and-broker,controller-and-brokers", forgetWhatWasSeen},
 	{"brokers accept a restored ZooKeeper", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", withoutCases("olderZooKeeperDiffers")},
 	{"producer ids repeat after a restore", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", slices.Concat(
@@ -113,6 +113,8 @@ func TestMutationsFitTheSource(t *testing.T) {
 // failedCheck matches a world that has failed. A panic does not count: it shows that the mutation is wrong.
 var failedCheck = regexp.MustCompile(`seed \d+: .*`)
 
+var failedBeforeMistake = regexp.MustCompile(`\([a-z-]+: ; \w+\)$`)
+
 // TestMutants builds the simulation with one mutation at a time, and looks whether a world fails. It takes minutes.
 func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
@@ -125,6 +127,9 @@ func TestMutants(t *testing.T) {
 			found := failedCheck.FindString(out)
 			if found == "" {
 				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
+			}
+			if failedBeforeMistake.MatchString(found) {
+				t.Fatalf("the mutation breaks a cluster in which no mistake was made: %s", found)
 			}
 			t.Log(found)
 		})

@@ -18,7 +18,9 @@ func (w *world) start(machines ...*machine) {
 		if m.isRunning() {
 			continue
 		}
-		if w.oneIn(20) {
+		// The first start of a voter is left alone. If it is killed before its first vote, it takes a candidate without records
+		// for a voter of an old quorum, and joins. With a third that does the same, the new cluster needs gregor recover.
+		if w.oneIn(20) && (m.process != nil || !m.isController()) {
 			w.startToBeKilled(m)
 			w.kill(m)
 		}

@@ -27,6 +27,7 @@ type process struct {
 
 	terminate context.CancelFunc // sends SIGTERM
 	started   atomic.Bool        // the server serves
+	exiting   atomic.Bool        // it has decided to exit, which may take a while
 	ended     atomic.Bool        // it has exited or was killed, and has no effect on the world any more
 	killed    context.Context    // ends together with ended
 	kill      context.CancelFunc
@@ -127,6 +128,7 @@ func (p *process) runZooKeeper(ctx context.Context) {
 
 // exited is called when a server ends by its own decision.
 func (p *process) exited(reason error) {
+	p.exiting.Store(true)
 	p.log("EXIT %v", reason)
 	p.world.checkExit(p, reason)
 }

@@ -95,6 +95,15 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// TestSeedsThatFailed replays worlds that have found a fault which few seeds find. A change of the operator's choices gives a seed
+// another world.
+func TestSeedsThatFailed(t *testing.T) {
+	// A voter with a new disk could not be added to a quorum that was upgraded to kraft.version 1.
+	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
+	// Voters refused each other for what they had seen before a recovery.
+	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
+}
+
 func checkSeed(t *testing.T, seed uint64, o Options) {
 	r := simulate(t, seed, o)
 	for try := 1; try < *tries && r.Err == nil; try++ {
