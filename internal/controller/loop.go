@@ -248,8 +248,11 @@ func (c *Controller) firstRecords() ([]metadata.Record, error) {
 
 func (c *Controller) follow(leader int32) {
 	c.drop()
-	c.leader.Store(leader)
-	c.o.Logger.Info("another node is the active controller", "leader", leader)
+	if before := c.leader.Swap(leader); leader >= 0 {
+		c.o.Logger.Info("another node is the active controller", "leader", leader)
+	} else if before >= 0 {
+		c.o.Logger.Info("there is no active controller for now")
+	}
 	if leader >= 0 && c.o.OnLeader != nil {
 		c.o.OnLeader()
 	}

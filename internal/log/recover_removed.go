@@ -95,7 +95,7 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
 		return nil
 	}
 	l.slog.Warn("segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
-		"stop the broker and put the segments back; to free space, use kafka-delete-records.sh or a shorter retention",
+		"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
 		"dir", l.dir, "from", h.From, "to", h.To)
 	l.hole.Store(&h)
 	l.cut = true

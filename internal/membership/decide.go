@@ -45,6 +45,7 @@ var cases = []startCase{
 	{"a new cluster listens for an existing one", Wait, stillListening},
 	{"no voter has the metadata log that once existed", Wait, noVoterHasTheLog},
 	{"the voters have not agreed on a cluster", Wait, votersNotAgreed},
+	{"a silent voter may have won the first election", Wait, firstElectionIsOpen},
 	{"the other first voters have not been asked", Wait, firstVotersNotAsked},
 	{"no controller has told the cluster id", Wait, clusterIDUnknown},
 

@@ -112,7 +112,7 @@ var firstStartExamples = []example{
 	{"the other two disagree", ofThree, all(answers(2, "ours+log"), answers(3, "other+log")), waits("cluster ours", "cluster other")},
 	{"a new or wiped voter joins", ofThree, all(answers(2, "ours+log"), silent(3)), serves("ours joining")},
 	{"the power failed during the first election", ofThree, all(formatted, onlyCampaigned(2), answers(3, "ours", 1, 2, 3)), serves("ours")},
-	{"but a silent voter may have won it", ofThree, all(formatted, onlyCampaigned(2), silent(3)), serves("ours joining")},
+	{"but a silent voter may have won it", ofThree, all(formatted, onlyCampaigned(2), silent(3)), waits("may have won it", "start all voters")},
 	{"and an older version does not tell", ofThree, all(formatted, answersAs(2, peer.Identity{NodeID: 2, ClusterID: "ours", Controller: true, HasLog: true}), answers(3, "ours", 1, 2, 3)),
 		serves("ours joining")},
 	{"also if it was formatted", ofThree, all(formatted, answers(2, "ours+log"), silent(3)), serves("ours joining")},

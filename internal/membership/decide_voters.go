@@ -169,10 +169,22 @@ func (s *situation) mustJoin() bool {
 // nothing was committed that this voter could have forgotten. A power failure during the first election leaves a voter that has
 // stored only an epoch. If the others joined because of that, no leader could ever be elected.
 func (s *situation) quorumIsNew() bool {
-	fellows := s.fellows()
+	return len(s.fellows()) == len(s.controllers()) && !s.anybodyHasPast()
+}
+
+// anybodyHasPast reports whether this node, or one that it has heard of, may have seen metadata.
+func (s *situation) anybodyHasPast() bool {
 	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 } // older versions tell neither
-	return s.past == nil && len(fellows) == len(s.controllers()) && !slices.ContainsFunc(fellows, mayHavePast) &&
-		!slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
+	return s.past != nil || slices.ContainsFunc(s.fellows(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
+}
+
+// A voter that has begun to join cannot take that back. If the first election is still open, it would never vote in it.
+func firstElectionIsOpen(s *situation) *Finding {
+	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
+		return nil
+	}
+	return because("waiting for the other voters to agree on a cluster: the first election has begun, and a silent voter may have won it; asked %s",
+		s.statusOf(s.controllers())).advise("start all voters")
 }
 
 // wouldFoundTogether reports whether this is an empty static voter that has found no quorum to join.
