@@ -172,6 +172,25 @@ func (n *node) expectRefusal(dirs []string, patterns ...string) {
 	expectContent(n.t, before, dirs...)
 }
 
+// expectRefusalOnEmptyDisk starts an only voter with an empty disk, after prepare, and checks that it refuses because other nodes call
+// it. It listens for them only for a moment, which a busy machine can make them miss. Then the test tries again. The simulation of whole
+// nodes checks that they are in time.
+func (n *node) expectRefusalOnEmptyDisk(prepare func()) {
+	n.t.Helper()
+	var before map[string]string
+	const refusal = "knows it as a controller of an existing one"
+	kit.Until(n.t, fmt.Sprintf("node %d refuses to begin a new cluster", n.id), func() bool {
+		must(n.t, os.RemoveAll(n.dataDir()))
+		prepare()
+		before = contentOf(n.t, n.dataDir())
+		launch(n)
+		n.await(refusal + `| started `)
+		crash(n)
+		return strings.Contains(n.process.Out.String(), refusal)
+	})
+	expectContent(n.t, before, n.dataDir())
+}
+
 // crash kills the processes.
 func crash(nodes ...*node) {
 	for _, n := range nodes {

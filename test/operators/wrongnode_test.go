@@ -2,7 +2,6 @@ package operators
 
 import (
 	"os"
-	"strings"
 	"testing"
 )
 
@@ -70,12 +69,7 @@ func TestFirstControllerLosesItsDisk(t *testing.T) {
 	first := nodes[0]
 	orders := createTopic(t, first, "orders", "1:2:3")
 	crash(first)
-	must(t, os.RemoveAll(first.dataDir()))
-	launch(first)
-	first.await(ownID)
-	if strings.Contains(first.process.Out.String(), "started a new cluster") {
-		t.Error("node 1 has founded a second cluster")
-	}
+	first.expectRefusalOnEmptyDisk(func() {})
 	orders.expectWorking(nodes[1])
 }
 

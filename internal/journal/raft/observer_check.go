@@ -30,12 +30,13 @@ type leaderCheck struct {
 	passed  bool
 
 	// About the time since a leader has last passed.
-	round     int // counts those times
-	reminding bool
-	differs   string // how a leader's log differs
-	differsIn int32  // the epoch of that leader
-	behind    int    // answers of leaders that lack what this node has
-	answered  bool   // a controller of this cluster has answered
+	round            int // counts those times
+	reminding        bool
+	differs          string // how a leader's log differs
+	differsIn        int32  // the epoch of that leader
+	warnedOfSnapshot bool
+	behind           int  // answers of leaders that lack what this node has
+	answered         bool // a controller of this cluster has answered
 }
 
 const (
@@ -100,6 +101,7 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		got = idOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
 		// A snapshot proves little. It must not clear a history whose batches have differed until retention removed them.
 		if c.differs != "" && !c.hasSeen && got.end > probe.end && (e.epoch == c.differsIn || got.epoch == c.differsIn) {
+			e.warnOfSnapshot()
 			e.distrust(to)
 			return nil
 		}
@@ -200,6 +202,17 @@ func (e *Observer) otherLog(to target, how string) error {
 func (e *Observer) warnOfOtherLog(how string) {
 	e.o.Logger.Warn("the metadata log of this node differs from that of the controllers; the node keeps it unchanged, and waits for a leader that has it",
 		"directory", e.dir, "cause", "the leader's log is older or another one: "+how, "action", e.waitAction())
+}
+
+// warnOfSnapshot is for a leader that cannot be told from the wrong one. The right controllers often come back in the same epoch,
+// because both histories count on from one backup. Only the operator knows, and a restart forgets the wrong leader.
+func (e *Observer) warnOfSnapshot() {
+	if e.check.warnedOfSnapshot {
+		return
+	}
+	e.check.warnedOfSnapshot = true
+	e.o.Logger.Warn("cannot tell whether the leader has the metadata log of this node: it has only a snapshot of it, and the same epoch as the leader that differed",
+		"epoch", e.epoch, "action", "if the newest directories of the controllers are back, restart this node")
 }
 
 func (e *Observer) waitAction() string {

@@ -134,6 +134,7 @@ func TestSnapshotDoesNotHideAnotherHistory(t *testing.T) {
 	}
 	wrong.s.mu.Unlock()
 	kit.Until(t, "the observer has seen the snapshot's id", func() bool { return answers.Load() >= 2 })
+	kit.AwaitText(t, w.said.String, "are back, restart this node")
 	w.expectWaiting(t, "a", "b")
 }
 

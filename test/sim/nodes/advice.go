@@ -12,6 +12,7 @@ var (
 	adviceToRecover     = regexp.MustCompile(`gregor recover --config`)
 	adviceToAccept      = regexp.MustCompile(`EXIT .*gregor recover --config`)
 	adviceToGiveUp      = regexp.MustCompile(`gregor recover --bootstrap-server`)
+	adviceToRestart     = regexp.MustCompile(`if the newest directories of the controllers are back, restart this node`)
 	adviceOnStrays      = regexp.MustCompile(`add --with-stray-logs`)
 	adviceOnMetadataDir = regexp.MustCompile(`EXIT .*metadata\.log\.dir=(/[\w/]+)`)
 )
@@ -65,10 +66,27 @@ func (w *world) acceptOlderCopy(m *machine) {
 	w.start(m)
 }
 
+// restartBrokersIfAdvised is for brokers that have seen wrong controllers, and cannot tell that the right ones are back.
+func (w *world) restartBrokersIfAdvised(since int) {
+	if w.awaitAdvice(adviceToRestart, since, w.nodesAgree) != nil {
+		w.stop(w.brokers()...)
+		w.startInAnyOrder()
+	}
+}
+
+// nodesKeepAgreeing is nodesAgree for a quorum that may have lost its majority. The leader needs a while to notice that.
+func (w *world) nodesKeepAgreeing() error {
+	if err := w.nodesAgree(); err != nil {
+		return err
+	}
+	w.pause(2 * sessionTimeout)
+	return w.nodesAgree()
+}
+
 // recoverMetadata waits for the advice to recover, and follows it: it stops all nodes, and runs gregor recover on one with what
 // the others export. It does nothing if the nodes come to agree by themselves.
 func (w *world) recoverMetadata(m *machine, since int) {
-	if w.awaitAdvice(adviceToRecover, since, w.nodesAgree) != nil {
+	if w.awaitAdvice(adviceToRecover, since, w.nodesKeepAgreeing) != nil {
 		w.stop(w.nodes()...)
 		w.runRecover(m, w.exportTo(m))
 		w.dynamic = !w.onZooKeeper()

@@ -142,10 +142,14 @@ func restoredMetadata(w *world) {
 	hasServed := slices.ContainsFunc(w.brokers(), func(m *machine) bool { return m.process.started.Load() })
 	// On ZooKeeper a broker goes on by itself if nothing but epochs is missing. The newer data is then no longer the newest.
 	if w.oneIn(2) && !(hasServed && w.onZooKeeper()) {
-		w.undo(func() {
-			w.restoreAll(servers, newer)
-			w.waitForRefusals()
-		}, w.serversAndWaitingBrokers()...)
+		w.halt(w.serversAndWaitingBrokers()...)
+		w.restoreAll(servers, newer)
+		w.waitForRefusals()
+		lost := w.partitionsWithoutLog()
+		w.forgive()
+		w.startInAnyOrder()
+		w.restartBrokersIfAdvised(since)
+		w.giveUp(lost)
 	} else {
 		w.recoverMetadata(w.recoveringNode(), since)
 	}

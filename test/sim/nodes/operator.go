@@ -18,9 +18,7 @@ func (w *world) start(machines ...*machine) {
 		if m.isRunning() {
 			continue
 		}
-		// The first start of a voter is left alone. If it is killed before its first vote, it takes a candidate without records
-		// for a voter of an old quorum, and joins. With a third that does the same, the new cluster needs gregor recover.
-		if w.oneIn(20) && (m.process != nil || !m.isController()) {
+		if w.oneIn(20) {
 			w.startToBeKilled(m)
 			w.kill(m)
 		}
