@@ -144,7 +144,7 @@ func (k *keeper) registered(r KnownRegistration) {
 	k.hurry()
 }
 
-// RememberTopics returns a publisher that has the memory written at once when a topic is created. Otherwise a broker that is killed in
+// RememberTopics returns a publisher that has the memory written at once when a topic is created. Otherwise a node that is killed in
 // that second could not tell metadata from before the topic from metadata in which it was deleted.
 func (m *Member) RememberTopics() metadata.Publisher { return m.keeper }
 

@@ -32,7 +32,6 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		broker.QuotaPublisher{Server: n.broker.server},
 		telemetryPublisher{n.broker.server.Telemetry(), n.log},
 		n.broker.registration,
-		n.member.RememberTopics(),
 	} {
 		if err := n.plane.Controller().AddPublisher(ctx, p); err != nil {
 			return err

@@ -127,6 +127,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.member.AwaitMetadata(ctx, n.Image); err != nil {
 		return err
 	}
+	if err := n.plane.Controller().AddPublisher(ctx, n.member.RememberTopics()); err != nil {
+		return err
+	}
 	if n.live.Load().Roles().Broker {
 		if err := n.startBroker(ctx); err != nil {
 			return err

@@ -79,25 +79,33 @@ func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Vote
 	return kerr.ErrorForCode(resp.(*kmsg.AddRaftVoterResponse).ErrorCode)
 }
 
-// findFormerVoter returns a former voter with its present directory id. It is at its old address, or at the one that
-// controller.quorum.voters has now.
+// findFormerVoter returns a former voter with its present directory id. It is at its old address, at the one that
+// controller.quorum.voters has now, or at one of controller.quorum.bootstrap.servers.
 func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (journal.Voter, error) {
 	places := []journal.Voter{former}
-	if named := configured(&e.o).find(former.ID); named != nil && named.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
-		places = append(places, *named)
+	if now := configured(&e.o).find(former.ID); now != nil && now.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
+		places = append(places, *now)
 	}
-	var err error
-	for _, v := range places {
-		var who identity
-		who, err = e.identify(ctx, v.Addr(e.o.Listener))
-		if err != nil {
-			continue
+	named := len(places)
+	for _, addr := range e.o.Self.bootstrap {
+		if addr != former.Addr(e.o.Listener) {
+			host, port := hostPort(addr)
+			places = append(places, journal.Voter{ID: former.ID, Endpoints: []journal.Endpoint{{Name: e.o.Listener, Host: host, Port: uint16(port)}}})
 		}
-		if who.Controller && e.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
+	}
+	var problem error // at the last address that is meant for this voter
+	for i, v := range places {
+		who, err := e.identify(ctx, v.Addr(e.o.Listener))
+		if err == nil && who.Controller && e.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
 			v.DirectoryID = who.DirectoryID
 			return v, nil
 		}
-		err = fmt.Errorf("the process at %s does not say that it is controller %d of this cluster", v.Addr(e.o.Listener), v.ID)
+		if err == nil {
+			err = fmt.Errorf("the process at %s does not say that it is controller %d of this cluster", v.Addr(e.o.Listener), v.ID)
+		}
+		if i < named {
+			problem = err
+		}
 	}
-	return former, err
+	return former, problem
 }

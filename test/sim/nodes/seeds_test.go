@@ -102,6 +102,10 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
+	// The only controller took a metadata log from before a topic that was created less than a second before its end.
+	checkSeed(t, 9072, Options{})
+	// A former voter that had moved just before a recovery was not taken back.
+	checkSeed(t, 10029, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
