@@ -39,6 +39,7 @@ func FormatAs(fsys vfs.FS, dir, clusterID string, nodeID int32, directoryID [16]
 	if err := makeDir(fsys, dir); err != nil {
 		return err
 	}
+	vfs.SyncAbove(fsys, dir)
 	m := MetaProperties{Version: 1, ClusterID: clusterID, NodeID: nodeID, DirectoryID: directoryID}
 	if directoryID == [16]byte{} {
 		newID(&m.DirectoryID)

@@ -176,19 +176,9 @@ func (d *Dirs) format(dir *logDir, ids map[string][16]byte) error {
 		want.Version = 0
 	}
 	if dir.meta == nil {
-		d.syncAbove(dir.path)
+		vfs.SyncAbove(d.fs, dir.path)
 	} else if *dir.meta == want {
 		return nil
 	}
 	return vfs.ReplaceFile(d.fs, MetaPropertiesPath(dir.path), want.encode(d.o.Clock()), true)
-}
-
-// syncAbove syncs the directories above a new log directory: the start that created it may have been killed before it did. It
-// stops at a directory that this user may not read, because somebody else created that one.
-func (d *Dirs) syncAbove(path string) {
-	for parent := filepath.Dir(path); parent != path; path, parent = parent, filepath.Dir(parent) {
-		if err := d.fs.SyncDir(parent); err != nil {
-			return
-		}
-	}
 }

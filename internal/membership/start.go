@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/format"
 	"gregor/internal/log"
-	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 )
@@ -139,7 +138,6 @@ func (m *Member) DirsLocked() error {
 }
 
 func (m *Member) formatMetadataDir(dir string) (*log.MetaProperties, error) {
-	syncAbove(m.o.Disk, dir)
 	var err error
 	if m.plan.Standalone {
 		at := m.o.Listeners.AdvertisedController()[0]
@@ -170,16 +168,6 @@ func (m *Member) formatUnusedDirs() {
 		}
 		if err := log.Format(m.o.Disk, d.Path, m.id.ClusterID, m.id.NodeID); err != nil {
 			m.o.Logger.Warn("cannot format a directory of log.dirs; this controller does not need it, but Apache Kafka would", "dir", d.Path, "error", err.Error())
-		}
-	}
-}
-
-// syncAbove makes a new directory survive a power failure, also if an earlier start has created it and was killed. It stops at a
-// directory that this user may not open, because somebody else has created that one.
-func syncAbove(disk vfs.FS, dir string) {
-	for parent := filepath.Dir(dir); parent != dir; dir, parent = parent, filepath.Dir(parent) {
-		if disk.SyncDir(parent) != nil {
-			return
 		}
 	}
 }

@@ -36,3 +36,13 @@ func WriteFile(fsys FS, path string, content []byte, sync bool) error {
 	}
 	return err
 }
+
+// SyncAbove makes a new directory survive a power failure, also if an earlier process has created it and was killed before it
+// synced. It stops at a directory that this user may not open, because somebody else has created that one.
+func SyncAbove(fsys FS, dir string) {
+	for parent := filepath.Dir(dir); parent != dir; dir, parent = parent, filepath.Dir(parent) {
+		if fsys.SyncDir(parent) != nil {
+			return
+		}
+	}
+}

@@ -106,6 +106,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 9072, Options{})
 	// A former voter that had moved just before a recovery was not taken back.
 	checkSeed(t, 10029, Options{})
+	// A power failure took a recovered directory, which a killed run of gregor recover had created.
+	checkSeed(t, 13326, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
