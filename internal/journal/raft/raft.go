@@ -213,17 +213,18 @@ func (e *Engine) openRaft() (err error) {
 		return err
 	}
 	e.applied = e.log.first - 1
+	if e.log.lastEpoch() > e.quorum.LeaderEpoch {
+		// The node has fetched that epoch as an observer. Raft reports only changes, so in an idle quorum nothing else would set it.
+		e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = e.log.lastEpoch(), -1, -1
+	}
 	vote := e.quorum.VotedID
 	if vote < 0 {
 		vote = e.quorum.LeaderID // Kafka clears its vote when it knows the leader
 	}
 	hard := &pb.HardState{
-		Term:   new(uint64(max(e.quorum.LeaderEpoch, e.log.lastEpoch()))),
+		Term:   new(uint64(e.quorum.LeaderEpoch)),
 		Vote:   new(raftID(vote)),
 		Commit: new(e.applied),
-	}
-	if e.log.lastEpoch() > e.quorum.LeaderEpoch {
-		hard.Vote = nil
 	}
 	e.storage = &storage{metaLog: e.log, hard: hard}
 	e.node, err = etcd.NewRawNode(&etcd.Config{

@@ -109,7 +109,8 @@ func (w *world) restartFirstVoter(m *machine) {
 	}
 	w.erase(m, m.allDirs()...)
 	lost := w.partitionsWithoutLog()
-	w.pause(w.upTo(2 * sessionTimeout))
+	// The others call the node only when they have noticed that it is gone. No machine is back from a power failure before that.
+	w.pause(sessionTimeout + w.upTo(2*sessionTimeout))
 	w.blame(m)
 	w.liveWithMistake()
 	w.stop(w.nodes()...)

@@ -108,6 +108,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 10029, Options{})
 	// A power failure took a recovered directory, which a killed run of gregor recover had created.
 	checkSeed(t, 13326, Options{})
+	// A voter that had been a broker for a while did not recognize the leader of an idle quorum.
+	checkSeed(t, 16539, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
