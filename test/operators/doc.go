@@ -1,3 +1,3 @@
 // Package operators plays mistakes and ordinary events of an operator with real processes: nodes that start in an awkward order,
-// or with changed properties. Each test checks that no acknowledged record is lost.
+// with changed properties, or with disks that are missing, cloned or restored. Each test checks that no acknowledged record is lost.
 package operators

@@ -109,7 +109,9 @@ func (w *world) restartFirstVoter(m *machine) {
 	}
 	w.erase(m, m.allDirs()...)
 	lost := w.partitionsWithoutLog()
-	// The others call the node only when they have noticed that it is gone. No machine is back from a power failure before that.
+	// The node listens only for a moment. The others call that often when they have noticed that it is gone, and its machine refuses
+	// their connections. A machine that boots does so for some seconds.
+	w.network.boot(m.host)
 	w.pause(sessionTimeout + w.upTo(2*sessionTimeout))
 	w.blame(m)
 	w.liveWithMistake()

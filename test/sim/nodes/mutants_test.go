@@ -49,7 +49,7 @@ var (
 
 var mutations = []mutation{
 	{"a broker that waits applies the default retention", "early-start", "", slices.Concat(
-		withoutCases("metadataNotCurrent"),
+		withoutCases("metadataNotCurrent", "calledByExistingCluster", "noVoterHasTheLog"), // a broker that does not wait has a past at once
 		change("log/config.go", "p.provisional = true", "p.provisional = false"))},
 
 	{"an empty replica is elected", "replaced-disk,removed-partition", "combined,controller-and-brokers", electLostReplica},

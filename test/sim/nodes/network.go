@@ -49,6 +49,13 @@ type port struct {
 	foreign bool // the process belongs to another cluster, and clients stay away from it
 }
 
+// boot gives a host power before it has a process.
+func (n *network) boot(host string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.off[host] = false
+}
+
 func (n *network) attach(host string, foreign bool) *port {
 	n.mu.Lock()
 	defer n.mu.Unlock()
