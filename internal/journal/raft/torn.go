@@ -41,7 +41,7 @@ func cutTail(seg *segment, pos, offset int64, last bool, cause error, logger *sl
 		if found {
 			after = fmt.Sprintf("a valid one follows at position %d", next)
 		}
-		return fmt.Errorf("%w: %s at position %d, offset %d: %v, and %s; restore the file from a copy, or delete the directory if this is one of several voters",
+		return fmt.Errorf("%w: %s at position %d, offset %d: %v, and %s; restore the file from a copy, or move the directory out of its log directory if this is one of several voters",
 			journal.ErrCorrupt, name, pos, offset, cause, after)
 	}
 	logger.Warn("removed a torn write from the end of the metadata log", "file", name, "position", pos, "offset", offset, "bytes", seg.size-pos, "cause", cause)
