@@ -13,9 +13,9 @@ import (
 // ErrEncoding is returned for a file that is not text or has an unsupported encoding.
 var ErrEncoding = errors.New("unsupported character encoding")
 
-// decode converts a file to UTF-8. A byte-order mark gives the encoding; UTF-16 without one is recognized by its zero
+// Decode converts a text file to UTF-8. A byte-order mark gives the encoding; UTF-16 without one is recognized by its zero
 // bytes. Anything that is not valid UTF-8 is read as ISO 8859-1, which Java uses for all files.
-func decode(data []byte) (string, error) {
+func Decode(data []byte) (string, error) {
 	if rest, ok := bytes.CutPrefix(data, []byte("\xef\xbb\xbf")); ok {
 		data = rest
 	} else if order, rest := utf16Order(data); order != nil {

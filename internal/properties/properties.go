@@ -18,7 +18,7 @@ var ErrSyntax = errors.New("not a properties file")
 //
 // The error wraps [ErrSyntax] or [ErrEncoding] and names the line.
 func Parse(data []byte) (map[string]string, error) {
-	text, err := decode(data)
+	text, err := Decode(data)
 	if err != nil {
 		return nil, err
 	}
