@@ -57,13 +57,13 @@ func readClient(s Settings) (*clientConfig, error) {
 		return nil, err
 	}
 	if store := s.keyStore(); store.given() {
-		pair, err := store.keyPair()
+		pairs, err := store.keyPairs()
 		if err != nil {
 			return nil, err
 		}
 		// A server names the authorities that it trusts. Java sends nothing to one that does not know the certificate's; this one sends
 		// it, and the server says what is wrong with it.
-		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pairs[0], nil }
 	}
 	algorithm, set := s("ssl.endpoint.identification.algorithm")
 	algorithm = strings.TrimSpace(algorithm)

@@ -60,11 +60,11 @@ func readServer(s Settings) (*serverConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	pair, err := keys.keyPair()
+	pairs, err := keys.keyPairs()
 	if err != nil {
 		return nil, err
 	}
-	c.Certificates, read.leaf = []tls.Certificate{pair}, pair.Leaf
+	c.Certificates, read.leaf = pairs, pairs[0].Leaf
 	if c.ClientCAs, err = s.roots(); err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ type store struct {
 	password    string
 	keyPassword string // of the private key, "" if it is the store's
 	certs, key  string // in PEM form, instead of a file
+
+	warnings []string // what keyPairs and trusted have left out, and why
 }
 
 func (s *store) given() bool { return s.path != "" || s.certs != "" || s.key != "" }
@@ -64,6 +66,15 @@ func (s *store) file() (data []byte, form string, err error) {
 		return nil, "", s.wrong(fmt.Errorf("it is a %s file, but %s.type is %s; set that to %s", form, s.setting, s.kind, form))
 	}
 	return data, form, nil
+}
+
+// keyPairs is the private keys of the store, each with its chain and its Leaf: at least one, in the order of their aliases.
+func (s *store) keyPairs() ([]tls.Certificate, error) {
+	pair, err := s.keyPair()
+	if err != nil {
+		return nil, err
+	}
+	return []tls.Certificate{pair}, nil
 }
 
 // keyPair is the first private key of the store with its certificates.
