@@ -1,0 +1,123 @@
+package proxy
+
+import (
+	"bufio"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+)
+
+// maxHeaderBytes limits the header of an answer, of a proxy or a server.
+const maxHeaderBytes = 64 << 10
+
+// Handshake makes a connection to a host a secure one, and verifies the host.
+type Handshake func(ctx context.Context, conn net.Conn, host string) (net.Conn, error)
+
+// Transport returns a transport that follows the routes. It keeps no connection open, so there is nothing to close. The dialer's timeout
+// also limits the exchange with a proxy and the handshake.
+//
+// Every https connection is secured by handshake. That is why the tunnels are made here: behind a proxy of its own, net/http would
+// leave DialTLSContext out and trust the authorities of the system.
+func (r *Routes) Transport(dialer *net.Dialer, handshake Handshake) *http.Transport {
+	return &http.Transport{
+		DisableKeepAlives:      true,
+		MaxResponseHeaderBytes: maxHeaderBytes,
+		Proxy: func(req *http.Request) (*url.URL, error) {
+			proxy, err := r.proxyTo(req.URL)
+			if proxy == nil || proxy.Scheme != "http" || req.URL.Scheme != "http" {
+				return nil, err
+			}
+			return proxy, nil
+		},
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			return r.connect(ctx, dialer, &url.URL{Scheme: "http", Host: addr}, nil)
+		},
+		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			return r.connect(ctx, dialer, &url.URL{Scheme: "https", Host: addr}, handshake)
+		},
+	}
+}
+
+func (r *Routes) connect(ctx context.Context, dialer *net.Dialer, target *url.URL, handshake Handshake) (net.Conn, error) {
+	if dialer.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, dialer.Timeout)
+		defer cancel()
+	}
+	conn, err := r.dial(ctx, dialer, target)
+	if err != nil || target.Scheme == "http" {
+		return conn, err
+	}
+	secured, err := handshake(ctx, conn, target.Hostname())
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return secured, nil
+}
+
+func (r *Routes) dial(ctx context.Context, dialer *net.Dialer, target *url.URL) (net.Conn, error) {
+	proxy, err := r.proxyTo(target)
+	if err != nil {
+		return nil, err
+	}
+	// Plain requests are sent to an HTTP proxy as they are. The target is then the proxy itself.
+	if proxy == nil || proxy.Scheme == "http" && target.Scheme == "http" {
+		return dialer.DialContext(ctx, "tcp", target.Host)
+	}
+	var conn net.Conn
+	switch proxy.Scheme {
+	case "socks5":
+		conn, err = dialSOCKS5(ctx, dialer, proxy, target)
+	case "socks4":
+		conn, err = dialSOCKS4(ctx, dialer, proxy, target)
+	default:
+		conn, err = dialTunnel(ctx, dialer, proxy, func(conn net.Conn) error { return requestTunnel(conn, proxy, target) })
+	}
+	if err != nil {
+		return nil, fmt.Errorf("through the proxy %s: %w", proxy.Host, err)
+	}
+	return conn, nil
+}
+
+// dialTunnel connects to a proxy, and has request ask it for a tunnel.
+func dialTunnel(ctx context.Context, dialer *net.Dialer, proxy *url.URL, request func(net.Conn) error) (net.Conn, error) {
+	conn, err := dialer.DialContext(ctx, "tcp", proxy.Host)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	err = request(conn)
+	if !stop() {
+		return nil, ctx.Err()
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+func requestTunnel(conn net.Conn, proxy, target *url.URL) error {
+	req := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: target.Host}, Host: target.Host, Header: http.Header{}}
+	if proxy.User != nil {
+		password, _ := proxy.User.Password()
+		req.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(proxy.User.Username()+":"+password)))
+	}
+	if err := req.Write(conn); err != nil {
+		return err
+	}
+	// The reader can be dropped with its buffer: a TLS server sends nothing before the client does.
+	resp, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxHeaderBytes)), req)
+	if err != nil {
+		return err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("it answers %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	return nil
+}
