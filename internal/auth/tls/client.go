@@ -24,6 +24,8 @@ type Client struct {
 type clientConfig struct {
 	*tls.Config
 	checkHost bool
+	verifier  *verifier
+	warnings  warnings
 }
 
 // NewClient reads a client's settings, and the stores that they name. With a key store it shows its certificate to servers that ask. It
@@ -34,6 +36,9 @@ func NewClient(s Settings) (*Client, error) {
 	c.current, err = readClient(s)
 	return c, err
 }
+
+// Warnings says what is wrong with the settings and stores, although they can be used. The caller shows each once.
+func (c *Client) Warnings() []string { return c.latest().warnings.texts }
 
 // latest is the settings and stores as they are now, or as they were when they could last be used.
 func (c *Client) latest() *clientConfig {
@@ -53,7 +58,8 @@ func readClient(s Settings) (*clientConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.RootCAs, err = s.roots(); err != nil {
+	read := &clientConfig{Config: c}
+	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageServerAuth, &read.warnings); err != nil {
 		return nil, err
 	}
 	if store := s.keyStore(); store.given() {
@@ -61,6 +67,7 @@ func readClient(s Settings) (*clientConfig, error) {
 		if err != nil {
 			return nil, err
 		}
+		read.warnings.addAll(store.warnings)
 		// A server names the authorities that it trusts. Java sends nothing to one that does not know the certificate's; this one sends
 		// it, and the server says what is wrong with it.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pairs[0], nil }
@@ -72,16 +79,13 @@ func readClient(s Settings) (*clientConfig, error) {
 	}
 	// The certificate is checked by verify, because Java also accepts one that has the host's name only as its common name.
 	c.InsecureSkipVerify = true
-	return &clientConfig{c, !set || algorithm != ""}, nil
+	read.checkHost = !set || algorithm != ""
+	return read, nil
 }
 
 // verify checks the certificate of a server, and that it is for the host.
-func (c *clientConfig) verify(certs []*x509.Certificate, host string) error {
-	options := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
-	for _, i := range certs[1:] {
-		options.Intermediates.AddCert(i)
-	}
-	if _, err := certs[0].Verify(options); err != nil || !c.checkHost {
+func (c *clientConfig) verify(ctx context.Context, certs []*x509.Certificate, host string) error {
+	if _, err := c.verifier.verify(ctx, peer{certs: certs}); err != nil || !c.checkHost {
 		return err
 	}
 	return verifyHost(certs[0], host)
@@ -92,7 +96,7 @@ func (c *Client) Connect(ctx context.Context, conn net.Conn, host string) (net.C
 	latest := c.latest()
 	config := latest.Clone()
 	config.ServerName = host
-	config.VerifyConnection = func(state tls.ConnectionState) error { return latest.verify(state.PeerCertificates, host) }
+	config.VerifyConnection = func(state tls.ConnectionState) error { return latest.verify(ctx, state.PeerCertificates, host) }
 	secure := tls.Client(conn, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, &HandshakeError{Host: host, Err: err}

@@ -31,9 +31,11 @@ type Server struct {
 
 // serverConfig is what was read at one time.
 type serverConfig struct {
-	config *tls.Config
-	leaf   *x509.Certificate
-	rules  *PrincipalRules
+	config   *tls.Config
+	leaf     *x509.Certificate
+	rules    *PrincipalRules
+	verifier *verifier
+	warnings warnings
 }
 
 // NewServer reads the settings of a listener, and the stores that they name. It calls s again from time to time, on any goroutine.
@@ -43,10 +45,11 @@ func NewServer(s Settings, log *slog.Logger) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	read.warnings.log(log, warnings{})
 	server.current.Store(read)
-	server.outer = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	server.outer = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		server.refresh(time.Now())
-		return server.current.Load().config, nil
+		return server.current.Load().forClient(hello), nil
 	}}
 	return server, nil
 }
@@ -64,16 +67,18 @@ func readServer(s Settings) (*serverConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+	read.warnings.addAll(keys.warnings)
 	c.Certificates, read.leaf = pairs, pairs[0].Leaf
-	if c.ClientCAs, err = s.roots(); err != nil {
+	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageClientAuth, &read.warnings); err != nil {
 		return nil, err
 	}
+	c.ClientCAs = read.verifier.roots
 	switch auth := s.text("ssl.client.auth"); auth {
 	case "", "none":
 	case "requested":
-		c.ClientAuth = tls.VerifyClientCertIfGiven
+		c.ClientAuth = tls.RequestClientCert
 	case "required":
-		c.ClientAuth = tls.RequireAndVerifyClientCert
+		c.ClientAuth = tls.RequireAnyClientCert
 	default:
 		return nil, fmt.Errorf("ssl.client.auth is %q, but must be none, requested or required", auth)
 	}
@@ -81,6 +86,22 @@ func readServer(s Settings) (*serverConfig, error) {
 	read.config = c
 	read.rules, err = ParsePrincipalRules(s.text("ssl.principal.mapping.rules"))
 	return read, err
+}
+
+// forClient is the configuration of one handshake.
+func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) *tls.Config {
+	if c.config.ClientAuth == tls.NoClientCert {
+		return c.config
+	}
+	config := c.config.Clone()
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if len(state.PeerCertificates) == 0 {
+			return nil // package tls has refused the client if a certificate is required
+		}
+		_, err := c.verifier.verify(hello.Context(), peer{certs: state.PeerCertificates})
+		return err
+	}
+	return config
 }
 
 // refresh calls Reload once a second at most. Connections that come meanwhile get the stores before.
@@ -109,7 +130,7 @@ func (s *Server) Reload() {
 		s.log.Warn("changed TLS settings or stores cannot be used; the old ones stay in force", "error", err.Error())
 		return
 	}
-	s.current.Store(read)
+	read.warnings.log(s.log, s.current.Swap(read).warnings)
 	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaf.RawSubject), "valid_until", read.leaf.NotAfter)
 }
 

@@ -86,7 +86,7 @@ func (s Settings) trustStore() *store {
 }
 
 // roots is the certificates of the trust store; nil, if there is none, for those of the system.
-func (s Settings) roots() (*x509.CertPool, error) {
+func (s Settings) roots(w *warnings) (*x509.CertPool, error) {
 	store := s.trustStore()
 	if !store.given() {
 		return nil, nil
@@ -95,6 +95,7 @@ func (s Settings) roots() (*x509.CertPool, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.addAll(store.warnings)
 	pool := x509.NewCertPool()
 	for _, c := range certs {
 		pool.AddCert(c)
