@@ -180,13 +180,14 @@ func (v *Values) Set(props map[string]string) (*Values, error) {
 func (v *Values) Static() map[string]string { return maps.Clone(v.layers[len(v.layers)-1].props) }
 
 func warnings(v *Values, props map[string]string) []Warning {
-	var list []Warning
+	list, _ := CheckJava(props, v.javaUses()) // checkRefused has returned the error
 	for _, name := range sortedKeys(props) {
 		k := Lookup(ScopeBroker, name)
 		switch {
 		case name == "":
 			list = append(list, Warning{"(none)", "a line without a name before = is ignored"})
 		case name == providersKey || strings.HasPrefix(name, providersKey+"."):
+		case IsJava(name):
 		case k == nil && listenerOverride(name) == nil:
 			w := "unknown setting, ignored"
 			if near := nearest(name); near != "" {

@@ -12,6 +12,7 @@
 //	config.go, valid.go               types, parsing and valid values of keys
 //	values.go, live.go, update.go     effective values, and changes at run time
 //	broker.go, checks.go, refused.go  the properties of a broker: parsing, conflicts, unsupported settings
+//	java.go, javacheck.go, jvm/       Java's options: as settings, what is refused, where they come from
 //	group.go                          limits and assignors of groups
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics

@@ -22,6 +22,9 @@ func (k *Key) Effect() string {
 // checkRefused refuses settings that this program does not support, if ignoring them would cost security, durability
 // or data.
 func checkRefused(v *Values) error {
+	if _, err := CheckJava(v.staticProps(), v.javaUses()); err != nil {
+		return err
+	}
 	usesSASL := v.usesSASL()
 	for _, name := range sortedKeys(v.texts()) {
 		k := Lookup(ScopeBroker, name)

@@ -35,6 +35,9 @@ var clusterLevelListenerKeys = map[string]bool{"max.connections": true, "max.con
 // ValidateBrokerUpdate checks settings before they are stored at run time. props is the complete set, of one broker
 // (perBroker) or of the whole cluster. static is the configuration that they override.
 func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker bool) error {
+	if err := checkJavaUpdate(props); err != nil {
+		return err
+	}
 	var readOnly, onlyBroker, onlyListener []string
 	for _, name := range sortedKeys(props) {
 		if name == providersKey || strings.HasPrefix(name, providersKey+".") {

@@ -29,7 +29,7 @@ func newValues(scope Scope, parent *Values, layers ...layer) (*Values, error) {
 		for _, name := range sortedKeys(l.props) {
 			key := Lookup(scope, name)
 			if key == nil {
-				if _, ok := v.extra[name]; !ok {
+				if _, ok := v.extra[name]; !ok && !isProcessWide(name) {
 					v.extra[name] = l.props[name]
 				}
 				continue
@@ -177,8 +177,10 @@ func (v *Values) Has(name string) bool {
 func (v *Values) Text(name string) (string, bool) {
 	k := Lookup(v.scope, name)
 	if k == nil {
-		s, ok := v.extra[name]
-		return s, ok
+		if s, ok := v.extra[name]; ok {
+			return s, true
+		}
+		return v.javaText(name)
 	}
 	s, _, ok := v.raw(k)
 	return s, ok

@@ -18,16 +18,32 @@ var ErrSyntax = errors.New("not a properties file")
 //
 // The error wraps [ErrSyntax] or [ErrEncoding] and names the line.
 func Parse(data []byte) (map[string]string, error) {
+	pairs, err := ParseInOrder(data)
+	if err != nil {
+		return nil, err
+	}
+	props := make(map[string]string, len(pairs))
+	for _, p := range pairs {
+		props[p.Key] = p.Value
+	}
+	return props, nil
+}
+
+// Pair is a key with its value.
+type Pair struct{ Key, Value string }
+
+// ParseInOrder is [Parse] for files in which the order matters, or in which a key may occur several times.
+func ParseInOrder(data []byte) ([]Pair, error) {
 	text, err := Decode(data)
 	if err != nil {
 		return nil, err
 	}
-	props := map[string]string{}
+	var pairs []Pair
 	lines := reader{text: text, line: 1}
 	for {
 		line, number, ok := lines.next()
 		if !ok {
-			return props, nil
+			return pairs, nil
 		}
 		key, value := split(line)
 		if key, err = unescape(key); err == nil {
@@ -36,7 +52,7 @@ func Parse(data []byte) (map[string]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
-		props[key] = value
+		pairs = append(pairs, Pair{key, value})
 	}
 }
 

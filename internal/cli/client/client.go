@@ -109,6 +109,10 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if err != nil {
 		return nil, err
 	}
+	props, err = WithJava(props, config.ClientUses(props))
+	if err != nil {
+		return nil, err
+	}
 	tls, err := secure(props)
 	if err != nil {
 		return nil, err

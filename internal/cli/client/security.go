@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/config"
 )
 
 // Kafka's security.protocol says both whether to use TLS and whether to log in.
@@ -29,10 +30,14 @@ func secure(props map[string]string) (*tls.Client, error) {
 	if err != nil || !use {
 		return nil, err
 	}
-	return TLS(props)
+	return tls.NewClient(tls.Properties(props))
 }
 
 // TLS has the ssl.* settings of a client, whatever security.protocol says.
 func TLS(props map[string]string) (*tls.Client, error) {
+	props, err := WithJava(props, config.UsesTLS)
+	if err != nil {
+		return nil, err
+	}
 	return tls.NewClient(tls.Properties(props))
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/cli/storage"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 	"gregor/internal/logging"
 )
 
@@ -46,7 +47,7 @@ func containerBroker(io tool.IO) (*broker, error) {
 	if err := container.LinkMounted("/"); err != nil {
 		b.warning = "name mounted files by their mounted path: " + err.Error()
 	}
-	addJavaOptions(s.Properties, os.Getenv("KAFKA_OPTS"))
+	config.AddJava(s.Properties, jvm.Read(jvm.Broker, os.Getenv))
 	if b.values, b.warnings, err = config.ParseBroker(s.Properties); err != nil {
 		return nil, s.Explain(err)
 	}

@@ -11,12 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/auth/kerberos"
-	"gregor/internal/auth/oauth"
-	"gregor/internal/auth/sasl"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 	"gregor/internal/logging"
 	"gregor/internal/node"
 )
@@ -135,36 +133,16 @@ func serverProperties(f serverFlags) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	addJavaOptions(props, os.Getenv("KAFKA_OPTS"))
-	return props, config.Override(props, f.overrides)
-}
-
-// addJavaOptions adds the settings that Kafka takes from system properties of Java, such as the login configuration file.
-func addJavaOptions(props map[string]string, javaOptions string) {
-	if path := sasl.LoginConfigOf(javaOptions); path != "" && props[sasl.LoginConfigKey] == "" {
-		props[sasl.LoginConfigKey] = path
+	if err := config.Override(props, f.overrides); err != nil {
+		return nil, err
 	}
-	addZooKeeperLogin(props, javaOptions)
-	for _, name := range []string{oauth.AllowedURLs, kerberos.ConfigKey} {
-		if value := sasl.PropertyOf(javaOptions, name); value != "" {
-			props[name] = value
-		}
-	}
+	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
+	return props, nil
 }
 
 // Properties returns the settings that server-start would use with this file and these values of --override.
 func Properties(file string, overrides []string) (map[string]string, error) {
 	return serverProperties(serverFlags{file: file, overrides: overrides})
-}
-
-// addZooKeeperLogin adds what Java's options say about the broker's login at ZooKeeper.
-func addZooKeeperLogin(props map[string]string, javaOptions string) {
-	for option := range strings.FieldsSeq(javaOptions) {
-		key, value, _ := strings.Cut(strings.TrimPrefix(option, "-D"), "=")
-		if _, set := props[key]; !set && (key == "zookeeper.sasl.client" || key == "zookeeper.sasl.clientconfig") {
-			props[key] = value
-		}
-	}
 }
 
 // ServeUntil waits until the context ends or the node fails, and closes the node.

@@ -1,0 +1,113 @@
+package jvm
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"gregor/internal/properties"
+)
+
+// SecurityFile is the system property that names a file of security properties.
+const SecurityFile = "java.security.properties"
+
+// maxSecurityFiles ends files that include each other.
+const maxSecurityFiles = 64
+
+// readSecurity reads the file that an option names. With a second =, Java reads it instead of its own file. That makes no difference
+// here, where there is no other file.
+func (r *reader) readSecurity(named Option) error {
+	name := r.expand(strings.TrimPrefix(named.Value, "="))
+	switch {
+	case name == "":
+		return nil
+	case strings.Contains(name, "://") && !strings.HasPrefix(strings.ToLower(name), "file:"):
+		return errors.New("it is the address of a server; copy the file to this machine")
+	}
+	return r.readSecurityFile(Path(name), named.Source)
+}
+
+// readSecurityFile reads each line "include PATH" at its place, so that later lines override the included ones.
+func (r *reader) readSecurityFile(path, variable string) error {
+	r.included++
+	if r.included > maxSecurityFiles {
+		return fmt.Errorf("%s includes itself, or more than %d files are included", path, maxSecurityFiles)
+	}
+	data, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	lines, err := properties.ParseInOrder(data)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	for _, line := range lines {
+		value := strings.Trim(line.Value, blanks)
+		if line.Key != "include" {
+			r.add(Option{Security, line.Key, value, fileSource(path, variable)})
+			continue
+		}
+		if err := r.readSecurityFile(beside(path, r.expand(value)), variable); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beside resolves an included path. As in Java, a relative one begins where the including file really is.
+func beside(including, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	if real, err := filepath.EvalSymlinks(including); err == nil {
+		including = real
+	}
+	return filepath.Join(filepath.Dir(including), path)
+}
+
+// expand replaces ${name} in a path by the system property, or by nothing.
+func (r *reader) expand(path string) string {
+	return regexp.MustCompile(`\$\{[^}]*\}`).ReplaceAllStringFunc(path, func(reference string) string {
+		name := reference[len("${") : len(reference)-len("}")]
+		if value, ok := r.options.Property(name); ok {
+			return value
+		}
+		switch name {
+		case "/", "file.separator":
+			return string(filepath.Separator)
+		case "java.home":
+			return r.getenv("JAVA_HOME")
+		case "user.home":
+			return r.getenv("HOME")
+		case "user.dir":
+			dir, _ := os.Getwd() // without it the file is not found, and that error is reported
+			return dir
+		}
+		return ""
+	})
+}
+
+// Path returns the file that a property names by its path or by a file: URL.
+func Path(name string) string {
+	if !strings.HasPrefix(strings.ToLower(name), "file:") {
+		return name
+	}
+	path := name[len("file:"):]
+	if rest, ok := strings.CutPrefix(path, "//localhost/"); ok {
+		path = "/" + rest
+	}
+	if strings.HasPrefix(path, "///") {
+		path = path[len("//"):]
+	}
+	if decoded, err := url.PathUnescape(path); err == nil {
+		path = decoded
+	}
+	if strings.HasPrefix(path, "/") && filepath.VolumeName(path[1:]) != "" {
+		return path[1:] // file:/C:/kafka
+	}
+	return path
+}
