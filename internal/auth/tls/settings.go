@@ -86,12 +86,12 @@ func (s Settings) trustStore() *store {
 }
 
 // roots is the certificates of the trust store; nil, if there is none, for those of the system.
-func (s Settings) roots(w *warnings) (*x509.CertPool, error) {
+func (s Settings) roots(usage x509.ExtKeyUsage, w *warnings) (*x509.CertPool, error) {
 	store := s.trustStore()
 	if !store.given() {
-		return nil, nil
+		return nil, s.checkNoTrustStore(usage)
 	}
-	certs, err := store.trusted()
+	certs, err := store.trusted(usage)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ type verifier struct {
 
 // newVerifier reads what the settings say about peers whose certificates are for the given usage.
 func newVerifier(s Settings, usage x509.ExtKeyUsage, w *warnings) (*verifier, error) {
-	roots, err := s.roots(w)
+	roots, err := s.roots(usage, w)
 	if err != nil {
 		return nil, err
 	}

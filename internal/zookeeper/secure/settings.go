@@ -26,7 +26,9 @@ func TLSSettings(values func(key string) string) tls.Settings {
 		case "ssl.keystore.password", "ssl.key.password": // ZooKeeper has one password for the store and its key
 			text = storePassword(values, "ssl.keyStore")
 		case "ssl.truststore.password":
-			text = storePassword(values, "ssl.trustStore")
+			if values("ssl.trustStore.location") != "" { // unlike Kafka, ZooKeeper ignores a password without a store
+				text = storePassword(values, "ssl.trustStore")
+			}
 		case "ssl.enabled.protocols":
 			text = values("ssl.enabledProtocols")
 			if one := values("ssl.protocol"); text == "" && one != "TLS" {

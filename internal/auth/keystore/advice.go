@@ -1,0 +1,93 @@
+package keystore
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// An error that has a command ends with it, after "run: ", so that it can be copied. The commands ask for passwords, and never contain one.
+
+// unsupportedError is a way of protecting a store or a key that openssl may know, but this package does not.
+type unsupportedError string
+
+func (e unsupportedError) Error() string { return string(e) }
+
+// convert refuses a file, and names the command that makes a usable one beside it. The command has a %s for each of the two files.
+func (r *reader) convert(cause, suffix, settings, command string) error {
+	from := r.Path
+	if from == "" {
+		from = "saved.pem"
+		cause += "; save the text as " + from
+	}
+	if strings.HasPrefix(from, "-") {
+		from = "./" + from
+	}
+	command = fmt.Sprintf(command, shellWord(from), shellWord(from+suffix))
+	return fmt.Errorf("%s; use %s instead%s. To make it, run: %s", cause, from+suffix, settings, command)
+}
+
+func (r *reader) convertToPEM(cause, command string) error {
+	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM", command)
+}
+
+// convertPKCS12 names the command that takes the keys or the certificates out of a PKCS12 store.
+func (r *reader) convertPKCS12(cause string) error {
+	command := "openssl pkcs12"
+	if r.needsLegacy {
+		command += " -legacy"
+	}
+	if r.wantsKeys {
+		return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM and "+r.Names.KeyPassword, command+" -in %s -out %s")
+	}
+	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM, if all certificates in it are to be trusted", command+" -nokeys -in %s -out %s")
+}
+
+// withConversion adds a command to an error about an unsupported protection. It returns other errors as they are.
+func (r *reader) withConversion(err error) error {
+	var unsupported unsupportedError
+	switch {
+	case !errors.As(err, &unsupported):
+		return err
+	case r.form == formPKCS12:
+		r.needsLegacy = true // an algorithm that is not known here may be among openssl's old ones
+		return r.convertPKCS12(err.Error())
+	case r.form != formPEM:
+		return err
+	}
+	command := "openssl pkcs8 -provider default -provider legacy -topk8 -v2 aes-256-cbc -in %[1]s -out %[2]s"
+	if r.Path != "" {
+		command += " && sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' %[1]s >>%[2]s"
+	}
+	return r.convert(err.Error(), ".pem", "", command)
+}
+
+func (r *reader) refuseBCFKS() error {
+	return r.convert("BCFKS stores of Bouncy Castle are not supported", ".p12", " with "+r.Names.Type+"=PKCS12",
+		"keytool -importkeystore -srckeystore %s -srcstoretype BCFKS -destkeystore %s -deststoretype PKCS12"+
+			" -providerclass org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider -providerpath bc-fips.jar")
+}
+
+// refuseDamagedBlock names the command that leaves the block out, if the block has lines of its own in a file.
+func (r *reader) refuseDamagedBlock(b block) error {
+	cause := fmt.Sprintf("the block %s in line %d is damaged: %v", b.label, b.firstLine, b.err)
+	if r.Path == "" || r.wantsKeys || b.lastLine <= b.firstLine {
+		return errors.New(cause + "; restore it")
+	}
+	return r.convert(cause+"; restore the file, or if the block is not needed", ".pem", "", fmt.Sprintf("sed %d,%dd %%s >%%s", b.firstLine, b.lastLine))
+}
+
+// needsNewKey is the error for a key or a certificate that no conversion makes usable.
+func needsNewKey(cause string) error {
+	return errors.New(cause + "; no conversion helps, so get a new certificate for a key of RSA, EC (P-256, P-384, P-521) or Ed25519." +
+		" To make a key and the request for your authority, run: openssl req -newkey rsa:3072 -nodes -keyout new.key -out new.csr")
+}
+
+// shellWord quotes a text for a shell, if it needs that.
+func shellWord(text string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./"
+	if strings.Trim(text, plain) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

@@ -1,0 +1,193 @@
+package keystore
+
+import (
+	"bytes"
+	"encoding/asn1"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+const (
+	oidPlainKeyBag    = "1.2.840.113549.1.12.10.1.1"
+	oidShroudedKeyBag = "1.2.840.113549.1.12.10.1.2"
+	oidCertificateBag = "1.2.840.113549.1.12.10.1.3"
+	oidSecretBag      = "1.2.840.113549.1.12.10.1.5"
+
+	oidFriendlyName = "1.2.840.113549.1.9.20"
+	oidLocalKeyID   = "1.2.840.113549.1.9.21"
+	oidJavaTrust    = "2.16.840.1.113894.746875.1.1" // Java's mark of a trusted certificate
+)
+
+// maxKeys limits the private keys of a store, because each is compared with all its certificates.
+const maxKeys = 1000
+
+type safeBag struct {
+	Type       asn1.ObjectIdentifier
+	Value      asn1.RawValue `asn1:"tag:0"`
+	Attributes []struct {
+		Type   asn1.ObjectIdentifier
+		Values asn1.RawValue
+	} `asn1:"set,optional"`
+}
+
+// labels are the attributes of a bag that Java looks at.
+type labels struct {
+	alias   string
+	keyID   []byte
+	trusted bool
+}
+
+func (bag safeBag) labels() (l labels, err error) {
+	for _, attribute := range bag.Attributes {
+		switch attribute.Type.String() {
+		case oidFriendlyName:
+			err = unmarshalBER(attribute.Values.Bytes, &l.alias)
+		case oidLocalKeyID:
+			err = unmarshalBER(attribute.Values.Bytes, &l.keyID)
+		case oidJavaTrust:
+			l.trusted = true
+		}
+		if err != nil {
+			return l, err
+		}
+	}
+	l.alias = strings.ToLower(l.alias)
+	return l, nil
+}
+
+// bagReader makes entries of bags by Java's rules. They decide which certificate is a key's own, and so what a trust store trusts.
+type bagReader struct {
+	*reader
+	named        aliases
+	unnamed      int // how many entries got a number as their alias
+	shrouded     int // how many encrypted private keys there were
+	keys         []labeled[keyEntry]
+	unmarked     []labeled[certificate]
+	certificates []*certificate
+}
+
+type labeled[T any] struct {
+	labels
+	value *T
+}
+
+// implicitKeyID joins a store's first key with the first certificate of a safe after it, if neither has an id.
+const implicitKeyID = "01"
+
+func (b *bagReader) readSafe(data []byte) error {
+	var bags []safeBag
+	if err := unmarshalBER(data, &bags); err != nil {
+		return err
+	}
+	for i, bag := range bags {
+		l, err := bag.labels()
+		if err != nil {
+			return err
+		}
+		switch kind := bag.Type.String(); kind {
+		case oidShroudedKeyBag, oidPlainKeyBag:
+			err = b.addKey(bag.Value.Bytes, l, kind == oidPlainKeyBag)
+		case oidCertificateBag:
+			err = b.addCertificate(bag.Value.Bytes, l, i == 0)
+		case oidSecretBag:
+			b.named.put(b.reader, b.aliasOf(l), aliasEntry{})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bagReader) aliasOf(l labels) string {
+	if l.alias != "" {
+		return l.alias
+	}
+	b.unnamed++
+	return strconv.Itoa(b.unnamed)
+}
+
+func (b *bagReader) addKey(data []byte, l labels, plain bool) error {
+	if len(b.keys) == maxKeys {
+		return fmt.Errorf("it holds more than %d private keys", maxKeys)
+	}
+	key := &keyEntry{alias: l.alias, key: block{data: data}, unknownToJava: plain}
+	if !plain {
+		b.shrouded++
+		if l.keyID == nil && b.shrouded > 1 {
+			b.warn("a private key without a localKeyID is left out, as in Java")
+			return nil
+		}
+		if l.keyID == nil {
+			l.keyID = []byte(implicitKeyID)
+		}
+		key.alias = b.aliasOf(l)
+		l.alias = key.alias
+		b.named.put(b.reader, key.alias, aliasEntry{key: key})
+	}
+	b.keys = append(b.keys, labeled[keyEntry]{l, key})
+	return nil
+}
+
+func (b *bagReader) addCertificate(data []byte, l labels, firstOfSafe bool) error {
+	var bag struct {
+		Type        asn1.ObjectIdentifier
+		Certificate []byte `asn1:"explicit,tag:0"`
+	}
+	if err := unmarshalBER(data, &bag); err != nil {
+		return err
+	}
+	c, _, err := readCertificate(bag.Certificate)
+	if err != nil {
+		return err
+	}
+	b.certificates = append(b.certificates, c)
+	if l.trusted {
+		b.named.put(b.reader, b.aliasOf(l), aliasEntry{trusted: c})
+		return nil
+	}
+	if l.keyID == nil && firstOfSafe && b.shrouded == 1 {
+		l.keyID = []byte(implicitKeyID)
+	}
+	b.unmarked = append(b.unmarked, labeled[certificate]{l, c})
+	return nil
+}
+
+// ownCertificate is the certificate with the key's id and alias, or else the last with its id, or else the last with its alias.
+func (b *bagReader) ownCertificate(key labels) *certificate {
+	var byID, byAlias *certificate
+	for _, c := range b.unmarked {
+		sameID := key.keyID != nil && c.keyID != nil && bytes.Equal(key.keyID, c.keyID)
+		sameAlias := key.alias != "" && key.alias == c.alias
+		switch {
+		case sameID && sameAlias:
+			return c.value
+		case sameID:
+			byID = c.value
+		case sameAlias:
+			byAlias = c.value
+		}
+	}
+	if byID != nil {
+		return byID
+	}
+	return byAlias
+}
+
+func (b *bagReader) entries() *entries {
+	var plain []keyEntry
+	for _, key := range b.keys {
+		key.value.own = b.ownCertificate(key.labels)
+		key.value.certificates = b.certificates
+		if key.value.unknownToJava {
+			plain = append(plain, *key.value)
+		}
+	}
+	all := b.named.entries()
+	all.keys = append(all.keys, plain...)
+	for _, c := range b.unmarked {
+		all.unmarked = append(all.unmarked, c.value)
+	}
+	return all
+}

@@ -1,0 +1,126 @@
+package keystore
+
+import (
+	"encoding/asn1"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// The purposes that openssl's settings of a trusted certificate name.
+const (
+	oidServerAuth = "1.3.6.1.5.5.7.3.1"
+	oidClientAuth = "1.3.6.1.5.5.7.3.2"
+	oidAnyUsage   = "2.5.29.37.0"
+)
+
+// pemEntries makes the entries of PEM text. Blocks of other kinds, such as EC PARAMETERS, do not matter.
+func (r *reader) pemEntries(withCertificates, withKey []block) (*entries, error) {
+	certs, err := r.pemCertificates(withCertificates)
+	if err != nil {
+		return nil, err
+	}
+	if !r.wantsKeys {
+		return &entries{trusted: certs}, nil
+	}
+	all := &entries{}
+	for _, b := range withKey {
+		switch {
+		case b.commented || !strings.HasSuffix(b.label, "PRIVATE KEY"):
+		case b.err != nil:
+			return nil, r.refuseDamagedBlock(b)
+		case len(certs) == 0:
+			return nil, errors.New("it holds no certificate")
+		case len(all.keys) == 0:
+			all.keys = []keyEntry{{key: b, certificates: certs}}
+		default:
+			r.warn("the private key in line %d is left out: PEM has one key; use PKCS12 for several", b.firstLine)
+		}
+	}
+	return all, nil
+}
+
+func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
+	var certs, bundled []*certificate
+	for _, b := range blocks {
+		isBundle := b.label == "PKCS7" || b.label == "CMS" || b.label == "PKCS #7 SIGNED DATA"
+		if !isBundle && !strings.HasSuffix(b.label, "CERTIFICATE") {
+			continue
+		}
+		if b.commented {
+			if b.err == nil {
+				r.warn("the certificate in line %d is left out, because a # stands before it; Apache Kafka would use it", b.firstLine)
+			}
+			continue
+		}
+		if b.err != nil {
+			return nil, r.refuseDamagedBlock(b)
+		}
+		if more, err := pkcs7Certificates(b.data); err == nil { // Windows gives it the label CERTIFICATE
+			bundled = append(bundled, more...)
+			continue
+		}
+		c, settings, err := readCertificate(b.data)
+		if err == nil && b.label == "TRUSTED CERTIFICATE" {
+			err = c.restrict(settings)
+		}
+		if err != nil {
+			b.err = err
+			return nil, r.refuseDamagedBlock(b)
+		}
+		certs = append(certs, c)
+	}
+	// Kafka does not read PKCS7. A trust store that works there must not trust more here.
+	if !r.wantsKeys && len(certs) > 0 && len(bundled) > 0 {
+		r.warn("its PKCS7 blocks are not trusted, as in Apache Kafka; to trust them, replace them with what openssl pkcs7 -print_certs prints")
+		return certs, nil
+	}
+	return append(certs, bundled...), nil
+}
+
+// restrict applies the settings that openssl writes after a certificate: the purposes for which alone it is trusted, and those for
+// which it is rejected.
+func (c *certificate) restrict(der []byte) error {
+	if len(der) == 0 {
+		return nil
+	}
+	var settings struct {
+		Trusted  []asn1.ObjectIdentifier `asn1:"optional"`
+		Rejected []asn1.ObjectIdentifier `asn1:"optional,tag:0"`
+	}
+	if err := unmarshalBER(der, &settings); err != nil {
+		return err
+	}
+	rulesOut := func(purpose string) bool {
+		covers := func(oid asn1.ObjectIdentifier) bool { return oid.String() == purpose || oid.String() == oidAnyUsage }
+		return slices.ContainsFunc(settings.Rejected, covers) || len(settings.Trusted) > 0 && !slices.ContainsFunc(settings.Trusted, covers)
+	}
+	c.notForServers, c.notForClients = rulesOut(oidServerAuth), rulesOut(oidClientAuth)
+	return nil
+}
+
+// pkcs7Certificates returns the certificates of a SignedData (RFC 5652, 5.1), in which authorities hand out chains.
+func pkcs7Certificates(data []byte) ([]*certificate, error) {
+	var (
+		info   contentInfo
+		signed struct {
+			Version      int
+			Hashes       asn1.RawValue
+			Content      asn1.RawValue
+			Certificates asn1.RawValue `asn1:"tag:0"`
+		}
+	)
+	if unmarshalBER(data, &info) != nil || info.Type.String() != oidSignedData || unmarshalBER(info.Content.Bytes, &signed) != nil {
+		return nil, errBER
+	}
+	var certs []*certificate
+	for rest := signed.Certificates.Bytes; len(rest) > 0; {
+		c, next, err := readCertificate(rest)
+		if err != nil {
+			return nil, err
+		}
+		certs = append(certs, c)
+		rest = next
+	}
+	return certs, nil
+}

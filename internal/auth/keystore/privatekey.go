@@ -1,0 +1,183 @@
+package keystore
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"errors"
+	"fmt"
+)
+
+const (
+	oidRSA    = "1.2.840.113549.1.1.1"
+	oidRSAPSS = "1.2.840.113549.1.1.10"
+	oidDSA    = "1.2.840.10040.4.1"
+	oidEC     = "1.2.840.10045.2.1"
+)
+
+// minRSABits is the size below which crypto/rsa does not sign.
+const minRSABits = 1024
+
+var errNoKey = errors.New("it is damaged, or not a private key")
+
+// encryptedKey is PKCS8's EncryptedPrivateKeyInfo (RFC 5958).
+type encryptedKey struct {
+	Algorithm pkix.AlgorithmIdentifier
+	Data      []byte
+}
+
+// plainKey is PKCS8's PrivateKeyInfo.
+type plainKey struct {
+	Version   int
+	Algorithm pkix.AlgorithmIdentifier
+	Key       []byte
+}
+
+// privateKey decrypts a key if necessary, and parses it. Its content tells its form, because the label of a PEM block is often wrong.
+func (r *reader) privateKey(b block) (crypto.Signer, error) {
+	switch b.label {
+	case "DSA PRIVATE KEY":
+		return nil, refuseKeyType(oidDSA)
+	case "OPENSSH PRIVATE KEY":
+		return nil, errors.New("it is a key of SSH; use the key for which the certificate was made")
+	}
+	var (
+		encrypted encryptedKey
+		der       []byte
+		err       error
+	)
+	switch {
+	case b.dekInfo != "":
+		der, err = decryptTraditional(b, r.keyPasswords())
+	case unmarshalBER(b.data, &encrypted) == nil:
+		der, err = r.decrypt(encrypted.Algorithm, encrypted.Data, r.keyPasswords())
+	default:
+		der = b.data
+	}
+	switch {
+	case err == nil:
+		return parsePrivateKey(der)
+	case !errors.Is(err, ErrPassword):
+		return nil, err
+	case r.KeyPassword != "":
+		return nil, fmt.Errorf("%w in %s", err, r.Names.KeyPassword)
+	case r.form == formPEM || r.Password == "":
+		return nil, fmt.Errorf("it is encrypted; set %s", r.Names.KeyPassword)
+	}
+	return nil, fmt.Errorf("%w; if the key has another one than the store, set %s", err, r.Names.KeyPassword)
+}
+
+// decryptTraditional opens a key that openssl has encrypted in its own old way, which the header DEK-Info describes.
+func decryptTraditional(b block, passwords []string) ([]byte, error) {
+	encrypted := &pem.Block{Headers: map[string]string{"DEK-Info": b.dekInfo}, Bytes: b.data}
+	for _, password := range passwords {
+		//lint:ignore SA1019 The weakness is a padding oracle, which a file of the operator does not offer to anybody.
+		plain, err := x509.DecryptPEMBlock(encrypted, []byte(password))
+		if err == nil && isOneSequence(plain) {
+			return plain, nil
+		}
+		if err != nil && !errors.Is(err, x509.IncorrectPasswordError) {
+			return nil, unsupportedError(fmt.Sprintf("its encryption %q is not supported", b.dekInfo))
+		}
+	}
+	return nil, ErrPassword
+}
+
+// parsePrivateKey parses a key in the form PKCS8, PKCS1 or SEC1, and refuses one that TLS cannot use.
+func parsePrivateKey(ber []byte) (crypto.Signer, error) {
+	der, _, err := toDER(ber)
+	if err != nil {
+		return nil, errNoKey
+	}
+	var info plainKey
+	if _, err := asn1.Unmarshal(der, &info); err != nil {
+		return parseTraditional(der)
+	}
+	algorithm := info.Algorithm.Algorithm.String()
+	if algorithm == oidRSA || algorithm == oidRSAPSS {
+		return parseRSA(info.Key)
+	}
+	key, err := x509.ParsePKCS8PrivateKey(der)
+	if algorithm == oidEC {
+		ec, _ := key.(*ecdsa.PrivateKey)
+		return checkCurve(ec, info.Algorithm.Parameters.FullBytes)
+	}
+	if ed, ok := key.(ed25519.PrivateKey); ok && err == nil {
+		return ed, nil
+	}
+	return nil, refuseKeyType(algorithm)
+}
+
+func parseTraditional(der []byte) (crypto.Signer, error) {
+	var sec1 struct {
+		Version int
+		Key     []byte
+		Curve   asn1.RawValue `asn1:"optional,tag:0"`
+	}
+	if _, err := asn1.Unmarshal(der, &sec1); err != nil {
+		return parseRSA(der)
+	}
+	key, _ := x509.ParseECPrivateKey(der) // checkCurve tells why there is none
+	return checkCurve(key, sec1.Curve.Bytes)
+}
+
+func parseRSA(der []byte) (crypto.Signer, error) {
+	key, err := x509.ParsePKCS1PrivateKey(der)
+	if err != nil {
+		return nil, errNoKey
+	}
+	if bits := key.N.BitLen(); bits < minRSABits {
+		return nil, needsNewKey(fmt.Sprintf("it is an RSA key of %d bits, which is not secure", bits))
+	}
+	return key, nil
+}
+
+// checkCurve returns an EC key if TLS can use it. The key is nil if crypto/x509 could not parse it.
+func checkCurve(key *ecdsa.PrivateKey, parameters []byte) (crypto.Signer, error) {
+	if key != nil && key.Params().BitSize >= 256 {
+		return key, nil
+	}
+	if len(parameters) > 0 && parameters[0] == tagSequence {
+		return nil, needsNewKey("its curve is given by explicit parameters instead of a name, which TLS does not allow")
+	}
+	var curve asn1.ObjectIdentifier
+	if _, err := asn1.Unmarshal(parameters, &curve); err != nil {
+		return nil, errNoKey
+	}
+	name := curve.String()
+	switch name {
+	case "1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35": // the curves that TLS has
+		return nil, errNoKey
+	case "1.3.132.0.10":
+		name = "secp256k1"
+	case "1.3.132.0.33":
+		name = "P-224"
+	case "1.3.36.3.3.2.8.1.1.7", "1.3.36.3.3.2.8.1.1.11", "1.3.36.3.3.2.8.1.1.13":
+		name = "brainpool"
+	}
+	return nil, needsNewKey(fmt.Sprintf("it is on the curve %s, which Go's TLS cannot use", name))
+}
+
+func refuseKeyType(oid string) error {
+	return needsNewKey(fmt.Sprintf("it is of the type %s, which Go's TLS cannot use", keyTypeName(oid)))
+}
+
+func keyTypeName(oid string) string {
+	switch oid {
+	case oidDSA:
+		return "DSA"
+	case oidRSAPSS:
+		return "RSASSA-PSS"
+	case "1.3.101.110":
+		return "X25519"
+	case "1.3.101.113":
+		return "Ed448"
+	case "2.16.840.1.101.3.4.3.17", "2.16.840.1.101.3.4.3.18", "2.16.840.1.101.3.4.3.19":
+		return "ML-DSA"
+	}
+	return oid
+}

@@ -1,0 +1,186 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"gregor/internal/properties"
+)
+
+// MaxBytes is the size of the largest store. All public authorities together take less than half a megabyte.
+const MaxBytes = 8 << 20
+
+// ErrPassword is a store or a private key that the given password does not open.
+var ErrPassword = errors.New("wrong password")
+
+var errTooLarge = fmt.Errorf("it is larger than %d MiB, which no store is", MaxBytes>>20)
+
+// Store is a key store or a trust store, as its settings describe it.
+type Store struct {
+	Type        string // JKS, JCEKS, PKCS12 or PEM, in any case; "" for any of them
+	Path        string
+	Password    string // as it stands in the settings; "" if there is none
+	KeyPassword string // of the private keys; "" if it is the store's
+
+	// PEM text, which is read if there is no Path.
+	Certificates string
+	PrivateKey   string
+
+	Names Names
+}
+
+// Names are the names of a store's settings, for errors.
+type Names struct {
+	Type, Password, KeyPassword string
+}
+
+// The forms of a store.
+const (
+	formJKS    = "JKS"
+	formJCEKS  = "JCEKS"
+	formPKCS12 = "PKCS12"
+	formPEM    = "PEM"
+)
+
+// entries is what a store holds. Its private keys are still encrypted.
+type entries struct {
+	keys    []keyEntry
+	trusted []*certificate
+	// unmarked are the certificates of a PKCS12 store that lack Java's mark of trust.
+	unmarked []*certificate
+	// locked says that a part of a PKCS12 store was skipped, because no password was given.
+	locked bool
+}
+
+// keyEntry is a private key and its certificates.
+type keyEntry struct {
+	alias string
+	key   block
+	// own is the certificate that the store assigns to the key. It is nil if the store assigns none.
+	own *certificate
+	// certificates are those from which the chain is made.
+	certificates []*certificate
+	// unknownToJava marks a key that stands in a PKCS12 store without encryption.
+	unknownToJava bool
+}
+
+// reader is one reading of a store.
+type reader struct {
+	Store
+	wantsKeys bool
+	form      string
+	warnings  []string
+	// iterationsLeft limits the work of deriving keys from passwords.
+	iterationsLeft int
+	// needsLegacy says that the store has a cipher which openssl 3 reads only with -legacy.
+	needsLegacy bool
+}
+
+func (s Store) reader(wantsKeys bool) *reader {
+	return &reader{Store: s, wantsKeys: wantsKeys, iterationsLeft: maxIterationsOfStore}
+}
+
+func (r *reader) warn(format string, args ...any) {
+	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
+}
+
+// read reads the entries from the file or the text of the settings.
+func (r *reader) read() (*entries, error) {
+	switch strings.ToUpper(r.Type) {
+	case "BCFKS":
+		return nil, r.refuseBCFKS()
+	case "PKCS11":
+		return nil, fmt.Errorf("%s=PKCS11 is not supported: keys in a hardware module cannot be used; use a file of the type PKCS12 or PEM", r.Names.Type)
+	}
+	if r.Path == "" {
+		if len(r.Certificates)+len(r.PrivateKey) > MaxBytes {
+			return nil, errTooLarge
+		}
+		r.form = formPEM
+		return r.pemEntries(parsePEM(r.Certificates), parsePEM(r.PrivateKey))
+	}
+	data, err := readFile(r.Path)
+	if err != nil {
+		return nil, err
+	}
+	return r.parse(data)
+}
+
+func readFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
+	if len(data) > MaxBytes {
+		return nil, errTooLarge
+	}
+	return data, err
+}
+
+// parse reads the content of a file. The content tells the form, because Java opens JKS and PKCS12 under either type.
+func (r *reader) parse(data []byte) (*entries, error) {
+	var blocks []block
+	switch {
+	case len(data) == 0:
+		return nil, errors.New("the file is empty")
+	case bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")):
+		r.form = formJKS
+	case bytes.HasPrefix(data, []byte("\xce\xce\xce\xce")):
+		r.form = formJCEKS
+	case beginsAsPKCS12(data):
+		r.form = formPKCS12
+	default:
+		r.form = formPEM
+		if blocks = parsePEM(decodeText(data)); len(blocks) == 0 {
+			return nil, r.refuseUnknownForm(data)
+		}
+	}
+	kind := strings.ToUpper(r.Type)
+	if kind != "" && (kind == formPEM) != (r.form == formPEM) {
+		return nil, fmt.Errorf("it is a %s file, but %s is %s; set that to %s", r.form, r.Names.Type, r.Type, r.form)
+	}
+	if !slices.Contains([]string{"", formJKS, "CASEEXACTJKS", formJCEKS, formPKCS12, formPEM}, kind) {
+		r.warn("the type %q is not known, and the file is read as what it is; set %s=%s", r.Type, r.Names.Type, r.form)
+	}
+	switch r.form {
+	case formPEM:
+		return r.pemEntries(blocks, blocks)
+	case formPKCS12:
+		return r.pkcs12Entries(data)
+	}
+	return r.jksEntries(data)
+}
+
+// decodeText decodes a text file. If that fails the bytes serve as they are: PEM is ASCII, and what stands between its blocks does not matter.
+func decodeText(data []byte) string {
+	text, err := properties.Decode(data)
+	if err != nil {
+		return string(data)
+	}
+	return text
+}
+
+// refuseUnknownForm names the files that people mistake for a store.
+func (r *reader) refuseUnknownForm(data []byte) error {
+	if _, err := x509.ParseCertificate(data); err == nil {
+		return r.convertToPEM("it is a certificate in DER form, not a store", "openssl x509 -inform DER -in %s -out %s")
+	}
+	if _, err := pkcs7Certificates(data); err == nil {
+		return r.convertToPEM("it is a PKCS7 file in DER form, not a store", "openssl pkcs7 -inform DER -print_certs -in %s -out %s")
+	}
+	if isBCFKS(data) {
+		return r.refuseBCFKS()
+	}
+	if bytes.HasPrefix(data, []byte("/u3+7Q")) || bytes.HasPrefix(data, []byte("MII")) {
+		return r.convert("it is base64 text, as in a secret of Kubernetes", ".decoded", "", "base64 -d <%s >%s")
+	}
+	return errors.New("it is neither a JKS, a PKCS12 nor a PEM file")
+}
