@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 )
@@ -19,6 +20,12 @@ type Authenticator interface {
 	Authenticate(ctx context.Context) (principal string, err error)
 }
 
+// tlsConn is a TLS connection whose encrypted bytes the server can read for it.
+type tlsConn interface {
+	NetConn() net.Conn
+	ReadFromSocket(io.Reader)
+}
+
 // handshakeTimeout limits the time for the handshake, and for the first login.
 const handshakeTimeout = 30 * time.Second
 
@@ -30,6 +37,7 @@ func (c *Conn) authenticate() error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, handshakeTimeout)
 	defer cancel()
+	defer c.chargeHandshake()()
 	principal, err := a.Authenticate(ctx)
 	if err != nil {
 		return &handshakeError{err}

@@ -101,6 +101,9 @@ type connBudget struct{ conn *Conn }
 // Acquire takes n bytes. Without a limit it counts nothing, so that a limit which is set later does not include
 // requests that were read before.
 func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
+	if c.conn.mustLogIn() {
+		return 0, c.conn.chargeLogin(max(n, leastLoginBytes))
+	}
 	if c.conn.server.limits.Load().queuedMaxBytes <= 0 {
 		return 0, nil
 	}

@@ -44,8 +44,9 @@ type Conn struct {
 	postponedKey int16
 	postponed    Task
 
-	login   *loginState // nil: the listener requires no login; used only by the reader
-	refused bool        // a login has failed; used only by the reader
+	login      *loginState // nil: the listener requires no login; used only by the reader
+	loginBytes int         // what it has been charged before its login, see budget_login.go; used only by the reader
+	refused    bool        // a login has failed; used only by the reader
 
 	ofNode     atomic.Bool            // another node has the other end
 	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
@@ -106,6 +107,7 @@ func (c *Conn) read() {
 		c.login.timeout = time.AfterFunc(handshakeTimeout, func() { c.Refuse(errSlowLogin) })
 		defer c.login.timeout.Stop()
 	}
+	defer c.endLoginCharge()
 	err := c.authenticate()
 	if err == nil {
 		err = c.requests()
@@ -125,6 +127,9 @@ func (c *Conn) requests() error {
 	defer frames.Close()
 	var frame wire.Frame // outside the loop, because it is on the heap
 	for {
+		if c.loginBytes > 0 && !c.mustLogIn() {
+			c.endLoginCharge()
+		}
 		if !frames.Whole() {
 			if full := c.flush(); full && !c.replies.waitForRoom() {
 				return errConnClosing
@@ -141,7 +146,7 @@ func (c *Conn) requests() error {
 			return errConnClosing
 		}
 		l := c.server.limits.Load()
-		frames.Far = l.queuedMaxBytes <= 0
+		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
 			// frame.

@@ -13,6 +13,7 @@
 //	postpone.go                         work that requests share if they arrive at once
 //	mute.go                             clients that exceed a quota
 //	budget.go                           the memory of all requests (queued.max.request.bytes)
+//	budget_login.go                     the memory of clients that have not logged in
 //	admission*.go                       how many connections are accepted, by listener and address
 //	wrong_protocol.go, loglimit.go      clients that speak another protocol, and how often the log says so
 //

@@ -47,11 +47,12 @@ type Server struct {
 	began          time.Time // the clock of Conn.mutedUntil
 	log            *slog.Logger
 
-	pool   wire.Pool
-	copies copyBuffers
-	shapes *wire.Shapes
-	limits atomic.Pointer[limits]
-	budget *budget
+	pool        wire.Pool
+	copies      copyBuffers
+	shapes      *wire.Shapes
+	limits      atomic.Pointer[limits]
+	budget      *budget
+	loginBudget loginBudget
 
 	unsubscribe func()
 	logLimit    logLimiter

@@ -4,16 +4,9 @@ package server
 
 import (
 	"io"
-	"net"
 
 	"gregor/internal/wire"
 )
-
-// tlsConn is a TLS connection whose encrypted bytes the server can read for it.
-type tlsConn interface {
-	NetConn() net.Conn
-	ReadFromSocket(io.Reader)
-}
 
 // tlsReader makes a [wire.PooledReader] of a TLS connection, whose own Read returns only one record of at most 16 KB.
 type tlsReader struct {
