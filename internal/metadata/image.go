@@ -191,14 +191,13 @@ func (i *Image) ScramCredential(mechanism int8, user string) *UserScramCredentia
 	return i.scram.get(scramKey(mechanism, user))
 }
 
-// AnyScramCredential returns the credential of the first user of a mechanism; nil if it has none.
-func (i *Image) AnyScramCredential(mechanism int8) *UserScramCredentialRecord {
-	it := i.scram.iterator()
-	it.SeekPrefix([]byte{byte(mechanism)})
-	_, first, _ := it.Next()
-	r, _ := first.(*UserScramCredentialRecord)
-	return r
+// ScramVersion stands for the SCRAM credentials of an image. Images with an equal one have the same credentials.
+type ScramVersion struct {
+	all tree[*UserScramCredentialRecord]
 }
+
+// ScramVersion tells callers whether what they have computed of the SCRAM credentials is still valid.
+func (i *Image) ScramVersion() ScramVersion { return ScramVersion{i.scram} }
 
 // DelegationToken returns the delegation token with an id, or nil.
 func (i *Image) DelegationToken(id string) *DelegationTokenRecord {

@@ -3,6 +3,7 @@
 //
 //	listener.go  how the clients of a listener log in: its settings
 //	scram.go     the SCRAM users in the metadata
+//	scram_models.go  which user the answers about an unknown name look like
 //	oauth.go     the settings of OAUTHBEARER
 //	tokens.go    logins with delegation tokens
 //	client.go    how this node logs in at other nodes

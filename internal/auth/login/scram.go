@@ -19,6 +19,7 @@ type scramUsers struct {
 	// they can read the metadata. nil: only the metadata counts.
 	node   *nodeUser
 	tokens tokens
+	models scramModels
 }
 
 // nodeUser is the user and password of this node, as a server stores them.
@@ -37,8 +38,7 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 // noUsers is what unknown users are shown while there is no other: the salt and iterations of Kafka's tools.
 var noUsers = metadata.UserScramCredentialRecord{Salt: []byte("0123456789abcdefghijklmno"), StoredKey: []byte(rand.Text()), Iterations: sasl.MinIterations}
 
-// find is a [sasl.ScramLookup]. What unknown users are shown depends on a stored key, which only the nodes of the cluster know, so that all
-// nodes answer the same.
+// find is a [sasl.ScramLookup].
 func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user string, expiresMs int64) {
 	if token && u.tokens.secret != "" {
 		return u.tokens.find(u.mechanism, name)
@@ -46,13 +46,13 @@ func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user
 	like, found := &noUsers, (*metadata.UserScramCredentialRecord)(nil)
 	if u.image != nil {
 		image, number := u.image(), scramNumbers[u.mechanism]
-		if any := image.AnyScramCredential(number); any != nil {
-			like = any
+		if model := u.models.choose(image, number, name); model != nil {
+			like = model
 		}
 		found = image.ScramCredential(number, name)
 	}
 	// A decoy is made for users that exist too, so that both take the same time.
-	decoy := sasl.Decoy(u.mechanism, like.StoredKey, name, stored(like))
+	decoy := sasl.Decoy(u.mechanism, name, stored(like))
 	switch {
 	case token:
 	case found != nil:

@@ -15,16 +15,20 @@ type tokens struct {
 	image  func() *metadata.Image
 }
 
-// find returns what a server stores of the password of a token, and its owner, as who the client logs in. It computes the same for an id
-// that does not exist, so nobody can find out by asking which ones do.
+// find returns what a server stores of the password of a token, and its owner, as who the client logs in. An id that does not exist gets
+// a salt too, but costs no iterations, so that strangers cannot keep the processor busy. The time tells them nothing that they can use:
+// ids are 128 random bits.
 func (t tokens) find(mechanism, id string) (c sasl.ScramCredential, user string, expiresMs int64) {
 	salt := token.HMAC(t.secret, "salt of "+id)[:16] // the same at every login and on every node
-	c, err := sasl.NewScramCredential(mechanism, token.Password(t.secret, id), salt, sasl.MinIterations)
-	if err != nil || t.image == nil {
-		return c, "", 0
+	var r *metadata.DelegationTokenRecord
+	if t.image != nil {
+		r = t.image().DelegationToken(id)
 	}
-	r := t.image().DelegationToken(id)
 	if r == nil {
+		return sasl.SaltedCredential(mechanism, token.HMAC(t.secret, "key of "+id), salt, sasl.MinIterations), "", 0
+	}
+	c, err := sasl.NewScramCredential(mechanism, token.Password(t.secret, id), salt, sasl.MinIterations)
+	if err != nil {
 		return c, "", 0
 	}
 	expiresMs = min(r.ExpirationTimestamp, r.MaxTimestamp)

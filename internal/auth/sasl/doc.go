@@ -6,7 +6,8 @@
 //	sasl.go                        what a server and a client do in turn, whatever the mechanism
 //	plain.go                       PLAIN
 //	scram.go                       what is stored of a password, and the signatures that prove that one knows it
-//	scram_server.go                a server's exchange, and what a user that does not exist gets to see
+//	scram_server.go                a server's exchange
+//	scram_decoy.go                 what a client gets to see of a user that does not exist
 //	scram_client.go                a client's exchange
 //	scram_message.go               the attributes of SCRAM's messages
 //	digest_server.go               a ZooKeeper server's exchange

@@ -127,29 +127,3 @@ func (s *scramServer) final(message string) ([]byte, error) {
 	}
 	return []byte("v=" + encode64(sign(s.newHash, s.credential.ServerKey, signed))), nil
 }
-
-// Decoy is what a client gets to see of a user that does not exist: a salt that stays the same, so that nobody can find out by asking.
-// like is a real credential, whose form it has. secret must be the same in the whole cluster, and known to nobody else.
-func Decoy(mechanism string, secret []byte, user string, like ScramCredential) ScramCredential {
-	newHash := scramHashes[mechanism]
-	stream := sign(newHash, secret, "salt "+user)
-	for len(stream) < len(like.Salt) {
-		stream = append(stream, sign(newHash, secret, string(stream))...)
-	}
-	salt := stream[:len(like.Salt)]
-	if isJavaSalt(like.Salt) {
-		for i := range salt {
-			salt[i] = javaSalt[int(salt[i])%len(javaSalt)]
-		}
-	}
-	// Nobody knows a password for a stored key that is no hash.
-	key := sign(newHash, secret, "key "+user)
-	return ScramCredential{Salt: salt, StoredKey: key, ServerKey: key, Iterations: like.Iterations}
-}
-
-// javaSalt are the characters of the salts that Kafka's own tools make.
-const javaSalt = "0123456789abcdefghijklmnopqrstuvwxyz"
-
-func isJavaSalt(salt []byte) bool {
-	return !slices.ContainsFunc(salt, func(b byte) bool { return !strings.Contains(javaSalt, string(rune(b))) })
-}

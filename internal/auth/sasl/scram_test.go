@@ -2,6 +2,8 @@ package sasl
 
 import (
 	"errors"
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -39,7 +41,7 @@ func stored(t testing.TB, mechanism string, users ...string) ScramLookup {
 	return func(name string, token bool) (ScramCredential, string, int64) {
 		c, ok := credentials[name]
 		if !ok {
-			return Decoy(mechanism, []byte("cluster"), name, credentials["user"]), "", 0
+			return Decoy(mechanism, name, credentials["user"]), "", 0
 		}
 		if token {
 			return c, "alice", 12345
@@ -174,8 +176,22 @@ func TestScramUnknownUser(t *testing.T) {
 	if unknown != again || unknown == other {
 		t.Errorf("salts of unknown users: %q, then %q; another has %q", unknown, again, other)
 	}
-	if c := Decoy(ScramSHA256, []byte("x"), "u", ScramCredential{Salt: []byte("1x2y3z4a5b6c7d8e9f0g1h2i3"), Iterations: 8192}); !isJavaSalt(c.Salt) || len(c.Salt) != 25 || c.Iterations != 8192 {
-		t.Errorf("%q does not look like the salts of Kafka's tools", c.Salt)
+}
+
+func TestSaltOfUnknownUserLooksLikeARealOne(t *testing.T) {
+	for real, form := range map[string]string{
+		"1x2y3z4a5b6c7d8e9f0g1h2i3":        `^(1[0-9a-z]{25}|[1-9a-z][0-9a-z]{22,24})$`, // Kafka's tools
+		"GEZDGNBVGY3TQOJQGEZDGNBVGY":       `^[A-Z2-7]{26}$`,
+		"00112233445566778899aabbccddeeff": `^[0-9a-f]{32}$`,
+		"Zm9v+mFyYmF6":                     `^[A-Za-z0-9+/]{12}$`,
+		strings.Repeat("\x01\xfe", 20):     `[^ -~]`,
+	} {
+		for i := range 100 {
+			c := Decoy(ScramSHA256, fmt.Sprint("user", i), ScramCredential{Salt: []byte(real), StoredKey: []byte("key"), Iterations: 8192})
+			if !regexp.MustCompile(form).Match(c.Salt) || c.Iterations != 8192 {
+				t.Fatalf("like %q: salt %q and %d iterations", real, c.Salt, c.Iterations)
+			}
+		}
 	}
 }
 

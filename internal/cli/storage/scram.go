@@ -13,21 +13,32 @@ import (
 	"gregor/internal/metadata"
 )
 
-// scramUsers reads the values of --add-scram: the users that can log in from the start.
+// scramUsers reads the values of --add-scram: the users that can log in from the start. A password without iterations gets the highest
+// number that another user has. A broker tells everybody the number of each name, so it says least if all users have the same.
 func scramUsers(arguments []string) (users []*metadata.UserScramCredentialRecord, err error) {
+	highest := map[int8]int32{} // by mechanism
 	for _, text := range arguments {
-		u, err := scramUser(text)
+		u, err := scramUser(text, sasl.MinIterations)
 		if err != nil {
 			return nil, err
 		}
+		highest[u.Mechanism] = max(highest[u.Mechanism], u.Iterations)
 		users = append(users, u)
+	}
+	for i, u := range users {
+		if u.Iterations == highest[u.Mechanism] {
+			continue
+		}
+		if users[i], err = scramUser(arguments[i], highest[u.Mechanism]); err != nil {
+			return nil, err
+		}
 	}
 	return users, nil
 }
 
 // scramUser reads MECHANISM=[name=...,password=...], or with salt and saltedpassword in base64 instead of the password. The messages are
 // Apache Kafka's, without what it repeats of the argument: that may be a part of the password.
-func scramUser(text string) (*metadata.UserScramCredentialRecord, error) {
+func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredentialRecord, error) {
 	mechanism, config, ok := strings.Cut(strings.TrimSpace(text), "=")
 	if !ok {
 		return nil, errors.New("Failed to find equals sign in SCRAM argument")
@@ -48,7 +59,10 @@ func scramUser(text string) (*metadata.UserScramCredentialRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	iterations := int64(sasl.MinIterations)
+	iterations := int64(sasl.MinIterations) // of a salted password, whose maker has relied on Kafka's default
+	if _, hasPassword := given["password"]; hasPassword {
+		iterations = int64(defaultIterations)
+	}
 	if text, ok := given["iterations"]; ok {
 		if iterations, err = strconv.ParseInt(text, 10, 32); err != nil {
 			return nil, errors.New("Failed to parse iterations count: " + text)

@@ -1,0 +1,74 @@
+package login
+
+import (
+	"fmt"
+	"testing"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/metadata"
+)
+
+// withUser returns an image with one more user of SCRAM-SHA-256, or with a new password for it.
+func withUser(t *testing.T, image *metadata.Image, name, storedKey string, iterations int32) *metadata.Image {
+	t.Helper()
+	delta := metadata.NewDelta(image)
+	user := &metadata.UserScramCredentialRecord{Name: name, Mechanism: 1, Salt: []byte("salt of " + name), StoredKey: []byte(storedKey), Iterations: iterations}
+	if err := delta.Apply(user); err != nil {
+		t.Fatal(err)
+	}
+	return delta.Image(image.Offset()+1, 1)
+}
+
+func TestUnknownNamesLookLikeAllKindsOfUsers(t *testing.T) {
+	image := metadata.NewImage("cluster")
+	for i, iterations := range []int32{4096, 4096, 4096, 8192} {
+		image = withUser(t, image, fmt.Sprint("user", i), fmt.Sprint("key", i), iterations)
+	}
+	newNode := func() *scramUsers {
+		return &scramUsers{mechanism: sasl.ScramSHA256, image: func() *metadata.Image { return image }}
+	}
+	const names = 2000
+	answers := func(node *scramUsers) (all []sasl.ScramCredential) {
+		for i := range names {
+			c, user, _ := node.find(fmt.Sprint("stranger", i), false)
+			if user != "" {
+				t.Fatalf("an unknown name is the user %s", user)
+			}
+			all = append(all, c)
+		}
+		return all
+	}
+	differences := func(a, b []sasl.ScramCredential) (n int) {
+		for i := range a {
+			if string(a[i].Salt) != string(b[i].Salt) || a[i].Iterations != b[i].Iterations {
+				n++
+			}
+		}
+		return n
+	}
+	aboutAQuarter := func(what string, n int) {
+		t.Helper()
+		if n < names/5 || n > names*3/10 {
+			t.Errorf("%d of %d names %s, want about a quarter", n, names, what)
+		}
+	}
+
+	node := newNode()
+	first := answers(node)
+	rare := 0
+	for _, c := range first {
+		if c.Iterations == 8192 {
+			rare++
+		}
+	}
+	aboutAQuarter("have the iterations of one user in four", rare)
+	if n := differences(first, answers(newNode())); n > 0 {
+		t.Errorf("another node answers differently for %d names", n)
+	}
+
+	// If all unknown names changed with one password, the names that stay would be the real ones.
+	image = withUser(t, image, "user4", "key4", 4096)
+	if n := differences(first, answers(node)); n < names/10 || n > names*3/10 {
+		t.Errorf("%d of %d names have changed with a fifth user, want about a fifth", n, names)
+	}
+}
