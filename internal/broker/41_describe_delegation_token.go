@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeDelegationToken: versions 1-3 (KIP-48), from the metadata of this broker. Clients see the tokens that they own or may renew.
-// For others they need Describe on the token, or DescribeTokens on its owner.
+// DescribeDelegationToken: versions 1-3 (KIP-48), from the metadata of this broker. Clients see the tokens that they own, have requested
+// or may renew. For others they need Describe on the token, or DescribeTokens on its owner.
 func (n *node) describeDelegationToken(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeDelegationTokenRequest)
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
@@ -36,16 +36,16 @@ func (n *node) describeDelegationToken(_ context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-// asksFor reports whether the request is about a token: one that a principal in the request owns or may renew. null is about all tokens.
+// asksFor reports whether the request is about a token: one that a principal in the request has. null is about all tokens.
 func asksFor(req *kmsg.DescribeDelegationTokenRequest, t *metadata.DelegationTokenRecord) bool {
 	return req.Owners == nil || slices.ContainsFunc(req.Owners, func(o kmsg.DescribeDelegationTokenRequestOwner) bool {
 		return belongsTo(t, o.PrincipalType+":"+o.PrincipalName)
 	})
 }
 
-// belongsTo reports whether a principal owns a token or may renew it.
+// belongsTo reports whether a principal owns a token, has requested it or may renew it.
 func belongsTo(t *metadata.DelegationTokenRecord, principal string) bool {
-	return t.Owner == principal || slices.Contains(t.Renewers, principal)
+	return t.Owner == principal || t.Requester == principal || slices.Contains(t.Renewers, principal)
 }
 
 func seesToken(c caller, t *metadata.DelegationTokenRecord) bool {

@@ -142,7 +142,7 @@ func (l *ControllerListener) apis() []api {
 		{server.API{Key: kmsg.BeginQuorumEpoch, Min: 0, Max: 1, Serve: l.serveApacheVoter, Parks: true}, authorize.OnCluster(toAct)},
 		{server.API{Key: kmsg.EndQuorumEpoch, Min: 0, Max: 1, Serve: l.serveApacheVoter, Parks: true}, authorize.OnCluster(toAct)},
 		{server.API{Key: kmsg.FetchSnapshot, Min: 0, Max: 1, Serve: l.fetchSnapshot}, authorize.OnCluster(toAct)},
-		{server.API{Key: kmsg.DescribeCluster, Min: 0, Max: 2, Serve: l.describeControllers}, authorize.Everybody},
+		{server.API{Key: kmsg.DescribeCluster, Min: 0, Max: 2, Serve: l.describeControllers}, authorize.OnCluster(toAlter)},
 		{server.API{Key: kmsg.ControllerRegistration, Min: 0, Max: 0, Serve: l.forward}, authorize.OnCluster(toAct)}, // KIP-919
 		{server.API{Key: kmsg.UpdateRaftVoter, Min: 0, Max: 0, Serve: l.forward}, authorize.OnCluster(toAct)},        // KIP-853
 	}...)
