@@ -18,10 +18,19 @@ import (
 	"gregor/internal/web/console/pages"
 )
 
+// consoleAddressKey is the setting that has the console's address.
+func consoleAddressKey(v *config.Values) string {
+	if v.String(consoleKey) != "" {
+		return consoleKey
+	}
+	return listenerKey
+}
+
 // newConsole makes the console a client of one of this broker's listeners. It refuses settings that would let strangers in, or send
 // passwords over the network in the clear.
 func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
-	address, err := url.Parse(v.String("web.listener"))
+	key := consoleAddressKey(v)
+	address, err := url.Parse(v.String(key))
 	if err != nil {
 		return nil, err
 	}
@@ -32,11 +41,11 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 	o := console.Options{Addr: h.o.Listeners.Addr(l.Name), HTTPS: address.Scheme == "https", Logger: h.o.Logger, Node: pages.Node{ID: h.parts.NodeID}}
 	switch open, local := v.String("web.console") == "open", console.IsLoopback(address.Hostname()); {
 	case open && !local:
-		return nil, fmt.Errorf("web.console=open lets in everybody who reaches web.listener=%s; listen on localhost, or set web.console=login", address)
+		return nil, fmt.Errorf("web.console=open lets in everybody who reaches %s=%s; listen on localhost, or set web.console=login", key, address)
 	case open && listeners.UsesSASL(l):
 		return nil, fmt.Errorf("web.console=open has no password for listener %s; set web.console=login, or choose another web.console.listener.name", l.Name)
 	case !open && !local && !o.HTTPS:
-		return nil, fmt.Errorf("web.console=login would receive passwords unencrypted at web.listener=%s; use https, or listen on localhost", address)
+		return nil, fmt.Errorf("web.console=login would receive passwords unencrypted at %s=%s; use https, or listen on localhost", key, address)
 	case !open && !listeners.UsesSASL(l):
 		return nil, fmt.Errorf("web.console=login cannot check passwords at listener %s, which has no SASL; set web.console.listener.name to one that has", l.Name)
 	case !open:

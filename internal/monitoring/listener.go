@@ -4,13 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
-	"net/url"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"gregor/internal/config"
@@ -42,11 +37,14 @@ type Parts struct {
 	SetAside   func() (directories int, bytes int64) // counts what is kept on the disks but not served
 }
 
-// Listener is the HTTP listener of a node. Without web.listener its methods do nothing.
+// Listener is the HTTP listener of a node. Without web.listener and web.console.listener its methods do nothing.
 type Listener struct {
 	o   Options
 	web *web.Server // nil without web.listener
 	url string
+
+	consoleWeb *web.Server // nil without web.console.listener
+	consoleURL string
 
 	running   atomic.Bool // the fields below can be used for requests
 	parts     Parts
@@ -60,50 +58,37 @@ func New(o Options) *Listener { return &Listener{o: o} }
 
 func (h *Listener) isBroker() bool { return h.parts.Broker != nil }
 
-// Open opens web.listener before the other parts start, so that /health answers during a long recovery.
-func (h *Listener) Open(ctx context.Context) error {
+// Open opens the ports before the other parts start, so that /health answers during a long recovery. The caller must call Close, also
+// after an error.
+func (h *Listener) Open(ctx context.Context) (err error) {
 	v := h.o.Live.Load()
-	text := v.String("web.listener")
-	if text == "" {
-		if v.String("web.console") != "off" {
-			return errors.New("web.console needs web.listener, such as http://localhost:8092")
+	hasConsole := v.String("web.console") != "off"
+	if hasConsole && v.String(consoleAddressKey(v)) == "" {
+		return errors.New("web.console needs web.listener or web.console.listener, such as http://localhost:8092")
+	}
+	if v.String(listenerKey) != "" {
+		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.readiness}
+		if v.Bool("web.debug.enable") {
+			o.Logs = h.o.Logs.Keep()
 		}
-		return nil
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || strings.TrimSuffix(text, "/") != u.Scheme+"://"+u.Host {
-		return fmt.Errorf("web.listener=%s: write it as http://HOST:PORT or https://HOST:PORT; without a host it listens on all addresses", text)
-	}
-	l := config.Listener{Name: "WEB", Protocol: "PLAINTEXT", Host: u.Hostname()}
-	l.Port, _ = strconv.Atoi(u.Port())
-	if u.Scheme == "https" {
-		l.Protocol = "SASL_SSL" // so only listener.name.web.ssl.client.auth asks clients for certificates
-		if slices.ContainsFunc(slices.Concat(h.o.Listeners.Configured.Broker, h.o.Listeners.Configured.Controller), func(other config.Listener) bool { return other.Name == l.Name }) {
-			return errors.New("web.listener with https uses the settings listener.name.web.*, so no other listener may be named WEB; rename it")
+		if h.web, h.url, err = h.openPort(ctx, listenerKey, o); err != nil {
+			return err
 		}
 	}
-	if err := h.o.Listeners.Security.Prepare(l); err != nil {
-		return fmt.Errorf("web.listener: %w", err)
+	if hasConsole && v.Roles().Broker && v.String(consoleKey) != "" {
+		h.consoleWeb, h.consoleURL, err = h.openPort(ctx, consoleKey, web.Options{})
 	}
-	port, err := new(net.ListenConfig).Listen(ctx, "tcp", u.Host)
-	if err != nil {
-		return fmt.Errorf("cannot open web.listener=%s: %w; choose another port", text, err)
-	}
-	h.url = u.Scheme + "://" + net.JoinHostPort(cmp.Or(l.Host, "localhost"), strconv.Itoa(port.Addr().(*net.TCPAddr).Port))
-	o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.readiness, Logger: h.o.Logger}
-	if v.Bool("web.debug.enable") {
-		o.Logs = h.o.Logs.Keep()
-	}
-	if listeners.UsesTLS(l) {
-		o.TLS = h.o.Listeners.Security.Server(l).HTTPS()
-	}
-	h.web = web.Serve(port, o)
-	return nil
+	return err
+}
+
+// servers returns the ports that are open.
+func (h *Listener) servers() []*web.Server {
+	return slices.DeleteFunc([]*web.Server{h.web, h.consoleWeb}, func(s *web.Server) bool { return s == nil })
 }
 
 // Start adds what needs a running node.
 func (h *Listener) Start(ctx context.Context, parts Parts) error {
-	if h.web == nil {
+	if len(h.servers()) == 0 {
 		return nil
 	}
 	v := h.o.Live.Load()
@@ -116,12 +101,15 @@ func (h *Listener) Start(ctx context.Context, parts Parts) error {
 		if err != nil {
 			return err
 		}
-		if console != nil {
-			h.web.SetConsole(console)
-		}
+		cmp.Or(h.consoleWeb, h.web).SetConsole(console)
 	}
 	h.running.Store(true)
-	h.o.Logger.Info("serving HTTP", "url", h.url, "console", v.String("web.console"))
+	if h.web != nil {
+		h.o.Logger.Info("serving HTTP", "url", h.url, "console", v.String("web.console"))
+	}
+	if h.consoleWeb != nil {
+		h.o.Logger.Info("serving the console", "url", h.consoleURL, "console", v.String("web.console"))
+	}
 	return nil
 }
 
@@ -131,17 +119,17 @@ func (h *Listener) URL() string { return h.url }
 // Drain makes the node not ready, and returns when no request uses its parts any more.
 func (h *Listener) Drain() {
 	h.running.Store(false)
-	if h.web != nil {
-		h.web.Drain()
+	for _, server := range h.servers() {
+		server.Drain()
 	}
 	if h.links != nil {
 		h.links.Close()
 	}
 }
 
-// Close closes the listener.
+// Close closes the ports.
 func (h *Listener) Close() {
-	if h.web != nil {
-		h.web.Close()
+	for _, server := range h.servers() {
+		server.Close()
 	}
 }

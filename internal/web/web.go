@@ -4,6 +4,8 @@
 //	/health, /ready  for supervisors and load balancers
 //	/debug/          profiles and the last log lines, if they are enabled (debug.go)
 //	all other paths  the console, if it is enabled (package console)
+//
+// connections.go limits the connections, and hosts.go the names under which the listener answers.
 package web
 
 import (
@@ -18,8 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"gregor/internal/metrics"
 )
 
@@ -31,7 +31,7 @@ type Console interface {
 
 // Options are the arguments of Serve. The functions are called from any goroutine.
 type Options struct {
-	// Metrics fills a page. Calls do not overlap.
+	// Metrics fills a page. Calls do not overlap. nil: the listener is only for the console.
 	Metrics func(context.Context, *metrics.Page)
 	// Health and Ready return why the answer is no. restart asks whether a node of the cluster may be stopped.
 	Health func() error
@@ -41,6 +41,8 @@ type Options struct {
 	Logger *slog.Logger
 	// TLS makes it an https listener. nil: plain HTTP.
 	TLS *tls.Config
+	// Hosts are the names that requests may use, besides localhost and addresses. nil: all names.
+	Hosts []string
 }
 
 // Limits, so that HTTP clients cannot take the broker's file descriptors and memory.
@@ -67,21 +69,16 @@ type Server struct {
 // Serve starts to answer. The caller must call Close.
 func Serve(l net.Listener, o Options) *Server {
 	s := &Server{o: o, pages: make(chan struct{}, maxPages), served: make(chan struct{})}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /metrics", s.metrics)
-	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { verdict(w, o.Health()) })
-	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) { verdict(w, o.Ready(r.URL.Query().Has("restart"))) })
-	mux.HandleFunc("GET /debug/", s.debug)
-	mux.HandleFunc("/", s.other)
+	open := &connections{open: map[net.Conn]*connection{}}
 	s.http = http.Server{
-		Handler: limitRequests(mux), ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
+		Handler: s.routes(), ConnState: open.track,
+		ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxStreams, WriteByteTimeout: ioTimeout,
 			MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 128 << 10, MaxReceiveBufferPerStream: 64 << 10,
 		},
 		ErrorLog: log.New(errorLog{o.Logger}, "", 0),
 	}
-	l = netutil.LimitListener(l, maxConnections)
 	if o.TLS != nil {
 		l = tls.NewListener(l, o.TLS) // outermost, because package http speaks HTTP/2 only with a *tls.Conn
 	}
@@ -92,6 +89,35 @@ func Serve(l net.Listener, o Options) *Server {
 		}
 	}()
 	return s
+}
+
+func (s *Server) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", s.other)
+	limited := limitRequests(mux)
+	if s.o.Metrics != nil {
+		mux.HandleFunc("GET /metrics", s.metrics)
+		mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { verdict(w, s.o.Health()) })
+		mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) { verdict(w, s.o.Ready(r.URL.Query().Has("restart"))) })
+		mux.HandleFunc("GET /debug/", s.debug)
+	}
+	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isProbe(r) {
+			mux.ServeHTTP(w, r)
+		} else {
+			limited.ServeHTTP(w, r)
+		}
+	})
+	if s.o.Hosts == nil {
+		return all
+	}
+	return checkHost(s.o.Hosts, all)
+}
+
+// isProbe reports whether a request is a health check. These are outside the limit of requests: they must get through, and their answers
+// are small.
+func isProbe(r *http.Request) bool {
+	return r.URL.Path == "/health" || r.URL.Path == "/ready" && !r.URL.Query().Has("restart")
 }
 
 // limitRequests aborts the requests beyond maxRequests. An answer would keep them in memory for as long as the client does not read it.
@@ -133,7 +159,11 @@ func (s *Server) other(w http.ResponseWriter, r *http.Request) {
 		(*c).ServeHTTP(w, r)
 		return
 	}
-	text(w, http.StatusNotFound, "There are /metrics, /health and /ready. A running broker also has a console, if web.console is set.")
+	if s.o.Metrics == nil {
+		text(w, http.StatusServiceUnavailable, "The console opens when the broker runs.")
+		return
+	}
+	text(w, http.StatusNotFound, "There are /metrics, /health and /ready. A running broker also has a console if web.console is set: here, or at web.console.listener.")
 }
 
 func text(w http.ResponseWriter, status int, body string) {
