@@ -15,9 +15,10 @@ const (
 func (v *Values) HasAuthorizer() bool { return v.String(authorizerKey) != "" }
 
 // SuperUsers returns the principals that may do everything, such as "User:admin".
-func (v *Values) SuperUsers() []string {
-	var users []string
-	for user := range strings.SplitSeq(v.String(superUsersKey), ";") { // names of certificates have commas
+func (v *Values) SuperUsers() []string { return splitPrincipals(v.String(superUsersKey)) }
+
+func splitPrincipals(text string) (users []string) {
+	for user := range strings.SplitSeq(text, ";") { // names of certificates have commas
 		if user = strings.TrimSpace(user); user != "" {
 			users = append(users, user)
 		}

@@ -210,7 +210,7 @@ func warnings(v *Values, props map[string]string) []Warning {
 
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
-	list := groupWarnings(v)
+	list := slices.Concat(groupWarnings(v), v.anonymousWarnings())
 	for _, name := range sortedKeys(v.layers[len(v.layers)-1].props) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {

@@ -13,6 +13,7 @@
 //	values.go, live.go, update.go     effective values, and changes at run time
 //	broker.go, checks.go, refused.go  the properties of a broker: parsing, conflicts, unsupported settings
 //	java.go, javacheck.go, jvm/       Java's options: as settings, what is refused, where they come from
+//	authorizer.go, anonymous.go       super users, and the listeners where everybody is one
 //	group.go                          limits and assignors of groups
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics

@@ -18,6 +18,7 @@
 //	judge_cluster.go         listeners, fenced brokers, the quorum
 //	judge_partitions.go      offline partitions, lagging replicas, min.insync.replicas
 //	judge_settings.go        contradictory settings
+//	judge_security.go        listeners where everybody is a super user
 //	judge_machines.go        health, disks, clocks, file limits
 //	judge_groups.go          stuck groups
 //	judge_transactions.go    hanging transactions

@@ -7,7 +7,7 @@ import (
 )
 
 func judgeSettings(f *facts) findings {
-	return slices.Concat(brokerContradictions(f), tooManyReplicas(f), brokerDifferences(f), topicContradictions(f))
+	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f), brokerDifferences(f), topicContradictions(f))
 }
 
 // above reports whether both settings are limits, and the first is larger. A negative value means no limit.

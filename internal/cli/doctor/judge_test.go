@@ -42,6 +42,14 @@ func TestJudge(t *testing.T) {
 		}
 		return g
 	}
+	anonymous := func(listeners string) {
+		for _, each := range f.Brokers {
+			each.settings["authorizer.class.name"] = "StandardAuthorizer"
+		}
+		b.settings["super.users"] = "User:admin;User:ANONYMOUS"
+		b.settings["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,SSL:SSL"
+		b.settings["listeners"] = listeners
+	}
 	open := func(ageMs int64) {
 		b.Samples[0].Open = []openTransaction{{at("t", 0), 7, 4, nowMs - ageMs}}
 		b.Samples[1].Open = b.Samples[0].Open
@@ -56,6 +64,12 @@ func TestJudge(t *testing.T) {
 		text   string // a part of the report
 	}{
 		{"healthy", func() {}, "", "No problems found.\n"},
+		{"everybody is a super user", func() { anonymous("PLAINTEXT://:9092") }, "settings warning", "broker 1 (PLAINTEXT://:9092)"},
+		{"everybody on the machine is", func() { anonymous("PLAINTEXT://127.0.0.1:9092") }, "", ""},
+		{"a listener may require certificates", func() {
+			anonymous("SSL://:9092")
+			b.settings["listener.name.ssl.ssl.client.auth"] = hidden
+		}, "settings note", "unless"},
 		{"single broker", func() {
 			f.Brokers, f.Quorum.Voters, p.Replicas, p.ISR = f.Brokers[:1], f.Quorum.Voters[:1], []int32{1}, []int32{1}
 			s["min.insync.replicas"] = "1"

@@ -1,0 +1,26 @@
+package doctor
+
+import (
+	"fmt"
+
+	"gregor/internal/config"
+)
+
+// openListeners finds listeners where clients are super users without a login.
+func openListeners(f *facts) (found findings) {
+	var open, unsure []string
+	for _, b := range f.Brokers {
+		for _, l := range config.OpenListeners(func(key string) string { return b.settings[key] }) {
+			name := fmt.Sprintf("%s (%s)", b, l)
+			if l.Protocol == "SSL" && b.settings[l.ClientAuthKey()] == hidden { // brokers do not show the settings of single listeners
+				unsure = append(unsure, name)
+			} else {
+				open = append(open, name)
+			}
+		}
+	}
+	const advice = "Give the nodes a certificate or a login, and name those users in super.users instead."
+	found.addFor(open, statusWarning, "User:ANONYMOUS is in super.users: everybody who reaches these listeners may do everything, whatever the ACLs say.", advice)
+	found.addFor(unsure, statusNote, "User:ANONYMOUS is in super.users: these listeners are open to everybody, unless their own ssl.client.auth is required.", advice)
+	return found
+}

@@ -1,0 +1,62 @@
+package config
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// IsLoopback reports whether only this machine can reach the listener. It does not ask DNS.
+func (l Listener) IsLoopback() bool {
+	addr, err := netip.ParseAddr(l.Host)
+	return strings.EqualFold(l.Host, "localhost") || err == nil && addr.IsLoopback()
+}
+
+// OpenListeners returns the listeners where every client of the network is a super user: User:ANONYMOUS is one, and they let clients in
+// without a login or a certificate. setting returns the value of a broker's setting, or "", so this also works with the answer to
+// DescribeConfigs.
+func OpenListeners(setting func(key string) string) (open []Listener) {
+	if setting(authorizerKey) == "" || !slices.Contains(splitPrincipals(setting(superUsersKey)), "User:ANONYMOUS") {
+		return nil
+	}
+	protocols := map[string]string{}
+	for _, pair := range splitList(strings.ToUpper(setting("listener.security.protocol.map"))) {
+		name, protocol, _ := strings.Cut(pair, ":")
+		protocols[strings.TrimSpace(name)] = strings.TrimSpace(protocol)
+	}
+	for _, text := range splitList(setting("listeners")) {
+		l, err := parseListener("listeners", text)
+		if err != nil || l.IsLoopback() {
+			continue
+		}
+		if l.Protocol = protocols[l.Name]; l.Protocol == "" {
+			l.Protocol = "PLAINTEXT" // a controller's listener need not be in the default map
+		}
+		auth := setting(l.ClientAuthKey())
+		if auth == "" {
+			auth = setting("ssl.client.auth")
+		}
+		if l.Protocol == "PLAINTEXT" || l.Protocol == "SSL" && !strings.EqualFold(trim(auth), "required") {
+			open = append(open, l)
+		}
+	}
+	return open
+}
+
+// ClientAuthKey is the listener's own setting for certificates of clients.
+func (l Listener) ClientAuthKey() string {
+	return "listener.name." + strings.ToLower(l.Name) + ".ssl.client.auth"
+}
+
+func (v *Values) anonymousWarnings() (list []Warning) {
+	setting := func(key string) string {
+		text, _ := v.Text(key)
+		return text
+	}
+	for _, l := range OpenListeners(setting) {
+		list = append(list, Warning{superUsersKey, fmt.Sprintf("User:ANONYMOUS is a super user, so everybody who reaches listener %s may do everything, "+
+			"whatever the ACLs say; give the nodes a certificate or a login, and name those users instead (docs/security.md)", l)})
+	}
+	return list
+}
