@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/login"
 	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
@@ -21,7 +22,7 @@ import (
 )
 
 // Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion, CheckSecurity, ControlPlane,
-// Ready, Authorizer, Audit, Logger and Now are required.
+// Tokens, Ready, Authorizer, Audit, Logger and Now are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -40,6 +41,8 @@ type Options struct {
 	KRaftVersion func() int16
 	// CheckSecurity returns an error if the open listeners cannot work with a changed configuration. nil: no check.
 	CheckSecurity func(*config.Values) error
+	// Tokens check the tokens of OAUTHBEARER; nil: each listener reads its keys when a login needs them.
+	Tokens *login.TokenCheckers
 	// ControlPlane is set if the metadata is in ZooKeeper: then the broker also serves requests to the active
 	// controller.
 	ControlPlane *ControlPlane
@@ -102,7 +105,7 @@ func New(o Options) *Broker {
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
 		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs
 		NewState:       func() any { return new(connState) },
-		Login:          (&logins{n: &b.node}).of,
+		Login:          (&logins{n: &b.node, tokens: o.Tokens}).of,
 		Authorize:      b.authorizes(),
 		Quota:          workQuota{b.quotas.worked, b.now},
 	})

@@ -12,7 +12,8 @@ import (
 
 // logins knows how the clients of each listener log in with SASL. It reads the settings when they have changed.
 type logins struct {
-	n *node
+	n      *node
+	tokens *login.TokenCheckers
 
 	mu         sync.Mutex
 	values     *config.Values // those that byListener was read from
@@ -45,6 +46,7 @@ func (l *logins) read(v *config.Values) {
 			continue
 		}
 		rules, err := login.NewListener(v, listener.Name, l.n.image)
+		l.tokens.Attach(listener.Name, rules)
 		if old, ok := l.byListener[listener.Name].(*login.Listener); ok {
 			rules.Keep(old)
 		}

@@ -154,6 +154,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Image:      q.controller.Image,
 		Controller: q.controller,
 		Quorum:     member,
+		Tokens:     q.o.Listeners.Tokens,
 		Private: []broker.PrivateAPI{q.helloAPI(), {
 			New: func() kmsg.Request { return &raft.MessageRequest{} },
 			Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {

@@ -31,16 +31,22 @@ func (s *Set) prepareLogins() error {
 		if err := checkLogin(v, l); err != nil {
 			return err
 		}
-		if rules := LoginAt(v, l); rules != nil && rules.Unsecured() {
-			s.o.Logger.Warn("clients of this listener can log in as anybody, with tokens that they make themselves; set sasl.oauthbearer.jwks.endpoint.url to check signatures", "listener", l.Name)
-		}
 	}
+	tokens, err := login.NewTokenCheckers(s.o.Live, s.o.Logger)
+	if err != nil {
+		return err
+	}
+	s.Tokens = tokens
 	controllers := v.ControllerListener()
 	for _, l := range []config.Listener{brokers, controllers} {
 		if v.IsAlone() || !UsesSASL(l) {
 			continue
 		}
-		if _, err := nodeLogin(v, l); err != nil {
+		client, err := nodeLogin(v, l)
+		if err == nil {
+			err = client.CheckTokenFile()
+		}
+		if err != nil {
 			return fmt.Errorf("connections to listener %s of other nodes: %w", l.Name, err)
 		}
 	}

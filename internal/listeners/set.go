@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"gregor/internal/auth/login"
 	"gregor/internal/config"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
@@ -37,8 +38,9 @@ type Server interface {
 type Set struct {
 	Configured      *config.Listeners // at the start
 	Security        *Security
-	DialBrokers     peer.Dialer // to the listener between brokers
-	DialControllers peer.Dialer // to the active controller and the voters
+	Tokens          *login.TokenCheckers // the node starts and closes them
+	DialBrokers     peer.Dialer          // to the listener between brokers
+	DialControllers peer.Dialer          // to the active controller and the voters
 
 	o               Options
 	controller      []*Bound
@@ -77,6 +79,14 @@ func New(o Options) (*Set, error) {
 	return s, nil
 }
 
+// Check tells whether the listeners could go on, and new ones be opened, with altered settings.
+func (s *Set) Check(values *config.Values) error {
+	if err := s.Security.Check(values); err != nil {
+		return err
+	}
+	return s.Tokens.Check(values)
+}
+
 // Open opens all listeners, or none. Connections wait until a server accepts them.
 func (s *Set) Open(ctx context.Context) error {
 	v := s.o.Live.Load()
@@ -91,6 +101,7 @@ func (s *Set) Open(ctx context.Context) error {
 		}
 		for _, b := range s.controller {
 			b.Login = LoginAt(v, b.Listener)
+			s.Tokens.Attach(b.Name, b.Login)
 		}
 	}
 	s.controllerAddrs = advertised(s.Configured.AdvertisedController, s.controller)

@@ -9,7 +9,8 @@ import (
 )
 
 // readiness returns why this node should get no traffic. After a start that includes replicas that have not caught up, so a rolling
-// restart waits for them. A replica that falls behind later does not take the node from its clients.
+// restart waits for them. A replica that falls behind later does not take the node from its clients. Nor does an identity
+// provider that fails after it has given its keys.
 //
 // With restart it also returns why no node of the cluster should be stopped now.
 func (h *Listener) readiness(restart bool) error {
@@ -24,6 +25,9 @@ func (h *Listener) readiness(restart bool) error {
 		return errors.New("the controller has fenced this broker")
 	case (restart || !h.isBroker()) && h.parts.Controller.Leader() < 0:
 		return errors.New("there is no active controller")
+	}
+	if err := h.o.Listeners.Tokens.Ready(); err != nil {
+		return err
 	}
 	if !h.caughtUp.Load() {
 		if err := firstBehind(image, func(p *metadata.Partition, id int32) bool {

@@ -51,7 +51,8 @@ func (n *Node) newBroker() {
 		Shares:     n.broker.shares.manager,
 
 		KRaftVersion:  n.plane.Controller().KRaftVersion,
-		CheckSecurity: n.listeners.Security.Check,
+		CheckSecurity: n.listeners.Check,
+		Tokens:        n.listeners.Tokens,
 		Ready:         n.broker.ready,
 		Loggers:       n.logs,
 		Authorizer:    n.plane.Authorizer(),

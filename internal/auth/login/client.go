@@ -47,7 +47,7 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		tokens, err := oauth.NewSource(s.value, options)
+		tokens, err := oauth.NewSource(s.lookup, options)
 		if err != nil {
 			return nil, fmt.Errorf("listener %s: %w", listener, err)
 		}

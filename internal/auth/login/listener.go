@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gregor/internal/auth/kerberos"
-	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/token"
 	"gregor/internal/config"
@@ -23,7 +22,7 @@ type Listener struct {
 	passwords  map[string]string // of PLAIN
 	sessions   map[string]time.Duration
 	scram      map[string]*scramUsers
-	oauth      *oauth.Checker     // nil: the listener does not have OAUTHBEARER
+	checkToken sasl.TokenCheck    // of OAUTHBEARER
 	kerberos   *kerberos.Acceptor // nil: the listener does not have GSSAPI
 	maxMessage int
 }
@@ -56,17 +55,15 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 			return l, err
 		}
 		l.sessions[mechanism] = time.Duration(lifetime) * time.Millisecond
-		modules, err := s.modules()
 		if mechanism == sasl.OAuthBearer {
-			options, err := oauthOptions(modules, err)
+			checker, err := s.tokenChecker()
 			if err != nil {
-				return l, err
-			}
-			if l.oauth, err = oauth.NewChecker(s.value, options); err != nil {
 				return l, fmt.Errorf("listener %s: %w", name, err)
 			}
+			l.checkToken = checker.Check
 			continue
 		}
+		modules, err := s.modules()
 		if err := s.refuseHandlers(); err != nil {
 			return l, err
 		}
@@ -102,15 +99,8 @@ func (l *Listener) Mechanisms() []string { return l.mechanisms }
 // Has reports whether clients may use a mechanism.
 func (l *Listener) Has(mechanism string) bool { return slices.Contains(l.mechanisms, mechanism) }
 
-// Unsecured reports whether clients may log in with tokens of OAUTHBEARER that have no signature, and so as everybody.
-func (l *Listener) Unsecured() bool { return l.oauth != nil && l.oauth.Unsecured() }
-
-// Keep takes over what the same listener knew before its settings were read again: the keys of the identity provider, and the
-// Kerberos logins that must not be replayed.
+// Keep takes over what the same listener knew before its settings were read again: the Kerberos logins that must not be replayed.
 func (l *Listener) Keep(old *Listener) {
-	if l.oauth != nil && old != nil {
-		l.oauth.Keep(old.oauth)
-	}
 	if l.kerberos != nil && old != nil {
 		l.kerberos.Keep(old.kerberos)
 	}
@@ -128,7 +118,7 @@ func (l *Listener) Begin(mechanism string) sasl.Server {
 		return l.kerberos.Begin()
 	}
 	if mechanism == sasl.OAuthBearer {
-		return sasl.NewOAuthServer(l.oauth.Check)
+		return sasl.NewOAuthServer(l.checkToken)
 	}
 	if mechanism == sasl.Plain {
 		return sasl.NewPlainServer(func(user string) (string, bool) {

@@ -1,21 +1,27 @@
 package oauth
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
-	"time"
+	"slices"
+	"strings"
 
+	"gregor/internal/auth/proxy"
 	"gregor/internal/auth/tls"
+	"gregor/internal/properties"
 )
 
-// maxAnswer is the size of the largest answer of a provider, and of the largest file.
-const maxAnswer = 1 << 20
+const (
+	// maxAnswer is the size of the largest answer of a provider, and of the largest file.
+	maxAnswer    = 1 << 20
+	maxRedirects = 10
+)
 
 // newHTTP returns a client for requests to a provider. The options of the login configuration may have settings of TLS.
 func newHTTP(s Settings, options map[string]string) (*http.Client, error) {
@@ -27,74 +33,103 @@ func newHTTP(s Settings, options map[string]string) (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure, err := tls.NewClient(tls.Properties(options))
+	settings, err := tlsSettings(s, options)
 	if err != nil {
 		return nil, err
 	}
-	dialer := net.Dialer{Timeout: connect}
-	return &http.Client{Timeout: connect + read, Transport: &http.Transport{
-		DisableKeepAlives: true, // there is a request an hour, and so nothing to close
-		DialContext:       dialer.DialContext,
-		DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := dialer.DialContext(ctx, network, addr)
-			if err != nil {
-				return nil, err
-			}
-			host, _, _ := net.SplitHostPort(addr)
-			secured, err := secure.Connect(ctx, conn, host)
-			if err != nil {
-				_ = conn.Close()
-			}
-			return secured, err
-		},
-	}}, nil
+	secure, err := tls.NewClient(settings)
+	if err != nil {
+		return nil, fmt.Errorf("TLS to the identity provider: %w", err)
+	}
+	routes, err := proxy.New(s)
+	if err != nil {
+		return nil, err
+	}
+	return &http.Client{
+		Timeout:       connect + read,
+		Transport:     routes.Transport(&net.Dialer{Timeout: connect}, secure.Connect),
+		CheckRedirect: s.checkRedirect,
+	}, nil
+}
+
+// tlsSettings has Kafka's ssl.* settings from the options, as in Kafka: those of the listeners are about other peers. Java's properties
+// are those of the process, so no option can turn off what they ask for.
+func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
+	own := map[string]string{}
+	maps.Copy(own, options)
+	for property, key := range map[string]string{"https.protocols": "ssl.enabled.protocols", "https.cipherSuites": "ssl.cipher.suites"} {
+		allowed := s.list(property)
+		if allowed == nil {
+			continue
+		}
+		if chosen := Settings(tls.Properties(options)).list(key); chosen != nil {
+			allowed = slices.DeleteFunc(allowed, func(name string) bool { return !slices.Contains(chosen, name) })
+		}
+		if len(allowed) == 0 {
+			return nil, fmt.Errorf("%s and the option %s of the login configuration have nothing in common; remove one of them", property, key)
+		}
+		own[key] = strings.Join(allowed, ",")
+	}
+	return func(key string) (string, bool) {
+		if !strings.HasPrefix(key, "ssl.") {
+			return s(key)
+		}
+		value, ok := own[key]
+		return value, ok
+	}, nil
+}
+
+// checkRedirect lets a provider lead only to where the settings could, and never out of TLS.
+func (s Settings) checkRedirect(next *http.Request, before []*http.Request) error {
+	switch {
+	case len(before) > maxRedirects:
+		return fmt.Errorf("there are more than %d redirects", maxRedirects)
+	case before[len(before)-1].URL.Scheme == "https" && next.URL.Scheme != "https":
+		return errors.New("a redirect from https to http is not followed")
+	case !s.allows(AllowedURLs, next.URL.String()):
+		return fmt.Errorf("the provider redirects to this address, which is not in the list %s", AllowedURLs)
+	}
+	return nil
 }
 
 // ask sends a request and reads the whole answer. Errors do not show it, because it may have a token.
-func ask(client *http.Client, req *http.Request) ([]byte, error) {
+func ask(client *http.Client, req *http.Request) (string, error) {
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", req.URL.Redacted(), resp.Status)
+		return "", fmt.Errorf("%s answers %d %s", req.URL.Redacted(), resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
-	body, err := readAll(resp.Body)
+	text, err := readText(resp.Body)
 	if err != nil {
-		return nil, fmt.Errorf("the answer of %s: %w", req.URL.Redacted(), err)
-	}
-	return body, nil
-}
-
-func readFile(u *url.URL) ([]byte, error) {
-	f, err := os.Open(u.Path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := readAll(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", u.Path, err)
+		return "", fmt.Errorf("the answer of %s: %w", req.URL.Redacted(), err)
 	}
 	return text, nil
 }
 
-func readAll(r io.Reader) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxAnswer+1))
-	if err == nil && len(b) > maxAnswer {
-		err = errors.New("it has more than 1 MB")
+func readFile(u *url.URL) (string, error) {
+	f, err := os.Open(filePath(u))
+	if err != nil {
+		return "", err
 	}
-	return b, err
+	defer f.Close()
+	text, err := readText(f)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", f.Name(), err)
+	}
+	return text, nil
 }
 
-// modified is when a file was last changed.
-func modified(u *url.URL) time.Time {
-	if u.Scheme != "file" {
-		return time.Time{}
+// readText reads text in any of the usual encodings, with or without a byte order mark.
+func readText(r io.Reader) (string, error) {
+	b, err := io.ReadAll(io.LimitReader(r, maxAnswer+1))
+	if err != nil {
+		return "", err
 	}
-	if info, err := os.Stat(u.Path); err == nil {
-		return info.ModTime()
+	if len(b) > maxAnswer {
+		return "", errors.New("it has more than 1 MB")
 	}
-	return time.Time{}
+	return properties.Decode(b)
 }

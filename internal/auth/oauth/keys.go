@@ -1,41 +1,79 @@
 package oauth
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
+	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/MicahParks/keyfunc/v3"
-	"github.com/golang-jwt/jwt/v5"
 )
 
-// keys are the public keys of a provider (JWKS), from a URL or a file.
+const (
+	// maxJoin is how long a login waits for a request that another login has made.
+	maxJoin = 2 * time.Second
+	// minPause is the shortest time between two scheduled requests, whatever the settings say.
+	minPause = 50 * time.Millisecond
+	// maxReported is how many skipped keys of one set are named.
+	maxReported = 10
+)
+
+var (
+	errNotAnswered = errors.New("the provider has not answered yet")
+	errNoUsableKey = errors.New("it has no key that can verify tokens")
+)
+
+// keys are the keys of a provider (JWKS), from a URL or a file.
 //
-// A login that finds them too old reads them again, while all others use the ones that there are. Only logins that no key fits wait for it.
-// If the provider does not answer, the last keys stay.
+// A URL is read on a schedule by one goroutine, and on demand when no key verifies a token. A file is read when a login finds it changed.
+// Each set that can be read replaces the one before, even an empty one, so removed keys stop working. Otherwise the last set stays.
+//
+// A login whose key is known takes no lock that is held during a request, so neither the provider nor other logins can stall it.
 type keys struct {
 	address *url.URL
-	client  *http.Client
-	refresh time.Duration
+	client  *http.Client // nil for a file
+	timing  timing
+	id      string // equal for keys that are read in the same way
+	log     *slog.Logger
 
-	current atomic.Pointer[keySet] // nil: none have been read
-	reading sync.Mutex
-	// The lock guards what follows. However many logins with unknown keys there are, the provider is asked only after a pause. It grows
-	// while the provider does not answer.
-	tried           time.Time
-	failed          error // of the last time
-	pause           time.Duration
-	shortest, limit time.Duration
+	ctx       context.Context // ends with close
+	cancel    context.CancelFunc
+	started   sync.Once
+	following sync.WaitGroup
+
+	current atomic.Pointer[keySet] // nil: none has been read
+	hadKeys atomic.Bool            // some set has had a usable key
+	reading sync.Mutex             // one read at a time, so that an old answer never replaces a newer one
+
+	mu          sync.Mutex    // guards the fields below, and is never held during a request
+	failed      error         // why the last read gave no usable key
+	file        os.FileInfo   // as it was before the last read
+	demanded    chan struct{} // closed when the read that a login has begun is over; nil: there is none
+	nextDemand  time.Time     // no login begins a read before it
+	demandPause time.Duration // after the last read on demand, if that failed
 }
 
 type keySet struct {
-	find     jwt.Keyfunc
-	read     time.Time
-	modified time.Time // of a file
+	usable  []key
+	skipped []error
+}
+
+// timing says when the provider is asked.
+type timing struct {
+	refresh    time.Duration
+	backoff    time.Duration // after the first failure
+	maxBackoff time.Duration
+}
+
+// after returns the pause after one more failure.
+func (t timing) after(pause time.Duration) time.Duration {
+	return min(max(2*pause, t.backoff), t.maxBackoff)
 }
 
 func newKeys(s Settings, options map[string]string) (*keys, error) {
@@ -43,90 +81,207 @@ func newKeys(s Settings, options map[string]string) (*keys, error) {
 	if err != nil {
 		return nil, err
 	}
-	refresh, err := s.milliseconds("sasl.oauthbearer.jwks.endpoint.refresh.ms")
-	if err != nil {
+	k := &keys{address: address, log: slog.New(slog.DiscardHandler), failed: errNotAnswered}
+	if k.timing.refresh, err = s.milliseconds("sasl.oauthbearer.jwks.endpoint.refresh.ms"); err != nil {
 		return nil, err
 	}
-	shortest, err := s.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms")
-	if err != nil {
+	if k.timing.backoff, err = s.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"); err != nil {
 		return nil, err
 	}
-	limit, err := s.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")
-	if err != nil {
+	if k.timing.maxBackoff, err = s.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"); err != nil {
 		return nil, err
 	}
-	client, err := newHTTP(s, options)
-	if err != nil {
-		return nil, err
+	k.timing.backoff = max(k.timing.backoff, time.Millisecond) // zero would never grow
+	k.id = fmt.Sprint(address, k.timing)
+	if !isFile(address) {
+		if k.client, err = newHTTP(s, options); err != nil {
+			return nil, err
+		}
+		k.id += fmt.Sprintf("%v %q", k.client.Timeout, options)
 	}
-	return &keys{address: address, client: client, refresh: refresh, shortest: shortest, limit: max(shortest, limit)}, nil
+	k.ctx, k.cancel = context.WithCancel(context.Background())
+	return k, nil
 }
 
-// of finds the key of a token. It is a jwt.Keyfunc.
-func (k *keys) of(token *jwt.Token) (any, error) {
-	set := k.current.Load()
-	if set != nil && k.isOld(set) && k.reading.TryLock() {
-		k.read(set)
+// start begins to read the keys of a URL on schedule, unless that has begun.
+func (k *keys) start() {
+	if !isFile(k.address) {
+		k.started.Do(func() { k.following.Go(k.follow) })
+	}
+}
+
+func (k *keys) close() {
+	k.cancel()
+	k.following.Wait()
+}
+
+func (k *keys) follow() {
+	var backoff time.Duration
+	for {
+		k.reading.Lock()
+		err := k.read()
 		k.reading.Unlock()
-		set = k.current.Load()
-	}
-	if set != nil {
-		if key, err := set.find(token); err == nil {
-			return key, nil
+		backoff = k.timing.after(backoff)
+		pause := min(backoff, k.timing.refresh)
+		if err == nil {
+			backoff, pause = 0, k.timing.refresh
+		}
+		select {
+		case <-time.After(max(pause, minPause)):
+		case <-k.ctx.Done():
+			return
 		}
 	}
-	k.reading.Lock() // after a login that reads them now
-	defer k.reading.Unlock()
-	if k.current.Load() == set {
-		k.read(set)
-	}
-	if set = k.current.Load(); set == nil {
-		return nil, fmt.Errorf("there are no keys to check tokens with (%s): %w", keysURL, k.failed)
-	}
-	return set.find(token)
 }
 
-func (k *keys) isOld(set *keySet) bool {
-	if k.address.Scheme == "file" {
-		return !modified(k.address).Equal(set.modified)
-	}
-	return time.Since(set.read) > k.refresh
-}
-
-// read reads the keys again, unless that was tried a moment ago. The lock is held.
-func (k *keys) read(old *keySet) {
-	now := time.Now()
-	if k.address.Scheme == "file" && old != nil && !k.isOld(old) || now.Sub(k.tried) < k.pause {
-		return
-	}
-	changed := modified(k.address)
-	text, err := k.text()
-	if err == nil {
-		var set keyfunc.Keyfunc
-		if set, err = keyfunc.NewJWKSetJSON(text); err == nil {
-			k.current.Store(&keySet{set.Keyfunc, now, changed})
+// latest returns the set that a login begins with; nil if there is none.
+func (k *keys) latest() *keySet {
+	if isFile(k.address) && k.fileHasChanged() {
+		k.reading.Lock()
+		if k.fileHasChanged() {
+			_ = k.read() // it is logged, and the last set stays
 		}
+		k.reading.Unlock()
 	}
+	return k.current.Load()
+}
+
+func (k *keys) fileHasChanged() bool {
+	now, _ := os.Stat(filePath(k.address))
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if now == nil || k.file == nil {
+		return now != nil || k.file != nil
+	}
+	return !os.SameFile(now, k.file) || !now.ModTime().Equal(k.file.ModTime()) || now.Size() != k.file.Size() || now.Mode() != k.file.Mode()
+}
+
+// newerThan looks for a newer set, for a token that the old one does not verify. It returns the old one if there is none.
+//
+// Anybody can send such tokens. So all logins together begin one request at a time, and after it none for the longest backoff, or after a
+// failure for the growing one. Until then they are refused at once.
+func (k *keys) newerThan(old *keySet) *keySet {
+	k.mu.Lock()
+	running := k.demanded
+	begin := running == nil && !isFile(k.address) && !time.Now().Before(k.nextDemand)
+	if begin {
+		k.demanded = make(chan struct{})
+	}
+	k.mu.Unlock()
 	switch {
-	case err == nil && k.address.Scheme == "file":
-		k.pause = 0
-	case err == nil:
-		k.pause = k.limit
-	case k.failed == nil:
-		k.pause = k.shortest
-	default:
-		k.pause = min(2*k.pause, k.limit)
+	case begin:
+		k.readOnDemand(old)
+	case running != nil:
+		select {
+		case <-running:
+		case <-time.After(maxJoin):
+		}
 	}
-	k.tried, k.failed = time.Now(), err
+	return k.current.Load()
 }
 
-func (k *keys) text() ([]byte, error) {
-	if k.address.Scheme == "file" {
-		return readFile(k.address)
+func (k *keys) readOnDemand(old *keySet) {
+	var err error
+	k.reading.Lock()
+	outdated := k.current.Load() == old // else the schedule has just read a set
+	if outdated {
+		err = k.read()
 	}
-	req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, k.address.String(), nil)
+	k.reading.Unlock()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	close(k.demanded)
+	k.demanded = nil
+	switch {
+	case err != nil:
+		k.demandPause = k.timing.after(k.demandPause)
+		k.nextDemand = time.Now().Add(k.demandPause)
+	case outdated:
+		k.demandPause = 0
+		k.nextDemand = time.Now().Add(k.timing.maxBackoff)
+	}
+}
+
+// read reads the keys, and logs what has changed. It fails if it finds no usable key. The caller holds k.reading.
+func (k *keys) read() error {
+	text, err := k.text()
+	if k.ctx.Err() != nil {
+		return k.ctx.Err()
+	}
+	if err == nil {
+		err = k.replace(text)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.report(err)
+	k.failed = err
+	return err
+}
+
+func (k *keys) text() (string, error) {
+	if !isFile(k.address) {
+		req, err := http.NewRequestWithContext(k.ctx, http.MethodGet, k.address.String(), nil)
+		if err != nil {
+			return "", err
+		}
+		return ask(k.client, req)
+	}
+	info, err := os.Stat(filePath(k.address))
+	k.mu.Lock()
+	k.file = info
+	k.mu.Unlock()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	return ask(k.client, req)
+	if !info.Mode().IsRegular() { // to open a pipe could take for ever
+		return "", fmt.Errorf("%s is not a regular file", filePath(k.address))
+	}
+	return readFile(k.address)
+}
+
+// replace makes the keys of a text the current ones.
+func (k *keys) replace(text string) error {
+	usable, skipped, err := parseKeySet(text, isFile(k.address))
+	if err != nil {
+		return fmt.Errorf("%s: %w", k.address.Redacted(), err)
+	}
+	skipped = skipped[:min(len(skipped), maxReported)]
+	old := k.current.Swap(&keySet{usable, skipped})
+	if len(usable) == 0 {
+		err = fmt.Errorf("%s: %w", k.address.Redacted(), errNoUsableKey)
+		for _, reason := range skipped {
+			err = fmt.Errorf("%w; %w", err, reason)
+		}
+		return err
+	}
+	k.hadKeys.Store(true)
+	for _, reason := range skipped {
+		known := old != nil && slices.ContainsFunc(old.skipped, func(e error) bool { return e.Error() == reason.Error() })
+		if !known && !errors.Is(reason, errNotForSignatures) {
+			k.log.Warn("skipped a key of the identity provider; tokens that it signs are refused", "address", k.address.Redacted(), "error", reason.Error())
+		}
+	}
+	return nil
+}
+
+// report logs the result of a read if it is of another kind than the last one. The caller holds k.mu.
+func (k *keys) report(err error) {
+	wasFailing := k.failed != nil && !errors.Is(k.failed, errNotAnswered)
+	empty := errors.Is(err, errNoUsableKey)
+	switch {
+	case err == nil && wasFailing:
+		k.log.Info("read the keys of the identity provider", "address", k.address.Redacted())
+	case err == nil, wasFailing && empty == errors.Is(k.failed, errNoUsableKey):
+	case empty || !k.hadKeys.Load():
+		k.log.Warn("there are no keys of the identity provider, so all tokens are refused; retrying", "error", err.Error())
+	default:
+		k.log.Warn("cannot read the keys of the identity provider, and the last ones stay in force; retrying", "error", err.Error())
+	}
+}
+
+// missing explains why there is no usable key.
+func (k *keys) missing() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return fmt.Errorf("there are no keys to check tokens with (%s): %w", keysURL, cmp.Or(k.failed, errNoUsableKey))
 }

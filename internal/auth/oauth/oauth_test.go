@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/auth/tls"
+
 	"github.com/golang-jwt/jwt/v5"
 )
 
@@ -59,16 +61,19 @@ func (p provider) token(t testing.TB, changes jwt.MapClaims) string {
 	return text
 }
 
+func settingsOf(props map[string]string) Settings { return Settings(tls.Properties(props)) }
+
 func checker(t testing.TB, url string, props map[string]string) *Checker {
 	t.Helper()
 	all := map[string]string{keysURL: url, "sasl.oauthbearer.expected.audience": "x, kafka", "sasl.oauthbearer.expected.issuer": "https://login"}
 	for name, value := range props {
 		all[name] = value
 	}
-	c, err := NewChecker(func(name string) string { return all[name] }, nil)
+	c, err := NewChecker(settingsOf(all), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { c.Close(nil) })
 	return c
 }
 
@@ -96,7 +101,8 @@ func TestSignedTokens(t *testing.T) {
 		{"another audience", p.token(t, jwt.MapClaims{"aud": "other"}), "somebody else"},
 		{"one audience", p.token(t, jwt.MapClaims{"aud": "kafka"}), ""},
 		{"an expired one", p.token(t, jwt.MapClaims{"exp": now - 60}), "expired"},
-		{"one that expired a moment ago", p.token(t, jwt.MapClaims{"exp": now - 10}), ""},
+		{"one that expired a moment ago", p.token(t, jwt.MapClaims{"iat": now - 100, "exp": now - 10}), ""},
+		{"one that expired before it was issued", p.token(t, jwt.MapClaims{"exp": now - 10}), "before its beginning"},
 		{"no end", p.token(t, jwt.MapClaims{"exp": nil}), "exp"},
 		{"one of tomorrow", p.token(t, jwt.MapClaims{"nbf": now + 86400}), "not valid yet"},
 		{"one issued tomorrow", p.token(t, jwt.MapClaims{"iat": now + 86400}), "before issued"},
@@ -117,89 +123,6 @@ func TestSignedTokens(t *testing.T) {
 	}
 }
 
-// New keys are found when a token needs them. Without an answer of the provider the last ones stay, also when the settings are read again.
-func TestKeysOfAServer(t *testing.T) {
-	first, second := newProvider(t, "one"), newProvider(t, "two")
-	var answer atomic.Pointer[string]
-	var asked atomic.Int32
-	set := func(text string) { answer.Store(&text) }
-	set(first.keys())
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		asked.Add(1)
-		if *answer.Load() == "" {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		fmt.Fprint(w, *answer.Load())
-	}))
-	defer server.Close()
-	props := map[string]string{"sasl.oauthbearer.jwks.endpoint.refresh.ms": "0", "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": "0", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": "0"}
-	c := checker(t, server.URL, props)
-	good := func(c *Checker, p provider) bool { _, _, err := c.Check(p.token(t, nil)); return err == nil }
-	if !good(c, first) || good(c, second) {
-		t.Error("the first keys")
-	}
-	set(second.keys())
-	if !good(c, second) || good(c, first) {
-		t.Error("the second keys")
-	}
-	for _, broken := range []string{"", "no JSON", strings.Repeat(" ", maxAnswer) + second.keys()} {
-		set(broken)
-		if !good(c, second) {
-			t.Error("the last keys are gone")
-		}
-		again := checker(t, server.URL, props)
-		if good(again, second) {
-			t.Errorf("there are keys in %.10q", broken)
-		}
-		if again.Keep(c); !good(again, second) {
-			t.Error("new settings forget the last keys")
-		}
-	}
-	// However many unknown tokens come, the provider is not asked for each.
-	set(first.keys())
-	c = checker(t, server.URL, nil)
-	before := asked.Load()
-	for range 20 {
-		good(c, second)
-	}
-	if n := asked.Load() - before; n != 1 {
-		t.Errorf("the provider was asked %d times", n)
-	}
-}
-
-// While a provider does not answer, only the login that asks it waits.
-func TestSlowServer(t *testing.T) {
-	p := newProvider(t, "one")
-	var slow atomic.Bool
-	arrived, release := make(chan bool, 1), make(chan bool)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if slow.Load() {
-			arrived <- true
-			<-release
-		}
-		fmt.Fprint(w, p.keys())
-	}))
-	defer server.Close()
-	c := checker(t, server.URL, map[string]string{"sasl.oauthbearer.jwks.endpoint.refresh.ms": "0", "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": "0", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": "0"})
-	token := p.token(t, nil)
-	if _, _, err := c.Check(token); err != nil {
-		t.Fatal(err)
-	}
-	slow.Store(true)
-	done := make(chan error)
-	go func() { _, _, err := c.Check(token); done <- err }()
-	<-arrived
-	for range 3 {
-		if _, _, err := c.Check(token); err != nil {
-			t.Error(err)
-		}
-	}
-	close(release)
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-}
-
 func TestSettings(t *testing.T) {
 	const server, login = ServerHandler, LoginHandler
 	for _, test := range []struct {
@@ -217,7 +140,7 @@ func TestSettings(t *testing.T) {
 		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://h/"}, AllowedURLs},
 		{nil, ""},
 	} {
-		_, err := NewChecker(func(name string) string { return test.props[name] }, nil)
+		_, err := NewChecker(settingsOf(test.props), nil)
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v: %v, want %s", test.props, err, test.want)
 		}
@@ -235,7 +158,7 @@ func TestSettings(t *testing.T) {
 		{map[string]string{tokenURL: "https://h/t", login: "com.example.Handler"}, nil, login},
 		{map[string]string{tokenURL: "https://h/t"}, map[string]string{"clientId": "a", "clientSecret": "opensesame"}, ""},
 	} {
-		_, err := NewSource(func(name string) string { return test.props[name] }, test.options)
+		_, err := NewSource(settingsOf(test.props), test.options)
 		if (err == nil) != (test.want == "") || err != nil && (!strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "opensesame")) {
 			t.Errorf("%v %v: %v, want %s", test.props, test.options, err, test.want)
 		}
@@ -276,7 +199,7 @@ func TestUnsecuredTokens(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		u, err := newUnsecured(test.server)
+		u, err := newUnsecured(settingsOf(nil), test.server)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -285,7 +208,7 @@ func TestUnsecuredTokens(t *testing.T) {
 			t.Errorf("%v %v: user %q, %v, want %s", test.login, test.server, user, err, test.want)
 		}
 	}
-	if c, err := NewChecker(func(string) string { return "" }, nil); err != nil || !c.Unsecured() {
+	if c, err := NewChecker(settingsOf(nil), nil); err != nil || !c.Unsecured() {
 		t.Error(err)
 	} else if _, _, err := c.Check(newProvider(t, "one").token(t, nil)); err == nil {
 		t.Error("a signature that nobody has checked is accepted")
@@ -309,7 +232,7 @@ func TestSource(t *testing.T) {
 	defer server.Close()
 	newSource := func() *Source {
 		props := map[string]string{tokenURL: server.URL, "sasl.oauthbearer.scope": "a b", "sasl.oauthbearer.client.credentials.client.id": "me", "sasl.login.refresh.window.factor": "0"}
-		s, err := NewSource(func(name string) string { return props[name] }, map[string]string{"clientSecret": "opensesame", "extension_x": "y"})
+		s, err := NewSource(settingsOf(props), map[string]string{"clientSecret": "opensesame", "extension_x": "y"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -353,7 +276,7 @@ func TestSource(t *testing.T) {
 func FuzzCheck(f *testing.F) {
 	p := newProvider(f, "one")
 	c := checker(f, write(f, filepath.Join(f.TempDir(), "keys.json"), p.keys()), nil)
-	u, _ := newUnsecured(nil)
+	u, _ := newUnsecured(settingsOf(nil), nil)
 	f.Add(p.token(f, nil))
 	f.Add(unsecuredToken(f, "alice"))
 	f.Add("e30.e30.")

@@ -1,21 +1,28 @@
 package oauth
 
 import (
+	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// Settings returns the value of a setting, "" if it is not set.
-type Settings func(name string) string
+// Settings returns the value of a setting, and whether it has one. For Java's properties, whose names do not begin with "sasl.", it
+// must return the value of the whole process, which neither a listener nor a change at run time can replace.
+type Settings func(name string) (value string, ok bool)
 
 // The settings that say where keys and tokens are.
 const (
 	keysURL  = "sasl.oauthbearer.jwks.endpoint.url"
 	tokenURL = "sasl.oauthbearer.token.endpoint.url"
+)
+
+// The settings that say whose tokens are accepted.
+const (
+	issuerKey   = "sasl.oauthbearer.expected.issuer"
+	audienceKey = "sasl.oauthbearer.expected.audience"
 )
 
 var defaults = map[string]string{
@@ -32,10 +39,17 @@ var defaults = map[string]string{
 }
 
 func (s Settings) get(name string) string {
-	if value := strings.TrimSpace(s(name)); value != "" {
-		return value
+	value, _ := s(name)
+	return cmp.Or(strings.TrimSpace(value), defaults[name])
+}
+
+func (s Settings) list(name string) (list []string) {
+	for item := range strings.SplitSeq(s.get(name), ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			list = append(list, item)
+		}
 	}
-	return defaults[name]
+	return list
 }
 
 func (s Settings) number(name string) (int64, error) {
@@ -46,26 +60,13 @@ func (s Settings) number(name string) (int64, error) {
 	return n, nil
 }
 
+// maxMilliseconds is thirty years. Longer times are cut to it, so that they can be added and doubled.
+const maxMilliseconds = 1e12
+
 func (s Settings) milliseconds(name string) (time.Duration, error) {
 	n, err := s.number(name)
-	return time.Duration(n) * time.Millisecond, err
+	return time.Duration(min(n, maxMilliseconds)) * time.Millisecond, err
 }
-
-// address reads the URL of a server or of a file.
-func (s Settings) address(name string) (*url.URL, error) {
-	u, err := url.Parse(s.get(name))
-	if err != nil || u.Scheme != "file" && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		return nil, fmt.Errorf("%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
-	}
-	if allowed := s.get(AllowedURLs); allowed != "" && !slices.Contains(strings.Split(strings.ReplaceAll(allowed, " ", ""), ","), s.get(name)) {
-		return nil, fmt.Errorf("%s is not in the list %s; add it there", name, AllowedURLs)
-	}
-	return u, nil
-}
-
-// AllowedURLs lists the addresses that may be used: a system property of Java, and a setting of gregor. Without it all may, because whoever
-// writes the settings chooses them.
-const AllowedURLs = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 
 // The settings with names of Java classes.
 const (

@@ -20,6 +20,7 @@ type Source struct {
 	Extensions map[string]string
 
 	id     string // where the tokens come from
+	inFile bool
 	fetch  func(ctx context.Context) (string, error)
 	window float64       // part of a token's life after which there is a new one
 	buffer time.Duration // and how long before its end at the latest
@@ -35,6 +36,9 @@ func NewSource(s Settings, options map[string]string) (*Source, error) {
 	src := &Source{Extensions: map[string]string{}}
 	unsecured, err := s.unsecured(LoginHandler, tokenURL)
 	if err != nil {
+		return nil, err
+	}
+	if _, err := s.class(validatorClass); err != nil {
 		return nil, err
 	}
 	prefix := "extension_"
@@ -69,13 +73,13 @@ func NewSource(s Settings, options map[string]string) (*Source, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case class == "FileJwtRetriever" && address.Scheme != "file", class == "ClientCredentialsJwtRetriever" && address.Scheme == "file":
+	case class == "FileJwtRetriever" && !isFile(address), class == "ClientCredentialsJwtRetriever" && isFile(address):
 		return nil, fmt.Errorf("%s does not fit to %s", retrieverClass, tokenURL)
-	case address.Scheme == "file":
-		src.id = address.String()
+	case isFile(address):
+		src.id, src.inFile = address.String(), true
 		src.fetch = func(context.Context) (string, error) {
 			text, err := readFile(address)
-			return strings.TrimSpace(string(text)), err
+			return strings.TrimSpace(text), err
 		}
 		return src, nil
 	}
@@ -85,6 +89,21 @@ func NewSource(s Settings, options map[string]string) (*Source, error) {
 	}
 	src.fetch, src.id = e.token, strings.Join([]string{address.String(), e.id, e.secret, e.scope}, "\x00")
 	return src, nil
+}
+
+// CheckFile returns an error if the tokens come from a file, and it has none.
+func (s *Source) CheckFile() error {
+	if !s.inFile {
+		return nil
+	}
+	token, err := s.fetch(context.Background())
+	if err == nil {
+		_, err = endOf(token)
+	}
+	if err != nil {
+		return fmt.Errorf("%s=%s: %w", tokenURL, s.id, err)
+	}
+	return nil
 }
 
 // Keep takes over the token of another source, if it gets its tokens in the same way.
@@ -130,7 +149,7 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 func endOf(token string) (time.Time, error) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
-		return time.Time{}, errors.New("what came is not a JSON Web Token, which has three parts with dots between them")
+		return time.Time{}, errors.New("the token is not a JSON Web Token, which has three parts with dots between them")
 	}
 	claims, err := decode(parts[1])
 	if err != nil {
@@ -195,7 +214,7 @@ func (e *endpoint) token(ctx context.Context) (string, error) {
 		Access string `json:"access_token"`
 		ID     string `json:"id_token"`
 	}
-	if err := json.Unmarshal(text, &answer); err != nil || answer.Access+answer.ID == "" {
+	if err := json.Unmarshal([]byte(text), &answer); err != nil || answer.Access+answer.ID == "" {
 		return "", fmt.Errorf("the answer of %s has no access_token", e.address.Redacted())
 	}
 	if answer.Access == "" {

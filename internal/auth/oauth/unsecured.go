@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"gregor/internal/auth/sasl"
 )
 
 // The claims that every token has: when it was issued, and when it expires, in seconds.
@@ -21,15 +18,18 @@ const (
 
 // unsecured checks tokens without a signature, as Kafka's OAuthBearerUnsecuredValidatorCallbackHandler.
 type unsecured struct {
-	sub, scope string // names of claims
-	required   []string
-	skew       time.Duration
+	expected expectations
+	sub      string // the name of the claim
+	skew     time.Duration
 }
 
-// newUnsecured reads the options unsecuredValidator... of the login configuration.
-func newUnsecured(options map[string]string) (*unsecured, error) {
-	u := &unsecured{sub: option(options, "unsecuredValidatorPrincipalClaimName", "sub"), scope: option(options, "unsecuredValidatorScopeClaimName", "scope")}
-	u.required = strings.Fields(options["unsecuredValidatorRequiredScope"])
+// newUnsecured reads the options unsecuredValidator... of the login configuration. It refuses settings that show that somebody expects
+// signatures to be checked.
+func newUnsecured(s Settings, options map[string]string) (*unsecured, error) {
+	if err := refuseChecksOfSignatures(s); err != nil {
+		return nil, err
+	}
+	u := &unsecured{expected: newExpectations(s, options, "scope"), sub: option(options, "unsecuredValidatorPrincipalClaimName", "sub")}
 	const skew = "unsecuredValidatorAllowableClockSkewMs"
 	ms, err := strconv.ParseInt(option(options, skew, "0"), 10, 32)
 	if err != nil || ms < 0 {
@@ -37,6 +37,31 @@ func newUnsecured(options map[string]string) (*unsecured, error) {
 	}
 	u.skew = time.Duration(ms) * time.Millisecond
 	return u, nil
+}
+
+func refuseChecksOfSignatures(s Settings) error {
+	if s.get(keysURL) != "" {
+		return fmt.Errorf("%s asks to check signatures, but the class in %s checks none. Remove that class, or for tokens that "+
+			"everybody can make give this listener an empty %[1]s", keysURL, ServerHandler)
+	}
+	class, err := s.class(validatorClass)
+	if err != nil {
+		return err
+	}
+	asked := ""
+	switch {
+	case class == "BrokerJwtValidator":
+		asked = validatorClass
+	case s.get(ServerHandler) != "": // the handler for unsigned tokens has been chosen by name, and the claims are checked
+	case s.get(issuerKey) != "":
+		asked = issuerKey
+	case s.get(audienceKey) != "":
+		asked = audienceKey
+	}
+	if asked != "" {
+		return fmt.Errorf("%s is set, but %s is not, so everybody could make a token. Set it to the keys of your identity provider (JWKS)", asked, keysURL)
+	}
+	return nil
 }
 
 func option(options map[string]string, name, def string) string {
@@ -69,14 +94,8 @@ func (u *unsecured) check(token string, now time.Time) (user string, expires tim
 	if issued, ok := timeOf(claims[issuedClaim]); claims[issuedClaim] != nil && (!ok || issued.After(now.Add(u.skew)) || !expires.After(issued)) {
 		return "", expires, errors.New("the token was issued in the future, or after its end (claim iat)")
 	}
-	scopes, err := scopeOf(claims[u.scope])
-	if err != nil {
-		return "", expires, fmt.Errorf("claim %s: %w", u.scope, err)
-	}
-	for _, scope := range u.required {
-		if !slices.Contains(scopes, scope) {
-			return "", expires, &sasl.TokenError{Status: "insufficient_scope", Scope: "[" + strings.Join(u.required, ", ") + "]", Reason: "the token lacks the scope " + scope}
-		}
+	if err := u.expected.check(claims); err != nil {
+		return "", expires, err
 	}
 	if user, _ = claims[u.sub].(string); strings.TrimSpace(user) == "" {
 		return "", expires, fmt.Errorf("the token does not say whose it is (claim %s)", u.sub)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/auth/tls"
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 	kgooauth "github.com/twmb/franz-go/pkg/sasl/oauth"
@@ -59,7 +60,10 @@ func bearer(props map[string]string) (kgosasl.Mechanism, error) {
 			options = m.Options
 		}
 	}
-	tokens, err := oauth.NewSource(settings(props, oauth.AllowedURLs), options)
+	tokens, err := oauth.NewSource(oauth.Settings(tls.Properties(props)), options)
+	if err == nil {
+		err = tokens.CheckFile()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", where, err)
 	}

@@ -1,0 +1,71 @@
+package oauth
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/auth/sasl"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// expectations are what the claims of a token must say, with a signature or without.
+type expectations struct {
+	audience []string // one of them must be in the token; nil: any
+	issuer   string   // "": any
+	scope    string   // the name of the claim
+	scopes   []string // all of them must be in the token
+}
+
+// newExpectations reads the settings, and the options of the login configuration. scope is the claim of scopes, unless an option names
+// another.
+func newExpectations(s Settings, options map[string]string, scope string) expectations {
+	return expectations{
+		audience: s.list(audienceKey),
+		issuer:   s.get(issuerKey),
+		scope:    option(options, "unsecuredValidatorScopeClaimName", scope),
+		scopes:   strings.Fields(options["unsecuredValidatorRequiredScope"]),
+	}
+}
+
+func (e expectations) check(claims jwt.MapClaims) error {
+	if issuer, _ := claims.GetIssuer(); e.issuer != "" && issuer != e.issuer {
+		return fmt.Errorf("the token is of another issuer: %.100q, not %q (%s)", issuer, e.issuer, issuerKey)
+	}
+	audience, _ := claims.GetAudience()
+	if e.audience != nil && !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(e.audience, a) }) {
+		return fmt.Errorf("the token is for somebody else: %.100q, not %q (%s)", []string(audience[:min(len(audience), 10)]), e.audience, audienceKey)
+	}
+	scopes, err := scopeOf(claims[e.scope])
+	if err != nil {
+		return fmt.Errorf("claim %s: %w", e.scope, err)
+	}
+	for _, scope := range e.scopes {
+		if !scopes[scope] {
+			return &sasl.TokenError{Status: "insufficient_scope", Scope: "[" + strings.Join(e.scopes, ", ") + "]", Reason: "the token lacks the scope " + scope}
+		}
+	}
+	return nil
+}
+
+// scopeOf reads a claim that is a text with blanks between the scopes, or a list of texts.
+func scopeOf(claim any) (map[string]bool, error) {
+	scopes := map[string]bool{}
+	switch claim := claim.(type) {
+	case string:
+		for scope := range strings.FieldsSeq(claim) {
+			scopes[scope] = true
+		}
+	case []any:
+		for _, one := range claim {
+			text, ok := one.(string)
+			if !ok || scopes[strings.TrimSpace(text)] {
+				return nil, errors.New("it must be a list of different texts")
+			}
+			scopes[strings.TrimSpace(text)] = true
+		}
+	}
+	return scopes, nil
+}
