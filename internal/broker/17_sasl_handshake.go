@@ -20,7 +20,6 @@ func (n *node) saslHandshake(_ context.Context, r *server.Request) {
 	case err == nil:
 		r.Reply(resp)
 	case errors.Is(err, server.ErrMechanism):
-		r.Conn.Warn("login failed", "mechanism", mechanism, "error", err.Error())
 		resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		r.ReplyRefused(resp)
 	default:

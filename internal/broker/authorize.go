@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
+	"gregor/internal/logging"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
 
@@ -65,9 +66,16 @@ func (n *authorizingNode) TopicName(byID bool, name string, id [16]byte) string 
 }
 
 // LogDenial writes one line a minute for each client, operation and resource.
+//
+// Each request and operation is a class with a share of its own, and so are the topics that exist. So a client cannot hide a denial
+// behind many others that are easier to cause, or behind names that it has made up.
 func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string, reason acl.Reason) {
 	resource := acl.Resource(kind, name)
-	times, ok := n.server.MayLog(strings.Join([]string{"denied", c.Client.Principal, c.Host, acl.OperationName(op), resource}, "\x00"))
+	class := "denials of " + acl.OperationName(op) + " in " + kmsg.NameForKey(c.Key)
+	if kind == topics && n.image().Topic(name) == nil {
+		class += " for unknown topics"
+	}
+	times, ok := n.server.MayLog(logging.SourceOf(c.Client.Principal, c.Host), class, c.Host+" "+resource)
 	if ok {
 		n.audit.LogAttrs(n.server.Context(), slog.LevelInfo, "denied", slog.String("principal", strings.Clone(c.Client.Principal)), slog.String("host", strings.TrimPrefix(c.Host, "/")),
 			slog.String("operation", acl.OperationName(op)), slog.String("resource", resource), slog.String("request", kmsg.NameForKey(c.Key)),

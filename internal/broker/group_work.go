@@ -12,6 +12,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/logging"
 )
 
 // stateTimeout is how long a request waits for share coordinators.
@@ -85,7 +86,7 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 // finish tells a group the outcome of its work.
 func (b *Broker) finish(w group.Work) *kerr.Error {
 	if w.Error != "" && !b.server.IsClosing() {
-		if times, ok := b.server.MayLog("work of group " + w.Group); ok {
+		if times, ok := b.server.MayLog(logging.Source{}, "work of groups", w.Group); ok {
 			b.log.Warn("cannot prepare the topics of a group, so its members wait", "group", w.Group, "error", w.Error, "times", times)
 		}
 	}

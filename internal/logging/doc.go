@@ -3,4 +3,5 @@
 //
 //	logs.go     the loggers of the parts, their levels, and the last lines in memory
 //	handler.go  the form of a line
+//	limiter.go  how many lines a client can cause; source.go: who counts as one client
 package logging

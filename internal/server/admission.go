@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/logging"
 )
 
 // admit waits until the limits allow one more connection, counts it and returns true. If the connection is refused,
@@ -34,7 +35,7 @@ func (s *Server) admit(c *Conn) bool {
 			})
 		}
 		s.mu.Unlock()
-		if times, ok := s.logLimit.allow("refused "+c.host, now); ok {
+		if times, ok := s.MayLog(logging.SourceOf("", c.host), "refused connections", c.host); ok {
 			s.log.Warn("connection refused", "address", c.net.RemoteAddr().String(), "listener", c.listener, "reason", refused, "occurrences", times)
 		}
 		c.cancel()
@@ -80,7 +81,7 @@ func (s *Server) await(c *Conn, now time.Time) (refused string) {
 		s.mu.Unlock()
 		if full != "" && !logged {
 			logged = true
-			if times, ok := s.logLimit.allow("full "+c.listener, time.Now()); ok {
+			if times, ok := s.MayLog(logging.Source{}, "full listeners", c.listener); ok {
 				s.log.Warn("connection limit reached: new connections wait until others close", "listener", c.listener, "limit", full, "occurrences", times)
 			}
 		}

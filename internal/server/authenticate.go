@@ -40,12 +40,33 @@ func (c *Conn) authenticate() error {
 	defer c.chargeHandshake()()
 	principal, err := a.Authenticate(ctx)
 	if err != nil {
+		if !isDisconnect(err) { // a check of the port connects and leaves
+			c.reportLogin(LoginResult{Mechanism: CertificateMechanism, Claimed: certificateSubject(err), Err: err})
+		}
 		return &handshakeError{err}
 	}
 	if principal != "" {
 		c.principal = principal
+		c.reportLogin(LoginResult{Mechanism: CertificateMechanism})
 	}
 	return nil
+}
+
+// explainedError is an error of an [Authenticator] that knows its cause.
+type explainedError interface {
+	error
+	// Explanation says what is wrong and what to change.
+	Explanation() string
+	// Subject is the subject of the certificate that the client has shown, unverified; "" if there was none.
+	Subject() string
+}
+
+// certificateSubject returns the subject of the certificate that an error is about, or "".
+func certificateSubject(err error) string {
+	if explained, ok := errors.AsType[explainedError](err); ok {
+		return clip(explained.Subject())
+	}
+	return ""
 }
 
 // handshakeError is the error of a failed handshake.
@@ -56,6 +77,9 @@ func (e *handshakeError) Unwrap() error { return e.err }
 
 // explain says what is wrong and what to change.
 func (e *handshakeError) explain() string {
+	if explained, ok := errors.AsType[explainedError](e.err); ok && explained.Explanation() != "" {
+		return explained.Explanation()
+	}
 	var noTLS tls.RecordHeaderError
 	var remote *net.OpError
 	switch {

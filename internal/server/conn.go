@@ -58,6 +58,8 @@ type Conn struct {
 	closeOnce sync.Once
 	reason    string
 
+	tokenID atomic.Pointer[string] // the delegation token of the last login; nil: none
+
 	software atomic.Value // string: name and version of the client's library (KIP-511)
 }
 
@@ -200,7 +202,7 @@ func (c *Conn) flush() (full bool) {
 // closeAfter closes the connection after an error of the reader. It logs the error, unless the client just disconnected.
 func (c *Conn) closeAfter(err error) {
 	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), errors.Is(err, errConnClosing), isReset(err):
+	case isDisconnect(err), errors.Is(err, errConnClosing):
 		c.close("peer closed")
 	case errors.Is(err, errLoginFailed), errors.Is(err, errExpired): // a failed login is in the log already
 		c.close(err.Error())
@@ -211,18 +213,21 @@ func (c *Conn) closeAfter(err error) {
 	}
 }
 
-// Refuse closes the connection of a client whose request cannot be answered, and logs why.
-func (c *Conn) Refuse(err error) {
-	c.Warn("closing connection: "+describeInvalid(err), "error", err.Error())
-	c.close(err.Error())
+// isDisconnect reports whether an error says only that the connection has ended.
+func isDisconnect(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || isReset(err)
 }
 
-// Warn logs a warning about the client, at most once a minute for each address and message. "occurrences" counts the
-// warnings since the last line.
-func (c *Conn) Warn(message string, args ...any) {
-	if times, ok := c.server.logLimit.allow(message+c.host, time.Now()); ok {
-		c.server.log.Warn(message, append([]any{"address", c.net.RemoteAddr().String(), "listener", c.listener, "occurrences", times}, args...)...)
+// Refuse closes the connection of a client whose request cannot be answered, and logs why.
+func (c *Conn) Refuse(err error) {
+	message := "closing connection: " + describeInvalid(err)
+	args := []any{"error", err.Error()}
+	subject := certificateSubject(err)
+	if subject != "" {
+		args = append(args, "subject", subject)
 	}
+	c.warn("closed connections", message+subject, message, args...)
+	c.close(err.Error())
 }
 
 // dispatch decodes one request and calls its handler. An error closes the connection, as in Kafka: the client could not

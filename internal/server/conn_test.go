@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/wire"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,8 +20,6 @@ import (
 
 // A bad request closes only its own connection. The log says why.
 func TestBadInputClosesOnlyItsConnection(t *testing.T) {
-	ts := start(t, nil)
-	other := ts.dial()
 	header := func(key, version int16, body ...byte) []byte {
 		b := binary.BigEndian.AppendUint16(nil, uint16(key))
 		b = binary.BigEndian.AppendUint16(b, uint16(version))
@@ -54,15 +51,14 @@ func TestBadInputClosesOnlyItsConnection(t *testing.T) {
 		{"a TLS hello", []byte{0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc}, "the client speaks TLS"},
 		{"a ZooKeeper client", kit.Frame(make([]byte, 45)...), "the client speaks ZooKeeper's protocol"},
 	} {
-		ts.logLimit.mu.Lock()
-		ts.logLimit.last = nil
-		ts.logLimit.mu.Unlock()
+		ts := start(t, nil) // a server logs the same mistake only once
+		other := ts.dial()
 		c := ts.dial()
 		c.Write(tc.bytes)
 		c.Ended()
 		kit.Until(t, tc.name+" is logged: "+tc.log, func() bool { return strings.Contains(ts.logged.String(), tc.log) })
+		ask(other) // still works
 	}
-	ask(other) // still works
 }
 
 // A client that repeats the same mistake is logged only once per interval.
@@ -76,9 +72,9 @@ func TestBadInputIsLoggedOnce(t *testing.T) {
 	if n := strings.Count(ts.logged.String(), "the client speaks HTTP"); n != 1 {
 		t.Errorf("%d lines", n)
 	}
-	s, now := &ts.logLimit, time.Now().Add(time.Hour)
-	if times, ok := s.allow("closing connection: "+describeInvalid(&wire.FrameSizeError{Size: 0x47455420})+"/127.0.0.1", now); !ok || times != 20 {
-		t.Errorf("an hour later: %d times, %v", times, ok)
+	ts.logLimit.Close()
+	if want := `kind="closed connections" repeated=19`; !strings.Contains(ts.logged.String(), want) {
+		t.Errorf("the log lacks %s:\n%s", want, ts.logged.String())
 	}
 }
 

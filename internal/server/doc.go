@@ -8,7 +8,7 @@
 //	server.go, listeners.go, close.go   listeners and the life of a connection
 //	conn.go, request.go, api.go         from a frame to the function that answers it
 //	socket*.go                          reads and writes of a socket
-//	login.go                            clients that log in with SASL
+//	authenticate.go, login*.go          clients that log in with a certificate or with SASL
 //	replies.go, writer*.go, workers.go  the order of the responses, and which goroutine writes them
 //	postpone.go                         work that requests share if they arrive at once
 //	mute.go                             clients that exceed a quota

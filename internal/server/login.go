@@ -83,12 +83,15 @@ func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err 
 	}
 	mechanisms = l.rules.Mechanisms()
 	if !slices.Contains(mechanisms, mechanism) {
+		c.loginFailed(LoginResult{Mechanism: mechanism, Again: l.done, Err: ErrMechanism})
 		return mechanisms, ErrMechanism
 	}
 	if !l.done {
 		l.mechanism = mechanism
 	} else if mechanism != l.mechanism {
-		return mechanisms, fmt.Errorf("%w: the connection has logged in with %s, and must again", ErrMechanism, l.mechanism)
+		err = fmt.Errorf("%w: the connection has logged in with %s, and must again", ErrMechanism, l.mechanism)
+		c.loginFailed(LoginResult{Mechanism: mechanism, Again: true, Err: err})
+		return mechanisms, err
 	}
 	l.exchange, l.raw, l.began = l.rules.Begin(mechanism), raw, now
 	return mechanisms, nil
@@ -110,7 +113,7 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 		problem = err
 	}
 	if problem != nil && (err == nil || l.exchange.Terms().Problem == nil) { // once for each login
-		c.Warn("login failed", "user", clip(l.exchange.Claimed()), "mechanism", l.mechanism, "error", problem.Error())
+		c.loginFailed(LoginResult{Mechanism: l.mechanism, Claimed: l.exchange.Claimed(), Again: l.done, Err: problem})
 	}
 	if err != nil {
 		return nil, 0, err
@@ -123,6 +126,7 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 		l.timeout.Stop()
 	}
 	terms := l.exchange.Terms()
+	c.loginSucceeded(LoginResult{Mechanism: l.mechanism, Claimed: l.exchange.Claimed(), Again: l.done}, terms.Token)
 	l.done, l.exchange, l.raw, l.token, l.expires = true, nil, false, terms.Token, time.Time{}
 	session = l.rules.Session(l.mechanism)
 	if terms.ExpiresMs > 0 { // a client may stay no longer than its credential is valid
@@ -151,15 +155,6 @@ func (c *Conn) Mechanism() string {
 		return ""
 	}
 	return c.login.mechanism
-}
-
-// clip shortens what a client says it is, for the log.
-func clip(user string) string {
-	const most = 100
-	if len(user) > most {
-		return user[:most] + "..."
-	}
-	return user
 }
 
 // ReplyRefused answers a client that could not log in, after connection.failed.authentication.delay.ms, and closes the connection. It

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"log/slog"
 	"net"
 	"testing"
 	"time"
@@ -24,7 +25,12 @@ func (onlyAlice) Begin(string) sasl.Server {
 // A client may log in again after a second, with the same mechanism.
 func TestLoginAgainAfter(t *testing.T) {
 	var rules Login = onlyAlice{}
-	c := &Conn{server: &Server{login: func(string) Login { return rules }}, principal: Anonymous, login: &loginState{rules: rules, timeout: time.NewTimer(time.Hour)}}
+	var results []LoginResult
+	s := &Server{login: func(string) Login { return rules }, log: slog.New(slog.DiscardHandler)}
+	s.logLimit, s.onLogin = newLogLimiter(s.log), func(_ *Conn, r LoginResult) { results = append(results, r) }
+	defer s.logLimit.Close()
+	socket, _ := net.Pipe()
+	c := &Conn{server: s, net: socket, principal: Anonymous, login: &loginState{rules: rules, timeout: time.NewTimer(time.Hour)}}
 	login := func() error {
 		if _, err := c.BeginLogin(sasl.Plain, false); err != nil {
 			return err
@@ -45,6 +51,9 @@ func TestLoginAgainAfter(t *testing.T) {
 	}
 	if err := login(); err != nil {
 		t.Error(err)
+	}
+	if len(results) != 3 || results[0].Again || results[1].Err == nil || results[2] != (LoginResult{Mechanism: sasl.Plain, Claimed: "alice", Again: true}) {
+		t.Errorf("reported %+v, want a first login, a failed one and a repeated one", results)
 	}
 	rules, c.login.began = nobody{}, time.Now().Add(-againAfter)
 	if err := login(); !errors.Is(err, ErrMechanism) {

@@ -1,60 +1,33 @@
 package server
 
 import (
-	"sync"
-	"time"
+	"log/slog"
+
+	"gregor/internal/logging"
 )
 
-// logLimiter limits how often the same warning is logged, so that one faulty client does not flood the log: one line
-// per interval, with the number of occurrences.
-type logLimiter struct {
-	mu   sync.Mutex
-	last map[string]*loggedLine
+// linesPerShare is how many different lines of one class a user or an address can cause in a minute.
+const linesPerShare = 50
+
+// newLogLimiter returns a limiter that says in the log what it has left out.
+func newLogLimiter(log *slog.Logger) *logging.Limiter {
+	return logging.NewLimiter(linesPerShare, func(left logging.LeftOut) {
+		log.Info("lines were left out of the log", "source", left.Source.String(), "kind", left.Class, "repeated", left.Repeats, "others", left.Excess)
+	})
 }
 
-type loggedLine struct {
-	at    time.Time
-	times int // occurrences since then
+// MayLog reports whether a line may be logged now, as [logging.Limiter.Allow] does.
+func (s *Server) MayLog(source logging.Source, class, text string) (times int, ok bool) {
+	return s.logLimit.Allow(source, class, text)
 }
 
-// MayLog reports whether a line of this kind may be logged now: one a minute. times is the number of occurrences since the last line.
-func (s *Server) MayLog(kind string) (times int, ok bool) {
-	return s.logLimit.allow(kind, time.Now())
-}
+// Warn logs a warning about the client, at most once a minute for each address and message. The message must be a fixed text.
+func (c *Conn) Warn(message string, args ...any) { c.warn(message, "", message, args...) }
 
-const (
-	lineInterval = time.Minute
-	// maxLineKinds bounds the memory. All further kinds share one entry.
-	maxLineKinds = 1000
-)
-
-// allow reports whether a line of this kind may be logged now. times is the number of occurrences since the last line.
-func (s *logLimiter) allow(kind string, now time.Time) (times int, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.last == nil {
-		s.last = map[string]*loggedLine{}
+// warn logs a warning at most once a minute for each address, class and text. "occurrences" counts the warnings since the last line.
+// Any goroutine may call it, so it does not read the principal, which a login changes.
+func (c *Conn) warn(class, text, message string, args ...any) {
+	if times, ok := c.server.logLimit.Allow(logging.SourceOf("", c.host), class, c.host+" "+text); ok {
+		c.server.log.Warn(message, append([]any{"address", c.net.RemoteAddr().String(), "listener", c.listener, "occurrences", times}, args...)...)
 	}
-	if s.last[kind] == nil && len(s.last) >= maxLineKinds {
-		for k, old := range s.last {
-			if now.Sub(old.at) >= lineInterval {
-				delete(s.last, k)
-			}
-		}
-		if len(s.last) >= maxLineKinds {
-			kind = ""
-		}
-	}
-	it := s.last[kind]
-	if it == nil {
-		s.last[kind] = &loggedLine{at: now}
-		return 1, true
-	}
-	it.times++
-	if now.Sub(it.at) < lineInterval {
-		return 0, false
-	}
-	times = it.times
-	*it = loggedLine{at: now}
-	return times, true
 }

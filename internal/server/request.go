@@ -28,6 +28,9 @@ type Request struct {
 	work   *work         // nil: its time is not measured
 	// Amend completes the response before Reply sends it; nil: nothing is missing.
 	Amend func(kmsg.Response)
+	// Observe is called once when the request ends, also if its client is gone: with the complete response, or with nil if there is
+	// none. It must not block, and may be nil.
+	Observe func(kmsg.Response)
 	// MayBlock says that the goroutine that ends the request may block until the client has read the response.
 	MayBlock bool
 }
@@ -39,9 +42,17 @@ func (r *Request) Reply(resp kmsg.Response) {
 	if r.Amend != nil {
 		r.Amend(resp)
 	}
+	r.observe(resp)
 	r.throttle(resp)
 	resp.SetVersion(r.Version)
 	r.replyAs(resp)
+}
+
+func (r *Request) observe(resp kmsg.Response) {
+	if observe := r.Observe; observe != nil {
+		r.Observe = nil
+		observe(resp)
+	}
 }
 
 // replyAs sends the response in the version that resp already has.
@@ -149,6 +160,7 @@ func (r *Request) refuseVersion(api *API) {
 // finish passes the response to the connection's queue and releases the request's memory. If this call gets the right
 // to write, it writes the response: here if this goroutine may block, otherwise on a worker.
 func (r *Request) finish(out outgoing) {
+	r.observe(nil)
 	if s := r.Conn.server; r.began != 0 {
 		if s.reached(&s.stats.of(r.Key).Answered, r.began); !r.pooled {
 			s.stats.Responses.Add(1)

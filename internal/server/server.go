@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/internal/wire"
 )
 
@@ -27,6 +28,8 @@ type Options struct {
 	NewState func() any
 	// Login returns how the clients of a listener log in, or nil if they need not. nil: no listener asks for it.
 	Login func(listener string) Login
+	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must not block, and may be nil.
+	OnLogin func(*Conn, LoginResult)
 	// Authorize decides, before its function, what is left of a request. If nothing is, it ends the request and returns false. nil:
 	// everybody may do everything.
 	Authorize func(*Request) bool
@@ -42,6 +45,7 @@ type Server struct {
 	maxConnections func() int
 	newState       func() any
 	login          func(listener string) Login
+	onLogin        func(*Conn, LoginResult)
 	authorize      func(*Request) bool
 	quota          TimeQuota
 	began          time.Time // the clock of Conn.mutedUntil
@@ -55,7 +59,7 @@ type Server struct {
 	loginBudget loginBudget
 
 	unsubscribe func()
-	logLimit    logLimiter
+	logLimit    *logging.Limiter
 	stats       Stats
 
 	ctx    context.Context
@@ -99,6 +103,7 @@ func New(o Options) *Server {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
+	s.logLimit, s.onLogin = newLogLimiter(s.log), o.OnLogin
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.budget = newBudget(-1)
 	s.configure(o.Config.Load())

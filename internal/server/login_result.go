@@ -1,0 +1,51 @@
+package server
+
+// CertificateMechanism is the mechanism of a [LoginResult] for a TLS handshake, as Kafka names it.
+const CertificateMechanism = "SSL"
+
+// LoginResult is the end of a login with SASL, or of a TLS handshake that failed or in which the client showed a certificate.
+type LoginResult struct {
+	Mechanism string
+	Claimed   string // who the client said it is: a user, the id of a token, or the subject of a certificate; may be ""
+	Again     bool   // the connection had logged in before (KIP-368)
+	Err       error  // nil: the client is now [Conn.Principal]
+}
+
+// TokenID returns the id of the delegation token with which the client has logged in, or "".
+func (c *Conn) TokenID() string {
+	if id := c.tokenID.Load(); id != nil {
+		return *id
+	}
+	return ""
+}
+
+func (c *Conn) loginSucceeded(result LoginResult, withToken bool) {
+	var id *string
+	if withToken {
+		id = new(result.Claimed)
+	}
+	c.tokenID.Store(id)
+	c.reportLogin(result)
+}
+
+// loginFailed logs a failed SASL login, once a minute for each address, user and mechanism.
+func (c *Conn) loginFailed(result LoginResult) {
+	user, mechanism := clip(result.Claimed), clip(result.Mechanism)
+	c.warn("failed logins", mechanism+" "+user, "login failed", "user", user, "mechanism", mechanism, "error", result.Err.Error())
+	c.reportLogin(result)
+}
+
+func (c *Conn) reportLogin(result LoginResult) {
+	if c.server.onLogin != nil {
+		c.server.onLogin(c, result)
+	}
+}
+
+// clip shortens what a client says about itself, for the log.
+func clip(text string) string {
+	const most = 100
+	if len(text) > most {
+		return text[:most] + "..."
+	}
+	return text
+}
