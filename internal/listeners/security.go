@@ -119,7 +119,7 @@ func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, err
 	if !UsesTLS(l) {
 		return dial, nil
 	}
-	client, err := tls.NewClient(TLSSettings(s.live, l))
+	client, err := tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
 	if err != nil {
 		return nil, fmt.Errorf("connections to listener %s: %w", l.Name, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 // Client is the settings of connections that this process makes. New connections use the settings and stores as they are now.
 type Client struct {
 	settings Settings
+	log      *slog.Logger
 	mu       sync.Mutex
 	tried    state // of the last attempt to read them
 	current  *clientConfig
@@ -31,9 +33,14 @@ type clientConfig struct {
 // NewClient reads a client's settings, and the stores that they name. With a key store it shows its certificate to servers that ask. It
 // calls s again for each connection.
 func NewClient(s Settings) (*Client, error) {
-	c := &Client{settings: s, tried: s.state()}
+	return NewLoggingClient(s, slog.New(slog.DiscardHandler))
+}
+
+// NewLoggingClient is NewClient with a log for what the revocation checks notice later.
+func NewLoggingClient(s Settings, log *slog.Logger) (*Client, error) {
+	c := &Client{settings: s, log: log, tried: s.state()}
 	var err error
-	c.current, err = readClient(s)
+	c.current, err = readClient(s, revocationHistory{log: log})
 	return c, err
 }
 
@@ -46,20 +53,20 @@ func (c *Client) latest() *clientConfig {
 	defer c.mu.Unlock()
 	if now := c.settings.state(); now != c.tried {
 		c.tried = now
-		if read, err := readClient(c.settings); err == nil {
+		if read, err := readClient(c.settings, revocationHistory{c.log, c.current.verifier.revocation}); err == nil {
 			c.current = read
 		}
 	}
 	return c.current
 }
 
-func readClient(s Settings) (*clientConfig, error) {
+func readClient(s Settings, h revocationHistory) (*clientConfig, error) {
 	c, err := s.base()
 	if err != nil {
 		return nil, err
 	}
 	read := &clientConfig{Config: c}
-	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageServerAuth, &read.warnings); err != nil {
+	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageServerAuth, h, &read.warnings); err != nil {
 		return nil, err
 	}
 	if store := s.keyStore(); store.given() {
@@ -84,8 +91,8 @@ func readClient(s Settings) (*clientConfig, error) {
 }
 
 // verify checks the certificate of a server, and that it is for the host.
-func (c *clientConfig) verify(ctx context.Context, certs []*x509.Certificate, host string) error {
-	if _, err := c.verifier.verify(ctx, peer{certs: certs}); err != nil || !c.checkHost {
+func (c *clientConfig) verify(ctx context.Context, certs []*x509.Certificate, staple []byte, host string) error {
+	if _, err := c.verifier.verify(ctx, peer{certs: certs, staple: staple}); err != nil || !c.checkHost {
 		return err
 	}
 	return verifyHost(certs[0], host)
@@ -96,18 +103,26 @@ func (c *Client) Connect(ctx context.Context, conn net.Conn, host string) (net.C
 	latest := c.latest()
 	config := latest.Clone()
 	config.ServerName = host
-	config.VerifyConnection = func(state tls.ConnectionState) error { return latest.verify(ctx, state.PeerCertificates, host) }
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		return latest.verify(ctx, state.PeerCertificates, state.OCSPResponse, host)
+	}
 	secure := tls.Client(conn, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, &HandshakeError{Host: host, Err: err}
 	}
-	return &clientConn{secure}, nil
+	return c.watchRevocation(secure)
 }
 
 // clientConn closes without a close_notify: see [Conn.Close].
-type clientConn struct{ *tls.Conn }
+type clientConn struct {
+	*tls.Conn
+	watch revocationWatch
+}
 
-func (c *clientConn) Close() error { return c.NetConn().Close() }
+func (c *clientConn) Close() error {
+	c.watch.end()
+	return c.NetConn().Close()
+}
 
 // HandshakeError says why a TLS connection was not made.
 type HandshakeError struct {

@@ -40,12 +40,13 @@ type Conn struct {
 	*tls.Conn
 	out    *gatherer
 	server *Server
+	watch  revocationWatch
 }
 
 // Accept makes a connection a secure one. The handshake happens in Authenticate, or with the first read or write.
 func (s *Server) Accept(conn net.Conn) *Conn {
 	out := &gatherer{Conn: conn, in: conn}
-	return &Conn{tls.Server(out, s.outer), out, s}
+	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s}
 }
 
 // Authenticate does the handshake, and returns the principal of the client's certificate, "" without one.
@@ -56,6 +57,9 @@ func (c *Conn) Authenticate(ctx context.Context) (principal string, err error) {
 	certs := c.ConnectionState().PeerCertificates
 	if len(certs) == 0 {
 		return "", nil
+	}
+	if err := c.watchRevocation(certs); err != nil {
+		return "", err
 	}
 	name, err := c.server.current.Load().rules.Name(certs[0])
 	return "User:" + name, err
@@ -83,7 +87,10 @@ func (c *Conn) ReadFromSocket(r io.Reader) { c.out.in = r }
 
 // Close ends the connection at once. It sends no close_notify, which would wait for a peer that does not read: Kafka's frames have a
 // length, so nobody takes half of one for a whole.
-func (c *Conn) Close() error { return c.out.Conn.Close() }
+func (c *Conn) Close() error {
+	c.watch.end()
+	return c.out.Conn.Close()
+}
 
 // gatherer collects the records that one Write makes: package tls writes each by itself, 16 KB at a time.
 type gatherer struct {

@@ -41,7 +41,7 @@ type serverConfig struct {
 // NewServer reads the settings of a listener, and the stores that they name. It calls s again from time to time, on any goroutine.
 func NewServer(s Settings, log *slog.Logger) (*Server, error) {
 	server := &Server{settings: s, log: log, tried: s.state()}
-	read, err := readServer(s)
+	read, err := readServer(s, server.revocationHistory())
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func NewServer(s Settings, log *slog.Logger) (*Server, error) {
 	return server, nil
 }
 
-func readServer(s Settings) (*serverConfig, error) {
+func readServer(s Settings, h revocationHistory) (*serverConfig, error) {
 	keys, read := s.keyStore(), &serverConfig{}
 	if !keys.given() {
 		return nil, errors.New("ssl.keystore.location is not set: a TLS listener needs a certificate")
@@ -69,7 +69,7 @@ func readServer(s Settings) (*serverConfig, error) {
 	}
 	read.warnings.addAll(keys.warnings)
 	c.Certificates, read.leaf = pairs, pairs[0].Leaf
-	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageClientAuth, &read.warnings); err != nil {
+	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageClientAuth, h, &read.warnings); err != nil {
 		return nil, err
 	}
 	c.ClientCAs = read.verifier.roots
@@ -122,7 +122,7 @@ func (s *Server) Reload() {
 		return
 	}
 	s.tried = now
-	read, err := readServer(s.settings)
+	read, err := readServer(s.settings, s.revocationHistory())
 	if err == nil {
 		err = s.replaces(read, s.settings)
 	}
@@ -136,7 +136,7 @@ func (s *Server) Reload() {
 
 // Check tells whether the server could use other settings.
 func (s *Server) Check(settings Settings) error {
-	read, err := readServer(settings)
+	read, err := readServer(settings, s.revocationHistory())
 	if err != nil {
 		return err
 	}

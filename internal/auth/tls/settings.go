@@ -29,8 +29,9 @@ var keys = [...]string{
 
 // state is the settings and the files of the stores at one time. It changes when any of them does.
 type state struct {
-	values [len(keys)]string
-	stamps [2]stamp
+	values     [len(keys)]string
+	stamps     [2]stamp
+	revocation string
 }
 
 func (s Settings) state() (st state) {
@@ -40,6 +41,7 @@ func (s Settings) state() (st state) {
 		}
 	}
 	st.stamps = [2]stamp{s.keyStore().stamp(), s.trustStore().stamp()}
+	st.revocation = s.revocationState()
 	return st
 }
 
@@ -86,21 +88,21 @@ func (s Settings) trustStore() *store {
 }
 
 // roots is the certificates of the trust store; nil, if there is none, for those of the system.
-func (s Settings) roots(usage x509.ExtKeyUsage, w *warnings) (*x509.CertPool, error) {
+func (s Settings) roots(usage x509.ExtKeyUsage, w *warnings) (*x509.CertPool, []*x509.Certificate, error) {
 	store := s.trustStore()
 	if !store.given() {
-		return nil, s.checkNoTrustStore(usage)
+		return nil, nil, s.checkNoTrustStore(usage)
 	}
 	certs, err := store.trusted(usage)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	w.addAll(store.warnings)
 	pool := x509.NewCertPool()
 	for _, c := range certs {
 		pool.AddCert(c)
 	}
-	return pool, nil
+	return pool, certs, nil
 }
 
 // base has what servers and clients have in common: protocols and cipher suites.

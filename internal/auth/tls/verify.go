@@ -3,27 +3,34 @@ package tls
 import (
 	"context"
 	"crypto/x509"
+
+	"gregor/internal/auth/revocation"
 )
 
 // verifier decides whether the certificates of a peer are trusted. Servers and clients have no other way to that decision.
 type verifier struct {
 	roots *x509.CertPool   // nil: those of the system
 	usage x509.ExtKeyUsage // what the peer's certificate must be for
+
+	trusted    []*x509.Certificate // those of roots
+	revocation *revocation.Checker // nil if the settings ask for no checks
 }
 
 // newVerifier reads what the settings say about peers whose certificates are for the given usage.
-func newVerifier(s Settings, usage x509.ExtKeyUsage, w *warnings) (*verifier, error) {
-	roots, err := s.roots(usage, w)
+func newVerifier(s Settings, usage x509.ExtKeyUsage, h revocationHistory, w *warnings) (*verifier, error) {
+	roots, trusted, err := s.roots(usage, w)
 	if err != nil {
 		return nil, err
 	}
-	return &verifier{roots: roots, usage: usage}, nil
+	v := &verifier{roots: roots, usage: usage, trusted: trusted}
+	return v, v.readRevocation(s, h, w)
 }
 
 // peer is what a handshake has learnt about the other side.
 type peer struct {
 	certs   []*x509.Certificate // as it has sent them, its own first
 	resumed []*x509.Certificate // the chain that was verified when its session began, nil in a full handshake
+	staple  []byte              // the OCSP answer that a server has sent
 }
 
 // verify returns the chain from the peer's certificate to a trusted one.
@@ -33,16 +40,21 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 		return nil, err
 	}
 	var first error
+	var accepted [][]*x509.Certificate
 	for _, chain := range chains {
 		err := v.accept(ctx, chain)
 		if err == nil {
-			return chain, nil
+			accepted = append(accepted, chain)
 		}
 		if first == nil {
 			first = err
 		}
 	}
-	return nil, first
+	if accepted == nil {
+		return nil, first
+	}
+	// This comes last, because it fetches the addresses in the certificates.
+	return v.revocation.Check(ctx, revocation.Peer{Chains: accepted, Staple: p.staple})
 }
 
 // accept has the checks of a chain whose signatures are right. The chain begins with the peer's certificate and ends with the

@@ -1,0 +1,58 @@
+package revocation
+
+import (
+	"crypto/x509"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// RevokedError says that a certificate of a peer's chain is revoked.
+type RevokedError struct {
+	Certificate *x509.Certificate
+	At          time.Time
+	Reason      int    // as in RFC 5280, 5.3.1
+	Source      string // who says so
+}
+
+func (e *RevokedError) Error() string {
+	return fmt.Sprintf("%s was revoked at %s (%s), says %s", describe(e.Certificate), formatTime(e.At), reasonName(e.Reason), e.Source)
+}
+
+// UnknownError says that no source could tell whether a certificate of a peer's chain is revoked.
+type UnknownError struct {
+	Certificate *x509.Certificate
+	Causes      []string // why not, for each source
+}
+
+func (e *UnknownError) Error() string {
+	advice := softFailKey + "=true accepts a certificate that cannot be checked"
+	if e.Certificate.IsCA {
+		advice = scopeKey + "=leaf leaves authorities unchecked, and " + advice
+	}
+	return fmt.Sprintf("cannot check whether %s is revoked: %s; %s", describe(e.Certificate), strings.Join(e.Causes, "; "), advice)
+}
+
+// The reasons of a revocation that change what it means.
+const (
+	reasonHold    = 6 // it may be taken back
+	reasonRemoved = 8 // a delta list takes it back
+)
+
+func reasonName(reason int) string {
+	names := [...]string{
+		"no reason given", "key compromise", "authority compromise", "affiliation changed", "superseded", "cessation of operation",
+		"on hold", "reason 7", "removed from the list", "privilege withdrawn", "attribute authority compromise",
+	}
+	if reason < 0 || reason >= len(names) {
+		return fmt.Sprintf("reason %d", reason)
+	}
+	return names[reason]
+}
+
+// describe names a certificate. Its serial number is written as openssl writes it.
+func describe(c *x509.Certificate) string {
+	return fmt.Sprintf("the certificate %q with serial number %X", c.Subject, c.SerialNumber.Bytes())
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

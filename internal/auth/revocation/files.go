@@ -1,0 +1,194 @@
+package revocation
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/properties"
+)
+
+// lookEvery is how often the files are looked at, when a certificate is checked.
+const lookEvery = time.Second
+
+// files has the lists of ssl.crl.location, and follows the changes of their files.
+type files struct {
+	locations []string
+	log       *slog.Logger
+	byIssuer  atomic.Pointer[map[string][]*list]
+
+	mu       sync.Mutex // held while files are read; guards what follows
+	looked   time.Time
+	paths    map[string][]string // the files of each location
+	read     map[string]*file    // by path
+	inUse    []*list
+	reported map[string]bool // the warnings of the last look
+}
+
+// file is one file at its last change.
+type file struct {
+	info  fs.FileInfo
+	lists []*list // from before, if err is set
+	err   error
+}
+
+// openFiles reads the lists for the first time, when every fault is an error.
+func openFiles(locations []string, log *slog.Logger) (*files, error) {
+	f := &files{locations: locations, log: log, paths: map[string][]string{}}
+	if faults := f.look(); len(faults) > 0 {
+		return nil, fmt.Errorf("%s: %w", locationKey, faults[0])
+	}
+	f.report(nil)
+	return f, nil
+}
+
+// of returns the lists of an issuer. While one caller reads changed files, the others get the lists from before.
+func (f *files) of(issuer string) []*list {
+	if f.mu.TryLock() {
+		if time.Since(f.looked) >= lookEvery {
+			f.report(f.look())
+		}
+		f.mu.Unlock()
+	}
+	return (*f.byIssuer.Load())[issuer]
+}
+
+// look reads the files that have changed. What cannot be read keeps its lists from before, which still expire.
+func (f *files) look() (faults []error) {
+	read := map[string]*file{}
+	for _, location := range f.locations {
+		paths, err := filesAt(location)
+		if err != nil {
+			faults = append(faults, err)
+			paths = f.paths[location]
+		}
+		f.paths[location] = paths
+		found := false
+		for _, path := range paths {
+			file := readFile(path, f.read[path], path != location)
+			if file.err != nil && err == nil {
+				faults = append(faults, file.err)
+			}
+			read[path] = file
+			found = found || len(file.lists) > 0 || file.err != nil
+		}
+		if !found && err == nil {
+			faults = append(faults, fmt.Errorf("the directory %s has no revocation list", location))
+		}
+	}
+	if f.read == nil || !maps.Equal(read, f.read) {
+		f.publish(read)
+	}
+	f.looked = time.Now()
+	return faults
+}
+
+func (f *files) publish(read map[string]*file) {
+	var lists []*list
+	for _, path := range slices.Sorted(maps.Keys(read)) {
+		lists = append(lists, read[path].lists...)
+	}
+	for _, kept := range rolledBack(f.inUse, lists, time.Now()) {
+		f.log.Warn("a revocation list was replaced by an older one; the newer one stays in force until a restart",
+			"file", kept.source, "issued", formatTime(kept.header.ThisUpdate))
+		lists = append(lists, kept)
+	}
+	byIssuer := map[string][]*list{}
+	for _, l := range lists {
+		byIssuer[l.issuer] = append(byIssuer[l.issuer], l)
+		if f.read != nil && !slices.Contains(f.inUse, l) {
+			f.log.Info("revocation list read", "file", l.source, "revoked", len(l.offsets), "valid_until", formatTime(l.header.NextUpdate))
+		}
+	}
+	f.read, f.inUse = read, lists
+	f.byIssuer.Store(&byIssuer)
+}
+
+// report warns of each fault and of each list that is out of date, once for as long as it lasts.
+func (f *files) report(faults []error) {
+	reported := map[string]bool{}
+	warn := func(message, cause string) {
+		if !f.reported[cause] && !reported[cause] {
+			f.log.Warn(message, "error", cause)
+		}
+		reported[cause] = true
+	}
+	for _, err := range faults {
+		warn("revocation lists cannot be read; the old ones stay in force until they expire", err.Error())
+	}
+	now := time.Now()
+	for _, l := range f.inUse {
+		err := l.checkTime(now)
+		if err != nil && !slices.ContainsFunc(f.inUse, func(other *list) bool { return other.replaces(l, now) }) {
+			warn("a revocation list is out of date, so it shows no certificate to be good; replace it", l.source+" "+err.Error())
+		}
+	}
+	f.reported = reported
+}
+
+// filesAt returns a file, or the files of a directory. Hidden ones are left out: editors and Kubernetes keep their own there.
+func filesAt(location string) (paths []string, err error) {
+	info, err := os.Stat(location)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return []string{location}, nil
+	}
+	entries, err := os.ReadDir(location)
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), ".") {
+			paths = append(paths, filepath.Join(location, e.Name()))
+		}
+	}
+	return paths, err
+}
+
+// readFile returns before itself if nothing has changed. A directory may also have certificates, keys and other files.
+func readFile(path string, before *file, inDirectory bool) *file {
+	if before == nil {
+		before = &file{}
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return &file{lists: before.lists, err: err}
+	}
+	if unchanged(before.info, info) {
+		return before
+	}
+	mayBeOther := inDirectory && before.lists == nil && !strings.EqualFold(filepath.Ext(path), ".crl")
+	if mayBeOther && !info.Mode().IsRegular() {
+		return &file{info: info}
+	}
+	data, err := properties.ReadRegularFile(path, maxListBytes)
+	if err != nil {
+		return &file{lists: before.lists, err: err} // without info, so that it is tried again
+	}
+	lists, err := parseLists(data, path)
+	switch {
+	case err == nil:
+		return &file{info: info, lists: lists}
+	case mayBeOther && (errors.Is(err, errNoList) || isCertificate(data)):
+		return &file{info: info}
+	}
+	return &file{info: info, lists: before.lists, err: fmt.Errorf("%s: %w", path, err)}
+}
+
+func unchanged(a, b fs.FileInfo) bool {
+	return a != nil && os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
+}
+
+func isCertificate(data []byte) bool {
+	_, err := x509.ParseCertificate(data)
+	return err == nil
+}

@@ -1,0 +1,330 @@
+package revocation
+
+import (
+	"bytes"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"math/big"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/crypto/cryptobyte"
+	der "golang.org/x/crypto/cryptobyte/asn1"
+
+	"gregor/internal/properties"
+)
+
+// maxListBytes is the size of the largest file or download with lists. A million entries take about 50 MB, and 70 MB as PEM.
+const maxListBytes = 128 << 20
+
+// The extensions of lists and of their entries that this package knows, as the content of their object identifiers.
+const (
+	oidIssuerAltName     = "\x55\x1d\x12"
+	oidNumber            = "\x55\x1d\x14"
+	oidReason            = "\x55\x1d\x15"
+	oidInvalidityDate    = "\x55\x1d\x18"
+	oidDelta             = "\x55\x1d\x1b"
+	oidScope             = "\x55\x1d\x1c"
+	oidCertificateIssuer = "\x55\x1d\x1d"
+	oidAuthorityKey      = "\x55\x1d\x23"
+)
+
+var (
+	errNoList    = errors.New("it has no revocation list, as PEM or DER")
+	errMalformed = errors.New("it is damaged, or no revocation list")
+)
+
+// list is one revocation list. Its signature is verified when the issuer of a certificate is at hand.
+type list struct {
+	header *x509.RevocationList // all but the entries
+	source string               // the file or the address
+	issuer string               // see nameKey
+	signed []byte
+	scope  scope
+	delta  bool
+	// unsupported says why a certificate that is not in the list may still be revoked, or is "".
+	unsupported string
+
+	entries cryptobyte.String
+	// offsets has the place in entries for the hash of each serial number. If a hash is taken, the next free number stands for it.
+	// It has no pointers, so the garbage collector does not walk it.
+	offsets map[uint64]uint32
+	seed    maphash.Seed
+
+	mu       sync.Mutex
+	verified map[string]error // the result of the signature check, by public key
+}
+
+// entry is one revoked certificate.
+type entry struct {
+	serial []byte // the content of the DER integer
+	at     time.Time
+	reason int
+
+	issuer          []byte // in an indirect list, the issuer of this entry and those after it
+	unknownCritical bool
+}
+
+// parseLists reads the content of a file: one or more lists, as DER or as PEM.
+func parseLists(data []byte, source string) ([]*list, error) {
+	split := splitPEM
+	if isDER(data) {
+		split = splitDER
+	}
+	encoded, err := split(data)
+	if err != nil {
+		return nil, err
+	}
+	var lists []*list
+	for _, one := range encoded {
+		l, err := parseList(one)
+		if err != nil {
+			return nil, err
+		}
+		l.source = source
+		lists = append(lists, l)
+	}
+	return lists, nil
+}
+
+// isDER reports whether data begins like a sequence of more than 127 bytes, or like a shorter one with a sequence in it. No text does.
+func isDER(data []byte) bool {
+	return len(data) > 4 && data[0] == 0x30 && (data[1] > 0x80 && data[1] <= 0x84 || data[2] == 0x30 && int(data[1]) == len(data)-2)
+}
+
+func splitDER(data []byte) (encoded [][]byte, err error) {
+	for rest := cryptobyte.String(data); len(bytes.Trim(rest, "\r\n\x00")) > 0; {
+		var one cryptobyte.String
+		if !rest.ReadASN1Element(&one, der.SEQUENCE) {
+			return nil, errMalformed
+		}
+		encoded = append(encoded, one)
+	}
+	return encoded, nil
+}
+
+func splitPEM(data []byte) (encoded [][]byte, err error) {
+	text, err := properties.Decode(data)
+	if err != nil {
+		return nil, errNoList
+	}
+	// Files that were joined may have a byte order mark, or no line end, between two blocks.
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "-----BEGIN", "\n-----BEGIN").Replace(text)
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "X509 CRL" {
+			encoded = append(encoded, block.Bytes)
+		}
+	}
+	// Package pem skips a damaged block without a word.
+	if len(encoded) != max(strings.Count(text, "BEGIN X509 CRL"), strings.Count(text, "END X509 CRL")) {
+		return nil, errMalformed
+	}
+	if len(encoded) == 0 {
+		return nil, errNoList
+	}
+	return encoded, nil
+}
+
+// parseList leaves all but the entries to package x509, which gets the list without them and as version 2. That package refuses
+// version 1, which openssl writes by default, and takes several hundred bytes for each entry.
+func parseList(encoded cryptobyte.String) (*list, error) {
+	var outer, signed, fields, algorithm, issuer cryptobyte.String
+	if !encoded.ReadASN1(&outer, der.SEQUENCE) || !outer.ReadASN1Element(&signed, der.SEQUENCE) {
+		return nil, errMalformed
+	}
+	l := &list{signed: signed, verified: map[string]error{}}
+	var version int
+	ok := signed.ReadASN1(&fields, der.SEQUENCE) &&
+		(!fields.PeekASN1Tag(der.INTEGER) || fields.ReadASN1Integer(&version) && version <= 1) &&
+		fields.ReadASN1Element(&algorithm, der.SEQUENCE) &&
+		fields.ReadASN1Element(&issuer, der.SEQUENCE)
+	var times []byte
+	for ok && (fields.PeekASN1Tag(der.UTCTime) || fields.PeekASN1Tag(der.GeneralizedTime)) {
+		var one cryptobyte.String
+		ok = fields.ReadAnyASN1Element(&one, new(der.Tag))
+		times = append(times, one...)
+	}
+	if !ok || !fields.ReadOptionalASN1(&l.entries, nil, der.SEQUENCE) {
+		return nil, errMalformed
+	}
+	var b cryptobyte.Builder
+	b.AddASN1(der.SEQUENCE, func(b *cryptobyte.Builder) {
+		b.AddASN1(der.SEQUENCE, func(b *cryptobyte.Builder) {
+			b.AddASN1Int64(1)
+			b.AddBytes(bytes.Join([][]byte{algorithm, issuer, times, fields}, nil))
+		})
+		b.AddBytes(outer)
+	})
+	var err error
+	l.header, err = x509.ParseRevocationList(b.BytesOrPanic())
+	if err != nil {
+		return nil, fmt.Errorf("%w (%v)", errMalformed, err)
+	}
+	l.issuer = nameKey(l.header.Issuer)
+	if !l.readExtensions() || !l.indexEntries() {
+		return nil, errMalformed
+	}
+	return l, nil
+}
+
+// nameKey is the same for two forms of a name, such as those in a certificate and in a list that different programs have made.
+func nameKey(name pkix.Name) string { return strings.ToLower(name.String()) }
+
+func (l *list) readExtensions() bool {
+	l.scope = scope{reasons: allReasons}
+	for _, e := range l.header.Extensions {
+		id, err := asn1.Marshal(e.Id)
+		if err != nil {
+			return false
+		}
+		switch string(id[2:]) {
+		case oidScope:
+			if !l.scope.read(e.Value) {
+				return false
+			}
+		case oidDelta:
+			l.delta = true
+			l.unsupported = "is a delta list, which has only the latest changes"
+		case oidNumber, oidAuthorityKey, oidIssuerAltName:
+		default:
+			if e.Critical {
+				l.unsupported = "has the unknown critical extension " + e.Id.String()
+			}
+		}
+	}
+	if l.scope.indirect {
+		l.unsupported = "is an indirect list, which is not supported"
+	}
+	return true
+}
+
+func (l *list) indexEntries() bool {
+	l.offsets, l.seed = map[uint64]uint32{}, maphash.MakeSeed()
+	ofThisIssuer := true
+	for rest := l.entries; !rest.Empty(); {
+		offset := len(l.entries) - len(rest)
+		e, ok := readEntry(&rest)
+		if !ok {
+			return false
+		}
+		if e.unknownCritical {
+			l.unsupported = "has an entry with an unknown critical extension"
+		}
+		if e.issuer != nil {
+			l.unsupported = "is an indirect list, which is not supported"
+			ofThisIssuer = bytes.Contains(e.issuer, l.header.RawIssuer)
+		}
+		if !ofThisIssuer || e.reason == reasonRemoved && l.delta {
+			continue
+		}
+		if slot, _, listed := l.probe(e.serial); !listed {
+			l.offsets[slot] = uint32(offset)
+		}
+	}
+	return true
+}
+
+// probe finds the entry of a serial number, or else the free slot for it.
+func (l *list) probe(serial []byte) (slot uint64, e entry, listed bool) {
+	for slot = maphash.Bytes(l.seed, serial); ; slot++ {
+		offset, taken := l.offsets[slot]
+		if !taken {
+			return slot, entry{}, false
+		}
+		rest := l.entries[offset:]
+		e, _ = readEntry(&rest)
+		if bytes.Equal(e.serial, serial) {
+			return slot, e, true
+		}
+	}
+}
+
+func (l *list) find(serial *big.Int) (e entry, listed bool) {
+	var b cryptobyte.Builder
+	b.AddASN1BigInt(serial)
+	encoded := cryptobyte.String(b.BytesOrPanic())
+	var content []byte
+	encoded.ReadASN1Bytes(&content, der.INTEGER)
+	_, e, listed = l.probe(content)
+	return e, listed
+}
+
+func readEntry(entries *cryptobyte.String) (e entry, ok bool) {
+	var fields, extensions cryptobyte.String
+	if !entries.ReadASN1(&fields, der.SEQUENCE) || !fields.ReadASN1Bytes(&e.serial, der.INTEGER) {
+		return e, false
+	}
+	// Some authorities pad serial numbers with zeros, which DER forbids. The entry must be found all the same.
+	for len(e.serial) > 1 && e.serial[0] == 0 && e.serial[1] < 0x80 {
+		e.serial = e.serial[1:]
+	}
+	if fields.PeekASN1Tag(der.UTCTime) {
+		ok = fields.ReadASN1UTCTime(&e.at)
+	} else {
+		ok = fields.ReadASN1GeneralizedTime(&e.at)
+	}
+	ok = ok && fields.ReadOptionalASN1(&extensions, nil, der.SEQUENCE)
+	for ok && !extensions.Empty() {
+		ok = e.readExtension(&extensions)
+	}
+	return e, ok
+}
+
+func (e *entry) readExtension(extensions *cryptobyte.String) bool {
+	var fields, id, value cryptobyte.String
+	critical := false
+	ok := extensions.ReadASN1(&fields, der.SEQUENCE) &&
+		fields.ReadASN1(&id, der.OBJECT_IDENTIFIER) &&
+		(!fields.PeekASN1Tag(der.BOOLEAN) || fields.ReadASN1Boolean(&critical)) &&
+		fields.ReadASN1(&value, der.OCTET_STRING)
+	if !ok {
+		return false
+	}
+	switch string(id) {
+	case oidReason:
+		return value.ReadASN1Enum(&e.reason)
+	case oidCertificateIssuer:
+		e.issuer = value
+	case oidInvalidityDate:
+	default:
+		e.unknownCritical = e.unknownCritical || critical
+	}
+	return true
+}
+
+// checkSignature verifies the list once for each key, because that reads all of it. The keys are those of verified authorities with
+// the name of the list's issuer, so they are few.
+func (l *list) checkSignature(issuer *x509.Certificate) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	err, known := l.verified[string(issuer.RawSubjectPublicKeyInfo)]
+	if !known {
+		err = issuer.CheckSignature(l.header.SignatureAlgorithm, l.signed, l.header.Signature)
+		l.verified[string(issuer.RawSubjectPublicKeyInfo)] = err
+	}
+	return err
+}
+
+// checkTime returns why the list does not tell the state at a time.
+func (l *list) checkTime(now time.Time) error {
+	switch next := l.header.NextUpdate; {
+	case l.postdated(now):
+		return fmt.Errorf("is not valid before %s", formatTime(l.header.ThisUpdate))
+	case next.IsZero():
+		return errors.New("does not say until when it is valid")
+	case now.After(next.Add(clockSkew)):
+		return fmt.Errorf("has expired at %s", formatTime(next))
+	}
+	return nil
+}
+
+func (l *list) postdated(now time.Time) bool { return l.header.ThisUpdate.After(now.Add(clockSkew)) }
+
+// sizeBytes is about the memory that the list takes.
+func (l *list) sizeBytes() int { return len(l.signed) + 2*len(l.header.Raw) + 32*len(l.offsets) }

@@ -1,0 +1,155 @@
+package revocation
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/ocsp"
+)
+
+const (
+	maxAnswerBytes = 1 << 20
+	// maxAnswersBytes limits the memory of all answers. It is enough for about 25,000 certificates.
+	maxAnswersBytes = 32 << 20
+	nonceBytes      = 16
+)
+
+// responders asks OCSP responders, and keeps their answers.
+type responders struct {
+	responderPolicy
+	signers []*x509.Certificate // of the trust store; they may sign every answer
+	fetcher *fetcher
+	answers *cache[answer]
+}
+
+// findSigners returns the certificates of a trust store that ocsp.responderCert* name.
+func (p *responderPolicy) findSigners(trusted []*x509.Certificate, formatName func(raw []byte) string) (signers []*x509.Certificate) {
+	is := func(raw []byte, name string) bool {
+		plain := strings.NewReplacer(" ", "", `"`, "", `\`, "")
+		return strings.EqualFold(plain.Replace(formatName(raw)), plain.Replace(name))
+	}
+	for _, c := range trusted {
+		if p.subject != "" && is(c.RawSubject, p.subject) || p.serial != nil && p.serial.Cmp(c.SerialNumber) == 0 && is(c.RawIssuer, p.issuer) {
+			signers = append(signers, c)
+		}
+	}
+	return signers
+}
+
+// readStaple adds what the answer says that a server has sent with its certificate.
+func (r *responders) readStaple(q *question, staple []byte, f *finding) {
+	const source = "the OCSP answer in the handshake"
+	a, err := r.readAnswer(q, staple, nil)
+	if err != nil {
+		f.addCause("%s: %v", source, err)
+		return
+	}
+	r.apply(q, a, source, f)
+}
+
+// ask asks the responder of the settings, or else those of the certificate in their order, until the question is settled.
+func (r *responders) ask(ctx context.Context, q *question, f *finding) {
+	addresses := q.cert.OCSPServer
+	if r.address != "" {
+		addresses = []string{r.address}
+	}
+	if !slices.ContainsFunc(addresses, isHTTP) {
+		f.addCause("it names no OCSP responder, and %s is not set", responderKey)
+	}
+	for _, address := range addresses {
+		if f.settled() || !isHTTP(address) {
+			continue
+		}
+		source := "the OCSP responder " + redacted(address)
+		key := q.cacheKey(address) + q.cert.SerialNumber.Text(16)
+		a, err := r.answers.get(ctx, key, q.maxAge, func(ctx context.Context, before *answer) (*answer, error) {
+			return r.request(ctx, q, address, before)
+		})
+		if err != nil {
+			f.addCause("no answer from %s: %v", source, err)
+		}
+		if a != nil {
+			f.addFetched(err, func() { r.apply(q, a, source, f) })
+		}
+	}
+}
+
+// apply adds what a verified answer says. A revocation is final unless it is a hold, so it counts also in an answer that is out of date.
+func (r *responders) apply(q *question, a *answer, source string, f *finding) {
+	now := time.Now()
+	outOfDate := a.checkTime(now, r.skew)
+	revoked := a.status == ocsp.Revoked && inEffect(a.revokedAt, now)
+	switch {
+	case revoked && (outOfDate == nil || a.reason != reasonHold):
+		f.revoked = &RevokedError{Certificate: q.cert, At: a.revokedAt, Reason: a.reason, Source: source}
+	case outOfDate != nil:
+		f.addCause("%s: %v", source, outOfDate)
+	case a.status == ocsp.Unknown:
+		f.addCause("%s does not know it", source)
+	default:
+		f.covered = allReasons
+	}
+}
+
+func (r *responders) request(ctx context.Context, q *question, address string, before *answer) (*answer, error) {
+	body, nonce, err := r.encodeRequest(q)
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/ocsp-request")
+	encoded, _, err := r.fetcher.do(req)
+	if err != nil {
+		return nil, err
+	}
+	a, err := r.readAnswer(q, encoded, nonce)
+	switch {
+	case err != nil:
+		return nil, err
+	case before == nil || a.status == ocsp.Revoked:
+		return a, nil
+	case a.status == ocsp.Unknown && before.status == ocsp.Revoked:
+		return nil, errors.New("it no longer knows the certificate")
+	case a.thisUpdate.Before(before.thisUpdate) && before.thisUpdate.Before(time.Now().Add(r.skew)):
+		return nil, errors.New("its answer is older than the one before")
+	}
+	return a, nil
+}
+
+func nonceID() asn1.ObjectIdentifier { return asn1.ObjectIdentifier{1, 3, 6, 1, 5, 5, 7, 48, 1, 2} }
+
+// encodeRequest returns a request, and the value of its nonce if the settings ask for one. Package ocsp knows no nonces.
+func (r *responders) encodeRequest(q *question) (encoded, nonce []byte, err error) {
+	encoded, err = ocsp.CreateRequest(q.cert, q.issuer, nil)
+	if err != nil || !r.nonce {
+		return encoded, nil, err
+	}
+	var request struct {
+		Content struct {
+			Certificates asn1.RawValue
+			Extensions   []pkix.Extension `asn1:"explicit,tag:2,optional"`
+		}
+	}
+	if _, err := asn1.Unmarshal(encoded, &request); err != nil {
+		return nil, nil, fmt.Errorf("adding a nonce: %w", err)
+	}
+	nonce = make([]byte, 2+nonceBytes)
+	nonce[0], nonce[1] = asn1.TagOctetString, nonceBytes
+	_, _ = rand.Read(nonce[2:]) // it never fails
+	request.Content.Extensions = []pkix.Extension{{Id: nonceID(), Value: nonce}}
+	encoded, err = asn1.Marshal(request)
+	return encoded, nonce, err
+}

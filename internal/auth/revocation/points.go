@@ -1,0 +1,112 @@
+package revocation
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// maxDownloadsBytes limits the memory of all lists from distribution points.
+const maxDownloadsBytes = 256 << 20
+
+// download is the lists of one issuer at one address.
+type download struct {
+	lists     []*list
+	digest    [sha256.Size]byte
+	condition http.Header // asks for the lists only if they have changed
+}
+
+func (d download) sizeBytes() (n int) {
+	for _, l := range d.lists {
+		n += l.sizeBytes()
+	}
+	return n
+}
+
+// askPoints consults the distribution points of the certificate in their order, until the question is settled.
+func (c *Checker) askPoints(ctx context.Context, q *question, f *finding) {
+	asked := false
+	for _, p := range pointsOf(q.cert) {
+		for _, n := range p.names {
+			if f.settled() || n.kind != tagURI || !isHTTP(n.value) {
+				continue
+			}
+			asked = true
+			d, err := c.downloads.get(ctx, q.cacheKey(n.value), q.maxAge, func(ctx context.Context, before *download) (*download, error) {
+				d, err := c.download(ctx, q, n.value, before)
+				if err != nil && before != nil && ctx.Err() == nil {
+					c.warn("a revocation list cannot be fetched; the old one stays in force until it expires",
+						"address", redacted(n.value), "error", err.Error())
+				}
+				return d, err
+			})
+			if err != nil {
+				f.addCause("no list from %s: %v", redacted(n.value), err)
+			}
+			if d != nil {
+				f.addFetched(err, func() { q.consult(d.lists, p.reasons, f) })
+			}
+		}
+	}
+	if !asked {
+		f.addCause("it names no distribution point with http or https, so its list must be in %s", locationKey)
+	}
+}
+
+// download fetches the lists at an address. Anybody on the way can answer plain HTTP, so only lists that the issuer has signed are
+// kept, and no earlier edition takes the place of a later one.
+func (c *Checker) download(ctx context.Context, q *question, address string, before *download) (*download, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	if before != nil {
+		req.Header = before.condition.Clone()
+	}
+	body, header, err := c.listFetcher.do(req)
+	if before != nil && errors.Is(err, errNotModified) {
+		return before, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	d := &download{digest: sha256.Sum256(body), condition: conditionFor(header)}
+	if before != nil && before.digest == d.digest {
+		d.lists = before.lists
+		return d, nil
+	}
+	lists, err := parseLists(body, redacted(address))
+	if err != nil {
+		return nil, fmt.Errorf("its answer: %w", err)
+	}
+	d.lists = slices.DeleteFunc(slices.Clone(lists), func(l *list) bool { return q.checkSigner(l) != nil })
+	if len(d.lists) == 0 {
+		return nil, fmt.Errorf("its list %w", q.checkSigner(lists[0]))
+	}
+	if before != nil && len(rolledBack(before.lists, d.lists, time.Now())) > 0 {
+		return nil, errors.New("it has an older list than before")
+	}
+	return d, nil
+}
+
+// conditionFor returns the header with which to ask for changes of an answer. Servers make both validators of the time of a file, in
+// whole seconds. So they are not used for a file that was only just written: a second change in that second would never be seen.
+func conditionFor(answer http.Header) http.Header {
+	condition := http.Header{}
+	modified, err := http.ParseTime(answer.Get("Last-Modified"))
+	if err == nil {
+		sent, err := http.ParseTime(answer.Get("Date"))
+		if err != nil || sent.Sub(modified) < 2*time.Second {
+			return condition
+		}
+		condition.Set("If-Modified-Since", answer.Get("Last-Modified"))
+	}
+	if tag := answer.Get("Etag"); tag != "" {
+		condition.Set("If-None-Match", tag)
+	}
+	return condition
+}

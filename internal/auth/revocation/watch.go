@@ -1,0 +1,55 @@
+package revocation
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"sync"
+	"time"
+)
+
+// watchEvery is how often the peer of an open connection is checked.
+const watchEvery = 10 * time.Second
+
+// Watch checks the peer of an open connection again and again, each time with the Checker that current returns, and calls revoked
+// once if its certificate is revoked. A source that fails ends no connection. Between two checks there is only a timer.
+// The caller calls stop when the connection is closed; revoked may do so.
+func Watch(current func() *Checker, chains [][]*x509.Certificate, revoked func(*RevokedError)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	w := &watch{current: current, peer: Peer{Chains: chains}, revoked: revoked}
+	w.schedule(ctx)
+	return func() {
+		cancel()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.timer.Stop()
+	}
+}
+
+type watch struct {
+	current func() *Checker
+	peer    Peer
+	revoked func(*RevokedError)
+
+	mu    sync.Mutex
+	timer *time.Timer
+}
+
+func (w *watch) schedule(ctx context.Context) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if ctx.Err() == nil {
+		w.timer = time.AfterFunc(watchEvery, func() { w.check(ctx) })
+	}
+}
+
+func (w *watch) check(ctx context.Context) {
+	if c := w.current(); c != nil {
+		_, err := c.checkPeer(ctx, w.peer, watchMaxAge)
+		if revoked, ok := errors.AsType[*RevokedError](err); ok {
+			w.revoked(revoked)
+			return
+		}
+	}
+	w.schedule(ctx)
+}

@@ -1,0 +1,108 @@
+package tls
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+
+	"gregor/internal/auth/revocation"
+)
+
+// revocationHistory is what the revocation checks of new settings take over from those before.
+type revocationHistory struct {
+	log      *slog.Logger
+	previous *revocation.Checker
+}
+
+// revocationState changes when a setting of the revocation checks does. They follow their files by themselves.
+func (s Settings) revocationState() string {
+	var state strings.Builder
+	for _, key := range revocation.Keys() {
+		if value, ok := s(key); ok {
+			fmt.Fprintf(&state, "%s=%q", key, value)
+		}
+	}
+	return state.String()
+}
+
+// readRevocation gives the verifier the revocation checks that the settings ask for, if any.
+func (v *verifier) readRevocation(s Settings, h revocationHistory, w *warnings) (err error) {
+	allowSHA1 := strings.EqualFold(s.text("ssl.allow.sha1.signatures"), "true")
+	v.revocation, err = revocation.New(s, revocation.Options{
+		Log: h.log, Previous: h.previous, Trusted: v.trusted, FormatName: DN,
+		CheckAlgorithm: func(algorithm x509.SignatureAlgorithm, _ *x509.Certificate) error {
+			if !allowSHA1 && (algorithm == x509.SHA1WithRSA || algorithm == x509.ECDSAWithSHA1) {
+				return fmt.Errorf("it is signed with %s, which needs ssl.allow.sha1.signatures=true", algorithm)
+			}
+			return nil
+		},
+	})
+	w.addAll(v.revocation.Warnings())
+	return err
+}
+
+func (s *Server) revocationHistory() revocationHistory {
+	h := revocationHistory{log: s.log}
+	if current := s.current.Load(); current != nil {
+		h.previous = current.verifier.revocation
+	}
+	return h
+}
+
+// watchRevocation has the connection closed when the client's certificate is revoked.
+func (c *Conn) watchRevocation(certs []*x509.Certificate) error {
+	return c.watch.begin(c.NetConn(), certs, func() *verifier { return c.server.current.Load().verifier }, c.server.log)
+}
+
+// watchRevocation returns a connection that is closed when the server's certificate is revoked.
+func (c *Client) watchRevocation(secure *tls.Conn) (net.Conn, error) {
+	conn := &clientConn{Conn: secure}
+	certs := secure.ConnectionState().PeerCertificates
+	if err := conn.watch.begin(secure.NetConn(), certs, func() *verifier { return c.latest().verifier }, c.log); err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+// revocationWatch checks the peer of a connection from its handshake until it is closed.
+type revocationWatch struct {
+	mu    sync.Mutex
+	ended bool
+	stop  func() // nil if there is nothing to stop
+}
+
+// begin does nothing if the settings ask for no checks.
+func (w *revocationWatch) begin(conn net.Conn, certs []*x509.Certificate, current func() *verifier, log *slog.Logger) error {
+	v := current()
+	if v.revocation == nil {
+		return nil
+	}
+	chains, err := v.chains(peer{certs: certs})
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.ended || w.stop != nil {
+		return nil
+	}
+	checker := func() *revocation.Checker { return current().revocation }
+	w.stop = revocation.Watch(checker, chains, func(err *revocation.RevokedError) {
+		log.Warn("connection closed, because the certificate of the peer is revoked", "address", conn.RemoteAddr().String(), "error", err.Error())
+		_ = conn.Close()
+	})
+	return nil
+}
+
+func (w *revocationWatch) end() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ended = true
+	if w.stop != nil {
+		w.stop()
+	}
+}
