@@ -14,6 +14,7 @@
 //	broker.go, checks.go, refused.go  the properties of a broker: parsing, conflicts, unsupported settings
 //	java.go, javacheck.go, jvm/       Java's options: as settings, what is refused, where they come from
 //	authorizer.go, anonymous.go       super users, and the listeners where everybody is one
+//	ineffective.go                    settings about security that would protect nothing
 //	group.go                          limits and assignors of groups
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics

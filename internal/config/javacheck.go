@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -184,7 +183,7 @@ func (c *javaCheck) misplaced(o jvm.Option) error {
 			return refuseJava(o, "is not known (is "+k.Name+" meant?)")
 		}
 	}
-	if k := Lookup(ScopeBroker, o.Name); k != nil && c.uses&UsesServer != 0 && isAboutSecurity(o.Name) && c.props[o.Name] != o.Value {
+	if k := Lookup(ScopeBroker, o.Name); k != nil && c.uses&UsesServer != 0 && IsAboutSecurity(o.Name) && c.props[o.Name] != o.Value {
 		c.warnings = append(c.warnings, Warning{o.Name, "as in Apache Kafka, this setting has no effect in " + o.Source + "; write it into the properties"})
 	}
 	return nil
@@ -197,20 +196,12 @@ func isMisspelled(name, known string) bool {
 	return max(len(name)-len(known), len(known)-len(name)) <= allowed && distance(name, known) <= allowed
 }
 
-// isAboutSecurity reports whether the name of a setting is about encryption, logins or permissions.
-func isAboutSecurity(name string) bool {
-	return slices.ContainsFunc(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r < 'a' || r > 'z' }), func(word string) bool {
-		return slices.Contains([]string{"ssl", "tls", "sasl", "jaas", "acl", "acls", "security", "super", "keystore", "truststore"}, word) ||
-			strings.HasPrefix(word, "auth")
-	})
-}
-
 func refuseJava(o jvm.Option, why string) error {
 	where := ""
 	if o.Source != "" {
 		where = " in " + o.Source
 	}
-	return whole(o.Name, "%s", fmt.Sprintf("%s%s %s. Remove it, or go on without it with %s=%[1]s", o.Name, where, why, IgnoreJavaKey))
+	return whole(o.Name, "%s%s %s. Remove it, or go on without it: add -D%s=%[1]s to KAFKA_OPTS", o.Name, where, why, IgnoreJavaKey)
 }
 
 // javaUses returns what a broker with these settings does.
@@ -234,13 +225,8 @@ func (v *Values) javaUses() Uses {
 		uses |= protocolUses(l.Protocol, mechanisms)
 	}
 	// A broker connects to controllers, although it does not listen as one.
-	for _, name := range v.List("controller.listener.names") {
-		for _, entry := range v.List("listener.security.protocol.map") {
-			listener, protocol, _ := strings.Cut(entry, ":")
-			if strings.EqualFold(trim(listener), name) {
-				uses |= protocolUses(protocol, v.String("sasl.mechanism.controller.protocol"))
-			}
-		}
+	if !v.OnZooKeeper() {
+		uses |= protocolUses(v.ControllerListener().Protocol, v.String("sasl.mechanism.controller.protocol"))
 	}
 	return uses
 }

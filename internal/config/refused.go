@@ -25,6 +25,9 @@ func checkRefused(v *Values) error {
 	if _, err := CheckJava(v.staticProps(), v.javaUses()); err != nil {
 		return err
 	}
+	if err := checkConfluent(v); err != nil {
+		return err
+	}
 	usesSASL := v.usesSASL()
 	for _, name := range sortedKeys(v.texts()) {
 		k := Lookup(ScopeBroker, name)

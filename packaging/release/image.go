@@ -95,7 +95,7 @@ func system(shell program) tree {
 	}
 	// Group 0 may write too: OpenShift runs containers with that group and any user.
 	for _, dir := range []string{"home/appuser", "opt/kafka", "opt/kafka/config", "etc/kafka", "etc/kafka/secrets", "mnt/shared/config",
-		"var/lib/kafka", "var/lib/kafka/data"} {
+		"var/lib/kafka", "var/lib/kafka/data", "bitnami/kafka", "bitnami/kafka/data"} {
 		t = append(t, file{path: dir, mode: 0o775, dir: true, uid: 1000})
 	}
 	return t

@@ -8,10 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 )
 
 const (
@@ -26,43 +28,111 @@ const (
 
 // Settings are what a container asks of its node.
 type Settings struct {
-	Properties map[string]string
-	ClusterID  string // for empty directories; "" if the nodes choose one
+	Properties map[string]string // with Java's options
+	Warnings   []config.Warning
 	LogLevel   string
 
+	// These are for empty directories.
+	ClusterID          string // "": nothing is formatted, and the nodes choose an id
+	InitialControllers string // the voters of a dynamic quorum, as for kafka-storage
+	Standalone         bool   // this node is the only voter of a dynamic quorum
+	ScramUsers         []ScramUser
+
+	root      string
 	variables map[string]string // the variable of each property that has one
 }
 
 // Read reads variables, each NAME=VALUE, and the files below root. Variables win over a mounted server.properties. Without both, the
 // settings are those of a single node.
 func Read(environ []string, root string) (*Settings, error) {
-	env := map[string]string{}
-	for _, pair := range environ {
-		name, value, _ := strings.Cut(pair, "=")
-		env[name] = value
+	env := byName(environ)
+	if err := readFileVariables(env, root); err != nil {
+		return nil, err
 	}
-	s := &Settings{Properties: map[string]string{}, variables: map[string]string{}, LogLevel: logLevel(env["KAFKA_LOG4J_ROOT_LOGLEVEL"])}
+	s := &Settings{Properties: map[string]string{}, variables: map[string]string{}, root: root, LogLevel: logLevel(env["KAFKA_LOG4J_ROOT_LOGLEVEL"])}
 	mounted, err := config.ReadProperties(filepath.Join(root, mountedDir, "server.properties"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	maps.Copy(s.Properties, mounted)
-	if err := s.addVariables(env, root); err != nil {
+	if err := s.addVariables(env); err != nil {
+		return nil, err
+	}
+	b, err := s.readBitnami(env)
+	if err != nil {
 		return nil, err
 	}
 	dir := "/tmp/kafka-logs"
 	if len(s.Properties) == 0 {
+		if err := refuseZooKeeperImage(env); err != nil {
+			return nil, err
+		}
 		s.Properties, dir = singleNode(), "/tmp/kraft-combined-logs"
 	}
+	s.deriveListeners()
+	s.requireCertificates()
+	if err := s.addSecrets(); err != nil {
+		return nil, err
+	}
 	if s.Properties["log.dirs"] == "" && s.Properties["log.dir"] == "" {
-		s.Properties["log.dirs"] = dataDir(filepath.Join(root, dir), filepath.Join(root, volumeDir))
+		dirs := []string{dir, volumeDir, bitnamiDataDir}
+		if b != nil || env["ALLOW_PLAINTEXT_LISTENER"] != "" {
+			dirs = []string{bitnamiDataDir, dir, volumeDir}
+		}
+		s.Properties["log.dirs"] = dataDir(root, dirs)
 	}
 	switch id := env["CLUSTER_ID"]; {
 	case id == "auto", s.Properties["process.roles"] == "" && (id == "" || s.Properties["zookeeper.connect"] != ""):
 	default:
 		s.ClusterID = cmp.Or(id, defaultClusterID)
 	}
+	if b != nil {
+		if err := b.configure(); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.refusePlaintext(env); err != nil {
+		return nil, err
+	}
+	config.AddJava(s.Properties, jvm.Read(jvm.Broker, func(name string) string { return env[name] }))
 	return s, nil
+}
+
+func byName(environ []string) map[string]string {
+	env := map[string]string{}
+	for _, pair := range environ {
+		name, value, _ := strings.Cut(pair, "=")
+		env[name] = value
+	}
+	return env
+}
+
+func (s *Settings) set(key, value, variable string) {
+	s.Properties[key] = value
+	s.variables[key] = variable
+}
+
+// setDefault sets a property that nobody has set. variable is "" if none has asked for it.
+func (s *Settings) setDefault(key, value, variable string) {
+	if _, ok := s.Properties[key]; !ok {
+		s.set(key, value, variable)
+	}
+}
+
+func (s *Settings) warn(variable, message string) {
+	s.Warnings = append(s.Warnings, config.Warning{Key: variable, Message: message})
+}
+
+// WithVariables adds to warnings about settings the variables that have made them, and the container's own warnings.
+func (s *Settings) WithVariables(warnings []config.Warning) []config.Warning {
+	all := slices.Clone(s.Warnings)
+	for _, w := range warnings {
+		if variable := s.variables[w.Key]; variable != "" && config.IsAboutSecurity(w.Key) {
+			w.Key += " (" + variable + ")"
+		}
+		all = append(all, w)
+	}
+	return all
 }
 
 // Explain adds to an error about a setting where that setting is made.
@@ -73,18 +143,25 @@ func (s *Settings) Explain(err error) error {
 	return fmt.Errorf("%w (settings come from KAFKA_* variables and %s/server.properties)", err, mountedDir)
 }
 
-// dataDir chooses the directory of Apache Kafka's image, because users mount volumes there. A read-only container has only the image's
-// volume. Data that is in one of the two always decides.
-func dataDir(apache, volume string) string {
-	for _, dir := range []string{apache, volume} {
-		if _, err := os.Stat(filepath.Join(dir, "meta.properties")); err == nil {
-			return dir
+// dataDir chooses the first of dirs, which is that of the image that the settings are written for, because users mount volumes there.
+// A read-only container has only this image's volume. Data that is in one of them always decides.
+func dataDir(root string, dirs []string) string {
+	for _, dir := range dirs {
+		if exists(filepath.Join(root, dir, "meta.properties")) {
+			return filepath.Join(root, dir)
 		}
 	}
-	if err := os.MkdirAll(apache, 0o755); errors.Is(err, syscall.EROFS) {
-		return volume
+	first := filepath.Join(root, dirs[0])
+	if err := os.MkdirAll(first, 0o755); errors.Is(err, syscall.EROFS) {
+		return filepath.Join(root, volumeDir)
 	}
-	return apache
+	return first
+}
+
+// exists is also true for a file that this user may not see, so that whoever reads it reports that.
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 func logLevel(log4j string) string {

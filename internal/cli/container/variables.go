@@ -5,30 +5,34 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/properties"
 )
 
-func (s *Settings) addVariables(env map[string]string, root string) error {
+func (s *Settings) addVariables(env map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		key, ok := propertyName(name)
-		if !ok || env[name] == "" && (key == "listeners" || key == "advertised.listeners") {
+		if !ok {
+			s.warnAboutPrefix(name)
+			continue
+		}
+		if isBitnamiVariable(name) || isEmptyListeners(key, env[name]) {
 			continue
 		}
 		value, err := propertyValue(env[name])
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		s.Properties[key], s.variables[key] = value, name
+		s.set(key, value, name)
 	}
-	if name := s.variables["advertised.listeners"]; name != "" && s.Properties["listeners"] == "" {
-		host := regexp.MustCompile(`://[^,]*:`)
-		s.Properties["listeners"], s.variables["listeners"] = host.ReplaceAllString(s.Properties["advertised.listeners"], "://0.0.0.0:"), name
-	}
-	return s.addSecrets(filepath.Join(root, secretsDir))
+	return nil
+}
+
+func isEmptyListeners(key, value string) bool {
+	return value == "" && (key == "listeners" || key == "advertised.listeners")
 }
 
 // propertyName maps KAFKA_A_B__C___D to a.b_c-d. Variables for Java and its logging are no properties.
@@ -39,7 +43,26 @@ func propertyName(variable string) (string, bool) {
 		"LOG4J_OPTS", "LOG4J_ROOT_LOGLEVEL", "LOG4J_LOGGERS", "TOOLS_LOG4J_LOGLEVEL":
 		return "", false
 	}
-	return strings.NewReplacer("___", "-", "__", "_", "_", ".").Replace(strings.ToLower(name)), ok
+	return dotted(name), ok
+}
+
+func dotted(name string) string {
+	if name == "ZOOKEEPER_CLIENTCNXNSOCKET" || name == "ZOOKEEPER_CLIENT_CNXN_SOCKET" {
+		return "zookeeper.clientCnxnSocket" // the only setting with capitals
+	}
+	return strings.NewReplacer("___", "-", "__", "_", "_", ".").Replace(strings.ToLower(name))
+}
+
+// warnAboutPrefix warns about a variable that would set something about security if it began with KAFKA_.
+func (s *Settings) warnAboutPrefix(variable string) {
+	key := dotted(variable)
+	_, afterPrefix, _ := strings.Cut(key, ".")
+	for _, key := range []string{key, afterPrefix} {
+		if config.IsAboutSecurity(key) && config.Lookup(config.ScopeBroker, key) != nil {
+			s.warn(variable, "this variable is ignored and protects nothing: the variables of settings begin with KAFKA_")
+			return
+		}
+	}
 }
 
 // propertyValue reads a value as in a properties file, with escapes and continued lines, because Apache Kafka's image writes it into one.
@@ -50,29 +73,56 @@ func propertyValue(text string) (string, error) {
 	return parsed["value"], err
 }
 
-// addSecrets turns the names of files in dir into the locations and passwords of key stores.
-func (s *Settings) addSecrets(dir string) error {
-	for _, secret := range []struct{ from, to string }{
-		{"ssl.keystore.filename", "ssl.keystore.location"},
-		{"ssl.keystore.credentials", "ssl.keystore.password"},
-		{"ssl.key.credentials", "ssl.key.password"},
-		{"ssl.truststore.filename", "ssl.truststore.location"},
-		{"ssl.truststore.credentials", "ssl.truststore.password"},
-	} {
-		variable, file := s.variables[secret.from], s.Properties[secret.from]
-		delete(s.Properties, secret.from)
-		if variable == "" || file == "" {
-			continue
+// secretKeys are the keys that name a file in secretsDir, and the settings that they stand for.
+var secretKeys = []struct{ from, to string }{
+	{"ssl.keystore.filename", "ssl.keystore.location"},
+	{"ssl.keystore.credentials", "ssl.keystore.password"},
+	{"ssl.key.credentials", "ssl.key.password"},
+	{"ssl.truststore.filename", "ssl.truststore.location"},
+	{"ssl.truststore.credentials", "ssl.truststore.password"},
+}
+
+// addSecrets turns the names of files into the locations and passwords of key stores, for all listeners or for one.
+func (s *Settings) addSecrets() error {
+	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
+		for _, secret := range secretKeys {
+			prefix, ok := strings.CutSuffix(key, secret.from)
+			if !ok || prefix != "" && !strings.HasPrefix(prefix, "listener.name.") {
+				continue
+			}
+			variable, file := s.variables[key], s.Properties[key]
+			delete(s.Properties, key)
+			// Confluent's image ignores these variables of a listener, so files that work there give its location and password too.
+			_, isSet := s.Properties[prefix+secret.to]
+			if variable == "" || file == "" || prefix != "" && isSet {
+				continue
+			}
+			value := filepath.Join(s.root, secretsDir, file)
+			content, err := readSecret(value)
+			if err != nil {
+				return fmt.Errorf("%s: %w; mount the file in %s, readable for user %d", variable, err, secretsDir, os.Getuid())
+			}
+			if strings.HasSuffix(secret.to, ".password") {
+				value = content
+			}
+			s.set(prefix+secret.to, value, variable)
 		}
-		value := filepath.Join(dir, file)
-		content, err := os.ReadFile(value)
-		if err != nil {
-			return fmt.Errorf("%s: %w; mount the file in %s, readable for user %d", variable, err, secretsDir, os.Getuid())
-		}
-		if strings.HasSuffix(secret.to, ".password") {
-			value = strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
-		}
-		s.Properties[secret.to], s.variables[secret.to] = value, variable
 	}
 	return nil
+}
+
+// maxSecretBytes is larger than any store.
+const maxSecretBytes = 16 << 20
+
+// readSecret returns the text of a file, without the line breaks at its end.
+func readSecret(path string) (string, error) {
+	data, err := properties.ReadFile(path, maxSecretBytes)
+	if err != nil {
+		return "", err
+	}
+	text, err := properties.Decode(data)
+	if err != nil {
+		text = string(data) // a store is no text
+	}
+	return strings.TrimRight(text, "\r\n"), nil
 }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 	"gregor/internal/recovery"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,6 +118,7 @@ func (o *options) node() (recovery.Options, error) {
 	if err := config.Override(props, o.override.Values()); err != nil {
 		return node, err
 	}
+	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
 	node.Config, _, err = config.ParseBroker(props)
 	return node, err
 }

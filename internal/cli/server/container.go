@@ -9,8 +9,8 @@ import (
 	"gregor/internal/cli/storage"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/config/jvm"
 	"gregor/internal/logging"
+	"gregor/internal/metadata"
 )
 
 // containerStarted has the words of Apache Kafka's log that Testcontainers and scripts wait for.
@@ -24,7 +24,7 @@ func ContainerCommand(serve func()) tool.Command {
 			f.About = "Starts a broker as Apache Kafka's container image does. A variable such as KAFKA_NODE_ID sets the property node.id."
 			f.Examples = []string{"gregor container", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092 gregor container"}
 			return func(ctx context.Context, io tool.IO) error {
-				b, err := containerBroker(io)
+				b, err := containerBroker(ctx, io)
 				if err != nil {
 					return err
 				}
@@ -35,7 +35,7 @@ func ContainerCommand(serve func()) tool.Command {
 }
 
 // containerBroker reads the settings, and formats empty directories.
-func containerBroker(io tool.IO) (*broker, error) {
+func containerBroker(ctx context.Context, io tool.IO) (*broker, error) {
 	s, err := container.Read(os.Environ(), "/")
 	if err != nil {
 		return nil, err
@@ -47,14 +47,32 @@ func containerBroker(io tool.IO) (*broker, error) {
 	if err := container.LinkMounted("/"); err != nil {
 		b.warning = "name mounted files by their mounted path: " + err.Error()
 	}
-	config.AddJava(s.Properties, jvm.Read(jvm.Broker, os.Getenv))
 	if b.values, b.warnings, err = config.ParseBroker(s.Properties); err != nil {
 		return nil, s.Explain(err)
 	}
-	if s.ClusterID != "" {
-		if err := storage.FormatEmpty(b.values, s.ClusterID, io); err != nil {
-			return nil, fmt.Errorf("user %d cannot prepare the data directories for CLUSTER_ID=%s: %w", os.Getuid(), s.ClusterID, err)
+	b.warnings = s.WithVariables(b.warnings)
+	return b, b.prepareCluster(ctx, s, io)
+}
+
+// prepareCluster formats empty directories, and creates the SCRAM users of the variables.
+func (b *broker) prepareCluster(ctx context.Context, s *container.Settings, io tool.IO) error {
+	var users []*metadata.UserScramCredentialRecord
+	for _, u := range s.ScramUsers {
+		record, err := storage.NewScramUser(u.Mechanism, u.Name, u.Password)
+		if err != nil {
+			return fmt.Errorf("the password of user %s: %w", u.Name, err)
 		}
+		users = append(users, record)
 	}
-	return b, nil
+	switch {
+	case s.ClusterID != "":
+		c := storage.NewCluster{ID: s.ClusterID, InitialControllers: s.InitialControllers, Standalone: s.Standalone, Users: users}
+		if err := storage.FormatEmpty(b.values, c, io); err != nil {
+			return fmt.Errorf("user %d cannot prepare the data directories for CLUSTER_ID=%s: %w", os.Getuid(), s.ClusterID, err)
+		}
+	case len(users) > 0:
+		b.warnings = append(b.warnings, config.Warning{Key: "KAFKA_CLIENT_USERS",
+			Message: "the SCRAM users are not created, because this container formats no directory; create them with kafka-configs"})
+	}
+	return nil
 }

@@ -90,7 +90,7 @@ func readBroker(p process.Running, args []string) runningServer {
 	}
 	f.file = p.Path(f.file)
 	s.file = f.file
-	props, err := serverProperties(f)
+	props, err := fileProperties(f) // the variables of this process are not those of the broker
 	if err != nil {
 		return s
 	}

@@ -125,7 +125,18 @@ func leftBehind(f serverFlags, v *config.Values) string {
 	return ""
 }
 
+// serverProperties returns the settings of a start in this environment.
 func serverProperties(f serverFlags) (map[string]string, error) {
+	props, err := fileProperties(f)
+	if err != nil {
+		return nil, err
+	}
+	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
+	return props, nil
+}
+
+// fileProperties returns the settings of the command line alone.
+func fileProperties(f serverFlags) (map[string]string, error) {
 	props, err := config.ReadProperties(f.file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.New(tool.NoSuchFile(f.file, "server.properties"))
@@ -133,11 +144,7 @@ func serverProperties(f serverFlags) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := config.Override(props, f.overrides); err != nil {
-		return nil, err
-	}
-	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
-	return props, nil
+	return props, config.Override(props, f.overrides)
 }
 
 // Properties returns the settings that server-start would use with this file and these values of --override.

@@ -94,7 +94,8 @@ optional arguments:
 
 // options are the options of a subcommand.
 type options struct {
-	skipUsed bool // no flag: a directory with data but without meta.properties is left as it is
+	skipUsed bool                                  // no flag: a directory with data but without meta.properties is left as it is
+	users    []*metadata.UserScramCredentialRecord // no flag: added to those of addScram
 
 	config, clusterID, release, output string
 	initialControllers                 string

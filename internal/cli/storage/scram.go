@@ -36,6 +36,16 @@ func scramUsers(arguments []string) (users []*metadata.UserScramCredentialRecord
 	return users, nil
 }
 
+// NewScramUser returns the record of a user of SCRAM-SHA-256 or SCRAM-SHA-512.
+func NewScramUser(mechanism, name, password string) (*metadata.UserScramCredentialRecord, error) {
+	return scramRecord(mechanism, map[string]string{"name": name, "password": password}, sasl.MinIterations)
+}
+
+// scramMechanism returns the number of a mechanism in records, or 0.
+func scramMechanism(name string) int8 {
+	return int8(slices.Index([]string{sasl.ScramSHA256, sasl.ScramSHA512}, name) + 1)
+}
+
 // scramUser reads MECHANISM=[name=...,password=...], or with salt and saltedpassword in base64 instead of the password. The messages are
 // Apache Kafka's, without what it repeats of the argument: that may be a part of the password.
 func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredentialRecord, error) {
@@ -43,8 +53,7 @@ func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredent
 	if !ok {
 		return nil, errors.New("Failed to find equals sign in SCRAM argument")
 	}
-	number := int8(slices.Index([]string{sasl.ScramSHA256, sasl.ScramSHA512}, mechanism) + 1)
-	if number == 0 {
+	if scramMechanism(mechanism) == 0 {
 		return nil, fmt.Errorf("The add-scram mechanism %s is not supported.", mechanism)
 	}
 	config, opens := strings.CutPrefix(config, "[")
@@ -74,12 +83,16 @@ func scramUser(text string, defaultIterations int32) (*metadata.UserScramCredent
 	case iterations > sasl.MaxIterations:
 		return nil, fmt.Errorf("The 'iterations' value must be <= %d for add-scram using %s", sasl.MaxIterations, mechanism)
 	}
-	c, err := scramCredential(mechanism, given, int32(iterations))
+	return scramRecord(mechanism, given, int32(iterations))
+}
+
+func scramRecord(mechanism string, given map[string]string, iterations int32) (*metadata.UserScramCredentialRecord, error) {
+	c, err := scramCredential(mechanism, given, iterations)
 	if err != nil {
 		return nil, err
 	}
 	return &metadata.UserScramCredentialRecord{
-		Name: given["name"], Mechanism: number, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
+		Name: given["name"], Mechanism: scramMechanism(mechanism), Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
 	}, nil
 }
 

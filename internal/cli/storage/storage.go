@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 	"gregor/internal/format"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
@@ -57,6 +58,9 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	}
 	props, err := config.ReadProperties(f.config)
 	var values *config.Values
+	if err == nil && args[0] == "format" {
+		config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv)) // what the start would refuse is refused before anything is written
+	}
 	if err == nil {
 		values, _, err = config.ParseBroker(props)
 	}
@@ -76,9 +80,17 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	return 0
 }
 
+// NewCluster says what a cluster begins with.
+type NewCluster struct {
+	ID                 string
+	InitialControllers string // as --initial-controllers
+	Standalone         bool
+	Users              []*metadata.UserScramCredentialRecord
+}
+
 // FormatEmpty formats those directories of a node that are empty. Those with meta.properties must belong to this cluster and
 // node. The start of the node decides about the others.
-func FormatEmpty(v *config.Values, clusterID string, io tool.IO) error {
+func FormatEmpty(v *config.Values, c NewCluster, io tool.IO) error {
 	formatted, err := log.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
 	if err != nil {
 		return err
@@ -87,8 +99,13 @@ func FormatEmpty(v *config.Values, clusterID string, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	// A metadata log that exists has its voters.
-	return storageFormat(v, options{config: "the settings", clusterID: clusterID, ignoreFormatted: true, skipUsed: true, noInitialControllers: formatted != nil || u.what != ""}, io)
+	f := options{config: "the settings", clusterID: c.ID, ignoreFormatted: true, skipUsed: true, users: c.Users}
+	if formatted != nil || u.what != "" {
+		f.noInitialControllers = true // a metadata log that exists has its voters
+	} else {
+		f.initialControllers, f.standalone = c.InitialControllers, c.Standalone
+	}
+	return storageFormat(v, f, io)
 }
 
 func storageFormat(v *config.Values, f options, io tool.IO) error {
@@ -111,7 +128,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	first, err := format.FirstRecords(level, features, users)
+	first, err := format.FirstRecords(level, features, append(users, f.users...))
 	if err != nil {
 		return err
 	}

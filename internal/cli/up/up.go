@@ -15,6 +15,7 @@ import (
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 	"gregor/internal/logging"
 	"gregor/internal/node"
 )
@@ -60,14 +61,16 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		fmt.Fprintf(io.Err, "gregor up: %s holds the data of a cluster; start it with --brokers, or use another directory (gregor up --data DIR)\n", data.Value())
 		return 1
 	}
-	values, _, err := config.ParseBroker(map[string]string{
+	props := map[string]string{
 		"listeners":    "PLAINTEXT://localhost:" + strconv.Itoa(port.Int()),
 		"log.dirs":     dir,
 		"web.listener": webURL(port.Int()),
 		"web.console":  "open",
 		// A group on one machine need not wait for members that join later.
 		"group.initial.rebalance.delay.ms": "0",
-	})
+	}
+	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
+	values, _, err := config.ParseBroker(props)
 	if err != nil {
 		return tool.Report(err, f.Flags, io)
 	}

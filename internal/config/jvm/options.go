@@ -2,8 +2,6 @@ package jvm
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -151,7 +149,7 @@ func (r *reader) readArguments(path string, split func(string) ([]string, error)
 	if depth == maxFileDepth {
 		return fmt.Errorf("%s: files of options are nested too deeply; write its options into the file that names it", path)
 	}
-	data, err := readFile(path)
+	data, err := properties.ReadFile(path, maxFileBytes)
 	if err != nil {
 		return err
 	}
@@ -169,19 +167,3 @@ func (r *reader) readArguments(path string, split func(string) ([]string, error)
 func fileSource(path, namedBy string) string { return path + " (from " + namedBy + ")" }
 
 const maxFileBytes = 1 << 20
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > maxFileBytes {
-		return nil, fmt.Errorf("%s has more than 1 MB", path)
-	}
-	return data, nil
-}

@@ -37,7 +37,7 @@ func (r *reader) readSecurityFile(path, variable string) error {
 	if r.included > maxSecurityFiles {
 		return fmt.Errorf("%s includes itself, or more than %d files are included", path, maxSecurityFiles)
 	}
-	data, err := readFile(path)
+	data, err := properties.ReadFile(path, maxFileBytes)
 	if err != nil {
 		return err
 	}

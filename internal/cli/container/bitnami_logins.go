@@ -1,0 +1,174 @@
+package container
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/config/jvm"
+)
+
+const jaasFile = "kafka_jaas.conf"
+
+// ScramUser is a user that a new cluster has from its start.
+type ScramUser struct{ Mechanism, Name, Password string }
+
+// user is one that variables name. Bitnami's image gives a user without a password a well-known one. This one never does.
+type user struct{ name, password, variable string }
+
+// logins are the users of the variables. One without a password does not exist.
+type logins struct {
+	clients            []user
+	broker, controller user
+}
+
+func (b *bitnami) readLogins() (logins, error) {
+	l := logins{
+		broker:     user{cmp.Or(b.env["KAFKA_INTER_BROKER_USER"], "user"), b.env["KAFKA_INTER_BROKER_PASSWORD"], "KAFKA_INTER_BROKER_PASSWORD"},
+		controller: user{cmp.Or(b.env["KAFKA_CONTROLLER_USER"], "controller_user"), b.env["KAFKA_CONTROLLER_PASSWORD"], "KAFKA_CONTROLLER_PASSWORD"},
+	}
+	names := splitList(cmp.Or(b.env["KAFKA_BROKER_USER"], b.env["KAFKA_CLIENT_USERS"]))
+	passwords := splitList(cmp.Or(b.env["KAFKA_BROKER_PASSWORD"], b.env["KAFKA_CLIENT_PASSWORDS"]))
+	if len(names) == 0 && len(passwords) == 1 {
+		names = []string{"user"}
+	}
+	if len(names) != len(passwords) {
+		return l, fmt.Errorf("KAFKA_CLIENT_USERS has %d users, but KAFKA_CLIENT_PASSWORDS has %d passwords: give each user one, "+
+			"without commas, semicolons or blanks in it; there is no default password", len(names), len(passwords))
+	}
+	for i, name := range names {
+		l.clients = append(l.clients, user{name, passwords[i], "KAFKA_CLIENT_USERS"})
+	}
+	return l, nil
+}
+
+// addLogins gives each listener with SASL the users of the variables.
+func (b *bitnami) addLogins() error {
+	users, err := b.readLogins()
+	if err != nil {
+		return err
+	}
+	secured := slices.DeleteFunc(b.listeners(), func(l listener) bool { return !l.usesSASL() })
+	forClients := slices.ContainsFunc(secured, func(l listener) bool { return !b.isController(l) })
+	if len(users.clients) > 0 && !forClients && !b.isOnlyController() {
+		return errors.New("KAFKA_CLIENT_USERS has users, but no listener asks for a login, so everybody would get in: give a listener the " +
+			"protocol SASL_SSL or SASL_PLAINTEXT in KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP, or remove the users")
+	}
+	hasJAASFile := b.useJAASFile()
+	if len(secured) > 0 && !b.hasFile {
+		b.setDefault("sasl.enabled.mechanisms", strings.Join([]string{sasl.Plain, sasl.ScramSHA256, sasl.ScramSHA512}, ","), "")
+	}
+	for _, mechanism := range splitList(cmp.Or(b.Properties["sasl.enabled.mechanisms"], sasl.ScramSHA256+","+sasl.ScramSHA512)) {
+		b.addScramUsers(mechanism, users.clients...)
+	}
+	for _, l := range secured {
+		if err := b.addListenerLogins(l, users, hasJAASFile); err != nil {
+			return err
+		}
+	}
+	if !slices.ContainsFunc(secured, b.isInterBroker) && !b.isOnlyController() {
+		b.warnUnused("the listener between brokers has no login", users.broker.variable)
+	}
+	if !slices.ContainsFunc(secured, b.isController) {
+		b.warnUnused("the listener of the controllers has no login", users.controller.variable)
+	}
+	return nil
+}
+
+// useJAASFile reports whether there is a login configuration file. As in Bitnami's image, a mounted one overrides KAFKA_OPTS.
+func (b *bitnami) useJAASFile() bool {
+	const option = " -D" + sasl.LoginConfigKey + "="
+	named, _ := jvm.Read(jvm.Broker, func(name string) string { return b.env[name] }).Property(sasl.LoginConfigKey)
+	path := cmp.Or(b.find(jaasFile), b.mounted(named))
+	if path != named {
+		b.env["EXTRA_ARGS"] += option + path
+	}
+	return path != "" || b.Properties[sasl.LoginConfigKey] != ""
+}
+
+func (b *bitnami) isInterBroker(l listener) bool {
+	name := cmp.Or(b.Properties["inter.broker.listener.name"], b.Properties["security.inter.broker.protocol"], "PLAINTEXT")
+	return strings.EqualFold(strings.TrimSpace(name), l.name)
+}
+
+func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) error {
+	var own user // as whom this node logs in at the same listener of others
+	var ownMechanism string
+	accepted := users.clients
+	switch {
+	case b.isController(l):
+		own, accepted = users.controller, nil
+		ownMechanism = strings.TrimSpace(b.Properties["sasl.mechanism.controller.protocol"])
+		if ownMechanism == "" && own.password != "" {
+			return errors.New("KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL is not set: set it to PLAIN, so that KAFKA_CONTROLLER_PASSWORD is used")
+		}
+		if ownMechanism != "" && !b.hasFile {
+			b.setDefault(l.prefix()+"sasl.enabled.mechanisms", ownMechanism, "")
+		}
+	case b.isInterBroker(l):
+		own = users.broker
+		ownMechanism = strings.TrimSpace(b.Properties["sasl.mechanism.inter.broker.protocol"])
+	}
+	if own.password != "" {
+		b.addScramUsers(ownMechanism, own)
+		accepted = append(slices.Clone(accepted), own)
+	}
+	// A mounted file replaces the variables. Any other one counts where they have no user.
+	if b.find(jaasFile) != "" || hasJAASFile && len(accepted) == 0 {
+		return nil
+	}
+	for _, mechanism := range splitList(cmp.Or(b.Properties[l.prefix()+"sasl.enabled.mechanisms"], b.Properties["sasl.enabled.mechanisms"])) {
+		key := l.prefix() + strings.ToLower(mechanism) + ".sasl.jaas.config"
+		if b.Properties[key] != "" || mechanism != sasl.Plain && !isScram(mechanism) {
+			continue
+		}
+		if mechanism == ownMechanism && own.password == "" {
+			return fmt.Errorf("%s is not set, but the nodes log in at listener %s: set it; there is no default password", own.variable, l.name)
+		}
+		if len(accepted) == 0 && mechanism == sasl.Plain {
+			b.warn("KAFKA_CLIENT_USERS", "nobody can log in with PLAIN at listener "+l.name+": there is no default user; set this variable and KAFKA_CLIENT_PASSWORDS")
+		}
+		b.set(key, loginModule(mechanism, own, accepted), "KAFKA_CLIENT_USERS")
+	}
+	return nil
+}
+
+func isScram(mechanism string) bool {
+	return mechanism == sasl.ScramSHA256 || mechanism == sasl.ScramSHA512
+}
+
+// addScramUsers adds users if the mechanism is one of SCRAM. Of two with the same name the later one counts.
+func (b *bitnami) addScramUsers(mechanism string, users ...user) {
+	if !isScram(mechanism) {
+		return
+	}
+	for _, u := range users {
+		b.ScramUsers = slices.DeleteFunc(b.ScramUsers, func(s ScramUser) bool { return s.Mechanism == mechanism && s.Name == u.name })
+		b.ScramUsers = append(b.ScramUsers, ScramUser{mechanism, u.name, u.password})
+	}
+}
+
+// loginModule writes a value of sasl.jaas.config.
+func loginModule(mechanism string, own user, accepted []user) string {
+	quote := func(s string) string {
+		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace(s) + `"`
+	}
+	words := []string{"org.apache.kafka.common.security.scram.ScramLoginModule required"}
+	if mechanism == sasl.Plain {
+		words = []string{"org.apache.kafka.common.security.plain.PlainLoginModule required"}
+		passwords := map[string]string{}
+		for _, u := range accepted {
+			passwords[u.name] = u.password
+		}
+		for _, name := range sortedNames(passwords) {
+			words = append(words, quote("user_"+name)+"="+quote(passwords[name]))
+		}
+	}
+	if own.password != "" {
+		words = append(words, "username="+quote(own.name), "password="+quote(own.password))
+	}
+	return strings.Join(words, " ") + ";"
+}

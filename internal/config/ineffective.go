@@ -1,0 +1,147 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// Apache Kafka ignores a setting that it does not know or that fits no listener, and so does this program. If the setting is about
+// security, the broker is then more open than its owner thinks. The warnings of this file say so.
+
+// IsAboutSecurity reports whether the name of a setting is about encryption, logins or permissions.
+func IsAboutSecurity(name string) bool {
+	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r < 'a' || r > 'z' })
+	return slices.ContainsFunc(words, func(word string) bool {
+		return strings.HasPrefix(word, "auth") || slices.Contains(securityWords, word)
+	})
+}
+
+var securityWords = []string{"ssl", "tls", "sasl", "jaas", "oauth", "kerberos", "ldap", "acl", "acls", "security", "super", "principal", "keystore", "truststore"}
+
+// unknownWarning is the warning for a name that is no setting.
+func unknownWarning(name string) string {
+	near := nearest(strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(name)))
+	if m := listenerPrefix.FindStringSubmatch(name); m != nil && nearest(m[2]) != "" {
+		near = "listener.name." + m[1] + "." + nearest(m[2])
+	}
+	message := "unknown setting, ignored"
+	if IsAboutSecurity(name) || IsAboutSecurity(near) {
+		message += ", so it protects nothing"
+	}
+	if near != "" {
+		message += " (is " + near + " meant?)"
+	}
+	return message
+}
+
+// listenerWarning says why a setting about security with the prefix of a listener has no effect. It returns "" if it may have one.
+func (v *Values) listenerWarning(name string) string {
+	const prefix = "listener.name."
+	ls, err := v.Listeners()
+	if err != nil || !strings.HasPrefix(strings.ToLower(name), prefix) || !IsAboutSecurity(name) {
+		return ""
+	}
+	known := slices.Concat(ls.Broker, ls.Controller, []Listener{v.ControllerListener()})
+	slices.SortStableFunc(known, func(a, b Listener) int { return len(b.Name) - len(a.Name) })
+	simple := strings.NewReplacer("_", ".", "-", ".")
+	for _, l := range known {
+		rest, ok := strings.CutPrefix(name, prefix+strings.ToLower(l.Name)+".")
+		if ok && listenerOverride(prefix+"x."+rest) != nil && (Lookup(ScopeBroker, rest) != nil || !hasOtherListener(known, name, l)) {
+			return keyWarning(l, rest)
+		}
+	}
+	for _, l := range known {
+		own := prefix + strings.ToLower(l.Name) + "."
+		if !strings.HasPrefix(simple.Replace(strings.ToLower(name)), simple.Replace(own)) {
+			continue
+		}
+		rest := strings.ToLower(name[min(len(own), len(name)):])
+		meant := own + strings.NewReplacer("scram.sha.", "scram-sha-", "scram_sha_", "scram-sha-").Replace(rest)
+		if meant == name {
+			return ""
+		}
+		return "this setting is ignored, so it protects nothing: write " + meant
+	}
+	if !v.Roles().Broker {
+		return "" // controllers often have the file of the brokers
+	}
+	return "this setting is ignored, so it protects nothing: this node has no such listener; the prefix has the name of a listener, not its protocol"
+}
+
+// hasOtherListener reports whether name is a misspelled setting of a listener with a longer name than l.
+func hasOtherListener(known []Listener, name string, l Listener) bool {
+	return slices.ContainsFunc(known, func(other Listener) bool {
+		dotted := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(other.Name))
+		return len(other.Name) > len(l.Name) && strings.HasPrefix(name, "listener.name."+dotted+".")
+	})
+}
+
+// keyWarning judges what follows the prefix of a listener: a key, or a mechanism and a key.
+func keyWarning(l Listener, rest string) string {
+	const ignored = "this setting is ignored, so it protects nothing: "
+	mechanism, key := "", rest
+	if Lookup(ScopeBroker, rest) == nil {
+		mechanism, key, _ = strings.Cut(rest, ".")
+	}
+	switch {
+	case key == authorizerKey || key == superUsersKey || key == "allow.everyone.if.no.acl.found":
+		return ignored + "it counts only for all listeners; write " + key
+	case mechanism != "" && strings.HasPrefix(key, "ssl."):
+		return ignored + "only settings of SASL have a mechanism after the listener"
+	case mechanism != "" && !slices.Contains([]string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"}, mechanism):
+		return ignored + "the mechanism must be plain, scram-sha-256, scram-sha-512, oauthbearer or gssapi, in lower case"
+	case mechanism == "" && key == "sasl.jaas.config":
+		return ignored + "write the mechanism between the listener and sasl.jaas.config"
+	case strings.HasPrefix(key, "ssl.") && !strings.HasSuffix(l.Protocol, "SSL"), strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(l.Protocol, "SASL_"):
+		return ignored + "listener " + l.Name + " has the protocol " + l.Protocol + "; change it in listener.security.protocol.map"
+	}
+	return ""
+}
+
+// openDoubts warns about general settings that ask for a protection which no listener has.
+func (v *Values) openDoubts() (list []Warning) {
+	ls, err := v.Listeners()
+	if err != nil || !v.Roles().Broker {
+		return nil
+	}
+	all := slices.Concat(ls.Broker, ls.Controller)
+	isSet := func(key string) bool { return v.Source(key) != SourceDefault }
+	asksForCertificates := func(l Listener) bool {
+		_, own := v.Text("listener.name." + strings.ToLower(l.Name) + ".ssl.client.auth")
+		return l.Protocol == "SSL" || own
+	}
+	if strings.EqualFold(v.String("ssl.client.auth"), "required") && !slices.ContainsFunc(all, asksForCertificates) {
+		list = append(list, Warning{"ssl.client.auth", "no client needs a certificate: the setting counts only for listeners with the protocol SSL; for SASL_SSL write listener.name.NAME.ssl.client.auth"})
+	}
+	if isSet("sasl.enabled.mechanisms") && !v.usesSASL() && !strings.HasPrefix(v.ControllerListener().Protocol, "SASL_") {
+		list = append(list, Warning{"sasl.enabled.mechanisms", "no client has to log in: give a listener the protocol SASL_SSL or SASL_PLAINTEXT"})
+	}
+	const everyone = "allow.everyone.if.no.acl.found"
+	if isSet(everyone) && !v.Bool(everyone) && !v.HasAuthorizer() {
+		list = append(list, Warning{everyone, "every client may do everything: without " + authorizerKey + " no permission is checked"})
+	}
+	return list
+}
+
+// confluentProtections are settings of Confluent Server that turn a protection on, with the value that turns it off.
+var confluentProtections = []struct{ key, off, instead string }{
+	{"confluent.authorizer.access.rule.providers", "", "there are no roles; grant ACLs with " + authorizerKey + "=" + standardAuthorizer},
+	{"confluent.metadata.server.authentication.method", "NONE", "there is no metadata service; log in with SASL and grant ACLs"},
+	{"confluent.metadata.bootstrap.servers", "", "there are no roles; grant ACLs with " + authorizerKey + "=" + standardAuthorizer},
+	{"ldap.java.naming.provider.url", "", "no LDAP server is asked; use SCRAM, OAuth or Kerberos"},
+	{"confluent.security.event.logger.enable", "false", "use the audit log (docs/security/audit.md)"},
+	{"confluent.security.event.router.config", "", "use the audit log (docs/security/audit.md)"},
+	{"enable.fips", "false", "this program is not validated for FIPS 140"},
+}
+
+// checkConfluent refuses them: whoever sets one comes from a server where it works.
+func checkConfluent(v *Values) error {
+	for _, p := range confluentProtections {
+		text := trim(v.staticProps()[p.key])
+		onlyACLs := text == "ZK_ACL" || text == "KRAFT_ACL"
+		if text != "" && !strings.EqualFold(text, p.off) && !(onlyACLs && v.HasAuthorizer()) {
+			return whole(p.key, "%s of Confluent Server is not supported: %s. Then remove the setting", p.key, p.instead)
+		}
+	}
+	return nil
+}
