@@ -22,7 +22,7 @@ import (
 )
 
 // Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion, CheckSecurity, ControlPlane,
-// Tokens, Ready, Authorizer, Audit, Logger and Now are required.
+// Logins, Ready, Authorizer, Audit, Logger and Now are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -41,8 +41,8 @@ type Options struct {
 	KRaftVersion func() int16
 	// CheckSecurity returns an error if the open listeners cannot work with a changed configuration. nil: no check.
 	CheckSecurity func(*config.Values) error
-	// Tokens check the tokens of OAUTHBEARER; nil: each listener reads its keys when a login needs them.
-	Tokens *login.TokenCheckers
+	// Logins is shared with the other servers of the node; nil: each listener reads its keys when a login needs them.
+	Logins *login.Shared
 	// ControlPlane is set if the metadata is in ZooKeeper: then the broker also serves requests to the active
 	// controller.
 	ControlPlane *ControlPlane
@@ -105,7 +105,7 @@ func New(o Options) *Broker {
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
 		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs
 		NewState:       func() any { return new(connState) },
-		Login:          (&logins{n: &b.node, tokens: o.Tokens}).of,
+		Login:          (&logins{n: &b.node, shared: o.Logins}).of,
 		Authorize:      b.authorizes(),
 		Quota:          workQuota{b.quotas.worked, b.now},
 	})

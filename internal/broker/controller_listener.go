@@ -15,7 +15,7 @@ import (
 	"gregor/internal/server"
 )
 
-// ControllerOptions configures a ControllerListener. All fields but Private, Loggers, Dial, Tokens, Logger and Now are
+// ControllerOptions configures a ControllerListener. All fields but Private, Loggers, Dial, Logins, Logger and Now are
 // required.
 type ControllerOptions struct {
 	NodeID    int32
@@ -31,8 +31,8 @@ type ControllerOptions struct {
 	Private []PrivateAPI
 	Loggers Loggers
 	Dial    peer.Dialer // connects to brokers to check whether they are alive; nil: TCP
-	// Tokens check the tokens of OAUTHBEARER; nil: each listener reads its keys when a login needs them.
-	Tokens *login.TokenCheckers
+	// Logins is shared with the other servers of the node; nil: each listener reads its keys when a login needs them.
+	Logins *login.Shared
 	// Authorizer decides what clients may do; nil: everything. Audit logs what it denies; nil: Logger.
 	Authorizer *acl.Authorizer
 	Audit      *slog.Logger
@@ -65,7 +65,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.table = l.tableOf(append(l.apis(), privateAPIs(o.Private)...))
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
-		Config: o.Config, APIs: l.table, MaxConnections: log.MaxConnections, Login: (&logins{n: &l.node, tokens: o.Tokens}).of, Authorize: l.authorizes(),
+		Config: o.Config, APIs: l.table, MaxConnections: log.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.authorizes(),
 		Quota: workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})
 	l.watch.server = l.server

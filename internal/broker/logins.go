@@ -13,7 +13,7 @@ import (
 // logins knows how the clients of each listener log in with SASL. It reads the settings when they have changed.
 type logins struct {
 	n      *node
-	tokens *login.TokenCheckers
+	shared *login.Shared
 
 	mu         sync.Mutex
 	values     *config.Values // those that byListener was read from
@@ -46,7 +46,7 @@ func (l *logins) read(v *config.Values) {
 			continue
 		}
 		rules, err := login.NewListener(v, listener.Name, l.n.image)
-		l.tokens.Attach(listener.Name, rules)
+		l.shared.Attach(listener.Name, rules)
 		if old, ok := l.byListener[listener.Name].(*login.Listener); ok {
 			rules.Keep(old)
 		}

@@ -154,7 +154,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Image:      q.controller.Image,
 		Controller: q.controller,
 		Quorum:     member,
-		Tokens:     q.o.Listeners.Tokens,
+		Logins:     q.o.Listeners.Logins,
 		Private: []broker.PrivateAPI{q.helloAPI(), {
 			New: func() kmsg.Request { return &raft.MessageRequest{} },
 			Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {

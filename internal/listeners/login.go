@@ -32,11 +32,11 @@ func (s *Set) prepareLogins() error {
 			return err
 		}
 	}
-	tokens, err := login.NewTokenCheckers(s.o.Live, s.o.Logger)
+	shared, err := login.NewShared(s.o.Live, s.o.Logger)
 	if err != nil {
 		return err
 	}
-	s.Tokens = tokens
+	s.Logins = shared
 	controllers := v.ControllerListener()
 	for _, l := range []config.Listener{brokers, controllers} {
 		if v.IsAlone() || !UsesSASL(l) {

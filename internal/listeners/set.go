@@ -38,9 +38,9 @@ type Server interface {
 type Set struct {
 	Configured      *config.Listeners // at the start
 	Security        *Security
-	Tokens          *login.TokenCheckers // the node starts and closes them
-	DialBrokers     peer.Dialer          // to the listener between brokers
-	DialControllers peer.Dialer          // to the active controller and the voters
+	Logins          *login.Shared // the node starts and closes it
+	DialBrokers     peer.Dialer   // to the listener between brokers
+	DialControllers peer.Dialer   // to the active controller and the voters
 
 	o               Options
 	controller      []*Bound
@@ -84,7 +84,7 @@ func (s *Set) Check(values *config.Values) error {
 	if err := s.Security.Check(values); err != nil {
 		return err
 	}
-	return s.Tokens.Check(values)
+	return s.Logins.Check(values)
 }
 
 // Open opens all listeners, or none. Connections wait until a server accepts them.
@@ -101,7 +101,7 @@ func (s *Set) Open(ctx context.Context) error {
 		}
 		for _, b := range s.controller {
 			b.Login = LoginAt(v, b.Listener)
-			s.Tokens.Attach(b.Name, b.Login)
+			s.Logins.Attach(b.Name, b.Login)
 		}
 	}
 	s.controllerAddrs = advertised(s.Configured.AdvertisedController, s.controller)

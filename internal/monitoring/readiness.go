@@ -26,7 +26,7 @@ func (h *Listener) readiness(restart bool) error {
 	case (restart || !h.isBroker()) && h.parts.Controller.Leader() < 0:
 		return errors.New("there is no active controller")
 	}
-	if err := h.o.Listeners.Tokens.Ready(); err != nil {
+	if err := h.o.Listeners.Logins.Ready(); err != nil {
 		return err
 	}
 	if !h.caughtUp.Load() {

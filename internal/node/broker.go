@@ -52,7 +52,7 @@ func (n *Node) newBroker() {
 
 		KRaftVersion:  n.plane.Controller().KRaftVersion,
 		CheckSecurity: n.listeners.Check,
-		Tokens:        n.listeners.Tokens,
+		Logins:        n.listeners.Logins,
 		Ready:         n.broker.ready,
 		Loggers:       n.logs,
 		Authorizer:    n.plane.Authorizer(),

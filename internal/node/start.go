@@ -30,7 +30,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	defer started()
-	n.listeners.Tokens.Start()
+	n.listeners.Logins.Start()
 	// Stop waiting for other nodes if a part of this one fails.
 	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

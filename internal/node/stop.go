@@ -31,7 +31,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.member.Close()
 	n.listeners.CloseController()
 	n.listeners.Wait()
-	n.listeners.Tokens.Close()
+	n.listeners.Logins.Close()
 	errs = append(errs, n.plane.CloseJournal())
 	n.member.LeaveDirs()
 	errs = append(errs, n.storage.close())

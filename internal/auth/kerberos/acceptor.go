@@ -3,8 +3,9 @@ package kerberos
 import (
 	"encoding/asn1"
 	"fmt"
-	"gregor/internal/auth/sasl"
 	"time"
+
+	"gregor/internal/auth/sasl"
 
 	"github.com/jcmturner/gokrb5/v8/asn1tools"
 	"github.com/jcmturner/gokrb5/v8/crypto"
@@ -21,7 +22,7 @@ import (
 type Acceptor struct {
 	id      identity
 	rules   []rule
-	replays *replays
+	replays *Replays
 }
 
 // NewAcceptor reads the settings and the login modules of a listener.
@@ -37,7 +38,7 @@ func NewAcceptor(s Settings, modules []sasl.LoginModule) (*Acceptor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Acceptor{id, rules, &replays{}}, nil
+	return &Acceptor{id, rules, &Replays{}}, nil
 }
 
 // Keep takes over the logins that an older acceptor has seen. old may be nil.
@@ -46,6 +47,9 @@ func (a *Acceptor) Keep(old *Acceptor) {
 		a.replays = old.replays
 	}
 }
+
+// Share has a new acceptor remember its logins together with others, so that a login at one cannot be played again at another.
+func (a *Acceptor) Share(replays *Replays) { a.replays = replays }
 
 // Begin begins a login.
 func (a *Acceptor) Begin() sasl.Server {
@@ -88,22 +92,20 @@ func (s *serverLogin) checkTicket(message []byte) ([]byte, error) {
 	if body, err := unframe(requestKind, message); err != nil || req.Unmarshal(body) != nil {
 		return nil, errMalformed
 	}
-	keys, err := s.id.keys()
-	if err != nil {
+	if err := s.verifyRequest(&req); err != nil {
 		return nil, err
 	}
 	defaults := s.id.config.LibDefaults
-	if ok, err := req.Verify(keys, defaults.Clockskew, types.HostAddress{}, &s.id.name); !ok {
-		return nil, fmt.Errorf("the ticket is not valid for %s: %w", s.id, err)
-	}
 	ticket := &req.Ticket.DecryptedEncPart // only the ticket says who the client is: the client itself writes the authenticator
 	s.principal = ticket.CName.PrincipalNameString() + "@" + ticket.CRealm
 	if err := s.replays.add(req.EncryptedAuthenticator.Cipher, time.Now(), defaults.Clockskew); err != nil {
 		return nil, err
 	}
-	if s.user, err = userName(s.rules, ticket.CName.NameString, ticket.CRealm, defaults.DefaultRealm); err != nil {
+	user, err := userName(s.rules, ticket.CName.NameString, ticket.CRealm, defaults.DefaultRealm)
+	if err != nil {
 		return nil, err
 	}
+	s.user = user
 	s.session = session{ticket.Key, uint32(req.Authenticator.SeqNumber)}
 	if own := req.Authenticator.SubKey; len(own.KeyValue) > 0 {
 		s.key = own
@@ -113,6 +115,28 @@ func (s *serverLogin) checkTicket(message []byte) ([]byte, error) {
 	}
 	s.step = s.offer
 	return mutualReply(&req)
+}
+
+// verifyRequest decrypts the ticket and the authenticator, and checks their times and the types of all their keys.
+func (a *Acceptor) verifyRequest(req *messages.APReq) error {
+	config := a.id.config
+	if err := config.checkEnctype("the ticket", req.Ticket.EncPart.EType); err != nil {
+		return err
+	}
+	key, err := a.id.keyFor(&req.Ticket)
+	if err != nil {
+		return err
+	}
+	if ok, err := req.Verify(key, config.LibDefaults.Clockskew, types.HostAddress{}, nil); !ok {
+		return fmt.Errorf("the ticket is not valid for %s: %w", a.id, err)
+	}
+	if err := config.checkEnctype("the session key", req.Ticket.DecryptedEncPart.Key.KeyType); err != nil {
+		return err
+	}
+	if own := req.Authenticator.SubKey; len(own.KeyValue) > 0 {
+		return config.checkEnctype("the client's subkey", own.KeyType)
+	}
+	return nil
 }
 
 // mutualReply proves to the client that this server could read its ticket.

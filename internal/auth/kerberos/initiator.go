@@ -18,7 +18,6 @@ import (
 // Initiator logs in at servers, with a keytab or with the tickets of kinit.
 type Initiator struct {
 	id         identity
-	service    string  // the first part of the servers' principals
 	renewAfter float64 // share of a ticket's lifetime
 	tickets    *tickets
 }
@@ -29,8 +28,11 @@ func NewInitiator(s Settings, modules []sasl.LoginModule) (*Initiator, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := &Initiator{id: id, service: cmp.Or(id.options["serviceName"], s("sasl.kerberos.service.name")), tickets: &tickets{byService: map[string]ticket{}}}
-	if i.service == "" {
+	i := &Initiator{id: id, tickets: &tickets{byHost: map[string]ticket{}}}
+	if id.principal == anyPrincipal {
+		return nil, errors.New(`principal="*" can only accept logins; to log in at others, name one principal of the keytab`)
+	}
+	if id.service == "" {
 		return nil, errors.New("sasl.kerberos.service.name is not set; set it to the first part of the brokers' principal, usually kafka")
 	}
 	const factor = "sasl.kerberos.ticket.renew.window.factor"
@@ -45,14 +47,14 @@ func NewInitiator(s Settings, modules []sasl.LoginModule) (*Initiator, error) {
 
 // Keep takes over the tickets of an older initiator with the same login module. old may be nil.
 func (i *Initiator) Keep(old *Initiator) {
-	if old != nil && maps.Equal(old.id.options, i.id.options) {
+	if old != nil && maps.Equal(old.id.options, i.id.options) && old.id.service == i.id.service {
 		i.tickets = old.tickets
 	}
 }
 
 // Begin begins a login at a host. It asks the KDC if it has no ticket for it.
 func (i *Initiator) Begin(host string) (sasl.Client, error) {
-	t, err := i.ticketFor(i.service + "/" + strings.ToLower(host))
+	t, err := i.ticketFor(strings.ToLower(strings.TrimSuffix(host, ".")))
 	if err != nil {
 		return nil, err
 	}

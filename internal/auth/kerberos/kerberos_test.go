@@ -135,7 +135,7 @@ func FuzzAcceptor(f *testing.F) {
 	first, _, _ := annWith(f, "right", "kafka/host", realm, time.Hour).Next(nil)
 	f.Add(first, []byte{0: 5, 4, 0, 0xff, 0, 12, 31: 0})
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		a.replays = &replays{}
+		a.replays = &Replays{}
 		s := a.Begin()
 		for _, message := range [][]byte{first, second, second} {
 			if _, user, _ := s.Next(message); user != "" {

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/jcmturner/gokrb5/v8/gssapi"
-	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -59,8 +58,8 @@ var (
 const noLayer = 1
 
 func (s session) sign(by side) ([]byte, error) {
-	if t := s.key.KeyType; t < etypeID.AES128_CTS_HMAC_SHA1_96 || t > etypeID.AES256_CTS_HMAC_SHA384_192 {
-		return nil, fmt.Errorf("the session key has encryption type %d; only AES is supported", t)
+	if !isAES(s.key.KeyType) { // the older types have another format of signed messages
+		return nil, fmt.Errorf("the session key has the encryption type %s; only AES is supported", enctypeName(s.key.KeyType))
 	}
 	token := gssapi.WrapToken{Flags: by.flags, SndSeqNum: uint64(s.sequence), Payload: []byte{noLayer, 0, 0, 0}}
 	if err := token.SetCheckSum(s.key, by.usage); err != nil {

@@ -11,15 +11,16 @@ import (
 // maxLogins limits the logins that are remembered for one period. Only those with a valid ticket count.
 const maxLogins = 1 << 20
 
-// replays remembers authenticators for as long as they are valid, so that a recorded login cannot be played again.
-type replays struct {
+// Replays remembers authenticators for as long as they are valid, so that a recorded login cannot be played again. The zero value is
+// ready for use.
+type Replays struct {
 	mu                sync.Mutex
 	began             time.Time // of the current period
 	current, previous map[[16]byte]bool
 }
 
 // add returns an error if the authenticator was seen before. It is valid from skew before its time to skew after it.
-func (r *replays) add(authenticator []byte, now time.Time, skew time.Duration) error {
+func (r *Replays) add(authenticator []byte, now time.Time, skew time.Duration) error {
 	sum := sha256.Sum256(authenticator)
 	key := [16]byte(sum[:])
 	r.mu.Lock()

@@ -66,12 +66,15 @@ func userName(rules []rule, parts []string, realm, defaultRealm string) (string,
 			return name, nil
 		}
 	}
+	if defaultRealm == "" {
+		return "", fmt.Errorf("no rule of %s fits the principal; DEFAULT needs default_realm in krb5.conf (%s)", rulesKey, ConfigKey)
+	}
 	return "", fmt.Errorf("no rule of %s fits the principal", rulesKey)
 }
 
 func (r rule) apply(parts []string, realm, defaultRealm string) (name string, fits bool, err error) {
 	if r.parts != len(parts) {
-		return parts[0], r.parts == 0 && realm == defaultRealm, nil
+		return parts[0], r.parts == 0 && realm == defaultRealm && realm != "", nil
 	}
 	name = strings.NewReplacer("$0", realm, "$1", parts[0], "$2", parts[len(parts)-1]).Replace(r.format)
 	if fits, err = r.pattern.Matches(name); !fits {

@@ -1,16 +1,15 @@
 package kerberos
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/credentials"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -25,42 +24,74 @@ type ticket struct {
 }
 
 type tickets struct {
-	mu        sync.Mutex
-	byService map[string]ticket
+	mu     sync.Mutex
+	byHost map[string]ticket
 }
 
-// ticketFor returns a ticket for a service. While the KDC does not answer, the last one is used until it expires.
-func (i *Initiator) ticketFor(service string) (ticket, error) {
+// ticketFor returns a ticket for the service at a host. While the KDC does not answer, the last one is used until it expires.
+func (i *Initiator) ticketFor(host string) (ticket, error) {
 	i.tickets.mu.Lock()
 	defer i.tickets.mu.Unlock()
-	t := i.tickets.byService[service]
+	t := i.tickets.byHost[host]
 	if time.Now().Before(t.renew) {
 		return t, nil
 	}
 	var fresh ticket
 	err := guarded(func() (err error) {
-		fresh, err = i.request(service)
+		fresh, err = i.id.request(host)
 		return err
 	})
 	if err == nil {
 		t = fresh
 	} else if time.Now().After(t.expires) {
-		return t, fmt.Errorf("cannot get a Kerberos ticket for %s: %w", service, err)
+		return t, fmt.Errorf("cannot get a Kerberos ticket for %s/%s: %w", i.id.service, host, err)
 	}
 	t.renew = time.Now().Add(time.Duration(float64(time.Until(t.expires)) * min(i.renewAfter, 1)))
-	i.tickets.byService[service] = t
+	i.tickets.byHost[host] = t
 	return t, nil
 }
 
-// request asks the KDC for a ticket.
-func (i *Initiator) request(service string) (ticket, error) {
-	kdc, granting, err := i.id.login()
+// request gets a ticket for the service at a host. As Java does, it first asks the KDC of its own realm, which may refer it to another.
+// Then it tries the realm that krb5.conf gives to the host, which must trust the own one directly.
+func (id identity) request(host string) (ticket, error) {
+	if len(id.config.LibDefaults.DefaultTGSEnctypeIDs) == 0 {
+		return ticket{}, errors.New("permitted_enctypes and default_tgs_enctypes in krb5.conf leave no type of AES, and only those are supported")
+	}
+	kdc, granting, err := id.login()
 	if err != nil {
 		return ticket{}, err
 	}
 	defer kdc.Destroy()
-	_, r, err := kdc.TGSREQGenerateAndExchange(types.NewPrincipalName(nametype.KRB_NT_SRV_HST, service), kdc.Credentials.Realm(), granting.Ticket, granting.key, false)
-	return ticket{Ticket: r.Ticket, key: r.DecryptedEncPart.Key, client: r.CName, realm: r.CRealm, expires: r.DecryptedEncPart.EndTime}, err
+	service := types.NewPrincipalName(nametype.KRB_NT_SRV_HST, id.service+"/"+host)
+	own, other := kdc.Credentials.Realm(), id.config.realmOf(host)
+	t, err := id.exchange(kdc, own, granting, service)
+	if err == nil || other == "" || other == own {
+		return t, err
+	}
+	granting, errOther := id.exchange(kdc, own, granting, types.NewPrincipalName(nametype.KRB_NT_SRV_INST, "krbtgt/"+other))
+	if errOther == nil {
+		t, errOther = id.exchange(kdc, other, granting, service)
+	}
+	if errOther != nil {
+		return ticket{}, fmt.Errorf("%w; and in the realm %s: %w", err, other, errOther)
+	}
+	return t, nil
+}
+
+// exchange shows a ticket-granting ticket to the KDC of a realm, and gets a ticket for a service.
+func (id identity) exchange(kdc *client.Client, realm string, granting ticket, service types.PrincipalName) (ticket, error) {
+	if err := errors.Join(id.config.checkKDCs(realm), id.config.checkEnctype("the ticket-granting ticket", granting.key.KeyType)); err != nil {
+		return ticket{}, err
+	}
+	_, r, err := kdc.TGSREQGenerateAndExchange(service, realm, granting.Ticket, granting.key, false)
+	if err != nil {
+		return ticket{}, err
+	}
+	if id.config.noReferrals && r.Ticket.Realm != realm {
+		return ticket{}, fmt.Errorf("the KDC refers to the realm %s, but Java's properties turn referrals off", r.Ticket.Realm)
+	}
+	t := ticket{Ticket: r.Ticket, key: r.DecryptedEncPart.Key, client: r.CName, realm: r.CRealm, expires: r.DecryptedEncPart.EndTime}
+	return t, id.config.checkEnctype("the session key", t.key.KeyType)
 }
 
 // login returns a ticket-granting ticket: that of kinit if the login module allows it, or else a new one.
@@ -74,22 +105,59 @@ func (id identity) login() (*client.Client, ticket, error) {
 	if err != nil {
 		return nil, ticket{}, err
 	}
-	req, err := messages.NewASReqForTGT(id.realm, id.config, id.name)
+	req, err := id.firstRequest(keys)
 	if err != nil {
 		return nil, ticket{}, err
 	}
-	kdc := client.NewWithKeytab(id.name.PrincipalNameString(), id.realm, keys, id.config, client.DisablePAFXFAST(true))
+	kdc := client.NewWithKeytab(id.name.PrincipalNameString(), id.realm, keys, id.config.Config, client.DisablePAFXFAST(true))
 	r, err := kdc.ASExchange(id.realm, req, 0)
 	return kdc, ticket{Ticket: r.Ticket, key: r.DecryptedEncPart.Key}, err
 }
 
+// firstRequest asks for a ticket-granting ticket, with the types of encryption that both krb5.conf and the keytab have. It removes the
+// other keys from the keytab, so that no answer of a KDC can have a weaker one used.
+func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
+	if err := id.config.checkKDCs(id.realm); err != nil {
+		return messages.ASReq{}, err
+	}
+	if id.config.profile.sub("realms").sub(id.realm).boolean("disable_encrypted_timestamp", false) {
+		return messages.ASReq{}, errors.New("disable_encrypted_timestamp in krb5.conf forbids the only way to log in with a keytab here; " +
+			"remove it, or use kinit and useTicketCache=true")
+	}
+	req, err := messages.NewASReqForTGT(id.realm, id.config.Config, id.name)
+	if err != nil {
+		return req, err
+	}
+	all := keys.Entries
+	keys.Entries, req.ReqBody.EType = nil, nil
+	for _, wanted := range id.config.LibDefaults.DefaultTktEnctypeIDs {
+		before := len(keys.Entries)
+		for _, e := range all {
+			if e.Key.KeyType == wanted {
+				keys.Entries = append(keys.Entries, e)
+			}
+		}
+		if len(keys.Entries) > before {
+			req.ReqBody.EType = append(req.ReqBody.EType, wanted)
+		}
+	}
+	if len(keys.Entries) == 0 {
+		return req, fmt.Errorf("the keytab has no key of %s with a type that krb5.conf allows (permitted_enctypes, default_tkt_enctypes, "+
+			"allow_weak_crypto); klist -ke shows its types", id)
+	}
+	return req, nil
+}
+
 func (id identity) fromCache() (*client.Client, ticket, error) {
-	path := filePath(cmp.Or(id.options["ticketCache"], os.Getenv("KRB5CCNAME"), fmt.Sprintf("/tmp/krb5cc_%d", os.Getuid())))
+	path, err := id.cachePath()
+	if err != nil {
+		return nil, ticket{}, err
+	}
 	cache, err := credentials.LoadCCache(path)
 	if err != nil {
 		return nil, ticket{}, fmt.Errorf("the ticket cache cannot be read; run kinit: %w", err)
 	}
-	if id.options["principal"] != "" && (!cache.GetClientPrincipalName().Equal(id.name) || cache.GetClientRealm() != id.realm) {
+	if id.principal != "" && (!cache.GetClientPrincipalName().Equal(id.name) || cache.GetClientRealm() != id.realm) {
 		return nil, ticket{}, fmt.Errorf("%s has the tickets of another principal; run kinit %s", path, id)
 	}
 	entry, ok := cache.GetEntry(types.NewPrincipalName(nametype.KRB_NT_SRV_INST, "krbtgt/"+cache.GetClientRealm()))
@@ -97,6 +165,6 @@ func (id identity) fromCache() (*client.Client, ticket, error) {
 		return nil, ticket{}, fmt.Errorf("%s has no valid ticket; run kinit", path)
 	}
 	t := ticket{key: entry.Key}
-	kdc, err := client.NewFromCCache(cache, id.config)
+	kdc, err := client.NewFromCCache(cache, id.config.Config)
 	return kdc, t, errors.Join(err, t.Unmarshal(entry.Ticket))
 }

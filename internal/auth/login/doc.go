@@ -5,7 +5,7 @@
 //	scram.go     the SCRAM users in the metadata
 //	scram_models.go  which user the answers about an unknown name look like
 //	oauth.go     the settings of OAUTHBEARER
-//	checkers.go  the checks of its tokens, which all servers of a node share
+//	shared.go    what all servers of a node share: the keys of identity providers, and the Kerberos logins that they have seen
 //	tokens.go    logins with delegation tokens
 //	client.go    how this node logs in at other nodes
 package login

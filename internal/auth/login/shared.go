@@ -9,16 +9,18 @@ import (
 	"strings"
 	"sync"
 
+	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
 )
 
-// TokenCheckers check the tokens of OAUTHBEARER for all listeners of a node, and follow its settings. The servers of a node share them,
-// so that a listener has one set of keys, which is fetched before the first client comes.
-type TokenCheckers struct {
-	live *config.Live
-	log  *slog.Logger
+// Shared is what all servers of a node have in common for logins. Each listener has one checker of tokens, which follows the settings and
+// fetches its keys before the first client comes. And a login with Kerberos at one listener cannot be played again at another.
+type Shared struct {
+	live    *config.Live
+	log     *slog.Logger
+	replays kerberos.Replays
 
 	mu          sync.Mutex
 	values      *config.Values // those that byListener was read from
@@ -27,45 +29,45 @@ type TokenCheckers struct {
 	unsubscribe func()          // nil unless keys are being fetched
 }
 
-// NewTokenCheckers reads the settings, and the keys that are in files. It asks no provider.
-func NewTokenCheckers(live *config.Live, log *slog.Logger) (*TokenCheckers, error) {
-	t := &TokenCheckers{live: live, log: log, values: live.Load(), signed: map[string]bool{}}
-	checkers, err := t.read(t.values, log)
+// NewShared reads the settings, and the keys that are in files. It asks no provider.
+func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
+	s := &Shared{live: live, log: log, values: live.Load(), signed: map[string]bool{}}
+	checkers, err := s.read(s.values, log)
 	if err != nil {
 		return nil, err
 	}
-	t.use(checkers)
-	return t, nil
+	s.use(checkers)
+	return s, nil
 }
 
 // Start fetches the keys of providers in the background, until Close.
-func (t *TokenCheckers) Start() {
-	unsubscribe := t.live.Subscribe(func(_, _ *config.Values) { t.current() })
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unsubscribe = unsubscribe
-	for _, checker := range t.byListener {
+func (s *Shared) Start() {
+	unsubscribe := s.live.Subscribe(func(_, _ *config.Values) { s.current() })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsubscribe = unsubscribe
+	for _, checker := range s.byListener {
 		checker.Start()
 	}
 }
 
 // Close returns when no provider is asked any more.
-func (t *TokenCheckers) Close() {
-	t.mu.Lock()
-	unsubscribe := t.unsubscribe
-	t.unsubscribe = nil
-	for _, checker := range t.byListener {
+func (s *Shared) Close() {
+	s.mu.Lock()
+	unsubscribe := s.unsubscribe
+	s.unsubscribe = nil
+	for _, checker := range s.byListener {
 		checker.Close(nil)
 	}
-	t.mu.Unlock()
+	s.mu.Unlock()
 	if unsubscribe != nil {
 		unsubscribe()
 	}
 }
 
 // Ready returns why a listener cannot accept tokens yet.
-func (t *TokenCheckers) Ready() error {
-	checkers := t.current()
+func (s *Shared) Ready() error {
+	checkers := s.current()
 	for _, name := range slices.Sorted(maps.Keys(checkers)) {
 		if err := checkers[name].Ready(); err != nil {
 			return fmt.Errorf("listener %s: %w", name, err)
@@ -75,20 +77,23 @@ func (t *TokenCheckers) Ready() error {
 }
 
 // Check returns why changed settings must be refused.
-func (t *TokenCheckers) Check(v *config.Values) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	_, err := t.read(v, slog.New(slog.DiscardHandler))
+func (s *Shared) Check(v *config.Values) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, err := s.read(v, slog.New(slog.DiscardHandler))
 	return err
 }
 
-// Attach has the tokens of a new listener checked here. With t == nil the listener keeps a checker of its own.
-func (t *TokenCheckers) Attach(name string, l *Listener) {
-	if t == nil || l == nil {
+// Attach has a new listener use what is shared. With s == nil it keeps what it has.
+func (s *Shared) Attach(name string, l *Listener) {
+	if s == nil || l == nil {
 		return
 	}
+	if l.kerberos != nil {
+		l.kerberos.Share(&s.replays)
+	}
 	l.checkToken = func(token string) (string, int64, error) {
-		checker := t.current()[name]
+		checker := s.current()[name]
 		if checker == nil {
 			return "", 0, errors.New("the listener has no valid settings for OAUTHBEARER")
 		}
@@ -97,25 +102,25 @@ func (t *TokenCheckers) Attach(name string, l *Listener) {
 }
 
 // current returns the checkers for the settings that are in force. Nobody changes the map.
-func (t *TokenCheckers) current() map[string]*oauth.Checker {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if v := t.live.Load(); v != t.values {
-		t.values = v
-		checkers, err := t.read(v, t.log)
+func (s *Shared) current() map[string]*oauth.Checker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v := s.live.Load(); v != s.values {
+		s.values = v
+		checkers, err := s.read(v, s.log)
 		if err != nil {
-			t.log.Warn("changed settings of OAUTHBEARER are wrong, and those before stay in force", "error", err.Error())
+			s.log.Warn("changed settings of OAUTHBEARER are wrong, and those before stay in force", "error", err.Error())
 		}
-		t.use(checkers)
+		s.use(checkers)
 	}
-	return t.byListener
+	return s.byListener
 }
 
 // read makes the checkers for some settings. A listener whose settings are wrong keeps the one that it has.
-func (t *TokenCheckers) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Checker, error) {
+func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Checker, error) {
 	ls, err := v.Listeners()
 	if err != nil {
-		return t.byListener, err
+		return s.byListener, err
 	}
 	checkers := map[string]*oauth.Checker{}
 	var errs []error
@@ -125,10 +130,10 @@ func (t *TokenCheckers) read(v *config.Values, log *slog.Logger) (map[string]*oa
 		if !strings.HasPrefix(l.Protocol, "SASL_") || !slices.Contains(enabled, sasl.OAuthBearer) {
 			continue
 		}
-		checker, err := t.open(v, l.Name, log)
+		checker, err := s.open(v, l.Name, log)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("listener %s: %w", l.Name, err))
-			checker = t.byListener[l.Name]
+			checker = s.byListener[l.Name]
 		}
 		if checker != nil {
 			checkers[l.Name] = checker
@@ -141,33 +146,33 @@ func (t *TokenCheckers) read(v *config.Values, log *slog.Logger) (map[string]*oa
 //
 // A listener that has checked signatures never stops doing so. To refuse the request is not enough for that: a change may be made at a
 // controller or in ZooKeeper, or be in the metadata already when the node starts with its properties file.
-func (t *TokenCheckers) open(v *config.Values, listener string, log *slog.Logger) (*oauth.Checker, error) {
+func (s *Shared) open(v *config.Values, listener string, log *slog.Logger) (*oauth.Checker, error) {
 	checker, err := settings{v, listener, sasl.OAuthBearer}.tokenChecker()
 	if err != nil {
 		return nil, err
 	}
-	if checker.Unsecured() && t.signed[listener] {
+	if checker.Unsecured() && s.signed[listener] {
 		return nil, errors.New("it checks the signatures of tokens, and a change at run time cannot turn that off; " +
 			"for tokens that everybody can make, open a listener with another name")
 	}
-	return checker, checker.Open(t.byListener[listener], log.With("listener", listener))
+	return checker, checker.Open(s.byListener[listener], log.With("listener", listener))
 }
 
 // use replaces the checkers.
-func (t *TokenCheckers) use(checkers map[string]*oauth.Checker) {
+func (s *Shared) use(checkers map[string]*oauth.Checker) {
 	for name, checker := range checkers {
 		if !checker.Unsecured() {
-			t.signed[name] = true
-		} else if t.byListener[name] == nil {
-			t.log.Warn("clients of this listener can log in as anybody, with tokens that they make themselves; "+
+			s.signed[name] = true
+		} else if s.byListener[name] == nil {
+			s.log.Warn("clients of this listener can log in as anybody, with tokens that they make themselves; "+
 				"set sasl.oauthbearer.jwks.endpoint.url to check signatures", "listener", name)
 		}
-		if t.unsubscribe != nil {
+		if s.unsubscribe != nil {
 			checker.Start()
 		}
 	}
-	for name, old := range t.byListener {
+	for name, old := range s.byListener {
 		old.Close(checkers[name])
 	}
-	t.byListener = checkers
+	s.byListener = checkers
 }

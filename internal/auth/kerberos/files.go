@@ -1,0 +1,75 @@
+package kerberos
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// keytabPath is the keytab of the login module. Without one it is the first that exists of krb5.conf's, the system's and the user's.
+func (id identity) keytabPath() string {
+	if name := id.options["keyTab"]; name != "" {
+		return filePath(name)
+	}
+	var paths []string
+	for name := range strings.FieldsSeq(id.config.profile.sub("libdefaults").value("default_keytab_name")) {
+		paths = append(paths, filePath(expand(name)))
+	}
+	if paths == nil {
+		home, _ := os.UserHomeDir()
+		paths = []string{"/etc/krb5.keytab", filepath.Join(home, "krb5.keytab")}
+	}
+	return paths[max(slices.IndexFunc(paths, exists), 0)]
+}
+
+// cachePath is the file with the tickets of kinit. Like Java, this package cannot read the other kinds of caches.
+func (id identity) cachePath() (string, error) {
+	name := cmp.Or(id.options["ticketCache"], os.Getenv("KRB5CCNAME"))
+	if name == "" {
+		usual := fmt.Sprintf("/tmp/krb5cc_%d", os.Getuid())
+		name = cmp.Or(expand(id.config.profile.sub("libdefaults").value("default_ccache_name")), usual)
+		if !exists(filePath(name)) && exists(usual) {
+			name = usual
+		}
+	}
+	kind, _, _ := strings.Cut(name, ":")
+	if slices.Contains([]string{"KCM", "KEYRING", "DIR", "API", "MEMORY", "MSLSA"}, kind) {
+		return "", fmt.Errorf("the tickets are in a cache of the kind %s, and only a file can be read; set KRB5CCNAME=FILE:/tmp/krb5cc_%d and run kinit", kind, os.Getuid())
+	}
+	return filePath(name), nil
+}
+
+// filePath is the path in a name such as FILE:/etc/kafka.keytab or file:///etc/kafka%20one.keytab.
+func filePath(name string) string {
+	for _, kind := range []string{"FILE:", "WRFILE:", "ANY:FILE:", "SRVTAB:"} {
+		if len(name) < len(kind) || !strings.EqualFold(name[:len(kind)], kind) {
+			continue
+		}
+		path := name[len(kind):]
+		if rest, ok := strings.CutPrefix(path, "//localhost/"); ok {
+			path = "/" + rest
+		}
+		if decoded, err := url.PathUnescape(path); err == nil && !exists(path) {
+			return decoded
+		}
+		return path
+	}
+	return name
+}
+
+// expand replaces the parameters that krb5.conf may have in the names of files.
+func expand(name string) string {
+	uid := strconv.Itoa(os.Getuid())
+	return strings.NewReplacer("%{uid}", uid, "%{USERID}", uid, "%{euid}", strconv.Itoa(os.Geteuid()), "%{TEMP}", os.TempDir(),
+		"%{username}", os.Getenv("USER"), "%{null}", "").Replace(name)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

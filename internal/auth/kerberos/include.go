@@ -1,0 +1,119 @@
+package kerberos
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"gregor/internal/properties"
+)
+
+// ConfigKey names krb5.conf: a system property of Java, and a setting of gregor.
+const ConfigKey = "java.security.krb5.conf"
+
+const defaultProfile = "/etc/krb5.conf"
+
+// The limits for krb5.conf with all that it includes.
+const (
+	maxProfileBytes = 4 << 20
+	maxProfileFiles = 1000
+)
+
+// includedName matches the files of a directory that count. Those that editors and package managers leave behind do not.
+var includedName = regexp.MustCompile(`^(?:[a-zA-Z0-9_-]+|[^.].*\.conf)$`)
+
+// profileReader reads files into one profile.
+type profileReader struct {
+	root    *section
+	reading []os.FileInfo // the file that is being read, and those that include it
+	files   int
+	bytes   int
+}
+
+// readProfile reads the file of the setting, or else the files in KRB5_CONFIG, or else the usual one.
+//
+// Only the usual one may be missing, and some of a list. A file that somebody has named may ask for protection.
+func readProfile(s Settings) (*section, error) {
+	r := &profileReader{root: newSection()}
+	namedBy, paths := ConfigKey, []string{s(ConfigKey)}
+	if paths[0] == "" {
+		namedBy, paths = "KRB5_CONFIG", filepath.SplitList(os.Getenv("KRB5_CONFIG"))
+	}
+	if len(paths) == 0 {
+		namedBy, paths = "", []string{defaultProfile}
+	}
+	var missing []error
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			missing = append(missing, err)
+			continue
+		}
+		if err == nil {
+			err = r.include(path, info.IsDir())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the settings of Kerberos cannot be read (%s names another file): %w", ConfigKey, err)
+		}
+	}
+	if namedBy != "" && len(missing) == len(paths) {
+		return nil, fmt.Errorf("the file in %s cannot be read: %w", namedBy, missing[0])
+	}
+	return r.root, nil
+}
+
+func (r *profileReader) include(path string, isDirectory bool) error {
+	if !isDirectory {
+		return r.readFile(path)
+	}
+	entries, err := os.ReadDir(path) // sorted by name
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !includedName.MatchString(entry.Name()) {
+			continue
+		}
+		file := filepath.Join(path, entry.Name())
+		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+			continue
+		}
+		if err := r.readFile(file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *profileReader) readFile(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(r.reading, func(outer os.FileInfo) bool { return os.SameFile(outer, info) }) {
+		return fmt.Errorf("%s includes itself", path)
+	}
+	data, err := properties.ReadFile(path, maxProfileBytes)
+	if err != nil {
+		return err
+	}
+	r.files++
+	r.bytes += len(data)
+	if r.files > maxProfileFiles || r.bytes > maxProfileBytes {
+		return fmt.Errorf("with %s there are more than %d files or %d MB", path, maxProfileFiles, maxProfileBytes>>20)
+	}
+	text, err := properties.Decode(data)
+	if err == nil {
+		r.reading = append(r.reading, info)
+		err = parseProfile(text, r.root, r.include)
+		r.reading = r.reading[:len(r.reading)-1]
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return err
+}

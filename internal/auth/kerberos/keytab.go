@@ -1,0 +1,85 @@
+package kerberos
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/properties"
+
+	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/jcmturner/gokrb5/v8/messages"
+)
+
+const maxKeytabBytes = 16 << 20
+
+// keys reads the keys of this identity from the keytab. It is read for each use, so that keys can be changed without a restart.
+func (id identity) keys() (*keytab.Keytab, error) {
+	if !id.has("useKeyTab") || id.principal == "" {
+		return nil, errors.New(`Krb5LoginModule needs the options useKeyTab=true, keyTab="FILE" and principal="NAME"`)
+	}
+	path := id.keytabPath()
+	data, err := properties.ReadRegularFile(path, maxKeytabBytes)
+	if err != nil {
+		return nil, fmt.Errorf("the keytab cannot be read: %w", err)
+	}
+	all := keytab.New()
+	if guarded(func() error { return all.Unmarshal(data) }) != nil { // the error would show the keys
+		return nil, fmt.Errorf("%s is not a keytab, or is damaged", path)
+	}
+	own := id.ownKeys(all, func(a, b string) bool { return a == b })
+	if len(own.Entries) == 0 && !id.config.caseSensitive { // as in Java, for Active Directory
+		own = id.ownKeys(all, strings.EqualFold)
+	}
+	if len(own.Entries) == 0 {
+		return nil, fmt.Errorf("%s has no key of %s; klist -k shows its principals", path, id)
+	}
+	return own, nil
+}
+
+// ownKeys returns the keys whose names are the same as that of this identity, and gives them its spelling.
+func (id identity) ownKeys(all *keytab.Keytab, same func(a, b string) bool) *keytab.Keytab {
+	own := keytab.New()
+	for _, e := range all.Entries {
+		parts := e.Principal.Components
+		switch {
+		case id.principal == anyPrincipal:
+			if id.service == "" || len(parts) > 0 && same(parts[0], id.service) {
+				own.Entries = append(own.Entries, e)
+			}
+		case same(e.Principal.Realm, id.realm) && slices.EqualFunc(parts, id.name.NameString, same):
+			e.Principal.Realm, e.Principal.Components = id.realm, id.name.NameString
+			own.Entries = append(own.Entries, e)
+		}
+	}
+	return own
+}
+
+// keyFor returns a keytab with just the key that a ticket should be encrypted with, under the name and version in the ticket.
+//
+// Those two are not protected, so they only choose among the keys of this identity, and the key must still decrypt the ticket. If no key
+// has the version, the newest is tried, as in Java: keytabs made for Active Directory often have another number than the KDC.
+func (id identity) keyFor(t *messages.Ticket) (*keytab.Keytab, error) {
+	keys, err := id.keys()
+	if err != nil {
+		return nil, err
+	}
+	version, best := uint32(t.EncPart.KVNO), -1
+	for i, e := range keys.Entries {
+		named := strings.EqualFold(e.Principal.Realm, t.Realm) && slices.EqualFunc(e.Principal.Components, t.SName.NameString, strings.EqualFold)
+		if e.Key.KeyType != t.EncPart.EType || id.principal == anyPrincipal && !named {
+			continue
+		}
+		if best < 0 || e.KVNO == version || keys.Entries[best].KVNO != version && e.KVNO >= keys.Entries[best].KVNO {
+			best = i
+		}
+	}
+	if best < 0 {
+		return nil, fmt.Errorf("the keytab has no key of %s for the ticket, whose encryption type is %s", id, enctypeName(t.EncPart.EType))
+	}
+	keys.Entries = keys.Entries[best : best+1]
+	key := &keys.Entries[0]
+	key.Principal.Realm, key.Principal.Components, key.KVNO = t.Realm, t.SName.NameString, version
+	return keys, nil
+}

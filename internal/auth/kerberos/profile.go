@@ -1,0 +1,206 @@
+package kerberos
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A profile is the format of krb5.conf:
+//
+//	includedir /etc/krb5.conf.d
+//	[realms]
+//	    EXAMPLE.COM = {
+//	        kdc = kdc1.example.com
+//	    }
+//
+// This file reads all that MIT Kerberos or Java reads. Both differ in details, and a file that is valid for one means the same here.
+
+// maxNesting limits the braces within braces.
+const maxNesting = 32
+
+// section is a whole profile, one of its sections, or what stands in braces. Those of one name are merged, also across files.
+type section struct {
+	values      map[string][]string // in the order of the files
+	sections    map[string]*section
+	finalValues map[string]bool // a * after the name: later values of that name are ignored
+	final       bool            // a * after the section: later sections of its name are ignored
+}
+
+func newSection() *section {
+	return &section{values: map[string][]string{}, sections: map[string]*section{}, finalValues: map[string]bool{}}
+}
+
+// sub returns a section within this one, which is empty if there is none.
+func (s *section) sub(name string) *section {
+	if found := s.sections[name]; found != nil {
+		return found
+	}
+	return &section{}
+}
+
+// value returns the first value of a name, which is the one that counts; "" if there is none.
+func (s *section) value(name string) string {
+	if values := s.values[name]; len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
+
+// enter returns the section that the next lines are added to. After a final one, that is a section that nobody reads.
+func (s *section) enter(name string, final bool) *section {
+	found := s.sections[name]
+	switch {
+	case found == nil:
+		found = newSection()
+		s.sections[name] = found
+	case found.final:
+		return newSection()
+	}
+	found.final = final
+	return found
+}
+
+// profileParser reads one file.
+type profileParser struct {
+	root    *section
+	include func(path string, isDirectory bool) error
+
+	open      []*section // the current section, and then the braces that are open in it
+	inUse     bool       // this package reads the current section
+	valueless string     // the name in the line before, if that had no value: a { may follow
+}
+
+// parseProfile adds the text of a file to root, and calls include for the files that it names. No error shows the text.
+func parseProfile(text string, root *section, include func(path string, isDirectory bool) error) error {
+	p := &profileParser{root: root, include: include}
+	number := 0
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
+		number++
+		if err := p.line(strings.TrimSpace(line)); err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+	}
+	return nil
+}
+
+func (p *profileParser) line(line string) error {
+	if line == "" || line[0] == '#' || line[0] == ';' {
+		return nil
+	}
+	valueless := p.valueless
+	p.valueless = ""
+	word := strings.Fields(line)[0]
+	argument := strings.TrimSpace(line[len(word):])
+	isDirective := argument != "" && argument[0] != '='
+	switch {
+	case isDirective && (word == "include" || word == "includedir"):
+		return p.include(argument, word == "includedir")
+	case isDirective && word == "module" && p.open == nil:
+		return errors.New("the settings come from a module of MIT Kerberos, which this program cannot load; write them into the file")
+	case line[0] == '[':
+		return p.heading(line)
+	case p.open == nil: // what stands before the first section is a comment
+		return nil
+	case line[0] == '{' && valueless != "":
+		if err := p.openBrace(valueless); err != nil {
+			return err
+		}
+		return p.line(strings.TrimSpace(line[1:]))
+	case line[0] == '}' && len(p.open) > 1:
+		if strings.HasPrefix(line, "}*") {
+			p.current().final = true
+		}
+		p.open = p.open[:len(p.open)-1]
+		return nil
+	case line[0] == '}':
+		return p.mistake("a } closes no {")
+	}
+	return p.relation(line)
+}
+
+func (p *profileParser) current() *section { return p.open[len(p.open)-1] }
+
+// mistake is an error in the sections that have a meaning here. In the others it is for their programs to judge.
+func (p *profileParser) mistake(text string) error {
+	if !p.inUse {
+		return nil
+	}
+	return errors.New(text)
+}
+
+func (p *profileParser) heading(line string) error {
+	name, rest, closed := strings.Cut(line[1:], "]")
+	if !closed {
+		return errors.New("the name of a section must end with ]")
+	}
+	if len(p.open) > 1 && p.inUse {
+		return errors.New("a section begins, but a } is missing before it")
+	}
+	name = strings.ToLower(strings.TrimSpace(name))
+	p.open = []*section{p.root.enter(name, strings.HasPrefix(rest, "*"))}
+	p.inUse = slices.Contains([]string{"libdefaults", "realms", "domain_realm"}, name)
+	return nil
+}
+
+func (p *profileParser) openBrace(tag string) error {
+	if len(p.open) > maxNesting {
+		return fmt.Errorf("more than %d braces are open", maxNesting)
+	}
+	name, _, final := strings.Cut(tag, "*")
+	p.open = append(p.open, p.current().enter(name, final))
+	return nil
+}
+
+// relation reads name = value, or name = {.
+func (p *profileParser) relation(line string) error {
+	tag, written, found := strings.Cut(line, "=")
+	tag, written = strings.TrimSpace(tag), strings.TrimSpace(written)
+	if !found || tag == "" {
+		return p.mistake("it must have the form name = value")
+	}
+	switch withoutComment(written) {
+	case "{":
+		return p.openBrace(tag)
+	case "":
+		p.valueless = tag
+		return nil
+	}
+	name, _, final := strings.Cut(tag, "*")
+	if s := p.current(); !s.finalValues[name] {
+		s.values[name] = append(s.values[name], valueOf(written))
+		s.finalValues[name] = final
+	}
+	return nil
+}
+
+func withoutComment(written string) string {
+	if at := strings.IndexAny(written, "#;"); at >= 0 {
+		return strings.TrimSpace(written[:at])
+	}
+	return written
+}
+
+// valueOf reads a value, which is not empty. Double quotes have the escapes of MIT Kerberos, and single quotes are Java's.
+func valueOf(written string) string {
+	if inner, _, closed := strings.Cut(written[1:], "'"); written[0] == '\'' && closed {
+		return strings.TrimSpace(inner)
+	}
+	if written[0] != '"' {
+		return withoutComment(written)
+	}
+	var value []byte
+	for i := 1; i < len(written) && written[i] != '"'; i++ {
+		c := written[i]
+		if c == '\\' && i+1 < len(written) {
+			i++
+			c = written[i]
+			if at := strings.IndexByte("ntb", c); at >= 0 {
+				c = "\n\t\b"[at]
+			}
+		}
+		value = append(value, c)
+	}
+	return strings.TrimSpace(string(value))
+}
