@@ -83,7 +83,7 @@ func (n *node) checkAlter(res *kmsg.AlterConfigsRequestResource) error {
 	}
 	switch res.ResourceType {
 	case kmsg.ConfigResourceTypeBroker:
-		return n.checkBrokerProps(res.ResourceName, props)
+		return n.checkBrokerProps(res.ResourceName, props, seen)
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		return invalidRequest("Unknown resource type %d", res.ResourceType) // only IncrementalAlterConfigs supports loggers
 	}

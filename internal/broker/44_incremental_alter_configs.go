@@ -139,7 +139,9 @@ func knownResource(kind kmsg.ConfigResourceType) error {
 func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestResource) error {
 	props := map[string]string{}
 	maps.Copy(props, n.image().Config(metadata.BrokerConfig, res.ResourceName))
+	named := map[string]bool{}
 	for _, c := range res.Configs {
+		named[c.Name] = true
 		value := ""
 		if c.Value != nil {
 			value = *c.Value
@@ -148,10 +150,11 @@ func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestRes
 			return invalidBrokerConfig(err)
 		}
 	}
-	return n.checkBrokerProps(res.ResourceName, props)
+	return n.checkBrokerProps(res.ResourceName, props, named)
 }
 
-func (n *node) checkBrokerProps(name string, props map[string]string) error {
+// checkBrokerProps checks all settings of a broker, or of all brokers. named are those that the request sets.
+func (n *node) checkBrokerProps(name string, props map[string]string, named map[string]bool) error {
 	if name != "" && n.isBroker { // a controller accepts changes for every broker
 		if err := n.isThisBroker(name, "Node", "Unexpected broker id, expected %d, but received %s"); err != nil {
 			return err
@@ -160,11 +163,18 @@ func (n *node) checkBrokerProps(name string, props map[string]string) error {
 			return invalidBrokerConfig(err)
 		}
 	}
+	if !n.usesConfigOf(name) {
+		return n.checkForOtherNode(name, props, named)
+	}
 	if err := config.ValidateBrokerUpdate(n.config.Load(), props, name != ""); err != nil {
 		return invalidBrokerConfig(err)
 	}
-	if name != "" && n.isBroker {
-		return n.checkListeners(props)
+	next, err := n.resolveChange(name, props, named)
+	if err != nil || name == "" || !n.isBroker {
+		return err
+	}
+	if err := n.checkListeners(next); err != nil {
+		return invalidRequest("%s", next.Redact(messageOf(err)))
 	}
 	return nil
 }

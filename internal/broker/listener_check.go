@@ -4,22 +4,16 @@ import (
 	"slices"
 
 	"gregor/internal/config"
-	"gregor/internal/metadata"
 )
 
 // checkListeners reports whether this broker can open and close listeners as the new properties require, while it runs.
 // Apache Kafka also accepts a new address for an open listener, but ignores it; here this is an error.
-func (n *node) checkListeners(props map[string]string) error {
-	values := n.config.Load()
-	old, err := values.Listeners()
+func (n *node) checkListeners(next *config.Values) error {
+	old, err := n.config.Load().Listeners()
 	if err != nil {
 		return nil // the broker runs with the listeners that it could parse at startup
 	}
-	next := config.NewLive(values)
-	if err := next.Update(n.image().Config(metadata.BrokerConfig, ""), props); err != nil {
-		return invalidBrokerConfig(err)
-	}
-	want, err := next.Load().Listeners()
+	want, err := next.Listeners()
 	if err != nil {
 		return invalidBrokerConfig(err)
 	}
@@ -39,7 +33,7 @@ func (n *node) checkListeners(props map[string]string) error {
 		}
 	}
 	if n.checkSecurity != nil {
-		if err := n.checkSecurity(next.Load()); err != nil {
+		if err := n.checkSecurity(next); err != nil {
 			return invalidRequest("%s", err.Error())
 		}
 	}

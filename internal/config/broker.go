@@ -55,7 +55,13 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkPlaceholders(v); err != nil {
+		return nil, nil, err
+	}
 	if err := checkBroker(v); err != nil {
+		return nil, nil, err
+	}
+	if err := checkProtection(v); err != nil {
 		return nil, nil, err
 	}
 	if err := checkRefused(v); err != nil {
@@ -186,7 +192,9 @@ func warnings(v *Values, props map[string]string) []Warning {
 		switch {
 		case name == "":
 			list = append(list, Warning{"(none)", "a line without a name before = is ignored"})
-		case name == providersKey || strings.HasPrefix(name, providersKey+"."):
+		case isProviderKey(name):
+		case k == nil && mayBeSecret(name, props[name]):
+			list = append(list, Warning{"(hidden)", "a line without a setting is ignored; if it belongs to the value above it, end the line above with a backslash"})
 		case IsJava(name):
 		case k == nil && listenerOverride(name) == nil:
 			w := "unknown setting, ignored"
@@ -208,6 +216,12 @@ func warnings(v *Values, props map[string]string) []Warning {
 	return append(list, v.doubts()...)
 }
 
+// mayBeSecret reports whether an unknown setting looks like a line that has lost its value's beginning: a password, or a line of a
+// private key.
+func mayBeSecret(name, value string) bool {
+	return !strings.Contains(name, ".") && strings.Trim(value, "= ") == ""
+}
+
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
 	list := slices.Concat(groupWarnings(v), v.anonymousWarnings())
@@ -224,6 +238,7 @@ func (v *Values) doubts() []Warning {
 	if _, ok := v.layers[len(v.layers)-1].props["sasl.jaas.config"]; ok {
 		list = append(list, Warning{"sasl.jaas.config", "a broker does not use it: put listener.name.NAME.MECHANISM. in front, such as listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config"})
 	}
+	list = append(list, prefixWarnings(v)...)
 	if roles := v.Roles(); !roles.Broker {
 		if ls, err := v.Listeners(); err == nil && ls.Unused != "" {
 			list = append(list, Warning{"advertised.listeners", "this node is only a controller and does not advertise " + ls.Unused})

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -41,12 +42,24 @@ func (l *Live) DescribeBroker() []Entry {
 		if len(e.Synonyms) > 0 {
 			e.Source = e.Synonyms[0].Source
 		}
+		if _, ok := v.references[e.Source][k.Name]; ok {
+			e.Value = e.Synonyms[0].Value
+		}
 		entries = append(entries, e)
 	}
-	for _, name := range sortedKeys(v.extra) {
-		// An unknown property may be a secret.
-		entries = append(entries, Entry{Name: name, Source: SourceStatic, Sensitive: true, ReadOnly: true,
-			Synonyms: []Synonym{{Name: name, Source: SourceStatic}}})
+	others := maps.Clone(v.extra)
+	for _, source := range runTimeSources {
+		for name, r := range v.references[source] {
+			others[name] = r.written
+		}
+	}
+	for _, name := range sortedKeys(others) {
+		if Lookup(ScopeBroker, name) != nil || mayBeSecret(name, others[name]) && v.synonyms(name)[0].Source == SourceStatic {
+			continue
+		}
+		synonyms := v.synonyms(name) // without values: an unknown property may be a secret
+		source := synonyms[0].Source
+		entries = append(entries, Entry{Name: name, Source: source, Sensitive: true, ReadOnly: source == SourceStatic, Synonyms: synonyms})
 	}
 	return entries
 }
@@ -59,8 +72,13 @@ func (l *Live) DescribeDefaults() []Entry {
 		if layer.source != SourceClusterDefault {
 			continue
 		}
-		for _, name := range sortedKeys(layer.props) {
-			value := layer.props[name]
+		written := map[string]string{}
+		maps.Copy(written, layer.props)
+		for name, r := range v.references[layer.source] {
+			written[name] = r.written
+		}
+		for _, name := range sortedKeys(written) {
+			value := written[name]
 			e := Entry{Name: name, Value: &value, Source: SourceClusterDefault}
 			if k := Lookup(ScopeBroker, name); k == nil || k.Sensitive() {
 				e.Sensitive, e.Value = true, nil
@@ -153,7 +171,9 @@ func (v *Values) synonyms(name string) []Synonym {
 	group := brokerSynonyms(name)
 	for _, l := range v.layers {
 		for _, n := range group {
-			if text, ok := l.props[n]; ok {
+			if r, ok := v.references[l.source][n]; ok {
+				add(n, r.written, l.source) // its value would show any file of the broker to those who may change settings
+			} else if text, ok := l.props[n]; ok {
 				add(n, text, l.source)
 			}
 		}

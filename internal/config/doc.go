@@ -21,4 +21,8 @@
 //	internaltopics.go                 how the topics of the coordinators are created
 //	describe.go                       the answers to DescribeConfigs
 //	properties.go, providers.go       properties files, and values from elsewhere (KIP-297)
+//	providerfiles.go                  how providers read files, with limits
+//	references.go                     values from elsewhere in settings that are made at run time (KIP-421)
+//	placeholders.go                   security settings in which a ${...} is left
+//	protection.go                     security settings that Java classes would implement, or that Kafka would overlook
 package config

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -10,18 +12,17 @@ import (
 // and for this broker.
 type Live struct {
 	current atomic.Pointer[Values]
+	blocked atomic.Pointer[[]string] // names of listeners; see Blocked
+	reader  timedReader
 
-	mu       sync.Mutex // guards the fields below, and keeps calls to subscribers in order
-	static   map[string]string
-	defaults map[string]string
-	own      map[string]string
-	nextID   int
-	subs     map[int]func(old, new *Values)
+	mu     sync.Mutex // guards the fields below, and keeps calls to subscribers in order
+	nextID int
+	subs   map[int]func(old, new *Values)
 }
 
 // NewLive starts with the properties of a broker.
 func NewLive(static *Values) *Live {
-	l := &Live{static: static.layers[len(static.layers)-1].props, subs: map[int]func(old, new *Values){}}
+	l := &Live{subs: map[int]func(old, new *Values){}}
 	l.current.Store(static)
 	return l
 }
@@ -31,7 +32,6 @@ func NewLive(static *Values) *Live {
 func (l *Live) SetStatic(static *Values) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.static = static.layers[len(static.layers)-1].props
 	l.current.Store(static)
 }
 
@@ -54,26 +54,78 @@ func (l *Live) Subscribe(f func(old, new *Values)) (cancel func()) {
 }
 
 // Update replaces all settings made at run time: the cluster-wide ones and this broker's own. If a value is invalid,
-// nothing changes.
+// nothing changes. References to providers are read again each time. One that cannot be resolved does not hold up the other
+// settings: see [Values.Unresolved].
 func (l *Live) Update(defaults, own map[string]string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if maps.Equal(l.defaults, defaults) && maps.Equal(l.own, own) {
-		return nil
-	}
-	next, err := newValues(ScopeBroker, nil,
-		layer{SourceBroker, own}, layer{SourceClusterDefault, defaults}, layer{SourceStatic, l.static})
+	old := l.Load()
+	next, err := l.Preview(defaults, own)
 	if err != nil {
 		return err
 	}
-	if err := checkBroker(next); err != nil {
-		return err
+	if next.sameAtRunTime(old) {
+		l.current.Store(next)
+		return nil
 	}
-	l.defaults, l.own = defaults, own
-	old := l.current.Swap(next)
+	// A listener is blocked before its subscribers see that a setting is missing, and until they have seen that it is back. In
+	// between they use the setting of the properties file, which may let in those whom the missing one keeps out.
+	blocked := next.blockedListeners()
+	l.blocked.Store(new(append(old.blockedListeners(), blocked...)))
+	l.current.Store(next)
 	for id := range l.nextID {
 		if f := l.subs[id]; f != nil {
 			f(old, next)
+		}
+	}
+	l.blocked.Store(&blocked)
+	return nil
+}
+
+// Preview returns the values that Update would put in force.
+func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
+	old := l.Load()
+	static := old.layers[len(old.layers)-1]
+	r := newResolver(static.props, &l.reader, defaults, own)
+	ownValues, ownReferences := r.resolve(own, old.references[SourceBroker])
+	defaultValues, defaultReferences := r.resolve(defaults, old.references[SourceClusterDefault])
+	next, err := newValues(ScopeBroker, nil, layer{SourceBroker, ownValues}, layer{SourceClusterDefault, defaultValues}, static)
+	if err != nil {
+		return nil, err
+	}
+	next.references = map[Source]references{SourceBroker: ownReferences, SourceClusterDefault: defaultReferences}
+	if err := checkBroker(next); err != nil {
+		return nil, errors.New(next.Redact(err.Error()))
+	}
+	return next, nil
+}
+
+// Blocked reports whether a listener must accept no connections, because one of its security settings has no value (see
+// [Values.Blocked]). It does not block.
+func (l *Live) Blocked(listener string) bool {
+	names := l.blocked.Load()
+	return names != nil && slices.Contains(*names, listener)
+}
+
+// sameAtRunTime reports whether the settings that were made at run time are the same, and have the same values.
+func (v *Values) sameAtRunTime(other *Values) bool {
+	for _, source := range runTimeSources {
+		same := func(a, b reference) bool { return a.written == b.written }
+		if !maps.Equal(v.layer(source), other.layer(source)) || !maps.EqualFunc(v.references[source], other.references[source], same) {
+			return false
+		}
+	}
+	return true
+}
+
+// runTimeSources are the sources of the settings that are made at run time, the stronger first.
+var runTimeSources = []Source{SourceBroker, SourceClusterDefault}
+
+// layer returns the properties of one source.
+func (v *Values) layer(source Source) map[string]string {
+	for _, l := range v.layers {
+		if l.source == source {
+			return l.props
 		}
 	}
 	return nil

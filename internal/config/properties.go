@@ -30,13 +30,22 @@ func ReadClientProperties(path string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if props, _, err = resolve(props); err != nil {
+	if props, err = ResolveClient(props); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	for key, value := range props {
-		props[key] = trim(value)
-	}
 	return props, nil
+}
+
+// ResolveClient returns the settings of a client with the values of config.providers, and without blanks around values.
+func ResolveClient(props map[string]string) (map[string]string, error) {
+	resolved, _, err := resolve(props)
+	if err != nil {
+		return nil, err
+	}
+	for key, value := range resolved {
+		resolved[key] = trim(value)
+	}
+	return resolved, nil
 }
 
 // trim works like Java's String.trim.
@@ -47,9 +56,12 @@ var ErrOverride = errors.New("expected key=value")
 
 // Override sets key=value pairs from a command line in props.
 func Override(props map[string]string, pairs []string) error {
-	for _, pair := range pairs {
+	for i, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || strings.TrimSpace(key) == "" {
+			if Lookup(ScopeBroker, pair) == nil && listenerOverride(pair) == nil { // it may be a password, or a part of one
+				pair = fmt.Sprintf("number %d", i+1)
+			}
 			return fmt.Errorf("--override %s: %w", pair, ErrOverride)
 		}
 		props[strings.TrimSpace(key)] = value

@@ -15,17 +15,19 @@ import (
 // Values may refer to values stored elsewhere (KIP-297): ${env:NAME}, ${file:PATH:KEY}, ${directory:PATH:FILE}. The
 // name before the first colon is one of config.providers. As in Kafka, a value is replaced once, when the file is
 // read: ${...} in the result is not replaced again, nor is a reference that the provider does not know.
+// placeholders.go refuses what is left in a security setting, and references.go has the settings that are made at run time.
 
 const (
-	providersKey  = "config.providers"
-	kafkaProvider = "org.apache.kafka.common.config.provider."
+	providersKey        = "config.providers"
+	allowedProvidersKey = "org.apache.kafka.automatic.config.providers"
+	kafkaProvider       = "org.apache.kafka.common.config.provider."
 )
 
 // provider returns the value of a key at a path. ok is false if there is none.
 type provider func(path, key string) (value string, ok bool, err error)
 
 // providerClasses are the providers that come with Apache Kafka.
-var providerClasses = map[string]func(params map[string]string) (provider, error){
+var providerClasses = map[string]func(params map[string]string, files *providerFiles) (provider, error){
 	kafkaProvider + "EnvVarConfigProvider":    envProvider,
 	kafkaProvider + "FileConfigProvider":      fileProvider,
 	kafkaProvider + "DirectoryConfigProvider": directoryProvider,
@@ -34,52 +36,86 @@ var providerClasses = map[string]func(params map[string]string) (provider, error
 // variable matches ${provider:key} and ${provider:path:key}.
 var variable = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
 
-// resolve replaces the references in properties. unresolved are the keys that still have one. The error names the
-// key.
+// providers are those of config.providers, by name.
+type providers map[string]provider
+
+// resolve replaces the references in the settings of a file. unresolved are the keys that still have one. The error names the
+// key and the reference, but nothing else of the value, which may have passwords.
 func resolve(props map[string]string) (resolved map[string]string, unresolved []string, err error) {
-	providers, err := providersOf(props)
+	all, err := providersOf(props, newProviderFiles(readOwnFile))
 	if err != nil {
 		return nil, nil, err
 	}
 	resolved = make(map[string]string, len(props))
 	for _, name := range sortedKeys(props) {
-		text := props[name]
-		missing := false
-		resolved[name] = variable.ReplaceAllStringFunc(text, func(whole string) string {
-			m := variable.FindStringSubmatch(whole)
-			get := providers[m[1]]
-			if get == nil || err != nil {
-				return whole
-			}
-			value, ok, failure := get(m[2], m[3])
-			if failure != nil {
-				err = &Error{Key: name, Value: &text, Reason: failure.Error()}
-			}
-			if !ok {
-				missing = true
-				return whole
-			}
-			return value
-		})
+		r, err := all.replace(props[name])
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, whole(name, "%s: %v", name, err)
 		}
-		if missing {
+		resolved[name] = r.text
+		if r.missing != "" {
 			unresolved = append(unresolved, name)
 		}
 	}
 	return resolved, unresolved, nil
 }
 
-func providersOf(props map[string]string) (map[string]provider, error) {
-	providers := map[string]provider{}
+// replacement is a value whose references have been replaced.
+type replacement struct {
+	text    string
+	values  map[string]string // by reference
+	missing string            // a reference for which its provider has no value; it is still in text
+}
+
+func (all providers) replace(text string) (replacement, error) {
+	r := replacement{values: map[string]string{}}
+	var out strings.Builder
+	end := 0
+	for _, at := range variable.FindAllStringIndex(text, -1) {
+		reference := text[at[0]:at[1]]
+		m := variable.FindStringSubmatch(reference)
+		get := all[m[1]]
+		if get == nil {
+			continue
+		}
+		value, ok, err := get(m[2], m[3])
+		if err != nil {
+			return r, fmt.Errorf("%s cannot be replaced: %w", reference, err)
+		}
+		if !ok {
+			r.missing = reference
+			continue
+		}
+		r.values[reference] = value
+		out.WriteString(text[end:at[0]])
+		out.WriteString(value)
+		end = at[1]
+		if out.Len() > maxProvidedBytes {
+			return r, fmt.Errorf("with %s the value is longer than %d bytes", reference, maxProvidedBytes)
+		}
+	}
+	r.text = out.String() + text[end:]
+	return r, nil
+}
+
+func isProviderKey(name string) bool {
+	return name == providersKey || strings.HasPrefix(name, providersKey+".")
+}
+
+func providerClassKey(name string) string { return providersKey + "." + name + ".class" }
+
+func providersOf(props map[string]string, files *providerFiles) (providers, error) {
+	all := providers{}
 	for _, name := range splitList(props[providersKey]) {
-		key := providersKey + "." + name + ".class"
+		key := providerClassKey(name)
 		class, ok := props[key]
 		if !ok {
 			continue // as in Kafka
 		}
 		class = trim(class)
+		if allowed, ok := props[allowedProvidersKey]; ok && !slices.Contains(splitList(allowed), class) {
+			return nil, whole(key, "%s: %s is not allowed; add it to %s", key, class, allowedProvidersKey)
+		}
 		open := providerClasses[class]
 		if open == nil {
 			return nil, &Error{Key: key, Value: &class, Reason: "this program cannot load Java classes; use EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider of " + strings.TrimSuffix(kafkaProvider, ".")}
@@ -90,17 +126,17 @@ func providersOf(props map[string]string) (map[string]provider, error) {
 				params[param] = v
 			}
 		}
-		p, err := open(params)
+		p, err := open(params, files)
 		if err != nil {
 			return nil, &Error{Key: key, Value: &class, Reason: err.Error()}
 		}
-		providers[name] = p
+		all[name] = p
 	}
-	return providers, nil
+	return all, nil
 }
 
 // envProvider returns environment variables whose whole name matches allowlist.pattern.
-func envProvider(params map[string]string) (provider, error) {
+func envProvider(params map[string]string, _ *providerFiles) (provider, error) {
 	pattern, ok := params["allowlist.pattern"]
 	if !ok {
 		pattern = ".*"
@@ -122,7 +158,7 @@ func envProvider(params map[string]string) (provider, error) {
 }
 
 // fileProvider returns values from a properties file.
-func fileProvider(params map[string]string) (provider, error) {
+func fileProvider(params map[string]string, files *providerFiles) (provider, error) {
 	allowed, err := allowedPaths(params)
 	if err != nil {
 		return nil, err
@@ -131,13 +167,9 @@ func fileProvider(params map[string]string) (provider, error) {
 		if path == "" || !allowed(path) {
 			return "", false, nil
 		}
-		data, err := os.ReadFile(path)
+		props, err := files.properties(path)
 		if err != nil {
 			return "", false, err
-		}
-		props, err := properties.Parse(data)
-		if err != nil {
-			return "", false, fmt.Errorf("%s: %w", path, err)
 		}
 		value, ok := props[key]
 		return value, ok, nil
@@ -145,7 +177,7 @@ func fileProvider(params map[string]string) (provider, error) {
 }
 
 // directoryProvider returns the contents of files in a directory, for example Kubernetes secrets.
-func directoryProvider(params map[string]string) (provider, error) {
+func directoryProvider(params map[string]string, files *providerFiles) (provider, error) {
 	allowed, err := allowedPaths(params)
 	if err != nil {
 		return nil, err
@@ -155,14 +187,10 @@ func directoryProvider(params map[string]string) (provider, error) {
 		if dir == "" || !allowed(dir) || name != filepath.Base(path) {
 			return "", false, nil
 		}
-		info, err := os.Stat(path)
-		if errors.Is(err, os.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+		data, err := files.bytes(path, true)
+		if errors.Is(err, os.ErrNotExist) || errors.Is(err, properties.ErrNotRegular) {
 			return "", false, nil
 		}
-		if err != nil {
-			return "", false, err
-		}
-		data, err := os.ReadFile(path)
 		return string(data), err == nil, err
 	}, nil
 }

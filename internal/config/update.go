@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"strings"
 )
@@ -33,15 +34,19 @@ func listenerOverride(name string) *Key {
 var clusterLevelListenerKeys = map[string]bool{"max.connections": true, "max.connection.creation.rate": true, "num.network.threads": true}
 
 // ValidateBrokerUpdate checks settings before they are stored at run time. props is the complete set, of one broker
-// (perBroker) or of the whole cluster. static is the configuration that they override.
+// (perBroker) or of the whole cluster. static is the configuration that they override. It reads no provider, so a
+// reference is valid only where any text is: the controller, which reads numbers and switches from the metadata, never finds one.
 func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker bool) error {
 	if err := checkJavaUpdate(props); err != nil {
 		return err
 	}
 	var readOnly, onlyBroker, onlyListener []string
 	for _, name := range sortedKeys(props) {
-		if name == providersKey || strings.HasPrefix(name, providersKey+".") {
-			return fmt.Errorf("%w: %s works only in properties files; set the value itself", ErrNotDynamic, name)
+		if isProviderKey(name) {
+			if static == nil || !repeatsProvider(static.layer(SourceStatic), name, props[name]) {
+				return fmt.Errorf("%w: %s works only in properties files; define the provider there, and refer to it here", ErrNotDynamic, name)
+			}
+			continue
 		}
 		k := Lookup(ScopeBroker, name)
 		if k == nil {
@@ -87,7 +92,18 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	if err := checkBroker(v); err != nil {
 		return err
 	}
+	if err := checkProtection(v); err != nil {
+		return err
+	}
 	return checkRefused(v)
+}
+
+// WithoutProviders returns settings without their definitions of providers, for a node that does not know the properties file of
+// the broker that they are for.
+func WithoutProviders(props map[string]string) map[string]string {
+	rest := maps.Clone(props)
+	maps.DeleteFunc(rest, func(name, _ string) bool { return isProviderKey(name) })
+	return rest
 }
 
 // An Op is an operation of IncrementalAlterConfigs (KIP-339). The numbers are those of the request.

@@ -14,6 +14,8 @@ type Values struct {
 	typed  map[string]any    // parsed values of all layers; other keys have their default
 	source map[string]Source
 	parent *Values // the broker, for a topic or group
+
+	references map[Source]references // of the settings that were made at run time
 }
 
 // layer is a set of properties from one source.

@@ -195,7 +195,7 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 				return refuse(kerr.BrokerIDNotRegistered, "No broker with id %d found.", id)
 			}
 		}
-		err = config.ValidateBrokerUpdate(e.config, withoutListeners(resource.Name, next), resource.Name != "")
+		err = config.ValidateBrokerUpdate(e.config, withoutListeners(resource.Name, config.WithoutProviders(next)), resource.Name != "")
 	case metadata.GroupConfig:
 		if resource.Name == "" {
 			return refuse(kerr.InvalidRequest, "Default group resources are not allowed.")

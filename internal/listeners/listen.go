@@ -47,7 +47,7 @@ func (s *Set) listen(ctx context.Context, listeners []config.Listener) (list []*
 		if err != nil {
 			return list, explainListen(l, s.o.Disk, s.o.Live.Load().Directories(), err)
 		}
-		list = append(list, &Bound{Listener: l, Socket: s.o.Intercept(l.Name, s.Security.listener(l, opened))})
+		list = append(list, &Bound{Listener: l, Socket: s.o.Intercept(l.Name, s.Security.listener(l, &blockable{opened, l.Name, s.o.Live}))})
 	}
 	return list, nil
 }

@@ -86,6 +86,12 @@ func (s *Security) Check(values *config.Values) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range ls.Broker {
+		if err := values.Blocked(l); err != nil {
+			if s.live().Blocked(l) == nil {
+				return err
+			}
+			continue // it lets nobody in already, and other settings must still be changeable
+		}
 		if err := checkLogin(values, l); err != nil {
 			return err
 		}

@@ -33,6 +33,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.listeners.Wait()
 	n.listeners.Logins.Close()
 	errs = append(errs, n.plane.CloseJournal())
+	n.dynamicConfig.Close()
 	n.member.LeaveDirs()
 	errs = append(errs, n.storage.close())
 	n.plane.Leave()

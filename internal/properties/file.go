@@ -8,6 +8,9 @@ import (
 	"syscall"
 )
 
+// ErrNotRegular is a directory, a pipe or a device where a file is needed.
+var ErrNotRegular = errors.New("not a regular file")
+
 // ReadFile reads a file of at most limit bytes, which may also be a pipe.
 func ReadFile(path string, limit int) ([]byte, error) {
 	f, err := os.Open(path)
@@ -25,7 +28,7 @@ func ReadRegularFile(path string, limit int) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, &os.PathError{Op: "read", Path: path, Err: errors.New("not a regular file")}
+		return nil, &os.PathError{Op: "read", Path: path, Err: ErrNotRegular}
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may have become a pipe meanwhile
 	if err != nil {

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -20,6 +22,12 @@ type Dynamic struct {
 
 	applied      map[string]string // cleanupSettings of the last image whose settings were valid
 	cleanupStale atomic.Bool       // the metadata has other cleanupSettings than those in force
+
+	mu           sync.Mutex        // guards the fields below, and keeps updates in order
+	cluster, own map[string]string // of the last image whose settings were valid
+	reported     map[string]bool   // the unresolved references that are in the log
+	retry        *time.Timer       // nil until a reference is unresolved
+	closed       bool
 }
 
 // NewDynamic returns a Dynamic that changes live.
@@ -34,6 +42,8 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 	cluster, own := image.Config(metadata.BrokerConfig, ""), image.Config(metadata.BrokerConfig, strconv.Itoa(int(p.node)))
 	wanted := cleanupSettings(cluster, own)
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if err := p.live.Update(cluster, own); err != nil {
 		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
 		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
@@ -43,7 +53,9 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 		return
 	}
 	p.applied = wanted
-	p.cleanupStale.Store(false)
+	p.cluster, p.own = cluster, own
+	p.cleanupStale.Store(p.cleanupUnresolved())
+	p.watchReferences()
 	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
 }
 
@@ -61,12 +73,16 @@ func cleanupSettings(layers ...map[string]string) map[string]string {
 	found := map[string]string{}
 	for _, layer := range layers {
 		for name, value := range layer {
-			if strings.HasPrefix(name, "log.retention.") || strings.HasPrefix(name, "log.cleaner.") || name == "log.cleanup.policy" {
+			if decidesCleanup(name) {
 				found[name] = value
 			}
 		}
 	}
 	return found
+}
+
+func decidesCleanup(name string) bool {
+	return strings.HasPrefix(name, "log.retention.") || strings.HasPrefix(name, "log.cleaner.") || name == "log.cleanup.policy"
 }
 
 // changesBrokerConfig reports whether a delta changes the settings of all brokers, or those of one node.

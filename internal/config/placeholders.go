@@ -1,0 +1,215 @@
+package config
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gregor/internal/properties"
+)
+
+// Kafka leaves a ${...} that no provider replaces as it is, so that this text becomes the password. Here a security setting with
+// such a text has no value: a start is refused, and so is a change at run time.
+
+// literalKeysKey lists the settings whose text is meant as it is.
+const literalKeysKey = "config.literal.keys"
+
+// keyOf returns the key that a name sets, for the broker or for one listener; nil if it is unknown.
+func keyOf(name string) *Key {
+	if k := Lookup(ScopeBroker, name); k != nil {
+		return k
+	}
+	return listenerOverride(name)
+}
+
+// isSecurity reports whether a key has a part in deciding who gets in, or whom this node trusts.
+func (k *Key) isSecurity() bool {
+	if k.Status != Used {
+		return false
+	}
+	return k.Sensitive() || k.Name == superUsersKey || k.isOfListeners() || strings.HasPrefix(k.Name, "zookeeper.ssl.")
+}
+
+// isOfListeners reports whether a key is one of TLS or SASL.
+func (k *Key) isOfListeners() bool {
+	return strings.HasPrefix(k.Name, "ssl.") || strings.HasPrefix(k.Name, "sasl.")
+}
+
+// jaasValue matches the value of an option in a login configuration.
+var jaasValue = regexp.MustCompile(`=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
+
+// placeholderIn says why the text of a security setting must not be used, after the providers in static have done their work.
+func placeholderIn(static map[string]string, name, text string) error {
+	k := keyOf(name)
+	if k == nil || !k.isSecurity() || !strings.ContainsAny(text, "${") || slices.Contains(splitList(static[literalKeysKey]), name) {
+		return nil
+	}
+	shown, found := findPlaceholder(static, k, text)
+	if !found {
+		return nil
+	}
+	return fmt.Errorf("%s is not replaced: %s. If this very text is meant, add the setting's name to %s", shown, whyUnreplaced(static, shown), literalKeysKey)
+}
+
+func findPlaceholder(static map[string]string, k *Key, text string) (shown string, found bool) {
+	for _, m := range variable.FindAllStringSubmatch(text, -1) {
+		if _, hasClass := static[providerClassKey(m[1])]; hasClass || slices.Contains(splitList(static[providersKey]), m[1]) {
+			return m[0], true
+		}
+	}
+	switch {
+	case strings.HasSuffix(k.Name, ".rules"): // ${name} is a group of a regular expression there
+		shown, found = properties.AnyPlaceholder(text)
+		return shown, found && (shown == trim(text) || variable.MatchString(shown))
+	case !k.Sensitive():
+		return properties.AnyPlaceholder(text)
+	case k.Name == "sasl.jaas.config":
+		for _, m := range jaasValue.FindAllStringSubmatch(text, -1) {
+			if shown, found := properties.Placeholder(m[1] + m[2] + m[3]); found {
+				return shown, true
+			}
+		}
+	}
+	return properties.Placeholder(text)
+}
+
+func whyUnreplaced(static map[string]string, placeholder string) string {
+	m := variable.FindStringSubmatch(placeholder)
+	if m == nil {
+		return "only providers fill in values, such as ${env:NAME} with config.providers=env and " + providerClassKey("env") + "=" + kafkaProvider + "EnvVarConfigProvider"
+	}
+	_, hasClass := static[providerClassKey(m[1])]
+	switch {
+	case !slices.Contains(splitList(static[providersKey]), m[1]):
+		return fmt.Sprintf("%s in the properties file has no provider %s", providersKey, m[1])
+	case !hasClass:
+		return providerClassKey(m[1]) + " is not set"
+	}
+	return "the provider in config.providers has no such value, or may not read it"
+}
+
+// CheckPlaceholder refuses a security setting in which a ${...} is left. props has it, and the definitions of the providers.
+func CheckPlaceholder(props map[string]string, name string) error {
+	if err := placeholderIn(props, name, props[name]); err != nil {
+		return whole(name, "%s: %v", name, err)
+	}
+	return nil
+}
+
+// CheckTemplate refuses a security setting for another node if no provider could replace its ${...}, whichever that node has.
+func (v *Values) CheckTemplate(name, text string) error {
+	withoutReferences := variable.ReplaceAllStringFunc(text, func(reference string) string {
+		if strings.Contains(reference, ":-") { // a shell's default value
+			return reference
+		}
+		return "value"
+	})
+	if err := placeholderIn(v.layer(SourceStatic), name, withoutReferences); err != nil {
+		return whole(name, "%s: %v", name, err)
+	}
+	return nil
+}
+
+// checkPlaceholders refuses the security settings of a properties file in which a ${...} is left. Those that this node does not use
+// may have one: brokers and controllers often share a template, but not its secrets.
+func checkPlaceholders(v *Values) error {
+	static := v.layer(SourceStatic)
+	for _, name := range sortedKeys(static) {
+		err := CheckPlaceholder(static, name)
+		if err != nil && v.uses(name) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Blocked says why a listener must let nobody in: a security setting that it uses has a ${...} that cannot be resolved. The listener
+// cannot do without that setting, because the one that it overrides may let in more.
+func (v *Values) Blocked(l Listener) error {
+	for _, u := range v.Unresolved() {
+		if !u.InForce && v.usedAt(u.Key, l) {
+			return fmt.Errorf("listener %s: %s has a ${...} that cannot be resolved", l.Name, u.Key)
+		}
+	}
+	static := v.layer(SourceStatic) // a listener or a mechanism that was added at run time may use more of it than the start did
+	for _, name := range sortedKeys(static) {
+		if text, _ := v.Text(name); text != static[name] {
+			continue
+		}
+		if err := CheckPlaceholder(static, name); err != nil && v.usedAt(name, l) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *Values) blockedListeners() []string {
+	var names []string
+	for _, l := range v.listenersInUse() {
+		if v.Blocked(l) != nil {
+			names = append(names, l.Name)
+		}
+	}
+	return names
+}
+
+// listenersInUse are those whose TLS and SASL settings this node uses, as a server or as a client.
+func (v *Values) listenersInUse() []Listener {
+	all := []Listener{v.ControllerListener()}
+	if ls, err := v.Listeners(); err == nil {
+		all = slices.Concat(all, ls.Broker, ls.Controller)
+	}
+	if strings.HasPrefix(v.String("web.listener"), "https:") {
+		all = append(all, Listener{Name: "WEB", Protocol: "SSL"})
+	}
+	return all
+}
+
+// uses reports whether a security setting has an effect on this node.
+func (v *Values) uses(name string) bool {
+	switch k := keyOf(name); {
+	case k.isOfListeners():
+		return slices.ContainsFunc(v.listenersInUse(), func(l Listener) bool { return v.usedAt(name, l) })
+	case strings.HasPrefix(k.Name, "zookeeper."):
+		return v.OnZooKeeper()
+	}
+	return true
+}
+
+// usedAt reports whether a listener uses a setting of TLS or SASL.
+func (v *Values) usedAt(name string, l Listener) bool {
+	k := keyOf(name)
+	if k == nil || !k.isOfListeners() || !l.has(k) {
+		return false
+	}
+	prefix := l.prefix()
+	switch name {
+	case k.Name:
+		_, overridden := v.Text(prefix + name)
+		return !overridden && name != "sasl.jaas.config"
+	case prefix + k.Name:
+		return k.Name != "sasl.jaas.config"
+	}
+	return slices.ContainsFunc(v.mechanismsAt(l), func(m string) bool { return name == prefix+strings.ToLower(m)+"."+k.Name })
+}
+
+// mechanismsAt are those that clients, or this node as a client, may use at a listener.
+func (v *Values) mechanismsAt(l Listener) []string {
+	enabled, ok := v.Text(l.prefix() + "sasl.enabled.mechanisms")
+	if !ok {
+		enabled, _ = v.Text("sasl.enabled.mechanisms")
+	}
+	return append(splitList(enabled), v.String("sasl.mechanism.inter.broker.protocol"), v.String("sasl.mechanism.controller.protocol"))
+}
+
+// prefix begins the names of the settings for this listener alone.
+func (l Listener) prefix() string { return "listener.name." + strings.ToLower(l.Name) + "." }
+
+// has reports whether the listener's protocol has TLS or SASL, whichever the key belongs to.
+func (l Listener) has(k *Key) bool {
+	if strings.HasPrefix(k.Name, "ssl.") {
+		return strings.HasSuffix(l.Protocol, "SSL")
+	}
+	return strings.HasPrefix(l.Protocol, "SASL_")
+}

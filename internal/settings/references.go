@@ -1,0 +1,71 @@
+package settings
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/config"
+)
+
+// retryInterval is how often references are read again while one cannot be resolved. The operator may have no listener left through
+// which to set it again.
+const retryInterval = 2 * time.Second
+
+// watchReferences logs the references that cannot be resolved, each cause once, and has them read again. The caller holds mu.
+func (p *Dynamic) watchReferences() {
+	unresolved := p.live.Load().Unresolved()
+	reported := map[string]bool{}
+	for _, u := range unresolved {
+		id := u.Key + " " + u.Cause.Error()
+		reported[id] = true
+		switch {
+		case p.reported[id]:
+		case u.InForce:
+			p.log.Warn("cannot resolve a setting again; it keeps its value until a restart", "key", u.Key, "error", u.Cause.Error())
+		default:
+			p.log.Error("cannot resolve a setting; listeners that use it accept no connections until its provider has the value, or it is changed or deleted with kafka-configs",
+				"key", u.Key, "source", u.Source.String(), "error", u.Cause.Error())
+		}
+	}
+	if len(reported) == 0 && len(p.reported) > 0 {
+		p.log.Info("all settings are resolved again")
+	}
+	p.reported = reported
+	switch {
+	case len(unresolved) == 0 || p.closed:
+	case p.retry == nil:
+		p.retry = time.AfterFunc(retryInterval, p.resolveAgain)
+	default:
+		p.retry.Reset(retryInterval)
+	}
+}
+
+func (p *Dynamic) resolveAgain() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || len(p.reported) == 0 {
+		return
+	}
+	// After an error the unresolved settings stay as they are, and so does the attempt. Suspended cleanup waits for the next change
+	// in the metadata, because only a publisher can give the logs their settings in the right order.
+	_ = p.live.Update(p.cluster, p.own)
+	p.watchReferences()
+}
+
+// cleanupUnresolved reports whether a setting that may keep records has no value.
+func (p *Dynamic) cleanupUnresolved() bool {
+	return slices.ContainsFunc(p.live.Load().Unresolved(), func(u config.Unresolved) bool { return !u.InForce && decidesCleanup(u.Key) })
+}
+
+// Close ends the attempts to resolve references. p may be nil.
+func (p *Dynamic) Close() {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	if p.retry != nil {
+		p.retry.Stop()
+	}
+}
