@@ -105,7 +105,7 @@ func (v *Values) CheckTemplate(name, text string) error {
 		}
 		return "value"
 	})
-	if err := placeholderIn(v.layer(SourceStatic), name, withoutReferences); err != nil {
+	if err := placeholderIn(v.staticProps(), name, withoutReferences); err != nil {
 		return whole(name, "%s: %v", name, err)
 	}
 	return nil
@@ -114,7 +114,7 @@ func (v *Values) CheckTemplate(name, text string) error {
 // checkPlaceholders refuses the security settings of a properties file in which a ${...} is left. Those that this node does not use
 // may have one: brokers and controllers often share a template, but not its secrets.
 func checkPlaceholders(v *Values) error {
-	static := v.layer(SourceStatic)
+	static := v.staticProps()
 	for _, name := range sortedKeys(static) {
 		err := CheckPlaceholder(static, name)
 		if err != nil && v.uses(name) {
@@ -132,7 +132,7 @@ func (v *Values) Blocked(l Listener) error {
 			return fmt.Errorf("listener %s: %s has a ${...} that cannot be resolved", l.Name, u.Key)
 		}
 	}
-	static := v.layer(SourceStatic) // a listener or a mechanism that was added at run time may use more of it than the start did
+	static := v.staticProps() // a listener or a mechanism that was added at run time may use more of it than the start did
 	for _, name := range sortedKeys(static) {
 		if text, _ := v.Text(name); text != static[name] {
 			continue

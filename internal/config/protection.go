@@ -39,7 +39,7 @@ func CheckImplementation(name, text string) error {
 func checkProtection(v *Values) error {
 	texts := v.texts()
 	for _, name := range sortedKeys(texts) {
-		if err := CheckImplementation(name, texts[name]); err != nil && (v.uses(name) || v.layer(SourceStatic)[name] != texts[name]) {
+		if err := CheckImplementation(name, texts[name]); err != nil && (v.uses(name) || v.staticProps()[name] != texts[name]) {
 			return err
 		}
 		if meant := v.overlooked(name); meant != "" && !strings.Contains(meant, ".ssl.key") {

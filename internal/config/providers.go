@@ -48,6 +48,10 @@ func resolve(props map[string]string) (resolved map[string]string, unresolved []
 	}
 	resolved = make(map[string]string, len(props))
 	for _, name := range sortedKeys(props) {
+		if strings.HasPrefix(name, optionPrefix) { // Java's options know no providers
+			resolved[name] = props[name]
+			continue
+		}
 		r, err := all.replace(props[name])
 		if err != nil {
 			return nil, nil, whole(name, "%s: %v", name, err)

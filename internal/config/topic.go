@@ -155,6 +155,6 @@ func scale(text string, factor int64) string {
 	return strconv.FormatInt(n*factor, 10)
 }
 
-func sortedKeys(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 func ptr[T any](v T) *T { return &v }

@@ -43,7 +43,7 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	var readOnly, onlyBroker, onlyListener []string
 	for _, name := range sortedKeys(props) {
 		if isProviderKey(name) {
-			if static == nil || !repeatsProvider(static.layer(SourceStatic), name, props[name]) {
+			if static == nil || !repeatsProvider(static.staticProps(), name, props[name]) {
 				return fmt.Errorf("%w: %s works only in properties files; define the provider there, and refer to it here", ErrNotDynamic, name)
 			}
 			continue

@@ -2,6 +2,7 @@
 // changed at run time.
 //
 //	dynamic.go        settings that change at run time, and the order in which logs get them
+//	references.go     those of them whose provider has no value yet
 //	cached.go         a conversion that is repeated only after a change
 //	topic.go          topics and the log cleaner
 //	replication.go    followers, throttles and the replica selector

@@ -21,9 +21,10 @@ type LoginModule struct {
 
 // The login modules that this package knows.
 const (
-	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
-	scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
-	OAuthModule = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+	PlainModule  = "org.apache.kafka.common.security.plain.PlainLoginModule"
+	ScramModule  = "org.apache.kafka.common.security.scram.ScramLoginModule"
+	OAuthModule  = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+	DigestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
 )
 
 // ParseJAAS reads the value of sasl.jaas.config. The semicolon at its end may be missing, which Java does not allow.
@@ -94,8 +95,8 @@ func (p *jaasParser) isText() bool { return p.kind == tokenWord || p.kind == tok
 
 func (p *jaasParser) errorf(format string, args ...any) error {
 	before := p.text[:p.starts]
-	line := strings.Count(before, "\n") + 1
-	column := p.starts - strings.LastIndexByte(before, '\n')
+	line := strings.Count(before, "\n") + strings.Count(before, "\r") - strings.Count(before, "\r\n") + 1
+	column := p.starts - strings.LastIndexAny(before, "\r\n")
 	if p.kind == tokenBad {
 		format, args = "%s", []any{p.value}
 	}
@@ -106,7 +107,7 @@ func (p *jaasParser) errorf(format string, args ...any) error {
 func (p *jaasParser) module() (LoginModule, error) {
 	m := LoginModule{Class: p.value, Options: map[string]string{}}
 	if !p.isText() {
-		return m, p.errorf("the class of a login module must stand here, such as %s", plainModule)
+		return m, p.errorf("the class of a login module must stand here, such as %s", PlainModule)
 	}
 	p.next()
 	switch flag := strings.ToLower(p.value); {
@@ -130,7 +131,7 @@ func (p *jaasParser) module() (LoginModule, error) {
 	return m, nil
 }
 
-// next reads a token. Java's rules: blanks separate, // and /* */ are comments, a quote ends on its line.
+// next reads a token. Java's rules: blanks separate, /, // and /* */ are comments, a quote ends on its line.
 func (p *jaasParser) next() {
 	p.skip()
 	p.starts, p.value = p.at, ""
@@ -168,12 +169,12 @@ func (p *jaasParser) skip() {
 		switch {
 		case rest[0] <= ' ':
 			end = 1
-		case strings.HasPrefix(rest, "//"):
-			if end = strings.IndexByte(rest, '\n'); end < 0 {
-				end = len(rest)
-			}
 		case strings.HasPrefix(rest, "/*"):
 			if end = strings.Index(rest[2:], "*/") + 4; end < 4 {
+				end = len(rest)
+			}
+		case strings.HasPrefix(rest, "//"), rest[0] == '/' && p.kind != '=': // a value may be a path without quotes, which Java does not allow
+			if end = strings.IndexAny(rest, "\r\n"); end < 0 {
 				end = len(rest)
 			}
 		default:

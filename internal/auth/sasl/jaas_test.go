@@ -8,16 +8,16 @@ import (
 
 func TestParseJAAS(t *testing.T) {
 	for text, want := range map[string]map[string]string{
-		plainModule + ` required username="alice" password="secret";`:                    {"username": "alice", "password": "secret"},
-		scramModule + ` REQUIRED username='a b' password='x"y=z;';`:                      {"username": "a b", "password": `x"y=z;`},
-		plainModule + ` required password=p1-$x username=u;`:                             {"username": "u", "password": "p1-$x"},
-		plainModule + ` required username="q\"u" password="back\\sl\ash\101\0601";`:      {"username": `q"u`, "password": "back\\sl\ashA01"},
-		plainModule + " required\n  username=\"admin\" \\ = x\n user_alice = \"s\\t\" ;": {"username": "admin", "user_alice": "s\t", `\`: "x"},
-		" /* users */ " + plainModule + ` required // all` + "\n" + `user_a="//";`:       {"user_a": "//"},
-		`"` + plainModule + `" sufficient "user_b c"="ü" x="";`:                          {"user_b c": "ü", "x": ""},
+		PlainModule + ` required username="alice" password="secret";`:                    {"username": "alice", "password": "secret"},
+		ScramModule + ` REQUIRED username='a b' password='x"y=z;';`:                      {"username": "a b", "password": `x"y=z;`},
+		PlainModule + ` required password=p1-$x username=u;`:                             {"username": "u", "password": "p1-$x"},
+		PlainModule + ` required username="q\"u" password="back\\sl\ash\101\0601";`:      {"username": `q"u`, "password": "back\\sl\ashA01"},
+		PlainModule + " required\n  username=\"admin\" \\ = x\n user_alice = \"s\\t\" ;": {"username": "admin", "user_alice": "s\t", `\`: "x"},
+		" /* users */ " + PlainModule + ` required // all` + "\n" + `user_a="//";`:       {"user_a": "//"},
+		`"` + PlainModule + `" sufficient "user_b c"="ü" x="";`:                          {"user_b c": "ü", "x": ""},
 	} {
 		m, err := ParseJAAS(text)
-		if err != nil || !maps.Equal(m.Options, want) || m.Class != plainModule && m.Class != scramModule {
+		if err != nil || !maps.Equal(m.Options, want) || m.Class != PlainModule && m.Class != ScramModule {
 			t.Errorf("%s: %+q, %v", text, m, err)
 		}
 	}
@@ -88,7 +88,7 @@ KafkaClient {};
 }
 
 func FuzzJAAS(f *testing.F) {
-	f.Add(plainModule + ` required username="alice" password="sec\"ret\101" user_x='y' /* z */;`)
+	f.Add(PlainModule + ` required username="alice" password="sec\"ret\101" user_x='y' /* z */;`)
 	f.Add("KafkaServer { Login required a=b; };")
 	f.Fuzz(func(t *testing.T, text string) {
 		if m, err := ParseJAAS(text); err == nil {

@@ -30,7 +30,7 @@ const (
 )
 
 // ErrNoCredentials is a login configuration without a user and a password.
-var ErrNoCredentials = errors.New(`the login configuration has no username and password, such as ` + scramModule + ` required username="alice" password="...";`)
+var ErrNoCredentials = errors.New(`the login configuration has no username and password, such as ` + ScramModule + ` required username="alice" password="...";`)
 
 // CredentialsOf returns the user and password that a client logs in with: those of the first module that has them.
 func CredentialsOf(modules ...LoginModule) (c Credentials, err error) {
@@ -50,7 +50,7 @@ func PlainPasswords(modules ...LoginModule) map[string]string {
 	for _, m := range modules {
 		for name, password := range m.Options {
 			user, ok := strings.CutPrefix(name, "user_")
-			if _, known := users[user]; ok && !known && m.Class == plainModule {
+			if _, known := users[user]; ok && !known && m.Class == PlainModule {
 				users[user] = password
 			}
 		}

@@ -21,11 +21,11 @@ func TestLoginConfigOf(t *testing.T) {
 }
 
 func TestLoginModules(t *testing.T) {
-	plain, err := ParseJAAS(plainModule + ` required username=admin password=a user_admin=a user_alice=b;`)
+	plain, err := ParseJAAS(PlainModule + ` required username=admin password=a user_admin=a user_alice=b;`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := ParseJAAS(scramModule + ` required username=id password=hmac tokenauth=true user_bob=c;`)
+	token, err := ParseJAAS(ScramModule + ` required username=id password=hmac tokenauth=true user_bob=c;`)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,115 @@
+package loginconfig
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"strings"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/properties"
+)
+
+const literalAdvice = "if this very text is meant, set policy.expandProperties=false"
+
+// expandOptions fills in the system properties of a file's modules. Kafka does not do so in the setting sasl.jaas.config.
+func expandOptions(modules []sasl.LoginModule, system map[string]string) error {
+	for _, m := range modules {
+		for _, name := range optionNames(m) {
+			value, err := expandOption(m.Options[name], system)
+			if err != nil {
+				return fmt.Errorf("option %s: %w", name, err)
+			}
+			m.Options[name] = value
+		}
+	}
+	return nil
+}
+
+func expandOption(text string, system map[string]string) (string, error) {
+	value, err := expand(text, system)
+	if err != nil {
+		return "", fmt.Errorf("%w; %s", err, literalAdvice)
+	}
+	if value == "" && text != "" {
+		return "", errors.New("its system property is empty")
+	}
+	// The property's own value may come from a template, as in a unit of systemd, which replaces no variable in Environment.
+	if shown, found := properties.Placeholder(value); found {
+		return "", fmt.Errorf("%s is not replaced; fill in the value where the file or Java's options are made; %s", shown, literalAdvice)
+	}
+	return value, nil
+}
+
+// expand replaces each ${name} by the system property of that name. As in Java, ${{...}} and a ${ that is not closed stay as they
+// are, and what is filled in is not searched again.
+func expand(text string, system map[string]string) (string, error) {
+	var out strings.Builder
+	for {
+		before, rest, found := strings.Cut(text, "${")
+		closing := "}"
+		if strings.HasPrefix(rest, "{") {
+			closing = "}}"
+		}
+		name, after, closed := strings.Cut(rest, closing)
+		if !found || !closed {
+			return out.String() + text, nil
+		}
+		value := "${" + name + closing
+		if closing == "}" {
+			var ok bool
+			if value, ok = systemProperty(system, name); !ok {
+				return "", unknownProperty(name)
+			}
+		}
+		out.WriteString(before)
+		out.WriteString(value)
+		if out.Len() > maxFileBytes {
+			return "", fmt.Errorf("the value is longer than %d bytes", maxFileBytes)
+		}
+		text = after
+	}
+}
+
+// unknownProperty shows the name only if it cannot be a part of a random password.
+func unknownProperty(name string) error {
+	shown, _ := properties.Placeholder("${" + name + "}")
+	if strings.Contains(name, ":") {
+		return fmt.Errorf("%s is no system property; config.providers work only in the setting sasl.jaas.config, not in a file", shown)
+	}
+	return fmt.Errorf("%s is no system property; define it with -DNAME=VALUE in KAFKA_OPTS", shown)
+}
+
+// systemProperty returns a property of Java's options, or one of those that Java defines itself and that mean something without it.
+func systemProperty(system map[string]string, name string) (string, bool) {
+	if value, ok := system[name]; ok && name != "/" {
+		return value, true
+	}
+	switch name {
+	case "/", "file.separator":
+		return string(os.PathSeparator), true
+	case "path.separator":
+		return string(os.PathListSeparator), true
+	case "line.separator":
+		return "\n", true
+	case "java.io.tmpdir":
+		return os.TempDir(), true
+	case "java.home":
+		return os.LookupEnv("JAVA_HOME")
+	case "user.dir":
+		dir, err := os.Getwd()
+		return dir, err == nil
+	case "user.name":
+		if u, err := user.Current(); err == nil {
+			return u.Username, true
+		}
+	case "user.home":
+		if u, err := user.Current(); err == nil && u.HomeDir != "" {
+			return u.HomeDir, true
+		}
+		home, err := os.UserHomeDir()
+		return home, err == nil
+	}
+	return "", false
+}

@@ -1,0 +1,138 @@
+package loginconfig
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
+	"gregor/internal/config/jvm"
+	"gregor/internal/properties"
+)
+
+// ErrNoFile says that there is no login configuration file.
+var ErrNoFile = errors.New("there is no login configuration file")
+
+// ErrNoSection is wrapped if the files do not have a section.
+var ErrNoSection = errors.New("has no section")
+
+// maxFileBytes is enough for 100,000 users of PLAIN.
+const maxFileBytes = 16 << 20
+
+// Section returns the modules of the first of the named sections that has any, with the system properties filled in. where names
+// the file and the section for errors. The caller checks the modules, as [Check] does for Kafka.
+func Section(props map[string]string, names ...string) (modules []sasl.LoginModule, where string, err error) {
+	system := config.SystemProperties(props)
+	all, err := findFiles(props, system)
+	if err != nil {
+		return nil, "", err
+	}
+	sections, pathOf := map[string][]sasl.LoginModule{}, map[string]string{}
+	var paths []string
+	for _, f := range all {
+		found, err := f.read()
+		if err != nil {
+			return nil, "", err
+		}
+		for name, modules := range found {
+			if other, twice := pathOf[name]; twice {
+				return nil, "", fmt.Errorf("%s and %s both have the section %s; remove one", other, f.path, name)
+			}
+			sections[name], pathOf[name] = modules, f.path
+		}
+		paths = append(paths, f.path)
+	}
+	for _, name := range names {
+		if len(sections[name]) == 0 {
+			continue
+		}
+		where = pathOf[name] + ": section " + name
+		if strings.TrimSpace(props["policy.expandProperties"]) == "false" {
+			return sections[name], where, nil
+		}
+		if err := expandOptions(sections[name], system); err != nil {
+			return nil, "", fmt.Errorf("%s: %w", where, err)
+		}
+		return sections[name], where, nil
+	}
+	return nil, "", fmt.Errorf("%s %w %s", strings.Join(paths, ", "), ErrNoSection, strings.Join(names, " or "))
+}
+
+// file is a login configuration file, and the property that names it.
+type file struct{ key, path string }
+
+// findFiles returns the file of java.security.auth.login.config and, unless an equals sign stands before that, those of
+// login.config.url.1, 2 and so on. Without any it returns the one in the home directory.
+func findFiles(props, system map[string]string) ([]file, error) {
+	var files []file
+	allowed, set := props["policy.allowSystemProperty"]
+	name := strings.TrimSpace(props[sasl.LoginConfigKey])
+	if name != "" && set && !strings.EqualFold(strings.TrimSpace(allowed), "true") {
+		name = ""
+	}
+	if name != "" {
+		files = append(files, file{sasl.LoginConfigKey, strings.TrimPrefix(name, "=")})
+	}
+	alone := name != "" && (name[0] == '=' || strings.HasPrefix(system[sasl.LoginConfigKey], "="))
+	for n := 1; !alone; n++ {
+		key := "login.config.url." + strconv.Itoa(n)
+		url, ok := props[key]
+		if !ok {
+			break
+		}
+		files = append(files, file{key, strings.TrimSpace(url)})
+	}
+	if len(files) == 0 {
+		return homeFile(system)
+	}
+	for i, f := range files {
+		path, err := expand(f.path, system)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.key, err)
+		}
+		files[i].path = jvm.Path(path)
+		if scheme, _, isURL := strings.Cut(files[i].path, "://"); isURL {
+			return nil, fmt.Errorf("%s: a URL with %s is not supported; name a file", f.key, scheme)
+		}
+		if _, err := os.Stat(files[i].path); err != nil && files[i].path != path {
+			// Java also tries a URL whose percent signs are part of the file's name.
+			if _, err := os.Stat(jvm.Path(strings.ReplaceAll(path, "%", "%25"))); err == nil {
+				files[i].path = jvm.Path(strings.ReplaceAll(path, "%", "%25"))
+			}
+		}
+	}
+	return files, nil
+}
+
+func homeFile(system map[string]string) ([]file, error) {
+	home, ok := systemProperty(system, "user.home")
+	path := filepath.Join(home, ".java.login.config")
+	if _, err := os.Stat(path); !ok || err != nil {
+		return nil, ErrNoFile
+	}
+	return []file{{"the default login configuration", path}}, nil
+}
+
+func (f file) read() (map[string][]sasl.LoginModule, error) {
+	data, err := properties.ReadFile(f.path, maxFileBytes)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.key, err)
+	}
+	text, err := properties.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.path, err)
+	}
+	sections, err := sasl.ParseJAASFile(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.path, err)
+	}
+	return sections, nil
+}
+
+func optionNames(m sasl.LoginModule) []string { return slices.Sorted(maps.Keys(m.Options)) }
