@@ -19,5 +19,7 @@
 // What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce
 // and Fetch.
 //
+// Changes of a broker's settings also use listener_check.go and config_references.go.
+//
 // Groups also use groups.go, group_work.go (what they need from other nodes) and share_session.go.
 package broker

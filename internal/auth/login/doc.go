@@ -2,6 +2,7 @@
 // kept, and how a node logs in at another one.
 //
 //	listener.go  how the clients of a listener log in: its settings
+//	modules.go   which login modules apply to a listener
 //	scram.go     the SCRAM users in the metadata
 //	scram_models.go  which user the answers about an unknown name look like
 //	oauth.go     the settings of OAUTHBEARER

@@ -2,9 +2,7 @@ package login
 
 import (
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +29,9 @@ type Listener struct {
 // has the SCRAM users; nil: the metadata is not there yet.
 func NewListener(v *config.Values, name string, image func() *metadata.Image) (*Listener, error) {
 	l := &Listener{sessions: map[string]time.Duration{}, scram: map[string]*scramUsers{}}
+	if err := v.Blocked(config.Listener{Name: name, Protocol: "SASL_PLAINTEXT"}); err != nil {
+		return l, err
+	}
 	s := settings{v, name, ""}
 	maxMessage, err := s.number("sasl.server.max.receive.size")
 	if err != nil {
@@ -83,8 +84,11 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 			l.passwords = sasl.PlainPasswords(modules...)
 			continue
 		}
+		if err != nil && !isAbsent(err) {
+			return l, err
+		}
 		users := &scramUsers{mechanism: mechanism, image: image, tokens: tokens{v.String(token.SecretKey), image}}
-		if own, err := sasl.CredentialsOf(modules...); err == nil && IsController(v, name) {
+		if own, err := sasl.CredentialsOf(modules...); err == nil && own.User != "" && own.Password != "" && IsController(v, name) {
 			users.node = newNodeUser(mechanism, own)
 		}
 		l.scram[mechanism] = users
@@ -134,8 +138,6 @@ func IsController(v *config.Values, listener string) bool {
 	return slices.ContainsFunc(v.List("controller.listener.names"), func(name string) bool { return strings.EqualFold(name, listener) })
 }
 
-var errNoModules = errors.New("is not set, and there is no login configuration file")
-
 // settings reads keys for one listener and, with a mechanism, for that one there.
 type settings struct {
 	v                   *config.Values
@@ -178,35 +180,4 @@ func (s settings) number(key string) (int64, error) {
 	value, err := s.parse(key)
 	n, _ := value.(int64)
 	return n, err
-}
-
-// modules are the login modules that apply: those of the setting, or else of the login configuration file.
-func (s settings) modules() ([]sasl.LoginModule, error) {
-	name := s.prefix() + "sasl.jaas.config"
-	if text, ok := s.v.Text(name); ok {
-		m, err := sasl.ParseJAAS(text)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		return []sasl.LoginModule{m}, nil
-	}
-	path := s.v.String("java.security.auth.login.config")
-	if path == "" {
-		return nil, fmt.Errorf("%s %w (%s): one of them must have the users and passwords of %s", name, errNoModules, sasl.LoginConfigKey, s.mechanism)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", sasl.LoginConfigKey, err)
-	}
-	sections, err := sasl.ParseJAASFile(string(text))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	own := strings.ToLower(s.listener) + "." + sasl.ServerSection
-	for _, section := range []string{own, sasl.ServerSection} {
-		if modules, ok := sections[section]; ok {
-			return modules, nil
-		}
-	}
-	return nil, fmt.Errorf("%s has no section %s or %s", path, sasl.ServerSection, own)
 }

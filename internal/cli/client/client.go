@@ -88,6 +88,7 @@ func Duration(props map[string]string, key string, fallback time.Duration) (time
 
 // New makes a client from Kafka's client properties; opts come last and win. It connects with the first request.
 func New(io tool.IO, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
+	warnUnused(io.Err, props)
 	return newFor(io, bootstrapServer, bootstrap, props, opts...)
 }
 
@@ -107,6 +108,9 @@ const (
 func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
 	seeds, err := parseSeeds(option, bootstrap)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkProtection(props); err != nil {
 		return nil, err
 	}
 	props, err = WithJava(props, config.ClientUses(props))
@@ -189,6 +193,20 @@ func clientOptions(props map[string]string) ([]kgo.Opt, error) {
 		opts = append(opts, opt(d))
 	}
 	return opts, nil
+}
+
+// WithOverrides returns the settings of a file with key=value words of the command line over them. Both may define providers, and refer
+// to them.
+func WithOverrides(props map[string]string, words []string) (map[string]string, error) {
+	props = tool.Merge(props)
+	for _, word := range words {
+		key, value, _ := strings.Cut(word, "=")
+		props[strings.TrimSpace(key)] = value
+	}
+	if len(words) == 0 {
+		return props, nil
+	}
+	return config.ResolveClient(props)
 }
 
 // LoadClient reads the settings of a client.

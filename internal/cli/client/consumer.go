@@ -16,6 +16,9 @@ import (
 // ConsumerOptions turn a consumer's settings into a client's. The names, values and defaults are Kafka's; what
 // concerns the group is added by GroupOptions.
 func ConsumerOptions(props map[string]string) ([]kgo.Opt, error) {
+	if err := checkInterceptors(props); err != nil {
+		return nil, err
+	}
 	var opts []kgo.Opt
 	switch level := props["isolation.level"]; strings.ToLower(level) {
 	case "", "read_uncommitted":

@@ -9,6 +9,7 @@
 //	dialer.go          connecting, and what is said when no broker answers
 //	security.go        TLS and SASL; login.go: a JAAS file
 //	javaoptions.go     Java's options in the environment
+//	protection.go      security settings that the tools refuse, or that have no effect
 //	consumer.go        a consumer's settings; topicfilter.go: patterns of topics
 //	groupprotocol.go   group.protocol and the assignors
 //	share.go           a share consumer's settings

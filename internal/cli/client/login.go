@@ -3,9 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 
+	"gregor/internal/auth/loginconfig"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
@@ -101,6 +104,21 @@ func credentials(props map[string]string) (sasl.Credentials, error) {
 
 // modules are the login modules in sasl.jaas.config, or else in a login configuration file. where names their place in errors.
 func modules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {
+	modules, where, err = findModules(props)
+	if err != nil {
+		return nil, "", err
+	}
+	err = loginconfig.Check(props, modules)
+	if errors.Is(err, loginconfig.ErrUnknownModule) && len(modules) == 1 && isShortName(modules[0].Class) {
+		err = nil
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("%s: %w", where, err)
+	}
+	return modules, where, nil
+}
+
+func findModules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {
 	if text := props["sasl.jaas.config"]; text != "" {
 		m, err := sasl.ParseJAAS(text)
 		if err != nil {
@@ -108,25 +126,15 @@ func modules(props map[string]string) (modules []sasl.LoginModule, where string,
 		}
 		return []sasl.LoginModule{m}, "sasl.jaas.config", nil
 	}
-	path := loginConfig(props)
-	if path == "" {
+	modules, where, err = loginconfig.Section(props, sasl.ClientSection)
+	switch {
+	case errors.Is(err, loginconfig.ErrNoFile):
 		return nil, "sasl.jaas.config is not set", nil
+	case errors.Is(err, loginconfig.ErrNoSection): // the settings of OAUTHBEARER are enough
+		return nil, err.Error(), nil
 	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", sasl.LoginConfigKey, err)
-	}
-	sections, err := sasl.ParseJAASFile(string(text))
-	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", path, err)
-	}
-	return sections[sasl.ClientSection], path + ": section " + sasl.ClientSection, nil
+	return modules, where, err
 }
 
-// loginConfig is the login configuration file that the properties name, or else KAFKA_OPTS; "" if there is none.
-func loginConfig(props map[string]string) string {
-	if path := props[sasl.LoginConfigKey]; path != "" {
-		return path
-	}
-	return sasl.LoginConfigOf(os.Getenv("KAFKA_OPTS"))
-}
+// isShortName reports whether a class has no package, as in PlainLoginModule. No product has such a module, so it asks for nothing.
+func isShortName(class string) bool { return !strings.Contains(class, ".") }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
 )
 
 // TestCredentials: they come from sasl.jaas.config, or from the section KafkaClient of a file that a property or KAFKA_OPTS names.
@@ -39,7 +40,11 @@ func TestCredentials(t *testing.T) {
 		{"", map[string]string{sasl.LoginConfigKey: alice + ".missing"}, "java.security.auth.login.config"},
 	} {
 		t.Setenv("KAFKA_OPTS", test.opts)
-		c, err := credentials(test.props)
+		props, err := WithJava(test.props, config.UsesSASL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := credentials(props)
 		if err != nil {
 			if !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "opensesame") {
 				t.Errorf("%v: %v, want %s", test.props, err, test.want)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,6 +12,9 @@ import (
 
 // ProducerOptions turn a producer's settings into a client's. The names and values are Kafka's.
 func ProducerOptions(props map[string]string) ([]kgo.Opt, error) {
+	if err := errors.Join(checkInterceptors(props), checkSerializers(props)); err != nil {
+		return nil, err
+	}
 	partitioner, err := PartitionerFor(props)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -11,7 +12,12 @@ import (
 // Kafka's security.protocol says both whether to use TLS and whether to log in.
 func protocol(props map[string]string) (useTLS, useSASL bool, err error) {
 	switch p := strings.ToUpper(strings.TrimSpace(props["security.protocol"])); p {
-	case "", "PLAINTEXT":
+	case "PLAINTEXT":
+		return false, false, nil
+	case "":
+		if _, set := props["security.protocol"]; set { // a template's variable was empty; Kafka's clients refuse it too
+			return false, false, errors.New("security.protocol is empty, but must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+		}
 		return false, false, nil
 	case "SSL":
 		return true, false, nil

@@ -1,8 +1,6 @@
 package console
 
 import (
-	"maps"
-
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
@@ -66,7 +64,9 @@ func (f *producerFlags) properties() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	maps.Copy(props, tool.KeyValues(f.property.Values()))
+	if props, err = client.WithOverrides(props, f.property.Values()); err != nil {
+		return nil, err
+	}
 	for key, flag := range map[string]*tool.Flag{
 		"acks": f.acks, "linger.ms": f.linger, "max.block.ms": f.maxBlock, "retries": f.retries,
 		"retry.backoff.ms": f.retryBackoff, "metadata.max.age.ms": f.expiry, "buffer.memory": f.bufferMemory,

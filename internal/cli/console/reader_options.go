@@ -47,7 +47,8 @@ func (f *readerFlags) settings() (props map[string]string, group string, err err
 	if len(groups) > 1 {
 		return nil, "", tool.Usagef("The group ids provided in different places (directly using '--group', via '--command-property', or via '--command-config') do not match. Detected group ids: '%s'", strings.Join(groups, "', '"))
 	}
-	return tool.Merge(fromFile, extra), group, nil
+	props, err = client.WithOverrides(fromFile, f.property.Values())
+	return props, group, err
 }
 
 func (f *readerFlags) formatterFor(io tool.IO) (formatter, error) {

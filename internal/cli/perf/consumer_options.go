@@ -57,7 +57,9 @@ func (f *consumerPerfFlags) properties() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	props = tool.Merge(props, tool.KeyValues(f.property.Values()))
+	if props, err = client.WithOverrides(props, f.property.Values()); err != nil {
+		return nil, err
+	}
 	props["max.partition.fetch.bytes"] = f.fetchSize.Value()
 	props["auto.offset.reset"] = "earliest"
 	if f.fromLatest.Seen() {

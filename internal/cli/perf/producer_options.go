@@ -2,7 +2,6 @@ package perf
 
 import (
 	"fmt"
-	"maps"
 	"strings"
 
 	"gregor/internal/cli/client"
@@ -83,10 +82,16 @@ func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 	words := append(append(f.property.Values(), f.props.Values()...), f.Rest...)
 	for _, word := range words {
 		if strings.Count(word, "=") != 1 || strings.HasPrefix(word, "=") {
+			if key, _, _ := strings.Cut(word, "="); strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "ssl.") {
+				word = key + "=[hidden]; put it into the file of --command-config"
+			}
 			return nil, tool.Usagef("Invalid property: %s", word)
 		}
 	}
-	maps.Copy(props, tool.KeyValues(words))
+	props, err := client.WithOverrides(props, words)
+	if err != nil {
+		return nil, err
+	}
 	if f.bootstrap.Seen() {
 		props["bootstrap.servers"] = f.bootstrap.Value()
 	}

@@ -1,0 +1,54 @@
+package login
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"gregor/internal/auth/loginconfig"
+	"gregor/internal/auth/sasl"
+)
+
+var errNoModules = errors.New("is not set, and there is no login configuration file")
+
+// modules are the login modules that apply: those of the setting, or else of the login configuration file.
+func (s settings) modules() ([]sasl.LoginModule, error) {
+	props := s.v.Static()
+	modules, where, err := s.findModules(props)
+	if err != nil {
+		return nil, err
+	}
+	if err := loginconfig.Check(props, modules); err != nil {
+		return nil, fmt.Errorf("%s: %w", where, err)
+	}
+	return modules, nil
+}
+
+func (s settings) findModules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {
+	name := s.prefix() + "sasl.jaas.config"
+	if text, ok := s.v.Text(name); ok {
+		if strings.TrimSpace(text) == "" && isScram(s.mechanism) {
+			return nil, name, nil
+		}
+		m, err := sasl.ParseJAAS(text)
+		if err != nil {
+			return nil, "", fmt.Errorf("%s: %w", name, err)
+		}
+		return []sasl.LoginModule{m}, name, nil
+	}
+	modules, where, err = loginconfig.Section(props, strings.ToLower(s.listener)+"."+sasl.ServerSection, sasl.ServerSection)
+	if errors.Is(err, loginconfig.ErrNoFile) {
+		err = fmt.Errorf("%s %w (%s): one of them must have the users and passwords of %s", name, errNoModules, sasl.LoginConfigKey, s.mechanism)
+	}
+	return modules, where, err
+}
+
+func isScram(mechanism string) bool {
+	return mechanism == sasl.ScramSHA256 || mechanism == sasl.ScramSHA512
+}
+
+// isAbsent reports whether an error of modules says only that there are none. A server of SCRAM needs none.
+func isAbsent(err error) bool {
+	return errors.Is(err, errNoModules) || errors.Is(err, loginconfig.ErrNoSection) || errors.Is(err, fs.ErrNotExist)
+}

@@ -1,0 +1,136 @@
+package client
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/auth/oauth"
+	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
+)
+
+// A setting of a client that asks for protection is honoured or refused. Kafka's clients ignore those of a protocol that
+// security.protocol does not name, and those that they do not know; the tools do so too, with a warning.
+
+const kafkaSecurity = "org.apache.kafka.common.security."
+
+// ownClasses are the classes that Kafka's clients use for a login if the setting is empty.
+var ownClasses = map[string][]string{
+	"sasl.login.class": {"authenticator.DefaultLogin", "kerberos.KerberosLogin", "oauthbearer.internals.OAuthBearerRefreshingLogin"},
+	"sasl.client.callback.handler.class": {
+		"authenticator.SaslClientCallbackHandler", "kerberos.KerberosClientCallbackHandler", "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler",
+	},
+}
+
+// checkProtection refuses the security settings that the tools cannot follow.
+func checkProtection(props map[string]string) error {
+	useTLS, useSASL, err := protocol(props)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(props)) {
+		if !isOfProtocol(name, useTLS, useSASL) {
+			continue
+		}
+		if err := config.CheckPlaceholder(props, name); err != nil {
+			return err
+		}
+		if err := config.CheckImplementation(name, props[name]); err != nil {
+			return err
+		}
+		if err := checkClass(props, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isOfProtocol reports whether a setting belongs to TLS or SASL, and that is in use.
+func isOfProtocol(name string, useTLS, useSASL bool) bool {
+	return useTLS && strings.HasPrefix(name, "ssl.") || useSASL && strings.HasPrefix(name, "sasl.") || (useTLS || useSASL) && name == "security.providers"
+}
+
+func checkClass(props map[string]string, name string) error {
+	text := strings.TrimSpace(props[name])
+	if text == "" || slices.Contains(ownClasses[name], strings.TrimPrefix(text, kafkaSecurity)) {
+		return nil
+	}
+	if name == oauth.LoginHandler && props["sasl.mechanism"] != sasl.OAuthBearer && !oauth.IsKnown(name, text) {
+		return fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; remove it to log in with what the login configuration has", name, text)
+	}
+	k := config.Lookup(config.ScopeBroker, name)
+	if k == nil || k.Status != config.Refused || strings.HasPrefix(name, "sasl.oauthbearer.") && props["sasl.mechanism"] != sasl.OAuthBearer {
+		return nil
+	}
+	return fmt.Errorf("%s is not supported: %s", name, k.Why)
+}
+
+// warnUnused warns about the security settings that have no effect. It shows no value.
+func warnUnused(log io.Writer, props map[string]string) {
+	useTLS, useSASL, err := protocol(props)
+	if err != nil || log == nil {
+		return
+	}
+	var unknown, withoutTLS, withoutSASL []string
+	for _, name := range slices.Sorted(maps.Keys(props)) {
+		family, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(name)), ".")
+		family, _, _ = strings.Cut(family, "_")
+		switch {
+		case family != "ssl" && family != "sasl" && family != "security", name == "security.protocol":
+		case props[name] == "":
+			if name == "ssl.truststore.location" && useTLS && props["ssl.truststore.certificates"] == "" {
+				fmt.Fprintf(log, "WARN %s is empty, so the default authorities are trusted.\n", name)
+			}
+		case config.Lookup(config.ScopeBroker, name) == nil && !config.IsJava(name) && name != "sasl.mechanism" && name != "sasl.oauthbearer.header.urlencode":
+			unknown = append(unknown, fmt.Sprintf("%q", name))
+		case family == "ssl" && !useTLS:
+			withoutTLS = append(withoutTLS, name)
+		case family == "sasl" && !useSASL:
+			withoutSASL = append(withoutSASL, name)
+		}
+	}
+	if len(unknown) > 0 {
+		fmt.Fprintf(log, "WARN Kafka's clients do not know these settings, so they have no effect: %s\n", strings.Join(unknown, ", "))
+	}
+	if len(withoutTLS) > 0 {
+		fmt.Fprintf(log, "WARN The connections to Kafka are not encrypted in spite of %s. Set security.protocol to SSL or SASL_SSL.\n", strings.Join(withoutTLS, ", "))
+	}
+	if len(withoutSASL) > 0 {
+		fmt.Fprintf(log, "WARN The tool does not log in in spite of %s. Set security.protocol to SASL_SSL or SASL_PLAINTEXT.\n", strings.Join(withoutSASL, ", "))
+	}
+}
+
+// observers are the packages of interceptors that only measure or trace.
+var observers = []string{
+	"io.confluent.monitoring.", "com.hortonworks.smm.", "io.opentelemetry.", "io.opentracing.", "brave.kafka.", "io.micrometer.",
+}
+
+// checkInterceptors refuses the interceptors of a producer or a consumer, which may encrypt, sign or verify records.
+func checkInterceptors(props map[string]string) error {
+	for class := range strings.SplitSeq(props["interceptor.classes"], ",") {
+		class = strings.TrimSpace(class)
+		if class != "" && !slices.ContainsFunc(observers, func(p string) bool { return strings.HasPrefix(class, p) }) {
+			return fmt.Errorf("interceptor.classes has %s, which may encrypt or check records, but this program cannot load Java classes; remove it to go on without it", class)
+		}
+	}
+	return nil
+}
+
+// checkSerializers refuses serializers that encrypt. Kafka's tools replace every serializer, and would write the records as plain text.
+func checkSerializers(props map[string]string) error {
+	for _, key := range []string{"key.serializer", "value.serializer"} {
+		class := strings.TrimSpace(props[key])
+		if class == "" || strings.HasPrefix(class, "org.apache.kafka.") {
+			continue
+		}
+		lower := strings.ToLower(class)
+		hasWord := func(word string) bool { return strings.Contains(lower, word) }
+		if slices.ContainsFunc([]string{"crypt", "cipher", "secur", "signing", "signed", "kms", "vault"}, hasWord) || props["rule.executors"] != "" {
+			return fmt.Errorf("%s=%s seems to protect records, but this program cannot load Java classes; remove it to write them as they are", key, class)
+		}
+	}
+	return nil
+}
