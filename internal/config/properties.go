@@ -54,13 +54,19 @@ func trim(s string) string { return strings.TrimFunc(s, func(r rune) bool { retu
 // ErrOverride is returned for a command-line setting that is not key=value.
 var ErrOverride = errors.New("expected key=value")
 
+func isSensitive(pair string) bool {
+	name, _, _ := strings.Cut(pair, "=")
+	k := keyOf(strings.TrimSpace(name))
+	return k != nil && k.Sensitive()
+}
+
 // Override sets key=value pairs from a command line in props.
 func Override(props map[string]string, pairs []string) error {
 	for i, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || strings.TrimSpace(key) == "" {
-			if Lookup(ScopeBroker, pair) == nil && listenerOverride(pair) == nil { // it may be a password, or a part of one
-				pair = fmt.Sprintf("number %d", i+1)
+			if i > 0 && isSensitive(pairs[i-1]) { // it may be the rest of a password that has a blank
+				pair = "[hidden]"
 			}
 			return fmt.Errorf("--override %s: %w", pair, ErrOverride)
 		}

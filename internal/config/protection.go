@@ -5,34 +5,40 @@ import (
 	"strings"
 )
 
-// builtIn lists, for the settings that choose a Java implementation of TLS, the values that mean Java's or Kafka's own. The built-in
-// TLS does what those do. Any other may check more, such as a trust manager for SPIFFE or a provider in FIPS mode.
-func builtIn(key string) []string {
-	switch key {
-	case "ssl.engine.factory.class":
-		return []string{"org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"}
-	case "ssl.provider":
-		return []string{"SunJSSE", "IBMJSSE2"}
-	case "ssl.keymanager.algorithm":
-		return []string{"SunX509", "NewSunX509", "PKIX", "IbmX509", "NewIbmX509"}
-	case "ssl.trustmanager.algorithm":
-		return []string{"PKIX", "SunPKIX", "SunX509", "X509", "X.509", "IbmPKIX", "IbmX509"}
-	}
-	return nil
+const kafkaSecurity = "org.apache.kafka.common.security."
+
+// builtIn lists, for the settings that choose a Java implementation, the values that mean Java's or Kafka's own. This program does what
+// those do. Any other may check more, such as a trust manager for SPIFFE or a provider in FIPS mode.
+var builtIn = map[string][]string{
+	"ssl.engine.factory.class":   {kafkaSecurity + "ssl.DefaultSslEngineFactory"},
+	"ssl.provider":               {"SunJSSE", "IBMJSSE2"},
+	"ssl.keymanager.algorithm":   {"SunX509", "NewSunX509", "PKIX", "IbmX509", "NewIbmX509"},
+	"ssl.trustmanager.algorithm": {"PKIX", "SunPKIX", "SunX509", "X509", "X.509", "IbmPKIX", "IbmX509"},
+	"sasl.login.class": {
+		kafkaSecurity + "authenticator.DefaultLogin", kafkaSecurity + "kerberos.KerberosLogin", kafkaSecurity + "oauthbearer.internals.OAuthBearerRefreshingLogin",
+	},
+	"sasl.client.callback.handler.class": {
+		kafkaSecurity + "authenticator.SaslClientCallbackHandler", kafkaSecurity + "kerberos.KerberosClientCallbackHandler",
+		kafkaSecurity + "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler",
+	},
+	"sasl.server.callback.handler.class": {
+		kafkaSecurity + "plain.internals.PlainServerCallbackHandler", kafkaSecurity + "scram.internals.ScramServerCallbackHandler",
+		kafkaSecurity + "authenticator.SaslServerCallbackHandler",
+	},
+}
+
+// IsBuiltIn reports whether a value names what Kafka uses without the setting.
+func (k *Key) IsBuiltIn(text string) bool {
+	return slices.ContainsFunc(builtIn[k.Name], func(own string) bool { return strings.EqualFold(own, trim(text)) })
 }
 
 // CheckImplementation refuses a setting of a broker or a client that asks for another implementation of TLS.
 func CheckImplementation(name, text string) error {
 	k := keyOf(name)
-	if k == nil {
+	if k == nil || k.Status != Used || !strings.HasPrefix(k.Name, "ssl.") || builtIn[k.Name] == nil || trim(text) == "" || k.IsBuiltIn(text) {
 		return nil
 	}
-	accepted := builtIn(k.Name)
-	text = trim(text)
-	if accepted == nil || text == "" || slices.ContainsFunc(accepted, func(a string) bool { return strings.EqualFold(a, text) }) {
-		return nil
-	}
-	return whole(name, "%s=%s is not supported: Java classes cannot be loaded; remove it to use the TLS that is built in", name, text)
+	return whole(name, "%s=%s is not supported: Java classes cannot be loaded; remove it to use the TLS that is built in", name, trim(text))
 }
 
 // checkProtection refuses settings that ask for protection and would have no effect.

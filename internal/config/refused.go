@@ -42,7 +42,7 @@ func checkRefused(v *Values) error {
 		if err != nil {
 			return err
 		}
-		if empty(value) || reflect.DeepEqual(value, k.parsed) {
+		if empty(value) || reflect.DeepEqual(value, k.parsed) || k.IsBuiltIn(text) {
 			continue
 		}
 		if k.Sensitive() {

@@ -15,16 +15,6 @@ import (
 // A setting of a client that asks for protection is honoured or refused. Kafka's clients ignore those of a protocol that
 // security.protocol does not name, and those that they do not know; the tools do so too, with a warning.
 
-const kafkaSecurity = "org.apache.kafka.common.security."
-
-// ownClasses are the classes that Kafka's clients use for a login if the setting is empty.
-var ownClasses = map[string][]string{
-	"sasl.login.class": {"authenticator.DefaultLogin", "kerberos.KerberosLogin", "oauthbearer.internals.OAuthBearerRefreshingLogin"},
-	"sasl.client.callback.handler.class": {
-		"authenticator.SaslClientCallbackHandler", "kerberos.KerberosClientCallbackHandler", "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler",
-	},
-}
-
 // checkProtection refuses the security settings that the tools cannot follow.
 func checkProtection(props map[string]string) error {
 	useTLS, useSASL, err := protocol(props)
@@ -55,14 +45,14 @@ func isOfProtocol(name string, useTLS, useSASL bool) bool {
 
 func checkClass(props map[string]string, name string) error {
 	text := strings.TrimSpace(props[name])
-	if text == "" || slices.Contains(ownClasses[name], strings.TrimPrefix(text, kafkaSecurity)) {
+	k := config.Lookup(config.ScopeBroker, name)
+	if k == nil || text == "" || k.IsBuiltIn(text) {
 		return nil
 	}
 	if name == oauth.LoginHandler && props["sasl.mechanism"] != sasl.OAuthBearer && !oauth.IsKnown(name, text) {
 		return fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; remove it to log in with what the login configuration has", name, text)
 	}
-	k := config.Lookup(config.ScopeBroker, name)
-	if k == nil || k.Status != config.Refused || strings.HasPrefix(name, "sasl.oauthbearer.") && props["sasl.mechanism"] != sasl.OAuthBearer {
+	if k.Status != config.Refused || strings.HasPrefix(name, "sasl.oauthbearer.") && props["sasl.mechanism"] != sasl.OAuthBearer {
 		return nil
 	}
 	return fmt.Errorf("%s is not supported: %s", name, k.Why)
