@@ -208,6 +208,18 @@ func (b *broker) allow(user string, operation kmsg.ACLOperation, kind kmsg.ACLRe
 	}
 }
 
+// createTopic creates a topic with one partition, and returns its id.
+func (b *broker) createTopic(name string) [16]byte {
+	b.t.Helper()
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 1}
+	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	answer := kit.Do[*kmsg.CreateTopicsResponse](b.admin(), req).Topics[0]
+	if err := errorOf(answer.ErrorCode, answer.ErrorMessage); err != nil {
+		b.t.Fatal(err)
+	}
+	return answer.TopicID
+}
+
 func errorOf(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	if err == nil || message == nil {

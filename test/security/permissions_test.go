@@ -46,8 +46,7 @@ func TestWhoRequestsATokenSeesIt(t *testing.T) {
 func TestAPermittedNameDoesNotDeleteTheTopicOfAnID(t *testing.T) {
 	t.Parallel()
 	b := withUsers("ann").start(t)
-	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "secret", NumPartitions: 1, ReplicationFactor: 1}}}
-	id := kit.Do[*kmsg.CreateTopicsResponse](b.admin(), create).Topics[0].TopicID
+	id := b.createTopic("secret")
 	b.allow("ann", kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, "own")
 	ann := b.as("CLIENTS", "ann")
 	remove := func(topic kmsg.DeleteTopicsRequestTopic) error {
@@ -63,7 +62,8 @@ func TestAPermittedNameDoesNotDeleteTheTopicOfAnID(t *testing.T) {
 	if remove(kmsg.DeleteTopicsRequestTopic{Topic: new("own"), TopicID: id}) == nil {
 		t.Error("the request succeeds")
 	}
-	if code := kit.Do[*kmsg.CreateTopicsResponse](b.admin(), create).Topics[0].ErrorCode; code != kerr.TopicAlreadyExists.Code {
-		t.Errorf("the topic is gone: creating it again gives %v", kerr.ErrorForCode(code))
+	req := &kmsg.DeleteTopicsRequest{Version: 6, TimeoutMillis: 60_000, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
+	if err := errorOf(kit.Do[*kmsg.DeleteTopicsResponse](b.admin(), req).Topics[0].ErrorCode, nil); err != nil {
+		t.Errorf("the topic is gone before a super user deletes it: %v", err)
 	}
 }

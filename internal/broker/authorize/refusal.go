@@ -37,6 +37,10 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		if req.Version <= protocol.LastProducerVersion {
 			return addPartitionsError(req, func(string, int32) *kerr.Error { return err })
 		}
+	case *kmsg.FetchRequest:
+		if req.Version < 7 { // these versions have no error for the whole request
+			return refuseFetch(req, err)
+		}
 	case *kmsg.WriteTxnMarkersRequest:
 		return refuseMarkers(req, err)
 	case *kmsg.AlterReplicaLogDirsRequest:
@@ -98,6 +102,23 @@ func Denial(err *kerr.Error) string {
 		return "Transactional Id authorization failed."
 	}
 	return err.Description
+}
+
+func refuseFetch(req *kmsg.FetchRequest, err *kerr.Error) kmsg.Response {
+	resp := kmsg.NewPtrFetchResponse()
+	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.FetchRequestTopic) kmsg.FetchResponseTopic {
+		out := kmsg.NewFetchResponseTopic()
+		out.Topic = t.Topic
+		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.FetchRequestTopicPartition) kmsg.FetchResponseTopicPartition {
+			partition := kmsg.NewFetchResponseTopicPartition()
+			partition.Partition = p.Partition
+			partition.ErrorCode = err.Code
+			partition.HighWatermark = -1
+			return partition
+		})
+		return out
+	})
+	return resp
 }
 
 func refuseMarkers(req *kmsg.WriteTxnMarkersRequest, err *kerr.Error) kmsg.Response {
