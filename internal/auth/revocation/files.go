@@ -170,6 +170,9 @@ func readFile(path string, before *file, inDirectory bool) *file {
 	if mayBeOther && !info.Mode().IsRegular() {
 		return &file{info: info}
 	}
+	if info.Size() > maxListBytes {
+		return &file{info: info, lists: before.lists, err: fmt.Errorf("%s has more than %d MB", path, maxListBytes>>20)}
+	}
 	data, err := properties.ReadRegularFile(path, maxListBytes)
 	if err != nil {
 		return &file{lists: before.lists, err: err} // without info, so that it is tried again

@@ -1,0 +1,288 @@
+package revocation_test
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"errors"
+	"io"
+	"log/slog"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/crypto/ocsp"
+
+	"gregor/internal/auth/revocation"
+	"gregor/internal/auth/tls"
+)
+
+// These addresses are answered in memory, by a network.
+const (
+	listURL      = "http://127.0.0.1:1/ca.crl"
+	otherURL     = "http://127.0.0.1:1/other.crl"
+	responderURL = "http://127.0.0.1:1/ocsp"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// identity is a certificate with its key and its chain.
+type identity struct {
+	cert  *x509.Certificate
+	key   crypto.Signer
+	chain []*x509.Certificate
+}
+
+func asAuthority(c *x509.Certificate) {
+	c.IsCA = true
+	c.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
+}
+
+func newAuthority(name string) *identity { return (*identity)(nil).issue(name, asAuthority) }
+
+// issue makes a certificate that names listURL and responderURL. Without an issuer it signs itself.
+func (by *identity) issue(name string, changes ...func(*x509.Certificate)) *identity {
+	return by.certify(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), name, changes...)
+}
+
+func (by *identity) certify(key crypto.Signer, name string, changes ...func(*x509.Certificate)) *identity {
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, BasicConstraintsValid: true,
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(1000 * time.Hour),
+		CRLDistributionPoints: []string{listURL}, OCSPServer: []string{responderURL},
+	}
+	for _, change := range changes {
+		change(template)
+	}
+	if by == nil {
+		by = &identity{cert: template, key: key}
+	}
+	cert := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key))))
+	return &identity{cert, key, append([]*x509.Certificate{cert}, by.chain...)}
+}
+
+type listChange = func(*x509.RevocationList)
+
+// list signs a list that is valid from now for a day.
+func (by *identity) list(changes ...listChange) []byte {
+	template := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(24 * time.Hour)}
+	for _, change := range changes {
+		change(template)
+	}
+	signer := *by.cert
+	signer.KeyUsage = x509.KeyUsageCRLSign
+	return must(x509.CreateRevocationList(rand.Reader, template, &signer, by.key))
+}
+
+func revoking(who *identity, extensions ...pkix.Extension) listChange {
+	return func(l *x509.RevocationList) {
+		l.RevokedCertificateEntries = append(l.RevokedCertificateEntries, x509.RevocationListEntry{
+			SerialNumber: who.cert.SerialNumber, RevocationTime: time.Now(), ReasonCode: ocsp.KeyCompromise, ExtraExtensions: extensions,
+		})
+	}
+}
+
+func issuedIn(d time.Duration) listChange {
+	return func(l *x509.RevocationList) { l.ThisUpdate, l.NextUpdate = l.ThisUpdate.Add(d), l.NextUpdate.Add(d) }
+}
+
+func critical(last int, value []byte) pkix.Extension {
+	return pkix.Extension{Id: asn1.ObjectIdentifier{2, 5, 29, last}, Critical: true, Value: value}
+}
+
+func withExtension(last int, value []byte) listChange {
+	return func(l *x509.RevocationList) { l.ExtraExtensions = append(l.ExtraExtensions, critical(last, value)) }
+}
+
+// element encodes a short DER element.
+func element(tag byte, content ...[]byte) []byte {
+	joined := bytes.Join(content, nil)
+	return append([]byte{tag, byte(len(joined))}, joined...)
+}
+
+func pointName(url string) []byte { return element(0xa0, element(0xa0, element(0x86, []byte(url)))) }
+
+// scoped gives a list an issuing distribution point.
+func scoped(fields ...[]byte) listChange { return withExtension(28, element(0x30, fields...)) }
+
+func asPEM(list []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: list}) }
+
+// answer signs an OCSP response that is valid from now for an hour.
+func (signer *identity) answer(about *identity, status int, changes ...func(*ocsp.Response)) []byte {
+	r := ocsp.Response{
+		SerialNumber: about.cert.SerialNumber, Status: status, RevokedAt: time.Now(),
+		ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour), Certificate: signer.cert,
+	}
+	for _, change := range changes {
+		change(&r)
+	}
+	return must(ocsp.CreateResponse(about.chain[1], signer.cert, r, signer.key))
+}
+
+// network answers requests in memory. What it does not serve is refused.
+type network struct {
+	mu       sync.Mutex
+	handlers map[string]http.HandlerFunc
+	requests int
+}
+
+func (n *network) handle(url string, h http.HandlerFunc) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.handlers[url] = h
+}
+
+func (n *network) serve(url string, body []byte) {
+	n.handle(url, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(body) })
+}
+
+func (n *network) count() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.requests
+}
+
+func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
+	n.mu.Lock()
+	h := n.handlers[req.URL.String()]
+	n.requests++
+	n.mu.Unlock()
+	if h == nil {
+		return nil, errors.New("connection refused")
+	}
+	w := httptest.NewRecorder()
+	h(w, req)
+	if err := req.Context().Err(); err != nil {
+		return nil, err
+	}
+	return w.Result(), nil
+}
+
+// rig is a Checker with its network and its log.
+type rig struct {
+	*revocation.Checker
+	network
+	t   *testing.T
+	log strings.Builder
+}
+
+func newChecker(log io.Writer, o revocation.Options, settings ...string) (*revocation.Checker, error) {
+	props := map[string]string{}
+	for _, line := range settings {
+		key, value, _ := strings.Cut(line, "=")
+		props[key] = value
+	}
+	o.Log = slog.New(slog.NewTextHandler(log, nil))
+	o.FormatName = tls.DN
+	o.CheckAlgorithm = func(algorithm x509.SignatureAlgorithm, _ *x509.Certificate) error {
+		if algorithm == x509.ECDSAWithSHA384 {
+			return errors.New("the test forbids SHA-384")
+		}
+		return nil
+	}
+	return revocation.New(tls.Properties(props), o)
+}
+
+func newRig(t *testing.T, settings ...string) *rig {
+	return newRigWith(t, revocation.Options{}, settings...)
+}
+
+func newRigWith(t *testing.T, o revocation.Options, settings ...string) *rig {
+	t.Helper()
+	r := &rig{t: t, network: network{handlers: map[string]http.HandlerFunc{}}}
+	var err error
+	r.Checker, err = newChecker(&r.log, o, settings...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.UseTransport(&r.network)
+	return r
+}
+
+// The beginnings of what a check may find.
+const (
+	good    = "good"
+	revoked = "revoked: "
+	unknown = "unknown: "
+)
+
+func verdict(err error) string {
+	switch err.(type) {
+	case nil:
+		return good
+	case *revocation.RevokedError:
+		return revoked + err.Error()
+	case *revocation.UnknownError:
+		return unknown + err.Error()
+	}
+	return "unfinished: " + err.Error()
+}
+
+func peer(chains ...*identity) (p revocation.Peer) {
+	for _, one := range chains {
+		p.Chains = append(p.Chains, one.chain)
+	}
+	return p
+}
+
+// expect checks a certificate. want is one of the three beginnings, and then a part of the error.
+func (r *rig) expect(who *identity, want string) {
+	r.t.Helper()
+	r.expectPeer(peer(who), want)
+}
+
+func (r *rig) expectPeer(p revocation.Peer, want string) {
+	r.t.Helper()
+	_, err := r.Check(r.t.Context(), p)
+	got := verdict(err)
+	kind, part, _ := strings.Cut(want, ": ")
+	if !strings.HasPrefix(got, kind) || !strings.Contains(got, part) {
+		r.t.Errorf("%s is %s\nwant %s", p.Chains[0][0].Subject, got, want)
+	}
+}
+
+func (r *rig) expectRequests(want int) {
+	r.t.Helper()
+	if got := r.count(); got != want {
+		r.t.Errorf("there were %d requests, want %d", got, want)
+	}
+}
+
+func (r *rig) expectLogged(part string, times int) {
+	r.t.Helper()
+	if got := strings.Count(r.log.String(), part); got != times {
+		r.t.Errorf("the log has %q %d times, want %d:\n%s", part, got, times, r.log.String())
+	}
+}
+
+// save replaces a file by a new one, so that the change is seen whatever the clock of the file system says.
+func save(t *testing.T, path string, content ...[]byte) string {
+	t.Helper()
+	if err := errors.Join(os.WriteFile(path+".new", bytes.Join(content, nil), 0o600), os.Rename(path+".new", path)); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func tempFile(t *testing.T, content ...[]byte) string {
+	return save(t, filepath.Join(t.TempDir(), "ca.crl"), content...)
+}
+
+func at(path string) string { return "ssl.crl.location=" + path }

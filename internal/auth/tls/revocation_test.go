@@ -1,0 +1,155 @@
+package tls_test
+
+import (
+	"crypto/rand"
+	gotls "crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"io"
+	"log/slog"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/auth/tls"
+	"gregor/internal/auth/tls/issue"
+	"gregor/test/kit"
+)
+
+// revokingAuthority has one file with its revocation list.
+type revokingAuthority struct {
+	t    *testing.T
+	pair *issue.Pair
+	file string
+}
+
+func newRevokingAuthority(t *testing.T) *revokingAuthority {
+	pair, err := issue.Authority("ca", time.Now(), time.Now().Add(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &revokingAuthority{t, pair, filepath.Join(t.TempDir(), "ca.crl")}
+	a.revoke()
+	return a
+}
+
+func (a *revokingAuthority) revoke(certs ...*x509.Certificate) {
+	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
+	for _, c := range certs {
+		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, x509.RevocationListEntry{SerialNumber: c.SerialNumber, RevocationTime: time.Now()})
+	}
+	signer := *a.pair.Cert
+	signer.KeyUsage = x509.KeyUsageCRLSign
+	raw, err := x509.CreateRevocationList(rand.Reader, list, &signer, a.pair.Key)
+	if err := errors.Join(err, os.WriteFile(a.file, raw, 0o600)); err != nil {
+		a.t.Fatal(err)
+	}
+}
+
+// member returns the settings of a server or client that checks the list, and its certificate.
+func (a *revokingAuthority) member(name string) (tls.Settings, *issue.Pair) {
+	pair, err := issue.Host(a.pair, pkix.Name{CommonName: name}, []string{"localhost"}, time.Now(), time.Now().Add(time.Hour))
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	key, err := pair.KeyPEM()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return tls.Properties(map[string]string{
+		"ssl.keystore.type": "PEM", "ssl.keystore.key": string(key), "ssl.keystore.certificate.chain": string(pair.CertPEM()),
+		"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(a.pair.CertPEM()),
+		"ssl.client.auth": "required", "ssl.crl.location": a.file,
+	}), pair
+}
+
+// acceptInMemory returns the client's end of a connection to the server, and the result of the server's handshake.
+func acceptInMemory(t *testing.T, server *tls.Server) (net.Conn, <-chan error) {
+	near, far := net.Pipe()
+	result := make(chan error, 1)
+	go func() {
+		conn := server.Accept(far)
+		defer conn.Close()
+		_, err := conn.Authenticate(t.Context())
+		result <- err
+		_, _ = io.Copy(io.Discard, conn)
+	}()
+	t.Cleanup(func() { _ = near.Close() })
+	return near, result
+}
+
+func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
+	for _, side := range []string{"server", "client"} {
+		kit.Bubble(t, func(t *testing.T) {
+			ca := newRevokingAuthority(t)
+			serverSettings, serverPair := ca.member("server")
+			clientSettings, clientPair := ca.member("client")
+			var logged strings.Builder
+			log := slog.New(slog.NewTextHandler(&logged, nil))
+			server, serverErr := tls.NewServer(serverSettings, log)
+			client, clientErr := tls.NewLoggingClient(clientSettings, log)
+			if err := errors.Join(serverErr, clientErr); err != nil {
+				t.Fatal(err)
+			}
+			near, accepted := acceptInMemory(t, server)
+			conn, err := client.Connect(t.Context(), near, "localhost")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			endsWithin := func(d time.Duration) bool {
+				_ = conn.SetReadDeadline(time.Now().Add(d))
+				_, err := conn.Read(make([]byte, 1))
+				return !errors.Is(err, os.ErrDeadlineExceeded)
+			}
+			if endsWithin(time.Minute+time.Second) || <-accepted != nil {
+				t.Fatal("a connection between good certificates has ended")
+			}
+			ca.revoke(map[string]*issue.Pair{"server": serverPair, "client": clientPair}[side].Cert)
+			if !endsWithin(11*time.Second) || !strings.Contains(logged.String(), "CN="+side) {
+				t.Errorf("the connection of a revoked %s is still open, or the log does not name it:\n%s", side, logged.String())
+			}
+		})
+	}
+}
+
+func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
+	for _, version := range []uint16{gotls.VersionTLS12, gotls.VersionTLS13} {
+		kit.Bubble(t, func(t *testing.T) {
+			ca := newRevokingAuthority(t)
+			settings, _ := ca.member("server")
+			_, ann := ca.member("ann")
+			server, err := tls.NewServer(settings, slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			fullHandshakes := 0
+			config := &gotls.Config{
+				InsecureSkipVerify: true, ServerName: "localhost", MaxVersion: version, ClientSessionCache: gotls.NewLRUClientSessionCache(1),
+				GetClientCertificate: func(*gotls.CertificateRequestInfo) (*gotls.Certificate, error) {
+					fullHandshakes++
+					return &gotls.Certificate{Certificate: [][]byte{ann.Cert.Raw}, PrivateKey: ann.Key}, nil
+				},
+			}
+			enter := func() error {
+				near, accepted := acceptInMemory(t, server)
+				_ = near.SetDeadline(time.Now().Add(2 * time.Second))
+				_, _ = gotls.Client(near, config).Read(make([]byte, 1)) // takes the ticket
+				_ = near.Close()
+				return <-accepted
+			}
+			if err := errors.Join(enter(), enter()); err != nil {
+				t.Fatal(err)
+			}
+			ca.revoke(ann.Cert)
+			if err := enter(); err == nil || !strings.Contains(err.Error(), "was revoked") || fullHandshakes != 1 {
+				t.Errorf("got %v after %d full handshakes, want a revocation after 1", err, fullHandshakes)
+			}
+		})
+	}
+}
