@@ -70,7 +70,15 @@ func (a *revokingAuthority) member(name string) (tls.Settings, *issue.Pair) {
 
 // acceptInMemory returns the client's end of a connection to the server, and the result of the server's handshake.
 func acceptInMemory(t *testing.T, server *tls.Server) (net.Conn, <-chan error) {
-	near, far := net.Pipe()
+	// A relay holds what both ends write at the same time, as a socket does.
+	near, relayNear := net.Pipe()
+	relayFar, far := net.Pipe()
+	relay := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		_ = to.Close()
+	}
+	go relay(relayNear, relayFar)
+	go relay(relayFar, relayNear)
 	result := make(chan error, 1)
 	go func() {
 		conn := server.Accept(far)
