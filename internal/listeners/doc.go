@@ -7,5 +7,6 @@
 //	follow.go    opening and closing listeners while the broker runs
 //	blocked.go   a listener whose security settings cannot be resolved
 //	security.go  TLS of the listeners, and of connections to other nodes
+//	nodes.go     TLS of the listeners at which nodes connect to each other
 //	login.go     how clients log in here, and how this node logs in at others
 package listeners

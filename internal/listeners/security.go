@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 
@@ -18,8 +19,12 @@ type Security struct {
 	live func() *config.Values
 	log  *slog.Logger
 
-	mu      sync.Mutex
-	servers map[string]*tls.Server // by listener
+	mu           sync.Mutex
+	servers      map[string]*tls.Server     // by listener
+	betweenNodes map[string]bool            // those of them at which nodes connect to each other
+	others       map[string]config.Listener // those of them that are not for the broker: of controllers, and of the web
+	endWatch     context.CancelFunc
+	watching     sync.WaitGroup
 }
 
 // TLSSettings are the ssl.* settings of one listener. Those that begin with listener.name.NAME. go before the general ones. Clients
@@ -42,7 +47,7 @@ func TLSSettings(values func() *config.Values, l config.Listener) tls.Settings {
 func UsesTLS(l config.Listener) bool { return l.Protocol == "SSL" || l.Protocol == "SASL_SSL" }
 
 func newSecurity(live *config.Live, log *slog.Logger) *Security {
-	s := &Security{live: live.Load, log: log, servers: map[string]*tls.Server{}}
+	s := &Security{live: live.Load, log: log, servers: map[string]*tls.Server{}, betweenNodes: map[string]bool{}, others: map[string]config.Listener{}}
 	live.Subscribe(func(_, _ *config.Values) { s.reload() })
 	return s
 }
@@ -52,14 +57,31 @@ func (s *Security) Prepare(l config.Listener) error {
 	if !UsesTLS(l) {
 		return nil
 	}
+	if server := s.nodeServer(l); server != nil {
+		// Kafka refuses to start then. But the other nodes may have other stores, which fit.
+		if err := server.CheckOwnClient(); err != nil {
+			s.log.Warn("nodes with these TLS settings cannot connect to each other; correct the key store or the trust store",
+				"listener", l.Name, "error", err.Error())
+		}
+		return nil
+	}
 	server, err := tls.NewServer(TLSSettings(s.live, l), s.log.With("listener", l.Name))
 	if err != nil {
 		return fmt.Errorf("listener %s: %w", l, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.servers[l.Name] = server
+	s.add(l, server)
 	return nil
+}
+
+// add notes the server of a listener. The caller holds mu.
+func (s *Security) add(l config.Listener, server *tls.Server) {
+	s.servers[l.Name] = server
+	ls, err := s.live().Listeners()
+	if err == nil && !slices.ContainsFunc(ls.Broker, func(b config.Listener) bool { return b.Name == l.Name }) {
+		s.others[l.Name] = l
+	}
 }
 
 // listener adds TLS to an open port, if its protocol asks for it.
@@ -67,7 +89,9 @@ func (s *Security) listener(l config.Listener, port net.Listener) net.Listener {
 	if !UsesTLS(l) {
 		return port
 	}
-	return tls.NewListener(port, s.Server(l))
+	secured := tls.NewListener(port, s.Server(l))
+	secured.UserFromLogin = UsesSASL(l)
+	return secured
 }
 
 // Server returns the TLS side of a listener that has been prepared.
@@ -108,6 +132,11 @@ func (s *Security) Check(values *config.Values) error {
 			return fmt.Errorf("listener %s: %w", l.Name, err)
 		}
 	}
+	for _, l := range s.others {
+		if err := s.servers[l.Name].Check(TLSSettings(func() *config.Values { return values }, l)); err != nil {
+			return fmt.Errorf("listener %s: %w", l.Name, err)
+		}
+	}
 	return nil
 }
 
@@ -120,12 +149,19 @@ func (s *Security) reload() {
 	}
 }
 
+func (s *Security) client(l config.Listener) (*tls.Client, error) {
+	if server := s.nodeServer(l); server != nil {
+		return server.Client(), nil
+	}
+	return tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+}
+
 // Dialer makes connections to a listener of other nodes, which has the same name and settings as the one here.
 func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, error) {
 	if !UsesTLS(l) {
 		return dial, nil
 	}
-	client, err := tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+	client, err := s.client(l)
 	if err != nil {
 		return nil, fmt.Errorf("connections to listener %s: %w", l.Name, err)
 	}

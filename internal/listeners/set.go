@@ -62,12 +62,18 @@ func New(o Options) (*Set, error) {
 		return nil, err
 	}
 	s := &Set{o: o, Configured: configured, Security: newSecurity(o.Live, o.Logger)}
+	if err := s.Security.prepareNodes(v.ControllerListener()); err != nil {
+		return nil, err
+	}
 	if s.DialControllers, err = s.Security.Dialer(o.Dial, v.ControllerListener()); err != nil {
 		return nil, err
 	}
 	for _, l := range configured.Broker {
 		if l.Name != configured.InterBroker {
 			continue
+		}
+		if err := s.Security.prepareNodes(l); err != nil {
+			return nil, err
 		}
 		if s.DialBrokers, err = s.Security.Dialer(o.Dial, l); err != nil {
 			return nil, err
@@ -104,6 +110,7 @@ func (s *Set) Open(ctx context.Context) error {
 			s.Logins.Attach(b.Name, b.Login)
 		}
 	}
+	s.Security.watch()
 	s.controllerAddrs = advertised(s.Configured.AdvertisedController, s.controller)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,8 +186,11 @@ func (s *Set) CloseBroker() {
 // CloseController closes the controller listeners.
 func (s *Set) CloseController() { closeAll(s.controller) }
 
-// Wait returns when no server accepts connections any more.
-func (s *Set) Wait() { s.serving.Wait() }
+// Wait returns when no server accepts connections any more. From then on changed stores are not looked for.
+func (s *Set) Wait() {
+	s.serving.Wait()
+	s.Security.stopWatching()
+}
 
 var securityProtocols = map[string]metadata.SecurityProtocol{
 	"PLAINTEXT": metadata.Plaintext, "SSL": metadata.SSL, "SASL_PLAINTEXT": metadata.SASLPlaintext, "SASL_SSL": metadata.SASLSSL,

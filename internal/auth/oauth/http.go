@@ -37,7 +37,7 @@ func newHTTP(s Settings, options map[string]string) (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure, err := tls.NewClient(settings)
+	secure, err := tls.NewHTTPSClient(settings)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to the identity provider: %w", err)
 	}

@@ -4,30 +4,32 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"strings"
 	"sync"
-	"syscall"
 )
 
 // Client is the settings of connections that this process makes. New connections use the settings and stores as they are now.
 type Client struct {
+	log    *slog.Logger
+	server *Server // if not nil it has the settings, and the fields below are not used
+
 	settings Settings
-	log      *slog.Logger
+	role     role
 	mu       sync.Mutex
 	tried    state // of the last attempt to read them
 	current  *clientConfig
 }
 
+// clientConfig is what was read at one time.
 type clientConfig struct {
-	*tls.Config
-	checkHost bool
-	verifier  *verifier
-	warnings  warnings
+	*policy
+	verifier        *verifier
+	warnings        warnings
+	checkHost       bool
+	ownCertificates bool // see peer
 }
 
 // NewClient reads a client's settings, and the stores that they name. With a key store it shows its certificate to servers that ask. It
@@ -36,81 +38,141 @@ func NewClient(s Settings) (*Client, error) {
 	return NewLoggingClient(s, slog.New(slog.DiscardHandler))
 }
 
-// NewLoggingClient is NewClient with a log for what the revocation checks notice later.
+// NewLoggingClient is NewClient with a log for its warnings, and for what it notices later.
 func NewLoggingClient(s Settings, log *slog.Logger) (*Client, error) {
-	c := &Client{settings: s, log: log, tried: s.state()}
-	var err error
-	c.current, err = readClient(s, revocationHistory{log: log})
-	return c, err
+	return newClient(s, asClient, log)
 }
 
-// Warnings says what is wrong with the settings and stores, although they can be used. The caller shows each once.
+// NewHTTPSClient is NewClient for HTTP servers. Without a key store it uses javax.net.ssl.keyStore.
+func NewHTTPSClient(s Settings) (*Client, error) {
+	return newClient(s, asHTTPSClient, slog.New(slog.DiscardHandler))
+}
+
+func newClient(s Settings, r role, log *slog.Logger) (c *Client, err error) {
+	c = &Client{settings: s, role: r, log: log, tried: s.state()}
+	if c.current, err = readClient(s, r, revocationHistory{log: log}); err != nil {
+		return nil, err
+	}
+	c.current.warnings.log(log, warnings{})
+	return c, nil
+}
+
+// Warnings says what is wrong with the settings and stores, although they can be used.
 func (c *Client) Warnings() []string { return c.latest().warnings.texts }
 
 // latest is the settings and stores as they are now, or as they were when they could last be used.
 func (c *Client) latest() *clientConfig {
+	if c.server != nil {
+		c.server.Reload()
+		return c.server.current.Load().client
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := c.settings.state(); now != c.tried {
-		c.tried = now
-		if read, err := readClient(c.settings, revocationHistory{c.log, c.current.verifier.revocation}); err == nil {
-			c.current = read
-		}
+	now := c.settings.state()
+	if now == c.tried {
+		return c.current
 	}
-	return c.current
+	c.tried = now
+	read, err := readClient(c.settings, c.role, revocationHistory{c.log, c.current.verifier.revocation})
+	if err != nil {
+		c.log.Warn(keptOldSettings, "error", err.Error())
+		return c.current
+	}
+	read.warnings.log(c.log, c.current.warnings)
+	c.current = read
+	return read
 }
 
-func readClient(s Settings, h revocationHistory) (*clientConfig, error) {
-	c, err := s.base()
-	if err != nil {
+func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, err error) {
+	read = &clientConfig{}
+	if read.policy, err = readPolicy(s, r, &read.warnings); err != nil {
 		return nil, err
 	}
-	read := &clientConfig{Config: c}
-	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageServerAuth, h, &read.warnings); err != nil {
+	if read.verifier, err = newVerifier(s, read.policy, h, &read.warnings); err != nil {
 		return nil, err
 	}
-	if store := s.keyStore(); store.given() {
-		pairs, err := store.keyPairs()
-		if err != nil {
-			return nil, err
-		}
-		read.warnings.addAll(store.warnings)
-		// A server names the authorities that it trusts. Java sends nothing to one that does not know the certificate's; this one sends
-		// it, and the server says what is wrong with it.
-		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pairs[0], nil }
+	if err := read.readKeys(s); err != nil {
+		return nil, err
 	}
 	algorithm, set := s("ssl.endpoint.identification.algorithm")
 	algorithm = strings.TrimSpace(algorithm)
 	if set && algorithm != "" && !strings.EqualFold(algorithm, "https") {
 		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s is not supported; use https, or leave it empty to accept a certificate of another host", algorithm)
 	}
-	// The certificate is checked by verify, because Java also accepts one that has the host's name only as its common name.
-	c.InsecureSkipVerify = true
 	read.checkHost = !set || algorithm != ""
+	read.config.NextProtos = read.suiteHints()
+	read.config.InsecureSkipVerify = true // connect has the verifier do it
 	return read, nil
 }
 
-// verify checks the certificate of a server, and that it is for the host.
-func (c *clientConfig) verify(ctx context.Context, certs []*x509.Certificate, staple []byte, host string) error {
-	if _, err := c.verifier.verify(ctx, peer{certs: certs, staple: staple}); err != nil || !c.checkHost {
+// readKeys reads the key store, if there is one. Kafka's clients never show the key of javax.net.ssl.keyStore, which is often there
+// for JMX, and would make them another user.
+func (c *clientConfig) readKeys(s Settings) error {
+	store := s.keyStore()
+	isJavas := !store.given() && c.role == asHTTPSClient
+	if isJavas {
+		if err := s.checkJavaStoreType(javaKeyStore); err != nil {
+			return err
+		}
+		store = s.javaStore(javaKeyStore)
+	}
+	if !store.given() {
+		return nil
+	}
+	pairs, _, err := c.ownKeys(store, &c.warnings)
+	if len(pairs) == 0 {
 		return err
 	}
-	return verifyHost(certs[0], host)
+	c.config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		pair := clientKey(pairs, request)
+		if isJavas && request.SupportsCertificate(pair) != nil {
+			return &tls.Certificate{}, nil // nobody has chosen that key for this server
+		}
+		return pair, nil
+	}
+	return nil
+}
+
+// verify checks the suite and the certificate of a server, and that it is for the host.
+func (c *clientConfig) verify(ctx context.Context, state *tls.ConnectionState, host string) error {
+	if err := c.checkSuite(state); err != nil {
+		return err
+	}
+	p := peer{certs: state.PeerCertificates, staple: state.OCSPResponse, keyUsage: x509.KeyUsageDigitalSignature, ownCertificates: c.ownCertificates}
+	if state.Version < tls.VersionTLS13 && strings.HasPrefix(tls.CipherSuiteName(state.CipherSuite), "TLS_RSA_") {
+		p.keyUsage = x509.KeyUsageKeyEncipherment
+	}
+	if _, err := c.verifier.verify(ctx, p); err != nil || !c.checkHost {
+		return err
+	}
+	return verifyHost(p.certs[0], host)
 }
 
 // Connect does the handshake over a connection to host. The caller closes conn after an error.
 func (c *Client) Connect(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {
-	latest := c.latest()
-	config := latest.Clone()
-	config.ServerName = host
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		return latest.verify(ctx, state.PeerCertificates, state.OCSPResponse, host)
-	}
-	secure := tls.Client(conn, config)
-	if err := secure.HandshakeContext(ctx); err != nil {
+	secure, err := c.latest().connect(ctx, conn, host)
+	if err != nil {
 		return nil, &HandshakeError{Host: host, Err: err}
 	}
 	return c.watchRevocation(secure)
+}
+
+func (c *clientConfig) connect(ctx context.Context, conn net.Conn, host string) (*tls.Conn, error) {
+	config := c.config.Clone()
+	config.ServerName = host
+	config.VerifyConnection = func(state tls.ConnectionState) error { return c.verify(ctx, &state, host) }
+	secure := tls.Client(conn, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		return nil, err
+	}
+	state := secure.ConnectionState()
+	if c.needsExtendedSecret {
+		// Go tells only in this way whether there is one: without it, no keys may be exported.
+		if _, err := state.ExportKeyingMaterial("EXPERIMENTAL", nil, 1); err != nil {
+			return nil, refuseLegacySecret()
+		}
+	}
+	return secure, c.checkPeerScheme(&state)
 }
 
 // clientConn closes without a close_notify: see [Conn.Close].
@@ -122,60 +184,4 @@ type clientConn struct {
 func (c *clientConn) Close() error {
 	c.watch.end()
 	return c.NetConn().Close()
-}
-
-// HandshakeError says why a TLS connection was not made.
-type HandshakeError struct {
-	Host string
-	Err  error
-}
-
-func (e *HandshakeError) Unwrap() error { return e.Err }
-
-func (e *HandshakeError) Error() string {
-	return fmt.Sprintf("TLS handshake with %s failed: %s", e.Host, explain(e.Err))
-}
-
-// explain adds to an error of crypto/tls what to do about it.
-func explain(err error) string {
-	var (
-		unknown  x509.UnknownAuthorityError
-		invalid  x509.CertificateInvalidError
-		noTLS    tls.RecordHeaderError
-		hostname x509.HostnameError
-		remote   *net.OpError
-	)
-	switch {
-	case errors.As(err, &unknown):
-		return "its certificate is signed by an authority that ssl.truststore does not have"
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Sprintf("its certificate has expired or is not valid yet: it is valid from %s to %s, and not now", invalid.Cert.NotBefore.Format("2006-01-02 15:04"), invalid.Cert.NotAfter.Format("2006-01-02 15:04"))
-	case errors.As(err, &hostname):
-		return err.Error() + "; connect to a name that is in the certificate"
-	case errors.As(err, &noTLS):
-		return "it does not speak TLS at this port; use security.protocol=PLAINTEXT or another port"
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return "it closed the connection; probably this port does not use TLS: use security.protocol=PLAINTEXT (SASL_PLAINTEXT with a login) or another port"
-	case errors.As(err, &remote) && remote.Op == "remote error": // an alert
-		return "it refuses the connection: " + strings.TrimPrefix(remote.Err.Error(), "tls: ") + "; it may want a certificate from ssl.keystore that it trusts"
-	}
-	return err.Error()
-}
-
-// verifyHost checks that a certificate is for a host. One without alternative names may have it as its common name.
-func verifyHost(c *x509.Certificate, host string) error {
-	if len(c.DNSNames) > 0 || net.ParseIP(host) != nil || !matchesHost(c.Subject.CommonName, host) {
-		return c.VerifyHostname(host)
-	}
-	return nil
-}
-
-// matchesHost compares a name, whose first label may be "*", with a host.
-func matchesHost(name, host string) bool {
-	name, host = strings.ToLower(name), strings.ToLower(strings.TrimSuffix(host, "."))
-	if rest, ok := strings.CutPrefix(name, "*."); ok {
-		_, parent, _ := strings.Cut(host, ".")
-		return parent != "" && rest == parent && strings.Contains(rest, ".")
-	}
-	return name != "" && name == host
 }

@@ -1,8 +1,11 @@
 package tls
 
 import (
+	"bytes"
 	"encoding/asn1"
 	"encoding/hex"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -97,3 +100,41 @@ func escape(b *strings.Builder, text string) {
 		b.WriteRune(r)
 	}
 }
+
+// canonicalName returns the parts of a distinguished name, the most general first, in a form in which names can be compared: the
+// encoding, the case and repeated blanks do not count (RFC 5280, 7.1).
+func canonicalName(raw []byte) (parts []string, ok bool) {
+	var sets []asn1.RawValue
+	if _, err := asn1.Unmarshal(raw, &sets); err != nil {
+		return nil, false
+	}
+	for _, set := range sets {
+		var attributes []string
+		for rest := set.Bytes; len(rest) > 0; {
+			var a attribute
+			var err error
+			if rest, err = asn1.Unmarshal(rest, &a); err != nil {
+				return nil, false
+			}
+			value := hex.EncodeToString(a.Value.FullBytes)
+			if text, ok := textOf(a.Value); ok {
+				value = strconv.Quote(strings.ToLower(strings.Join(strings.Fields(text), " ")))
+			}
+			attributes = append(attributes, a.Type.String()+"="+value)
+		}
+		slices.Sort(attributes)
+		parts = append(parts, strings.Join(attributes, "+"))
+	}
+	return parts, true
+}
+
+// nameKey is equal for names that are the same.
+func nameKey(raw []byte) string {
+	parts, ok := canonicalName(raw)
+	if !ok {
+		return string(raw)
+	}
+	return strings.Join(parts, ",")
+}
+
+func sameName(a, b []byte) bool { return bytes.Equal(a, b) || nameKey(a) == nameKey(b) }

@@ -3,6 +3,7 @@ package tls
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -12,11 +13,13 @@ import (
 // Listener accepts TLS connections on a listener of TCP.
 type Listener struct {
 	net.Listener
-	server *Server
+	// UserFromLogin is true if clients log in with SASL. Then a certificate only lets them in, and names no user.
+	UserFromLogin bool
+	server        *Server
 }
 
 // NewListener has the server secure what l accepts.
-func NewListener(l net.Listener, s *Server) *Listener { return &Listener{l, s} }
+func NewListener(l net.Listener, s *Server) *Listener { return &Listener{Listener: l, server: s} }
 
 // Accept returns a [Conn]. It does not wait for the handshake.
 func (l *Listener) Accept() (net.Conn, error) {
@@ -24,7 +27,9 @@ func (l *Listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.server.Accept(conn), nil
+	secured := l.server.Accept(conn)
+	secured.userFromLogin = l.UserFromLogin
+	return secured, nil
 }
 
 // SetDeadline is that of the TCP listener.
@@ -41,12 +46,23 @@ type Conn struct {
 	out    *gatherer
 	server *Server
 	watch  revocationWatch
+
+	userFromLogin bool
 }
 
 // Accept makes a connection a secure one. The handshake happens in Authenticate, or with the first read or write.
 func (s *Server) Accept(conn net.Conn) *Conn {
 	out := &gatherer{Conn: conn, in: conn}
 	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s}
+}
+
+// HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the log.
+func (c *Conn) HandshakeContext(ctx context.Context) error {
+	err := shakeHands(ctx, c.Conn, &serverHandshake{})
+	if errors.As(err, new(*refusal)) {
+		_ = c.Close() // Go may take the handshake as complete
+	}
+	return err
 }
 
 // Authenticate does the handshake, and returns the principal of the client's certificate, "" without one.
@@ -61,8 +77,15 @@ func (c *Conn) Authenticate(ctx context.Context) (principal string, err error) {
 	if err := c.watchRevocation(certs); err != nil {
 		return "", err
 	}
+	if c.userFromLogin {
+		return "", nil
+	}
 	name, err := c.server.current.Load().rules.Name(certs[0])
-	return "User:" + name, err
+	if err != nil {
+		const reason = "its certificate names no user; add a rule for it to ssl.principal.mapping.rules"
+		return "", &clientError{shortName(certs[0].RawSubject), refuse(reason, "%v", err)}
+	}
+	return "User:" + name, nil
 }
 
 // Write encrypts b, and hands all of it to the system at once.
@@ -100,6 +123,8 @@ type gatherer struct {
 	// mu keeps the order when the reader has to write too, for example when the peer changes the key.
 	mu   sync.Mutex
 	held *[]byte // nil: write at once
+
+	beforeNextWrite func() // only the handshake sets it
 }
 
 // buffers hold what is encrypted and not sent. Those that have grown for a large write are kept apart, so that they stay few.
@@ -125,6 +150,10 @@ func (g *gatherer) hold(pool *sync.Pool) {
 func (g *gatherer) Write(b []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.beforeNextWrite != nil {
+		g.beforeNextWrite()
+		g.beforeNextWrite = nil
+	}
 	if g.held == nil {
 		return g.Conn.Write(b)
 	}

@@ -31,15 +31,9 @@ func (s Settings) revocationState() string {
 
 // readRevocation gives the verifier the revocation checks that the settings ask for, if any.
 func (v *verifier) readRevocation(s Settings, h revocationHistory, w *warnings) (err error) {
-	allowSHA1 := strings.EqualFold(s.text("ssl.allow.sha1.signatures"), "true")
 	v.revocation, err = revocation.New(s, revocation.Options{
 		Log: h.log, Previous: h.previous, Trusted: v.trusted, FormatName: DN,
-		CheckAlgorithm: func(algorithm x509.SignatureAlgorithm, _ *x509.Certificate) error {
-			if !allowSHA1 && (algorithm == x509.SHA1WithRSA || algorithm == x509.ECDSAWithSHA1) {
-				return fmt.Errorf("it is signed with %s, which needs ssl.allow.sha1.signatures=true", algorithm)
-			}
-			return nil
-		},
+		CheckAlgorithm: v.checkStatusSignature,
 	})
 	w.addAll(v.revocation.Warnings())
 	return err

@@ -1,13 +1,13 @@
 package tls
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,32 +16,45 @@ import (
 // checkEvery is how often a server looks whether its settings or stores have changed. It looks when a client connects.
 const checkEvery = time.Second
 
+// retryEvery is how often stores are tried again that were refused because a certificate was not valid yet.
+const retryEvery = 10 * time.Second
+
+const keptOldSettings = "changed TLS settings or stores cannot be used; the old ones stay in force"
+
 // Server is the TLS side of a listener. New connections use the settings and stores as they are now.
 type Server struct {
-	buffers  buffers
-	settings Settings
-	outer    *tls.Config
-	current  atomic.Pointer[serverConfig]
-	log      *slog.Logger
+	buffers      buffers
+	settings     Settings
+	betweenNodes bool
+	outer        *tls.Config
+	current      atomic.Pointer[serverConfig]
+	log          *slog.Logger
 
 	mu      sync.Mutex                // held while stores are read
 	tried   state                     // of the last attempt to read them
+	retry   time.Time                 // when to try the same state again; zero for never
 	checked atomic.Pointer[time.Time] // nil before the first connection
 }
 
 // serverConfig is what was read at one time.
 type serverConfig struct {
-	config   *tls.Config
-	leaf     *x509.Certificate
+	*policy
+	values   [len(keys)]string // of the settings
+	leaves   []*x509.Certificate
 	rules    *PrincipalRules
 	verifier *verifier
 	warnings warnings
+	// resumesLegacySecret allows tickets for TLS 1.2 without the extended master secret.
+	resumesLegacySecret bool
+	client              *clientConfig // nil unless the listener is between nodes
 }
 
 // NewServer reads the settings of a listener, and the stores that they name. It calls s again from time to time, on any goroutine.
-func NewServer(s Settings, log *slog.Logger) (*Server, error) {
-	server := &Server{settings: s, log: log, tried: s.state()}
-	read, err := readServer(s, server.revocationHistory())
+func NewServer(s Settings, log *slog.Logger) (*Server, error) { return newServer(s, log, false) }
+
+func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error) {
+	server := &Server{settings: s, log: log, betweenNodes: betweenNodes, tried: s.state()}
+	read, err := server.read(s, false)
 	if err != nil {
 		return nil, err
 	}
@@ -49,31 +62,54 @@ func NewServer(s Settings, log *slog.Logger) (*Server, error) {
 	server.current.Store(read)
 	server.outer = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		server.refresh(time.Now())
-		return server.current.Load().forClient(hello), nil
+		return server.current.Load().forClient(hello)
 	}}
 	return server, nil
 }
 
-func readServer(s Settings, h revocationHistory) (*serverConfig, error) {
-	keys, read := s.keyStore(), &serverConfig{}
-	if !keys.given() {
+// read reads settings, and checks that they may replace the current ones. oneStep says that other nodes may still have those.
+func (s *Server) read(settings Settings, oneStep bool) (*serverConfig, error) {
+	next, err := readServer(settings, s.revocationHistory())
+	if err != nil {
+		return nil, err
+	}
+	if s.betweenNodes {
+		history := revocationHistory{s.log, next.verifier.revocation}
+		if next.client, err = readClient(settings, asClient, history); err != nil {
+			return nil, err
+		}
+		next.warnings.addAll(next.client.warnings.texts)
+	}
+	old := s.current.Load()
+	if old == nil {
+		return next, nil
+	}
+	if err := checkSuccessors(old.leaves, next.leaves, settings); err != nil || !s.betweenNodes {
+		return next, err
+	}
+	return next, checkBetweenNodes(old, next, oneStep)
+}
+
+func readServer(s Settings, h revocationHistory) (read *serverConfig, err error) {
+	if !s.HasKeyStore() && s.text(javaKeyStore.path) != "" {
+		return nil, fmt.Errorf("ssl.keystore.location is not set: a TLS listener needs a certificate, and as in Kafka it does not use %s", javaKeyStore.path)
+	}
+	if !s.HasKeyStore() {
 		return nil, errors.New("ssl.keystore.location is not set: a TLS listener needs a certificate")
 	}
-	c, err := s.base()
-	if err != nil {
+	read = &serverConfig{values: s.state().values}
+	if read.policy, err = readPolicy(s, asServer, &read.warnings); err != nil {
 		return nil, err
 	}
-	pairs, err := keys.keyPairs()
-	if err != nil {
+	if err := read.readKeys(s); err != nil {
 		return nil, err
 	}
-	read.warnings.addAll(keys.warnings)
-	c.Certificates, read.leaf = pairs, pairs[0].Leaf
-	if read.verifier, err = newVerifier(s, x509.ExtKeyUsageClientAuth, h, &read.warnings); err != nil {
+	if read.verifier, err = newVerifier(s, read.policy, h, &read.warnings); err != nil {
 		return nil, err
 	}
-	c.ClientCAs = read.verifier.roots
-	switch auth := s.text("ssl.client.auth"); auth {
+	c := read.config
+	c.ClientCAs = read.verifier.roots // only to name them to clients
+	switch auth := s.text("ssl.client.auth"); strings.ToLower(auth) {
 	case "", "none":
 	case "requested":
 		c.ClientAuth = tls.RequestClientCert
@@ -83,25 +119,40 @@ func readServer(s Settings, h revocationHistory) (*serverConfig, error) {
 		return nil, fmt.Errorf("ssl.client.auth is %q, but must be none, requested or required", auth)
 	}
 	c.DynamicRecordSizingDisabled = true // small first records are for browsers
-	read.config = c
+	if err := read.readResumption(s); err != nil {
+		return nil, err
+	}
 	read.rules, err = ParsePrincipalRules(s.text("ssl.principal.mapping.rules"))
 	return read, err
 }
 
-// forClient is the configuration of one handshake.
-func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) *tls.Config {
-	if c.config.ClientAuth == tls.NoClientCert {
-		return c.config
+func (c *serverConfig) readKeys(s Settings) error {
+	pairs, forbidden, err := c.ownKeys(s.keyStore(), &c.warnings)
+	if len(pairs) == 0 {
+		return errors.Join(err, forbidden)
 	}
-	config := c.config.Clone()
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if len(state.PeerCertificates) == 0 {
-			return nil // package tls has refused the client if a certificate is required
-		}
-		_, err := c.verifier.verify(hello.Context(), peer{certs: state.PeerCertificates})
+	for _, pair := range pairs {
+		c.leaves = append(c.leaves, pair.Leaf)
+	}
+	if len(pairs) == 1 {
+		c.config.Certificates = pairs
+		return nil
+	}
+	c.config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return serverKey(pairs, hello), nil }
+	return nil
+}
+
+// readResumption decides whether there are session tickets. Their lifetime cannot be set, so a setting for it turns them off. So does
+// a limit on the signatures of clients, because Go sends a ticket before that can be checked.
+func (c *serverConfig) readResumption(s Settings) error {
+	tickets, err := s.flag("jdk.tls.server.enableSessionTicketExtension", true)
+	if err != nil {
 		return err
 	}
-	return config
+	limitsClients := c.schemes != nil && c.config.ClientAuth != tls.NoClientCert
+	c.config.SessionTicketsDisabled = !tickets || limitsClients || s.text("jdk.tls.server.sessionTicketTimeout") != ""
+	c.resumesLegacySecret, err = s.flag("jdk.tls.allowLegacyResumption", true)
+	return err
 }
 
 // refresh calls Reload once a second at most. Connections that come meanwhile get the stores before.
@@ -118,41 +169,51 @@ func (s *Server) Reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.settings.state()
-	if now == s.tried {
+	changed := now != s.tried
+	if !changed && (s.retry.IsZero() || time.Now().Before(s.retry)) {
 		return
 	}
-	s.tried = now
-	read, err := readServer(s.settings, s.revocationHistory())
-	if err == nil {
-		err = s.replaces(read, s.settings)
+	s.tried, s.retry = now, time.Time{}
+	// Check has seen changed settings step by step. Here steps may be missing: a node that starts goes from its properties to the
+	// dynamic settings of today at once. Changed files come only this way.
+	onlyFiles := now.values == s.current.Load().values
+	read, err := s.read(s.settings, onlyFiles)
+	if errors.Is(err, errDates) { // the clock of the authority may be ahead
+		s.retry = time.Now().Add(retryEvery)
 	}
 	if err != nil {
-		s.log.Warn("changed TLS settings or stores cannot be used; the old ones stay in force", "error", err.Error())
+		if changed {
+			s.log.Warn(keptOldSettings, "error", err.Error())
+		}
 		return
 	}
 	read.warnings.log(s.log, s.current.Swap(read).warnings)
-	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaf.RawSubject), "valid_until", read.leaf.NotAfter)
+	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaves[0].RawSubject), "valid_until", read.leaves[0].NotAfter)
 }
 
 // Check tells whether the server could use other settings.
 func (s *Server) Check(settings Settings) error {
-	read, err := readServer(settings, s.revocationHistory())
-	if err != nil {
-		return err
+	s.Reload() // they would replace the files as they are now
+	_, err := s.read(settings, true)
+	return err
+}
+
+// checkSuccessors is Kafka's rule for certificates that replace others while the broker runs: clients must find the same names.
+func checkSuccessors(old, next []*x509.Certificate, s Settings) error {
+	for _, c := range old {
+		follows := func(successor *x509.Certificate) bool { return checkSuccessor(c, successor, s) == nil }
+		if !slices.ContainsFunc(next, follows) {
+			return checkSuccessor(c, next[0], s)
+		}
 	}
-	return s.replaces(read, settings)
+	return nil
 }
 
-func (s *Server) replaces(read *serverConfig, settings Settings) error {
-	return checkSuccessor(s.current.Load().leaf, read.leaf, settings)
-}
-
-// checkSuccessor is Kafka's rule for a certificate that replaces another one while the broker runs: clients must find the same names.
 func checkSuccessor(old, next *x509.Certificate, s Settings) error {
-	if s.text("ssl.allow.dn.changes") != "true" && !bytes.Equal(old.RawSubject, next.RawSubject) {
+	if !strings.EqualFold(s.text("ssl.allow.dn.changes"), "true") && !sameName(old.RawSubject, next.RawSubject) {
 		return fmt.Errorf("the new certificate is for %s, and the one in use for %s; set ssl.allow.dn.changes=true, or restart the broker", DN(next.RawSubject), DN(old.RawSubject))
 	}
-	if s.text("ssl.allow.san.changes") == "true" {
+	if strings.EqualFold(s.text("ssl.allow.san.changes"), "true") {
 		return nil
 	}
 	names := alternativeNames(next)

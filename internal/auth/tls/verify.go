@@ -3,34 +3,107 @@ package tls
 import (
 	"context"
 	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
 
 	"gregor/internal/auth/revocation"
+	"gregor/internal/auth/tls/disabled"
 )
+
+// allowSHA1 is the setting that accepts certificates which are signed with SHA-1.
+const allowSHA1 = "ssl.allow.sha1.signatures"
+
+// defaultDisabledInChains is what remains to be checked of Java's default for jdk.certpath.disabledAlgorithms. The rest of it, such
+// as MD5 and short keys, is always refused.
+const defaultDisabledInChains = "SHA1 jdkCA & usage TLSServer"
 
 // verifier decides whether the certificates of a peer are trusted. Servers and clients have no other way to that decision.
 type verifier struct {
-	roots *x509.CertPool   // nil: those of the system
 	usage x509.ExtKeyUsage // what the peer's certificate must be for
 
-	trusted    []*x509.Certificate // those of roots
-	revocation *revocation.Checker // nil if the settings ask for no checks
+	trustStore string                         // its setting, for messages
+	roots      *x509.CertPool                 // nil: those of the system
+	trusted    []*x509.Certificate            // those of roots
+	anchors    map[string][]*x509.Certificate // the same by nameKey
+
+	policy           *policy
+	disabled         disabled.List // of TLS and of chains
+	maxChainLength   int
+	allowSHA1        bool
+	allowNonCAAnchor bool
+	revocation       *revocation.Checker // nil if the settings ask for no checks
 }
 
-// newVerifier reads what the settings say about peers whose certificates are for the given usage.
-func newVerifier(s Settings, usage x509.ExtKeyUsage, h revocationHistory, w *warnings) (*verifier, error) {
-	roots, trusted, err := s.roots(usage, w)
+// newVerifier reads what the settings say about the peers of one side.
+func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *verifier, err error) {
+	v = &verifier{usage: x509.ExtKeyUsageServerAuth, policy: p}
+	if p.role == asServer {
+		v.usage = x509.ExtKeyUsageClientAuth
+	}
+	if err := v.readTrust(s, w); err != nil {
+		return nil, err
+	}
+	if v.allowSHA1, err = s.flag(allowSHA1, false); err != nil {
+		return nil, err
+	}
+	_, isSet := s("jdk.security.allowNonCaAnchor") // Java takes it as true without a value
+	if v.allowNonCAAnchor, err = s.flag("jdk.security.allowNonCaAnchor", isSet); err != nil {
+		return nil, err
+	}
+	if v.maxChainLength, err = s.maxChainLength(p.role); err != nil {
+		return nil, err
+	}
+	otherwise := ""
+	if v.allowSHA1 {
+		otherwise = defaultDisabledInChains
+	}
+	inChains, err := s.disabledAlgorithms("jdk.certpath.disabledAlgorithms", otherwise)
 	if err != nil {
 		return nil, err
 	}
-	v := &verifier{roots: roots, usage: usage, trusted: trusted}
+	v.disabled = slices.Concat(inChains, p.disabled)
 	return v, v.readRevocation(s, h, w)
+}
+
+// readTrust reads ssl.truststore, or else Java's trust store. The system's authorities count only if neither is named.
+func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
+	store := s.trustStore()
+	v.trustStore = store.setting
+	if !store.given() {
+		if err := s.checkNoTrustStore(v.usage); err != nil {
+			return err
+		}
+		if err := s.checkJavaStoreType(javaTrustStore); err != nil {
+			return err
+		}
+		if s.text(javaTrustStore.path) == "" {
+			return nil
+		}
+		store, v.trustStore = s.javaStore(javaTrustStore), javaTrustStore.path
+	}
+	if !store.given() {
+		w.add("%s=NONE trusts no certificate; set ssl.truststore.location", javaTrustStore.path)
+	} else if v.trusted, err = store.trusted(v.usage); err != nil {
+		return err
+	}
+	w.addAll(store.warnings)
+	v.roots, v.anchors = x509.NewCertPool(), bySubject(v.trusted)
+	for _, c := range v.trusted {
+		v.roots.AddCert(c)
+	}
+	return nil
 }
 
 // peer is what a handshake has learnt about the other side.
 type peer struct {
-	certs   []*x509.Certificate // as it has sent them, its own first
-	resumed []*x509.Certificate // the chain that was verified when its session began, nil in a full handshake
-	staple  []byte              // the OCSP answer that a server has sent
+	certs    []*x509.Certificate // as it has sent them, its own first
+	resumed  []*x509.Certificate // the chain that was verified when its session began, nil in a full handshake
+	staple   []byte              // the OCSP answer that a server has sent
+	keyUsage x509.KeyUsage       // what the handshake does with its key
+	// ownCertificates is true if this node only tries its settings. That asks nobody whether a certificate is revoked: the result
+	// must not depend on the network, and nothing is let in.
+	ownCertificates bool
 }
 
 // verify returns the chain from the peer's certificate to a trusted one.
@@ -42,7 +115,7 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	var first error
 	var accepted [][]*x509.Certificate
 	for _, chain := range chains {
-		err := v.accept(ctx, chain)
+		err := v.accept(chain, p.keyUsage)
 		if err == nil {
 			accepted = append(accepted, chain)
 		}
@@ -53,24 +126,105 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	if accepted == nil {
 		return nil, first
 	}
+	if p.ownCertificates {
+		return accepted[0], nil
+	}
 	// This comes last, because it fetches the addresses in the certificates.
 	return v.revocation.Check(ctx, revocation.Peer{Chains: accepted, Staple: p.staple})
 }
 
-// accept has the checks of a chain whose signatures are right. The chain begins with the peer's certificate and ends with the
-// trusted one. These checks run for resumed sessions too.
-func (v *verifier) accept(ctx context.Context, chain []*x509.Certificate) error {
-	return ctx.Err()
-}
-
-// chains returns at least one chain, or an error.
+// chains returns at least one chain whose signatures are right, or an error.
 func (v *verifier) chains(p peer) ([][]*x509.Certificate, error) {
 	if p.resumed != nil {
 		return [][]*x509.Certificate{p.resumed}, nil
+	}
+	if len(p.certs) > v.maxChainLength {
+		return nil, refuse("it sends more certificates than jdk.tls.maxCertificateChainLength allows", "%d, and the limit is %d", len(p.certs), v.maxChainLength)
 	}
 	options := x509.VerifyOptions{Roots: v.roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{v.usage}}
 	for _, c := range p.certs[1:] {
 		options.Intermediates.AddCert(c)
 	}
-	return p.certs[0].Verify(options)
+	chains, err := p.certs[0].Verify(options)
+	if err == nil {
+		return chains, nil
+	}
+	chain, err := v.search(p.certs, err)
+	if err != nil {
+		return nil, err
+	}
+	return [][]*x509.Certificate{chain}, nil
+}
+
+// accept has the checks that Java makes and Go does not. The chain begins with the peer's certificate and ends with the trusted one.
+// These checks run for resumed sessions too.
+func (v *verifier) accept(chain []*x509.Certificate, keyUsage x509.KeyUsage) error {
+	if err := checkRSASize(chain[0]); err != nil {
+		return err
+	}
+	if len(chain) > 1 { // a certificate that is itself in the trust store is trusted for everything
+		if err := checkUsage(chain[0], v.usage, keyUsage); err != nil {
+			return err
+		}
+	}
+	if err := checkNameConstraints(chain, v.usage); err != nil {
+		return err
+	}
+	if len(v.disabled) == 0 && v.policy.listedSchemes == nil {
+		return nil
+	}
+	return v.checkAlgorithms(chain)
+}
+
+// checkAlgorithms applies Java's lists to all keys of a chain, and to all signatures except that of the trusted certificate.
+func (v *verifier) checkAlgorithms(chain []*x509.Certificate) error {
+	const reason = "its certificate or that of an authority has a key or a signature that Java's properties disable; issue a new one"
+	side := disabled.TLSServer
+	if v.usage == x509.ExtKeyUsageClientAuth {
+		side = disabled.TLSClient
+	}
+	anchor := chain[len(chain)-1]
+	for _, c := range chain {
+		key := disabled.Key(c.PublicKey)
+		key.Usages = []string{side}
+		uses := []disabled.Use{key}
+		if c != anchor {
+			s, _ := schemeOf(c)
+			if !v.policy.lists(s) {
+				return refuse(reason, "%s: %s does not have %s", shortName(c.RawSubject), v.policy.role.properties().schemes, s.name)
+			}
+			uses = append(uses, s.use(side, disabled.CertificateSignature))
+		}
+		for _, use := range uses {
+			use.PublicAuthority = func() bool { return v.roots == nil || trustedBySystem(anchor) }
+			if err := v.disabled.Check(use); err != nil {
+				return refuse(reason, "%s: %v", shortName(c.RawSubject), err)
+			}
+		}
+	}
+	return nil
+}
+
+// checkStatusSignature judges the signature of a list of revoked certificates, or of an OCSP answer.
+func (v *verifier) checkStatusSignature(algorithm x509.SignatureAlgorithm, signer *x509.Certificate) error {
+	s, known := schemeOf(&x509.Certificate{SignatureAlgorithm: algorithm})
+	if !known {
+		return fmt.Errorf("it is signed with %s, which is not supported", algorithm)
+	}
+	if s.hash == "SHA1" && !v.allowSHA1 {
+		return fmt.Errorf("it is signed with %s, which needs %s=true", algorithm, allowSHA1)
+	}
+	if err := v.disabled.Check(s.use()); err != nil {
+		return fmt.Errorf("it is signed with %s, and %w", algorithm, err)
+	}
+	if err := v.disabled.Check(disabled.Key(signer.PublicKey)); err != nil {
+		return fmt.Errorf("the key that has signed it is disabled: %w", err)
+	}
+	return nil
+}
+
+// trustedBySystem stands for Java's question whether an authority is one of those that come with the JDK.
+func trustedBySystem(c *x509.Certificate) bool {
+	_, err := c.Verify(x509.VerifyOptions{CurrentTime: c.NotBefore.Add(time.Second), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	return err == nil
 }

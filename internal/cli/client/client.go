@@ -117,7 +117,7 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if err != nil {
 		return nil, err
 	}
-	tls, err := secure(props)
+	tls, err := secure(props, io.Err)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"gregor/internal/auth/tls"
@@ -30,13 +31,20 @@ func protocol(props map[string]string) (useTLS, useSASL bool, err error) {
 	}
 }
 
-// secure has the TLS settings of a client, nil if security.protocol does not ask for TLS.
-func secure(props map[string]string) (*tls.Client, error) {
+// secure has the TLS settings of a client, nil if security.protocol does not ask for TLS. It prints their warnings.
+func secure(props map[string]string, warnings io.Writer) (*tls.Client, error) {
 	use, _, err := protocol(props)
 	if err != nil || !use {
 		return nil, err
 	}
-	return tls.NewClient(tls.Properties(props))
+	client, err := tls.NewClient(tls.Properties(props))
+	if err != nil {
+		return nil, err
+	}
+	for _, text := range client.Warnings() {
+		fmt.Fprintln(warnings, "WARN", text)
+	}
+	return client, nil
 }
 
 // TLS has the ssl.* settings of a client, whatever security.protocol says.

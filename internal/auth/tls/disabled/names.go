@@ -1,0 +1,83 @@
+package disabled
+
+import (
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rsa"
+	"strconv"
+	"strings"
+)
+
+// Suite is the use of a cipher suite, given by its standard name. An entry may name the suite, its key exchange, its cipher or its hash.
+func Suite(name string) Use {
+	names := []string{name}
+	exchange, rest, before13 := strings.Cut(strings.TrimPrefix(name, "TLS_"), "_WITH_")
+	if before13 {
+		names = append(names, exchange)
+		names = append(names, strings.Split(exchange, "_")...)
+	} else {
+		rest = exchange
+	}
+	last := strings.LastIndexByte(rest, '_')
+	cipher, hash := rest[:last], rest[last+1:]
+	names = append(names, cipher)
+	if parts := strings.Split(cipher, "_"); parts[0] == "AES" {
+		names = append(names, "AES", parts[2])
+	} else if parts[0] == "CHACHA20" {
+		names = append(names, "ChaCha20-Poly1305")
+	}
+	if hash == "SHA" { // SHA-1 protects the records, and SHA-256 the handshake
+		names = append(names, "SHA1", "SHA-1", "HmacSHA1")
+		hash = "SHA256"
+	}
+	return Use{Names: append(append(names, hashNames(hash)...), "Hmac"+hash)}
+}
+
+// hashNames gives both ways to write a hash such as SHA256.
+func hashNames(hash string) []string { return []string{hash, strings.Replace(hash, "SHA", "SHA-", 1)} }
+
+// Curve is the use of one of NIST's prime curves, given by its size.
+func Curve(bits int) Use {
+	size := strconv.Itoa(bits)
+	names := []string{"EC", "secp" + size + "r1", "NIST P-" + size}
+	switch bits {
+	case 256:
+		names = append(names, "X9.62 prime256v1", "prime256v1", "1.2.840.10045.3.1.7")
+	case 384:
+		names = append(names, "1.3.132.0.34")
+	case 521:
+		names = append(names, "1.3.132.0.35")
+	}
+	return Use{Names: names, KeyBits: bits}
+}
+
+// X25519 is the use of that curve in a key exchange.
+func X25519() Use { return Use{Names: []string{"XDH", "x25519"}, KeyBits: 255} }
+
+// Key is the use of a public key.
+func Key(public any) Use {
+	switch key := public.(type) {
+	case *rsa.PublicKey:
+		return Use{Names: []string{"RSA"}, KeyBits: key.N.BitLen()}
+	case *ecdsa.PublicKey:
+		return Curve(key.Params().BitSize)
+	case ed25519.PublicKey:
+		return Use{Names: []string{"EdDSA", "Ed25519"}, KeyBits: 255}
+	}
+	return Use{}
+}
+
+// Signature is the use of a signature. scheme is its name in TLS, algorithm is RSA, RSASSA-PSS, ECDSA or Ed25519, and hash is empty
+// for the last.
+func Signature(scheme, algorithm, hash string) Use {
+	names := []string{scheme, algorithm}
+	switch algorithm {
+	case "Ed25519":
+		return Use{Names: append(names, "EdDSA")}
+	case "RSASSA-PSS":
+		names = append(names, "RSA")
+	case "ECDSA":
+		names = append(names, "EC")
+	}
+	return Use{Names: append(append(names, hashNames(hash)...), hash+"with"+algorithm)}
+}

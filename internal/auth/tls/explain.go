@@ -1,0 +1,147 @@
+package tls
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"syscall"
+	"unicode"
+
+	"gregor/internal/auth/revocation"
+)
+
+// maxDetail limits the text that a peer can put into an error through its certificate.
+const maxDetail = 500
+
+// refusal is why this side does not accept the other one.
+type refusal struct {
+	reason string // says what to do, and has nothing that the peer has chosen
+	detail string
+	cause  error
+}
+
+func refuse(reason, format string, args ...any) *refusal {
+	return &refusal{reason: reason, detail: printable(fmt.Sprintf(format, args...))}
+}
+
+func refuseCertificate(c *x509.Certificate, reason string) *refusal {
+	return refuse(reason, "%s", shortName(c.RawSubject))
+}
+
+// errDates is the cause of a refusal because of the dates of a certificate.
+var errDates = errors.New("a certificate is not valid now")
+
+func refuseDates(c *x509.Certificate, what string) *refusal {
+	const layout = "2006-01-02 15:04"
+	return refuse(what+" has expired or is not valid yet", "%s: it is valid from %s to %s, and not now",
+		shortName(c.RawSubject), c.NotBefore.Format(layout), c.NotAfter.Format(layout)).because(errDates)
+}
+
+func (r *refusal) because(cause error) *refusal {
+	r.cause = cause
+	return r
+}
+
+func (r *refusal) Error() string { return r.reason + " (" + r.detail + ")" }
+
+func (r *refusal) Unwrap() error { return r.cause }
+
+// shortName is a distinguished name for a message.
+func shortName(raw []byte) string { return printable(DN(raw)) }
+
+// printable shortens a text of a peer, and replaces its control characters.
+func printable(text string) string {
+	if len(text) > maxDetail {
+		text = text[:maxDetail] + "..."
+	}
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+}
+
+// HandshakeError says why a TLS connection to a server was not made.
+type HandshakeError struct {
+	Host string
+	Err  error
+}
+
+func (e *HandshakeError) Unwrap() error { return e.Err }
+
+func (e *HandshakeError) Error() string {
+	return fmt.Sprintf("TLS handshake with %s failed: %s", e.Host, explain(e.Err))
+}
+
+// explain adds to a client's error of crypto/tls what to do about it.
+func explain(err error) string {
+	var (
+		noTLS  tls.RecordHeaderError
+		remote *net.OpError
+	)
+	switch {
+	case errors.As(err, new(*refusal)):
+		return err.Error()
+	case errors.As(err, &noTLS):
+		return "it does not speak TLS at this port; use security.protocol=PLAINTEXT or another port"
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return "it closed the connection; probably this port does not use TLS: use security.protocol=PLAINTEXT (SASL_PLAINTEXT with a login) or another port"
+	case errors.As(err, &remote) && remote.Op == "remote error": // an alert
+		alert := strings.TrimPrefix(remote.Err.Error(), "tls: ")
+		if strings.Contains(alert, "protocol version") {
+			return "it refuses the connection: " + alert + "; compare ssl.enabled.protocols and ssl.protocol with its own"
+		}
+		return "it refuses the connection: " + alert + "; it may want a certificate from ssl.keystore that it trusts, or other ssl.cipher.suites; its log has the cause"
+	}
+	return err.Error()
+}
+
+// clientError says why a client did not get through its handshake with a server.
+type clientError struct {
+	subject string
+	err     error
+}
+
+func (e *clientError) Error() string { return e.err.Error() }
+
+func (e *clientError) Unwrap() error { return e.err }
+
+// Subject is the name in the certificate that the client has shown, "" if there was none. It is not verified.
+func (e *clientError) Subject() string { return e.subject }
+
+// clientCauses are the words for those errors of crypto/tls that have no type, by a part of their text.
+var clientCauses = [][2]string{
+	{"didn't provide a certificate", "it has shown no certificate, but ssl.client.auth is required; give it an ssl.keystore with one of an authority that this listener trusts"},
+	{"unsupported versions", "it offers no protocol that this listener allows; compare ssl.enabled.protocols on both sides"},
+	{"no cipher suite supported", "it offers no cipher suite that this listener allows and has a key for; compare ssl.cipher.suites on both sides"},
+	{"no key exchanges", "it offers no key exchange that this listener allows; compare jdk.tls.namedGroups on both sides"},
+	{"signature algorithms", "it accepts no signature that the key of this listener may make; add a key of another kind to ssl.keystore"},
+	{"failed to parse client certificate", "its certificate cannot be read; issue one that follows RFC 5280"},
+	{"unsupported public key", "its certificate has a kind of key that is not supported; issue one with RSA, ECDSA or Ed25519"},
+}
+
+// Explanation says what is wrong and what to do, in one of a few fixed texts. It is "" if the handshake has only broken off.
+func (e *clientError) Explanation() string {
+	const prefix = "TLS handshake with the client failed: "
+	var r *refusal
+	if errors.As(e.err, &r) {
+		return prefix + r.reason
+	}
+	if errors.As(e.err, new(*revocation.RevokedError)) {
+		return prefix + "its certificate is revoked"
+	}
+	if errors.As(e.err, new(*revocation.UnknownError)) {
+		return prefix + "it is not known whether its certificate is revoked"
+	}
+	for _, cause := range clientCauses {
+		if strings.Contains(e.err.Error(), cause[0]) {
+			return prefix + cause[1]
+		}
+	}
+	return ""
+}

@@ -1,0 +1,175 @@
+package tls
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+// identity is a certificate with its key, and the certificates that it sends behind its own.
+type identity struct {
+	cert *x509.Certificate
+	key  crypto.Signer
+	sent []*x509.Certificate
+}
+
+type change = func(*x509.Certificate)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func curveKey(curve elliptic.Curve) crypto.Signer { return must(ecdsa.GenerateKey(curve, rand.Reader)) }
+
+func shortRSAKey() crypto.Signer { return must(rsa.GenerateKey(rand.Reader, 1024)) }
+
+// certify makes a certificate for localhost, which is signed by its own key if by is nil.
+func certify(by *identity, name string, key crypto.Signer, changes ...change) *identity {
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, DNSNames: []string{"localhost"},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+	}
+	for _, change := range changes {
+		change(template)
+	}
+	id := &identity{key: key}
+	if by == nil {
+		by = &identity{cert: template, key: key}
+	} else if !sameName(by.cert.RawSubject, by.cert.RawIssuer) {
+		id.sent = append([]*x509.Certificate{by.cert}, by.sent...)
+	}
+	id.cert = must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key))))
+	return id
+}
+
+func newIdentity(by *identity, name string, changes ...change) *identity {
+	return certify(by, name, curveKey(elliptic.P256()), changes...)
+}
+
+func newAuthority(by *identity, name string, changes ...change) *identity {
+	return newIdentity(by, name, append([]change{asAuthority}, changes...)...)
+}
+
+func asAuthority(c *x509.Certificate) {
+	c.BasicConstraintsValid, c.IsCA, c.KeyUsage, c.DNSNames = true, true, x509.KeyUsageCertSign, nil
+}
+
+func withSHA1(c *x509.Certificate) { c.SignatureAlgorithm = x509.ECDSAWithSHA1 }
+
+func expired(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }
+
+func (i *identity) pair() tls.Certificate {
+	pair := tls.Certificate{Certificate: [][]byte{i.cert.Raw}, PrivateKey: i.key, Leaf: i.cert}
+	for _, c := range i.sent {
+		pair.Certificate = append(pair.Certificate, c.Raw)
+	}
+	return pair
+}
+
+func certificatesPEM(ids ...*identity) (text string) {
+	for _, id := range ids {
+		text += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: id.cert.Raw}))
+	}
+	return text
+}
+
+func (i *identity) storePEM() string {
+	text := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(i.key))}))
+	for _, raw := range i.pair().Certificate {
+		text += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}))
+	}
+	return text
+}
+
+// settingsOf shows own and trusts the authority, unless they are nil. A server with them requires a certificate.
+func settingsOf(own, authority *identity, more ...string) map[string]string {
+	all := map[string]string{}
+	if own != nil {
+		maps.Copy(all, props("ssl.keystore.type", "PEM", "ssl.keystore.key", own.storePEM(), "ssl.keystore.certificate.chain", own.storePEM()))
+	}
+	if authority != nil {
+		maps.Copy(all, props("ssl.truststore.type", "PEM", "ssl.truststore.certificates", certificatesPEM(authority), "ssl.client.auth", "required"))
+	}
+	maps.Copy(all, props(more...))
+	return all
+}
+
+// showing is a peer of another program that shows own, if that is not nil, and accepts everybody.
+func showing(own *identity) *tls.Config {
+	config := &tls.Config{InsecureSkipVerify: true, ServerName: "localhost"}
+	if own != nil {
+		pair := own.pair()
+		config.Certificates = []tls.Certificate{pair}
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	}
+	return config
+}
+
+// visit connects a client of another program to a server. It returns what the client has got, and the server's error.
+func visit(t *testing.T, server *Server, config *tls.Config) (tls.ConnectionState, error) {
+	t.Helper()
+	near, far := memoryPipe()
+	done := make(chan error, 1)
+	go func() {
+		defer far.closeWrite()
+		done <- server.Accept(far).HandshakeContext(t.Context())
+	}()
+	conn := tls.Client(near, config)
+	if conn.Handshake() == nil {
+		_, _ = conn.Read(make([]byte, 1)) // takes the session ticket
+	}
+	near.closeWrite()
+	return conn.ConnectionState(), <-done
+}
+
+// call connects a client to a server of another program. It returns what the server has got, and the client's error.
+func call(t *testing.T, client *Client, config *tls.Config, host string) (tls.ConnectionState, error) {
+	t.Helper()
+	near, far := memoryPipe()
+	done := make(chan error, 1)
+	go func() {
+		defer near.closeWrite()
+		_, err := client.Connect(t.Context(), near, host)
+		done <- err
+	}()
+	conn := tls.Server(far, config)
+	_ = conn.Handshake()
+	far.closeWrite()
+	return conn.ConnectionState(), <-done
+}
+
+func quietServer(t *testing.T, settings map[string]string) *Server {
+	t.Helper()
+	return mustServer(t, new(kit.Buffer), settings)
+}
+
+// wantError fails unless the error, or its explanation for the log, has the text. An empty text wants no error.
+func wantError(t *testing.T, what string, err error, want string) {
+	t.Helper()
+	got := ""
+	if err != nil {
+		got = err.Error()
+	}
+	if failed, ok := errors.AsType[*clientError](err); ok {
+		got += "; " + failed.Explanation()
+	}
+	if (err == nil) != (want == "") || !strings.Contains(got, want) {
+		t.Errorf("%s: the error is %q, want %q", what, got, want)
+	}
+}

@@ -1,0 +1,33 @@
+package tls
+
+import (
+	"fmt"
+	"strings"
+)
+
+// javaStore names the properties of one of Java's stores for the whole process.
+type javaStore struct{ path, kind, password string }
+
+var (
+	javaTrustStore = javaStore{"javax.net.ssl.trustStore", "javax.net.ssl.trustStoreType", "javax.net.ssl.trustStorePassword"}
+	javaKeyStore   = javaStore{"javax.net.ssl.keyStore", "javax.net.ssl.keyStoreType", "javax.net.ssl.keyStorePassword"}
+)
+
+// javaStore returns a store that is not given if the property names no file.
+func (s Settings) javaStore(j javaStore) *store {
+	path := s.text(j.path)
+	if path == "" || path == "NONE" {
+		return &store{setting: j.path}
+	}
+	return &store{setting: j.path, path: path, kind: s.text(j.kind), password: s.secret(j.password)}
+}
+
+// checkJavaStoreType refuses a store that is no file, such as a hardware token.
+func (s Settings) checkJavaStoreType(j javaStore) error {
+	kind := s.text(j.kind)
+	switch strings.ToUpper(kind) {
+	case "", "JKS", "PKCS12", "JCEKS", "PEM":
+		return nil
+	}
+	return fmt.Errorf("%s=%s is not supported: stores are read only from JKS, PKCS12 and PEM files; export the store to one", j.kind, kind)
+}

@@ -1,0 +1,124 @@
+package tls
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+)
+
+// NewNodeServer is NewServer for a listener at which the nodes of a cluster connect to each other. Its settings also make the client
+// for the same listener of other nodes, and change for both at once. A change is refused if it would cut this node off.
+func NewNodeServer(s Settings, log *slog.Logger) (*Server, error) {
+	return newServer(s, log, true)
+}
+
+// HasKeyStore tells whether the settings name a key store.
+func (s Settings) HasKeyStore() bool { return s.keyStore().given() }
+
+// Client returns the client of a server from NewNodeServer.
+func (s *Server) Client() *Client { return &Client{server: s, log: s.log} }
+
+// CheckOwnClient tells whether a server from NewNodeServer and a node with the same settings accept each other.
+func (s *Server) CheckOwnClient() error {
+	current := s.current.Load()
+	return tryHandshake(current.client, current)
+}
+
+// cutOffError refuses settings under which nodes could not connect to each other.
+type cutOffError struct {
+	direction string
+	err       error
+}
+
+func (e *cutOffError) Unwrap() error { return e.err }
+
+func (e *cutOffError) Error() string {
+	return fmt.Sprintf("nodes connect to each other at this listener, and %s: %v. To change the authority, first add the new one to the "+
+		"trust stores of all nodes, then change their key stores, and then remove the old one", e.direction, e.err)
+}
+
+// checkBetweenNodes is Kafka's rule: nodes change one after the other, so the old and the new settings must work with each other in both
+// directions, and the new ones with themselves.
+//
+// That presumes that the other nodes are like this one. If the old settings do not work with themselves they prove nothing: each
+// node may trust only the others, or the old certificate has expired, and then it must be possible to renew it.
+func checkBetweenNodes(old, next *serverConfig, oneStep bool) error {
+	before, after := tryHandshake(old.client, old), tryHandshake(next.client, next)
+	onlyExpired := errors.Is(before, errDates) && !errors.Is(after, errDates)
+	if after != nil && (before == nil || onlyExpired) {
+		return &cutOffError{"two nodes with the new settings could not", after}
+	}
+	if before != nil || !oneStep {
+		return nil
+	}
+	if err := tryHandshake(old.client, next); err != nil {
+		return &cutOffError{"a node with the old settings could not connect to one with the new", err}
+	}
+	if err := tryHandshake(next.client, old); err != nil {
+		return &cutOffError{"a node with the new settings could not connect to one with the old", err}
+	}
+	return nil
+}
+
+// tryHandshake does a handshake in memory. As in Kafka, the name of the host is not checked.
+func tryHandshake(client *clientConfig, server *serverConfig) error {
+	near, far := memoryPipe()
+	served := make(chan error, 1)
+	go func() {
+		defer far.closeWrite()
+		config := &tls.Config{GetConfigForClient: server.forClient}
+		served <- shakeHands(context.Background(), tls.Server(far, config), &serverHandshake{ownCertificates: true})
+	}()
+	withoutHost := *client
+	withoutHost.checkHost, withoutHost.ownCertificates = false, true
+	_, clientErr := withoutHost.connect(context.Background(), near, "")
+	near.closeWrite()
+	serverErr := <-served
+	switch {
+	case errors.As(clientErr, new(*refusal)), serverErr == nil && clientErr != nil:
+		return fmt.Errorf("the client refuses the server, because %w", clientErr)
+	case serverErr != nil:
+		return fmt.Errorf("the server refuses the client, because %w", serverErr)
+	}
+	return nil
+}
+
+// memoryConn is one end of a connection in memory. Unlike with net.Pipe, both ends may write at once, as when one sends an alert.
+type memoryConn struct {
+	net.Conn // one end of a net.Pipe, for what a handshake does not need: addresses and deadlines
+	in       <-chan []byte
+	out      chan<- []byte
+	unread   []byte
+}
+
+func memoryPipe() (near, far *memoryConn) {
+	const maxWrites = 64 // more than a handshake has
+	there, back := make(chan []byte, maxWrites), make(chan []byte, maxWrites)
+	a, b := net.Pipe()
+	return &memoryConn{Conn: a, in: back, out: there}, &memoryConn{Conn: b, in: there, out: back}
+}
+
+func (c *memoryConn) Read(b []byte) (int, error) {
+	for len(c.unread) == 0 {
+		var open bool
+		if c.unread, open = <-c.in; !open {
+			return 0, io.EOF
+		}
+	}
+	n := copy(b, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
+}
+
+func (c *memoryConn) Write(b []byte) (int, error) {
+	c.out <- slices.Clone(b)
+	return len(b), nil
+}
+
+// closeWrite lets the other end read to the end. The writer calls it once, after its last Write.
+func (c *memoryConn) closeWrite() { close(c.out) }

@@ -1,0 +1,89 @@
+package tls
+
+import (
+	"crypto/x509"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+// Changed settings of a listener between nodes must work with the old ones in both directions.
+func TestChangeBetweenNodes(t *testing.T) {
+	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
+	trustBoth := []string{"ssl.truststore.certificates", certificatesPEM(old, next)}
+	ofOld, ofNext := newIdentity(old, "node"), newIdentity(next, "node")
+	forServers := newIdentity(old, "node", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })
+	for _, c := range []struct {
+		name     string
+		from, to map[string]string
+		want     string
+	}{
+		{"a renewal", settingsOf(ofOld, old), settingsOf(newIdentity(old, "NODE"), old), ""},
+		{"a key of another authority", settingsOf(ofOld, old), settingsOf(ofNext, old), "does not have"},
+		{"trust in another authority", settingsOf(ofOld, old), settingsOf(ofOld, next), "does not have"},
+		{"a key that clients cannot use", settingsOf(ofOld, old), settingsOf(forServers, old), "the server refuses the client"},
+		{"first step", settingsOf(ofOld, old), settingsOf(ofOld, old, trustBoth...), ""},
+		{"second step", settingsOf(ofOld, old, trustBoth...), settingsOf(ofNext, old, trustBoth...), ""},
+		{"third step", settingsOf(ofNext, old, trustBoth...), settingsOf(ofNext, next), ""},
+		{"the first two at once", settingsOf(ofOld, old), settingsOf(ofNext, old, trustBoth...), "the old settings could not connect"},
+		{"the last two at once", settingsOf(ofOld, old, trustBoth...), settingsOf(ofNext, next), "could not connect"},
+		{"the last two, without client.auth", settingsOf(ofOld, old, append(trustBoth, "ssl.client.auth", "none")...),
+			settingsOf(ofNext, next, "ssl.client.auth", "none"), "the new settings could not connect"},
+		{"a renewal that comes too late", settingsOf(newIdentity(old, "node", expired), old), settingsOf(ofOld, old), ""},
+		{"too late, and of another authority", settingsOf(newIdentity(old, "node", expired), old), settingsOf(ofNext, old), "does not have"},
+		{"a node that trusts only the others", settingsOf(ofOld, next), settingsOf(newIdentity(old, "node"), next), ""},
+	} {
+		server := must(NewNodeServer(Properties(c.from), slog.New(slog.DiscardHandler)))
+		wantError(t, c.name, server.Check(Properties(c.to)), c.want)
+	}
+}
+
+// A node that starts has its properties, and then gets the dynamic settings, however many steps they are ahead.
+func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
+	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
+	settings := settingsOf(newIdentity(old, "node"), old)
+	server := must(NewNodeServer(func(key string) (string, bool) { return Properties(settings)(key) }, slog.New(slog.DiscardHandler)))
+	settings = settingsOf(newIdentity(next, "node"), next)
+	server.Reload()
+	_, err := visit(t, server, showing(newIdentity(next, "node")))
+	wantError(t, "a node of the new authority", err, "")
+}
+
+// A file that would cut the node off is used neither by its server nor by its client. One that is not valid yet is used when it is.
+func TestChangedFileBetweenNodes(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		root := newAuthority(nil, "root")
+		first := newIdentity(root, "node")
+		path := filepath.Join(t.TempDir(), "node.pem")
+		writeStore(t, path, first.storePEM())
+		var log kit.Buffer
+		settings := settingsOf(nil, root, "ssl.keystore.type", "PEM", "ssl.keystore.location", path)
+		server := must(NewNodeServer(Properties(settings), slog.New(slog.NewTextHandler(&log, nil))))
+		other := showing(first)
+		other.ClientAuth = server.current.Load().config.ClientAuth
+		shows := func(what string, want *identity) {
+			t.Helper()
+			asClient := must(call(t, server.Client(), other, "localhost")).PeerCertificates[0]
+			asServer := must(visit(t, server, other)).PeerCertificates[0]
+			if !asClient.Equal(want.cert) || !asServer.Equal(want.cert) {
+				t.Errorf("%s: the right certificate is shown as a client: %v, as a server: %v", what, asClient.Equal(want.cert), asServer.Equal(want.cert))
+			}
+		}
+		writeStore(t, path, newIdentity(newAuthority(nil, "other"), "node").storePEM())
+		shows("another authority", first)
+		early := newIdentity(root, "node", func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Minute) })
+		writeStore(t, path, early.storePEM())
+		shows("not valid yet", first)
+		time.Sleep(retryEvery)
+		shows("still not valid", first)
+		time.Sleep(time.Minute)
+		shows("valid", early)
+		if got := strings.Count(log.String(), "stay in force"); got != 2 {
+			t.Errorf("%d warnings, want one for each file:\n%s", got, log.String())
+		}
+	})
+}

@@ -1,0 +1,230 @@
+package tls
+
+import (
+	"crypto/ed25519"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/asn1"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file runs only for certificates that x509.Verify has refused. It finds the chains that Java accepts beyond those:
+//
+//   - signatures with SHA-1, if a setting allows them;
+//   - an issuer's name that is written in another case or encoding than in the issuer's certificate;
+//   - a trusted authority whose certificate has expired: the trust store says that its key is trusted, and has no dates;
+//   - critical extensions that this package checks and Go does not.
+//
+// For all other certificates it finds the cause of the refusal, of which Go mostly says only that the authority is unknown.
+
+// maxSignatureChecks limits the work that a peer can cause with many certificates of one name.
+const maxSignatureChecks = 20
+
+// pathSearch looks for a chain from the certificate of one peer to a trusted one.
+type pathSearch struct {
+	verifier *verifier
+	sent     map[string][]*x509.Certificate // the peer's other certificates, by nameKey
+	checks   int
+	cause    error // of the refusal of the longest path
+	longest  int
+}
+
+// search returns a chain, or why there is none. refused is the error of x509.Verify.
+func (v *verifier) search(certs []*x509.Certificate, refused error) ([]*x509.Certificate, error) {
+	leaf := certs[0]
+	if !validAt(leaf, time.Now()) {
+		return nil, refuseDates(leaf, "its certificate")
+	}
+	if slices.ContainsFunc(v.anchors[nameKey(leaf.RawSubject)], leaf.Equal) {
+		return certs[:1], nil // the trust store has this very certificate
+	}
+	s := &pathSearch{verifier: v, sent: bySubject(certs[1:])}
+	if chain := s.extend(certs[:1]); chain != nil {
+		return chain, nil
+	}
+	if s.cause != nil {
+		return nil, s.cause
+	}
+	if v.roots == nil && !errors.As(refused, new(x509.UnknownAuthorityError)) {
+		return nil, explainChain(leaf, v.usage, refused)
+	}
+	return nil, refuse("its certificate is signed by an authority that "+v.trustStore+" does not have; add the authority there, or its intermediate "+
+		"certificates to the key store of the other side", "%s, issued by %s", shortName(leaf.RawSubject), shortName(leaf.RawIssuer)).because(refused)
+}
+
+func bySubject(certs []*x509.Certificate) map[string][]*x509.Certificate {
+	index := map[string][]*x509.Certificate{}
+	for _, c := range certs {
+		key := nameKey(c.RawSubject)
+		index[key] = append(index[key], c)
+	}
+	return index
+}
+
+// extend returns a valid chain that begins with path, or nil. Each certificate of path is signed by the next.
+func (s *pathSearch) extend(path []*x509.Certificate) []*x509.Certificate {
+	last := path[len(path)-1]
+	issuer := nameKey(last.RawIssuer)
+	anchors := s.verifier.anchors[issuer]
+	if s.verifier.roots == nil && usesSHA1(last) && issuer != nameKey(last.RawSubject) {
+		s.note(path, refuseCertificate(last, "its certificate or that of an intermediate authority is signed with SHA-1, which is not secure; "+
+			"issue a new one, or put the authority into ssl.truststore and set "+allowSHA1+"=true"))
+	}
+	for i, parent := range slices.Concat(anchors, s.sent[issuer]) {
+		if slices.ContainsFunc(path, parent.Equal) || s.checks == maxSignatureChecks {
+			continue
+		}
+		s.checks++
+		if err := checkSignature(last, parent); err != nil {
+			s.note(path, err)
+			continue
+		}
+		longer := append(slices.Clone(path), parent)
+		if i >= len(anchors) {
+			if chain := s.extend(longer); chain != nil {
+				return chain
+			}
+			continue
+		}
+		err := s.verifier.validate(longer)
+		if err == nil {
+			return longer
+		}
+		s.note(longer, err)
+	}
+	return nil
+}
+
+func (s *pathSearch) note(path []*x509.Certificate, err error) {
+	if len(path) > s.longest {
+		s.cause, s.longest = err, len(path)
+	}
+}
+
+func usesSHA1(c *x509.Certificate) bool {
+	s, _ := schemeOf(c)
+	return s.hash == "SHA1"
+}
+
+// checkSignature checks only that the key of parent has signed c. It accepts SHA-1.
+func checkSignature(c, parent *x509.Certificate) error {
+	if _, ok := schemeOf(c); !ok {
+		return refuse("its certificate or that of an intermediate authority is signed with an algorithm that is not secure or not supported; "+
+			"issue a new one with SHA-256 and RSA or ECDSA", "%s: %v", shortName(c.RawSubject), c.SignatureAlgorithm)
+	}
+	if err := checkRSASize(parent); err != nil {
+		return err
+	}
+	if err := parent.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature); err != nil {
+		return refuse("its certificate is signed by an authority that is not trusted, although one of the same name is known; "+
+			"probably the authority was made anew: give both sides the same one", "%s, issued by %s: %v", shortName(c.RawSubject), shortName(c.RawIssuer), err).
+			because(x509.UnknownAuthorityError{Cert: c})
+	}
+	return nil
+}
+
+// checkRSASize names the cause for a key that Go and Java refuse.
+func checkRSASize(c *x509.Certificate) error {
+	key, ok := c.PublicKey.(*rsa.PublicKey)
+	if ok && key.N.BitLen() < 1024 {
+		return refuse("its certificate or that of an authority has an RSA key that is too short to be secure; issue one with 2048 bits or more",
+			"%s: %d bits", shortName(c.RawSubject), key.N.BitLen())
+	}
+	return nil
+}
+
+// validate judges a chain whose signatures are right, and whose last certificate is trusted.
+func (v *verifier) validate(chain []*x509.Certificate) error {
+	now := time.Now()
+	for i, c := range chain {
+		isAnchor := i == len(chain)-1
+		switch {
+		case !isAnchor && usesSHA1(c) && !v.allowSHA1:
+			return refuseCertificate(c, "its certificate or that of an intermediate authority is signed with SHA-1, which is not secure; "+
+				"issue a new one, or set "+allowSHA1+"=true")
+		case i == 0:
+		case !isAnchor && !validAt(c, now):
+			return refuseDates(c, "the certificate of an intermediate authority")
+		case !isAnchor && !isAuthority(c):
+			return refuseCertificate(c, "its certificate is signed by one that is no authority: that needs basicConstraints with CA:TRUE, and the key usage keyCertSign")
+		case isAnchor && c.Version >= 3 && !isAuthority(c) && !v.allowNonCAAnchor:
+			return refuseCertificate(c, "its certificate is signed by a trusted one that is no authority; issue that one again with the same key, "+
+				"basicConstraints with CA:TRUE and the key usage keyCertSign, or set jdk.security.allowNonCaAnchor=true")
+		}
+	}
+	if err := verifyStandIns(chain, v.usage, now); err != nil {
+		return explainChain(chain[0], v.usage, err)
+	}
+	return nil
+}
+
+func isAuthority(c *x509.Certificate) bool {
+	return c.BasicConstraintsValid && c.IsCA && (c.KeyUsage == 0 || c.KeyUsage&x509.KeyUsageCertSign != 0)
+}
+
+// verifyStandIns has x509.Verify make all its checks of a chain, except those of the signatures, which the caller has made.
+//
+// It gives Verify copies of the certificates that all have one throwaway key and a signature of that key. So dates, the length of the
+// path, usages, name constraints, policies, critical extensions and whatever Go learns to check remain Go's work. With such copies
+// Verify could link any two certificates whose names fit, so the names are replaced by the positions in the chain: the only chain that
+// it can find is the given one.
+func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) error {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	signature := ed25519.Sign(key, nil)
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: now}
+	copies := make([]x509.Certificate, len(chain))
+	for i, original := range chain {
+		copies[i] = *original
+		c := &copies[i]
+		c.PublicKeyAlgorithm, c.PublicKey = x509.Ed25519, key.Public()
+		c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature = x509.PureEd25519, nil, signature
+		c.RawSubject, c.RawIssuer = []byte{byte(i)}, []byte{byte(i + 1)}
+		c.UnhandledCriticalExtensions = uncheckedExtensions(original, i == 0)
+		if i == len(chain)-1 { // validate has decided that it may sign
+			c.NotBefore, c.NotAfter, c.KeyUsage = now, now, x509.KeyUsageCertSign
+			if !c.IsCA {
+				c.BasicConstraintsValid, c.IsCA, c.MaxPathLen = true, true, -1
+			}
+			options.Roots.AddCert(c)
+		} else if i > 0 {
+			options.Intermediates.AddCert(c)
+		}
+	}
+	_, err := copies[0].Verify(options)
+	return err
+}
+
+// uncheckedExtensions are the critical extensions that neither Go nor verifier.accept checks.
+func uncheckedExtensions(c *x509.Certificate, isLeaf bool) (ids []asn1.ObjectIdentifier) {
+	for _, id := range c.UnhandledCriticalExtensions {
+		checked := isLeaf && id.Equal(oidNetscapeType)
+		if id.Equal(oidNameConstraints) {
+			constraints, ok := parseSubjectConstraints(extension(c, id).Value)
+			checked = ok && constraints.complete
+		}
+		if !checked {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// explainChain puts an error of x509.Verify into words.
+func explainChain(leaf *x509.Certificate, usage x509.ExtKeyUsage, err error) error {
+	var invalid x509.CertificateInvalidError
+	if errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage {
+		if err := checkUsage(leaf, usage, x509.KeyUsageDigitalSignature); err != nil {
+			return err
+		}
+		return refuseCertificate(leaf, "the extended key usage of its authority does not allow this side of TLS; issue the authority's certificate with serverAuth and clientAuth")
+	}
+	var unknown x509.UnknownAuthorityError
+	text := err.Error()
+	if errors.As(err, &unknown) { // the authority is known here, and Go has the true cause in brackets
+		text = strings.TrimPrefix(text, x509.UnknownAuthorityError{}.Error()+" ")
+	}
+	return refuse("its certificate breaks a rule of its authority, or has a critical extension that is not supported", "%s: %s", shortName(leaf.RawSubject), text)
+}
