@@ -53,7 +53,7 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 		r.Reply(b.metadataOf(r, req, denied, notCreated))
 		return
 	}
-	b.autoCreate(ctx, callerOf(r), missing, func(failed map[string]int16) {
+	b.autoCreate(ctx, b.caller(r), callerOf(r), missing, func(failed map[string]int16) {
 		maps.Copy(failed, notCreated)
 		r.Reply(b.metadataOf(r, req, denied, failed))
 	})

@@ -30,7 +30,7 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 		r.Reply(b.coordinators(r, req))
 		return
 	}
-	b.autoCreate(ctx, b.itself(r), []string{topic.name}, func(failed map[string]int16) {
+	b.autoCreate(ctx, b.caller(r), b.itself(r), []string{topic.name}, func(failed map[string]int16) {
 		if err := kerr.ErrorForCode(failed[topic.name]); err != nil && err != kerr.LeaderNotAvailable {
 			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok { // clients ask again and again
 				b.log.Error("cannot create the coordinator's topic: check its settings", "topic", topic.name, "error", err.Error(), "settings", topic.settings, "times", times)

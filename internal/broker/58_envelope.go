@@ -23,7 +23,13 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 		r.Reply(resp)
 		return
 	}
+	client := p.callerAt(from.Principal, from.ClientHost, h.Key)
+	client.Conn, client.ClientID, client.Forwarded = r.Conn, from.ClientID, true
+	record, active := p.beginChange(client, req, false), p.watch.active()
 	answer := func(inner kmsg.Response) {
+		if record != nil {
+			record(inner)
+		}
 		inner.SetVersion(h.Version)
 		wire.SetMetadataOffset(&resp.UnknownTags, p.image().Offset()) // the broker waits for it before it answers its client
 		resp.ResponseData = wire.AppendResponseMessage(nil, h.CorrelationID, inner)
@@ -36,7 +42,6 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	var amend func(kmsg.Response)
 	if p.authorizer != nil { // the client in the Envelope; the broker that sent it has been authorized
 		var refusal kmsg.Response
-		client := p.callerAt(from.Principal, from.ClientHost, h.Key)
 		if refusal, amend = p.rules[h.Key](&client, req); refusal != nil {
 			answer(refusal)
 			return
@@ -50,6 +55,9 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	}
 	p.controller.Do(context.WithoutCancel(ctx), from, req, func(inner kmsg.Response) {
 		if controller.IsNotController(inner) {
+			if record != nil && active { // it may have written the change before it lost its role
+				record(nil)
+			}
 			resp.ErrorCode = kerr.NotController.Code
 			r.Reply(resp)
 			return

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"strings"
 
+	"gregor/internal/audit"
+	"gregor/internal/audit/change"
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/logging"
@@ -37,10 +39,11 @@ const (
 // noTopic is the error code for a topic that the client may not use.
 var noTopic = kerr.TopicAuthorizationFailed.Code
 
-// api is a row of a table: how the server serves an API, and what a client must be allowed to do for it.
+// api is a row of a table: how the server serves an API, what a client must be allowed to do for it, and what it changes.
 type api struct {
 	server.API
-	needs authorize.Rule
+	needs   authorize.Rule
+	changes *change.Kind
 }
 
 // caller is the client whose request is authorized.
@@ -48,7 +51,9 @@ type caller = authorize.Caller
 
 // caller returns the client of a request.
 func (n *node) caller(r *server.Request) caller {
-	return n.callerAt(r.Conn.Principal(), r.Conn.ClientHost(), r.Key)
+	c := n.callerAt(r.Conn.Principal(), r.Conn.ClientHost(), r.Key)
+	c.Conn, c.ClientID = r.Conn, r.ClientID
+	return c
 }
 
 // callerAt returns a client that sends a request with this key from a host, such as "/127.0.0.1".
@@ -65,7 +70,7 @@ func (n *authorizingNode) TopicName(byID bool, name string, id [16]byte) string 
 	return (*node)(n).topicName(byID, name, id)
 }
 
-// LogDenial writes one line a minute for each client, operation and resource.
+// LogDenial writes one line a minute for each client, operation and resource, and likewise one event of the audit log.
 //
 // Each request and operation is a class with a share of its own, and so are the topics that exist. So a client cannot hide a denial
 // behind many others that are easier to cause, or behind names that it has made up.
@@ -75,23 +80,37 @@ func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.AC
 	if kind == topics && n.image().Topic(name) == nil {
 		class += " for unknown topics"
 	}
-	times, ok := n.server.MayLog(logging.SourceOf(c.Client.Principal, c.Host), class, c.Host+" "+resource)
-	if ok {
-		n.audit.LogAttrs(n.server.Context(), slog.LevelInfo, "denied", slog.String("principal", strings.Clone(c.Client.Principal)), slog.String("host", strings.TrimPrefix(c.Host, "/")),
-			slog.String("operation", acl.OperationName(op)), slog.String("resource", resource), slog.String("request", kmsg.NameForKey(c.Key)),
+	source, text := logging.SourceOf(c.Client.Principal, c.Host), c.Host+" "+resource
+	if times, ok := n.server.MayLog(source, class, text); ok {
+		n.denials.LogAttrs(n.server.Context(), slog.LevelInfo, "denied", slog.String("principal", strings.Clone(c.Client.Principal)), slog.String("host", strings.TrimPrefix(c.Host, "/")),
+			slog.String("operation", acl.OperationName(op)), slog.String("resource", audit.Clip(resource)), slog.String("request", kmsg.NameForKey(c.Key)),
 			slog.String("reason", reason.String()), slog.Int("times", times))
+	}
+	if n.audit == nil {
+		return
+	}
+	if times, ok := n.audit.MayDeny(source, class, text); ok {
+		n.audit.Denial(audit.Event{
+			Client: (*node)(n).auditClient(c), Request: kmsg.NameForKey(c.Key), Operation: acl.OperationName(op), Reason: reason.String(), Times: times,
+			Resources: []audit.Resource{{Type: strings.ToLower(kind.String()), Name: audit.Clip(name)}},
+		})
 	}
 }
 
-// tableOf makes the server's table. It panics if a row has no rule: an API that nobody thought about must not be served.
+// tableOf makes the server's table. It panics if a row has no rule, or does not say what it changes: an API that nobody thought about
+// must not be served.
 func (n *node) tableOf(rows []api) *server.Table {
 	n.rules = make(map[int16]authorize.Rule, len(rows))
+	n.changes = make(map[int16]*change.Kind, len(rows))
 	apis := make([]server.API, len(rows))
 	for i, row := range rows {
 		if row.needs == nil {
 			panic("no rule says who may use " + kmsg.NameForKey(int16(row.Key)))
 		}
-		n.rules[int16(row.Key)] = row.needs
+		if row.changes == nil {
+			panic("the table does not say what " + kmsg.NameForKey(int16(row.Key)) + " changes")
+		}
+		n.rules[int16(row.Key)], n.changes[int16(row.Key)] = row.needs, row.changes
 		apis[i] = row.API
 		apis[i].Internode = row.Private || isInternode(row.Key)
 	}
@@ -117,10 +136,16 @@ func (n *node) authorize(r *server.Request) bool {
 	return true
 }
 
-// authorizes returns authorize, or nil without an authorizer: then requests do not come by it.
-func (n *node) authorizes() func(*server.Request) bool {
-	if n.authorizer == nil {
-		return nil
+// beforeHandler returns what the server does with each request before its function, or nil without an authorizer and an audit log.
+func (n *node) beforeHandler() func(*server.Request) bool {
+	switch {
+	case n.audit != nil:
+		return func(r *server.Request) bool {
+			n.auditChange(r)
+			return n.authorizer == nil || n.authorize(r)
+		}
+	case n.authorizer != nil:
+		return n.authorize
 	}
-	return n.authorize
+	return nil
 }

@@ -51,7 +51,7 @@ func (p *produceState) mayWrite(t *kmsg.ProduceRequestTopic) bool {
 	if p.Version >= 13 && name == "" {
 		return true
 	}
-	if !p.b.caller(&p.request).May(toWrite, topics, name) {
+	if !p.b.mayWriteTo(p.b.caller(&p.request), name) {
 		return false
 	}
 	*last = permission{acls, principal, t.TopicID, append(last.topic[:0], t.Topic...)}

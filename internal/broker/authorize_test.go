@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/broker/authorize"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
 	"gregor/test/kit"
@@ -12,6 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// An API whose row does not say whether the audit log must record it is not served.
+func TestEachAPISaysWhatItChanges(t *testing.T) {
+	b := new(Broker)
+	defer func() {
+		if text, _ := recover().(string); !strings.Contains(text, "what Heartbeat changes") {
+			t.Errorf("a row without a kind of change: %q", text)
+		}
+	}()
+	b.tableOf([]api{{API: server.API{Key: kmsg.Heartbeat, Serve: b.heartbeat}, needs: authorize.Everybody}})
+}
 
 // An API that nobody made a rule for must not be served.
 func TestEachAPIHasRule(t *testing.T) {

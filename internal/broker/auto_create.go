@@ -16,7 +16,7 @@ import (
 // autoCreate asks the controller to create topics that a client uses but that do not exist. They get the broker's
 // defaults, or for Kafka's internal topics the settings that these need. done gets the error codes of topics that could
 // not be created.
-func (b *Broker) autoCreate(ctx context.Context, from Caller, names []string, done func(failed map[string]int16)) {
+func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, names []string, done func(failed map[string]int16)) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.SetVersion(7)
 	req.TimeoutMillis = int32(b.config.Load().Int("request.timeout.ms"))
@@ -32,7 +32,7 @@ func (b *Broker) autoCreate(ctx context.Context, from Caller, names []string, do
 		done(failed)
 		return
 	}
-	b.controller.Do(context.WithoutCancel(ctx), from, req, func(resp kmsg.Response) {
+	b.createAutomatically(context.WithoutCancel(ctx), client, from, req, func(resp kmsg.Response) {
 		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			switch t.ErrorCode {
 			case 0, kerr.TopicAlreadyExists.Code:
@@ -78,13 +78,13 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, configs map[strin
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(stateTimeout.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{t}}
-	return b.createTopics(ctx, Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: b.authorizer != nil}, req)
+	return b.createTopics(ctx, caller{ClientID: "broker"}, Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: b.authorizer != nil}, req)
 }
 
 // createTopics blocks, and returns the first error. A topic that exists is none.
-func (b *Broker) createTopics(ctx context.Context, from Caller, req *kmsg.CreateTopicsRequest) error {
+func (b *Broker) createTopics(ctx context.Context, client caller, from Caller, req *kmsg.CreateTopicsRequest) error {
 	answered := make(chan kmsg.Response, 1)
-	b.controller.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+	b.createAutomatically(ctx, client, from, req, func(resp kmsg.Response) { answered <- resp })
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

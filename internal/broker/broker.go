@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/login"
 	"gregor/internal/clock"
@@ -22,7 +23,7 @@ import (
 )
 
 // Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion, CheckSecurity, ControlPlane,
-// Logins, Ready, Authorizer, Audit, Logger and Now are required.
+// Logins, Ready, Authorizer, Denials, Audit, Logger and Now are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -49,9 +50,10 @@ type Options struct {
 	// Ready is closed when the broker may serve clients. Until then it answers only ApiVersions of other nodes, private
 	// APIs, and requests to the active controller. The others wait. nil: ready at once.
 	Ready <-chan struct{}
-	// Authorizer decides what clients may do; nil: everything. Audit logs what it denies; nil: Logger.
+	// Authorizer decides what clients may do; nil: everything. Denials logs what it denies; nil: Logger.
 	Authorizer *acl.Authorizer
-	Audit      *slog.Logger
+	Denials    *slog.Logger
+	Audit      *audit.Log // nil: off
 	Logger     *slog.Logger
 	Now        func() time.Time
 }
@@ -81,7 +83,7 @@ func New(o Options) *Broker {
 	b := &Broker{
 		node: node{
 			nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, controller: o.Controller, loggers: o.Loggers,
-			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity, authorizer: o.Authorizer, audit: o.Audit, log: o.Logger, now: o.Now,
+			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 		},
 		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares,
 	}
@@ -106,7 +108,8 @@ func New(o Options) *Broker {
 		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs
 		NewState:       func() any { return new(connState) },
 		Login:          (&logins{n: &b.node, shared: o.Logins}).of,
-		Authorize:      b.authorizes(),
+		Authorize:      b.beforeHandler(),
+		OnLogin:        b.onLogin(),
 		Quota:          workQuota{b.quotas.worked, b.now},
 	})
 	if b.control != nil {

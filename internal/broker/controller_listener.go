@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/login"
 	"gregor/internal/config"
@@ -33,9 +34,10 @@ type ControllerOptions struct {
 	Dial    peer.Dialer // connects to brokers to check whether they are alive; nil: TCP
 	// Logins is shared with the other servers of the node; nil: each listener reads its keys when a login needs them.
 	Logins *login.Shared
-	// Authorizer decides what clients may do; nil: everything. Audit logs what it denies; nil: Logger.
+	// Authorizer decides what clients may do; nil: everything. Denials logs what it denies; nil: Logger.
 	Authorizer *acl.Authorizer
-	Audit      *slog.Logger
+	Denials    *slog.Logger
+	Audit      *audit.Log // nil: off
 	Logger     *slog.Logger
 	Now        func() time.Time
 }
@@ -57,7 +59,7 @@ type ControllerListener struct {
 func NewController(o ControllerOptions) *ControllerListener {
 	n := node{
 		nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, loggers: o.Loggers,
-		kraftVersion: o.Controller.KRaftVersion, authorizer: o.Authorizer, audit: o.Audit, log: o.Logger, now: o.Now,
+		kraftVersion: o.Controller.KRaftVersion, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 	}
 	n.fillIn()
 	n.quotas = newQuotas(o.Config.Load())
@@ -65,8 +67,9 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.table = l.tableOf(append(l.apis(), privateAPIs(o.Private)...))
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
-		Config: o.Config, APIs: l.table, MaxConnections: log.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.authorizes(),
-		Quota: workQuota{l.quotas.worked, l.now}, Logger: l.log,
+		Config: o.Config, APIs: l.table, MaxConnections: log.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),
+		OnLogin: l.onLogin(),
+		Quota:   workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})
 	l.watch.server = l.server
 	return l

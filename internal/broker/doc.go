@@ -17,7 +17,7 @@
 //	quotas.go                                    what clients may use
 //
 // What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce
-// and Fetch.
+// and Fetch. audit.go records logins and changes in the audit log.
 //
 // Changes of a broker's settings also use listener_check.go and config_references.go.
 //

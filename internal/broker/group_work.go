@@ -77,7 +77,7 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 		}
 		req.Topics = append(req.Topics, topic)
 	}
-	if err := b.createTopics(b.server.Context(), who, req); err != nil {
+	if err := b.createTopics(b.server.Context(), c, who, req); err != nil {
 		w.Error = err.Error()
 	}
 	b.finish(w)

@@ -6,6 +6,8 @@ import (
 	"net"
 	"time"
 
+	"gregor/internal/audit"
+	"gregor/internal/audit/change"
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/config"
@@ -31,7 +33,9 @@ type node struct {
 	// checkSecurity tells whether the listeners could go on with an altered configuration; nil: they can.
 	checkSecurity func(*config.Values) error
 	authorizer    *acl.Authorizer          // nil: clients may do everything
-	audit         *slog.Logger             // logs denied requests
+	denials       *slog.Logger             // logs denied requests
+	audit         *audit.Log               // nil: off
+	changes       map[int16]*change.Kind   // by API key
 	rules         map[int16]authorize.Rule // by API key
 	quotas        quotas
 	log           *slog.Logger
@@ -61,8 +65,8 @@ func (n *node) fillIn() {
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
-	if n.audit == nil {
-		n.audit = n.log
+	if n.denials == nil {
+		n.denials = n.log
 	}
 	if n.now == nil {
 		n.now = time.Now

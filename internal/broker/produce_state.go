@@ -85,7 +85,8 @@ type connState struct {
 	gaps     sequenceGaps
 	produced quota.Account
 	writable permission
-	together *together // nil: no batch waits
+	together *together    // nil: no batch waits
+	commits  commitSeries // for the audit log
 }
 
 func (p *produceState) conn() *connState { return p.request.Conn.State.(*connState) }

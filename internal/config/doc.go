@@ -19,7 +19,7 @@
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics
 //	internaltopics.go                 how the topics of the coordinators are created
-//	describe.go                       the answers to DescribeConfigs
+//	describe.go, secret.go            the answers to DescribeConfigs; which values are never shown
 //	properties.go, providers.go       properties files, and values from elsewhere (KIP-297)
 //	providerfiles.go                  how providers read files, with limits
 //	references.go                     values from elsewhere in settings that are made at run time (KIP-421)

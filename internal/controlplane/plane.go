@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker"
 	"gregor/internal/config"
@@ -80,6 +81,7 @@ type Options struct {
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the controller cannot continue
 	Logs      *logging.Logs
+	Audit     *audit.Log // nil: off
 	// Publishers get each image before all publishers that are added after Open.
 	Publishers func() []metadata.Publisher
 }

@@ -164,7 +164,8 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Loggers:    q.o.Logs,
 		Dial:       q.o.Dial,
 		Authorizer: q.authorizer,
-		Audit:      q.o.Logs.Audit(),
+		Denials:    q.o.Logs.Denials(),
+		Audit:      q.o.Audit,
 		Logger:     q.o.Logs.Part("broker"),
 	})
 	q.probeBrokersWith(q.server)

@@ -73,8 +73,8 @@ func New(out io.Writer, level slog.Level) *Logs {
 // Discard returns Logs that write nothing.
 func Discard() *Logs { return New(io.Discard, levelFatal) }
 
-// Audit returns Kafka's logger for requests that were denied.
-func (l *Logs) Audit() *slog.Logger { return l.Part("kafka.authorizer.logger") }
+// Denials returns Kafka's logger for requests that were denied.
+func (l *Logs) Denials() *slog.Logger { return l.Part("kafka.authorizer.logger") }
 
 // Keep starts to keep the last lines in memory, and returns a function that reads them.
 func (l *Logs) Keep() func() []byte {

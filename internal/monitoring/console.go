@@ -38,7 +38,7 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := console.Options{Addr: h.o.Listeners.Addr(l.Name), HTTPS: address.Scheme == "https", Logger: h.o.Logger, Node: pages.Node{ID: h.parts.NodeID}}
+	o := console.Options{Addr: h.o.Listeners.Addr(l.Name), HTTPS: address.Scheme == "https", Audit: h.o.Audit, Logger: h.o.Logger, Node: pages.Node{ID: h.parts.NodeID}}
 	switch open, local := v.String("web.console") == "open", console.IsLoopback(address.Hostname()); {
 	case open && !local:
 		return nil, fmt.Errorf("web.console=open lets in everybody who reaches %s=%s; listen on localhost, or set web.console=login", key, address)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"gregor/internal/audit"
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/controlplane"
@@ -23,6 +24,7 @@ type Options struct {
 	Live      *config.Live
 	Listeners *listeners.Set
 	Health    func() error // why the node has failed, or nil
+	Audit     *audit.Log   // nil: off
 	Logs      *logging.Logs
 	Logger    *slog.Logger
 }

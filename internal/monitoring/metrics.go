@@ -19,6 +19,7 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 		ControllerServer: h.parts.Probes.ControllerServer,
 		Broker:           h.parts.Broker,
 		SetAside:         h.parts.SetAside,
+		Audit:            h.o.Audit,
 		MaxSeries:        func() int { return h.o.Live.Load().Int("metrics.max.series") },
 	})
 	return h.parts.Controller.AddPublisher(ctx, h.collector)

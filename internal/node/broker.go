@@ -56,7 +56,8 @@ func (n *Node) newBroker() {
 		Ready:         n.broker.ready,
 		Loggers:       n.logs,
 		Authorizer:    n.plane.Authorizer(),
-		Audit:         n.logs.Audit(),
+		Denials:       n.logs.Denials(),
+		Audit:         n.audit,
 		Logger:        n.logs.Part("broker"),
 	})
 }

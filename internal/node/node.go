@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/audit"
 	"gregor/internal/config"
 	"gregor/internal/controlplane"
 	"gregor/internal/listeners"
@@ -41,6 +42,7 @@ type Node struct {
 	live          *config.Live
 	dynamicConfig *settings.Dynamic
 
+	audit      *audit.Log // nil: off
 	listeners  *listeners.Set
 	monitoring *monitoring.Listener
 	member     *membership.Member

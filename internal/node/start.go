@@ -71,6 +71,9 @@ func (n *Node) configure(o Options) error {
 	if v, err = id.ApplyTo(v); err != nil {
 		return err
 	}
+	if err := n.newAudit(v); err != nil {
+		return err
+	}
 	n.live = config.NewLive(v)
 	n.listeners, err = listeners.New(listeners.Options{
 		Live: n.live, Disk: n.disk, Dial: n.dial, Listen: n.hooks.listen, Intercept: n.hooks.intercept, Fail: n.fail, Logger: n.log,
@@ -83,9 +86,9 @@ func (n *Node) configure(o Options) error {
 	})
 	n.plane = controlplane.New(controlplane.Options{
 		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,
-		Publishers: n.settingsPublishers,
+		Audit: n.audit, Publishers: n.settingsPublishers,
 	})
-	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Logs: n.logs, Logger: n.log})
+	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Audit: n.audit, Logs: n.logs, Logger: n.log})
 	return nil
 }
 
@@ -120,6 +123,9 @@ func (n *Node) start(ctx context.Context) error {
 		return err
 	}
 	if err := n.member.DirsLocked(); err != nil {
+		return err
+	}
+	if err := n.audit.Open(n.NodeID()); err != nil {
 		return err
 	}
 	if err := n.plane.Open(ctx); err != nil {
@@ -174,6 +180,9 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID())
 	}
 	if err := n.broker.registration.Start(ctx, report); err != nil {
+		return err
+	}
+	if err := n.openAuditTopic(); err != nil {
 		return err
 	}
 	close(n.broker.ready)

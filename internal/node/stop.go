@@ -23,7 +23,9 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) close(ctx context.Context) error {
+	defer n.audit.Close() // last: the console and the controller record events until they are closed
 	n.monitoring.Drain()
+	n.audit.Stopping(ctx)
 	defer n.monitoring.Close()
 	n.member.StopAsking()
 	n.listeners.StopFollowing()
@@ -57,6 +59,7 @@ func (n *Node) closeBroker(ctx context.Context) error {
 	n.plane.BrokerStopping(ctx)
 	err := b.server.Close(ctx)
 	n.listeners.CloseBroker()
+	n.audit.CloseTopic(ctx)
 	if alone {
 		b.registration.Close(ctx)
 	}

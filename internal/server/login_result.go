@@ -7,6 +7,7 @@ const CertificateMechanism = "SSL"
 type LoginResult struct {
 	Mechanism string
 	Claimed   string // who the client said it is: a user, the id of a token, or the subject of a certificate; may be ""
+	ClientID  string // of the request with the last message; "" for a handshake
 	Again     bool   // the connection had logged in before (KIP-368)
 	Err       error  // nil: the client is now [Conn.Principal]
 }
@@ -37,6 +38,7 @@ func (c *Conn) loginFailed(result LoginResult) {
 
 func (c *Conn) reportLogin(result LoginResult) {
 	if c.server.onLogin != nil {
+		result.ClientID = c.clientID
 		c.server.onLogin(c, result)
 	}
 }

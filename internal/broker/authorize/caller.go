@@ -3,6 +3,7 @@ package authorize
 import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
+	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,6 +28,12 @@ type Caller struct {
 	Client     acl.Client
 	Host       string // "/127.0.0.1"
 	Key        int16  // of the request
+
+	// For the audit log. Conn is nil for what a node does by itself. With Forwarded it is the connection of the broker that has sent
+	// the request in an Envelope.
+	Conn      *server.Conn
+	ClientID  string
+	Forwarded bool
 }
 
 // May reports whether the client may do something with a resource. A denial is logged. Without an authorizer everybody may do everything.

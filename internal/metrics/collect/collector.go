@@ -6,6 +6,7 @@
 //	partitions.go  topics, partitions and disks
 //	groups.go      groups and their lag; history.go: lag in seconds
 //	clients.go     what clients push
+//	audit.go       the audit log
 //	recent.go      averages and quantiles of the last minute
 package collect
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/audit"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/log"
@@ -36,6 +38,7 @@ type Parts struct {
 	SetAside         func() (directories int, bytes int64)
 	Controller       *controller.Controller
 	ControllerServer *server.Server // nil without a controller listener
+	Audit            *audit.Log     // nil: off
 	Broker           *Broker        // nil if the node is no broker
 }
 
@@ -91,6 +94,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 	s.cluster()
 	s.quorum()
 	s.setAside()
+	s.audit()
 	if c.Broker != nil {
 		s.disks()
 		s.topics()

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 
+	"gregor/internal/audit"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/pages"
 	"gregor/internal/web/console/view"
@@ -19,6 +20,7 @@ type Options struct {
 	Mechanisms []string
 	HTTPS      bool
 	Node       pages.Node
+	Audit      *audit.Log // nil: off
 	Logger     *slog.Logger
 }
 

@@ -11,6 +11,7 @@
 //	login.go      logging in and out
 //	sessions.go   who is logged in, and for how long
 //	serve.go      pages and actions
+//	audit.go      logins and actions in the audit log
 //	stream.go     live sections, as server-sent events
 //	pages/        what each page shows, and what each action does
 //	cluster/      the Kafka client

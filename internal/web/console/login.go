@@ -74,6 +74,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		busy(w)
 		return
 	}
+	c.auditLogin(r, user, err)
 	if err != nil {
 		c.o.Logger.Warn("console login failed", "user", view.Line(user, 100), "from", r.RemoteAddr, "error", view.Line(err.Error(), 500))
 		if errors.Is(err, kerr.SaslAuthenticationFailed) {

@@ -37,6 +37,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 			next, err = route.Act(ctx, req)
 			return err
 		})
+		c.auditAction(r, s.user, refused)
 		if refused == nil {
 			c.o.Logger.Info("console action", "action", req.Form.Get("action"), "page", r.URL.Path+view.With(req.Query), "user", view.Line(s.user, 100), "from", r.RemoteAddr)
 			http.Redirect(w, r, next, http.StatusSeeOther)

@@ -1,0 +1,105 @@
+package change
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// DeletedGroups is the Kind of DeleteGroups.
+var DeletedGroups = kind(func(r *Record, req *kmsg.DeleteGroupsRequest) {
+	for _, g := range req.Groups {
+		r.ask(named("group", g), nil)
+	}
+}, func(r *Record, resp *kmsg.DeleteGroupsResponse) {
+	for _, g := range resp.Groups {
+		r.answer(named("group", g.Group), g.ErrorCode, nil)
+	}
+})
+
+// RemovedMembers is the Kind of LeaveGroup. A member that leaves by itself sends its own id, and is not recorded. Admin clients name a
+// static member by its instance, and Java's gives a reason that says who it is.
+var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) {
+	byAdmin := func(m kmsg.LeaveGroupRequestMember) bool {
+		return m.MemberID == "" || strings.Contains(orEmpty(m.Reason), "by an admin")
+	}
+	if len(req.Members) < 2 && !slices.ContainsFunc(req.Members, byAdmin) {
+		return
+	}
+	r.group = req.Group
+	for _, m := range req.Members {
+		r.ask(named("member", cmp.Or(orEmpty(m.InstanceID), m.MemberID)), nil)
+	}
+}, func(r *Record, resp *kmsg.LeaveGroupResponse) {
+	r.refuseRest(resp.ErrorCode)
+	for _, m := range resp.Members {
+		r.answer(named("member", cmp.Or(orEmpty(m.InstanceID), m.MemberID)), m.ErrorCode, nil)
+	}
+}))
+
+// ResetOffsets is the Kind of OffsetCommit. The caller leaves out the commits of consumers.
+var ResetOffsets = frequent(kind(func(r *Record, req *kmsg.OffsetCommitRequest) {
+	r.group = req.Group
+	for _, t := range req.Topics {
+		name := r.topicName(t.Topic, t.TopicID)
+		for _, p := range t.Partitions {
+			r.ask(partition(name, p.Partition), func(res *resource) { res.number("offset", p.Offset) })
+		}
+	}
+}, func(r *Record, resp *kmsg.OffsetCommitResponse) {
+	for _, t := range resp.Topics {
+		name := r.topicName(t.Topic, t.TopicID)
+		for _, p := range t.Partitions {
+			r.answer(partition(name, p.Partition), p.ErrorCode, nil)
+		}
+	}
+}))
+
+// DeletedOffsets is the Kind of OffsetDelete.
+var DeletedOffsets = kind(func(r *Record, req *kmsg.OffsetDeleteRequest) {
+	r.group = req.Group
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			r.ask(partition(t.Topic, p.Partition), nil)
+		}
+	}
+}, func(r *Record, resp *kmsg.OffsetDeleteResponse) {
+	r.refuseRest(resp.ErrorCode)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			r.answer(partition(t.Topic, p.Partition), cmp.Or(resp.ErrorCode, p.ErrorCode), nil)
+		}
+	}
+})
+
+// ResetShareOffsets is the Kind of AlterShareGroupOffsets.
+var ResetShareOffsets = kind(func(r *Record, req *kmsg.AlterShareGroupOffsetsRequest) {
+	r.group = req.GroupID
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			r.ask(partition(t.Topic, p.Partition), func(res *resource) { res.number("offset", p.StartOffset) })
+		}
+	}
+}, func(r *Record, resp *kmsg.AlterShareGroupOffsetsResponse) {
+	r.refuseRest(resp.ErrorCode)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			r.answer(partition(t.Topic, p.Partition), cmp.Or(resp.ErrorCode, p.ErrorCode), nil)
+		}
+	}
+})
+
+// DeletedShareOffsets is the Kind of DeleteShareGroupOffsets.
+var DeletedShareOffsets = kind(func(r *Record, req *kmsg.DeleteShareGroupOffsetsRequest) {
+	r.group = req.GroupID
+	for _, t := range req.Topics {
+		r.ask(named("topic", t.Topic), nil)
+	}
+}, func(r *Record, resp *kmsg.DeleteShareGroupOffsetsResponse) {
+	r.refuseRest(resp.ErrorCode)
+	for _, t := range resp.Topics {
+		r.answer(named("topic", t.Topic), cmp.Or(resp.ErrorCode, t.ErrorCode), nil)
+	}
+})

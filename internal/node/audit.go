@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/audit"
+	"gregor/internal/audit/topic"
+	"gregor/internal/broker"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// newAudit creates the audit log, if the settings ask for one. It opens nothing.
+func (n *Node) newAudit(v *config.Values) error {
+	s, err := audit.ReadSettings(v, n.log)
+	if err != nil {
+		return err
+	}
+	if s.Topic != "" && !broker.IsOrdinaryTopic(s.Topic) {
+		return fmt.Errorf("audit.log.topic=%q must be the name of a topic, of letters, digits, '.', '_' and '-', and not one of Kafka's internal topics", s.Topic)
+	}
+	n.audit = audit.New(s, n.log)
+	return nil
+}
+
+// openAuditTopic begins to write the audit log to its topic. It does not wait for the topic, which may need brokers that start later.
+func (n *Node) openAuditTopic() error {
+	name := n.audit.Topic()
+	if name == "" {
+		return nil
+	}
+	if n.Image().Topic(name) != nil {
+		v, err := config.Topic(n.live.Load(), n.Image().Config(metadata.TopicConfig, name))
+		if err == nil && slices.Contains(v.List("cleanup.policy"), "compact") {
+			return fmt.Errorf("audit.log.topic=%s is compacted, and would refuse the events, which have no keys; choose another topic", name)
+		}
+	}
+	n.audit.OpenTopic(topic.New(topic.Options{
+		Name: name, NodeID: n.NodeID(), ReplicationFactor: int16(n.live.Load().Int("offsets.topic.replication.factor")),
+		Image: n.Image, Replicas: n.broker.replicas, Links: n.brokerDialer().Links("audit", n.logs.Part("broker")),
+		Create: func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+			from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
+			n.plane.Forwarder().Do(ctx, from, req, done)
+		},
+	}))
+	return nil
+}
