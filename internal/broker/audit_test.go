@@ -1,0 +1,91 @@
+package broker
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"gregor/internal/audit"
+	"gregor/internal/audit/change"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An API whose name says that it changes something is recorded, unless only nodes send it.
+func TestChangesAreNotMarkedAsNone(t *testing.T) {
+	changing := regexp.MustCompile(`^(Create|Delete|Alter|Incremental|Update|Remove|Unregister|Elect|Expire|Renew)|Delete$`)
+	betweenNodes := []kmsg.Key{kmsg.AlterPartition, kmsg.UpdateRaftVoter, kmsg.DeleteShareGroupState}
+	for _, s := range servedVersions() {
+		if s.changes == change.None && changing.MatchString(s.Key.Name()) && !slices.Contains(betweenNodes, s.Key) {
+			t.Errorf("%v is not recorded", s)
+		}
+	}
+}
+
+// In each version of each change, the resources of the request get the results of the response.
+func TestEachChangeFindsItsResults(t *testing.T) {
+	tb := startGuardedBroker(t)
+	context := change.Context{Image: tb.b.image(), TokenID: func([]byte) string { return "id" }}
+	for _, s := range servedVersions() {
+		if s.changes == change.None || s.Key == kmsg.LeaveGroup && s.version < 3 { // only a member can leave in these versions
+			continue
+		}
+		req := filledRequest(t, s.Key, s.version)
+		for code, want := range map[int16]audit.Result{0: audit.Success, kerr.RequestTimedOut.Code: audit.Unknown, kerr.PolicyViolation.Code: audit.Failed} {
+			filled, resp := req.ResponseKind(), req.ResponseKind()
+			fillFields(reflect.ValueOf(filled).Elem())
+			setErrorCodes(reflect.ValueOf(filled).Elem(), code)
+			filled.SetVersion(s.version)
+			if err := resp.ReadFrom(filled.AppendTo(nil)); err != nil {
+				t.Fatalf("%v: %v", s, err)
+			}
+			record := s.changes.Begin(context, req)
+			if record == nil {
+				t.Fatalf("%v is not recorded", s)
+			}
+			resources, _ := record.End(resp)
+			if i := slices.IndexFunc(resources, func(r audit.Resource) bool { return r.Result != want || r.Type == "" }); i >= 0 {
+				t.Errorf("%v with the error code %d has %+v, want %s", s, code, resources[i], want)
+			}
+		}
+		if field := reflect.ValueOf(req).Elem().FieldByName("ValidateOnly"); field.IsValid() {
+			field.SetBool(true)
+			if s.changes.Begin(context, req) != nil {
+				t.Errorf("%v is recorded although it only validates", s)
+			}
+		}
+	}
+}
+
+func setErrorCodes(v reflect.Value, code int16) {
+	switch v.Kind() {
+	case reflect.Slice:
+		for i := range v.Len() {
+			setErrorCodes(v.Index(i), code)
+		}
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.Name == "ErrorCode" {
+				value.SetInt(int64(code))
+			} else if field.IsExported() {
+				setErrorCodes(value, code)
+			}
+		}
+	}
+}
+
+func TestCommitsBecomeRoutine(t *testing.T) {
+	var s commitSeries
+	now := time.Now()
+	for i := range 2 * recordedCommits {
+		if got := s.isRoutine("g", now.Add(time.Duration(i)*time.Minute)); got != (i >= recordedCommits) {
+			t.Errorf("commit %d is routine: %v", i+1, got)
+		}
+	}
+	if other := s; other.isRoutine("other", s.last) || s.isRoutine("g", now.Add(time.Hour)) {
+		t.Error("a commit for another group, or after a pause, is routine")
+	}
+}
