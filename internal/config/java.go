@@ -14,7 +14,7 @@ import (
 // JavaKey is a row of facts/java.tsv.
 type JavaKey struct {
 	Name     string   // with * at the end, all names that begin so and have no row of their own
-	Kind     string   // where Java reads it: system, security or both
+	Kind     string   // where Java reads it: system, security or both; see ignores for "only system" and "only security"
 	Subject  Uses     // it decides something only in a process with one of these
 	Status   Status   // Used, Refused or Irrelevant
 	Harmless []string // values that ask for nothing, or for what this program does anyway; * stands for all
@@ -103,12 +103,15 @@ func IsJava(name string) bool {
 // javaForListener returns the property of Java that name would set for one listener, or "".
 func javaForListener(name string) string {
 	rest, ok := strings.CutPrefix(name, "listener.name.")
-	if !ok || listenerOverride(name) != nil && !listenerOverride(name).Own {
+	if !ok {
 		return ""
+	}
+	if k := listenerOverride(name); k != nil && !IsJava(k.Name) {
+		return "" // such as ssl.keystore.type, which only ends like keystore.type
 	}
 	for range 2 { // after the listener, and after a mechanism
 		_, rest, _ = strings.Cut(rest, ".")
-		if IsJava(rest) {
+		if k := LookupJava(rest); k != nil && k.Status != Irrelevant && IsJava(rest) {
 			return rest
 		}
 	}
@@ -124,11 +127,12 @@ func AddJava(props map[string]string, options jvm.Options) {
 	ignored := ignoredOptions(props, options)
 	added := map[string]jvm.Option{}
 	for _, o := range options {
-		if ignored(o.Name) {
+		if ignored(o.Name) || o.Kind == jvm.Security && ignored(jvm.SecurityFile) {
 			continue
 		}
 		props[optionPrefix+string(o.Kind)+" "+o.Name] = o.Source + "\n" + o.Value
-		if o.Kind != jvm.System && o.Kind != jvm.Security || LookupJava(o.Name) == nil {
+		k := LookupJava(o.Name)
+		if k == nil || o.Kind != jvm.System && o.Kind != jvm.Security || k.ignores(o) {
 			continue
 		}
 		if o.Value == "" && Lookup(ScopeBroker, o.Name) != nil && o.Name != allowedURLsKey {
@@ -149,6 +153,12 @@ const (
 	loginConfigKey = "java.security.auth.login.config"
 	allowedURLsKey = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 )
+
+// ignores reports whether an option stands where Java does not read it, and could only take protection away. All other properties count
+// in either place, because whoever writes one wants the protection.
+func (k *JavaKey) ignores(o jvm.Option) bool {
+	return k.Kind == "only security" && o.Kind == jvm.System || k.Kind == "only system" && o.Kind == jvm.Security
+}
 
 // settingValue is the value of an option as a setting.
 func settingValue(o jvm.Option) string {

@@ -49,7 +49,7 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 	}
 	ignored := ignoredOptions(props, options)
 	for _, name := range sortedKeys(props) {
-		if base := javaForListener(name); base != "" && LookupJava(base) != nil && LookupJava(base).Subject&uses != 0 {
+		if base := javaForListener(name); base != "" && LookupJava(base).Subject&uses != 0 {
 			return nil, whole(name, "%s: a property of Java counts for the whole process, not for one listener; write %s", name, base)
 		}
 		isOption := slices.ContainsFunc(options, func(o jvm.Option) bool { return o.Name == name && settingValue(o) == props[name] })
@@ -80,6 +80,9 @@ func (c *javaCheck) option(o jvm.Option) error {
 		return c.agent(o)
 	case o.Kind == jvm.Stray:
 		return c.stray(o)
+	case k != nil && k.ignores(o):
+		c.warnings = append(c.warnings, Warning{o.Name, withoutEffect})
+		return nil
 	case k != nil:
 		if err := c.conflict(k, o); err != nil {
 			return err
@@ -179,7 +182,11 @@ func (c *javaCheck) misplaced(o jvm.Option) error {
 		return nil
 	}
 	for _, k := range JavaKeys() {
-		if k.Status != Irrelevant && k.Subject&c.uses != 0 && !strings.HasSuffix(k.Name, "*") && isMisspelled(o.Name, k.Name) {
+		// Other programs have names for proxies that differ from Java's in one letter, such as https.nonProxyHosts.
+		if k.Status == Irrelevant || k.Subject&c.uses == 0 || strings.Contains(strings.ToLower(k.Name), "proxy") {
+			continue
+		}
+		if isMisspelled(o.Name, k.Name) {
 			return refuseJava(o, "is not known (is "+k.Name+" meant?)")
 		}
 	}

@@ -9,7 +9,6 @@ import (
 )
 
 func TestRead(t *testing.T) {
-	type pairs = map[string]string
 	for name, c := range map[string]struct {
 		env         []string
 		files, want pairs

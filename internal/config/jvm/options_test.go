@@ -1,0 +1,125 @@
+package jvm
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+type pairs = map[string]string
+
+// read writes files, and reads variables in which DIR stands for their directory.
+func read(t *testing.T, p Program, env, files pairs) Options {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "DIR", dir)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return Read(p, func(name string) string { return strings.ReplaceAll(env[name], "DIR", dir) })
+}
+
+func texts(options Options) []string {
+	var all []string
+	for _, o := range options {
+		all = append(all, string(o.Kind)+" "+o.Name+"="+o.Value)
+	}
+	return all
+}
+
+// TestPrecedence: each variable overrides those before it, and an option knows its variable.
+func TestPrecedence(t *testing.T) {
+	env := pairs{}
+	for _, name := range []string{
+		"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
+		"KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS", "EXTRA_ARGS", "_JAVA_OPTIONS",
+	} {
+		env[name] = "-Da=first -Da=" + name
+		if got, want := read(t, ZooKeeperServer, env, nil), (Options{{System, "a", name, name}}); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
+func TestVariablesOfOtherPrograms(t *testing.T) {
+	env := pairs{"EXTRA_ARGS": "-Dextra", "CLIENT_JVMFLAGS": "-Dclient", "SERVER_JVMFLAGS": "-Dserver"}
+	for p, want := range map[Program][]string{Tool: nil, Broker: {"system extra="}, ZooKeeperShell: {"system client="}} {
+		if got := texts(read(t, p, env, nil)); !slices.Equal(got, want) {
+			t.Errorf("program %d: got %q, want %q", p, got, want)
+		}
+	}
+}
+
+func TestForms(t *testing.T) {
+	for _, c := range []struct {
+		variable, text string
+		files          pairs
+		want           []string
+	}{
+		{"KAFKA_OPTS", "-Xmx1g\t-Da=\"b\"\n-Dc -Dd==e\r", nil, []string{`system a="b"`, "system c=", "system d==e"}},
+		{"KAFKA_OPTS", `-Da=it's`, nil, []string{"system a=it's"}},
+		{"KAFKA_OPTS", `"-Da=b -Dc=d"`, nil, []string{"system a=b", "system c=d"}},
+		{"KAFKA_OPTS", `-Da="b, c" -Dd=e`, nil, []string{"system a=b, c", "system d=e"}},
+		{"KAFKA_OPTS", "--add-opens java.base/x=y –Da.b=c", nil, []string{"stray –Da.b="}},
+		{"EXTRA_ARGS", "-name kafkaServer -loggc -javaagent:/opt/jmx.jar=7071:/a.yml -agentlib:jdwp=x", nil, []string{"agent jmx.jar=", "agent jdwp="}},
+		{"JAVA_TOOL_OPTIONS", `-Da='b "c'd "-De=f\ g"`, nil, []string{`system a=b "cd`, `system e=f\ g`}},
+		{"_JAVA_OPTIONS", `-Da="secret`, nil, []string{"unreadable _JAVA_OPTIONS=a quote is not closed"}},
+		{"JDK_JAVA_OPTIONS", "-Da=1 @DIR/args -Dz=1", pairs{"args": "\ufeff# -Dno=1\r\n-Da=\"x #\\\r\n   y\\t\\\\\" # -Dno=2\r-Db=c:\\d -Dz=2 '-De=open\n-Df"},
+			[]string{"system a=x #y\t\\", `system b=c:\d`, "system z=1", "system e=open", "system f="}},
+		{"KAFKA_OPTS", "@DIR/args", pairs{"args": "-XX:VMOptionsFile=DIR/vm", "vm": "-Da='b c'\n"}, []string{"system a=b c"}},
+	} {
+		if got := texts(read(t, Broker, pairs{c.variable: c.text}, c.files)); !slices.Equal(got, c.want) {
+			t.Errorf("%s=%s:\n got %q\nwant %q", c.variable, c.text, got, c.want)
+		}
+	}
+}
+
+// TestSecurityFile: an included file counts at the place of its line.
+func TestSecurityFile(t *testing.T) {
+	files := pairs{
+		"a b":        "one=first\ntwo=first\ninclude ${which}.security\ntwo=x, \\\r\n  y \ninclude=DIR/last",
+		"x.security": "one=included\ntwo=included", "last": "three=3",
+	}
+	for _, name := range []string{"'DIR/a b'", "'=DIR/a b'", "file:DIR/a%20b", "=file://DIR/a%20b", "'${dir}/a b'"} {
+		options := read(t, Tool, pairs{"JAVA_TOOL_OPTIONS": "-Dwhich=x -Ddir=DIR -Djava.security.properties=" + name}, files)
+		if got, want := texts(options[3:]), []string{"security one=included", "security two=x, y", "security three=3"}; !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestUnreadable(t *testing.T) {
+	files := pairs{"circle": "include circle", "args": "@DIR/args", "large": strings.Repeat(" ", maxFileBytes+1), "includes": "include missing"}
+	for text, want := range map[string]string{
+		"@DIR/missing": "missing", "@DIR/args": "nested", "@DIR/large": "larger",
+		"-Djava.security.properties=DIR/circle":              "includes itself",
+		"-Djava.security.properties=DIR/includes":            "missing",
+		"-Djava.security.properties=http://u:p@127.0.0.1:1/": "copy the file",
+	} {
+		options := read(t, Tool, pairs{"KAFKA_OPTS": text}, files)
+		if last := options[len(options)-1]; last.Kind != Unreadable || !strings.Contains(last.Value, want) {
+			t.Errorf("%s: got %v, want %q", text, last, want)
+		}
+	}
+}
+
+// FuzzWords: no text makes a splitter fail or invent letters, and all split a plain text in the same way.
+func FuzzWords(f *testing.F) {
+	for _, seed := range []string{`-Da="b c" 'd`, "\"'-Da b'\"", "# a\n\"b\\\n c\\", `""`, "-cp", "file://%"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		Path(text)
+		inShell := shellWords(text)
+		quoted, _ := quotedWords(text)
+		inFile, _ := fileWords(text)
+		for _, words := range [][]string{inShell, quoted, inFile} {
+			if len(strings.Join(words, "")) > len(text) || !strings.ContainsAny(text, `"'#`) && !slices.Equal(words, inShell) {
+				t.Errorf("%q is split into %q", text, words)
+			}
+		}
+	})
+}
