@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -197,11 +198,7 @@ func warnings(v *Values, props map[string]string) []Warning {
 			list = append(list, Warning{"(hidden)", "a line without a setting is ignored; if it belongs to the value above it, end the line above with a backslash"})
 		case IsJava(name):
 		case k == nil && listenerOverride(name) == nil:
-			w := "unknown setting, ignored"
-			if near := nearest(name); near != "" {
-				w += " (is " + near + " meant?)"
-			}
-			list = append(list, Warning{name, w})
+			list = append(list, Warning{name, cmp.Or(v.listenerWarning(name), unknownWarning(name))})
 		case k != nil && k.Removed && (k.Status != Used || !v.OnZooKeeper()):
 			list = append(list, Warning{name, "this setting of Apache Kafka 3.x and older has no effect"})
 		default:
@@ -224,7 +221,7 @@ func mayBeSecret(name, value string) bool {
 
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
-	list := slices.Concat(groupWarnings(v), v.anonymousWarnings())
+	list := slices.Concat(groupWarnings(v), v.openDoubts(), v.anonymousWarnings())
 	for _, name := range sortedKeys(v.layers[len(v.layers)-1].props) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {

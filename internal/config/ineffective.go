@@ -90,8 +90,6 @@ func keyWarning(l Listener, rest string) string {
 		return ignored + "only settings of SASL have a mechanism after the listener"
 	case mechanism != "" && !slices.Contains([]string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"}, mechanism):
 		return ignored + "the mechanism must be plain, scram-sha-256, scram-sha-512, oauthbearer or gssapi, in lower case"
-	case mechanism == "" && key == "sasl.jaas.config":
-		return ignored + "write the mechanism between the listener and sasl.jaas.config"
 	case strings.HasPrefix(key, "ssl.") && !strings.HasSuffix(l.Protocol, "SSL"), strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(l.Protocol, "SASL_"):
 		return ignored + "listener " + l.Name + " has the protocol " + l.Protocol + "; change it in listener.security.protocol.map"
 	}

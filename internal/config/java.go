@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -198,7 +200,23 @@ func (v *Values) SystemProperties() map[string]string { return SystemProperties(
 
 func (v *Values) staticProps() map[string]string { return v.layers[len(v.layers)-1].props }
 
-// javaText returns a property of Java. Changes at run time do not count: an older version may have stored some.
+// withoutJavaAtRunTime drops the properties of Java from the changes at run time. They are refused, but a controller of Apache Kafka or
+// of an older version stores them.
+func withoutJavaAtRunTime(scope Scope, layers []layer) []layer {
+	if scope != ScopeBroker {
+		return layers
+	}
+	layers = slices.Clone(layers)
+	for i, l := range layers {
+		if l.source != SourceStatic {
+			layers[i].props = maps.Clone(l.props)
+			maps.DeleteFunc(layers[i].props, func(name, _ string) bool { return isProcessWide(name) })
+		}
+	}
+	return layers
+}
+
+// javaText returns a property of Java.
 func (v *Values) javaText(name string) (string, bool) {
 	if !IsJava(name) {
 		return "", false

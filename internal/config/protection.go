@@ -77,7 +77,7 @@ func (v *Values) overlooked(name string) (meant string) {
 	return meant
 }
 
-// prefixWarnings are about the settings that Kafka ignores because of their prefix, where that lets nobody in.
+// prefixWarnings are about the settings that Kafka ignores because of their prefix, and that checkProtection lets pass.
 func prefixWarnings(v *Values) []Warning {
 	var list []Warning
 	for _, name := range sortedKeys(v.extra) {
@@ -86,6 +86,8 @@ func prefixWarnings(v *Values) []Warning {
 			list = append(list, Warning{name, "a broker does not use it: put the mechanism after the listener's name, such as listener.name." + m[1] + ".plain.sasl.jaas.config"})
 		} else if meant := v.overlooked(name); meant != "" {
 			list = append(list, Warning{name, "it has no effect: write it as " + meant})
+		} else if why := v.listenerWarning(name); why != "" && listenerOverride(name) != nil {
+			list = append(list, Warning{name, why})
 		}
 	}
 	return list

@@ -26,6 +26,7 @@ type layer struct {
 
 // newValues parses the layers, starting with the strongest. Unknown keys go to extra.
 func newValues(scope Scope, parent *Values, layers ...layer) (*Values, error) {
+	layers = withoutJavaAtRunTime(scope, layers)
 	v := &Values{scope: scope, layers: layers, parent: parent, typed: map[string]any{}, source: map[string]Source{}, extra: map[string]string{}}
 	for _, l := range layers {
 		for _, name := range sortedKeys(l.props) {
