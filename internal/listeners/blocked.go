@@ -2,6 +2,7 @@ package listeners
 
 import (
 	"net"
+	"time"
 
 	"gregor/internal/config"
 )
@@ -21,4 +22,12 @@ func (b *blockable) Accept() (net.Conn, error) {
 		}
 		_ = conn.Close()
 	}
+}
+
+// SetDeadline is that of the TCP listener. It ends an Accept without closing the port.
+func (b *blockable) SetDeadline(t time.Time) error {
+	if d, ok := b.Listener.(interface{ SetDeadline(time.Time) error }); ok {
+		return d.SetDeadline(t)
+	}
+	return nil
 }
