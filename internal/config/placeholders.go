@@ -97,6 +97,15 @@ func CheckPlaceholder(props map[string]string, name string) error {
 	return nil
 }
 
+// CheckScramPassword refuses a password of a command line that is a placeholder. props are the settings of the tool.
+func CheckScramPassword(props map[string]string, mechanism, password string) error {
+	shown, found := properties.Placeholder(password)
+	if !found || slices.Contains(splitList(props[literalKeysKey]), mechanism) {
+		return nil
+	}
+	return fmt.Errorf("the password for %s has %s, which nothing has replaced; a shell does not do so between single quotes. If this very text is meant, add %[1]s to %[3]s in the properties file", mechanism, shown, literalKeysKey)
+}
+
 // CheckTemplate refuses a security setting for another node if no provider could replace its ${...}, whichever that node has.
 func (v *Values) CheckTemplate(name, text string) error {
 	withoutReferences := variable.ReplaceAllStringFunc(text, func(reference string) string {

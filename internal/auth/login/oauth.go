@@ -62,7 +62,7 @@ func oauthOptions(modules []sasl.LoginModule, err error) (map[string]string, err
 // refuseHandlers refuses Java classes that would check the passwords of PLAIN and SCRAM. Those for OAUTHBEARER may be set for all mechanisms.
 func (s settings) refuseHandlers() error {
 	for _, key := range []string{oauth.ServerHandler, oauth.LoginHandler} {
-		if name, class := s.text(key); class != "" && !oauth.IsKnown(key, class) {
+		if name, class := s.text(key); class != "" && !oauth.IsKnown(key, class) && !config.Lookup(config.ScopeBroker, key).IsBuiltIn(class) {
 			return fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; remove it to check and send the passwords of the login configuration and of kafka-configs", name, class)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
 )
 
 const (
@@ -41,6 +42,9 @@ func Check(props map[string]string, modules []sasl.LoginModule) error {
 			return err
 		}
 		for _, name := range optionNames(m) {
+			if strings.HasPrefix(name, "sasl.oauthbearer.") || m.Class == sasl.OAuthModule && config.IsJava(name) {
+				return fmt.Errorf("%s is a setting, and has no effect as an option of a login module; move it into the properties", name)
+			}
 			if slices.ContainsFunc(foreignOptions, func(prefix string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }) {
 				return fmt.Errorf("the option %s of %q is for a Java class of another product, which this program cannot load; docs/security/logins.md says what to use instead", name, m.Class)
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,7 +49,25 @@ func (f *options) change(io tool.IO) (configChange, error) {
 			}
 		}
 	}
-	return c, nil
+	return c, f.checkPasswords(c.add)
+}
+
+// checkPasswords refuses SCRAM passwords that are placeholders. Their other mistakes are reported when they are sent.
+func (f *options) checkPasswords(values []configValue) error {
+	for _, v := range values {
+		u, err := parseScram("", scramMechanism(v.key), v.value)
+		if err != nil || u.Mechanism == 0 || config.CheckScramPassword(nil, v.key, u.Password) == nil {
+			continue
+		}
+		props, err := f.connection.Properties() // only now, because a pipe can be read only once
+		if err != nil {
+			return err
+		}
+		if err := config.CheckScramPassword(props, v.key, u.Password); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // lastOfEach leaves the last value of a key that is there several times, as Kafka does.
@@ -272,7 +291,7 @@ func parseScram(user string, mechanism kadm.ScramMechanism, text string) (kadm.U
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(iterations), 10, 32)
 	if err != nil {
-		return u, fmt.Errorf("iterations is %q, but must be a number", iterations)
+		return u, fmt.Errorf("iterations is %q, but must be a number", tool.HideSecret(iterations))
 	}
 	if n != -1 {
 		u.Iterations = int32(n)

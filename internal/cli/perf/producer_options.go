@@ -82,10 +82,7 @@ func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 	words := append(append(f.property.Values(), f.props.Values()...), f.Rest...)
 	for _, word := range words {
 		if strings.Count(word, "=") != 1 || strings.HasPrefix(word, "=") {
-			if key, _, _ := strings.Cut(word, "="); strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "ssl.") {
-				word = key + "=[hidden]; put it into the file of --command-config"
-			}
-			return nil, tool.Usagef("Invalid property: %s", word)
+			return nil, tool.Usagef("Invalid property: %s", tool.HideSecret(word))
 		}
 	}
 	props, err := client.WithOverrides(props, words)

@@ -95,8 +95,10 @@ func parseServerStart(args []string) (serverFlags, error) {
 			return f, fmt.Errorf("%s is not a recognized option", strings.TrimLeft(word, "-"))
 		case f.file == "":
 			f.file = word
+		case slices.ContainsFunc(f.overrides, tool.MayHaveSecret): // it may be the rest of a password
+			return f, errors.New("found non argument parameter; put quotes around an --override that has blanks")
 		default:
-			return f, fmt.Errorf("found non argument parameter: %s", word)
+			return f, fmt.Errorf("found non argument parameter: %s", tool.HideSecret(word))
 		}
 	}
 	if f.file == "" {

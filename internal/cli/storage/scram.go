@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
 
@@ -44,6 +45,18 @@ func NewScramUser(mechanism, name, password string) (*metadata.UserScramCredenti
 // scramMechanism returns the number of a mechanism in records, or 0.
 func scramMechanism(name string) int8 {
 	return int8(slices.Index([]string{sasl.ScramSHA256, sasl.ScramSHA512}, name) + 1)
+}
+
+// checkScramPasswords refuses the values of --add-scram whose password is a placeholder. scramUser reports all other mistakes.
+func checkScramPasswords(props map[string]string, arguments []string) error {
+	for _, text := range arguments {
+		mechanism, settings, _ := strings.Cut(strings.TrimSpace(text), "=[")
+		given, _ := scramSettings(strings.TrimSuffix(settings, "]"))
+		if err := config.CheckScramPassword(props, mechanism, given["password"]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // scramUser reads MECHANISM=[name=...,password=...], or with salt and saltedpassword in base64 instead of the password. The messages are

@@ -120,6 +120,9 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	if err != nil {
 		return err
 	}
+	if err := checkScramPasswords(v.Static(), f.addScram); err != nil {
+		return err
+	}
 	users, err := scramUsers(f.addScram)
 	if err != nil {
 		return err

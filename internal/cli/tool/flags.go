@@ -263,7 +263,7 @@ func (f *Flags) warnings() []string {
 	for _, g := range f.list {
 		for _, value := range g.values {
 			if strings.Trim(value, typedQuotes) != value {
-				found = append(found, fmt.Sprintf("WARN The quotes are part of the value %s of --%s%s.", value, g.Name(), Lookalike(value)))
+				found = append(found, fmt.Sprintf("WARN The quotes are part of the value %s of --%s%s.", HideSecret(value), g.Name(), Lookalike(value)))
 			}
 		}
 	}
@@ -273,11 +273,19 @@ func (f *Flags) warnings() []string {
 	words := make([]string, len(f.Rest))
 	for i, word := range f.Rest {
 		words[i] = strconv.Quote(word)
+		if f.hasSecret() && f.byName[word] == nil {
+			words[i] = hidden // it may be the rest of a password that has a blank
+		}
 		if f.byName[word] != nil {
 			words[i] += " (did you mean --" + word + "?)"
 		}
 	}
 	return append(found, "WARN Ignored arguments: "+strings.Join(words, ", ")+". Put each value after its option, and quote a value that contains spaces.")
+}
+
+// hasSecret reports whether a password may be among the arguments.
+func (f *Flags) hasSecret() bool {
+	return slices.ContainsFunc(f.Rest, MayHaveSecret) || slices.ContainsFunc(f.list, func(g *Flag) bool { return slices.ContainsFunc(g.values, MayHaveSecret) })
 }
 
 func (f *Flags) checkRequired() error {

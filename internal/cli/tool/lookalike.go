@@ -54,7 +54,7 @@ func ExplainRune(r rune) string {
 func checkDash(word string) error {
 	r, _ := utf8.DecodeRuneInString(word)
 	if known, ok := lookalikes[r]; ok && strings.HasPrefix(known.want, "-") {
-		return fmt.Errorf("%s is not an option%s", word, Lookalike(word))
+		return fmt.Errorf("%s is not an option%s", HideSecret(word), Lookalike(word))
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 
 	"gregor/internal/config"
@@ -37,6 +38,23 @@ func WarnNotBoolean(log io.Writer, props map[string]string, keys ...string) {
 			fmt.Fprintf(log, "WARN %s=%s counts as false. Write %[1]s=true or %[1]s=false.\n", key, value)
 		}
 	}
+}
+
+const hidden = "[hidden]"
+
+// MayHaveSecret reports whether an argument sets a password, a key or a login configuration.
+func MayHaveSecret(word string) bool {
+	word = strings.ToLower(word)
+	return slices.ContainsFunc([]string{"password=", "secret=", "passphrase=", "keystore.key=", "secret.key=", "jaas.config="}, func(s string) bool { return strings.Contains(word, s) })
+}
+
+// HideSecret returns an argument for a message: without its value if that may have a secret.
+func HideSecret(word string) string {
+	if !MayHaveSecret(word) {
+		return word
+	}
+	name, _, _ := strings.Cut(word, "=")
+	return name + "=" + hidden
 }
 
 // Merge lays the later maps over the earlier ones.
