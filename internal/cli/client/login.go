@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"gregor/internal/auth/loginconfig"
@@ -77,16 +76,6 @@ func bearer(props map[string]string) (kgosasl.Mechanism, error) {
 		}
 		return kgooauth.Auth{Token: token, Extensions: tokens.Extensions}, nil
 	}), nil
-}
-
-// settings looks keys up in the properties. One of them is a system property of Java, which may be in KAFKA_OPTS.
-func settings(props map[string]string, systemProperty string) func(string) string {
-	return func(name string) string {
-		if name == systemProperty && props[name] == "" {
-			return sasl.PropertyOf(os.Getenv("KAFKA_OPTS"), name)
-		}
-		return props[name]
-	}
 }
 
 // credentials are those of the first login module that has them.

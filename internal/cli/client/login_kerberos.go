@@ -16,7 +16,7 @@ func withKerberos(props map[string]string) (kgosasl.Mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
-	tickets, err := kerberos.NewInitiator(settings(props, kerberos.ConfigKey), modules)
+	tickets, err := kerberos.NewInitiator(func(name string) string { return props[name] }, modules)
 	if err != nil {
 		return nil, fmt.Errorf("sasl.mechanism is GSSAPI (its default), but %w", err)
 	}
