@@ -45,6 +45,7 @@ func TestJavaRefusals(t *testing.T) {
 		{withJava("SSL", "-Djavax.net.ssl.truststorePassword=SECRET"), "javax.net.ssl.truststorePassword in KAFKA_OPTS"},
 		{withJava("SSL", "-Djava.net.ssl.trustStore=SECRET"), "is javax.net.ssl.trustStore meant?"},
 		{withJava("SSL", "–Djavax.net.ssl.trustStore=SECRET"), "write -Djavax.net.ssl.trustStore=VALUE"},
+		{withJava("SASL_SSL", securityFile(t, "jdk.sasl.disabledMechanisms=CRAM-MD5, PLAIN"), "sasl.enabled.mechanisms=GSSAPI,PLAIN"), "forbids PLAIN"},
 		{withJava("SSL", "", "jdk.tls.new=SECRET"), "jdk.tls.new is not supported"},
 		{withJava("SSL", "-Djava.security.properties=/missing/file"), "/missing/file"},
 		{withJava("SSL", securityFile(t, "security.provider.1=org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider")), "java.security (from KAFKA_OPTS)"},
@@ -81,6 +82,7 @@ func TestHarmlessJavaOptions(t *testing.T) {
 		{withJava("SSL", securityFile(t, "a=b")+" -Dgregor.java.ignore=java.security.properties"), nil},
 		{withJava("SSL", securityFile(t, "security.provider.1=SUN\nkeystore.type=pkcs12\njdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^37, \\\n"+
 			"  ChaCha20-Poly1305 KeyUpdate 2^37\nsecurerandom.drbg.config=\ncrypto.policy=unlimited")), nil},
+		{withJava("SASL_SSL", securityFile(t, "jdk.sasl.disabledMechanisms=DIGEST-MD5, PLAIN"), "sasl.enabled.mechanisms=SCRAM-SHA-512"), nil},
 		{withJava("SSL", "", "listener.name.ssl.ssl.keystore.type=PEM"), nil},
 	} {
 		_, warnings, err := ParseBroker(c.props)

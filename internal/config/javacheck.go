@@ -9,7 +9,7 @@ import (
 )
 
 // Uses says what a process does. A property of Java about something else has nothing to decide, and is not checked.
-type Uses uint8
+type Uses uint16
 
 const (
 	UsesTLS       Uses = 1 << iota
@@ -18,9 +18,18 @@ const (
 	UsesOAuth          // OAUTHBEARER
 	UsesZooKeeper      // as a client
 	UsesServer         // it is a broker, a controller or a ZooKeeper server
+	usesPlain
+	usesScram256
+	usesScram512
+	usesDigest
 
 	usesSecurity = UsesTLS | UsesSASL
 )
+
+// mechanismUses are the mechanisms of SASL. DIGEST-MD5 is that of ZooKeeper.
+var mechanismUses = map[string]Uses{
+	"GSSAPI": UsesKerberos, "OAUTHBEARER": UsesOAuth, "PLAIN": usesPlain, "SCRAM-SHA-256": usesScram256, "SCRAM-SHA-512": usesScram512, "DIGEST-MD5": usesDigest,
+}
 
 // subjects are the words of the table. The addresses of an identity provider are asked with TLS.
 var subjects = map[string]Uses{
@@ -59,7 +68,21 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 			}
 		}
 	}
-	return c.warnings, nil
+	return c.warnings, checkMechanisms(props, uses)
+}
+
+// checkMechanisms refuses a mechanism that is both enabled and disabled. Java would offer it, and fail each login.
+func checkMechanisms(props map[string]string, uses Uses) error {
+	const key = "jdk.sasl.disabledMechanisms"
+	if uses&^(UsesTLS|UsesServer) == UsesSASL {
+		uses |= usesDigest // a ZooKeeper server
+	}
+	for _, mechanism := range splitList(strings.ToUpper(props[key])) {
+		if mechanismUses[mechanism]&uses != 0 {
+			return whole(key, "%s forbids %s, but the settings use it: choose another mechanism, or remove it from that list", key, mechanism)
+		}
+	}
+	return nil
 }
 
 type javaCheck struct {
@@ -253,8 +276,8 @@ func ZooKeeperUses(props map[string]string) Uses {
 	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") || strings.EqualFold(props["zookeeper.client.secure"], "true") {
 		uses |= UsesTLS
 	}
-	if props[loginConfigKey] != "" {
-		uses |= UsesSASL
+	if props[loginConfigKey] != "" || props["zookeeper.sasl.jaas.config"] != "" {
+		uses |= UsesSASL | usesDigest
 	}
 	return uses
 }
@@ -268,11 +291,8 @@ func protocolUses(protocol, mechanisms string) (uses Uses) {
 		return uses
 	}
 	uses |= UsesSASL
-	if strings.Contains(mechanisms, "GSSAPI") {
-		uses |= UsesKerberos
-	}
-	if strings.Contains(mechanisms, "OAUTHBEARER") {
-		uses |= UsesOAuth
+	for _, mechanism := range splitList(mechanisms) {
+		uses |= mechanismUses[mechanism]
 	}
 	return uses
 }

@@ -54,6 +54,14 @@ func TestStatusIsTrue(t *testing.T) {
 			}
 		}
 	}
+	for _, k := range JavaKeys() {
+		switch name := strings.TrimSuffix(k.Name, "*"); {
+		case k.Status == Used && !named[name] && !isComposed(named, name):
+			t.Errorf("Java's property %s has the status used, but no source file mentions it", k.Name)
+		case k.Status == Irrelevant && named[k.Name]:
+			t.Errorf("Java's property %s is listed as without effect, but a source file mentions it", k.Name)
+		}
+	}
 	for _, scope := range []Scope{ScopeBroker, ScopeTopic, ScopeGroup, ScopeClientMetrics} {
 		for _, k := range Keys(scope) {
 			switch {
@@ -64,4 +72,14 @@ func TestStatusIsTrue(t *testing.T) {
 			}
 		}
 	}
+}
+
+// isComposed reports whether the sources have both ends of a name, as in "jdk.tls." + side + ".protocols".
+func isComposed(named map[string]bool, name string) bool {
+	hasStart, hasEnd := false, false
+	for i := 1; i < len(name); i++ {
+		hasEnd = hasEnd || hasStart && named[name[i:]]
+		hasStart = hasStart || i > 3 && named[name[:i]]
+	}
+	return hasEnd
 }
