@@ -23,6 +23,7 @@
 //	gregor doctor                                                              doctor
 //	gregor recover                                                             recover
 //	gregor tutorial                                                            tutorial
+//	zookeeper-security-migration                                               zkadmin
 //	zookeeper-shell                                                            internal/zookeeper/shell
 //
 // Shared by them: tool (options, output, errors), client (the connection to a cluster), input (files that people write), java

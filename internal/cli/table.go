@@ -22,6 +22,7 @@ import (
 	"gregor/internal/cli/transactions"
 	"gregor/internal/cli/tutorial"
 	"gregor/internal/cli/up"
+	"gregor/internal/cli/zkadmin"
 	"gregor/internal/zookeeper/shell"
 )
 
@@ -31,6 +32,7 @@ func Commands() []tool.Command {
 		topics.Command(),
 		transactions.Command(),
 		shell.Command(),
+		zkadmin.SecurityMigrationCommand(),
 		console.ProducerCommand(),
 		console.ConsumerCommand(),
 		console.ShareConsumerCommand(),

@@ -196,6 +196,35 @@ func (c *Controller) submit(e event) {
 	}
 }
 
+// Write appends the records that decide returns for the newest metadata, and waits until the publishers of this node have them. It
+// is for changes that no request can express. decide runs in the event loop, and must not block or keep the image. The records
+// must be valid. The error is journal.ErrNotLeader if this node is not the active controller, or no longer.
+func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
+	// A request and its reply stand for the change. Every failure is answered with another reply than this one.
+	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
+	replied := make(chan kmsg.Response, 1)
+	e := event{req: req, done: func(resp kmsg.Response) { replied <- resp }}
+	queued := c.enqueue(event{do: func() {
+		if c.machine == nil {
+			e.done(nil)
+			return
+		}
+		c.decide(e, decision{records: decide(c.machine.hard.image), reply: written})
+	}})
+	if !queued {
+		return journal.ErrClosed
+	}
+	select {
+	case resp := <-replied:
+		if resp != written {
+			return journal.ErrNotLeader
+		}
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // Lost reports that the process of a broker has ended: its port is closed. The broker is fenced at once instead of
 // after its session timeout, unless it has registered again. epoch is the broker epoch of the dead process. Lost does
 // nothing if this node is not the active controller.

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"fmt"
 
 	"gregor/internal/broker"
 	"gregor/internal/controller"
@@ -26,13 +27,36 @@ type zooKeeper struct {
 
 // Join starts the session. It waits for ZooKeeper, which may be started after the brokers.
 func (z *zooKeeper) Join(ctx context.Context) error {
-	o, err := ZooKeeperOptions(z.o.Live.Load(), z.o.Dial)
+	o, err := zooKeeperOptions(z.o.Live.Load(), z.o.Dial, z.o.Logs.Part("zookeeper"))
 	if err != nil {
 		return err
 	}
-	o.Logger, o.Now = z.o.Logs.Part("zookeeper"), z.o.Now
-	z.client, err = z.o.Member.JoinZooKeeper(ctx, o)
-	return err
+	o.Now = z.o.Now
+	if z.client, err = z.o.Member.JoinZooKeeper(ctx, o); err != nil {
+		return err
+	}
+	return z.warnAboutACLs(ctx, o)
+}
+
+// warnAboutACLs warns if a broker without zookeeper.set.acl has permissions that ZooKeeper lets everybody get around, or is part of a
+// protected cluster.
+func (z *zooKeeper) warnAboutACLs(ctx context.Context, o zk.Options) error {
+	hasAuthorizer := z.o.Live.Load().HasAuthorizer()
+	if o.OwnZnodes || !o.Identified && !hasAuthorizer {
+		return nil
+	}
+	protected, err := z.client.Protected(ctx)
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot read the ACLs in ZooKeeper: %w", err)
+	case protected && o.Identified:
+		o.Logger.Warn("the znodes are protected by ACLs and stay so, although this broker has zookeeper.set.acl=false; " +
+			"set it to true, or open them with zookeeper-security-migration --zookeeper.acl unsecure")
+	case !protected && hasAuthorizer:
+		o.Logger.Warn("this broker has an authorizer, but the znodes are open: every client of ZooKeeper can read the users' SCRAM keys and tokens, " +
+			"add users, change ACLs and delete topics; give all brokers the same login or certificate name for ZooKeeper, and set zookeeper.set.acl=true")
+	}
+	return nil
 }
 
 func (z *zooKeeper) Open(ctx context.Context) error {
@@ -58,6 +82,7 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 		return err
 	}
 	z.mirror = zk.NewMirror(engine)
+	z.mirror.ApplyConfigChanges(zk.ConfigStore{Write: z.controller.Write, CheckBroker: CheckBrokerConfig})
 	z.mirror.RunOrders(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return forward.Ask[kmsg.Response](ctx, z.controller, req)
 	})
@@ -110,9 +135,12 @@ func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }
 
-// BrokerReady takes a block of producer ids, so that producers can still start while ZooKeeper is unreachable.
+// BrokerReady takes a block of producer ids, so that producers can still start while ZooKeeper is unreachable. It protects the
+// znodes, and lets the users that were made before the start take effect.
 func (z *zooKeeper) BrokerReady(ctx context.Context) {
 	z.broker.PrepareProducerIDs(context.WithoutCancel(ctx))
+	z.mirror.ProtectZnodes(ctx)
+	z.mirror.AwaitConfigChanges(ctx)
 }
 
 // BrokerStopping has the next controller elected while this one can still be reached.

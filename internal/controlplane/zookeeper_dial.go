@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"errors"
+	"log/slog"
 
 	"gregor/internal/config"
 	"gregor/internal/journal/zk"
@@ -11,7 +12,11 @@ import (
 
 // ZooKeeperOptions returns how a broker with these settings connects to ZooKeeper. dial is nil for TCP.
 func ZooKeeperOptions(v *config.Values, dial peer.Dialer) (zk.Options, error) {
-	dialer, err := zooKeeperDialer(v)
+	return zooKeeperOptions(v, dial, slog.New(slog.DiscardHandler))
+}
+
+func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.Options, error) {
+	dialer, err := zooKeeperDialer(v, log)
 	if err != nil {
 		return zk.Options{}, err
 	}
@@ -26,22 +31,15 @@ func ZooKeeperOptions(v *config.Values, dial peer.Dialer) (zk.Options, error) {
 		ConnectionTimeout: z.ConnectionTimeout,
 		MaxInFlight:       z.MaxInFlight,
 		OwnZnodes:         v.Bool("zookeeper.set.acl"),
+		Logger:            log,
+		Identified:        dialer.Authenticates(),
 		Dial:              dialer.Dial,
 	}, nil
 }
 
 // zooKeeperDialer reads how this node connects to ZooKeeper: TLS and a login.
-func zooKeeperDialer(v *config.Values) (*zksecure.Dialer, error) {
-	settings := zksecure.Settings{Section: v.String("zookeeper.sasl.clientconfig"), Value: func(key string) (string, bool) {
-		if v.Source(key) == config.SourceDefault {
-			return "", false
-		}
-		return v.Text(key)
-	}}
-	if v.Bool("zookeeper.sasl.client") {
-		settings.LoginConfig = v.String("java.security.auth.login.config")
-	}
-	dialer, err := zksecure.NewDialer(settings)
+func zooKeeperDialer(v *config.Values, log *slog.Logger) (*zksecure.Dialer, error) {
+	dialer, err := zksecure.NewLoggingDialer(v.Static(), log)
 	if err == nil && v.Bool("zookeeper.set.acl") && !dialer.Authenticates() {
 		err = errors.New("zookeeper.set.acl=true needs a user or a certificate that owns the znodes: add a section Client to the login configuration, or set zookeeper.ssl.keystore.location")
 	}

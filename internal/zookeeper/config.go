@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/config/jvm"
 )
 
 // ErrConfig is wrapped by all errors about a configuration.
@@ -25,6 +26,7 @@ type Config struct {
 	ClientPort        int    // 0: any free port
 	ClientPortAddress string // an address or name of this machine; "": all addresses
 	MaxClientCnxns    int    // maximum number of connections from one address; 0: no limit
+	MaxCnxns          int    // maximum number of all connections; 0: no limit
 	MetricsAddress    string // where the caller serves Metrics over HTTP; "": nowhere
 	Secure            Secure // TLS and logins
 
@@ -85,31 +87,30 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// ParseConfig parses zookeeper.properties or zoo.cfg. javaOptions, such as KAFKA_OPTS, may have further settings as
+// ParseConfig parses zookeeper.properties or zoo.cfg. The options of Java may have further settings as
 // system properties, -Dzookeeper.KEY=VALUE. Those of the file come first. Keys without effect are listed in Warnings.
 // Errors name the file and the key and say what to do. They wrap ErrConfig, unless the file cannot be read.
-func ParseConfig(path, javaOptions string) (*Config, error) {
+func ParseConfig(path string, options jvm.Options) (*Config, error) {
 	props, err := config.ReadProperties(path)
 	if err != nil {
 		return nil, err
 	}
-	addJavaOptions(props, javaOptions)
-	c, err := parse(props)
+	c, err := parse(props, options)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
 	}
 	return c, nil
 }
 
-func parse(props map[string]string) (*Config, error) {
+func parse(props map[string]string, options jvm.Options) (*Config, error) {
 	for k, v := range props {
 		props[k] = strings.TrimSpace(v)
 	}
 	r := &reader{props: props, used: map[string]bool{}}
-	return r.parse()
+	return r.parse(r.addJavaOptions(options))
 }
 
-func (r *reader) parse() (*Config, error) {
+func (r *reader) parse(java map[string]string) (*Config, error) {
 	c := &Config{
 		DataDir:           r.text("dataDir"),
 		DataLogDir:        r.text("dataLogDir"),
@@ -117,6 +118,7 @@ func (r *reader) parse() (*Config, error) {
 		ClientPortAddress: r.text("clientPortAddress"),
 		MetricsAddress:    r.metricsAddress(),
 		MaxClientCnxns:    r.number("maxClientCnxns", 60, 0, math.MaxInt32),
+		MaxCnxns:          max(r.number("maxCnxns", 0, math.MinInt32, math.MaxInt32), 0),
 		TickTime:          r.millis("tickTime", 3000, 1),
 		MinSessionTimeout: r.millis("minSessionTimeout", -1, -1),
 		MaxSessionTimeout: r.millis("maxSessionTimeout", -1, -1),
@@ -140,6 +142,7 @@ func (r *reader) parse() (*Config, error) {
 		}
 	}
 	r.secure(&c.Secure)
+	r.checkJava(&c.Secure, java)
 	r.compression(c)
 	r.servers()
 	if r.err == nil {
@@ -211,10 +214,14 @@ func (r *reader) warn(format string, args ...any) {
 	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
 }
 
-func (r *reader) fail(key, format string, args ...any) {
+func (r *reader) refuse(format string, args ...any) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%s=%s: %s", key, r.props[key], fmt.Sprintf(format, args...))
+		r.err = fmt.Errorf(format, args...)
 	}
+}
+
+func (r *reader) fail(key, format string, args ...any) {
+	r.refuse("%s=%s: %s", key, r.props[key], fmt.Sprintf(format, args...))
 }
 
 func (r *reader) text(key string) string {

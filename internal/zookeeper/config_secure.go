@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/properties"
 	"gregor/internal/zookeeper/secure"
 )
 
@@ -19,6 +20,8 @@ type Secure struct {
 	Address string // of TLS; "": all addresses
 	Only    bool   // there is no clientPort
 	Unified bool   // clientPort takes clients with TLS too (client.portUnification)
+
+	Java map[string]string // the properties of Java, as config.AddJava adds them
 
 	SSL            map[string]string // ssl.* settings, by ZooKeeper's names
 	FirstByte      time.Duration     // 5 s: how long a client may take to begin with TLS (ssl.handshakeDetectionTimeoutMillis)
@@ -35,32 +38,21 @@ type Secure struct {
 	RequiredSchemes []string // clients must have an id of one of these schemes; none: anybody may use the server
 }
 
-const javaPrefix = "-Dzookeeper."
-
-// addJavaOptions adds system properties of Java that set something in this server.
-func addJavaOptions(props map[string]string, options string) {
-	for option := range strings.FieldsSeq(options) {
-		key, value, _ := strings.Cut(strings.TrimPrefix(option, javaPrefix), "=")
-		if _, set := props[key]; strings.HasPrefix(option, javaPrefix) && !set && settingOf(key) != nil {
-			props[key] = value
-		}
-	}
-	if file := sasl.LoginConfigOf(options); file != "" && props[sasl.LoginConfigKey] == "" {
-		props[sasl.LoginConfigKey] = file
-	}
-}
-
 // sslKeys are the settings that go to package tls.
 var sslKeys = []string{
 	"ssl.keyStore.location", "ssl.keyStore.password", "ssl.keyStore.passwordPath", "ssl.keyStore.type",
 	"ssl.trustStore.location", "ssl.trustStore.password", "ssl.trustStore.passwordPath", "ssl.trustStore.type",
 	"ssl.clientAuth", "ssl.protocol", "ssl.enabledProtocols", "ssl.ciphersuites",
+	"ssl.crl", "ssl.ocsp", "ssl.crl.location", "ssl.ocsp.responder.url", "ssl.revocation.scope", "ssl.revocation.soft.fail", "ssl.allow.sha1.signatures",
 }
 
 // Classes of Java in authProvider.*.
 const (
 	saslProvider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
 	x509Provider = "org.apache.zookeeper.server.auth.X509AuthenticationProvider"
+	// These two are there anyway.
+	digestProvider = "org.apache.zookeeper.server.auth.DigestAuthenticationProvider"
+	ipProvider     = "org.apache.zookeeper.server.auth.IPAuthenticationProvider"
 )
 
 func (r *reader) secure(s *Secure) {
@@ -95,7 +87,7 @@ func (r *reader) secure(s *Secure) {
 			s.SASLACL = true
 		case x509Provider:
 			s.CertificateACL = true
-		case "":
+		case "", digestProvider, ipProvider:
 		default:
 			r.fail(key, "only %s and %s are supported", saslProvider, x509Provider)
 		}
@@ -109,7 +101,18 @@ func (r *reader) secure(s *Secure) {
 	if provider := r.text("ssl.authProvider"); provider != "" && provider != "x509" {
 		r.fail("ssl.authProvider", "only x509 is supported")
 	}
+	if shown, found := properties.Placeholder(s.SuperPassword); found {
+		r.refuse("SASLAuthenticationProvider.superPassword has the placeholder %s, which nothing replaces; write the password itself", shown)
+	}
 	r.requiredSchemes(s)
+}
+
+// protection reads a setting that turns a protection on.
+func (r *reader) protection(key string) bool {
+	if err := secure.CheckBoolean(key, r.text(key)); err != nil {
+		r.refuse("%w", err)
+	}
+	return r.flag(key, "true")
 }
 
 // below returns the keys with a prefix, in order.
@@ -126,14 +129,17 @@ func (r *reader) below(prefix string) (keys []string) {
 // requiredSchemes reads how clients must identify themselves. requireClientAuthScheme is in many guides. Apache
 // ZooKeeper ignores it, but whoever sets it wants to keep others out.
 func (r *reader) requiredSchemes(s *Secure) {
-	enforced, schemes := r.flag("enforce.auth.enabled", "true"), r.text("enforce.auth.schemes")
-	if old := r.text("requireClientAuthScheme"); old != "" {
+	enforced, schemes := r.protection("enforce.auth.enabled"), r.text("enforce.auth.schemes")
+	if old := r.text("requireClientAuthScheme"); old != "" && (!enforced || schemes == "") {
 		enforced, schemes = true, old
 	}
-	if r.flag("sessionRequireClientSASLAuth", "true") {
+	if r.protection("sessionRequireClientSASLAuth") {
 		enforced, schemes = true, "sasl"
 	}
 	if !enforced {
+		if schemes != "" && r.props["enforce.auth.enabled"] == "" {
+			r.warn("enforce.auth.schemes has no effect, and clients without a login are served; set enforce.auth.enabled=true")
+		}
 		return
 	}
 	for scheme := range strings.SplitSeq(schemes, ",") {

@@ -17,7 +17,7 @@ func parseText(t *testing.T, text string) (*Config, error) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return ParseConfig(path, "")
+	return ParseConfig(path, nil)
 }
 
 // kafkaProperties is zookeeper.properties as Kafka 3.9 ships it.
@@ -114,7 +114,7 @@ func TestBadConfig(t *testing.T) {
 		{"dataDir=/a\nclientPort=1\njute.maxbuffer=-1", "jute.maxbuffer=-1"},
 		{"dataDir=/a\nclientPort=1\nauthProvider.1=com.example.Provider", "authProvider.1=com.example.Provider: only"},
 		{"dataDir=/a\nclientPort=1\nenforce.auth.enabled=true", "enforce.auth.schemes must say"},
-		{"dataDir=/a\nclientPort=1\nssl.ocsp=true", "revoked"},
+		{"dataDir=/a\nclientPort=1\nssl.clientHostnameVerification=true", "not compared with their certificates"},
 		{"dataDir=/a\nclientPort=1\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2", "server.1, server.2, server.3: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper"},
 		{"dataDir=/a\nclientPort=1\ndynamicConfigFile=/x", "Apache ZooKeeper"},
 	} {
@@ -122,7 +122,7 @@ func TestBadConfig(t *testing.T) {
 			t.Errorf("%q: %v", c.text, err)
 		}
 	}
-	if _, err := ParseConfig(filepath.Join(t.TempDir(), "no"), ""); !errors.Is(err, os.ErrNotExist) {
+	if _, err := ParseConfig(filepath.Join(t.TempDir(), "no"), nil); !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
 }
@@ -136,7 +136,7 @@ func TestSecureConfig(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := ParseConfig(path, "-Xmx1g -Djava.security.auth.login.config=/a/jaas.conf -Dzookeeper.ssl.keyStore.password=other -Dzookeeper.ssl.clientAuth=want -Dzookeeper.client.secure=true")
+	c, err := ParseConfig(path, kafkaOpts("-Xmx1g -Djava.security.auth.login.config=/a/jaas.conf -Dzookeeper.ssl.keyStore.password=other -Dzookeeper.ssl.clientAuth=want -Dzookeeper.client.secure=true"))
 	if err != nil || len(c.Warnings) != 0 {
 		t.Fatal(err, c)
 	}
@@ -145,6 +145,7 @@ func TestSecureConfig(t *testing.T) {
 		SuperUsers: []string{"root", "admin"},
 		SSL:        map[string]string{"ssl.keyStore.location": "/a/keys.jks", "ssl.keyStore.password": "secret", "ssl.trustStore.location": "/a/trust.jks", "ssl.clientAuth": "want"},
 	}
+	c.Secure.Java = nil
 	if !reflect.DeepEqual(c.Secure, want) {
 		t.Errorf("%+v, want %+v", c.Secure, want)
 	}

@@ -10,6 +10,7 @@
 // Where things are:
 //
 //	server.go, config.go, settings.go, listen.go  start, configuration, ports
+//	config_java.go                                settings as system properties of Java
 //	hooks.go                                      other ports and files, for a simulation
 //	config_secure.go, secure_conn.go, login.go    TLS, and who a client is
 //	conn.go, handshake.go, gate.go                a connection, and limits for waiting requests

@@ -40,7 +40,11 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 	s := c.Secure
 	var server *tls.Server
 	if s.Listen || s.Unified {
-		if server, err = tls.NewServer(secure.TLSSettings(func(key string) string { return s.SSL[key] }), log); err != nil {
+		settings, err := secure.TLSSettings(s.SSL, s.Java)
+		if err == nil {
+			server, err = tls.NewServer(settings, log)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%w: %s", ErrConfig, secure.Explain(err))
 		}
 	}

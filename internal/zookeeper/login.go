@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"time"
 
 	"gregor/internal/auth/sasl"
@@ -15,18 +16,20 @@ type users struct{ passwords map[string]string }
 
 // readUsers reads the login configuration. It returns nil if there is none.
 func readUsers(s Secure) (*users, error) {
-	if s.LoginConfig == "" {
+	props := map[string]string{}
+	maps.Copy(props, s.Java)
+	if s.LoginConfig != "" {
+		props[sasl.LoginConfigKey] = s.LoginConfig
+	}
+	passwords, err := secure.Users(props, s.section())
+	if secure.IsAbsent(err) && !s.SASLACL && (s.Section == "" || s.LoginConfig == "") { // a file may be for brokers or clients
 		return nil, nil
 	}
-	passwords, err := secure.Users(s.LoginConfig, s.section())
+	if secure.IsAbsent(err) {
+		return nil, fmt.Errorf("%w, which must have the users and passwords of SASL", err)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if passwords == nil && (s.SASLACL || s.Section != "") {
-		return nil, fmt.Errorf("%s has no section %s, which must have the users and passwords of SASL", s.LoginConfig, s.section())
-	}
-	if passwords == nil { // the file is for brokers or clients
-		return nil, nil
 	}
 	if s.SuperPassword != "" {
 		passwords["super"] = s.SuperPassword

@@ -14,7 +14,6 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gregor/internal/auth/sasl"
-	"gregor/internal/auth/tls"
 	"gregor/internal/zookeeper/secure"
 	"gregor/test/kit"
 )
@@ -39,9 +38,9 @@ func tomorrow() time.Time { return time.Now().Add(24 * time.Hour) }
 // tlsDialer connects with a certificate; "": without one.
 func tlsDialer(t *testing.T, ca, keys string) *secure.Dialer {
 	t.Helper()
-	d, err := secure.NewDialer(secure.Settings{Value: tls.Properties(map[string]string{
+	d, err := secure.NewDialer(map[string]string{
 		"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.truststore.location": ca, "zookeeper.ssl.keystore.location": keys,
-	})})
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,9 +147,9 @@ func TestBadTLSClients(t *testing.T) {
 	good := ca.Issue("app", tomorrow())
 	for _, c := range []struct{ trust, keys, client, server string }{
 		{ca.File, "", "certificate required", "didn't provide a certificate"},
-		{ca.File, foreign.Issue("app", tomorrow()), "unknown certificate authority", "authority that ssl.trustStore does not have"},
-		{ca.File, ca.Issue("old", time.Now().Add(-time.Hour)), "expired certificate", "and not now"},
-		{foreign.File, good, "ssl.truststore does not have", "the client refuses the connection"},
+		{ca.File, foreign.Issue("app", tomorrow()), "refuses the client's certificate", "authority that ssl.trustStore does not have"},
+		{ca.File, ca.Issue("old", time.Now().Add(-time.Hour)), "refuses the client's certificate", "and not now"},
+		{foreign.File, good, "an authority that is not trusted", "the client refuses the connection"},
 	} {
 		_, err := connect(t, ts.SecureAddr(), tlsDialer(t, c.trust, c.keys))
 		if err == nil || !strings.Contains(err.Error(), c.client) {

@@ -193,12 +193,21 @@ func (s *Server) accept(p *port) {
 	}
 }
 
-// welcome passes a new connection to the event loop, unless its address has too many.
+// welcome passes a new connection to the event loop, unless the server or its address has too many.
 func (s *Server) welcome(nc net.Conn) {
 	s.mu.Lock()
 	s.number++
 	c := newConn(s, nc, s.number)
 	n := s.clients[c.remote.Addr()]
+	if most := s.config.MaxCnxns; most > 0 && len(s.open) >= most {
+		s.mu.Unlock()
+		s.counters.rejected.Add(1)
+		if s.refused.shouldLog(c.remote.Addr(), "maxCnxns", time.Now()) {
+			s.log.Warn("refusing a connection: the server has too many; raise maxCnxns if they are needed", "address", c.remote.Addr().String(), "limit", most)
+		}
+		_ = nc.Close()
+		return
+	}
 	limit := s.config.MaxClientCnxns
 	if limit > 0 && n >= limit {
 		s.mu.Unlock()

@@ -28,22 +28,23 @@ type setting struct {
 // settings has all settings of ZooKeeper 3.8 and 3.9. docs/zookeeper.md lists them: go test ./internal/zookeeper -run
 // TestSettingsPage -update writes its table. All other settings are unknown and cause a warning.
 var settings = []setting{
-	{"dataDir dataLogDir clientPort clientPortAddress maxClientCnxns tickTime minSessionTimeout maxSessionTimeout " +
+	{"dataDir dataLogDir clientPort clientPortAddress maxClientCnxns maxCnxns tickTime minSessionTimeout maxSessionTimeout " +
 		"snapCount snapSizeLimitInKb preAllocSize snapshot.compression.method autopurge.snapRetainCount autopurge.purgeInterval " +
 		"jute.maxbuffer globalOutstandingLimit 4lw.commands.whitelist extendedTypesEnabled skipACL reconfigEnabled " +
 		"DigestAuthenticationProvider.superDigest znode.container.checkIntervalMs znode.container.maxNeverUsedIntervalMs " +
 		"secureClientPort secureClientPortAddress client.portUnification ssl.keyStore.location ssl.keyStore.password ssl.keyStore.passwordPath ssl.keyStore.type " +
 		"ssl.trustStore.location ssl.trustStore.password ssl.trustStore.passwordPath ssl.trustStore.type ssl.clientAuth ssl.protocol ssl.enabledProtocols " +
-		"ssl.ciphersuites ssl.authProvider ssl.handshakeDetectionTimeoutMillis X509AuthenticationProvider.superUser " +
+		"ssl.ciphersuites ssl.crl ssl.ocsp ssl.authProvider ssl.handshakeDetectionTimeoutMillis X509AuthenticationProvider.superUser " +
 		"authProvider.* superUser superUser.* sasl.serverconfig SASLAuthenticationProvider.superPassword letAnySaslUserDoX allowSaslFailedClients " +
 		"enforce.auth.enabled enforce.auth.schemes sessionRequireClientSASLAuth",
 		"", works, "as in ZooKeeper"},
 	{"java.security.auth.login.config", "", works, "it names the file with the users of SASL; KAFKA_OPTS may have it instead"},
 	{"metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort", "", works, "with `PrometheusMetricsProvider`; other classes serve nothing"},
+	{"ssl.crl.location ssl.ocsp.responder.url ssl.revocation.scope ssl.revocation.soft.fail ssl.allow.sha1.signatures", "", works, "as for brokers ([revocation](security/revocation.md), [TLS](security/tls.md)); Apache ZooKeeper does not have them"},
 	{"requireClientAuthScheme", "", works, "the same as `enforce.auth.schemes` with `enforce.auth.enabled=true`; Apache ZooKeeper ignores it"},
 
 	{"server.* dynamicConfigFile", "", refused, "this server runs standalone; one `server.N` line is accepted. Use Apache ZooKeeper for an ensemble"},
-	{"ssl.crl ssl.ocsp", "false", refused, "certificates are not checked against lists of revoked ones; remove it, and renew the authority if a key was stolen"},
+	{"metricsProvider.httpsPort metricsProvider.ssl.*", "", refused, "the metrics are served without TLS; remove it, and set metricsProvider.httpHost to an address that only your monitoring reaches"},
 	{"ssl.clientHostnameVerification", "false", refused, "the addresses of clients are not compared with their certificates; remove it, and use ACLs with the scheme x509"},
 	{"ssl.*", "", refused, "this TLS setting is not supported; remove it"},
 	{"DigestAuthenticationProvider.enabled", "true", refused, "digest authentication cannot be disabled; remove it"},
@@ -53,7 +54,6 @@ var settings = []setting{
 
 	{"admin.*", "", later, "there is no admin server yet; set `admin.enableServer=false` to avoid this warning"},
 	{"metricsProvider.*", "", later, "the metrics have no other settings"},
-	{"maxCnxns", "0", later, "the total number of connections is not limited; maxClientCnxns limits those of one address"},
 	{"enforceQuota", "false", later, "quotas of znodes are stored but not enforced"},
 	{"connection_throttle_* request_throttle_* throttled_op_wait_time request_stale_connection_check request_stale_latency_check", "", later,
 		"clients are not throttled; globalOutstandingLimit limits the waiting requests"},
@@ -66,8 +66,9 @@ var settings = []setting{
 		"", without, "it is for the servers of an ensemble"},
 	{"jaasLoginRenew requireKerberosConfig kerberos.* sasl.* security.*", "", without, "it is for Kerberos, which is not supported, or for clients"},
 	{"client.certReload sslQuorumReloadCertFiles", "", without, "a changed store is always used for new connections"},
-	{"ssl.hostnameVerification", "", without, "it is for clients and for the servers of an ensemble"},
-	{"fips-mode", "", without, "it chooses a library of Java"},
+	{"ssl.hostnameVerification ssl.allowReverseDnsLookup", "", without, "it is for clients and for the servers of an ensemble"},
+	{"ssl.sslProvider", "", without, "it chooses a library of Java"},
+	{"fips-mode", "", without, "it changes how clients and the servers of an ensemble log in and check names, and nothing in a standalone server"},
 	{"forceSync forceSnapshotSync flushDelay maxWriteQueuePollTime maxBatchSize fsync.warningthresholdms txnLogSizeLimitInKb",
 		"", without, "each change is on disk before it is acknowledged; all waiting changes share one fsync, without a delay"},
 	{"digest.enabled closeSessionTxn.enabled serializeLastProcessedZxid.enabled snapshot.trust.empty emulate353TTLNodes",
@@ -110,6 +111,9 @@ func (r *reader) others() {
 		s := settingOf(k)
 		switch {
 		case s == nil:
+			if meant := protectionMeant(k); meant != "" {
+				r.refuseMisnamed(k, meant, "", r.props[k])
+			}
 			r.warn("%s has no effect in this server", k)
 		case r.props[k] == "", s.off != "" && strings.EqualFold(r.props[k], s.off), strings.HasPrefix(k, "admin.") && noAdmin:
 		case s.effect == refused && r.err == nil:

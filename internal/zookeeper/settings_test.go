@@ -51,7 +51,7 @@ func TestSettingsPage(t *testing.T) {
 // TestSettings gives the server one setting of each kind at a time.
 func TestSettings(t *testing.T) {
 	r := &reader{props: map[string]string{"dataDir": "/a", "clientPort": "1"}, used: map[string]bool{}}
-	if _, err := r.parse(); err != nil {
+	if _, err := r.parse(nil); err != nil {
 		t.Fatal(err)
 	}
 	for key := range r.used {

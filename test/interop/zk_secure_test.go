@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/auth/tls"
 	zkclient "gregor/internal/zookeeper/client"
 	"gregor/internal/zookeeper/proto"
 	"gregor/internal/zookeeper/secure"
@@ -190,7 +189,7 @@ func TestZooKeeperSecureBrokers(t *testing.T) {
 			key, value, _ := strings.Cut(line, "=")
 			props[key] = value
 		}
-		dialer, err := secure.NewDialer(secure.Settings{Value: tls.Properties(props)})
+		dialer, err := secure.NewDialer(props)
 		if err != nil {
 			t.Fatal(err)
 		}

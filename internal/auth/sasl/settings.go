@@ -8,11 +8,6 @@ import (
 // LoginConfigKey names a login configuration file: a system property of Java, and a setting of gregor.
 const LoginConfigKey = "java.security.auth.login.config"
 
-// LoginConfigOf finds the login configuration file among Java's options, such as those in KAFKA_OPTS. It returns "" if there is none.
-func LoginConfigOf(javaOptions string) (path string) {
-	return strings.TrimPrefix(strings.TrimPrefix(PropertyOf(javaOptions, LoginConfigKey), "="), "file:")
-}
-
 // PropertyOf finds a system property among Java's options: the last one counts.
 func PropertyOf(javaOptions, name string) (value string) {
 	for option := range strings.FieldsSeq(javaOptions) {

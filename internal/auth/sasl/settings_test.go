@@ -6,20 +6,6 @@ import (
 	"testing"
 )
 
-func TestLoginConfigOf(t *testing.T) {
-	for options, want := range map[string]string{
-		"": "",
-		"-Xmx1g -Djava.security.auth.login.config=/etc/kafka/jaas.conf -Dx=y":      "/etc/kafka/jaas.conf",
-		"-Djava.security.auth.login.config=a -Djava.security.auth.login.config==b": "b",
-		"-Djava.security.auth.login.config=file:/etc/jaas":                         "/etc/jaas",
-		"-Djava.security.auth.login.configuration=a":                               "",
-	} {
-		if got := LoginConfigOf(options); got != want {
-			t.Errorf("%s: %q, want %q", options, got, want)
-		}
-	}
-}
-
 func TestLoginModules(t *testing.T) {
 	plain, err := ParseJAAS(PlainModule + ` required username=admin password=a user_admin=a user_alice=b;`)
 	if err != nil {

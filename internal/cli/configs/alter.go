@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/auth/sasl"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/properties"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,7 +46,7 @@ func (f *options) change(io tool.IO) (configChange, error) {
 	}
 	for _, list := range f.deleteConfig.Values() {
 		for _, key := range strings.Split(list, ",") {
-			if key = strings.TrimSpace(key); key != "" {
+			if key = strings.TrimSpace(key); key != "" && !slices.Contains(c.delete, key) {
 				c.delete = append(c.delete, key)
 			}
 		}
@@ -209,6 +211,9 @@ func (c *configsClient) alterQuotas(ctx context.Context, entities []configEntity
 	if err := c.checkQuotas(ctx, entities, entry.Ops); err != nil {
 		return err
 	}
+	if err := c.checkSeveralScram(ctx, remove, upsert); err != nil {
+		return err
+	}
 	if len(entry.Ops) > 0 {
 		results, err := c.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
 		if err != nil {
@@ -220,15 +225,57 @@ func (c *configsClient) alterQuotas(ctx context.Context, entities []configEntity
 			}
 		}
 	}
-	if len(upsert)+len(remove) > 0 {
-		results, err := c.AlterUserSCRAMs(ctx, remove, upsert)
-		if err != nil {
-			return unsupported(err, "SCRAM credentials")
+	// A request may name a user only once, so each mechanism has its own. The user keeps a credential in between.
+	for _, u := range upsert {
+		if err := c.alterScram(ctx, nil, []kadm.UpsertSCRAM{u}); err != nil {
+			return err
 		}
-		for _, r := range results {
-			if r.Err != nil {
-				return &tool.BrokerError{Code: r.Err, Message: &r.ErrMessage}
-			}
+	}
+	for _, d := range remove {
+		if err := c.alterScram(ctx, []kadm.DeleteSCRAM{d}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *configsClient) alterScram(ctx context.Context, remove []kadm.DeleteSCRAM, upsert []kadm.UpsertSCRAM) error {
+	results, err := c.AlterUserSCRAMs(ctx, remove, upsert)
+	if err != nil {
+		return unsupported(err, "SCRAM credentials")
+	}
+	for _, r := range results {
+		if r.Err != nil {
+			return &tool.BrokerError{Code: r.Err, Message: &r.ErrMessage}
+		}
+	}
+	return nil
+}
+
+// checkSeveralScram refuses several changes of a user's credentials if one of them would fail after another has been made.
+func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.DeleteSCRAM, upsert []kadm.UpsertSCRAM) error {
+	if len(remove)+len(upsert) < 2 {
+		return nil
+	}
+	for _, u := range upsert {
+		if u.Iterations < sasl.MinIterations || u.Iterations > sasl.MaxIterations {
+			return fmt.Errorf("%s has %d iterations, but must have %d to %d", u.Mechanism, u.Iterations, sasl.MinIterations, sasl.MaxIterations)
+		}
+		if slices.Contains(remove, kadm.DeleteSCRAM{User: u.User, Mechanism: u.Mechanism}) {
+			return fmt.Errorf("%s is in --add-config and in --delete-config; remove it from one", u.Mechanism)
+		}
+	}
+	if len(remove) == 0 {
+		return nil
+	}
+	user := remove[0].User
+	described, err := c.DescribeUserSCRAMs(ctx, user)
+	if err != nil {
+		return nil // the first change gets the same error, unless this client only lacks the permission to describe
+	}
+	for _, d := range remove {
+		if !slices.ContainsFunc(described[user].CredInfos, func(i kadm.CredInfo) bool { return i.Mechanism == d.Mechanism }) {
+			return fmt.Errorf("user %s has no credential of %s; nothing was changed", user, d.Mechanism)
 		}
 	}
 	return nil
@@ -299,6 +346,9 @@ func parseScram(user string, mechanism kadm.ScramMechanism, text string) (kadm.U
 	var ok bool
 	if u.Password, ok = strings.CutPrefix(strings.TrimSpace(rest), "password="); !ok || u.Password == "" {
 		return u, errors.New("write a SCRAM credential as [iterations=8192,password=...]; iterations is optional")
+	}
+	if shown, found := properties.Placeholder(u.Password); found {
+		return u, fmt.Errorf("the password of %s has the placeholder %s, which nothing has replaced; a shell replaces none between single quotes", mechanism, shown)
 	}
 	return u, nil
 }

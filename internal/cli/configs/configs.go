@@ -25,6 +25,12 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
+	if f.zookeeper.Seen() {
+		return f.runOnZooKeeper(ctx, io, entities)
+	}
+	if f.zookeeperTLS.Seen() {
+		return errors.New("Only the --zookeeper option can be used with the --zk-tls-config-file option.") //nolint:staticcheck // Kafka's words
+	}
 	switch both := f.connection.Bootstrap.Seen() && f.connection.Direct(); {
 	case both:
 		return errors.New("Only one of --bootstrap-server or --bootstrap-controller can be specified")

@@ -5,5 +5,6 @@
 //	alter.go          --alter
 //	describe.go       --describe
 //	quotas.go         quotas and SCRAM credentials
+//	zookeeper.go      --zookeeper
 //	clientmetrics.go  kafka-client-metrics
 package configs

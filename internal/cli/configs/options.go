@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/zkadmin"
 )
 
 // options are the options of kafka-configs.
@@ -17,6 +18,7 @@ type options struct {
 	describe, alter, all                  *tool.Flag
 	entityType, entityName, entityDefault *tool.Flag
 	addConfig, addFile, deleteConfig      *tool.Flag
+	zookeeper, zookeeperTLS               *tool.Flag
 	short                                 []entityFlag
 }
 
@@ -42,6 +44,8 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 		"kafka-configs.sh --bootstrap-controller localhost:9093 --alter --broker 2 --delete-config leader.replication.throttled.rate,follower.replication.throttled.rate",
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
+	f.zookeeper = f.String("zookeeper", "host:port[/path]", "Work in ZooKeeper itself: for SCRAM users and settings of brokers, also before the brokers start.")
+	f.zookeeperTLS = zkadmin.TLSFileFlag(flags)
 	f.describe = f.Switch("describe", "Show settings.")
 	f.alter = f.Switch("alter", "Change settings.")
 	f.all = f.Switch("all", "With --describe: show defaults too.")

@@ -134,7 +134,7 @@ func zookeepersAmong(all []process.Running) (found []runningServer) {
 		if f, err := parseZookeeperStart(rest); err == nil {
 			s.file = p.Path(f.file)
 		}
-		if c, err := zookeeper.ParseConfig(s.file, ""); err == nil {
+		if c, err := zookeeper.ParseConfig(s.file, nil); err == nil {
 			port := c.ClientPort
 			if c.Secure.Only {
 				port = c.Secure.Port

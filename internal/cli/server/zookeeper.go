@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config/jvm"
 	"gregor/internal/logging"
 	"gregor/internal/zookeeper"
 )
@@ -132,7 +133,7 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 		fmt.Fprintln(io.Err, "zookeeper-server-start:", err)
 		return code
 	}
-	c, err := zookeeper.ParseConfig(f.file, os.Getenv("KAFKA_OPTS"))
+	c, err := zookeeper.ParseConfig(f.file, jvm.Read(jvm.ZooKeeperServer, os.Getenv))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fail(zookeeperBadConfig, errors.New(tool.NoSuchFile(f.file, "zookeeper.properties")))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	gozk "github.com/go-zookeeper/zk"
 )
 
 // Options are the settings of a Client. For all fields except Connect, the zero value means Kafka's default.
@@ -20,7 +22,8 @@ type Options struct {
 	SessionTimeout    time.Duration                                            // zookeeper.session.timeout.ms; ZooKeeper may change it
 	ConnectionTimeout time.Duration                                            // zookeeper.connection.timeout.ms: how long Connect waits; 0: SessionTimeout
 	MaxInFlight       int                                                      // zookeeper.max.in.flight.requests
-	OwnZnodes         bool                                                     // zookeeper.set.acl: only this user may change the znodes that are created
+	OwnZnodes         bool                                                     // zookeeper.set.acl: a new cluster is protected, and an open one becomes so
+	Identified        bool                                                     // Dial logs in or shows a certificate
 	Dial              func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
 	Logger            *slog.Logger
 	Now               func() time.Time // for timestamps in znodes
@@ -66,6 +69,9 @@ type Client struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+
+	creating sync.RWMutex // is held for reading while a request creates znodes
+	owners   []gozk.ACL   // of new znodes; nil: they are open
 
 	mu      sync.Mutex
 	current *session
@@ -120,6 +126,9 @@ func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Contex
 		}
 		err = s.await(limit)
 		if err == nil {
+			err = s.readOwners(limit)
+		}
+		if err == nil {
 			err = prepare(c, limit)
 		}
 		if err != nil && limit.Err() != nil {
@@ -141,6 +150,19 @@ func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Contex
 	}
 	return fmt.Errorf("ZooKeeper does not answer at %s within %v (zookeeper.connection.timeout.ms); start it, or correct zookeeper.connect%s",
 		strings.Join(c.hosts, ","), c.o.ConnectionTimeout, text)
+}
+
+// inSession calls f, and again if its session ends.
+func (c *Client) inSession(ctx context.Context, f func(*session) error) error {
+	for {
+		s, err := c.live(ctx)
+		if err == nil {
+			err = f(s)
+		}
+		if !errors.Is(err, errSessionOver) {
+			return err
+		}
+	}
 }
 
 func (c *Client) lastError() error {

@@ -12,12 +12,15 @@ import (
 // kafkaPaths are the persistent znodes that Kafka 3.9 creates at the start (ZkData.PersistentZkPaths, and the kinds
 // of configuration).
 var kafkaPaths = []string{
-	"/consumers", brokerIDsPath, topicsPath, "/config/changes", "/admin/delete_topics", seqIDPath, "/isr_change_notification",
+	"/consumers", brokerIDsPath, topicsPath, changesPath, deleteTopicsPath, seqIDPath, "/isr_change_notification",
 	"/latest_producer_id_block", "/log_dir_event_notification",
-	"/config/topics", "/config/clients", "/config/users", "/config/brokers", "/config/ips",
+	"/config/topics", "/config/clients", usersPath, brokerConfigsPath, "/config/ips",
 }
 
 const (
+	configsPath         = "/config"
+	usersPath           = configsPath + "/users"
+	brokerConfigsPath   = configsPath + "/brokers"
 	brokerIDsPath       = "/brokers/ids"
 	topicsPath          = "/brokers/topics"
 	seqIDPath           = "/brokers/seqid"
@@ -42,6 +45,14 @@ func (c *Client) prepare(ctx context.Context) error {
 	}
 	if err := c.prepareLog(ctx, s); err != nil {
 		return err
+	}
+	if err := s.readOwners(ctx); err != nil { // another broker may have created the log
+		return err
+	}
+	if c.o.OwnZnodes {
+		if err := s.checkEnforcement(ctx); err != nil {
+			return err
+		}
 	}
 	for _, p := range kafkaPaths {
 		if err := s.ensure(ctx, p, nil); err != nil {

@@ -8,8 +8,8 @@
 //
 // A Client is a connection that survives sessions. An Engine is the journal on top of it. This package also maintains
 // the znodes of Apache Kafka 3.9, in its JSON format, for people and tools: Client writes the cluster id and the
-// brokers, Engine the controller and its epoch, Mirror the topics and configurations. Only registrations and
-// elections are read back from them.
+// brokers, Engine the controller and its epoch, Mirror the topics and configurations. Only registrations,
+// elections, orders and the changes of kafka-configs --zookeeper are read back from them.
 //
 // The caller must close an Engine and its Mirror before the Client.
 //
@@ -18,7 +18,11 @@
 //	layout.go                                      the znodes of the log
 //	client.go, session.go, hosts.go, ops.go        the connection and its sessions
 //	rewatch.go                                     watches after a reconnect
-//	acl.go                                         who may read and change znodes
+//	acl.go                                         who may read and change new znodes
+//	protect.go, protect_brokers.go                 changing the ACLs of existing znodes, and when that locks no broker out
+//	protect_loop.go                                a broker with zookeeper.set.acl does so by itself
+//	config_changes.go                              what kafka-configs --zookeeper has written goes into the log
+//	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration
 //	contact.go                                     how long the client has been connected
 //	engine.go, loop.go, elect.go                   a member of the log, and elections
 //	write.go, follow.go, snapshot.go, sweep.go     writing, reading and cleaning up the log

@@ -114,6 +114,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err != nil {
 			return err
 		}
+		if err := s.readOwners(e.ctx); err != nil { // after the epoch: see deposeController
+			return err
+		}
 		n, err := s.get(e.ctx, headPath)
 		if err != nil {
 			return e.explain(headPath, err)

@@ -280,6 +280,15 @@ func (e *Engine) await(ctx context.Context, holds func() bool) error {
 	}
 }
 
+// signalLead returns a channel that gets a signal whenever this node becomes the leader.
+func (e *Engine) signalLead() chan struct{} {
+	led := make(chan struct{}, 1)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.onLead = append(e.onLead, func() { wakeUp(led) })
+	return led
+}
+
 // leading returns the fence for this node's writes, or nil if it does not lead.
 func (e *Engine) leading() *fence {
 	e.mu.Lock()

@@ -47,19 +47,6 @@ func OpenMigration(ctx context.Context, o Options) (*Migration, error) {
 // Close ends the session. After a freeze without an import, Apache Kafka then elects a controller.
 func (m *Migration) Close() { m.c.Close() }
 
-// inSession calls f, and again if its session ends.
-func (m *Migration) inSession(ctx context.Context, f func(*session) error) error {
-	for {
-		s, err := m.c.live(ctx)
-		if err == nil {
-			err = f(s)
-		}
-		if !errors.Is(err, errSessionOver) {
-			return err
-		}
-	}
-}
-
 // find reads a znode. Its stat is nil if it does not exist.
 func (s *session) find(ctx context.Context, p string) (znode, error) {
 	n, err := s.get(ctx, p)
@@ -90,7 +77,7 @@ type MigrationState struct {
 
 // State reads the state.
 func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
-	err = m.inSession(ctx, func(s *session) (err error) {
+	err = m.c.inSession(ctx, func(s *session) (err error) {
 		st = MigrationState{Phase: PhaseNone, s: s}
 		var id znode
 		// The epoch comes before /controller: see campaign.

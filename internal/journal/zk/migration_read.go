@@ -19,7 +19,7 @@ type Znodes map[string]Znode
 // Read reads the znodes in which Apache Kafka keeps its state. earlier is nil, or what Read has returned during the
 // same freeze. The states of partitions are taken from it: they are most of the znodes, and only a controller changes them.
 func (m *Migration) Read(ctx context.Context, earlier Znodes) (all Znodes, err error) {
-	err = m.inSession(ctx, func(s *session) error {
+	err = m.c.inSession(ctx, func(s *session) error {
 		all = Znodes{}
 		for p, n := range earlier {
 			if isPartitionState(p) {

@@ -33,7 +33,7 @@ func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, er
 		return MigrationState{}, err
 	}
 	var st MigrationState
-	err = m.inSession(ctx, func(*session) (err error) {
+	err = m.c.inSession(ctx, func(*session) (err error) {
 		st, err = m.change(ctx, func(st MigrationState) (ops, error) {
 			if st.Phase == PhaseNone || st.Phase == PhaseDone {
 				return nil, nil
@@ -56,7 +56,7 @@ func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, er
 // Standbys returns the standbys by broker id. Of two with the same id it returns the one that wrote last: the session of
 // a killed process lasts for a while.
 func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err error) {
-	err = m.inSession(ctx, func(s *session) error {
+	err = m.c.inSession(ctx, func(s *session) error {
 		all = map[int32]Standby{}
 		written := map[int32]int64{}
 		names, err := s.list(ctx, standbysPath)
@@ -83,7 +83,7 @@ func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err er
 
 // HasStarted reports whether a standby has become a broker. It stays a standby until its start has succeeded or failed.
 func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, err error) {
-	err = m.inSession(ctx, func(s *session) error {
+	err = m.c.inSession(ctx, func(s *session) error {
 		if stat, err := s.exists(ctx, b.path()); err != nil || stat != nil {
 			return err
 		}

@@ -8,20 +8,25 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
 )
 
 // Mirror writes the metadata to Kafka 3.9's znodes for people and tools: /brokers/topics, the states of partitions
 // and /config. Only the mirror of the active controller writes. It uses the leader's fence and its own goroutine, and
 // writes only the newest state. After a failure it warns and retries. Nothing else reads these znodes, except the
-// mirror itself, once, when its node becomes the controller.
+// mirror itself: when its node becomes the controller, and when kafka-configs --zookeeper has written into them.
 type Mirror struct {
-	e      *Engine
-	log    *slog.Logger
-	ctx    context.Context
-	cancel context.CancelFunc
-	wake   chan struct{}
-	done   chan struct{}
-	orders sync.WaitGroup // see RunOrders
+	e       *Engine
+	log     *slog.Logger
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wake    chan struct{}
+	done    chan struct{}
+	helpers sync.WaitGroup // see RunOrders and ProtectZnodes
+
+	changesApplied     chan struct{} // closed by noteChangesApplied
+	noteChangesApplied func()
 
 	mu      sync.Mutex // is locked before Engine.mu
 	image   *metadata.Image
@@ -29,11 +34,16 @@ type Mirror struct {
 	configs map[metadata.ConfigResource]struct{}
 	clients bool            // quotas or SCRAM credentials have changed
 	settled *metadata.Image // newest image that is completely written
+	stale   bool            // somebody has changed the znodes
+	store   ConfigStore     // see ApplyConfigChanges
 
 	// Only the goroutine uses the following fields.
 	written *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
 	under   *fence          // the fence under which it was written
 	warned  map[string]struct{}
+
+	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
+	changesUnder *fence            // the fence under which the watch was set
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -42,6 +52,8 @@ var _ metadata.Publisher = (*Mirror)(nil)
 func NewMirror(e *Engine) *Mirror {
 	m := &Mirror{e: e, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
+	m.changesApplied = make(chan struct{})
+	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	e.mu.Lock()
 	e.onLead = append(e.onLead, m.signal)
@@ -74,10 +86,24 @@ func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 func (m *Mirror) Close() {
 	m.cancel()
 	<-m.done
-	m.orders.Wait()
+	m.helpers.Wait()
 }
 
 func (m *Mirror) signal() { wakeUp(m.wake) }
+
+func (m *Mirror) currentImage() *metadata.Image {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.image
+}
+
+// rewrite has the mirror compare all znodes with the metadata.
+func (m *Mirror) rewrite() {
+	m.mu.Lock()
+	m.stale = true
+	m.mu.Unlock()
+	m.signal()
+}
 
 // forgetChanges resets the collected changes. The caller must hold m.mu.
 func (m *Mirror) forgetChanges() {
@@ -92,6 +118,8 @@ func (m *Mirror) run() {
 	for {
 		select {
 		case <-m.wake:
+		case <-m.changes:
+			m.changes = nil
 		case <-m.ctx.Done():
 			return
 		}
@@ -99,6 +127,9 @@ func (m *Mirror) run() {
 		switch {
 		case err == nil:
 			pause = time.Second
+			continue
+		case errors.Is(err, errChangesWaiting):
+			m.written = nil // the watch starts the next step
 			continue
 		case ended(err) || errors.Is(err, errLost):
 			m.written = nil // Lead is called when this node leads again
@@ -124,12 +155,23 @@ func (m *Mirror) step() error {
 		return nil
 	}
 	m.mu.Lock()
-	image, topics, configs, clients := m.image, m.topics, m.configs, m.clients
-	m.forgetChanges()
+	image, store := m.image, m.store
 	m.mu.Unlock()
 	if image == nil {
 		return nil
 	}
+	if store.Write != nil && (m.changes == nil || m.changesUnder != f) {
+		if err := m.applyChanges(f, store); err != nil {
+			return err
+		}
+	}
+	m.mu.Lock()
+	image, topics, configs, clients := m.image, m.topics, m.configs, m.clients
+	m.forgetChanges()
+	if m.stale {
+		m.written, m.stale = nil, false
+	}
+	m.mu.Unlock()
 	w := &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx}
 	var err error
 	if m.written == nil || m.under != f {

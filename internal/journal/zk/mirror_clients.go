@@ -40,9 +40,7 @@ func clientConfigs(image *metadata.Image) map[string][]byte {
 	}
 	for r := range image.ScramCredentials() {
 		if mechanism := scramNames[r.Mechanism]; mechanism != "" {
-			b64 := base64.StdEncoding.EncodeToString
-			set("/config/users/"+entityName(&r.Name), mechanism,
-				fmt.Sprintf("salt=%s,stored_key=%s,server_key=%s,iterations=%d", b64(r.Salt), b64(r.StoredKey), b64(r.ServerKey), r.Iterations))
+			set(usersPath+"/"+entityName(&r.Name), mechanism, scramText(r))
 		}
 	}
 	nodes := make(map[string][]byte, len(values))
@@ -58,6 +56,38 @@ func clientConfigs(image *metadata.Image) map[string][]byte {
 }
 
 var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
+
+func scramText(r *metadata.UserScramCredentialRecord) string {
+	return ScramText(r.Salt, r.StoredKey, r.ServerKey, r.Iterations)
+}
+
+// ScramText returns a credential as it is in the znode of a user.
+func ScramText(salt, storedKey, serverKey []byte, iterations int32) string {
+	b64 := base64.StdEncoding.EncodeToString
+	return fmt.Sprintf("salt=%s,stored_key=%s,server_key=%s,iterations=%d", b64(salt), b64(storedKey), b64(serverKey), iterations)
+}
+
+// ParseScramCredential reads what ScramText writes.
+func ParseScramCredential(user string, mechanism int8, text string) (*metadata.UserScramCredentialRecord, error) {
+	fields := map[string]string{}
+	for field := range strings.SplitSeq(text, ",") {
+		key, value, _ := strings.Cut(field, "=")
+		fields[key] = value
+	}
+	iterations, err := strconv.ParseInt(fields["iterations"], 10, 32)
+	valid := err == nil && iterations > 0
+	decode := func(key string) []byte {
+		b, err := base64.StdEncoding.DecodeString(fields[key])
+		valid = valid && err == nil && len(b) > 0
+		return b
+	}
+	r := &metadata.UserScramCredentialRecord{Name: user, Mechanism: mechanism,
+		Salt: decode("salt"), StoredKey: decode("stored_key"), ServerKey: decode("server_key"), Iterations: int32(iterations)}
+	if !valid {
+		return nil, fmt.Errorf("the credential of %s is invalid; set the password again with kafka-configs", scramNames[mechanism])
+	}
+	return r, nil
+}
 
 // quotaPath returns the znode of an entity, or "" if Kafka 3.9 does not support it.
 func quotaPath(entity []metadata.QuotaEntity) string {
@@ -81,12 +111,19 @@ func quotaPath(entity []metadata.QuotaEntity) string {
 	return ""
 }
 
-// entityName encodes a name like Java's URLEncoder, except for spaces.
+// DefaultEntity names the znode that is for all brokers, users, clients or addresses.
+const DefaultEntity = "<default>"
+
 func entityName(name *string) string {
 	if name == nil {
-		return "<default>"
+		return DefaultEntity
 	}
-	return strings.NewReplacer("+", "%20", "~", "%7E").Replace(url.QueryEscape(*name))
+	return EntityName(*name)
+}
+
+// EntityName encodes the name of a user or a client like Java's URLEncoder, except for spaces.
+func EntityName(name string) string {
+	return strings.NewReplacer("+", "%20", "~", "%7E").Replace(url.QueryEscape(name))
 }
 
 // quotaText formats the value of a quota. Kafka stores some of them as integers.
@@ -130,6 +167,9 @@ func (w *mirrorWrite) reconcileClients(image *metadata.Image) error {
 		if err := w.gather(parent, there); err != nil {
 			return err
 		}
+	}
+	if err := w.m.checkNoChanges(); err != nil {
+		return err
 	}
 	return w.follow(there, clientConfigs(image))
 }

@@ -78,7 +78,7 @@ func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	case r.Kind == metadata.TopicConfig && r.Name != "":
 		return "/config/topics/" + r.Name, true
 	case r.Kind == metadata.BrokerConfig && r.Name == "":
-		return "/config/brokers/<default>", true
+		return brokerConfigsPath + "/" + DefaultEntity, true
 	case r.Kind == metadata.BrokerConfig:
 		return "/config/brokers/" + r.Name, true
 	}
@@ -359,6 +359,9 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 			found[i] = n.data
 			return err
 		}); err != nil {
+			return err
+		}
+		if err := w.m.checkNoChanges(); err != nil {
 			return err
 		}
 		for i, name := range names {

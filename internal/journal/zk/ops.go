@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -82,17 +83,37 @@ func (s *session) children(ctx context.Context, p string) ([]string, error) {
 	})
 }
 
+// childrenW is children with a watch on the list.
+func (s *session) childrenW(ctx context.Context, p string) ([]string, <-chan gozk.Event, error) {
+	type found struct {
+		names []string
+		watch <-chan gozk.Event
+	}
+	f, err := ask(ctx, s, func() (f found, err error) {
+		f.names, _, f.watch, err = s.conn.ChildrenW(s.c.path(p))
+		return f, err
+	})
+	return f.names, f.watch, err
+}
+
 // ensure creates a persistent znode and its parents if they do not exist.
 func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 	create := func() error {
 		err := s.retry(ctx, func() error {
 			return s.do(ctx, func() error {
+				s.c.creating.RLock()
+				defer s.c.creating.RUnlock()
 				_, err := s.conn.Create(s.c.path(p), data, 0, s.c.acl(p))
 				return err
 			})
 		})
 		if errors.Is(err, gozk.ErrNodeExists) {
 			return nil
+		}
+		if errors.Is(err, gozk.ErrNoAuth) { // ZooKeeper checks the ACL of the parent first
+			if stat, other := s.exists(ctx, p); stat != nil || errors.Is(other, gozk.ErrNoAuth) {
+				return nil
+			}
 		}
 		return err
 	}
@@ -108,9 +129,14 @@ func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 // ops are the operations of a multi.
 type ops []any
 
-func (s *session) create(p string, data []byte, flags int32) any {
-	return &gozk.CreateRequest{Path: s.c.path(p), Data: data, Acl: s.c.acl(p), Flags: flags}
+// creation is an operation that creates a znode. It gets its ACL when it is sent.
+type creation struct {
+	path  string
+	data  []byte
+	flags int32
 }
+
+func (s *session) create(p string, data []byte, flags int32) any { return creation{p, data, flags} }
 
 func (s *session) set(p string, data []byte, version int32) any {
 	return &gozk.SetDataRequest{Path: s.c.path(p), Data: data, Version: version}
@@ -128,7 +154,15 @@ func (s *session) check(p string, version int32) any {
 func (s *session) try(ctx context.Context, o ops) (results []gozk.MultiResponse, err error) {
 	var got []gozk.MultiResponse
 	err = s.do(ctx, func() (err error) {
-		got, err = s.conn.Multi(o...)
+		s.c.creating.RLock()
+		defer s.c.creating.RUnlock()
+		requests := slices.Clone(o)
+		for i, op := range o {
+			if n, ok := op.(creation); ok {
+				requests[i] = &gozk.CreateRequest{Path: s.c.path(n.path), Data: n.data, Acl: s.c.acl(n.path), Flags: n.flags}
+			}
+		}
+		got, err = s.conn.Multi(requests...)
 		return err
 	})
 	if err == nil {

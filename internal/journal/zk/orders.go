@@ -19,6 +19,7 @@ import (
 // Up to Kafka 3.9, people and tools can give the controller orders by writing znodes below /admin. The active
 // controller carries them out and then deletes the znodes.
 const (
+	adminPath        = "/admin"
 	deleteTopicsPath = "/admin/delete_topics" // one child for each topic
 	reassignPath     = "/admin/reassign_partitions"
 	electPath        = "/admin/preferred_replica_election"
@@ -33,6 +34,7 @@ type orders struct {
 	ask     Ask
 	f       *fence
 	started map[partitionID]struct{} // reassignments started under f
+	trusted bool                     // only owners of the znodes can have written the orders, or nobody has asked for that
 }
 
 type partitionID struct {
@@ -54,14 +56,9 @@ type orderList struct {
 
 // RunOrders starts to carry out the orders below /admin. It stops when the mirror is closed.
 func (m *Mirror) RunOrders(ask Ask) {
-	led := make(chan struct{}, 1)
-	m.e.mu.Lock()
-	m.e.onLead = append(m.e.onLead, func() {
-		wakeUp(led)
-	})
-	m.e.mu.Unlock()
-	led <- struct{}{} // it may already be the leader
-	m.orders.Go(func() {
+	led := m.e.signalLead()
+	wakeUp(led) // it may already be the leader
+	m.helpers.Go(func() {
 		for {
 			select {
 			case <-led:
@@ -69,7 +66,7 @@ func (m *Mirror) RunOrders(ask Ask) {
 				return
 			}
 			for f := m.e.leading(); f != nil && m.ctx.Err() == nil; f = m.e.leading() {
-				o := &orders{m: m, ask: ask, f: f, started: map[partitionID]struct{}{}}
+				o := &orders{m: m, ask: ask, f: f, started: map[partitionID]struct{}{}, trusted: !m.e.c.o.OwnZnodes}
 				err := o.serve()
 				if ended(err) || errors.Is(err, errLost) {
 					break
@@ -101,7 +98,10 @@ func (o *orders) serve() error {
 			return errLost
 		}
 		var err error
-		if deletions == nil {
+		if !o.trusted && (deletions == nil || elections == nil || reassignments == nil) {
+			err = o.checkTrust()
+		}
+		if err == nil && deletions == nil {
 			deletions, err = o.deleteTopics()
 		}
 		if err == nil && elections == nil {
@@ -132,28 +132,63 @@ func (o *orders) serve() error {
 	}
 }
 
+const ordersDropped = "requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools"
+
+// checkTrust finds out whether the orders that are read from now on come from an owner of the znodes.
+func (o *orders) checkTrust() error {
+	st, err := o.f.s.readProtection(o.m.ctx)
+	o.trusted = err == nil && !st.ordersOpen
+	return err
+}
+
+// drop deletes all orders without carrying them out.
+func (o *orders) drop() error {
+	dropped, err := o.f.s.dropOrders(o.m.ctx)
+	if len(dropped) > 0 {
+		o.m.log.Warn(ordersDropped, "znodes", Examples(dropped))
+	}
+	return err
+}
+
+// dropOrders deletes all orders, and returns their full paths.
+func (s *session) dropOrders(ctx context.Context) (dropped []string, err error) {
+	names, err := s.list(ctx, deleteTopicsPath)
+	if err != nil {
+		return nil, err
+	}
+	paths := []string{reassignPath, electPath}
+	for _, name := range names {
+		paths = append(paths, path.Join(deleteTopicsPath, name))
+	}
+	for _, p := range paths {
+		existed, err := s.removeTree(ctx, p)
+		if err != nil {
+			return dropped, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+		}
+		if existed {
+			dropped = append(dropped, s.c.path(p))
+		}
+	}
+	return dropped, nil
+}
+
 // deleteTopics deletes the topics with a znode below deleteTopicsPath.
 func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
-	type found struct {
-		names []string
-		watch <-chan gozk.Event
+	names, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
+	if err != nil || len(names) == 0 {
+		return watch, err
 	}
-	s := o.f.s
-	there, err := ask(o.m.ctx, s, func() (n found, err error) {
-		n.names, _, n.watch, err = s.conn.ChildrenW(s.c.path(deleteTopicsPath))
-		return n, err
-	})
-	if err != nil || len(there.names) == 0 {
-		return there.watch, err
+	if !o.trusted {
+		return watch, o.drop()
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version = 6
-	for _, name := range there.names {
+	for _, name := range names {
 		t := kmsg.NewDeleteTopicsRequestTopic()
 		t.Topic = &name
 		req.Topics = append(req.Topics, t)
 	}
-	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", there.names)
+	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", names)
 	resp, err := o.ask(o.m.ctx, req)
 	if err != nil {
 		return nil, err
@@ -170,7 +205,7 @@ func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 		}
 		done = append(done, path.Join(deleteTopicsPath, *t.Topic))
 	}
-	return there.watch, o.m.e.deleteAll(o.m.ctx, o.f, done)
+	return watch, o.m.e.deleteAll(o.m.ctx, o.f, done)
 }
 
 // refused reports whether retrying would result in the same error.
@@ -185,11 +220,14 @@ func answerText(code int16, message *string) string {
 	return fmt.Sprint(kerr.ErrorForCode(code))
 }
 
-// read reads the list in a znode and sets a watch, even if the znode does not exist. Then n.stat is nil. list is nil
-// if the data is invalid.
+// read reads the list in a znode and sets a watch, even if the znode does not exist. Then n.stat is nil, as it is
+// for an order that is dropped. list is nil if the data is invalid.
 func (o *orders) read(p string) (n znode, list *orderList, err error) {
 	for {
 		n, err = o.f.s.getW(o.m.ctx, p)
+		if err == nil && !o.trusted {
+			return znode{watch: n.watch}, nil, o.drop()
+		}
 		if err == nil {
 			list = &orderList{}
 			if err := json.Unmarshal(n.data, list); err != nil {
@@ -261,9 +299,7 @@ func (o *orders) reassign(wanted bool) (watch <-chan gozk.Event, pending bool, e
 	if err := o.beginReassignments(begin); err != nil {
 		return nil, false, err
 	}
-	o.m.mu.Lock()
-	image := o.m.image
-	o.m.mu.Unlock()
+	image := o.m.currentImage()
 	left := slices.DeleteFunc(slices.Clone(list.Partitions), func(p ordered) bool { return !isReassigning(image, p) })
 	switch {
 	case len(left) == 0:

@@ -120,6 +120,9 @@ const registerAgain = 5 * time.Second
 // that process is running.
 func (c *Client) register(ctx context.Context, s *session, r *registration, patience time.Duration) error {
 	p := brokerPath(r.info.ID)
+	if err := s.readOwners(ctx); err != nil {
+		return err
+	}
 	if err := s.ensure(ctx, brokerIDsPath, nil); err != nil {
 		return err
 	}

@@ -318,7 +318,10 @@ func (s *session) do(ctx context.Context, f func() error) error {
 			return errSessionOver
 		}
 		if errors.Is(err, gozk.ErrNoAuth) {
-			return fmt.Errorf("%w: the ACLs of a znode do not allow it to this broker; it must log in at ZooKeeper as the user, or with the name of the certificate, that owns the znodes", err)
+			return fmt.Errorf("%w: the ACLs of a znode do not allow it to this process; it must log in at ZooKeeper as the user, or with the name of the certificate, that owns the znodes", err)
+		}
+		if errors.Is(err, gozk.ErrInvalidACL) {
+			return fmt.Errorf("%w: ZooKeeper does not know who this process is, so it cannot own znodes; the server needs authProvider.sasl for a login, and must ask for certificates (ssl.clientAuth)", err)
 		}
 		return err
 	case <-s.over:

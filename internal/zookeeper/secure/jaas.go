@@ -1,12 +1,14 @@
 package secure
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
+	"gregor/internal/auth/loginconfig"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/properties"
 )
 
 // Sections of a login configuration file.
@@ -15,34 +17,42 @@ const (
 	ClientSection = "Client"
 )
 
-const digestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
+// inlineKey is a setting with the login module of a client, which then needs no file.
+const inlineKey = "zookeeper.sasl.jaas.config"
 
-// section reads the login modules of a section. It returns none if the file does not have it.
-func section(file, name string) ([]sasl.LoginModule, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", sasl.LoginConfigKey, err)
+// section reads the login modules of a section. props has the properties of Java.
+func section(props map[string]string, name string) (modules []sasl.LoginModule, where string, err error) {
+	if modules, where, err = loginconfig.Section(props, name); err != nil {
+		return nil, "", err
 	}
-	sections, err := sasl.ParseJAASFile(string(text))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	for _, m := range sections[name] {
-		if strings.HasSuffix(m.Class, ".Krb5LoginModule") {
-			return nil, fmt.Errorf("%s, section %s: Kerberos is not supported; use %s", file, name, digestModule)
-		}
-		if m.Class != digestModule {
-			return nil, fmt.Errorf("%s, section %s: the login module must be %s", file, name, digestModule)
+	for _, m := range modules {
+		if err := checkModule(m); err != nil {
+			return nil, "", fmt.Errorf("%s: %w", where, err)
 		}
 	}
-	return sections[name], nil
+	return modules, where, nil
 }
 
-// Users reads the passwords of a server's users from a section of a login configuration file: the options
-// user_NAME="password". The map is nil if the file does not have the section.
-func Users(file, name string) (map[string]string, error) {
-	modules, err := section(file, name)
-	if err != nil || modules == nil {
+// checkModule also accepts Kafka's PlainLoginModule. It holds a user and a password in the same way, and many guides use it.
+func checkModule(m sasl.LoginModule) error {
+	if strings.HasSuffix(m.Class, ".Krb5LoginModule") {
+		return fmt.Errorf("a login at ZooKeeper with Kerberos is not supported; use %s", sasl.DigestModule)
+	}
+	if m.Class != sasl.DigestModule && m.Class != sasl.PlainModule {
+		return fmt.Errorf("the login module must be %s", sasl.DigestModule)
+	}
+	return nil
+}
+
+// IsAbsent reports whether an error says only that there is no such section, or no login configuration at all.
+func IsAbsent(err error) bool {
+	return errors.Is(err, loginconfig.ErrNoFile) || errors.Is(err, loginconfig.ErrNoSection)
+}
+
+// Users reads the passwords of a server's users from a section of the login configuration: the options user_NAME="password".
+func Users(props map[string]string, name string) (map[string]string, error) {
+	modules, _, err := section(props, name)
+	if err != nil {
 		return nil, err
 	}
 	users := map[string]string{}
@@ -56,18 +66,42 @@ func Users(file, name string) (map[string]string, error) {
 	return users, nil
 }
 
-// Credentials reads the user and password that a client logs in with. They are nil if the file does not have the
-// section.
-func Credentials(file, name string) (*sasl.Credentials, error) {
-	modules, err := section(file, name)
-	if err != nil || modules == nil {
+// credentials reads the user and password that a client logs in with. They are nil if nothing names any.
+func (p clientProperties) credentials() (*sasl.Credentials, error) {
+	if text := p.text(inlineKey); text != "" {
+		return inlineCredentials(text)
+	}
+	named := p.text("zookeeper.sasl.clientconfig")
+	modules, where, err := section(p, cmp.Or(named, ClientSection))
+	switch {
+	case errors.Is(err, loginconfig.ErrNoFile) && (named == "" || named == ClientSection), errors.Is(err, loginconfig.ErrNoSection) && named == "":
+		return nil, nil
+	case IsAbsent(err):
+		return nil, fmt.Errorf("zookeeper.sasl.clientconfig=%s: %w", named, err)
+	case err != nil:
 		return nil, err
 	}
-	c := sasl.Credentials{User: modules[0].Options["username"], Password: modules[0].Options["password"]}
+	return credentialsOf(modules[0], where)
+}
+
+func inlineCredentials(text string) (*sasl.Credentials, error) {
+	m, err := sasl.ParseJAAS(text)
+	if err == nil {
+		err = checkModule(m)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", inlineKey, err)
+	}
+	if shown, found := properties.Placeholder(m.Options["password"]); found {
+		return nil, fmt.Errorf("%s: the password has the placeholder %s, which nothing has replaced", inlineKey, shown)
+	}
+	return credentialsOf(m, inlineKey)
+}
+
+func credentialsOf(m sasl.LoginModule, where string) (*sasl.Credentials, error) {
+	c := sasl.Credentials{User: m.Options["username"], Password: m.Options["password"]}
 	if c.User == "" || c.Password == "" {
-		return nil, fmt.Errorf("%s, section %s: %w", file, name, errNoUser)
+		return nil, fmt.Errorf(`%s: the login module has no username and password, such as username="kafka" password="..."`, where)
 	}
 	return &c, nil
 }
-
-var errNoUser = errors.New(`the login module has no username and password, such as username="kafka" password="..."`)

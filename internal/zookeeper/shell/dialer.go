@@ -1,28 +1,21 @@
 package shell
 
 import (
+	"os"
+
 	"gregor/internal/cli/tool"
+	"gregor/internal/config/jvm"
 	"gregor/internal/zookeeper/secure"
 )
 
-// newDialer reads the settings of TLS, with Kafka's names, from a file, "" for none. A file alone asks for TLS. javaOptions
-// may name a login configuration.
-func newDialer(file, javaOptions string) (*secure.Dialer, error) {
-	props := map[string]string{}
+// newDialer reads the settings of TLS, with Kafka's names, from a file, "" for none, and Java's options from the environment.
+func newDialer(file string) (*secure.Dialer, error) {
+	var props map[string]string
 	if file != "" {
-		read, err := tool.LoadProperties(file)
-		if err != nil {
+		var err error
+		if props, err = tool.LoadProperties(file); err != nil {
 			return nil, err
 		}
-		props = read
-		if _, ok := props["zookeeper.ssl.client.enable"]; !ok {
-			props["zookeeper.ssl.client.enable"] = "true"
-		}
 	}
-	settings := secure.Settings{Value: func(key string) (string, bool) {
-		value, ok := props[key]
-		return value, ok
-	}}
-	settings.AddJavaOptions(javaOptions)
-	return secure.NewDialer(settings)
+	return secure.NewToolDialer(props, jvm.Read(jvm.ZooKeeperShell, os.Getenv))
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"net"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -160,9 +159,12 @@ func run(ctx context.Context, args []string, io tool.IO) int {
 		return 1
 	}
 	s := &shell{io: io, flags: f, server: f.server, watches: true, quiet: f.output != ""}
-	if s.dialer, err = newDialer(f.tlsFile, os.Getenv("KAFKA_OPTS")); err != nil {
+	if s.dialer, err = newDialer(f.tlsFile); err != nil {
 		fmt.Fprintln(io.Err, "Error:", err)
 		return 1
+	}
+	for _, warning := range s.dialer.Warnings {
+		fmt.Fprintln(io.Err, "WARN", warning)
 	}
 	if _, _, err := client.ParseConnectString(f.server); err != nil {
 		fmt.Fprintln(io.Err, "Error:", err)

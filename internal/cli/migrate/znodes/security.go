@@ -3,11 +3,10 @@ package znodes
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
-	"strconv"
 	"strings"
 
+	"gregor/internal/journal/zk"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,23 +16,12 @@ var scramMechanisms = map[string]int8{"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
 
 // scram converts a credential: salt=...,stored_key=...,server_key=...,iterations=N.
 func (c *conversion) scram(path, user, mechanism, text string) {
-	fields := map[string]string{}
-	for field := range strings.SplitSeq(text, ",") {
-		key, value, _ := strings.Cut(field, "=")
-		fields[key] = value
+	r, err := zk.ParseScramCredential(user, scramMechanisms[mechanism], text)
+	if err != nil {
+		c.problem(path, "%v", err)
+		return
 	}
-	iterations, err := strconv.ParseInt(fields["iterations"], 10, 32)
-	valid := err == nil && iterations > 0
-	decode := func(key string) []byte {
-		b, err := base64.StdEncoding.DecodeString(fields[key])
-		valid = valid && err == nil && len(b) > 0
-		return b
-	}
-	c.add(path, &metadata.UserScramCredentialRecord{Name: user, Mechanism: scramMechanisms[mechanism],
-		Salt: decode("salt"), StoredKey: decode("stored_key"), ServerKey: decode("server_key"), Iterations: int32(iterations)})
-	if !valid {
-		c.problem(path, "the credential of %s is invalid; set the password again with kafka-configs", mechanism)
-	}
+	c.add(path, r)
 }
 
 func (c *conversion) acls() {

@@ -1,0 +1,37 @@
+package zkadmin
+
+import (
+	"fmt"
+	"os"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/config/jvm"
+	"gregor/internal/journal/zk"
+	"gregor/internal/zookeeper/secure"
+)
+
+// TLSFileFlag declares --zk-tls-config-file.
+func TLSFileFlag(f *tool.Flags) *tool.Flag {
+	return f.String("zk-tls-config-file", "file", "A properties file with zookeeper.ssl.* keys: connect to ZooKeeper with TLS.")
+}
+
+// Options returns how a tool connects to ZooKeeper: with the TLS of its file, and the login of Java's options. As in Kafka, a tool
+// that ZooKeeper knows protects what it creates, unless the cluster is open.
+func Options(connect string, tlsFile *tool.Flag, io tool.IO) (zk.Options, error) {
+	var props map[string]string
+	if tlsFile.Seen() {
+		var err error
+		if props, err = tool.LoadProperties(tlsFile.Value()); err != nil {
+			return zk.Options{}, err
+		}
+	}
+	dialer, err := secure.NewToolDialer(props, jvm.Read(jvm.Tool, os.Getenv))
+	if err != nil {
+		return zk.Options{}, err
+	}
+	for _, warning := range dialer.Warnings {
+		fmt.Fprintln(io.Err, "WARN", warning)
+	}
+	known := dialer.Authenticates()
+	return zk.Options{Connect: connect, Dial: dialer.Dial, Identified: known, OwnZnodes: known}, nil
+}

@@ -1,0 +1,269 @@
+package zk
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/journal"
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// kafka-configs --zookeeper writes the znode of a user or a broker, and announces that with a znode below changesPath. The active
+// controller writes the change to the metadata log, and then deletes the announcement. So a change waits in ZooKeeper while no broker runs.
+const (
+	changesPath  = configsPath + "/changes"
+	changePrefix = changesPath + "/config_change_"
+)
+
+// configChange is the data of an announcement.
+type configChange struct {
+	Version int    `json:"version"`
+	Entity  string `json:"entity_path"` // below configsPath
+	// Apache Kafka's tool does not write the following fields, and its brokers ignore them. With them, the change does not depend on
+	// the znode of the entity, which is a copy that the controller may overwrite at any time.
+	Set    map[string]string `json:"set,omitempty"`
+	Delete []string          `json:"delete,omitempty"`
+
+	complete bool // Set has all settings of the entity
+}
+
+// ConfigStore is how the mirror of the active controller changes the metadata.
+type ConfigStore struct {
+	// Write appends what records returns for the newest metadata, and waits until the mirror has it.
+	Write func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error
+	// CheckBroker checks all dynamic settings of one broker, or the default of all.
+	CheckBroker func(values map[string]string, perBroker bool) error
+}
+
+// ApplyConfigChanges lets the mirror apply what kafka-configs --zookeeper has written. Call it before the first Publish.
+func (m *Mirror) ApplyConfigChanges(store ConfigStore) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.store = store
+}
+
+// AwaitConfigChanges waits briefly until the changes that were made before the start are applied, if this node leads.
+func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
+	if m.e.leading() != nil {
+		awaitBriefly(ctx, m.changesApplied)
+	}
+}
+
+// errChangesWaiting ends a step that has read znodes which a tool has just written. They must be applied, not corrected.
+var errChangesWaiting = errors.New("there are new changes below " + changesPath)
+
+// checkNoChanges returns errChangesWaiting if the watch has fired. ZooKeeper reports a change before it shows its result.
+func (m *Mirror) checkNoChanges() error {
+	if len(m.changes) > 0 {
+		return errChangesWaiting
+	}
+	return nil
+}
+
+// applyChanges applies and deletes all announcements, in their order, and sets a watch for the next.
+func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
+	names, watch, err := f.s.childrenW(m.ctx, changesPath)
+	if errors.Is(err, gozk.ErrNoNode) {
+		if err = f.s.ensure(m.ctx, changesPath, nil); err == nil {
+			names, watch, err = f.s.childrenW(m.ctx, changesPath)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		p := changesPath + "/" + name
+		if !strings.HasPrefix(p, changePrefix) {
+			continue
+		}
+		m.written = nil // the tool has written into the copy
+		err := m.applyChange(f, store, p)
+		if err == nil {
+			err = m.e.deleteAll(m.ctx, f, []string{p})
+		}
+		if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty) {
+			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; the tool must log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	m.changes, m.changesUnder = watch, f
+	m.noteChangesApplied()
+	return nil
+}
+
+func (m *Mirror) applyChange(f *fence, store ConfigStore, p string) error {
+	n, err := f.s.find(m.ctx, p)
+	if err != nil || n.stat == nil {
+		return err
+	}
+	var change configChange
+	if json.Unmarshal(n.data, &change) != nil || checkPath("/"+change.Entity) != nil {
+		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", f.s.c.path(p))
+		return nil
+	}
+	entityPath := configsPath + "/" + change.Entity
+	if change.Set == nil && change.Delete == nil {
+		entity, err := f.s.find(m.ctx, entityPath)
+		if errors.Is(err, gozk.ErrInvalidPath) {
+			return nil
+		}
+		if err != nil || entity.stat == nil || entity.stat.Mzxid > n.stat.Czxid {
+			return err // what was written later has its own announcement, or comes from the log
+		}
+		change.complete = true
+		if change.Set, err = parseConfig(entity.data); err != nil {
+			m.log.Warn("ignoring an invalid change in ZooKeeper", "znode", f.s.c.path(entityPath), "error", err)
+			return nil
+		}
+	}
+	var refusal error
+	changed := false
+	err = m.write(f, store, func(image *metadata.Image) (records []metadata.Record) {
+		records, refusal = change.records(image, store)
+		changed = len(records) > 0
+		return records
+	})
+	if err != nil {
+		return err
+	}
+	if refusal == nil && change.complete && !maps.Equal(change.Set, settingsOf(m.currentImage(), entityPath)) {
+		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
+	}
+	if changed {
+		m.log.Info("applied a change of kafka-configs --zookeeper", "entity", change.Entity)
+	}
+	if refusal != nil {
+		m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", refusal)
+	}
+	return nil
+}
+
+// activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.
+const activeAgain = 20 * time.Millisecond
+
+func (m *Mirror) write(f *fence, store ConfigStore, records func(*metadata.Image) []metadata.Record) error {
+	for m.e.leading() == f {
+		if err := store.Write(m.ctx, records); !errors.Is(err, journal.ErrNotLeader) {
+			return err
+		}
+		select {
+		case <-time.After(activeAgain):
+		case <-m.ctx.Done():
+			return ErrClosed
+		}
+	}
+	return errLost
+}
+
+// settingsOf returns what the copy of an image has in a znode below configsPath.
+func settingsOf(image *metadata.Image, p string) map[string]string {
+	switch parent, name := path.Split(p); parent {
+	case configsPath + "/topics/":
+		return image.Config(metadata.TopicConfig, name)
+	case brokerConfigsPath + "/":
+		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, DefaultEntity))
+	}
+	values, _ := parseConfig(clientConfigs(image)[p]) // it was just encoded
+	return values
+}
+
+// parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
+func parseConfig(data []byte) (map[string]string, error) {
+	var v struct{ Config map[string]string }
+	if len(data) > 0 && json.Unmarshal(data, &v) != nil {
+		return nil, errors.New(`the data is not of the form {"version":1,"config":{"key":"value"}}`)
+	}
+	if v.Config == nil {
+		v.Config = map[string]string{}
+	}
+	return v.Config, nil
+}
+
+// records returns what makes the change in an image. There are none for other entities than users and brokers.
+func (c configChange) records(image *metadata.Image, store ConfigStore) ([]metadata.Record, error) {
+	switch kind, name := path.Split(c.Entity); {
+	case kind == "users/" && name != DefaultEntity:
+		return c.userRecords(image, name)
+	case kind == "brokers/":
+		return c.brokerRecords(image, name, store)
+	}
+	return nil, nil
+}
+
+func (c configChange) userRecords(image *metadata.Image, name string) (records []metadata.Record, err error) {
+	user, err := url.QueryUnescape(name)
+	if err != nil || len(user) > math.MaxInt16 {
+		return nil, errors.New("this is not the URL-encoded name of a user")
+	}
+	for _, mechanism := range slices.Sorted(maps.Keys(scramNames)) {
+		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
+		text, set := c.Set[key]
+		switch {
+		case set:
+			r, err := ParseScramCredential(user, mechanism, text)
+			if err != nil {
+				return nil, err
+			}
+			if old == nil || scramText(r) != scramText(old) {
+				records = append(records, r)
+			}
+		case old != nil && (c.complete || slices.Contains(c.Delete, key)):
+			records = append(records, &metadata.RemoveUserScramCredentialRecord{Name: user, Mechanism: mechanism})
+		}
+	}
+	return records, nil
+}
+
+func (c configChange) brokerRecords(image *metadata.Image, name string, store ConfigStore) (records []metadata.Record, err error) {
+	if name == DefaultEntity {
+		name = ""
+	} else if id, err := strconv.ParseUint(name, 10, 31); err != nil || strconv.FormatUint(id, 10) != name {
+		return nil, errors.New("this is no broker id")
+	}
+	old, values := image.Config(metadata.BrokerConfig, name), map[string]string{}
+	if !c.complete {
+		maps.Copy(values, old)
+	}
+	c.applyTo(values)
+	record := func(key string, value *string) {
+		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value})
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if was, ok := old[key]; !ok || was != values[key] {
+			record(key, new(values[key]))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(old)) {
+		if _, stays := values[key]; !stays {
+			record(key, nil)
+		}
+	}
+	if len(records) == 0 {
+		return nil, nil
+	}
+	if err := store.CheckBroker(values, name != ""); err != nil {
+		return nil, err
+	}
+	return records, nil
+}
+
+func (c configChange) applyTo(values map[string]string) {
+	maps.Copy(values, c.Set)
+	for _, key := range c.Delete {
+		delete(values, key)
+	}
+}

@@ -1,0 +1,92 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// runningBrokers has the ids under which ZooKeeper knows each running broker. They are nil if it has no zookeeper.set.acl=true.
+type runningBrokers map[int32][]gozk.ACL
+
+// readBrokers reads the ACLs of the registrations. A znode that no broker would have written does not count.
+func (s *session) readBrokers(ctx context.Context) (runningBrokers, error) {
+	names, err := s.list(ctx, brokerIDsPath)
+	if err != nil {
+		return nil, err
+	}
+	running := runningBrokers{}
+	for _, name := range names {
+		id, err := strconv.ParseUint(name, 10, 31)
+		if err != nil {
+			continue
+		}
+		found, err := s.getACL(ctx, brokerIDsPath+"/"+name)
+		switch {
+		case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNoAuth):
+		case err != nil:
+			return nil, err
+		case found.stat.EphemeralOwner != 0:
+			running[int32(id)] = ownersOf(found.acl)
+		}
+	}
+	return running, nil
+}
+
+// withSetting returns the brokers that have zookeeper.set.acl=true, or those that do not, in order.
+func (r runningBrokers) withSetting(set bool) []int32 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(id int32) bool { return (r[id] != nil) != set })
+}
+
+// obstacle says why a running broker could be locked out if the client with the ids own protected the znodes, or returns "".
+// Any of the brokers may be the next to protect them, so all must have an id in common.
+func (r runningBrokers) obstacle(own []gozk.ACL) string {
+	if without := r.withSetting(false); len(without) > 0 {
+		return fmt.Sprintf("%s without zookeeper.set.acl=true; set it there, with the same user or certificate name, and restart", brokersText(without, "runs", "run"))
+	}
+	common := slices.Clone(own)
+	for _, id := range r.withSetting(true) {
+		shared := slices.DeleteFunc(slices.Clone(common), func(a gozk.ACL) bool { return !slices.Contains(r[id], a) })
+		if len(shared) == 0 {
+			return fmt.Sprintf("ZooKeeper knows broker %d as %s, and this process as %s; give all of them the same user, or certificates with the same name",
+				id, idsText(r[id]), idsText(own))
+		}
+		common = shared
+	}
+	return ""
+}
+
+// absent returns the brokers of the metadata that do not run. With onlyWithReplicas it leaves out those that have no replica.
+func (r runningBrokers) absent(image *metadata.Image, onlyWithReplicas bool) (ids []int32) {
+	for b := range image.Brokers() {
+		if _, runs := r[b.ID]; !runs && (!onlyWithReplicas || hasReplicas(image, b.ID)) {
+			ids = append(ids, b.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func hasReplicas(image *metadata.Image, broker int32) bool {
+	for t := range image.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p *metadata.Partition) bool { return slices.Contains(p.Replicas, broker) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// brokersText begins a sentence about some brokers, with the verb for one or for several.
+func brokersText(ids []int32, one, several string) string {
+	if len(ids) == 1 {
+		return fmt.Sprintf("broker %d %s", ids[0], one)
+	}
+	return fmt.Sprintf("brokers %v %s", ids, several)
+}

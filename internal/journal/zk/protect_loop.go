@@ -1,0 +1,215 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+const (
+	// protectAgain is how often a broker looks at a cluster that is not protected yet, besides when brokers come and go.
+	protectAgain = 30 * time.Second
+	// warnAgain is how often it repeats the same warning.
+	warnAgain = 10 * time.Minute
+	// absentBrokerWait is how long a broker without replicas is expected back. One that was taken out of service stays in the metadata.
+	absentBrokerWait = 5 * time.Minute
+	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in the background.
+	startWait = time.Second
+)
+
+// protector runs on each broker with zookeeper.set.acl=true. While its node leads, it protects the znodes as soon as that locks no
+// broker out. Until then it says why they are open.
+type protector struct {
+	m       *Mirror
+	started time.Time
+	release func() // lets the start of the broker continue
+
+	brokers  <-chan gozk.Event // fires when a broker comes or goes; nil: not set
+	walked   *fence            // under which all znodes were checked
+	idle     time.Time         // since when nothing is in the way, while another node leads
+	warning  string
+	warnedAt time.Time
+}
+
+// ProtectZnodes starts to protect the znodes that exist, if the client has OwnZnodes. The broker must be registered, and the
+// mirror must have an image. It returns when an open cluster is protected, or after startWait.
+func (m *Mirror) ProtectZnodes(ctx context.Context) {
+	if !m.e.c.o.OwnZnodes {
+		return
+	}
+	released := make(chan struct{})
+	p := &protector{m: m, started: m.e.o.Now(), release: sync.OnceFunc(func() { close(released) })}
+	led := m.e.signalLead()
+	m.helpers.Go(func() { p.run(led) })
+	awaitBriefly(ctx, released)
+}
+
+func awaitBriefly(ctx context.Context, done <-chan struct{}) {
+	limit, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	select {
+	case <-done:
+	case <-limit.Done():
+	}
+}
+
+func (p *protector) run(led <-chan struct{}) {
+	for {
+		s, err := p.m.e.c.live(p.m.ctx)
+		if err != nil {
+			return
+		}
+		done, err := p.attempt(s)
+		if err != nil && !ended(err) {
+			p.warn("cannot protect the znodes with ACLs, retrying", err.Error())
+		}
+		p.release()
+		var again <-chan time.Time
+		if !done {
+			again = time.After(protectAgain)
+		}
+		select {
+		case <-led:
+		case <-again:
+		case <-p.brokers:
+			p.brokers = nil
+		case <-s.over:
+			p.brokers = nil
+		case <-p.m.ctx.Done():
+			return
+		}
+	}
+}
+
+const stillOpen = "the znodes are still open despite zookeeper.set.acl=true: everybody who reaches ZooKeeper can read the users' keys and change the metadata"
+
+// attempt does what is possible now, and reports whether nothing is left to do.
+func (p *protector) attempt(s *session) (done bool, err error) {
+	ctx, f := p.m.ctx, p.m.e.leading()
+	if p.brokers == nil {
+		if _, p.brokers, err = s.childrenW(ctx, brokerIDsPath); err != nil {
+			return false, fmt.Errorf("znode %s: %w", s.c.path(brokerIDsPath), err)
+		}
+	}
+	st, err := s.readProtection(ctx)
+	if err != nil || f == nil && !st.logOpen {
+		return err == nil, err
+	}
+	running, err := s.readBrokers(ctx)
+	if err != nil {
+		return false, err
+	}
+	if st.logOpen {
+		if why := p.obstacle(running); why != "" {
+			p.idle = time.Time{}
+			p.warn(stillOpen, why)
+			return false, nil
+		}
+	}
+	if f == nil {
+		p.awaitController()
+		return false, nil
+	}
+	if p.walked == f && !st.unfinished {
+		return true, nil
+	}
+	return p.protect(f, st)
+}
+
+// obstacle says why protecting an open cluster could lock a broker out, or returns "". A broker that does not run may be in the
+// middle of its restart, and come back with another certificate.
+func (p *protector) obstacle(running runningBrokers) string {
+	own := running[p.m.e.o.NodeID]
+	if own == nil {
+		return "this broker is not registered in ZooKeeper"
+	}
+	if why := running.obstacle(own); why != "" {
+		return why
+	}
+	onlyWithReplicas := p.m.e.o.Now().Sub(p.started) > absentBrokerWait
+	if absent := running.absent(p.m.currentImage(), onlyWithReplicas); len(absent) > 0 {
+		return brokersText(absent, "does", "do") + " not run, and might be locked out; start all brokers, or run zookeeper-security-migration --zookeeper.acl secure"
+	}
+	return ""
+}
+
+// awaitController warns if the controller does not protect the znodes although it could.
+func (p *protector) awaitController() {
+	now := p.m.e.o.Now()
+	if p.idle.IsZero() {
+		p.idle = now
+	}
+	if now.Sub(p.idle) >= protectAgain {
+		p.warn(stillOpen, "the controller has not protected them; see its log, and upgrade it if it runs an older release")
+	}
+}
+
+func (p *protector) warn(message, why string) {
+	now := p.m.e.o.Now()
+	if why == p.warning && now.Sub(p.warnedAt) < warnAgain {
+		return
+	}
+	p.warning, p.warnedAt = why, now
+	p.m.log.Warn(message, "reason", why)
+}
+
+// protect protects an open cluster. In a protected one it looks for open znodes, which older releases and people create.
+func (p *protector) protect(f *fence, st protection) (done bool, err error) {
+	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
+	defer p.report(c)
+	if st.unfinished {
+		err = c.begin(st)
+	} else if err = f.s.readOwners(c.ctx); err == nil {
+		c.owners = f.s.c.currentOwners()
+	}
+	if err != nil || c.owners == nil { // the tool has just opened the cluster
+		return false, err
+	}
+	if st.ordersOpen {
+		if err := c.closeOrders(); err != nil {
+			return false, err
+		}
+	}
+	if err := c.protectParent(); err != nil {
+		return false, err
+	}
+	if !st.unfinished {
+		p.release()
+	}
+	if err := c.walkAll(); err != nil {
+		return false, err
+	}
+	if len(c.Locked) > 0 {
+		why := Examples(c.Locked) + "; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's"
+		return false, errors.New("the ACLs of some znodes do not let the brokers change them: " + why)
+	}
+	if st.unfinished {
+		if err := c.finish(); err != nil {
+			return false, err
+		}
+		p.m.log.Info("the znodes are protected now; they were open before, so check the users and their permissions, and renew passwords and tokens",
+			"owners", idsText(c.owners), "changed", c.Changed)
+	} else if c.Changed > 0 {
+		p.m.log.Info("protected znodes that were open", "owners", idsText(c.owners), "changed", c.Changed)
+	}
+	p.walked = f
+	return true, nil
+}
+
+func (p *protector) report(c *aclChange) {
+	if len(c.Dropped) > 0 {
+		p.m.log.Warn(ordersDropped, "znodes", Examples(c.Dropped))
+	}
+	if len(c.Deleted) > 0 {
+		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
+		p.m.rewrite()
+	}
+	if len(c.Neighbors) > 0 {
+		p.m.log.Warn("the root of ZooKeeper stays open, because other applications use it: everybody can delete /controller and so disturb elections; "+
+			"take the permission to delete from world:anyone with setAcl on /", "others", Examples(c.Neighbors))
+	}
+}

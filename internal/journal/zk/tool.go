@@ -1,0 +1,170 @@
+package zk
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// Tool is the connection of a command line tool that works in ZooKeeper itself. The cluster may be ours or Apache Kafka's, or not
+// exist yet.
+type Tool struct{ c *Client }
+
+// OpenTool connects to ZooKeeper and changes nothing. The caller must call Close.
+func OpenTool(ctx context.Context, o Options) (*Tool, error) {
+	c, err := connect(ctx, o, func(*Client, context.Context) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	return &Tool{c}, nil
+}
+
+// Close ends the session.
+func (t *Tool) Close() { t.c.Close() }
+
+// Brokers returns the ids of the running brokers.
+func (t *Tool) Brokers(ctx context.Context) (ids []string, err error) {
+	err = t.c.inSession(ctx, func(s *session) (err error) {
+		ids, err = s.list(ctx, brokerIDsPath)
+		return err
+	})
+	return ids, err
+}
+
+// Entities returns the names below a path such as users or users/ann/clients, in order. They are encoded as by EntityName.
+func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err error) {
+	err = t.c.inSession(ctx, func(s *session) (err error) {
+		names, err = s.list(ctx, configsPath+"/"+parent)
+		return err
+	})
+	slices.Sort(names)
+	return names, err
+}
+
+// Config returns the settings of an entity such as users/ann.
+func (t *Tool) Config(ctx context.Context, entity string) (values map[string]string, err error) {
+	err = t.c.inSession(ctx, func(s *session) (err error) {
+		_, values, err = s.readConfig(ctx, configsPath+"/"+entity)
+		return err
+	})
+	return values, err
+}
+
+func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]string, error) {
+	n, err := s.find(ctx, p)
+	if err != nil {
+		return n, nil, err
+	}
+	values, err := parseConfig(n.data)
+	if err != nil {
+		return n, nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	return n, values, nil
+}
+
+// CreatesOpenZnodes reports whether everybody can read what AlterConfig writes.
+func (t *Tool) CreatesOpenZnodes() bool { return t.c.currentOwners() == nil }
+
+// AlterConfig sets and deletes settings of an entity. check sees all its settings before and after the change, and may refuse it.
+// If a controller of this program runs, AlterConfig waits until it has applied the change.
+func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]string, remove []string, check func(before, after map[string]string) error) error {
+	s, err := t.c.live(ctx)
+	if err != nil {
+		return err
+	}
+	announcement, err := s.announce(ctx, configChange{Version: changeVersion, Entity: entity, Set: set, Delete: remove}, check)
+	if err != nil {
+		return err
+	}
+	return s.awaitApplied(ctx, announcement)
+}
+
+// SetScramCredential is AlterConfig for one credential. It does not wait for a controller.
+func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCredentialRecord) error {
+	change := configChange{Version: changeVersion, Entity: "users/" + EntityName(r.Name), Set: map[string]string{scramNames[r.Mechanism]: scramText(r)}}
+	return t.c.inSession(ctx, func(s *session) error {
+		_, err := s.announce(ctx, change, func(_, _ map[string]string) error { return nil })
+		return err
+	})
+}
+
+// changeVersion is that of Kafka 3.9's announcements.
+const changeVersion = 2
+
+// announce writes the znode of an entity and the announcement in one step, and returns the path of the latter.
+func (s *session) announce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (announcement string, err error) {
+	for range maxConflicts {
+		announcement, err = s.announceOnce(ctx, change, check)
+		if !errors.Is(err, gozk.ErrBadVersion) && !errors.Is(err, gozk.ErrNodeExists) && !errors.Is(err, gozk.ErrNoNode) {
+			break
+		}
+	}
+	return announcement, err
+}
+
+func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
+	p := configsPath + "/" + change.Entity
+	n, before, err := s.readConfig(ctx, p)
+	if err != nil {
+		return "", err
+	}
+	after, _ := parseConfig(n.data) // readConfig has checked it
+	change.applyTo(after)
+	if err := check(before, after); err != nil {
+		return "", err
+	}
+	for _, parent := range []string{path.Dir(p), changesPath} {
+		if err := s.ensure(ctx, parent, nil); err != nil {
+			return "", fmt.Errorf("znode %s: %w", s.c.path(parent), err)
+		}
+	}
+	write := s.create(p, configJSON(after), 0)
+	if n.stat != nil {
+		write = s.set(p, configJSON(after), n.stat.Version)
+		if owners := s.c.currentOwners(); owners != nil {
+			if _, err := (&aclChange{s: s, ctx: ctx, owners: owners}).change(p); err != nil {
+				return "", fmt.Errorf("znode %s: %w", s.c.path(p), err)
+			}
+		}
+	}
+	data, _ := json.Marshal(change) // numbers and strings
+	results, err := s.try(ctx, ops{write, s.create(changePrefix, data, gozk.FlagSequence)})
+	if err != nil {
+		return "", fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	return strings.TrimPrefix(results[1].String, s.c.chroot), nil
+}
+
+// awaitApplied waits until an announcement is deleted, or there is no controller of this program that could do it.
+func (s *session) awaitApplied(ctx context.Context, announcement string) error {
+	if head, err := s.exists(ctx, headPath); err != nil || head == nil {
+		return err
+	}
+	limit, cancel := context.WithTimeout(ctx, s.c.o.ConnectionTimeout)
+	defer cancel()
+	for {
+		waiting, deleted, err := s.existsW(ctx, announcement)
+		if err != nil || waiting == nil {
+			return err
+		}
+		controller, resigned, err := s.existsW(ctx, controllerPath)
+		if err != nil || controller == nil {
+			return err
+		}
+		select {
+		case <-deleted:
+		case <-resigned:
+		case <-limit.Done():
+			return fmt.Errorf("the change is stored in %s, but the controller has not applied it within %v; see its log, and upgrade it if it runs an older release",
+				s.c.path(announcement), s.c.o.ConnectionTimeout)
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// MissingPaths returns those of the znodes that every cluster has which do not exist.
+func (t *Tool) MissingPaths(ctx context.Context) (missing []string, err error) {
+	err = t.c.inSession(ctx, func(s *session) error {
+		missing = nil
+		for _, p := range []string{adminPath, "/brokers", "/cluster", configsPath} {
+			stat, err := s.exists(ctx, p)
+			if err != nil {
+				return err
+			}
+			if stat == nil {
+				missing = append(missing, p)
+			}
+		}
+		return nil
+	})
+	return missing, err
+}
+
+// maxWalks is how often the tool goes through the znodes while it still finds some to change.
+const maxWalks = 5
+
+// SetACLs protects the znodes of a cluster for the user of this connection, or opens them. It refuses if running brokers would be
+// locked out, or would undo it. It can be repeated after a failure.
+func (t *Tool) SetACLs(ctx context.Context, protect bool) (ACLResult, error) {
+	s, err := t.c.live(ctx)
+	if err != nil {
+		return ACLResult{}, err
+	}
+	c := &aclChange{s: s, ctx: ctx, replace: true}
+	own, err := s.ownIDs(ctx)
+	if err != nil {
+		return c.ACLResult, err
+	}
+	running, err := s.readBrokers(ctx)
+	if err != nil {
+		return c.ACLResult, err
+	}
+	head, err := s.exists(ctx, headPath)
+	if err != nil {
+		return c.ACLResult, fmt.Errorf("znode %s: %w", s.c.path(headPath), err)
+	}
+	c.hasLog = head != nil
+	if protect {
+		err = c.protectByTool(running, own)
+	} else {
+		err = c.openByTool(running, own)
+	}
+	return c.ACLResult, err
+}
+
+func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error {
+	if why := running.obstacle(own); why != "" {
+		return errors.New("nothing was changed, because brokers could be locked out: " + why)
+	}
+	c.owners = own
+	if c.hasLog {
+		st, err := c.s.readProtection(c.ctx)
+		if err == nil {
+			err = c.begin(st)
+		}
+		if err == nil && st.ordersOpen {
+			err = c.closeOrders()
+		}
+		if err == nil && st.logOpen {
+			err = c.s.deposeController(c.ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := c.protectParent(); err != nil {
+		return err
+	}
+	if err := c.walkUntilUnchanged(); err != nil || !c.hasLog {
+		return err
+	}
+	return c.finish()
+}
+
+func (c *aclChange) openByTool(running runningBrokers, own []gozk.ACL) error {
+	if with := running.withSetting(true); len(with) > 0 {
+		return fmt.Errorf("nothing was changed, because %s with zookeeper.set.acl=true and would protect the znodes again; set it to false, keep the login, and restart",
+			brokersText(with, "runs", "run"))
+	}
+	if c.hasLog {
+		if _, err := c.change(ownPath); err != nil {
+			return fmt.Errorf("znode %s: %w", c.s.c.path(ownPath), err)
+		}
+		if err := c.s.deposeController(c.ctx); err != nil {
+			return err
+		}
+		if err := c.finish(); err != nil {
+			return err
+		}
+	}
+	if err := c.openParent(own); err != nil {
+		return err
+	}
+	return c.walkUntilUnchanged()
+}
+
+// walkUntilUnchanged also finds the znodes that brokers have created during a walk.
+func (c *aclChange) walkUntilUnchanged() error {
+	for range maxWalks {
+		before := c.Changed
+		if err := c.walkAll(); err != nil || c.Changed == before {
+			return err
+		}
+	}
+	return errors.New("somebody keeps creating znodes with other ACLs; see whether all brokers have the same zookeeper.set.acl, and try again")
+}
+
+// deposeController has the brokers elect a controller. A broker reads the ACL of ownPath when it is elected, after the version of
+// the epoch that all its writes check. So when this version has changed, no controller creates a znode with the former ACL.
+func (s *session) deposeController(ctx context.Context) error {
+	for {
+		epoch, err := s.find(ctx, controllerEpochPath)
+		if err != nil || epoch.stat == nil {
+			return err
+		}
+		controller, err := s.exists(ctx, controllerPath)
+		if err != nil {
+			return err
+		}
+		o := ops{s.set(controllerEpochPath, epoch.data, epoch.stat.Version)}
+		if controller != nil {
+			o = append(o, s.delete(controllerPath, -1))
+		}
+		_, err = s.try(ctx, o)
+		if !errors.Is(err, gozk.ErrBadVersion) && !errors.Is(err, gozk.ErrNoNode) {
+			return err
+		}
+	}
+}
+
+// ownIDs returns the ids under which ZooKeeper knows this client: those that it puts into the ACL of a new znode.
+func (s *session) ownIDs(ctx context.Context) ([]gozk.ACL, error) {
+	p := "/cluster/tool-" + s.c.id
+	_, err := ask(ctx, s, func() (string, error) { return s.conn.Create(s.c.path(p), nil, gozk.FlagEphemeral, creatorACL) })
+	if err != nil && !errors.Is(err, gozk.ErrNodeExists) {
+		return nil, fmt.Errorf("znode %s: %w", s.c.path("/cluster"), err)
+	}
+	found, err := s.getACL(ctx, p)
+	if err != nil {
+		return nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	if found.stat.EphemeralOwner != s.id() {
+		return nil, fmt.Errorf("somebody has replaced the znode %s; try again", s.c.path(p))
+	}
+	_, err = s.removeTree(ctx, p)
+	return found.acl, err
+}

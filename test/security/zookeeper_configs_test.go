@@ -1,0 +1,161 @@
+package security
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+)
+
+func (z *zooKeeper) configs(user string, args ...string) (string, error) {
+	return z.tool(user, append([]string{"configs", "--zookeeper", z.addr + z.chroot}, args...)...)
+}
+
+// mustConfigs runs kafka-configs --zookeeper, and returns what follows the two lines of its warning.
+func (z *zooKeeper) mustConfigs(user string, args ...string) string {
+	z.t.Helper()
+	out, err := z.configs(user, args...)
+	rest, warned := strings.CutPrefix(out, "Warning: --zookeeper is deprecated and will be removed in a future version of Kafka.\n"+
+		"Use --bootstrap-server instead to specify a broker to connect to.\n")
+	if err != nil || !warned {
+		z.t.Fatalf("%v: %s", err, out)
+	}
+	return rest
+}
+
+func bothMechanisms(password string) string {
+	return "SCRAM-SHA-256=[password=" + password + "],SCRAM-SHA-512=[iterations=4097,password=" + password + "]"
+}
+
+// TestScramUsersInZooKeeper: users that are written into ZooKeeper count before the first start, while brokers run, and between starts.
+func TestScramUsersInZooKeeper(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t, "/kafka", saslProvider)
+	if out := z.mustConfigs("kafka", "--alter", "--user", "CN=a b", "--add-config", bothMechanisms("first")); out != "Completed updating config for entity: user-principal 'CN=a b'.\n" {
+		t.Errorf("the tool says %q", out)
+	}
+	z.mustConfigs("kafka", "--alter", "--user", "node", "--add-config", bothMechanisms("first"))
+	z.mustConfigs("kafka", "--alter", "--user", "node", "--delete-config", "SCRAM-SHA-256")
+	z.awaitACLs(true)
+	described := regexp.MustCompile(`^Configs for user-principal 'CN=a b' are SCRAM-SHA-512=salt=\S+,iterations=4097,SCRAM-SHA-256=salt=\S+,stored_key=\S+,server_key=\S+,iterations=4096\n` +
+		`Configs for user-principal 'node' are SCRAM-SHA-512=\S+,iterations=4097\n$`)
+	if out := z.mustConfigs("kafka", "--describe", "--entity-type", "users"); !described.MatchString(out) {
+		t.Errorf("the tool describes\n%s", out)
+	}
+	_, err := z.configs("", "--describe", "--user", "node")
+	wantError(t, err, "must log in at ZooKeeper")
+
+	between := func(password string) []string {
+		login := `org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="` + password + `";`
+		return []string{loginAs("kafka"), "listener.security.protocol.map=ADMIN:SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
+			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "listener.name.admin.scram-sha-256.sasl.jaas.config=" + login, "listener.name.admin.scram-sha-512.sasl.jaas.config=" + login}
+	}
+	first, second := z.broker(0).run(between("first")...), z.broker(1).run(between("first")...)
+	with256 := func(user, password string) error {
+		return first.enter("ADMIN", nil, scram.Auth{User: user, Pass: password}.AsSha256Mechanism())
+	}
+	getsIn(t, "a user from before the start", with256("CN=a b", "first"))
+	staysOut(t, "a deleted credential", with256("node", "first"))
+	z.awaitACLs(true, "/brokers/ids") // although the brokers do not have zookeeper.set.acl
+
+	z.mustConfigs("kafka", "--alter", "--user", "late", "--add-config", bothMechanisms("late"))
+	z.mustConfigs("kafka", "--alter", "--user", "CN=a b", "--delete-config", "SCRAM-SHA-256,SCRAM-SHA-512")
+	getsIn(t, "a user that is added while brokers run", with256("late", "late"))
+	staysOut(t, "a user that is deleted while brokers run", with256("CN=a b", "first"))
+
+	second.stop()
+	first.stop()
+	z.mustConfigs("kafka", "--alter", "--user", "node", "--add-config", bothMechanisms("second"))
+	first.run(between("second")...)
+	second.run(between("second")...)
+	getsIn(t, "a password that was changed between starts", with256("node", "second"))
+	getsIn(t, "a user that was not changed", with256("late", "late"))
+}
+
+// TestOtherChangesInZooKeeper: settings of a broker that does not run are applied, and so is what Apache Kafka's tool writes. The
+// rest is refused by the tool, or reported by the controller.
+func TestOtherChangesInZooKeeper(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t, "", saslProvider)
+	if out := z.mustConfigs("", "--alter", "--broker", "0", "--add-config", "log.cleaner.threads=3"); out != "Completed updating config for entity: brokers '0'.\n" {
+		t.Errorf("the tool says %q", out)
+	}
+	z.mustConfigs("", "--alter", "--broker-defaults", "--add-config", "log.retention.ms=77000")
+	if out := z.mustConfigs("", "--describe", "--entity-type", "brokers"); out != "Configs for brokers '0' are log.cleaner.threads=3\nConfigs for default brokers are log.retention.ms=77000\n" {
+		t.Errorf("the tool describes %q", out)
+	}
+	b := z.broker(0).run()
+	admin := kadm.NewClient(kit.Client(t, b.addr["ADMIN"]))
+	described, err := admin.DescribeBrokerConfigs(kit.Context(t), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, want := range map[string]string{"log.cleaner.threads": "3", "log.retention.ms": "77000"} {
+		if !slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == key && c.MaybeValue() == want }) {
+			t.Errorf("the broker does not have %s=%s", key, want)
+		}
+	}
+
+	for line, want := range map[string]string{
+		"--broker 0 --add-config log.cleaner.threads=1":                       "broker 0 is running",
+		"--broker-defaults --add-config log.cleaner.threads=1":                "1 brokers are running",
+		"--broker 1 --add-config broker.rack=a":                               "Cannot update these configs dynamically",
+		"--broker 1 --add-config listener.name.a.ssl.key.password=x":          "cannot be encrypted",
+		"--broker 1 --add-config password.encoder.secret=x":                   "cannot be encrypted",
+		"--user ann --add-config producer_byte_rate=1":                        "only supported for SCRAM credential updates",
+		"--user ann --add-config SCRAM-SHA-256=[iterations=1,password=x]":     "Iterations 1 is less than the minimum 4096",
+		"--user ann --add-config SCRAM-SHA-256=[password=${ANNS_PASSWORD}]":   "placeholder ${ANNS_PASSWORD}",
+		"--user ann --delete-config SCRAM-SHA-256":                            "Invalid config(s): SCRAM-SHA-256",
+		"--topic t --add-config retention.ms=1":                               "must be one of users, brokers with a --zookeeper argument",
+		"--user ann --delete-config SCRAM-SHA-256 --bootstrap-server [::1]:1": "Only one of",
+	} {
+		_, err := z.configs("", strings.Fields("--alter "+line)...)
+		wantError(t, err, want)
+	}
+
+	z.create(z.stranger, "/config/users/bob", `{"version":1,"config":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=5000"}}`, openACL)
+	z.create(z.stranger, "/config/changes/config_change_0000000100", `{"version":2,"entity_path":"users/bob"}`, openACL)
+	kit.AwaitText(t, b.log, "applied a change of kafka-configs --zookeeper entity=users/bob")
+	if users, err := admin.DescribeUserSCRAMs(kit.Context(t), "bob"); err != nil || len(users["bob"].CredInfos) != 1 {
+		t.Errorf("the user of Apache Kafka's tool: %v, %v", users, err)
+	}
+	if out, _ := z.configs("kafka", "--alter", "--user", "ann", "--add-config", bothMechanisms("x")); !strings.Contains(out, "WARN The znodes of this cluster are open") {
+		t.Errorf("with a login, in an open cluster, the tool says %q", out)
+	}
+	z.awaitACLs(false)
+
+	b.stop()
+	z.create(z.stranger, "/config/clients/app", `{"version":1,"config":{"producer_byte_rate":"1"}}`, openACL)
+	z.create(z.stranger, "/config/changes/config_change_0000000200", `{"version":2,"entity_path":"clients/app"}`, openACL)
+	kit.AwaitText(t, b.run().log, "is not applied entity=clients/app")
+}
+
+// TestTwoMechanisms: one command of kafka-configs adds or deletes both credentials of a user, or neither.
+func TestTwoMechanisms(t *testing.T) {
+	t.Parallel()
+	b := setup{}.start(t)
+	admin := kadm.NewClient(kit.Client(t, b.addr["ADMIN"]))
+	for _, c := range []struct {
+		change      string
+		succeeds    bool
+		credentials int
+	}{
+		{"--add-config SCRAM-SHA-256=[password=a],SCRAM-SHA-512=[iterations=1,password=a]", false, 0},
+		{"--add-config " + bothMechanisms("a"), true, 2},
+		{"--add-config SCRAM-SHA-256=[password=b] --delete-config SCRAM-SHA-256", false, 2},
+		{"--delete-config SCRAM-SHA-256,SCRAM-SHA-512", true, 0},
+		{"--add-config SCRAM-SHA-256=[password=b]", true, 1},
+		{"--delete-config SCRAM-SHA-256,SCRAM-SHA-512", false, 1},
+	} {
+		out, err := b.command(strings.Fields("configs --alter --user ann --bootstrap-server " + b.addr["ADMIN"] + " " + c.change)...).CombinedOutput()
+		users, _ := admin.DescribeUserSCRAMs(kit.Context(t), "ann")
+		if got := len(users["ann"].CredInfos); (err == nil) != c.succeeds || got != c.credentials {
+			t.Errorf("%s: %s; the user has %d credentials, want %d", c.change, out, got, c.credentials)
+		}
+	}
+}
