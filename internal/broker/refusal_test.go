@@ -58,7 +58,7 @@ var notRefusedByRule = map[kmsg.Key]string{
 	kmsg.ApiVersions:               "it comes before the login",
 	kmsg.SASLHandshake:             "it is the login",
 	kmsg.SASLAuthenticate:          "it is the login",
-	kmsg.DescribeCluster:           "every client may know the nodes",
+	kmsg.DescribeCluster:           "every client may know the brokers",
 	kmsg.GetTelemetrySubscriptions: "every client may push its metrics",
 	kmsg.PushTelemetry:             "every client may push its metrics",
 	kmsg.RenewDelegationToken:      "the controller checks whose token it is: TestSameTokensAsKafka in test/admin",
@@ -118,6 +118,9 @@ func (s servedVersion) clusterOperations() []kmsg.ACLOperation {
 	if s.Key == kmsg.Fetch && s.controller || s.Key == kmsg.AddPartitionsToTxn && s.version >= 4 {
 		return []kmsg.ACLOperation{kmsg.ACLOperationClusterAction}
 	}
+	if s.Key == kmsg.DescribeCluster && s.controller {
+		return []kmsg.ACLOperation{toAlter}
+	}
 	var ops []kmsg.ACLOperation
 	for op, keys := range needsOnCluster {
 		if slices.Contains(keys, s.Key) {
@@ -143,7 +146,7 @@ func (s servedVersion) denial() *kerr.Error {
 // refusedWithoutCode reports whether the refusal is an empty response, because the version has no error code for the whole
 // request.
 func (s servedVersion) refusedWithoutCode() bool {
-	return s.Key == kmsg.DescribeLogDirs && s.version < 3 || s.Key == kmsg.Fetch && s.controller && s.version < 7
+	return s.Key == kmsg.DescribeLogDirs && s.version < 3
 }
 
 // filledRequest returns a request as a server reads it, with two items in each list and guardedName in each text.

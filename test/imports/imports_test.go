@@ -66,6 +66,8 @@ var rules = []rule{
 		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},
 	{"internal/cli/migrate", []string{"internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
 		"a client of the cluster, which also knows what a node of this program would refuse"},
+	{"internal/cli/doctor", []string{"internal/cli", "internal/config", "internal/metadata"},
+		"a client of the cluster, which judges the settings of brokers as they do themselves"},
 	{"internal/cli/secure", []string{"internal/auth/tls/issue", "internal/cli/tool", "internal/config", "internal/metadata"},
 		"files for servers and clients: it starts no node and asks no cluster"},
 	{"internal/cli/recover", []string{"internal/cli/client", "internal/cli/tool", "internal/config", "internal/recovery"},
