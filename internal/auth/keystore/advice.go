@@ -3,6 +3,7 @@ package keystore
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 )
 
@@ -14,7 +15,7 @@ type unsupportedError string
 func (e unsupportedError) Error() string { return string(e) }
 
 // convert refuses a file, and names the command that makes a usable one beside it. The command has a %s for each of the two files.
-func (r *reader) convert(cause, suffix, settings, command string) error {
+func (r *reader) convert(cause, extension, settings, command string) error {
 	from := r.Path
 	if from == "" {
 		from = "saved.pem"
@@ -23,8 +24,9 @@ func (r *reader) convert(cause, suffix, settings, command string) error {
 	if strings.HasPrefix(from, "-") {
 		from = "./" + from
 	}
-	command = fmt.Sprintf(command, shellWord(from), shellWord(from+suffix))
-	return fmt.Errorf("%s; use %s instead%s. To make it, run: %s", cause, from+suffix, settings, command)
+	to := strings.TrimSuffix(from, filepath.Ext(from)) + "-converted" + extension
+	command = fmt.Sprintf(command, shellWord(from), shellWord(to))
+	return fmt.Errorf("%s; use %s instead%s. To make it, run: %s", cause, to, settings, command)
 }
 
 func (r *reader) convertToPEM(cause, command string) error {
@@ -74,7 +76,7 @@ func (r *reader) refuseDamagedBlock(b block) error {
 	if r.Path == "" || r.wantsKeys || b.lastLine <= b.firstLine {
 		return errors.New(cause + "; restore it")
 	}
-	return r.convert(cause+"; restore the file, or if the block is not needed", ".pem", "", fmt.Sprintf("sed %d,%dd %%s >%%s", b.firstLine, b.lastLine))
+	return r.convert(cause, ".pem", ", if you cannot restore the block and do not need it", fmt.Sprintf("sed %d,%dd %%s >%%s", b.firstLine, b.lastLine))
 }
 
 // needsNewKey is the error for a key or a certificate that no conversion makes usable.

@@ -43,7 +43,7 @@ type outline struct {
 		Key       struct{ Algorithm pkix.AlgorithmIdentifier }
 	}
 	Algorithm pkix.AlgorithmIdentifier
-	Signature asn1.BitString
+	Signature asn1.RawValue
 }
 
 // readCertificate reads the certificate at the beginning of data. An error means that the bytes are damaged.
@@ -54,13 +54,17 @@ func readCertificate(data []byte) (c *certificate, rest []byte, err error) {
 		}
 	}
 	var parts outline
-	if rest, err = asn1.Unmarshal(data, &parts); err != nil {
+	der, rest, err := toDER(data)
+	if err != nil {
+		return nil, nil, errNoCertificate
+	}
+	if _, err := asn1.Unmarshal(der, &parts); err != nil {
 		return nil, nil, errNoCertificate
 	}
 	c = &certificate{raw: data[:len(data)-len(rest)], keyAlgorithm: parts.Signed.Key.Algorithm.Algorithm.String()}
 	c.name, c.subject = readName(parts.Signed.Subject.FullBytes)
 	_, c.issuer = readName(parts.Signed.Issuer.FullBytes)
-	c.parsed, c.err = parseWithAnySerial(c.raw, parts.Signed.Serial)
+	c.parsed, c.err = parseWithAnySerial(c.raw)
 	return c, rest, nil
 }
 
@@ -79,20 +83,26 @@ func readName(der []byte) (text, canonical string) {
 //
 // It parses a copy with a positive number, and then restores the byte. The Raw fields of the result are parts of that copy, so they
 // have the signed bytes again.
-func parseWithAnySerial(der []byte, serial asn1.RawValue) (*x509.Certificate, error) {
-	var number *big.Int
-	if _, err := asn1.Unmarshal(serial.FullBytes, &number); err != nil || number.Sign() >= 0 {
+func parseWithAnySerial(der []byte) (*x509.Certificate, error) {
+	var (
+		parts  outline
+		number *big.Int
+	)
+	der = slices.Clone(der)
+	if _, err := asn1.Unmarshal(der, &parts); err != nil {
 		return x509.ParseCertificate(der)
 	}
-	// Both slices end in the same array, so the difference of their capacities is the offset of one in the other.
-	at := cap(der) - cap(serial.Bytes)
-	patched := slices.Clone(der)
-	patched[at] = 1
-	c, err := x509.ParseCertificate(patched)
+	if _, err := asn1.Unmarshal(parts.Signed.Serial.FullBytes, &number); err != nil || number.Sign() >= 0 {
+		return x509.ParseCertificate(der)
+	}
+	serial := parts.Signed.Serial.Bytes // a part of der
+	first := serial[0]
+	serial[0] = 1
+	c, err := x509.ParseCertificate(der)
 	if err != nil {
 		return nil, err
 	}
-	patched[at] = der[at]
+	serial[0] = first
 	c.SerialNumber = number
 	return c, nil
 }

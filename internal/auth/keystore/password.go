@@ -13,13 +13,14 @@ import (
 //   - without blanks and line ends around it, because Kafka trims every value;
 //   - as it is, for a store whose password really has them;
 //   - each with one letter for each byte of its UTF-8. Kafka reads a properties file as ISO 8859-1, and openssl 1.0 and some
-//     libraries make the same of a password when they write a store.
+//     libraries make the same of a password when they write a store;
+//   - with only seven bits of each byte, which is what Java 25 gives to the old ciphers of PKCS12.
 //
 // An empty password has two forms in PKCS12, with and without a terminator. A zero byte stands for the second, as in Java.
 func spellings(password string) []string {
 	trimmed := strings.TrimFunc(password, func(r rune) bool { return r <= ' ' })
 	var all []string
-	for _, p := range []string{trimmed, password, bytesAsLetters(trimmed), bytesAsLetters(password)} {
+	for _, p := range []string{trimmed, password, bytesAsLetters(trimmed), bytesAsLetters(password), sevenBits(trimmed)} {
 		if !slices.Contains(all, p) {
 			all = append(all, p)
 		}
@@ -50,6 +51,14 @@ func bytesAsLetters(text string) string {
 		letters[i] = rune(text[i])
 	}
 	return string(letters)
+}
+
+func sevenBits(text string) string {
+	out := []byte(text)
+	for i := range out {
+		out[i] &= 0x7f
+	}
+	return string(out)
 }
 
 // utf16Bytes is a password as Java has it, high bytes first. Text that is not UTF-8 is ISO 8859-1.

@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 const (
@@ -81,7 +82,8 @@ func decryptTraditional(b block, passwords []string) ([]byte, error) {
 			return plain, nil
 		}
 		if err != nil && !errors.Is(err, x509.IncorrectPasswordError) {
-			return nil, unsupportedError(fmt.Sprintf("its encryption %q is not supported", b.dekInfo))
+			name, _, _ := strings.Cut(b.dekInfo, ",")
+			return nil, unsupportedError(fmt.Sprintf("it is encrypted with the cipher %s, which is not supported, or it is damaged", name))
 		}
 	}
 	return nil, ErrPassword

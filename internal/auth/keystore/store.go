@@ -5,8 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -18,8 +17,6 @@ const MaxBytes = 8 << 20
 
 // ErrPassword is a store or a private key that the given password does not open.
 var ErrPassword = errors.New("wrong password")
-
-var errTooLarge = fmt.Errorf("it is larger than %d MiB, which no store is", MaxBytes>>20)
 
 // Store is a key store or a trust store, as its settings describe it.
 type Store struct {
@@ -100,29 +97,16 @@ func (r *reader) read() (*entries, error) {
 	}
 	if r.Path == "" {
 		if len(r.Certificates)+len(r.PrivateKey) > MaxBytes {
-			return nil, errTooLarge
+			return nil, fmt.Errorf("the text is larger than %d bytes", MaxBytes)
 		}
 		r.form = formPEM
 		return r.pemEntries(parsePEM(r.Certificates), parsePEM(r.PrivateKey))
 	}
-	data, err := readFile(r.Path)
+	data, err := properties.ReadRegularFile(r.Path, MaxBytes)
 	if err != nil {
 		return nil, err
 	}
 	return r.parse(data)
-}
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
-	if len(data) > MaxBytes {
-		return nil, errTooLarge
-	}
-	return data, err
 }
 
 // parse reads the content of a file. The content tells the form, because Java opens JKS and PKCS12 under either type.
@@ -180,7 +164,7 @@ func (r *reader) refuseUnknownForm(data []byte) error {
 		return r.refuseBCFKS()
 	}
 	if bytes.HasPrefix(data, []byte("/u3+7Q")) || bytes.HasPrefix(data, []byte("MII")) {
-		return r.convert("it is base64 text, as in a secret of Kubernetes", ".decoded", "", "base64 -d <%s >%s")
+		return r.convert("it is base64 text, as in a secret of Kubernetes", filepath.Ext(r.Path), "", "base64 -d <%s >%s")
 	}
 	return errors.New("it is neither a JKS, a PKCS12 nor a PEM file")
 }

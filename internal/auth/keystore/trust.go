@@ -116,8 +116,8 @@ func (r *reader) warnOfUntrusted(all *entries, anchors []*certificate) {
 			inChain[string(c.raw)] = true
 		}
 		if len(issuers) > 0 && !slices.ContainsFunc(issuers, isTrusted) {
-			r.warn("of the private key %q only its own certificate is trusted, as in Java; to trust its authority %q too, add that with keytool -importcert",
-				key.alias, issuers[len(issuers)-1].name)
+			r.warn("of a private key only its own certificate %q is trusted, as in Java; to trust its authority %q too, add that with keytool -importcert",
+				key.own.name, issuers[len(issuers)-1].name)
 		}
 	}
 	for _, c := range all.unmarked {

@@ -1,0 +1,83 @@
+package keystore_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/corpus"
+)
+
+// Each file of the corpus gives the keys, the trusted certificates or the refusal that the table has for it.
+func TestCorpus(t *testing.T) {
+	for _, c := range corpus.Cases(t) {
+		t.Run(c.String(), func(t *testing.T) {
+			t.Parallel()
+			s := c.Store(t)
+			verdict, message := corpus.Open(s, c.Use)
+			if verdict != c.Ours {
+				t.Errorf("the verdict is %q (%s), want %q", verdict, message, c.Ours)
+			}
+			if c.Message == "-" && message != "" || c.Message != "-" && !strings.Contains(message, c.Message) {
+				t.Errorf("the message is %q, want %q", message, c.Message)
+			}
+			if s.Password == "secret" && strings.Contains(strings.ReplaceAll(message, "a secret of Kubernetes", ""), s.Password) {
+				t.Errorf("the message %q has the password", message)
+			}
+			javaUses := corpus.Usable(c.Java17) || corpus.Usable(c.Java25)
+			if javaUses && verdict == "refused" && !strings.Contains(message, " run: ") && !slices.Contains(beyondRepair, filepath.Base(c.Path)) {
+				t.Errorf("Java uses the file, and the refusal %q has no command", message)
+			}
+		})
+	}
+}
+
+// beyondRepair are files that Java opens and that no command makes usable: a key with the certificate of another, with which no handshake
+// succeeds in Java either, and an authority on a curve that Go does not have.
+var beyondRepair = []string{"key-of-another.pem", "keytool-trust-brainpool.jks"}
+
+// A trust store that works in Apache Kafka trusts no more here.
+func TestCorpusTrustsNoMoreThanJava(t *testing.T) {
+	for _, c := range corpus.Cases(t) {
+		// Of several certificates in one line Kafka's regular expression finds only the last, although all were listed to be trusted.
+		inOneLine := filepath.Base(c.Path) == "continued-several.properties"
+		if c.Use == "keys" || !corpus.Usable(c.Java25) || !corpus.Usable(c.Ours) || inOneLine {
+			continue
+		}
+		for name := range strings.FieldsSeq(c.Ours) {
+			if !slices.Contains(strings.Fields(c.Java25), name) {
+				t.Errorf("%s: %s is trusted, and Java trusts only %s", c, name, c.Java25)
+			}
+		}
+	}
+}
+
+// Each file of the corpus has a row in the table. With -v the test prints how the verdicts compare.
+func TestCorpusIsInTheTable(t *testing.T) {
+	files, err := os.ReadDir(corpus.Dir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cases := corpus.Cases(t)
+	for _, f := range files {
+		if !slices.ContainsFunc(cases, func(c corpus.Case) bool { return filepath.Base(c.Path) == f.Name() }) {
+			t.Errorf("%s has no row in verdicts.tsv", f.Name())
+		}
+	}
+	counts := map[string]int{}
+	for _, c := range cases {
+		switch {
+		case c.Ours == c.Java25 || !corpus.Usable(c.Ours) && !corpus.Usable(c.Java25):
+			counts["as Java 25"]++
+		case !corpus.Usable(c.Ours):
+			counts["refused, and Java opens it"]++
+		case !corpus.Usable(c.Java25):
+			counts["accepted beyond Java"]++
+		default:
+			counts["other entries"]++
+		}
+	}
+	t.Logf("%d files, %d cases: %v", len(files), len(cases), counts)
+}
