@@ -1,0 +1,70 @@
+package tls
+
+import (
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+func corpusFile(name string) string {
+	return filepath.Join("..", "keystore", "testdata", "corpus", name)
+}
+
+// A key store that serves as a trust store lets in its own certificate, and no other of its authority. The log says so.
+func TestKeyStoreAsTrustStore(t *testing.T) {
+	for _, name := range []string{"openssl-default.p12", "keytool.p12", "keytool.jks", "keytool.jceks"} {
+		var log kit.Buffer
+		server := mustServer(t, &log, props("ssl.client.auth", "required",
+			"ssl.keystore.location", corpusFile(name), "ssl.keystore.password", "secret",
+			"ssl.truststore.location", corpusFile(name), "ssl.truststore.password", "secret"))
+		for keys, getsIn := range map[string]bool{"plain.pem": true, "key-p384.pem": false} {
+			client, err := NewClient(Properties(props("ssl.keystore.type", "PEM", "ssl.keystore.location", corpusFile(keys),
+				"ssl.truststore.type", "PEM", "ssl.truststore.location", corpusFile("trust.pem"))))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if serverErr, _ := handshake(t, server, client, "localhost"); (serverErr == nil) != getsIn {
+				t.Errorf("%s: the client with %s gets in: %v, want %v (%v)", name, keys, serverErr == nil, getsIn, serverErr)
+			}
+		}
+		if !strings.Contains(log.String(), "only its own certificate") {
+			t.Errorf("%s: the log has no warning: %s", name, log.String())
+		}
+	}
+}
+
+// Settings that were meant to name a trust store never end in the authorities of the system.
+func TestNoFallbackToTheSystem(t *testing.T) {
+	for _, c := range []struct {
+		settings map[string]string
+		want     string
+		unused   bool // a server that asks for no certificate starts with it
+	}{
+		{props("ssl.truststore.location", ""), "ssl.truststore.location is empty", true},
+		{props("ssl.truststore.certificates", ""), "ssl.truststore.certificates is empty", true},
+		{props("ssl.truststore.password", "secret"), "ssl.truststore.location is not", true},
+		{props("ssl.truststore.certificates", " \n"), "it holds no certificate", false},
+		{props("ssl.truststore.location", corpusFile("keytool-trust-empty.jks")), "it holds no certificate", false},
+		{props("ssl.truststore.location", corpusFile("keytool-trust.p12")), "set ssl.truststore.password", false},
+		{props("ssl.truststore.location", corpusFile("missing")), "no such file", false},
+		{props("ssl.truststore.location", corpusFile("keytool-trust.jks"), "ssl.truststore.certificates", read(t, "ca.pem")), "remove one of the two", false},
+	} {
+		_, clientErr := NewClient(Properties(c.settings))
+		all := props("ssl.keystore.type", "PEM", "ssl.keystore.location", file("server.pem"))
+		maps.Copy(all, c.settings)
+		if _, err := NewServer(Properties(all), slog.New(slog.DiscardHandler)); c.unused && err != nil {
+			t.Errorf("%v: a server that asks for no certificate is refused: %v", c.settings, err)
+		}
+		all["ssl.client.auth"] = "requested"
+		_, serverErr := NewServer(Properties(all), slog.New(slog.DiscardHandler))
+		for _, err := range []error{clientErr, serverErr} {
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%v: the error is %v, want %q", c.settings, err, c.want)
+			}
+		}
+	}
+}
