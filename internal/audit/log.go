@@ -108,7 +108,11 @@ func (l *Log) Denial(e Event) {
 // Console records what a person has done in the console.
 func (l *Log) Console(e Event) {
 	e.Type = Console
-	l.change(e, e.Result.Changed(), false)
+	if e.Result.Changed() {
+		l.limited(e, holder{changes, sourceOf(&e)}, "forms of the console")
+	} else {
+		l.limited(e, holder{refusals, sourceOf(&e)}, "refused forms of the console")
+	}
 }
 
 // Change records a request that changes something, in as many events as its resources need. It keeps e.Resources.
@@ -135,8 +139,6 @@ func (l *Log) Change(e Event, frequent bool) {
 func (l *Log) change(e Event, made, frequent bool) {
 	source := sourceOf(&e)
 	switch {
-	case !made && e.Type == Console: // its Request is a text of the browser, so it cannot be a class
-		l.limited(e, holder{refusals, source}, "refused forms of the console")
 	case !made:
 		l.limited(e, holder{refusals, source}, "refused "+e.Request)
 	case frequent:

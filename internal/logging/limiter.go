@@ -120,7 +120,7 @@ func (l *Limiter) Excess() int64 { return l.excess.Load() }
 // shareOf finds or adds a share. The caller holds l.mu.
 func (l *Limiter) shareOf(source Source, class string) (*table, *share) {
 	t := &l.users
-	if source.Address != "" {
+	if source.Principal == "" && source.Address != "" {
 		t = &l.addresses
 	}
 	key := shareKey{source, class}

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Source is the client that causes a line: a user, or the address of a client that has not logged in. The zero Source is the node
-// itself, and also stands for all sources for which a [Limiter] has no room.
+// Source is the client that causes a line: a user, a user at one address, or the address of a client that has not logged in. The zero
+// Source is the node itself, and also stands for all sources for which a [Limiter] has no room.
 type Source struct {
 	Principal string
 	Address   string
@@ -26,10 +26,10 @@ func SourceOf(principal, host string) Source {
 	return Source{Address: host}
 }
 
-// String returns the principal or the address, and "others" for the zero Source.
+// String returns the principal and the address, and "others" for the zero Source.
 func (s Source) String() string {
 	if s == (Source{}) {
 		return "others"
 	}
-	return s.Principal + s.Address
+	return strings.TrimSpace(s.Principal + " " + s.Address)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,6 +82,17 @@ func TestAuditTopicInACluster(t *testing.T) {
 		for node := 1; node <= 3; node++ {
 			auditTopic(conns...).await(t, fmt.Sprintf("'node':%d,'sequence':1,'type':'start'", node))
 		}
+		// Broker 1 writes to partition 1.
+		kit.Do[kmsg.Response](conns[0], &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 30_000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: "audit", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: 1, Replicas: []int32{3}}},
+		}}})
+		kit.Until(t, "broker 3 has the only replica of partition 1", func() bool {
+			return slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](conns[0], metadataOf("audit")).Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+				return p.Partition == 1 && slices.Equal(p.Replicas, []int32{3})
+			})
+		})
+		kit.Do[kmsg.Response](conns[0], newTopic("early"))
+		auditTopic(conns[2]).await(t, "'node':1", "early")
 		if err := cluster.Node(3).Stop(); err != nil {
 			t.Fatal(err)
 		}

@@ -60,7 +60,7 @@ func (t *Topic) Write(ctx context.Context, lines [][]byte, _ bool) (int, error) 
 	defer cancel()
 	if t.o.Image().Topic(t.o.Name) == nil {
 		if err := t.create(ctx); err != nil {
-			return 0, fmt.Errorf("cannot create topic %s: %w", t.o.Name, err)
+			return 0, fmt.Errorf("cannot create topic %s with %d replicas (offsets.topic.replication.factor): %w", t.o.Name, t.o.ReplicationFactor, err)
 		}
 	}
 	topic := t.o.Image().Topic(t.o.Name)
