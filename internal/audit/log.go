@@ -61,9 +61,9 @@ func (l *Log) Topic() string {
 	return l.settings.Topic
 }
 
-// Open opens the file and records the start of a node. Events for the topic wait until OpenTopic.
+// Open opens the file and records the start of a node. Events for the topic wait until OpenTopic. A second call does nothing.
 func (l *Log) Open(node int32) error {
-	if l == nil {
+	if l == nil || l.opened {
 		return nil
 	}
 	if l.file != nil {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/audit"
 	"gregor/internal/audit/change"
+	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,5 +88,18 @@ func TestCommitsBecomeRoutine(t *testing.T) {
 	}
 	if other := s; other.isRoutine("other", s.last) || s.isRoutine("g", now.Add(time.Hour)) {
 		t.Error("a commit for another group, or after a pause, is routine")
+	}
+}
+
+func TestAuditLogCostsTheDataPathNoAllocation(t *testing.T) {
+	b := new(Broker)
+	b.audit = audit.New(audit.Settings{Topic: "audit"}, nil)
+	b.tableOf(b.apis())
+	before := b.beforeHandler()
+	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.Fetch} {
+		r := &server.Request{Key: int16(key)}
+		if n := testing.AllocsPerRun(10, func() { before(r) }); n > 0 || r.Observe != nil {
+			t.Errorf("%s takes %v allocations, and is observed: %v", key.Name(), n, r.Observe != nil)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package logging
 
 import (
 	"hash/maphash"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,6 +71,14 @@ type line struct {
 // NewLimiter returns a Limiter whose shares have room for size lines a minute. report must not call it. The caller must call Close.
 func NewLimiter(size int, report func(LeftOut)) *Limiter {
 	return &Limiter{size: size, report: report, seed: maphash.MakeSeed()}
+}
+
+// NewLogLimiter returns a Limiter for the lines of a log, which says in that log what it has left out.
+func NewLogLimiter(log *slog.Logger) *Limiter {
+	const linesPerShare = 50
+	return NewLimiter(linesPerShare, func(left LeftOut) {
+		log.Info("lines were left out of the log", "source", left.Source.String(), "kind", left.Class, "repeated", left.Repeats, "others", left.Excess)
+	})
 }
 
 // Allow reports whether a line may be written now: once a minute, if its share has room. times is the number of occurrences since it

@@ -21,6 +21,7 @@
 //	survey.go, identity.go           what the directories hold, and the ids that follow from it
 //	hello.go, peers.go               what other nodes answer
 //	greeter.go, unauthenticated.go   answers to other nodes until the controller's server runs
+//	greeter_logins.go                the logins of that time, in the log and the audit log
 //	history.go                       whether the metadata log has the batch that the directories have seen
 //
 // What a node stores for its next start:

@@ -31,6 +31,7 @@ type greeter struct {
 	who    func() peer.Identity
 	called func(Caller) // gets what each request shows about its sender
 	shapes func() *wire.Shapes
+	logins *greeterLogins
 
 	accepting sync.WaitGroup
 	talking   sync.WaitGroup
@@ -41,8 +42,8 @@ type greeter struct {
 	closed bool
 }
 
-func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller)) *greeter {
-	g := &greeter{who: who, called: called, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
+func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller), logins *greeterLogins) *greeter {
+	g := &greeter{who: who, called: called, logins: logins, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
 	for _, b := range ports {
 		g.listeners = append(g.listeners, b.Socket)
 		g.accepting.Go(func() { g.accept(b) })
@@ -72,6 +73,7 @@ func (g *greeter) stop() {
 	}
 	g.mu.Unlock()
 	g.talking.Wait()
+	g.logins.limit.Close()
 }
 
 func setDeadline(l net.Listener, t time.Time) {
@@ -97,18 +99,21 @@ func (g *greeter) accept(b *listeners.Bound) {
 			continue
 		}
 		g.conns[c] = struct{}{}
-		g.talking.Go(func() { g.talk(c, &unauthenticatedConn{rules: b.Login}) })
+		g.talking.Go(func() { g.talk(c, b) })
 		g.mu.Unlock()
 	}
 }
 
-func (g *greeter) talk(c net.Conn, from *unauthenticatedConn) {
+func (g *greeter) talk(c net.Conn, b *listeners.Bound) {
 	defer func() {
 		g.mu.Lock()
 		delete(g.conns, c)
 		g.mu.Unlock()
 		_ = c.Close()
 	}()
+	g.logins.handshake(c, b.Name)
+	from := &unauthenticatedConn{rules: b.Login}
+	from.report = func(mechanism, user string, err error) { g.logins.report(c, b.Name, mechanism, user, err) }
 	var pool wire.Pool
 	frames := wire.NewFrameReader(c, &pool, nil)
 	for {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/audit"
 	"gregor/internal/config"
 	"gregor/internal/journal"
 	"gregor/internal/listeners"
@@ -23,6 +24,7 @@ type Options struct {
 	Dial      peer.Dialer      // connects without TLS and login; nil: TCP
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the node cannot stay in the cluster
+	Audit     *audit.Log       // gets the logins before the controller's server runs; nil: off
 	Logger    *slog.Logger
 	// NoOlderCluster says that no cluster has had this node's address before, so a first start need not listen for one.
 	NoOlderCluster bool
@@ -129,7 +131,7 @@ func (m *Member) reportDisks() {
 // Greet answers Hello on the controller listeners until StopGreeting. The listeners must be open.
 func (m *Member) Greet() {
 	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
-	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.peers.called)
+	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.peers.called, newGreeterLogins(m.o.Audit, m.o.Logger))
 }
 
 // StopGreeting leaves the controller listeners to the controller's own server.

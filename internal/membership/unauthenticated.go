@@ -16,6 +16,7 @@ type unauthenticatedConn struct {
 	exchange  sasl.Server
 	user      string // "": not logged in
 	refused   bool
+	report    func(mechanism, user string, err error) // see greeterLogins.report
 }
 
 func (c *unauthenticatedConn) mayAsk() bool { return c.rules == nil || c.user != "" }
@@ -35,6 +36,7 @@ func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Resp
 		resp := req.ResponseKind().(*kmsg.SASLHandshakeResponse)
 		resp.SupportedMechanisms = c.rules.Mechanisms()
 		if !c.rules.Has(req.Mechanism) {
+			c.report(req.Mechanism, "", kerr.UnsupportedSaslMechanism)
 			c.refused, resp.ErrorCode = true, kerr.UnsupportedSaslMechanism.Code
 			return resp
 		}
@@ -55,8 +57,12 @@ func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Resp
 		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 		answer, user, err := c.exchange.Next(req.SASLAuthBytes)
 		if err != nil {
+			c.report(c.mechanism, c.exchange.Claimed(), err)
 			c.refused, resp.ErrorCode, resp.ErrorMessage = true, kerr.SaslAuthenticationFailed.Code, new(sasl.Explain(err, c.mechanism))
 			return resp
+		}
+		if user != "" {
+			c.report(c.mechanism, "User:"+user, nil)
 		}
 		resp.SASLAuthBytes, c.user = answer, user
 		return resp

@@ -82,7 +82,7 @@ func (n *Node) configure(o Options) error {
 		return err
 	}
 	n.member = membership.New(id, membership.Options{
-		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logger: n.log, NoOlderCluster: o.NoOlderCluster,
+		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Audit: n.audit, Logger: n.log, NoOlderCluster: o.NoOlderCluster,
 	})
 	n.plane = controlplane.New(controlplane.Options{
 		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,
@@ -113,8 +113,13 @@ func (n *Node) listen(ctx context.Context) (started func(), err error) {
 }
 
 // start starts the parts, from the directories to the listeners. Join and AwaitMetadata are the two places where the node may wait or
-// refuse, as [membership.Decide] says. Nothing is written before the first, and no partition is touched before the second.
+// refuse, as [membership.Decide] says. Nothing but the audit log is written before the first, and no partition is touched before the second.
 func (n *Node) start(ctx context.Context) error {
+	if n.NodeID() >= 0 { // otherwise ZooKeeper gives the id, and no listener serves before that
+		if err := n.audit.Open(n.NodeID()); err != nil {
+			return err
+		}
+	}
 	n.member.Greet()
 	if err := n.plane.Join(ctx); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/test/kit"
 )
 
@@ -27,7 +28,7 @@ func TestLoginAgainAfter(t *testing.T) {
 	var rules Login = onlyAlice{}
 	var results []LoginResult
 	s := &Server{login: func(string) Login { return rules }, log: slog.New(slog.DiscardHandler)}
-	s.logLimit, s.onLogin = newLogLimiter(s.log), func(_ *Conn, r LoginResult) { results = append(results, r) }
+	s.logLimit, s.onLogin = logging.NewLogLimiter(s.log), func(_ *Conn, r LoginResult) { results = append(results, r) }
 	defer s.logLimit.Close()
 	socket, _ := net.Pipe()
 	c := &Conn{server: s, net: socket, principal: Anonymous, login: &loginState{rules: rules, timeout: time.NewTimer(time.Hour)}}

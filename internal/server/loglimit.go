@@ -1,20 +1,6 @@
 package server
 
-import (
-	"log/slog"
-
-	"gregor/internal/logging"
-)
-
-// linesPerShare is how many different lines of one class a user or an address can cause in a minute.
-const linesPerShare = 50
-
-// newLogLimiter returns a limiter that says in the log what it has left out.
-func newLogLimiter(log *slog.Logger) *logging.Limiter {
-	return logging.NewLimiter(linesPerShare, func(left logging.LeftOut) {
-		log.Info("lines were left out of the log", "source", left.Source.String(), "kind", left.Class, "repeated", left.Repeats, "others", left.Excess)
-	})
-}
+import "gregor/internal/logging"
 
 // MayLog reports whether a line may be logged now, as [logging.Limiter.Allow] does.
 func (s *Server) MayLog(source logging.Source, class, text string) (times int, ok bool) {

@@ -103,7 +103,7 @@ func New(o Options) *Server {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.logLimit, s.onLogin = newLogLimiter(s.log), o.OnLogin
+	s.logLimit, s.onLogin = logging.NewLogLimiter(s.log), o.OnLogin
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.budget = newBudget(-1)
 	s.configure(o.Config.Load())

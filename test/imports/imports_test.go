@@ -95,7 +95,7 @@ var rules = []rule{
 		"a decision is a function of the ACLs in the metadata; who asks, and by what request, is the broker's"},
 	{"internal/quota", []string{"internal/metadata"},
 		"how much a client may use is a function of the quotas in the metadata, what it has used, and the time"},
-	{"internal/membership", []string{"internal/logreport", "internal/auth", "internal/config", "internal/controller", "internal/format", "internal/forward", "internal/holder", "internal/journal", "internal/listeners", "internal/log", "internal/metadata", "internal/peer", "internal/wire"},
+	{"internal/membership", []string{"internal/audit", "internal/logging", "internal/logreport", "internal/auth", "internal/config", "internal/controller", "internal/format", "internal/forward", "internal/holder", "internal/journal", "internal/listeners", "internal/log", "internal/metadata", "internal/peer", "internal/wire"},
 		"whether a node may start, and how it stays in its cluster: it reads directories and asks other nodes, and knows no part that serves clients"},
 	{"internal/forward", []string{"internal/controller", "internal/logreport", "internal/peer", "internal/wire"},
 		"the way to the active controller, wherever it is: it knows the protocol and the local controller, not who asks"},

@@ -237,6 +237,21 @@ func TestAuditAtAController(t *testing.T) {
 	audit.await(t, "'type':'denial','result':'denied',"+client, "'name':'forbidden'")
 }
 
+func TestAuditWhileAControllerWaitsForItsQuorum(t *testing.T) {
+	t.Parallel()
+	controller := freeAddr(t)
+	s, audit := withAuditFile(t, withUsers("ann").with("process.roles=controller", "listeners=CONTROLLER://"+controller,
+		"advertised.listeners=CONTROLLER://"+controller, "controller.quorum.voters=1@"+controller+",0@"+freeAddr(t)))
+	b := s.configure(t)
+	b.addr["CONTROLLER"], b.process = controller, kit.StartProcess(t, b.command("server-start", b.file))
+	audit.await(t, "'type':'start'")
+	staysOut(t, "ann", b.enter("CONTROLLER", nil, password("ann", "wrong")))
+	b.as("CONTROLLER", "ann")
+	audit.await(t, "'node':1", "'result':'failed','address':'127.0.0.1'", "'listener':'CONTROLLER','mechanism':'PLAIN','claimed':'ann'")
+	audit.await(t, "'result':'success','principal':'User:ann'")
+	auditLog(b.log).await(t, "login failed", "user=ann")
+}
+
 func TestAuditOfLogins(t *testing.T) {
 	t.Parallel()
 	authority, web := issue(t, nil, "authority"), freeAddr(t)
@@ -253,7 +268,7 @@ func TestAuditOfLogins(t *testing.T) {
 	staysOut(t, "a stranger", b.enter("CERTS", issue(t, issue(t, nil, "other"), "stranger").client(), nil))
 	staysOut(t, "another mechanism", b.enter("TOKENS", nil, password("ann", "p")))
 	audit.await(t, "'type':'login','result':'success','principal':'User:CN=app'", "'listener':'CERTS','mechanism':'SSL'")
-	audit.await(t, "'type':'login','result':'failed'", "'listener':'CERTS','mechanism':'SSL'", "'reason':")
+	audit.await(t, "'type':'login','result':'failed'", "'listener':'CERTS','mechanism':'SSL','claimed':'CN=stranger'", "'reason':")
 	audit.await(t, "'type':'login','result':'failed'", "'listener':'TOKENS'", "'mechanism':'PLAIN'", "not enabled")
 
 	node := b.as("CLIENTS", "node")
