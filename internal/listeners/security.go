@@ -153,6 +153,9 @@ func (s *Security) client(l config.Listener) (*tls.Client, error) {
 	if server := s.nodeServer(l); server != nil {
 		return server.Client(), nil
 	}
+	if s.Server(l) != nil { // it has logged the warnings of these settings
+		return tls.NewClient(TLSSettings(s.live, l))
+	}
 	return tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
 }
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/auth/tls"
 	"gregor/internal/config"
 	"gregor/internal/web"
 )
@@ -40,6 +41,9 @@ func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (ser
 	port, err := new(net.ListenConfig).Listen(ctx, "tcp", u.Host)
 	if err != nil {
 		return nil, "", fmt.Errorf("cannot open %s=%s: %w; choose another port", key, text, err)
+	}
+	if o.TLS != nil {
+		port = tls.PortForHTTPS(port)
 	}
 	bound := port.Addr().(*net.TCPAddr)
 	if allowed := v.List("web.allowed.hosts"); len(allowed) > 0 || bound.IP.IsLoopback() {

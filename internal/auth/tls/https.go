@@ -2,6 +2,7 @@ package tls
 
 import (
 	"crypto/tls"
+	"net"
 	"slices"
 	"strings"
 )
@@ -20,6 +21,20 @@ func (s *Server) HTTPS() *tls.Config {
 		}
 		return config, nil
 	}}
+}
+
+// PortForHTTPS wraps the TCP listener of an HTTP server that uses [Server.HTTPS]. Without it, a handshake with a second ClientHello
+// fails if the suites of TLS 1.3 are limited: see hideSuites.
+func PortForHTTPS(l net.Listener) net.Listener { return httpsPort{l} }
+
+type httpsPort struct{ net.Listener }
+
+func (p httpsPort) Accept() (net.Conn, error) {
+	conn, err := p.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &gatherer{Conn: conn, in: conn}, nil
 }
 
 // forbiddenInHTTP2 tells whether a suite of TLS 1.2 lacks an ephemeral key or authenticated encryption (RFC 9113, 9.2.2).

@@ -203,3 +203,17 @@ func TestChoiceAmongKeys(t *testing.T) {
 		}
 	}
 }
+
+// The listener of an HTTP server chooses an allowed suite too, also if it must ask for a second ClientHello.
+func TestHTTPSWithOneSuiteOfTLS13(t *testing.T) {
+	server := quietServer(t, settingsOf(newIdentity(nil, "server"), nil, "ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1"))
+	near, far := memoryPipe()
+	go func() {
+		defer far.closeWrite()
+		_ = tls.Server(must(PortForHTTPS(oneConn{conn: far}).Accept()), server.HTTPS()).Handshake()
+	}()
+	conn := tls.Client(near, showing(nil))
+	if err := conn.Handshake(); err != nil || conn.ConnectionState().CipherSuite != tls.TLS_AES_256_GCM_SHA384 {
+		t.Errorf("the client gets %s (%v), want %s", describe(conn.ConnectionState()), err, aes256)
+	}
+}
