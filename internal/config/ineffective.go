@@ -127,8 +127,8 @@ var confluentProtections = []struct{ key, off, instead string }{
 	{"confluent.metadata.server.authentication.method", "NONE", "there is no metadata service; log in with SASL and grant ACLs"},
 	{"confluent.metadata.bootstrap.servers", "", "there are no roles; grant ACLs with " + authorizerKey + "=" + standardAuthorizer},
 	{"ldap.java.naming.provider.url", "", "no LDAP server is asked; use SCRAM, OAuth or Kerberos"},
-	{"confluent.security.event.logger.enable", "false", "use the audit log (docs/security/audit.md)"},
-	{"confluent.security.event.router.config", "", "use the audit log (docs/security/audit.md)"},
+	{"confluent.security.event.logger.enable", "false", "use the audit log of this program"},
+	{"confluent.security.event.router.config", "", "use the audit log of this program"},
 	{"enable.fips", "false", "this program is not validated for FIPS 140"},
 }
 

@@ -92,7 +92,7 @@ type javaCheck struct {
 }
 
 // withoutEffect is the same for all options, so that they share one line of the log.
-const withoutEffect = "these options of Java have no effect; docs/security/java.md says why"
+const withoutEffect = "these options of Java have no effect, and can be removed"
 
 func (c *javaCheck) option(o jvm.Option) error {
 	k := LookupJava(o.Name)

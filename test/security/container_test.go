@@ -3,6 +3,7 @@ package security
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"gregor/test/kit"
@@ -56,4 +57,34 @@ func TestBitnamiVariables(t *testing.T) {
 	staysOut(t, "a client without a certificate", b.enter("SSL", anonymous.client(), nil))
 	getsIn(t, "the controllers' user", logIn(b.connect("CONTROLLER", nil), password("controller_user", "of-controller")))
 	staysOut(t, "ann at the controller", logIn(b.connect("CONTROLLER", nil), password("ann", "of-ann")))
+}
+
+// TestBitnamiVariablesOnZooKeeper: the broker logs in at ZooKeeper, and creates its SCRAM users there.
+func TestBitnamiVariablesOnZooKeeper(t *testing.T) {
+	t.Parallel()
+	b := &broker{t: t, addr: map[string]string{"INTERNAL": freeAddr(t)}}
+	port := strconv.Itoa(kit.FreePort(t))
+	users := writeFile(t, "jaas.conf", `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_kafka="of-kafka"; };`)
+	file := writeFile(t, "zoo.cfg", "clientPortAddress=127.0.0.1\nclientPort="+port+"\ndataDir="+t.TempDir()+
+		"\nsessionRequireClientSASLAuth=true\njava.security.auth.login.config="+users)
+	kit.StartProcess(t, b.command("zookeeper-server-start", file))
+	b.setup.env = []string{
+		"KAFKA_CFG_ZOOKEEPER_CONNECT=127.0.0.1:" + port,
+		"KAFKA_CFG_LOG_DIRS=" + t.TempDir(),
+		"KAFKA_CFG_LISTENERS=INTERNAL://" + b.addr["INTERNAL"],
+		"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_PLAINTEXT",
+		"KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-256",
+		"KAFKA_CLIENT_USERS=ann",
+		"KAFKA_CLIENT_PASSWORDS=of-ann",
+		"KAFKA_INTER_BROKER_PASSWORD=of-broker",
+		"KAFKA_ZOOKEEPER_PROTOCOL=SASL",
+		"KAFKA_ZOOKEEPER_USER=kafka",
+		"KAFKA_ZOOKEEPER_PASSWORD=of-kafka",
+	}
+	b.process = kit.StartProcess(t, b.command("container"))
+	kit.AwaitText(t, b.log, "Kafka Server started")
+	kit.Eventually(t, func() error {
+		return b.enter("INTERNAL", nil, scram.Auth{User: "ann", Pass: "of-ann"}.AsSha256Mechanism())
+	})
+	staysOut(t, "a client without a login", b.enter("INTERNAL", nil, nil))
 }

@@ -12,6 +12,7 @@ func TestEachCommandJudgesJavaOptions(t *testing.T) {
 	t.Parallel()
 	b := setup{}.configure(t)
 	withTLS := writeFile(t, "client.properties", "security.protocol=SSL\n")
+	zooKeeper := writeFile(t, "zoo.cfg", "clientPortAddress=127.0.0.1\nclientPort="+strings.Split(freeAddr(t), ":")[1]+"\ndataDir="+t.TempDir())
 	const manager = "-Djava.security.manager"
 	for _, c := range []struct {
 		variable, value string
@@ -22,6 +23,8 @@ func TestEachCommandJudgesJavaOptions(t *testing.T) {
 		{"KAFKA_HEAP_OPTS", manager, []string{"storage", "format", "-c", b.file, "-t", "U2VjdXJpdHlDaGVja3MwMQ"}},
 		{"KAFKA_JMX_OPTS", manager, []string{"recover", "--config", b.file}},
 		{"JDK_JAVA_OPTIONS", manager, []string{"up", "--data", t.TempDir(), "--port", strings.Split(freeAddr(t), ":")[1]}},
+		{"SERVER_JVMFLAGS", manager, []string{"zookeeper-server-start", zooKeeper}},
+		{"ZOO_ENABLE_AUTH", "yes", []string{"zookeeper-server-start", zooKeeper}},
 		{"_JAVA_OPTIONS", "-Dcom.redhat.fips=true", []string{"topics", "--list", "--bootstrap-server", b.addr["ADMIN"], "--command-config", withTLS}},
 	} {
 		b.setup.env = []string{c.variable + "=" + c.value, "LOG_DIR=" + t.TempDir()}

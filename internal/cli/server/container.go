@@ -9,6 +9,7 @@ import (
 	"gregor/internal/cli/storage"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/controlplane"
 	"gregor/internal/logging"
 	"gregor/internal/metadata"
 )
@@ -69,6 +70,10 @@ func (b *broker) prepareCluster(ctx context.Context, s *container.Settings, io t
 		c := storage.NewCluster{ID: s.ClusterID, InitialControllers: s.InitialControllers, Standalone: s.Standalone, Users: users}
 		if err := storage.FormatEmpty(b.values, c, io); err != nil {
 			return fmt.Errorf("user %d cannot prepare the data directories for CLUSTER_ID=%s: %w", os.Getuid(), s.ClusterID, err)
+		}
+	case len(users) > 0 && b.values.OnZooKeeper():
+		if err := controlplane.AddScramUsers(ctx, b.values, users); err != nil {
+			return fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
 		}
 	case len(users) > 0:
 		b.warnings = append(b.warnings, config.Warning{Key: "KAFKA_CLIENT_USERS",

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/cli/container"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config/jvm"
@@ -138,6 +139,12 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	case errors.Is(err, fs.ErrNotExist):
 		return fail(zookeeperBadConfig, errors.New(tool.NoSuchFile(f.file, "zookeeper.properties")))
 	case err != nil:
+		return fail(zookeeperBadConfig, err)
+	}
+	has := container.ZooKeeperProtection{
+		TLS: c.Secure.Listen || c.Secure.Unified, Logins: c.Secure.LoginConfig != "", RequiresLogin: len(c.Secure.RequiredSchemes) > 0,
+	}
+	if err := container.CheckZooKeeper(os.Environ(), has); err != nil {
 		return fail(zookeeperBadConfig, err)
 	}
 	if f.daemon {

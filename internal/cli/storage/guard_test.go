@@ -106,7 +106,7 @@ func TestFormatEmptyLeavesUsedDirectoriesToTheNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := FormatEmpty(v, guardedID, tool.IO{Out: io.Discard}); err != nil || metaOf(t, a) != nil || metaOf(t, b) == nil {
+	if err := FormatEmpty(v, NewCluster{ID: guardedID}, tool.IO{Out: io.Discard}); err != nil || metaOf(t, a) != nil || metaOf(t, b) == nil {
 		t.Errorf("error %v, meta.properties %v and %v; want only the empty directory formatted", err, metaOf(t, a), metaOf(t, b))
 	}
 }
