@@ -138,6 +138,11 @@ func TestSettings(t *testing.T) {
 		{map[string]string{keysURL: "https://h/k", validatorClass: "com.example.V"}, validatorClass + "=com.example.V is not supported"},
 		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://x, https://h/k"}, ""},
 		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://h/"}, AllowedURLs},
+		{map[string]string{issuerKey: "i"}, issuerKey + " is set, but " + keysURL + " is not"},
+		{map[string]string{audienceKey: "a"}, audienceKey + " is set, but " + keysURL + " is not"},
+		{map[string]string{validatorClass: javaPackage + "BrokerJwtValidator"}, validatorClass + " is set, but"},
+		{map[string]string{validatorClass: "com.example.V"}, validatorClass + "=com.example.V is not supported"},
+		{map[string]string{keysURL: "https://h/k", server: unsecuredHandler}, "checks none"},
 		{nil, ""},
 	} {
 		_, err := NewChecker(settingsOf(test.props), nil)
@@ -155,6 +160,7 @@ func TestSettings(t *testing.T) {
 		{map[string]string{tokenURL: "https://h/t"}, nil, "client.credentials.client.id"},
 		{map[string]string{tokenURL: "https://h/t", "sasl.oauthbearer.assertion.file": "/a"}, nil, "sasl.oauthbearer.assertion"},
 		{map[string]string{tokenURL: "https://h/t", retrieverClass: javaPackage + "JwtBearerJwtRetriever"}, nil, retrieverClass},
+		{map[string]string{tokenURL: "https://h/t", validatorClass: "com.example.V"}, nil, validatorClass},
 		{map[string]string{tokenURL: "https://h/t", login: "com.example.Handler"}, nil, login},
 		{map[string]string{tokenURL: "https://h/t"}, map[string]string{"clientId": "a", "clientSecret": "opensesame"}, ""},
 	} {
