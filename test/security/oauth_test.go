@@ -1,0 +1,115 @@
+package security
+
+import (
+	"crypto/ed25519"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+)
+
+const (
+	oauthClasses = "org.apache.kafka.common.security.oauthbearer."
+	allowedURLs  = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
+)
+
+// identityProvider publishes one key, beside one of an unknown type, while it is up.
+type identityProvider struct {
+	url   string
+	token sasl.Mechanism // signed with the key
+	up    atomic.Bool
+	asked atomic.Int32
+}
+
+func newIdentityProvider(t *testing.T) *identityProvider {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now().Unix()
+	claims := jwt.MapClaims{"sub": "ann", "iss": "provider", "aud": "kafka", "iat": now, "exp": now + 3600}
+	token, err := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &identityProvider{token: oauth.Auth{Token: token}.AsMechanism()}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		p.asked.Add(1)
+		if !p.up.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintf(w, `{"keys":[{"kty":"AKP"},{"kty":"OKP","crv":"Ed25519","x":%q}]}`, base64.RawURLEncoding.EncodeToString(public))
+	}))
+	t.Cleanup(server.Close)
+	p.url = server.URL
+	return p
+}
+
+func withKeysAt(url string) setup {
+	return setup{listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", []string{
+		"sasl.enabled.mechanisms=OAUTHBEARER",
+		"sasl.oauthbearer.jwks.endpoint.url=" + url,
+		"sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=100",
+		"sasl.oauthbearer.expected.issuer=provider",
+		"sasl.oauthbearer.expected.audience=kafka",
+		"oauthbearer.sasl.jaas.config=" + oauthClasses + "OAuthBearerLoginModule required;",
+	}}}}
+}
+
+// A node starts without its provider, is ready when it has the keys, and keeps to them whatever is changed at run time.
+func TestKeysOfAnIdentityProvider(t *testing.T) {
+	t.Parallel()
+	own, other, web := newIdentityProvider(t), newIdentityProvider(t), freeAddr(t)
+	other.up.Store(true)
+	s := withKeysAt(own.url).with("web.listener=http://" + web)
+	s.env = []string{"KAFKA_OPTS=-D" + allowedURLs + "=" + own.url}
+	b := s.start(t)
+	ready := func() string {
+		resp, err := http.Get("http://" + web + "/ready")
+		if err != nil {
+			return err.Error()
+		}
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return fmt.Sprintf("status %d: %s", resp.StatusCode, body)
+	}
+	kit.AwaitText(t, ready, "status 503", "listener CLIENTS", "answers 503")
+	own.up.Store(true)
+	kit.AwaitText(t, ready, "status 200")
+	own.up.Store(false)
+	getsIn(t, "a token of the keys that were fetched before", b.enter("CLIENTS", nil, own.token))
+	const prefix = "listener.name.clients."
+	for want, change := range map[string][]string{
+		"not in the list":      {prefix + "sasl.oauthbearer.jwks.endpoint.url=" + other.url},
+		allowedURLs:            {prefix + "sasl.oauthbearer.jwks.endpoint.url=" + other.url, prefix + allowedURLs + "=" + other.url},
+		"checks none":          {prefix + "oauthbearer.sasl.server.callback.handler.class=" + oauthClasses + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"},
+		"cannot turn that off": {prefix + "sasl.oauthbearer.jwks.endpoint.url=", prefix + "sasl.oauthbearer.expected.issuer=", prefix + "sasl.oauthbearer.expected.audience="},
+	} {
+		if err := b.alter(change...); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want a refusal with %q", change, err, want)
+		}
+	}
+	staysOut(t, "a token of the other provider", b.enter("CLIENTS", nil, other.token))
+	if asked, warned := other.asked.Load(), strings.Count(b.log(), "skipped a key"); asked != 0 || warned != 1 {
+		t.Errorf("got %d requests to the other provider and %d warnings about the unknown key, want 0 and 1", asked, warned)
+	}
+}
+
+func TestFileWithoutKeysRefusesTheStart(t *testing.T) {
+	t.Parallel()
+	withKeysAt("file://"+filepath.Join(t.TempDir(), "missing")).refusal(t, "listener CLIENTS", "no such file")
+	withKeysAt("file://"+writeFile(t, "keys.json", `{"keys":[{"kty":"RSA","use":"enc"}]}`)).refusal(t, "not meant for signatures")
+}
