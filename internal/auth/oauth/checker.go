@@ -56,6 +56,9 @@ func (c *Checker) Open(old *Checker, log *slog.Logger) error {
 		own.hadKeys.Store(before.hadKeys.Load())
 	}
 	own.log = log
+	for _, warning := range own.warnings {
+		log.Warn("TLS to the identity provider: " + warning)
+	}
 	if !isFile(own.address) {
 		return nil
 	}

@@ -23,33 +23,34 @@ const (
 	maxRedirects = 10
 )
 
-// newHTTP returns a client for requests to a provider. The options of the login configuration may have settings of TLS.
-func newHTTP(s Settings, options map[string]string) (*http.Client, error) {
+// newHTTP returns a client for requests to a provider. The options of the login configuration may have settings of TLS, and
+// the warnings are about those.
+func newHTTP(s Settings, options map[string]string) (client *http.Client, warnings []string, err error) {
 	connect, err := s.milliseconds("sasl.login.connect.timeout.ms")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	read, err := s.milliseconds("sasl.login.read.timeout.ms")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	settings, err := tlsSettings(s, options)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	secure, err := tls.NewHTTPSClient(settings)
 	if err != nil {
-		return nil, fmt.Errorf("TLS to the identity provider: %w", err)
+		return nil, nil, fmt.Errorf("TLS to the identity provider: %w", err)
 	}
 	routes, err := proxy.New(s)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	return &http.Client{
 		Timeout:       connect + read,
 		Transport:     routes.Transport(&net.Dialer{Timeout: connect}, secure.Connect),
 		CheckRedirect: s.checkRedirect,
-	}, nil
+	}, secure.Warnings(), nil
 }
 
 // tlsSettings has Kafka's ssl.* settings from the options, as in Kafka: those of the listeners are about other peers. Java's properties

@@ -46,7 +46,7 @@ func TestAllowedURLsAndFiles(t *testing.T) {
 // get asks a URL as a provider is asked.
 func get(t *testing.T, url string, props, options map[string]string) error {
 	t.Helper()
-	client, err := newHTTP(settingsOf(props), options)
+	client, _, err := newHTTP(settingsOf(props), options)
 	if err != nil {
 		return err
 	}

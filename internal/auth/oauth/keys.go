@@ -36,11 +36,12 @@ var (
 //
 // A login whose key is known takes no lock that is held during a request, so neither the provider nor other logins can stall it.
 type keys struct {
-	address *url.URL
-	client  *http.Client // nil for a file
-	timing  timing
-	id      string // equal for keys that are read in the same way
-	log     *slog.Logger
+	address  *url.URL
+	client   *http.Client // nil for a file
+	warnings []string     // about the settings of TLS
+	timing   timing
+	id       string // equal for keys that are read in the same way
+	log      *slog.Logger
 
 	ctx       context.Context // ends with close
 	cancel    context.CancelFunc
@@ -94,7 +95,7 @@ func newKeys(s Settings, options map[string]string) (*keys, error) {
 	k.timing.backoff = max(k.timing.backoff, time.Millisecond) // zero would never grow
 	k.id = fmt.Sprint(address, k.timing)
 	if !isFile(address) {
-		if k.client, err = newHTTP(s, options); err != nil {
+		if k.client, k.warnings, err = newHTTP(s, options); err != nil {
 			return nil, err
 		}
 		k.id += fmt.Sprintf("%v %q", k.client.Timeout, options)

@@ -190,7 +190,7 @@ func newEndpoint(s Settings, options map[string]string, address *url.URL) (*endp
 		e.id, e.secret = url.QueryEscape(e.id), url.QueryEscape(e.secret)
 	}
 	var err error
-	e.client, err = newHTTP(s, options)
+	e.client, _, err = newHTTP(s, options)
 	return e, err
 }
 
