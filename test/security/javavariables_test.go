@@ -1,6 +1,11 @@
 package security
 
 import (
+	"crypto/rand"
+	"crypto/x509"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -45,4 +50,39 @@ func TestJavaOptionsWithNothingToDecide(t *testing.T) {
 	if all := string(out) + b.log(); err != nil || strings.Contains(all, "hush") || strings.Contains(all, "admin.password") {
 		t.Errorf("%v:\n%s", err, all)
 	}
+}
+
+// TestJavaOptionsReachTheListeners: a trust store and revocation checks count, whichever variables and files set them.
+func TestJavaOptionsReachTheListeners(t *testing.T) {
+	t.Parallel()
+	company, public := issue(t, nil, "company"), issue(t, nil, "an authority of the system")
+	distribution := httptest.NewUnstartedServer(nil)
+	defer distribution.Close()
+	listed := func(c *x509.Certificate) {
+		c.CRLDistributionPoints = []string{"http://" + distribution.Listener.Addr().String()}
+	}
+	own, good, stolen := issue(t, company, "kafka", listed), issue(t, company, "good", listed), issue(t, company, "stolen", listed)
+	list, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
+		Number: big.NewInt(1), ThisUpdate: company.cert.NotBefore, NextUpdate: company.cert.NotAfter,
+		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: stolen.cert.SerialNumber, RevocationTime: company.cert.NotBefore}},
+	}, company.cert, company.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	distribution.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(list) })
+	distribution.Start()
+	b := setup{
+		listeners: []listener{{"TLS", "SSL", []string{
+			"ssl.client.auth=required", "ssl.keystore.type=PEM", "ssl.keystore.location=" + writeFile(t, "own.pem", own.keyPEM()+own.certPEM()),
+		}}},
+		env: []string{
+			"SSL_CERT_FILE=" + writeFile(t, "system.pem", public.certPEM()),
+			"JAVA_TOOL_OPTIONS=-Dcom.sun.net.ssl.checkRevocation=false -Djavax.net.ssl.trustStoreType=PEM " +
+				"-Djavax.net.ssl.trustStore='" + writeFile(t, "our authority.pem", company.certPEM()) + "'",
+			"KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=true @" + writeFile(t, "arguments", "-Dcom.sun.security.enableCRLDP=true"),
+		},
+	}.start(t)
+	getsIn(t, "a good certificate", b.enter("TLS", good.client(), nil))
+	staysOut(t, "a revoked certificate", b.enter("TLS", stolen.client(), nil))
+	staysOut(t, "a certificate of an authority of the system", b.enter("TLS", issue(t, public, "stranger", listed).client(), nil))
 }

@@ -8,16 +8,6 @@ import (
 // LoginConfigKey names a login configuration file: a system property of Java, and a setting of gregor.
 const LoginConfigKey = "java.security.auth.login.config"
 
-// PropertyOf finds a system property among Java's options: the last one counts.
-func PropertyOf(javaOptions, name string) (value string) {
-	for option := range strings.FieldsSeq(javaOptions) {
-		if text, ok := strings.CutPrefix(option, "-D"+name+"="); ok {
-			value = text
-		}
-	}
-	return value
-}
-
 // The sections of a login configuration file.
 const (
 	ServerSection = "KafkaServer" // also with the name of a listener before it: external.KafkaServer
