@@ -102,4 +102,10 @@ func TestAListIsGivenToARunningListenerAndToATool(t *testing.T) {
 	if err == nil || !strings.Contains(string(out), `"CN=kafka"`) || !strings.Contains(string(out), "says the list "+list) {
 		t.Errorf("a tool at a revoked broker: got %v and %q, want a refusal that names the broker and the list", err, out)
 	}
+	settings[len(settings)-1] = "ssl.revocation.fetch=crl\nssl.revocation.soft.fail=true"
+	file = writeFile(t, "client.properties", strings.Join(settings, "\n"))
+	out, err = b.command("topics", "--list", "--bootstrap-server", b.addr["OTHER"], "--command-config", file).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "accepted although it cannot be checked") {
+		t.Errorf("a tool with soft failure: got %v and %q, want a warning", err, out)
+	}
 }

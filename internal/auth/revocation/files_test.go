@@ -30,6 +30,8 @@ func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
 		"CRLF":                 {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))},
 		"CR":                   {bytes.ReplaceAll(text, []byte("\n"), []byte("\r"))},
 		"UTF-16":               {utf16},
+		"UTF-16 after ASCII":   {other, utf16},
+		"indented":             {bytes.ReplaceAll(text, []byte("\n"), []byte(" \n\t  "))},
 		"joined with marks":    {[]byte(mark), other, []byte(mark), text},
 		"joined without a gap": {bytes.TrimSpace(other), text},
 		"after its text":       {[]byte("0 Certificate Revocation List (CRL):\n"), text},
@@ -54,6 +56,7 @@ func TestFilesThatCannotBeUsedAreRefused(t *testing.T) {
 		tempFile(t, list[:len(list)-1]):             "damaged",
 		tempFile(t, asPEM(list), asPEM(list)[:100]): "damaged",
 		filepath.Dir(tempFile(t, []byte("<html>"))): "ca.crl",
+		tempFile(t, asPEM(list)[100:], asPEM(list)): "damaged",
 		huge: "128 MB",
 	} {
 		_, err := newChecker(io.Discard, revocation.Options{}, at(path))

@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/pem"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -16,8 +16,6 @@ import (
 
 	"golang.org/x/crypto/cryptobyte"
 	der "golang.org/x/crypto/cryptobyte/asn1"
-
-	"gregor/internal/properties"
 )
 
 // maxListBytes is the size of the largest file or download with lists. A million entries take about 50 MB, and 70 MB as PEM.
@@ -109,24 +107,28 @@ func splitDER(data []byte) (encoded [][]byte, err error) {
 	return encoded, nil
 }
 
-func splitPEM(data []byte) (encoded [][]byte, err error) {
-	text, err := properties.Decode(data)
-	if err != nil {
+// splitPEM takes the lists from a text with any line ends and indentation. Package pem would skip a damaged block without a word.
+func splitPEM(text []byte) (encoded [][]byte, err error) {
+	if bytes.IndexByte(text, 0) >= 0 {
+		text = bytes.ReplaceAll(text, []byte{0}, nil) // PEM is ASCII, so this reads UTF-16, also where it was appended to another file
+	}
+	const kind = " X509 CRL"
+	markers := bytes.Count(text, []byte("-BEGIN"+kind)) + bytes.Count(text, []byte("-END"+kind))
+	if markers == 0 {
 		return nil, errNoList
 	}
-	// Files that were joined may have a byte order mark, or no line end, between two blocks.
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "-----BEGIN", "\n-----BEGIN").Replace(text)
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "X509 CRL" {
-			encoded = append(encoded, block.Bytes)
+	for 2*len(encoded) < markers {
+		_, rest, _ := bytes.Cut(text, []byte("-----BEGIN"+kind+"-----"))
+		body, rest, complete := bytes.Cut(rest, []byte("-----END"+kind+"-----"))
+		if bytes.ContainsAny(body, " \t") {
+			body = bytes.Join(bytes.Fields(body), nil)
 		}
-	}
-	// Package pem skips a damaged block without a word.
-	if len(encoded) != max(strings.Count(text, "BEGIN X509 CRL"), strings.Count(text, "END X509 CRL")) {
-		return nil, errMalformed
-	}
-	if len(encoded) == 0 {
-		return nil, errNoList
+		one, err := base64.StdEncoding.AppendDecode(nil, body)
+		if err != nil || !complete {
+			return nil, errMalformed
+		}
+		encoded = append(encoded, one)
+		text = rest
 	}
 	return encoded, nil
 }

@@ -76,7 +76,7 @@ func (r *responders) ask(ctx context.Context, q *question, f *finding) {
 			return r.request(ctx, q, address, before)
 		})
 		if err != nil {
-			f.addCause("no answer from %s: %v", source, err)
+			f.addCause("no usable answer from %s: %v", source, err)
 		}
 		if a != nil {
 			f.addFetched(err, func() { r.apply(q, a, source, f) })

@@ -45,7 +45,7 @@ func (c *Checker) askPoints(ctx context.Context, q *question, f *finding) {
 				return d, err
 			})
 			if err != nil {
-				f.addCause("no list from %s: %v", redacted(n.value), err)
+				f.addCause("no usable list from %s: %v", redacted(n.value), err)
 			}
 			if d != nil {
 				f.addFetched(err, func() { q.consult(d.lists, p.reasons, f) })

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 
 	"gregor/internal/auth/tls"
@@ -37,7 +38,8 @@ func secure(props map[string]string, warnings io.Writer) (*tls.Client, error) {
 	if err != nil || !use {
 		return nil, err
 	}
-	client, err := tls.NewClient(tls.Properties(props))
+	log := slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	client, err := tls.NewLoggingClient(tls.Properties(props), log)
 	if err != nil {
 		return nil, err
 	}
