@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/auth/tls"
@@ -119,7 +120,9 @@ func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
 				t.Fatal("a connection between good certificates has ended")
 			}
 			ca.revoke(map[string]*issue.Pair{"server": serverPair, "client": clientPair}[side].Cert)
-			if !endsWithin(11*time.Second) || !strings.Contains(logged.String(), "CN="+side) {
+			ended := endsWithin(11 * time.Second)
+			synctest.Wait() // the other side may still be writing to the log
+			if !ended || !strings.Contains(logged.String(), "CN="+side) {
 				t.Errorf("the connection of a revoked %s is still open, or the log does not name it:\n%s", side, logged.String())
 			}
 		})
