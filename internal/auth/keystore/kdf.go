@@ -150,7 +150,7 @@ func (r *reader) deriveScrypt(der []byte, password string, size int) ([]byte, er
 	if p.Cost < 2 || p.BlockSize < 1 || p.Parallelism < 1 {
 		return nil, errBER
 	}
-	if p.Cost > maxScryptBlocks/p.BlockSize || p.Parallelism > 16 {
+	if p.Cost > maxScryptBlocks/p.BlockSize || p.BlockSize > 64 || p.Parallelism > 16 {
 		return nil, unsupportedError("its parameters of scrypt ask for too much memory or time")
 	}
 	if err := r.spend(p.Cost * p.BlockSize * p.Parallelism); err != nil {

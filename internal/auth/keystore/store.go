@@ -123,7 +123,8 @@ func (r *reader) parse(data []byte) (*entries, error) {
 		r.form = formPKCS12
 	default:
 		r.form = formPEM
-		if blocks = parsePEM(decodeText(data)); len(blocks) == 0 {
+		blocks = parsePEM(decodeText(data))
+		if len(blocks) == 0 {
 			return nil, r.refuseUnknownForm(data)
 		}
 	}
