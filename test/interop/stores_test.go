@@ -17,9 +17,10 @@ import (
 	"gregor/test/kit"
 )
 
-// leftToSoak reports whether the gate omits a case that takes seconds: millions of iterations, or Bouncy Castle from Maven.
+// leftToSoak reports whether the gate omits a case that takes seconds: very many iterations, or Bouncy Castle from Maven.
 func leftToSoak(c corpus.Case) bool {
-	return !kit.Soak() && (strings.Contains(c.Path, "many-iterations") || strings.HasSuffix(c.Path, ".bcfks"))
+	name := filepath.Base(c.Path)
+	return !kit.Soak() && (strings.Contains(name, "many-iterations") || name == "nss.p12" || name == "bouncy.bcfks")
 }
 
 // TestStoreVerdicts shows that the table of the corpus has the verdicts of Apache Kafka, and that we trust what it does in the

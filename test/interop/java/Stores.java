@@ -28,6 +28,8 @@ import org.apache.kafka.common.security.ssl.DefaultSslEngineFactory;
  */
 public class Stores {
     public static void main(String[] args) throws Exception {
+        // Kafka puts each PEM key into a store in memory. Encrypting it there takes most of the time.
+        System.setProperty("keystore.pkcs12.keyPbeIterationCount", "1");
         PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         out.println(Runtime.version().feature());
         out.println(System.getProperty("java.home"));

@@ -196,7 +196,7 @@ copy broker bouncy.bcfks BCFKS "${bouncy[@]}"
 mkdir nss
 certutil -N -d nss --empty-password
 pk12util -i broker.p12 -d nss -W secret
-NSS_MIN_MP_PBE_ITERATION_COUNT=3 pk12util -o "$out/nss.p12" -n broker -d nss -W secret
+pk12util -o "$out/nss.p12" -n broker -d nss -W secret
 
 # PEM as people save it.
 
