@@ -48,7 +48,10 @@ func (r *refusal) because(cause error) *refusal {
 
 func (r *refusal) Error() string { return r.reason + " (" + r.detail + ")" }
 
-func (r *refusal) Unwrap() error { return r.cause }
+// Is and As find the cause. There is no Unwrap, so that callers who print the innermost error print this one.
+func (r *refusal) Is(target error) bool { return errors.Is(r.cause, target) }
+
+func (r *refusal) As(target any) bool { return errors.As(r.cause, target) }
 
 // shortName is a distinguished name for a message.
 func shortName(raw []byte) string { return printable(DN(raw)) }
