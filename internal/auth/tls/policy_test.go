@@ -217,3 +217,19 @@ func TestHTTPSWithOneSuiteOfTLS13(t *testing.T) {
 		t.Errorf("the client gets %s (%v), want %s", describe(conn.ConnectionState()), err, aes256)
 	}
 }
+
+// Go's client always offers the extended master secret, so the test takes it out of the ClientHello.
+func TestLegacyMasterSecretCanBeRefused(t *testing.T) {
+	own := newIdentity(nil, "server")
+	for value, want := range map[string]string{"true": "", "false": "without the extended master secret"} {
+		server := quietServer(t, settingsOf(own, nil, "jdk.tls.allowLegacyMasterSecret", value))
+		server.outer = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			hello.Extensions = nil
+			return server.current.Load().forClient(hello)
+		}}
+		client := showing(nil)
+		client.MaxVersion = tls.VersionTLS12
+		_, err := visit(t, server, client)
+		wantError(t, value, err, want)
+	}
+}
