@@ -40,7 +40,7 @@ var settings = []setting{
 		"", works, "as in ZooKeeper"},
 	{"java.security.auth.login.config", "", works, "it names the file with the users of SASL; KAFKA_OPTS may have it instead"},
 	{"metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort", "", works, "with `PrometheusMetricsProvider`; other classes serve nothing"},
-	{"ssl.crl.location ssl.ocsp.responder.url ssl.revocation.scope ssl.revocation.soft.fail ssl.allow.sha1.signatures", "", works, "as for brokers ([revocation](security/revocation.md), [TLS](security/tls.md)); Apache ZooKeeper does not have them"},
+	{"ssl.crl.location ssl.ocsp.responder.url ssl.revocation.scope ssl.revocation.soft.fail ssl.allow.sha1.signatures", "", works, "as for brokers; Apache ZooKeeper does not have them"},
 	{"requireClientAuthScheme", "", works, "the same as `enforce.auth.schemes` with `enforce.auth.enabled=true`; Apache ZooKeeper ignores it"},
 
 	{"server.* dynamicConfigFile", "", refused, "this server runs standalone; one `server.N` line is accepted. Use Apache ZooKeeper for an ensemble"},

@@ -60,7 +60,7 @@ var rules = []rule{
 		"the commands that run a server are the only tools that start a node"},
 	{"internal/cli/zkadmin", []string{"internal/cli/tool", "internal/config/jvm", "internal/journal/zk", "internal/zookeeper/secure"},
 		"it changes the ACLs of a cluster's znodes with the code that brokers use"},
-	{"internal/cli/configs", []string{"internal/auth/sasl", "internal/cli", "internal/config", "internal/controlplane", "internal/journal/zk", "internal/properties"},
+	{"internal/cli/configs", []string{"internal/auth/sasl", "internal/cli", "internal/config", "internal/controlplane", "internal/journal/zk"},
 		"with --zookeeper it writes what the controller reads, and checks it as the controller will"},
 	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/log/vfs", "internal/metadata", "internal/controlplane", "internal/standby"},
 		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},

@@ -1,10 +1,12 @@
 package security
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/test/kit"
 
@@ -90,6 +92,7 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 		t.Errorf("the tool describes %q", out)
 	}
 	b := z.broker(0).run()
+	kit.AwaitText(t, b.log, "entity=brokers/0", "brokers/<default>")
 	admin := kadm.NewClient(kit.Client(t, b.addr["ADMIN"]))
 	described, err := admin.DescribeBrokerConfigs(kit.Context(t), 0)
 	if err != nil {
@@ -109,7 +112,7 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 		"--broker 1 --add-config password.encoder.secret=x":                   "cannot be encrypted",
 		"--user ann --add-config producer_byte_rate=1":                        "only supported for SCRAM credential updates",
 		"--user ann --add-config SCRAM-SHA-256=[iterations=1,password=x]":     "Iterations 1 is less than the minimum 4096",
-		"--user ann --add-config SCRAM-SHA-256=[password=${ANNS_PASSWORD}]":   "placeholder ${ANNS_PASSWORD}",
+		"--user ann --add-config SCRAM-SHA-256=[password=${ANNS_PASSWORD}]":   "${ANNS_PASSWORD}, which nothing has replaced",
 		"--user ann --delete-config SCRAM-SHA-256":                            "Invalid config(s): SCRAM-SHA-256",
 		"--topic t --add-config retention.ms=1":                               "must be one of users, brokers with a --zookeeper argument",
 		"--user ann --delete-config SCRAM-SHA-256 --bootstrap-server [::1]:1": "Only one of",
@@ -158,4 +161,23 @@ func TestTwoMechanisms(t *testing.T) {
 			t.Errorf("%s: %s; the user has %d credentials, want %d", c.change, out, got, c.credentials)
 		}
 	}
+}
+
+// TestScramUsersInZooKeeperWithCertificate: the keys of a user belong to the certificate of the tool.
+func TestScramUsersInZooKeeperWithCertificate(t *testing.T) {
+	t.Parallel()
+	ca, port, until := kit.NewAuthority(t), kit.FreePort(t), time.Now().Add(time.Hour)
+	z := startZooKeeper(t, "/kafka", fmt.Sprint("secureClientPort=", port), "secureClientPortAddress=localhost", "ssl.keyStore.location="+ca.Issue("server", until),
+		"ssl.trustStore.location="+ca.File, "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory")
+	z.addr = fmt.Sprint("localhost:", port)
+	as := func(name string) string {
+		return "--zk-tls-config-file=" + writeFile(t, "tls.properties",
+			"zookeeper.ssl.client.enable=true\nzookeeper.ssl.truststore.location="+ca.File+"\nzookeeper.ssl.keystore.location="+ca.Issue(name, until))
+	}
+	z.mustConfigs("", as("kafka"), "--alter", "--user", "ann", "--add-config", bothMechanisms("a"))
+	if out := z.mustConfigs("", as("kafka"), "--describe", "--user", "ann"); !strings.Contains(out, "stored_key=") {
+		t.Errorf("the tool describes %q", out)
+	}
+	_, err := z.configs("", as("other"), "--describe", "--user", "ann")
+	wantError(t, err, "the ACLs of a znode do not allow it")
 }

@@ -199,7 +199,7 @@ func wantError(t *testing.T, err error, part string) {
 // TestSetACLLater: zookeeper.set.acl protects the znodes that exist, removes what strangers have left, and spares other applications.
 func TestSetACLLater(t *testing.T) {
 	t.Parallel()
-	for _, chroot := range []string{"", "/kafka"} {
+	for _, chroot := range []string{"", "/apps/kafka"} {
 		t.Run("chroot="+chroot, func(t *testing.T) {
 			t.Parallel()
 			z := startZooKeeper(t, chroot, saslProvider)
@@ -222,10 +222,10 @@ func TestSetACLLater(t *testing.T) {
 			}
 
 			b.run(loginAs("kafka"), setACL)
+			kit.AwaitText(t, b.log, "the znodes are protected now", "are dropped", "/admin/delete_topics/t", "/config/topics/t", "/brokers/ids/9")
 			if _, err := z.stranger.Create(chroot+"/admin/delete_topics/t", nil, 0, openACL); !errors.Is(err, gozk.ErrNoAuth) {
 				t.Errorf("a stranger asks to delete a topic: %v", err)
 			}
-			kit.AwaitText(t, b.log, "the znodes are protected now", "are dropped", "/admin/delete_topics/t", "/config/topics/t", "/brokers/ids/9")
 			z.awaitACLs(true, others...)
 			kit.Eventually(t, func() error {
 				_, _, err := z.stranger.Get(chroot + "/config/topics/t")
@@ -294,7 +294,7 @@ func TestSetACLRollingRestart(t *testing.T) {
 }
 
 // TestSetACLInterrupted: a broker continues the work of one that has crashed, and does not trust the requests that it left. It names
-// a znode that it cannot change. The tool protects a cluster whose brokers do not run.
+// a znode that it cannot change. The tool protects a cluster whose brokers do not run, and removes other owners.
 func TestSetACLInterrupted(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "/kafka", saslProvider)
@@ -323,6 +323,12 @@ func TestSetACLInterrupted(t *testing.T) {
 	if there, _, err := z.owner.Exists("/kafka/gregor/protecting"); there || err != nil {
 		t.Errorf("the work is not recorded as done: %v", err)
 	}
+	z.setACL(z.owner, "/gregor", append(gozk.AuthACL(gozk.PermAll), gozk.DigestACL(gozk.PermAll, "stranger", "p")...)...)
+	kit.AwaitText(t, b.run(loginAs("kafka"), setACL).log, "/kafka/gregor names digest:stranger")
+	if err := z.migrate("kafka", "secure"); err != nil {
+		t.Fatal(err)
+	}
+	z.awaitACLs(true)
 	z.chroot = "/misspelt"
 	wantError(t, z.migrate("kafka", "secure"), "correct the path")
 }

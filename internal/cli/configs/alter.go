@@ -11,7 +11,6 @@ import (
 	"gregor/internal/auth/sasl"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -346,9 +345,6 @@ func parseScram(user string, mechanism kadm.ScramMechanism, text string) (kadm.U
 	var ok bool
 	if u.Password, ok = strings.CutPrefix(strings.TrimSpace(rest), "password="); !ok || u.Password == "" {
 		return u, errors.New("write a SCRAM credential as [iterations=8192,password=...]; iterations is optional")
-	}
-	if shown, found := properties.Placeholder(u.Password); found {
-		return u, fmt.Errorf("the password of %s has the placeholder %s, which nothing has replaced; a shell replaces none between single quotes", mechanism, shown)
 	}
 	return u, nil
 }

@@ -118,10 +118,34 @@ func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 		return err
 	}
 	err := create()
-	if errors.Is(err, gozk.ErrNoNode) && p != "/" {
-		if err = s.ensure(ctx, path.Dir(p), nil); err == nil {
+	if !errors.Is(err, gozk.ErrNoNode) {
+		return err
+	}
+	if p == "/" {
+		err = s.ensureShared(ctx, path.Dir(s.c.chroot))
+	} else {
+		err = s.ensure(ctx, path.Dir(p), nil)
+	}
+	if err != nil {
+		return err
+	}
+	return create()
+}
+
+// ensureShared creates a znode above the chroot, and its parents. They are open, because other clusters may have their paths there.
+func (s *session) ensureShared(ctx context.Context, full string) error {
+	create := func() error {
+		_, err := ask(ctx, s, func() (string, error) { return s.conn.Create(full, nil, 0, openACL) })
+		return err
+	}
+	err := create()
+	if errors.Is(err, gozk.ErrNoNode) {
+		if err = s.ensureShared(ctx, path.Dir(full)); err == nil {
 			err = create()
 		}
+	}
+	if errors.Is(err, gozk.ErrNodeExists) {
+		return nil
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -117,7 +118,23 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 	if p.walked == f && !st.unfinished {
 		return true, nil
 	}
+	if !st.unfinished {
+		p.warnAboutOtherOwners(f.s.c.currentOwners(), running[p.m.e.o.NodeID])
+	}
 	return p.protect(f, st)
+}
+
+// warnAboutOtherOwners names who else owns a protected cluster. The operator may want that, or a stranger has made the cluster look
+// protected. Brokers that share a user may have certificates with different names, and that of the first is in the ACL too.
+func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
+	hasUser := slices.ContainsFunc(own, func(a gozk.ACL) bool { return a.Scheme == "sasl" })
+	others := slices.DeleteFunc(slices.Clone(owners), func(a gozk.ACL) bool {
+		return slices.Contains(own, a) || a.Scheme == "x509" && hasUser && len(own) > 1
+	})
+	if len(others) > 0 && own != nil {
+		p.warn("others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure",
+			"the ACL of "+p.m.e.c.path(ownPath)+" names "+idsText(others))
+	}
 }
 
 // obstacle says why protecting an open cluster could lock a broker out, or returns "". A broker that does not run may be in the

@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/auth/loginconfig"
 	"gregor/internal/auth/sasl"
-	"gregor/internal/properties"
 )
 
 // Sections of a login configuration file.
@@ -91,9 +90,6 @@ func inlineCredentials(text string) (*sasl.Credentials, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", inlineKey, err)
-	}
-	if shown, found := properties.Placeholder(m.Options["password"]); found {
-		return nil, fmt.Errorf("%s: the password has the placeholder %s, which nothing has replaced", inlineKey, shown)
 	}
 	return credentialsOf(m, inlineKey)
 }
