@@ -56,7 +56,7 @@ func (v *Values) anonymousWarnings() (list []Warning) {
 	}
 	for _, l := range OpenListeners(setting) {
 		list = append(list, Warning{superUsersKey, fmt.Sprintf("User:ANONYMOUS is a super user, so everybody who reaches listener %s may do everything, "+
-			"whatever the ACLs say; give the nodes a certificate or a login, and name those users instead (docs/security.md)", l)})
+			"whatever the ACLs say; give the nodes a certificate or a login, and name those users instead", l)})
 	}
 	return list
 }

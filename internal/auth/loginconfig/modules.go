@@ -46,7 +46,7 @@ func Check(props map[string]string, modules []sasl.LoginModule) error {
 				return fmt.Errorf("%s is a setting, and has no effect as an option of a login module; move it into the properties", name)
 			}
 			if slices.ContainsFunc(foreignOptions, func(prefix string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }) {
-				return fmt.Errorf("the option %s of %q is for a Java class of another product, which this program cannot load; docs/security/logins.md says what to use instead", name, m.Class)
+				return fmt.Errorf("the option %s of %q is for a Java class of another product, which this program cannot load; remove it, and use one of the login modules of Apache Kafka", name, m.Class)
 			}
 		}
 	}
