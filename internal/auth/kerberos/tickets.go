@@ -114,8 +114,9 @@ func (id identity) login() (*client.Client, ticket, error) {
 	return kdc, ticket{Ticket: r.Ticket, key: r.DecryptedEncPart.Key}, err
 }
 
-// firstRequest asks for a ticket-granting ticket, with the types of encryption that both krb5.conf and the keytab have. It removes the
-// other keys from the keytab, so that no answer of a KDC can have a weaker one used.
+// firstRequest asks for a ticket-granting ticket, with the types of encryption that krb5.conf allows. Those of the keytab come first, since
+// the KDC encrypts its answer with the first that it has a key for; the others may serve for the session key. Keys of types that are not
+// allowed are removed from the keytab, so that no answer of a KDC can have one used.
 func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
 	if err := id.config.checkKDCs(id.realm); err != nil {
 		return messages.ASReq{}, err
@@ -129,7 +130,8 @@ func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
 		return req, err
 	}
 	all := keys.Entries
-	keys.Entries, req.ReqBody.EType = nil, nil
+	keys.Entries = nil
+	var inKeytab, others []int32
 	for _, wanted := range id.config.LibDefaults.DefaultTktEnctypeIDs {
 		before := len(keys.Entries)
 		for _, e := range all {
@@ -138,9 +140,12 @@ func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
 			}
 		}
 		if len(keys.Entries) > before {
-			req.ReqBody.EType = append(req.ReqBody.EType, wanted)
+			inKeytab = append(inKeytab, wanted)
+		} else {
+			others = append(others, wanted)
 		}
 	}
+	req.ReqBody.EType = append(inKeytab, others...)
 	if len(keys.Entries) == 0 {
 		return req, fmt.Errorf("the keytab has no key of %s with a type that krb5.conf allows (permitted_enctypes, default_tkt_enctypes, "+
 			"allow_weak_crypto); klist -ke shows its types", id)
