@@ -56,7 +56,7 @@ func TestAProviderWithARevokedCertificateIsNotAsked(t *testing.T) {
 			return "", false
 		}
 		options := map[string]string{"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(ca.CertPEM()), "ssl.crl.location": c.location}
-		client, err := newHTTP(settings, options)
+		client, _, err := newHTTP(settings, options)
 		if err != nil {
 			t.Fatal(err)
 		}
