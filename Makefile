@@ -26,7 +26,7 @@ BOTH := internal/(log|journal/raft|record)$$
 
 GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
-SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd packaging test .ci 2>/dev/null)
+SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
 .PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
 
@@ -43,7 +43,7 @@ FORCE:
 # PREFIX/lib/gregor gets the program, the samples and the manual, and PREFIX/bin links to the program. DESTDIR is for packagers.
 # bin/gregor builds only if it must, so that `sudo make install` after `make` needs no Go.
 PREFIX ?= /usr/local
-SHIPPED = config docs LICENSE README.md CHANGELOG.md
+SHIPPED = config docs LICENSE README.md CHANGELOG.md SECURITY.md
 prefix  = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 home    = $(prefix)/lib/gregor
 

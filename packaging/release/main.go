@@ -62,7 +62,7 @@ func (a artifacts) add(s *source, arch string) error {
 	if err != nil {
 		return err
 	}
-	home := slices.Concat(s.programs(gregor), s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md"), tree{licenses})
+	home := slices.Concat(s.programs(gregor), s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses})
 	name := "gregor-" + s.version + "-linux-" + arch
 	a[name+".tar.gz"] = func() ([]byte, error) { return home.under("gregor-" + s.version).tarGz(s.time) }
 	a[name+".deb"] = func() ([]byte, error) { return s.linuxPackage("deb", arch, home) }

@@ -37,7 +37,7 @@ func readSource() (*source, error) {
 		return nil, err
 	}
 	s.time = time.Unix(seconds, 0).UTC()
-	names, err := output(nil, "git", "ls-files", "-z", "bin", "config", "docs", "packaging", "LICENSE", "README.md", "CHANGELOG.md")
+	names, err := output(nil, "git", "ls-files", "-z", "bin", "config", "docs", "packaging", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md")
 	if err != nil {
 		return nil, err
 	}
