@@ -2,6 +2,7 @@ package login
 
 import (
 	"crypto/rand"
+	"strings"
 	"sync"
 
 	"gregor/internal/auth/sasl"
@@ -30,29 +31,32 @@ type nodeUser struct {
 
 func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 	return &nodeUser{c.User, sync.OnceValue(func() sasl.ScramCredential {
-		stored, _ := sasl.NewScramCredential(mechanism, c.Password, []byte(rand.Text()), sasl.MinIterations) // the mechanism is known
-		return stored
+		unknown := sasl.Decoy(mechanism, "", c.User, stored(&noUsers))                             // another form of salt would show that this user exists
+		own, _ := sasl.NewScramCredential(mechanism, c.Password, unknown.Salt, unknown.Iterations) // the mechanism is known
+		return own
 	})}
 }
 
-// noUsers is what unknown users are shown while there is no other: the salt and iterations of Kafka's tools.
-var noUsers = metadata.UserScramCredentialRecord{Salt: []byte("0123456789abcdefghijklmno"), StoredKey: []byte(rand.Text()), Iterations: sasl.MinIterations}
+// noUsers is the model for unknown users while there is no other, with a salt and iterations like those of Kafka's tools. No client sees
+// this salt, so its decoys need no other secret.
+var noUsers = metadata.UserScramCredentialRecord{Salt: []byte(strings.ToLower(rand.Text())), Iterations: sasl.MinIterations}
 
-// find is a [sasl.ScramLookup].
+// find is a [sasl.ScramLookup]. The secret of its decoys is the id of the cluster, which a listener tells only after a login.
 func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user string, expiresMs int64) {
 	if token && u.tokens.secret != "" {
 		return u.tokens.find(u.mechanism, name)
 	}
 	like, found := &noUsers, (*metadata.UserScramCredentialRecord)(nil)
+	secret := ""
 	if u.image != nil {
 		image, number := u.image(), scramNumbers[u.mechanism]
 		if model := u.models.choose(image, number, name); model != nil {
-			like = model
+			like, secret = model, image.ClusterID()
 		}
 		found = image.ScramCredential(number, name)
 	}
 	// A decoy is made for users that exist too, so that both take the same time.
-	decoy := sasl.Decoy(u.mechanism, name, stored(like))
+	decoy := sasl.Decoy(u.mechanism, secret, name, stored(like))
 	switch {
 	case token:
 	case found != nil:

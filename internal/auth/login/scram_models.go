@@ -11,9 +11,9 @@ import (
 
 // scramModels chooses the real user whose iterations and form of salt a client sees when it names a user that does not exist.
 //
-// Each real user gives the name a score that depends on the user's stored key, and the highest score wins (rendezvous hashing). So every
-// number of iterations is as frequent among unknown names as among users, only who has the stored keys can tell which one a name gets,
-// all nodes choose the same, and a new or changed user changes the answers for its own share of the names only.
+// Each real user gives the name a score, and the highest score wins (rendezvous hashing). So every number of iterations is as frequent among
+// unknown names as among users, all nodes choose the same, and a new or changed user changes the answers for its own share of the names
+// only. The scores depend on the id of the cluster, which strangers lack, and on no password: see [sasl.Decoy].
 type scramModels struct {
 	known atomic.Pointer[scramModelList]
 }
@@ -31,7 +31,7 @@ type scramModel struct {
 
 // choose returns nil if the mechanism has no user.
 func (m *scramModels) choose(image *metadata.Image, mechanism int8, name string) (chosen *metadata.UserScramCredentialRecord) {
-	seed := seedOf([]byte(name))
+	seed := seedOf(name)
 	var highest uint64
 	var scores rand.PCG
 	for _, model := range m.list(image, mechanism) {
@@ -51,14 +51,14 @@ func (m *scramModels) list(image *metadata.Image, mechanism int8) []scramModel {
 	list := &scramModelList{version: image.ScramVersion()}
 	for user := range image.ScramCredentials() {
 		if user.Mechanism == mechanism {
-			list.models = append(list.models, scramModel{seedOf(user.StoredKey), user})
+			list.models = append(list.models, scramModel{seedOf(image.ClusterID() + user.Name + string(user.Salt)), user})
 		}
 	}
 	m.known.Store(list)
 	return list.models
 }
 
-func seedOf(b []byte) [2]uint64 {
-	sum := sha256.Sum256(b)
+func seedOf(text string) [2]uint64 {
+	sum := sha256.Sum256([]byte(text))
 	return [2]uint64{binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])}
 }

@@ -72,3 +72,40 @@ func TestUnknownNamesLookLikeAllKindsOfUsers(t *testing.T) {
 		t.Errorf("%d of %d names have changed with a fifth user, want about a fifth", n, names)
 	}
 }
+
+// If an answer depended on a password, a stranger could compute it for each guess, and so find the password without any further login.
+func TestAnswersToStrangersDependOnNoPassword(t *testing.T) {
+	answers := func(cluster, password string) (users, ids string) {
+		image := withUser(t, metadata.NewImage(cluster), "admin", password, 4096)
+		image = withUser(t, image, "ann", password+"2", 8192)
+		current := func() *metadata.Image { return image }
+		node := &scramUsers{mechanism: sasl.ScramSHA256, image: current, tokens: tokens{password, current}}
+		for i := range 50 {
+			user, _, _ := node.find(fmt.Sprint("stranger", i), false)
+			token, _, _ := node.find(fmt.Sprint("stranger", i), true)
+			users += fmt.Sprint(user.Salt, user.Iterations)
+			ids += fmt.Sprint(token.Salt, token.Iterations)
+		}
+		return users, ids
+	}
+	users, ids := answers("cluster", "one")
+	otherUsers, otherIDs := answers("cluster", "two")
+	if users != otherUsers {
+		t.Error("the answers for unknown users depend on the passwords of others")
+	}
+	if ids != otherIDs {
+		t.Error("the answers for unknown tokens depend on delegation.token.secret.key")
+	}
+	if otherUsers, _ = answers("other", "one"); users == otherUsers {
+		t.Error("the answers for unknown users can be computed without the id of the cluster")
+	}
+}
+
+func TestUserOfAControllerLooksLikeAnUnknownOne(t *testing.T) {
+	stranger, _, _ := (&scramUsers{mechanism: sasl.ScramSHA256}).find("node", false)
+	controller := &scramUsers{mechanism: sasl.ScramSHA256, node: newNodeUser(sasl.ScramSHA256, sasl.Credentials{User: "node", Password: "p"})}
+	own, user, _ := controller.find("node", false)
+	if user != "node" || string(own.Salt) != string(stranger.Salt) {
+		t.Errorf("user %q has the salt %s, and would have %s if it did not exist", user, own.Salt, stranger.Salt)
+	}
+}

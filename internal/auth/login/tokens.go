@@ -1,6 +1,7 @@
 package login
 
 import (
+	"crypto/sha256"
 	"strings"
 	"time"
 
@@ -19,7 +20,9 @@ type tokens struct {
 // a salt too, but costs no iterations, so that strangers cannot keep the processor busy. The time tells them nothing that they can use:
 // ids are 128 random bits.
 func (t tokens) find(mechanism, id string) (c sasl.ScramCredential, user string, expiresMs int64) {
-	salt := token.HMAC(t.secret, "salt of "+id)[:16] // the same at every login and on every node
+	// The salt is the same at every login and on every node. If it came from the secret, strangers could test their guesses against it.
+	sum := sha256.Sum256([]byte("salt of " + id))
+	salt := sum[:16]
 	var r *metadata.DelegationTokenRecord
 	if t.image != nil {
 		r = t.image().DelegationToken(id)

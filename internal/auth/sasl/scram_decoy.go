@@ -6,16 +6,19 @@ import (
 )
 
 // Decoy is what a client gets to see of a user that does not exist, so that nobody can find out by asking which ones do. It has the
-// iterations of a real credential and a salt of the same form. That credential's stored key is the secret that the salt comes from, so the
-// decoy is the same on all nodes, and changes as a real user's does: with the password.
-func Decoy(mechanism, user string, like ScramCredential) ScramCredential {
+// iterations of a real credential and a salt of the same form, which changes when that credential's does: with a new password.
+//
+// secret is a text that all nodes have and strangers do not. It must not come from a password, and neither are the keys of the real
+// credential used: a stranger could compute the salt for each guess, and so find the password without any further login.
+func Decoy(mechanism, secret, user string, like ScramCredential) ScramCredential {
 	newHash := scramHashes[mechanism]
-	random := sign(newHash, like.StoredKey, "salt "+user)
+	seed := sign(newHash, []byte(secret), string(like.Salt))
+	random := sign(newHash, seed, "salt "+user)
 	for len(random) < len(like.Salt) {
-		random = append(random, sign(newHash, like.StoredKey, string(random))...)
+		random = append(random, sign(newHash, seed, string(random))...)
 	}
 	// Nobody knows a password for a stored key that is no hash.
-	key := sign(newHash, like.StoredKey, "key "+user)
+	key := sign(newHash, seed, "key "+user)
 	return ScramCredential{Salt: saltLike(like.Salt, random), StoredKey: key, ServerKey: key, Iterations: like.Iterations}
 }
 

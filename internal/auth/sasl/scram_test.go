@@ -41,7 +41,7 @@ func stored(t testing.TB, mechanism string, users ...string) ScramLookup {
 	return func(name string, token bool) (ScramCredential, string, int64) {
 		c, ok := credentials[name]
 		if !ok {
-			return Decoy(mechanism, name, credentials["user"]), "", 0
+			return Decoy(mechanism, "secret", name, credentials["user"]), "", 0
 		}
 		if token {
 			return c, "alice", 12345
@@ -187,7 +187,7 @@ func TestSaltOfUnknownUserLooksLikeARealOne(t *testing.T) {
 		strings.Repeat("\x01\xfe", 20):     `[^ -~]`,
 	} {
 		for i := range 100 {
-			c := Decoy(ScramSHA256, fmt.Sprint("user", i), ScramCredential{Salt: []byte(real), StoredKey: []byte("key"), Iterations: 8192})
+			c := Decoy(ScramSHA256, "secret", fmt.Sprint("user", i), ScramCredential{Salt: []byte(real), Iterations: 8192})
 			if !regexp.MustCompile(form).Match(c.Salt) || c.Iterations != 8192 {
 				t.Fatalf("like %q: salt %q and %d iterations", real, c.Salt, c.Iterations)
 			}
