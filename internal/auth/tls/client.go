@@ -142,10 +142,14 @@ func (c *clientConfig) verify(ctx context.Context, state *tls.ConnectionState, h
 	if state.Version < tls.VersionTLS13 && strings.HasPrefix(tls.CipherSuiteName(state.CipherSuite), "TLS_RSA_") {
 		p.keyUsage = x509.KeyUsageKeyEncipherment
 	}
-	if _, err := c.verifier.verify(ctx, p); err != nil || !c.checkHost {
+	chain, err := c.verifier.verify(ctx, p)
+	if err != nil || !c.checkHost {
 		return err
 	}
-	return verifyHost(p.certs[0], host)
+	if err := verifyHost(chain[0], host); err != nil {
+		return err
+	}
+	return checkHostConstraints(chain, host)
 }
 
 // Connect does the handshake over a connection to host. The caller closes conn after an error.

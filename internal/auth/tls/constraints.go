@@ -57,49 +57,68 @@ func parseSubjectConstraints(value []byte) (c subjectConstraints, ok bool) {
 
 func (c subjectConstraints) allow(subject []byte) bool {
 	name, ok := canonicalName(subject)
+	if ok && len(name) == 0 {
+		return true // RFC 5280, 4.2.1.10
+	}
 	begins := func(base []string) bool { return len(base) <= len(name) && slices.Equal(base, name[:len(base)]) }
 	return ok && (len(c.permitted) == 0 || slices.ContainsFunc(c.permitted, begins)) && !slices.ContainsFunc(c.excluded, begins)
 }
 
+const outsideConstraints = "its certificate has a name for which its authority may not vouch (name constraints)"
+
 // checkNameConstraints applies the constraints of each authority of a chain to the subjects below it. Java ignores those of the trusted
-// certificate. Here they count if they are critical, and for the name of a server.
-func checkNameConstraints(chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
-	const reason = "its certificate has a name for which its authority may not vouch (name constraints)"
+// certificate. Here its constraints on subjects count if they are critical.
+func checkNameConstraints(chain []*x509.Certificate) error {
 	leaf := chain[0]
 	for i := 1; i < len(chain); i++ {
 		e := extension(chain[i], oidNameConstraints)
-		if e == nil {
-			continue
-		}
 		isAnchor := i == len(chain)-1
-		if (!isAnchor || usage == x509.ExtKeyUsageServerAuth) && !allowsCommonName(chain[i], leaf) {
-			return refuseCertificate(leaf, reason)
-		}
-		if isAnchor && !e.Critical {
+		if e == nil || isAnchor && !e.Critical {
 			continue
+		}
+		name := leaf.Subject.CommonName
+		if !isAnchor && len(leaf.DNSNames) == 0 && isHostName(name) && !allowsHost(chain[i], name) {
+			return refuseCertificate(leaf, outsideConstraints)
 		}
 		constraints, ok := parseSubjectConstraints(e.Value)
 		for _, c := range chain[:i] {
 			renewsAuthority := c != leaf && sameName(c.RawSubject, c.RawIssuer)
 			if !ok || !renewsAuthority && !constraints.allow(c.RawSubject) {
-				return refuseCertificate(c, reason)
+				return refuseCertificate(c, outsideConstraints)
 			}
 		}
 	}
 	return nil
 }
 
-// allowsCommonName applies the constraints on DNS names to a common name that stands for one.
-func allowsCommonName(authority, leaf *x509.Certificate) bool {
-	name := strings.ToLower(leaf.Subject.CommonName)
-	if len(leaf.DNSNames) > 0 || name == "" || strings.ContainsAny(name, " @") || net.ParseIP(name) != nil {
-		return true
+// checkHostConstraints applies the constraints of all authorities of a chain to the host to which a client connects. Go's check of the
+// alternative names does not cover that: verifyHost also accepts a common name, and wildcards that Go does not know.
+func checkHostConstraints(chain []*x509.Certificate, host string) error {
+	forbids := func(authority *x509.Certificate) bool { return !allowsHost(authority, host) }
+	if net.ParseIP(host) == nil && slices.ContainsFunc(chain[1:], forbids) {
+		return refuse(outsideConstraints, "%s", host)
 	}
+	return nil
+}
+
+// isHostName tells whether Java takes a common name for a DNS name.
+func isHostName(name string) bool {
+	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-"
+	for label := range strings.SplitSeq(strings.ToLower(name), ".") {
+		if label == "" || label[0] == '-' || strings.Trim(label, allowed) != "" {
+			return false
+		}
+	}
+	return net.ParseIP(name) == nil
+}
+
+// allowsHost applies the constraints of an authority on DNS names.
+func allowsHost(authority *x509.Certificate, host string) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	within := func(domain string) bool {
 		domain = strings.ToLower(domain)
-		return domain == "" || name == domain || strings.HasSuffix(name, "."+strings.TrimPrefix(domain, "."))
+		return domain == "" || host == domain || strings.HasSuffix(host, "."+strings.TrimPrefix(domain, "."))
 	}
-	reaches := func(domain string) bool { return within(domain) || matchesHost(name, domain) }
 	permitted := authority.PermittedDNSDomains
-	return (len(permitted) == 0 || slices.ContainsFunc(permitted, within)) && !slices.ContainsFunc(authority.ExcludedDNSDomains, reaches)
+	return (len(permitted) == 0 || slices.ContainsFunc(permitted, within)) && !slices.ContainsFunc(authority.ExcludedDNSDomains, within)
 }

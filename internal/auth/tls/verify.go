@@ -167,7 +167,7 @@ func (v *verifier) accept(chain []*x509.Certificate, keyUsage x509.KeyUsage) err
 			return err
 		}
 	}
-	if err := checkNameConstraints(chain, v.usage); err != nil {
+	if err := checkNameConstraints(chain); err != nil {
 		return err
 	}
 	if len(v.disabled) == 0 && v.policy.listedSchemes == nil {

@@ -329,3 +329,43 @@ func FuzzNameConstraints(f *testing.F) {
 		}
 	})
 }
+
+// An authority vouches for no host outside its name constraints, in whatever way a certificate names the host.
+func TestNameConstraintsHoldForTheHost(t *testing.T) {
+	root := newAuthority(nil, "root", func(c *x509.Certificate) {
+		c.PermittedDNSDomains, c.ExcludedDNSDomains = []string{"example.com"}, []string{"kafka.example.com"}
+	})
+	client := mustClient(t, settingsOf(nil, root))
+	for _, c := range []struct {
+		commonName string
+		names      []string
+		host, want string
+	}{
+		{"x", []string{"k*.example.com"}, "kafka.example.com", "name constraints"},
+		{"x", []string{"k*.example.com"}, "KAFKA.example.com.", "name constraints"},
+		{"x", []string{"k*.example.com"}, "k1.example.com", ""},
+		{"*.example.com", nil, "kafka.example.com", "name constraints"},
+		{"kafka.example.org", nil, "kafka.example.org", "name constraints"},
+		{"web.example.com", nil, "web.example.com", ""},
+		{"broker1", nil, "127.0.0.1", ""},
+	} {
+		server := newIdentity(root, c.commonName, func(cert *x509.Certificate) {
+			cert.DNSNames, cert.IPAddresses = c.names, []net.IP{net.IPv4(127, 0, 0, 1)}
+		})
+		_, err := call(t, client, showing(server), c.host)
+		wantError(t, c.commonName+" at "+c.host, err, c.want)
+	}
+}
+
+// As in Java, name constraints do not count for a common name that is no host name, or for an empty subject.
+func TestNameConstraintsLeaveOtherNamesAlone(t *testing.T) {
+	root := newAuthority(nil, "root")
+	ofHosts := newAuthority(root, "middle", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} })
+	server := quietServer(t, settingsOf(newIdentity(root, "server"), root))
+	for name, want := range map[string]string{"svc_orders": "", "system:node:a": "", "Jörg": "", "Ann Lee": "", "orders-1": "name constraints"} {
+		_, err := visit(t, server, showing(newIdentity(ofHosts, name, func(c *x509.Certificate) { c.DNSNames = nil })))
+		wantError(t, name, err, want)
+	}
+	ofSales := newAuthority(root, "middle", constrainedTo(0, "sales", false))
+	checkTrust(t, []trustCase{{"an empty subject", newIdentity(ofSales, ""), root, nil, ""}})
+}
