@@ -128,8 +128,14 @@ func canonicalName(raw []byte) (parts []string, ok bool) {
 	return parts, true
 }
 
-// nameKey is equal for names that are the same.
+// maxNameBytes is far more than a real name has. A stranger can send one of 250 KB, and taking that apart costs milliseconds each time.
+const maxNameBytes = 4096
+
+// nameKey is equal for names that are the same. Those above maxNameBytes must have the same bytes.
 func nameKey(raw []byte) string {
+	if len(raw) > maxNameBytes {
+		return string(raw)
+	}
 	parts, ok := canonicalName(raw)
 	if !ok {
 		return string(raw)

@@ -54,7 +54,12 @@ func (r *refusal) Is(target error) bool { return errors.Is(r.cause, target) }
 func (r *refusal) As(target any) bool { return errors.As(r.cause, target) }
 
 // shortName is a distinguished name for a message.
-func shortName(raw []byte) string { return printable(DN(raw)) }
+func shortName(raw []byte) string {
+	if len(raw) > maxNameBytes {
+		return fmt.Sprintf("a name of %d bytes", len(raw))
+	}
+	return printable(DN(raw))
+}
 
 // printable shortens a text of a peer, and replaces its control characters.
 func printable(text string) string {

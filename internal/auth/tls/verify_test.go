@@ -283,7 +283,7 @@ func TestTicketLetsNobodyInWhoIsRefusedNow(t *testing.T) {
 func TestRefusedClientIsNamed(t *testing.T) {
 	root := newAuthority(nil, "root")
 	server := quietServer(t, settingsOf(newIdentity(root, "server"), root))
-	_, err := visit(t, server, showing(newIdentity(nil, "eve\n"+strings.Repeat("x", 5000))))
+	_, err := visit(t, server, showing(newIdentity(nil, "eve\n"+strings.Repeat("x", 3000))))
 	failed, ok := errors.AsType[*clientError](err)
 	if !ok || !strings.HasPrefix(failed.Subject(), "CN=eve") || strings.Contains(failed.Explanation(), "eve") {
 		t.Fatalf("the error is %#v, want one with the subject", err)
@@ -368,4 +368,20 @@ func TestNameConstraintsLeaveOtherNamesAlone(t *testing.T) {
 	}
 	ofSales := newAuthority(root, "middle", constrainedTo(0, "sales", false))
 	checkTrust(t, []trustCase{{"an empty subject", newIdentity(ofSales, ""), root, nil, ""}})
+}
+
+// A stranger's name of thousands of parts is not taken apart, neither for the search nor for each message.
+func TestHugeNameCostsLittle(t *testing.T) {
+	root := newAuthority(nil, "root")
+	v := quietServer(t, settingsOf(newIdentity(root, "server"), root)).current.Load().verifier
+	stranger := newIdentity(newAuthority(nil, "root"), "eve", func(c *x509.Certificate) {
+		c.Subject.ExtraNames = slices.Repeat([]pkix.AttributeTypeAndValue{{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: "a"}}, 2000)
+	})
+	allocations := testing.AllocsPerRun(1, func() {
+		_, err := v.verify(t.Context(), peer{certs: []*x509.Certificate{stranger.cert}})
+		wantError(t, "a stranger", err, "not trusted")
+	})
+	if allocations > 2000 {
+		t.Errorf("the refusal takes %v allocations, want fewer than the name has parts", allocations)
+	}
 }
