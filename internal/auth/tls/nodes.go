@@ -42,18 +42,29 @@ func (e *cutOffError) Error() string {
 		"trust stores of all nodes, then change their key stores, and then remove the old one", e.direction, e.err)
 }
 
-// checkBetweenNodes is Kafka's rule: nodes change one after the other, so the old and the new settings must work with each other in both
-// directions, and the new ones with themselves.
+// Kafka's rule is that new settings must work with themselves, and with the old ones in both directions, because nodes change one after
+// the other.
 //
 // That presumes that the other nodes are like this one. If the old settings do not work with themselves they prove nothing: each
 // node may trust only the others, or the old certificate has expired, and then it must be possible to renew it.
-func checkBetweenNodes(old, next *serverConfig, oneStep bool) error {
-	before, after := tryHandshake(old.client, old), tryHandshake(next.client, next)
+
+// checkAmongNew tells whether two nodes with the next settings can connect.
+func checkAmongNew(old, next *serverConfig) error {
+	after := tryHandshake(next.client, next)
+	if after == nil {
+		return nil
+	}
+	before := tryHandshake(old.client, old)
 	onlyExpired := errors.Is(before, errDates) && !errors.Is(after, errDates)
-	if after != nil && (before == nil || onlyExpired) {
+	if before == nil || onlyExpired {
 		return &cutOffError{"two nodes with the new settings could not", after}
 	}
-	if before != nil || !oneStep {
+	return nil
+}
+
+// checkWithOld tells whether a node with the next settings and one with the old can connect.
+func checkWithOld(old, next *serverConfig) error {
+	if tryHandshake(old.client, old) != nil {
 		return nil
 	}
 	if err := tryHandshake(old.client, next); err != nil {

@@ -87,3 +87,24 @@ func TestChangedFileBetweenNodes(t *testing.T) {
 		}
 	})
 }
+
+// Files that work with themselves are used, as a restart would use them. Otherwise the node would go on trusting an authority that was
+// removed, and showing a certificate until it has expired.
+func TestBothFilesChangeBetweenNodes(t *testing.T) {
+	old, next := newIdentity(nil, "node"), newIdentity(nil, "node")
+	path := filepath.Join(t.TempDir(), "node.pem")
+	writeStore(t, path, old.storePEM())
+	var log kit.Buffer
+	settings := props("ssl.client.auth", "required",
+		"ssl.keystore.type", "PEM", "ssl.keystore.location", path, "ssl.truststore.type", "PEM", "ssl.truststore.location", path)
+	server := must(NewNodeServer(Properties(settings), slog.New(slog.NewTextHandler(&log, nil))))
+	writeStore(t, path, next.storePEM())
+	server.Reload()
+	_, err := visit(t, server, showing(next))
+	wantError(t, "a node with the new file", err, "")
+	_, err = visit(t, server, showing(old))
+	wantError(t, "a node with the old file", err, "not trusted")
+	if !strings.Contains(log.String(), "until all nodes have them") {
+		t.Errorf("the log has no warning:\n%s", log.String())
+	}
+}

@@ -54,7 +54,7 @@ func NewServer(s Settings, log *slog.Logger) (*Server, error) { return newServer
 
 func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error) {
 	server := &Server{settings: s, log: log, betweenNodes: betweenNodes, tried: s.state()}
-	read, err := server.read(s, false)
+	read, err := server.read(s)
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +67,8 @@ func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error)
 	return server, nil
 }
 
-// read reads settings, and checks that they may replace the current ones. oneStep says that other nodes may still have those.
-func (s *Server) read(settings Settings, oneStep bool) (*serverConfig, error) {
+// read reads settings, and checks that they may replace the current ones.
+func (s *Server) read(settings Settings) (*serverConfig, error) {
 	next, err := readServer(settings, s.revocationHistory())
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (s *Server) read(settings Settings, oneStep bool) (*serverConfig, error) {
 	if err := checkSuccessors(old.leaves, next.leaves, settings); err != nil || !s.betweenNodes {
 		return next, err
 	}
-	return next, checkBetweenNodes(old, next, oneStep)
+	return next, checkAmongNew(old, next)
 }
 
 func readServer(s Settings, h revocationHistory) (read *serverConfig, err error) {
@@ -174,10 +174,7 @@ func (s *Server) Reload() {
 		return
 	}
 	s.tried, s.retry = now, time.Time{}
-	// Check has seen changed settings step by step. Here steps may be missing: a node that starts goes from its properties to the
-	// dynamic settings of today at once. Changed files come only this way.
-	onlyFiles := now.values == s.current.Load().values
-	read, err := s.read(s.settings, onlyFiles)
+	read, err := s.read(s.settings)
 	if errors.Is(err, errDates) { // the clock of the authority may be ahead
 		s.retry = time.Now().Add(retryEvery)
 	}
@@ -187,15 +184,25 @@ func (s *Server) Reload() {
 		}
 		return
 	}
-	read.warnings.log(s.log, s.current.Swap(read).warnings)
+	old := s.current.Swap(read)
+	read.warnings.log(s.log, old.warnings)
+	// Nobody can be told to take changed files back, and a restart would use them too. Changed settings have passed Check.
+	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
+		if err := checkWithOld(old, read); err != nil {
+			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them", "error", err.Error())
+		}
+	}
 	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaves[0].RawSubject), "valid_until", read.leaves[0].NotAfter)
 }
 
 // Check tells whether the server could use other settings.
 func (s *Server) Check(settings Settings) error {
 	s.Reload() // they would replace the files as they are now
-	_, err := s.read(settings, true)
-	return err
+	next, err := s.read(settings)
+	if err != nil || !s.betweenNodes {
+		return err
+	}
+	return checkWithOld(s.current.Load(), next)
 }
 
 // checkSuccessors is Kafka's rule for certificates that replace others while the broker runs: clients must find the same names.
