@@ -23,6 +23,7 @@ type answer struct {
 	thisUpdate, nextUpdate time.Time
 	revokedAt              time.Time
 	reason                 int
+	algorithm              x509.SignatureAlgorithm // which later settings may forbid
 }
 
 func (a *answer) checkTime(now time.Time, skew time.Duration) error {
@@ -75,7 +76,8 @@ func (r *responders) readAnswer(q *question, encoded, nonce []byte) (*answer, er
 	if err != nil {
 		return nil, fmt.Errorf("the answer cannot be used (%v)", err)
 	}
-	if err := r.checkSigner(q, response, enclosed); err != nil {
+	algorithm, err := r.checkSigner(q, response, enclosed)
+	if err != nil {
 		return nil, err
 	}
 	var data responseData
@@ -95,7 +97,7 @@ func (r *responders) readAnswer(q *question, encoded, nonce []byte) (*answer, er
 			return nil, fmt.Errorf("the answer has the unknown critical extension %s", e.Id)
 		}
 	}
-	return &answer{response.Status, response.ThisUpdate, response.NextUpdate, response.RevokedAt, response.RevocationReason}, nil
+	return &answer{response.Status, response.ThisUpdate, response.NextUpdate, response.RevokedAt, response.RevocationReason, algorithm}, nil
 }
 
 // takeCertificates returns a response without its certificates, and these. Package ocsp would take the first of them for the signer.
@@ -144,7 +146,7 @@ func (d *responseData) isAbout(q *question, chosen *ocsp.Response) bool {
 }
 
 // checkSigner accepts the signature of the issuer, of a responder that the settings name, or of one that the issuer has appointed.
-func (r *responders) checkSigner(q *question, response *ocsp.Response, enclosed []*x509.Certificate) error {
+func (r *responders) checkSigner(q *question, response *ocsp.Response, enclosed []*x509.Certificate) (x509.SignatureAlgorithm, error) {
 	trusted := append([]*x509.Certificate{q.issuer}, r.signers...)
 	err := fmt.Errorf("the answer has no valid signature of %q or of its responder", q.cert.Issuer)
 	for i, signer := range append(trusted, enclosed...) {
@@ -157,10 +159,10 @@ func (r *responders) checkSigner(q *question, response *ocsp.Response, enclosed 
 			err = q.checkAppointed(signer)
 		}
 		if err == nil {
-			return nil
+			return algorithm, nil
 		}
 	}
-	return err
+	return x509.UnknownSignatureAlgorithm, err
 }
 
 // signedWith returns the algorithm with which a certificate's key has signed a response. Those that package ocsp cannot name are tried.

@@ -191,13 +191,17 @@ func newChecker(log io.Writer, o revocation.Options, settings ...string) (*revoc
 	}
 	o.Log = slog.New(slog.NewTextHandler(log, nil))
 	o.FormatName = tls.DN
-	o.CheckAlgorithm = func(algorithm x509.SignatureAlgorithm, _ *x509.Certificate) error {
-		if algorithm == x509.ECDSAWithSHA384 {
-			return errors.New("the test forbids SHA-384")
-		}
-		return nil
+	if o.CheckAlgorithm == nil {
+		o.CheckAlgorithm = forbidSHA384
 	}
 	return revocation.New(tls.Properties(props), o)
+}
+
+func forbidSHA384(algorithm x509.SignatureAlgorithm, _ *x509.Certificate) error {
+	if algorithm == x509.ECDSAWithSHA384 {
+		return errors.New("the test forbids SHA-384")
+	}
+	return nil
 }
 
 func newRig(t *testing.T, settings ...string) *rig {

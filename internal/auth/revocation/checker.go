@@ -28,7 +28,7 @@ type Options struct {
 	FormatName func(raw []byte) string
 	// CheckAlgorithm returns why a signature of a list or an answer is too weak.
 	CheckAlgorithm func(algorithm x509.SignatureAlgorithm, signer *x509.Certificate) error
-	// Previous is the Checker that the new one replaces, or nil. Its lists stay in use.
+	// Previous is the Checker that the new one replaces, or nil. Its lists and answers stay in use.
 	Previous *Checker
 }
 
@@ -70,6 +70,9 @@ func New(settings func(key string) (value string, ok bool), o Options) (*Checker
 	}
 	if previous != nil {
 		c.downloads = previous.downloads
+		if slices.EqualFunc(previous.responders.signers, c.responders.signers, (*x509.Certificate).Equal) {
+			c.responders.answers = previous.responders.answers
+		}
 	}
 	switch {
 	case previous != nil && slices.Equal(previous.policy.locations, p.locations):

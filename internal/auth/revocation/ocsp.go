@@ -2,6 +2,7 @@ package revocation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/x509"
@@ -87,13 +88,13 @@ func (r *responders) ask(ctx context.Context, q *question, f *finding) {
 // apply adds what a verified answer says. A revocation is final unless it is a hold, so it counts also in an answer that is out of date.
 func (r *responders) apply(q *question, a *answer, source string, f *finding) {
 	now := time.Now()
-	outOfDate := a.checkTime(now, r.skew)
+	unusable := cmp.Or(a.checkTime(now, r.skew), q.checkAlgorithm(a.algorithm, q.issuer))
 	revoked := a.status == ocsp.Revoked && inEffect(a.revokedAt, now)
 	switch {
-	case revoked && (outOfDate == nil || a.reason != reasonHold):
+	case revoked && (unusable == nil || a.reason != reasonHold):
 		f.revoked = &RevokedError{Certificate: q.cert, At: a.revokedAt, Reason: a.reason, Source: source}
-	case outOfDate != nil:
-		f.addCause("%s: %v", source, outOfDate)
+	case unusable != nil:
+		f.addCause("%s: %v", source, unusable)
 	case a.status == ocsp.Unknown:
 		f.addCause("%s does not know it", source)
 	default:
@@ -116,17 +117,27 @@ func (r *responders) request(ctx context.Context, q *question, address string, b
 		return nil, err
 	}
 	a, err := r.readAnswer(q, encoded, nonce)
-	switch {
-	case err != nil:
-		return nil, err
-	case before == nil || a.status == ocsp.Revoked:
-		return a, nil
-	case a.status == ocsp.Unknown && before.status == ocsp.Revoked:
-		return nil, errors.New("it no longer knows the certificate")
-	case a.thisUpdate.Before(before.thisUpdate) && before.thisUpdate.Before(time.Now().Add(r.skew)):
-		return nil, errors.New("its answer is older than the one before")
+	if err != nil || before == nil {
+		return a, err
 	}
-	return a, nil
+	return a, a.checkReplaces(before, time.Now().Add(r.skew))
+}
+
+// checkReplaces returns why an answer may not take the place of the one before. Anybody on the way can send an old answer again, so only
+// a later one takes a revocation back. An answer from after latest is of a wrong clock, and keeps no other out.
+func (a *answer) checkReplaces(before *answer, latest time.Time) error {
+	wasRevoked := before.status == ocsp.Revoked
+	switch {
+	case a.status == ocsp.Revoked && !wasRevoked:
+		return nil
+	case a.status == ocsp.Unknown && wasRevoked:
+		return errors.New("it no longer knows the certificate")
+	case before.thisUpdate.After(latest):
+		return nil
+	case a.thisUpdate.Before(before.thisUpdate), a.thisUpdate.Equal(before.thisUpdate) && a.status == ocsp.Good && wasRevoked:
+		return errors.New("its answer is not later than the one before")
+	}
+	return nil
 }
 
 func nonceID() asn1.ObjectIdentifier { return asn1.ObjectIdentifier{1, 3, 6, 1, 5, 5, 7, 48, 1, 2} }

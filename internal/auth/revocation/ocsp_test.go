@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"errors"
 	"io"
 	"net/http"
 	"testing"
@@ -105,12 +106,18 @@ func TestAnEarlierAnswerDoesNotTakeARevocationBack(t *testing.T) {
 		ca := newAuthority("ca")
 		ann := ca.issue("ann")
 		r := newRig(t, askResponders, softFail)
-		for _, answer := range [][]byte{ca.answer(ann, ocsp.Revoked), ca.answer(ann, ocsp.Good, madeIn(-time.Minute)), ca.answer(ann, ocsp.Unknown), nil} {
+		answers := [][]byte{
+			ca.answer(ann, ocsp.Revoked), ca.answer(ann, ocsp.Good), ca.answer(ann, ocsp.Unknown), nil,
+			ca.answer(ann, ocsp.Revoked, madeIn(-2*time.Minute)), ca.answer(ann, ocsp.Good, madeIn(-time.Minute)),
+		}
+		for _, answer := range answers {
 			r.serve(responderURL, answer)
 			r.expect(ann, revoked)
 			time.Sleep(time.Minute)
 		}
-		r.expectRequests(4)
+		r.expectRequests(len(answers))
+		r.serve(responderURL, ca.answer(ann, ocsp.Good))
+		r.expect(ann, good)
 	})
 }
 
@@ -192,4 +199,26 @@ func TestAnAnswerMustNotHaveAnotherNonce(t *testing.T) {
 		})
 		r.expect(ann, want)
 	}
+}
+
+func TestAnswersOutlastAChangeOfSettings(t *testing.T) {
+	ca := newAuthority("ca")
+	ann, bob, cyd := ca.issue("ann"), ca.issue("bob"), ca.issue("cyd")
+	responder := (*identity)(nil).issue("responder")
+	const named = "ocsp.responderCertSubjectName=CN=responder"
+	r := newRigWith(t, revocation.Options{Trusted: responder.chain}, askResponders, named)
+	r.serve(responderURL, ca.answer(ann, ocsp.Revoked))
+	r.expect(ann, revoked)
+	r.serve(responderURL, responder.answer(bob, ocsp.Good))
+	r.expect(bob, good)
+	r.serve(responderURL, ca.answer(cyd, ocsp.Good, func(r *ocsp.Response) { r.SignatureAlgorithm = x509.ECDSAWithSHA512 }))
+	r.expect(cyd, good)
+
+	// The responder is down from here on.
+	same := revocation.Options{Trusted: responder.chain, Previous: r.Checker}
+	newRigWith(t, same, askResponders, named, softFail).expect(ann, revoked)
+	newRigWith(t, same, askResponders, named).expect(bob, good)
+	newRigWith(t, revocation.Options{Previous: r.Checker}, askResponders, named).expect(bob, unknown)
+	same.CheckAlgorithm = func(x509.SignatureAlgorithm, *x509.Certificate) error { return errors.New("no longer allowed") }
+	newRigWith(t, same, askResponders, named).expect(cyd, unknown+"no longer allowed")
 }
