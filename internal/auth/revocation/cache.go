@@ -15,6 +15,8 @@ const (
 	watchMaxAge = 5 * time.Minute
 	// retryAfter is how long a failure is remembered if nothing was ever fetched.
 	retryAfter = 10 * time.Second
+	// slowAfter is how long after the beginning of a fetch others wait for it, if they could use a recent value.
+	slowAfter = time.Second
 	// slotBytes is about the memory of a slot without its value.
 	slotBytes = 1 << 10
 )
@@ -37,6 +39,7 @@ type slot[V any] struct {
 	err       error // of the last fetch
 	fetched   time.Time
 	fetching  chan struct{} // closed when the fetch ends; nil without one
+	began     time.Time     // of that fetch
 	sizeBytes int
 }
 
@@ -54,6 +57,7 @@ func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fe
 	for ctx.Err() == nil {
 		s := c.use(key)
 		age := time.Since(s.fetched)
+		var slow <-chan time.Time
 		switch {
 		case s.value != nil && age < maxAge, s.err != nil && age < retryAfter:
 			return s.value, s.err
@@ -61,19 +65,24 @@ func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fe
 			c.fetch(ctx, s, fetch)
 			return s.value, s.err
 		case s.value != nil && age < 2*watchMaxAge:
-			return s.value, s.err // recent enough not to wait for a slow server
+			patience := slowAfter - time.Since(s.began)
+			if patience <= 0 {
+				return s.value, s.err // recent enough not to wait for a slow server
+			}
+			slow = time.After(patience)
 		}
-		c.await(ctx, s.fetching)
+		c.await(ctx, s.fetching, slow)
 	}
 	return nil, ctx.Err()
 }
 
 // await releases the lock while it waits.
-func (c *cache[V]) await(ctx context.Context, done <-chan struct{}) {
+func (c *cache[V]) await(ctx context.Context, done <-chan struct{}, slow <-chan time.Time) {
 	c.mu.Unlock()
 	defer c.mu.Lock()
 	select {
 	case <-done:
+	case <-slow:
 	case <-ctx.Done():
 	}
 }
@@ -92,7 +101,7 @@ func (c *cache[V]) fetch(ctx context.Context, s *slot[V], fetch fetchFunc[V]) {
 	})
 	defer stop()
 
-	s.fetching = make(chan struct{})
+	s.fetching, s.began = make(chan struct{}), time.Now()
 	before := s.value
 	c.mu.Unlock()
 	value, err := fetch(detached, before)

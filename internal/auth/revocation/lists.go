@@ -102,6 +102,9 @@ func (l *list) sameSeries(other *list) bool {
 	return l.issuer == other.issuer && l.scope.encoded == other.scope.encoded && bytes.Equal(l.header.AuthorityKeyId, other.header.AuthorityKeyId)
 }
 
+// sameKind is sameSeries for two complete lists, or two delta lists.
+func (l *list) sameKind(other *list) bool { return l.sameSeries(other) && l.delta == other.delta }
+
 // replaces reports whether l is a later edition of another list, and in force. A later time is enough, because the numbers begin
 // again when an authority is restored. The number decides within one second.
 func (l *list) replaces(other *list, now time.Time) bool {
@@ -121,7 +124,7 @@ func rolledBack(inUse, read []*list, now time.Time) (kept []*list) {
 	for _, old := range inUse {
 		earlier, later := false, false
 		for _, l := range read {
-			if l.sameSeries(old) && l.delta == old.delta {
+			if l.sameKind(old) {
 				isEarlier := old.replaces(l, now)
 				earlier = earlier || isEarlier
 				later = later || !isEarlier

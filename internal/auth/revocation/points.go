@@ -87,8 +87,18 @@ func (c *Checker) download(ctx context.Context, q *question, address string, bef
 	if len(d.lists) == 0 {
 		return nil, fmt.Errorf("its list %w", q.checkSigner(lists[0]))
 	}
-	if before != nil && len(rolledBack(before.lists, d.lists, time.Now())) > 0 {
+	if before == nil {
+		return d, nil
+	}
+	now := time.Now()
+	if len(rolledBack(before.lists, d.lists, now)) > 0 {
 		return nil, errors.New("it has an older list than before")
+	}
+	// A delta list or another partition is no new edition. If it displaced a list, any earlier edition of that could follow.
+	for _, old := range before.lists {
+		if old.checkTime(now) == nil && !slices.ContainsFunc(d.lists, old.sameKind) {
+			d.lists = append(d.lists, old)
+		}
 	}
 	return d, nil
 }

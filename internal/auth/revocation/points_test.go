@@ -88,6 +88,42 @@ func TestAFetchedListIsReplacedOnlyByANewerOne(t *testing.T) {
 	})
 }
 
+func TestAListOfAnotherKindDoesNotMakeRoomForAnOlderOne(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		ca := newAuthority("ca")
+		ann, older := ca.issue("ann"), ca.list(issuedIn(-time.Hour))
+		partition, delta := ca.list(scoped(pointName(otherURL))), ca.list(withExtension(27, []byte{2, 1, 1}))
+		r := newRig(t, fetchLists, softFail)
+		for _, list := range [][]byte{ca.list(revoking(ann)), partition, older, delta, older} {
+			r.serve(listURL, list)
+			r.expect(ann, revoked)
+			time.Sleep(time.Minute)
+		}
+		r.serve(listURL, ca.list())
+		r.expect(ann, good)
+	})
+}
+
+func TestASecondConnectionWaitsForTheNewList(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		ca := newAuthority("ca")
+		ann := ca.issue("ann")
+		r := newRig(t, fetchLists)
+		r.serve(listURL, ca.list())
+		r.expect(ann, good)
+		time.Sleep(time.Minute)
+		r.handle(listURL, func(w http.ResponseWriter, _ *http.Request) {
+			time.Sleep(100 * time.Millisecond)
+			_, _ = w.Write(ca.list(revoking(ann)))
+		})
+		var checks sync.WaitGroup
+		for range 2 {
+			checks.Go(func() { r.expect(ann, revoked) })
+		}
+		checks.Wait()
+	})
+}
+
 func TestAnUnchangedListIsNotSentAgain(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		ca := newAuthority("ca")
