@@ -1,7 +1,6 @@
 package revocation
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -114,7 +113,7 @@ func (f *files) publish(read map[string]*file) {
 	f.byIssuer.Store(&byIssuer)
 }
 
-// report warns of each fault and of each list that is out of date, once for as long as it lasts.
+// report warns of each fault and of each list that is out of date or in the last tenth of its time, once for as long as it lasts.
 func (f *files) report(faults []error) {
 	reported := map[string]bool{}
 	warn := func(message, cause string) {
@@ -128,8 +127,13 @@ func (f *files) report(faults []error) {
 	}
 	now := time.Now()
 	for _, l := range f.inUse {
-		err := l.checkTime(now)
-		if err != nil && !slices.ContainsFunc(f.inUse, func(other *list) bool { return other.replaces(l, now) }) {
+		err, end := l.checkTime(now), l.header.NextUpdate
+		switch {
+		case err == nil && end.Sub(now) > end.Sub(l.header.ThisUpdate)/10:
+		case slices.ContainsFunc(f.inUse, func(other *list) bool { return other.replaces(l, now) }):
+		case err == nil:
+			warn("a revocation list expires soon, and will then show no certificate to be good; replace it", l.source+" expires at "+formatTime(end))
+		default:
 			warn("a revocation list is out of date, so it shows no certificate to be good; replace it", l.source+" "+err.Error())
 		}
 	}
@@ -181,7 +185,7 @@ func readFile(path string, before *file, inDirectory bool) *file {
 	switch {
 	case err == nil:
 		return &file{info: info, lists: lists}
-	case mayBeOther && (errors.Is(err, errNoList) || isCertificate(data)):
+	case mayBeOther && errors.Is(err, errNoList):
 		return &file{info: info}
 	}
 	return &file{info: info, lists: before.lists, err: fmt.Errorf("%s: %w", path, err)}
@@ -189,9 +193,4 @@ func readFile(path string, before *file, inDirectory bool) *file {
 
 func unchanged(a, b fs.FileInfo) bool {
 	return a != nil && os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
-}
-
-func isCertificate(data []byte) bool {
-	_, err := x509.ParseCertificate(data)
-	return err == nil
 }

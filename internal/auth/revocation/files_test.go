@@ -2,6 +2,7 @@ package revocation_test
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/pem"
 	"io"
 	"os"
@@ -52,7 +53,7 @@ func TestFilesThatCannotBeUsedAreRefused(t *testing.T) {
 		filepath.Join(t.TempDir(), "none"):          "no such file",
 		t.TempDir():                                 "has no revocation list",
 		tempFile(t):                                 "has no revocation list",
-		tempFile(t, ca.cert.Raw):                    "damaged",
+		tempFile(t, ca.cert.Raw):                    "has no revocation list",
 		tempFile(t, list[:len(list)-1]):             "damaged",
 		tempFile(t, asPEM(list), asPEM(list)[:100]): "damaged",
 		filepath.Dir(tempFile(t, []byte("<html>"))): "ca.crl",
@@ -72,6 +73,7 @@ func TestADirectoryIsFollowed(t *testing.T) {
 		dir := t.TempDir()
 		save(t, filepath.Join(dir, "1a2b3c4d.r0"), asPEM(first.list()))
 		save(t, filepath.Join(dir, "ca.der"), first.cert.Raw)
+		save(t, filepath.Join(dir, "key.der"), must(x509.MarshalPKCS8PrivateKey(first.key)))
 		save(t, filepath.Join(dir, "crlnumber"), []byte("01\n"))
 		save(t, filepath.Join(dir, ".ca.crl"), []byte("of an editor"))
 		if err := os.Mkdir(filepath.Join(dir, "old"), 0o700); err != nil {
@@ -134,5 +136,18 @@ func TestABadFileNeverTakesARevocationBack(t *testing.T) {
 		r.expectLogged("out of date", 1)
 		save(t, path, ca.list(revoking(ann)))
 		holds()
+	})
+}
+
+func TestAListIsWarnedOfBeforeItExpires(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		ca := newAuthority("ca")
+		ann := ca.issue("ann")
+		r := newRig(t, at(tempFile(t, ca.list())))
+		for _, warnings := range []int{0, 0, 1} {
+			time.Sleep(7*time.Hour + 30*time.Minute)
+			r.expect(ann, good)
+			r.expectLogged("expires soon", warnings)
+		}
 	})
 }

@@ -96,7 +96,25 @@ func isDER(data []byte) bool {
 	return len(data) > 4 && data[0] == 0x30 && (data[1] > 0x80 && data[1] <= 0x84 || data[2] == 0x30 && int(data[1]) == len(data)-2)
 }
 
+// isOtherDER reports whether data begins with a whole element that lacks the time of a list: a certificate, a key or a PKCS12 store.
+func isOtherDER(data cryptobyte.String) bool {
+	var outer, fields cryptobyte.String
+	if !data.ReadASN1(&outer, der.SEQUENCE) {
+		return false
+	}
+	hasNames := outer.ReadASN1(&fields, der.SEQUENCE) && fields.SkipOptionalASN1(der.INTEGER) &&
+		fields.SkipASN1(der.SEQUENCE) && fields.SkipASN1(der.SEQUENCE)
+	return !hasNames || !startsWithTime(fields)
+}
+
+func startsWithTime(fields cryptobyte.String) bool {
+	return fields.PeekASN1Tag(der.UTCTime) || fields.PeekASN1Tag(der.GeneralizedTime)
+}
+
 func splitDER(data []byte) (encoded [][]byte, err error) {
+	if isOtherDER(data) {
+		return nil, errNoList
+	}
 	for rest := cryptobyte.String(data); len(bytes.Trim(rest, "\r\n\x00")) > 0; {
 		var one cryptobyte.String
 		if !rest.ReadASN1Element(&one, der.SEQUENCE) {
@@ -147,7 +165,7 @@ func parseList(encoded cryptobyte.String) (*list, error) {
 		fields.ReadASN1Element(&algorithm, der.SEQUENCE) &&
 		fields.ReadASN1Element(&issuer, der.SEQUENCE)
 	var times []byte
-	for ok && (fields.PeekASN1Tag(der.UTCTime) || fields.PeekASN1Tag(der.GeneralizedTime)) {
+	for ok && startsWithTime(fields) {
 		var one cryptobyte.String
 		ok = fields.ReadAnyASN1Element(&one, new(der.Tag))
 		times = append(times, one...)
