@@ -39,6 +39,9 @@ type configChange struct {
 	complete bool // Set has all settings of the entity
 }
 
+// path returns the znode of the entity.
+func (c configChange) path() string { return configsPath + "/" + c.Entity }
+
 // ConfigStore is how the mirror of the active controller changes the metadata.
 type ConfigStore struct {
 	// Write appends what records returns for the newest metadata, and waits until the mirror has it.
@@ -83,19 +86,22 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 	if err != nil {
 		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 	}
-	slices.Sort(names)
-	for _, name := range names {
-		p := changesPath + "/" + name
-		if !strings.HasPrefix(p, changePrefix) {
-			continue
-		}
+	waiting, err := m.listChanges(f, names)
+	if err != nil {
+		return err
+	}
+	for _, p := range waiting.paths {
 		m.written = nil // the tool has written into the copy
-		err := m.applyChange(f, store, p)
+		// An announcement that stayed would be applied again and again, and undo what was changed since.
+		err := f.s.checkDeletable(m.ctx, p)
+		if err == nil {
+			err = m.applyChange(f, store, waiting, p)
+		}
 		if err == nil {
 			err = m.e.deleteAll(m.ctx, f, []string{p})
 		}
 		if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty) {
-			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; the tool must log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
+			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
 			return err
 		}
@@ -105,30 +111,94 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 	return nil
 }
 
-func (m *Mirror) applyChange(f *fence, store ConfigStore, p string) error {
+// waitingChanges are the announcements at one moment.
+type waitingChanges struct {
+	paths     []string       // in order
+	zxids     map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
+	inherited bool           // this controller has not written into the copy yet
+}
+
+func (m *Mirror) listChanges(f *fence, names []string) (waitingChanges, error) {
+	w := waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+	slices.Sort(names)
+	for _, name := range names {
+		p := changesPath + "/" + name
+		if !strings.HasPrefix(p, changePrefix) {
+			continue
+		}
+		stat, err := f.s.exists(m.ctx, p)
+		if err != nil && !errors.Is(err, gozk.ErrNoAuth) {
+			return w, err
+		}
+		if stat != nil {
+			w.zxids[stat.Czxid] = true
+		}
+		w.paths = append(w.paths, p)
+	}
+	return w, nil
+}
+
+// overwritten reports whether somebody else than our tool has written the znode of an entity after an announcement: a controller, or
+// Apache Kafka's tool, whose own announcement then stands for all that the entity has.
+func (w waitingChanges) overwritten(entity, announcement znode) bool {
+	return entity.stat != nil && entity.stat.Mzxid > announcement.stat.Czxid && !w.zxids[entity.stat.Mzxid]
+}
+
+// checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
+func (s *session) checkDeletable(ctx context.Context, p string) error {
+	err := s.retry(ctx, func() error {
+		_, err := s.try(ctx, ops{s.delete(p, -1), s.delete(p, -1)})
+		return err
+	})
+	if errors.Is(err, gozk.ErrNoNode) {
+		return nil
+	}
+	return err
+}
+
+// readChange returns the change that an announcement stands for, or nil if there is nothing to apply.
+func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*configChange, error) {
 	n, err := f.s.find(m.ctx, p)
 	if err != nil || n.stat == nil {
-		return err
+		return nil, err
 	}
 	var change configChange
 	if json.Unmarshal(n.data, &change) != nil || checkPath("/"+change.Entity) != nil {
 		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", f.s.c.path(p))
-		return nil
+		return nil, nil
 	}
-	entityPath := configsPath + "/" + change.Entity
-	if change.Set == nil && change.Delete == nil {
-		entity, err := f.s.find(m.ctx, entityPath)
-		if errors.Is(err, gozk.ErrInvalidPath) {
-			return nil
+	entity, err := f.s.find(m.ctx, change.path())
+	if errors.Is(err, gozk.ErrInvalidPath) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	overwritten := waiting.overwritten(entity, n)
+	if change.Set != nil || change.Delete != nil {
+		// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
+		if waiting.inherited && (overwritten || entity.stat == nil) {
+			m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
+			return nil, nil
 		}
-		if err != nil || entity.stat == nil || entity.stat.Mzxid > n.stat.Czxid {
-			return err // what was written later has its own announcement, or comes from the log
-		}
-		change.complete = true
-		if change.Set, err = parseConfig(entity.data); err != nil {
-			m.log.Warn("ignoring an invalid change in ZooKeeper", "znode", f.s.c.path(entityPath), "error", err)
-			return nil
-		}
+		return &change, nil
+	}
+	// Apache Kafka's tool deletes the znode of a user together with the last credential.
+	if overwritten || entity.stat == nil && path.Dir(change.path()) != usersPath {
+		return nil, nil
+	}
+	change.complete = true
+	if change.Set, err = parseConfig(entity.data); err != nil {
+		m.log.Warn("ignoring an invalid change in ZooKeeper", "znode", f.s.c.path(change.path()), "error", err)
+		return nil, nil
+	}
+	return &change, nil
+}
+
+func (m *Mirror) applyChange(f *fence, store ConfigStore, waiting waitingChanges, p string) error {
+	change, err := m.readChange(f, waiting, p)
+	if change == nil {
+		return err
 	}
 	var refusal error
 	changed := false
@@ -140,7 +210,7 @@ func (m *Mirror) applyChange(f *fence, store ConfigStore, p string) error {
 	if err != nil {
 		return err
 	}
-	if refusal == nil && change.complete && !maps.Equal(change.Set, settingsOf(m.currentImage(), entityPath)) {
+	if refusal == nil && change.complete && !maps.Equal(change.Set, settingsOf(m.currentImage(), change.path())) {
 		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
 	}
 	if changed {
@@ -213,7 +283,7 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
 		text, set := c.Set[key]
 		switch {
-		case set:
+		case set && !slices.Contains(c.Delete, key):
 			r, err := ParseScramCredential(user, mechanism, text)
 			if err != nil {
 				return nil, err

@@ -1,11 +1,160 @@
 package zk
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
 )
+
+const (
+	sha256Name = "SCRAM-SHA-256"
+	sha512Name = "SCRAM-SHA-512"
+	annsPath   = usersPath + "/ann"
+)
+
+// credential stands for a password.
+func credential(password string) string {
+	return ScramText([]byte("salt"), []byte(password), []byte("key"), 4096)
+}
+
+// changes is a cluster in which the user ann has a credential of SCRAM-SHA-256. Its mirror ignores announcements, as those of
+// older releases do, until applyAll replaces it.
+type changes struct {
+	*cluster
+	tool *Tool
+}
+
+func newChanges(t *testing.T) changes {
+	w := newWorld(t)
+	tool, err := OpenTool(t.Context(), w.options(newLink()))
+	w.succeeds(err)
+	t.Cleanup(tool.Close)
+	c := changes{w.leader(w.join(1)).mirrored(), tool}
+	c.inLog(1, "first")
+	return c
+}
+
+// inLog sets a password as a request to a broker does.
+func (c changes) inLog(mechanism int8, password string) {
+	r, err := ParseScramCredential("ann", mechanism, credential(password))
+	c.succeeds(err)
+	c.apply(r)
+	c.settle()
+}
+
+func (c changes) byOurTool(set map[string]string, remove ...string) {
+	c.succeeds(c.tool.c.inSession(c.t.Context(), func(s *session) error {
+		_, err := s.announce(c.t.Context(), configChange{Entity: "users/ann", Set: set, Delete: remove}, func(_, _ map[string]string) error { return nil })
+		return err
+	}))
+}
+
+// byApachesTool does what AdminZkClient.changeEntityConfig does, and returns the full path of the announcement.
+func (c changes) byApachesTool(values map[string]string) string {
+	if len(values) == 0 {
+		c.succeeds(c.plain.Delete(c.path(annsPath), -1))
+	} else {
+		_, err := c.plain.Set(c.path(annsPath), configJSON(values), -1)
+		c.succeeds(err)
+	}
+	p, err := c.plain.Create(c.path(changePrefix), []byte(`{"version":2,"entity_path":"users/ann"}`), gozk.FlagSequence, openACL)
+	c.succeeds(err)
+	return p
+}
+
+// applyAll starts the mirror of a new controller, and waits until it has applied the announcements.
+func (c changes) applyAll() {
+	c.mirror.Close()
+	c.mirror = NewMirror(c.engine)
+	c.t.Cleanup(c.mirror.Close)
+	c.mirror.ApplyConfigChanges(ConfigStore{Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
+		c.apply(records(c.image)...)
+		return nil
+	}})
+	c.mirror.Publish(metadata.NewDelta(c.image), c.image)
+	kit.Until(c.t, "the announcements are applied", func() bool {
+		select {
+		case <-c.mirror.changesApplied:
+			return true
+		default:
+			return false
+		}
+	})
+}
+
+// TestWaitingChanges: a new controller applies the changes that wait, unless something newer has replaced them.
+func TestWaitingChanges(t *testing.T) {
+	t.Parallel()
+	first, second, third := credential("first"), credential("second"), credential("third")
+	for name, test := range map[string]struct {
+		history func(c changes)
+		want    map[string]string
+	}{
+		"Apache's tool deletes the last credential": {func(c changes) { c.byApachesTool(nil) }, nil},
+		"Apache's tool, then ours": {func(c changes) {
+			c.byApachesTool(map[string]string{sha256Name: second})
+			c.byOurTool(map[string]string{sha512Name: third})
+		}, map[string]string{sha256Name: second, sha512Name: third}},
+		"our tool twice": {func(c changes) {
+			c.byOurTool(map[string]string{sha256Name: second})
+			c.byOurTool(map[string]string{sha512Name: third})
+		}, map[string]string{sha256Name: second, sha512Name: third}},
+		"a credential is added and deleted at once": {func(c changes) { c.byOurTool(map[string]string{sha256Name: second}, sha256Name) }, nil},
+		"our tool, then a request": {func(c changes) {
+			c.byOurTool(map[string]string{sha256Name: second})
+			c.inLog(1, "third")
+		}, map[string]string{sha256Name: third}},
+		"our tool, then a request that deletes the user": {func(c changes) {
+			c.byOurTool(map[string]string{sha256Name: second})
+			c.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
+			c.settle()
+		}, nil},
+		"Apache's tool, then a change of the copy without an announcement": {func(c changes) {
+			c.byApachesTool(map[string]string{sha256Name: second})
+			_, err := c.plain.Set(c.path(annsPath), configJSON(map[string]string{sha256Name: third}), -1)
+			c.succeeds(err)
+		}, map[string]string{sha256Name: first}},
+		"an announcement that cannot be deleted, and would count again and again": {func(c changes) {
+			_, err := c.plain.Create(c.byApachesTool(map[string]string{sha256Name: second})+"/child", nil, 0, openACL)
+			c.succeeds(err)
+		}, map[string]string{sha256Name: first}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newChanges(t)
+			test.history(c)
+			c.applyAll()
+			if got := settingsOf(c.image, annsPath); !maps.Equal(got, test.want) {
+				t.Errorf("the user has %v, want %v", got, test.want)
+			}
+		})
+	}
+}
+
+// TestChangeAfterCopy: a change counts although the controller overwrites its znode before it sees the announcement.
+func TestChangeAfterCopy(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.applyAll()
+	data, err := json.Marshal(configChange{Entity: "users/ann", Set: map[string]string{sha256Name: credential("second")}})
+	c.succeeds(err)
+	_, err = c.plain.Multi(&gozk.CreateRequest{Path: c.path(changePrefix), Data: data, Acl: openACL, Flags: gozk.FlagSequence},
+		&gozk.DeleteRequest{Path: c.path(annsPath), Version: -1})
+	c.succeeds(err)
+	kit.Eventually(t, func() error {
+		if got := settingsOf(c.mirror.currentImage(), annsPath)[sha256Name]; got != credential("second") {
+			return fmt.Errorf("the credential is %s", got)
+		}
+		return nil
+	})
+}
 
 // FuzzConfigChange: whatever an announcement has, its records fit the image, and a second time there are none.
 func FuzzConfigChange(f *testing.F) {

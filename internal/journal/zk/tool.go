@@ -111,7 +111,7 @@ func (s *session) announce(ctx context.Context, change configChange, check func(
 }
 
 func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
-	p := configsPath + "/" + change.Entity
+	p := change.path()
 	n, before, err := s.readConfig(ctx, p)
 	if err != nil {
 		return "", err
