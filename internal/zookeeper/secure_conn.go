@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"time"
@@ -101,7 +100,13 @@ func (c *conn) secure() (err error) {
 		return err
 	}
 	c.s.counters.authFailed.Add(1)
-	if why := explainTLS(err); c.s.refused.shouldLog(c.remote.Addr(), why, time.Now()) {
+	why := explainTLS(err)
+	cause := why
+	var refused interface{ Explanation() string }
+	if errors.As(err, &refused) && refused.Explanation() != "" {
+		cause = refused.Explanation() // without the names in the certificate, which the client can vary
+	}
+	if c.s.refused.shouldLog(c.remote.Addr(), cause, time.Now()) {
 		c.s.log.Warn("closing a connection: no TLS", "client", c.String(), "error", why)
 	}
 	s.linger()
@@ -120,7 +125,6 @@ func (c *secureConn) linger() {
 func explainTLS(err error) string {
 	var (
 		unknown x509.UnknownAuthorityError
-		invalid x509.CertificateInvalidError
 		remote  *net.OpError
 		timeout net.Error
 	)
@@ -129,8 +133,6 @@ func explainTLS(err error) string {
 		return "the client does not use TLS; it must do so at secureClientPort, or connect to clientPort"
 	case errors.As(err, &unknown):
 		return "the client's certificate is signed by an authority that ssl.trustStore does not have"
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Sprintf("the client's certificate is valid from %s to %s, and not now", invalid.Cert.NotBefore.Format("2006-01-02 15:04"), invalid.Cert.NotAfter.Format("2006-01-02 15:04"))
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		return "the client refuses the connection, perhaps because it does not trust the certificate in ssl.keyStore: " + err.Error()
 	case errors.As(err, &timeout) && timeout.Timeout():

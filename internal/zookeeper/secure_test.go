@@ -157,6 +157,7 @@ func TestBadTLSClients(t *testing.T) {
 		}
 		kit.AwaitText(t, ts.logs.String, c.server)
 	}
+	_, _ = connect(t, ts.SecureAddr(), tlsDialer(t, ca.File, ca.Issue("another name", time.Now().Add(-time.Hour))))
 	if _, err := connect(t, ts.SecureAddr(), &secure.Dialer{}); err == nil {
 		t.Error("a client without TLS is accepted")
 	}
@@ -170,6 +171,9 @@ func TestBadTLSClients(t *testing.T) {
 	}
 	if _, err := connect(t, ts.SecureAddr(), tlsDialer(t, ca.File, good)); err != nil {
 		t.Errorf("a good client after them: %v", err)
+	}
+	if strings.Contains(ts.logs.String(), "another name") {
+		t.Error("a client gets another line in the log for the same fault by changing its name")
 	}
 }
 
