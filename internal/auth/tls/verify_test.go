@@ -126,6 +126,12 @@ func TestNoCheckOfAChainIsLost(t *testing.T) {
 		add("a subject that is not permitted", below(constrainedTo(0, "sales", false)), "name constraints", inOrganization("admins"))
 		add("a subject that is excluded", below(constrainedTo(1, "admins", true)), "name constraints", inOrganization("Admins"))
 		add("a subject that is permitted", below(constrainedTo(0, "sales", true)), "", inOrganization("sales"))
+		// It permits one registeredID, a kind of name that nothing checks.
+		ofOtherKind := withExtension(oidNameConstraints, true, []byte{0x30, 7, 0xa0, 5, 0x30, 3, 0x88, 1, 0x2a})
+		add("a critical constraint of another kind", below(ofOtherKind), "unhandled critical extension")
+		lastRoot := newAuthority(nil, "root", noneBelow)
+		tooLong := newIdentity(newAuthority(lastRoot, "middle"), "ann", signature)
+		cases = append(cases, trustCase{"too long a path for the root", tooLong, lastRoot, []string{allowSHA1, "true"}, "too many intermediates"})
 		checkTrust(t, cases)
 	}
 }
@@ -384,4 +390,39 @@ func TestHugeNameCostsLittle(t *testing.T) {
 	if allocations > 2000 {
 		t.Errorf("the refusal takes %v allocations, want fewer than the name has parts", allocations)
 	}
+}
+
+// Certificates that all sign each other have as many paths as orders, and the search tries only a few.
+func TestSearchIsLimited(t *testing.T) {
+	root, loop := newAuthority(nil, "root"), newAuthority(nil, "loop")
+	var sent []*x509.Certificate
+	for range 5 {
+		sent = append(sent, certify(loop, "loop", loop.key, asAuthority).cert)
+	}
+	v := quietServer(t, settingsOf(newIdentity(root, "server"), root)).current.Load().verifier
+	s := &pathSearch{verifier: v, sent: bySubject(sent)}
+	if chain := s.extend([]*x509.Certificate{newIdentity(loop, "eve").cert}); chain != nil || s.checks != maxSignatureChecks {
+		t.Errorf("the search finds %d certificates with %d checks, want none with %d", len(chain), s.checks, maxSignatureChecks)
+	}
+}
+
+// Package http does the handshake itself, and its clients are verified all the same.
+func TestHTTPSVerifiesClients(t *testing.T) {
+	root := newAuthority(nil, "root")
+	for _, auth := range []string{"requested", "required"} {
+		server := quietServer(t, settingsOf(newIdentity(root, "server"), root, "ssl.client.auth", auth))
+		for id, want := range map[*identity]string{newIdentity(root, "ann"): "", newIdentity(nil, "eve"): "does not have"} {
+			near, far := memoryPipe()
+			go tls.Client(near, showing(id)).Handshake()
+			wantError(t, auth, tls.Server(far, server.HTTPS()).Handshake(), want)
+		}
+	}
+}
+
+// If Go should ever choose a suite that was hidden from it, the server ends the handshake.
+func TestServerRefusesHiddenSuite(t *testing.T) {
+	server := quietServer(t, settingsOf(newIdentity(nil, "server"), nil, "ssl.cipher.suites", "TLS_AES_256_GCM_SHA384"))
+	h := &serverHandshake{server: server.current.Load()}
+	err := h.verify(tls.ConnectionState{Version: tls.VersionTLS13, CipherSuite: tls.TLS_AES_128_GCM_SHA256})
+	wantError(t, "a suite that is not listed", err, "TLS_AES_128_GCM_SHA256")
 }
