@@ -352,6 +352,11 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	if err != nil {
 		return nil, err
 	}
+	if c.mustLogIn() { // its bytes are charged already, but unknown tagged fields grow thirtyfold
+		if err := c.chargeLogin(max(size-len(body), 0)); err != nil {
+			return nil, err
+		}
+	}
 	frame.Charge(size)
 	if api.Pooled {
 		err = req.(kmsg.UnsafeReadFrom).UnsafeReadFrom(body)

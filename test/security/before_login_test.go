@@ -51,6 +51,22 @@ func TestClientsShareOneBudgetBeforeTheirLogin(t *testing.T) {
 	}
 }
 
+// A tagged field has two bytes in a request, and many more when it is decoded.
+func TestDecodedRequestsCountForTheBudget(t *testing.T) {
+	t.Parallel()
+	b := withUsers().start(t)
+	c := b.connect("CLIENTS", nil)
+	const tags = 262_000
+	frame := c.Encode(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"})
+	frame = append(binary.AppendUvarint(frame[:len(frame)-1], tags), make([]byte, 2*tags)...)
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	c.Write(frame)
+	if _, err := c.ReadFrame(); err == nil {
+		t.Fatal("the request is answered")
+	}
+	kit.AwaitText(t, b.log, "have sent too much together")
+}
+
 func TestHandshakesOfTLSCountForTheBudget(t *testing.T) {
 	t.Parallel()
 	authority := issue(t, nil, "company")
