@@ -3,13 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"gregor/internal/audit"
 	"gregor/internal/audit/topic"
 	"gregor/internal/broker"
 	"gregor/internal/config"
-	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,16 +26,10 @@ func (n *Node) newAudit(v *config.Values) error {
 }
 
 // openAuditTopic begins to write the audit log to its topic. It does not wait for the topic, which may need brokers that start later.
-func (n *Node) openAuditTopic() error {
+func (n *Node) openAuditTopic() {
 	name := n.audit.Topic()
 	if name == "" {
-		return nil
-	}
-	if n.Image().Topic(name) != nil {
-		v, err := config.Topic(n.live.Load(), n.Image().Config(metadata.TopicConfig, name))
-		if err == nil && slices.Contains(v.List("cleanup.policy"), "compact") {
-			return fmt.Errorf("audit.log.topic=%s is compacted, and would refuse the events, which have no keys; choose another topic", name)
-		}
+		return
 	}
 	n.audit.OpenTopic(topic.New(topic.Options{
 		Name: name, NodeID: n.NodeID(), ReplicationFactor: int16(n.live.Load().Int("offsets.topic.replication.factor")),
@@ -47,5 +39,4 @@ func (n *Node) openAuditTopic() error {
 			n.plane.Forwarder().Do(ctx, from, req, done)
 		},
 	}))
-	return nil
 }

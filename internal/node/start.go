@@ -187,9 +187,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.broker.registration.Start(ctx, report); err != nil {
 		return err
 	}
-	if err := n.openAuditTopic(); err != nil {
-		return err
-	}
+	n.openAuditTopic()
 	close(n.broker.ready)
 	n.plane.BrokerReady(ctx)
 	n.member.CheckAdvertised()

@@ -69,6 +69,19 @@ func TestAuditTopicCannotBeForged(t *testing.T) {
 	auditTopic(b.admin()).await(t, "'type':'stop'")
 }
 
+// Who may configure topics must not be able to stop the events, or the next start of the brokers.
+func TestCompactedAuditTopic(t *testing.T) {
+	t.Parallel()
+	b := setup{}.with("audit.log.topic=audit").start(t)
+	auditTopic(b.admin()).await(t, "'type':'start'")
+	kit.Do[kmsg.Response](b.admin(), &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "audit", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "cleanup.policy", Value: new("compact")}},
+	}}})
+	b.restart()
+	b.createTopic("orders")
+	auditTopic(b.admin()).await(t, "CreateTopics", "orders")
+}
+
 // The first broker starts before the topic can be made, and the others go on when the only replica of a partition is gone.
 func TestAuditTopicInACluster(t *testing.T) {
 	t.Parallel()

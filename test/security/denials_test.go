@@ -17,7 +17,8 @@ import (
 // The user nobody has no permission. The user member may use the group and the transactional id of the requests, but not their topic.
 func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 	t.Parallel()
-	b := withUsers("nobody", "member").with("delegation.token.secret.key=key").start(t)
+	s, audit := withAuditFile(t, withUsers("nobody", "member").with("delegation.token.secret.key=key"))
+	b := s.start(t)
 	topicID := b.createTopic("secret")
 	b.allow("member", kmsg.ACLOperationAll, kmsg.ACLResourceTypeGroup, "g")
 	b.allow("member", kmsg.ACLOperationAll, kmsg.ACLResourceTypeTransactionalId, "tx")
@@ -51,6 +52,17 @@ func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 			})
 		}
 		c.Net.Close()
+	}
+
+	// Only refused changes have a limited rate, so no other result may be recorded for them.
+	b.createTopic("last")
+	audit.await(t, "'name':'last'")
+	for _, result := range []string{"success", "unknown"} {
+		for _, event := range audit.events("'type':'change'", "'principal':'User:nobody'", "'result':'"+result+"'") {
+			if !strings.Contains(event, `"automatic":true`) { // the topics of the coordinators
+				t.Errorf("a user without permissions has made a change: %s", event)
+			}
+		}
 	}
 }
 

@@ -3,6 +3,8 @@ package topic
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,8 +46,8 @@ type Options struct {
 	Create func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
 }
 
-// Topic is an [audit.Destination]. Each line is the value of a record without a key. A batch whose answer is lost is written again, so
-// an event may be in the topic twice.
+// Topic is an [audit.Destination]. Each line is the value of a record. A batch whose answer is lost is written again, so an event may be
+// in the topic twice.
 type Topic struct {
 	o    Options
 	next int // modulo the number of partitions: the one in use
@@ -98,7 +100,13 @@ func isTooLarge(err error) bool {
 	return slices.ContainsFunc([]error{kerr.MessageTooLarge, kerr.RecordListTooLarge, log.ErrTooLarge, log.ErrTooLargeForSegment}, func(e error) bool { return errors.Is(err, e) })
 }
 
-// create sets what the defaults of the cluster could spoil: a compacted topic refuses records without keys.
+// keyOf returns a key that no other event has. So a topic that somebody has made a compacted one neither refuses events nor removes any.
+func keyOf(line []byte) []byte {
+	sum := sha256.Sum256(line)
+	return hex.AppendEncode(nil, sum[:16])
+}
+
+// create does not leave it to the defaults of the cluster how long events are kept.
 func (t *Topic) create(ctx context.Context) error {
 	topic := kmsg.CreateTopicsRequestTopic{
 		Topic: t.o.Name, NumPartitions: partitions, ReplicationFactor: t.o.ReplicationFactor,
@@ -126,7 +134,7 @@ func (t *Topic) create(ctx context.Context) error {
 func (t *Topic) append(ctx context.Context, topic *metadata.Topic, index int32, lines [][]byte) error {
 	builder, now := record.NewBuilder(record.BuilderOptions{}), time.Now().UnixMilli()
 	for _, line := range lines {
-		builder.Append(now, nil, line)
+		builder.Append(now, keyOf(line), line)
 	}
 	if leader := topic.Partitions[index].Leader; leader != t.o.NodeID {
 		return t.produce(ctx, leader, topic, index, builder.Build())
