@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,7 +21,7 @@ import (
 
 const (
 	greeterConns      = 256              // at the same time: the controllers, and the brokers that look for their cluster
-	greeterFrame      = 4 << 10          // largest request; Hello and ApiVersions are small
+	greeterFrame      = 64 << 10         // largest request: a login with a token or ticket that lists many groups
 	greeterTimeout    = 10 * time.Second // for the next request of a connection
 	greeterAPIVersion = 4                // the highest version of ApiVersions
 )
@@ -38,12 +39,12 @@ type greeter struct {
 	listeners []net.Listener
 
 	mu     sync.Mutex
-	conns  map[net.Conn]struct{}
+	conns  []net.Conn // the oldest first
 	closed bool
 }
 
 func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller), logins *greeterLogins) *greeter {
-	g := &greeter{who: who, called: called, logins: logins, shapes: sync.OnceValue(wire.NewShapes), conns: map[net.Conn]struct{}{}}
+	g := &greeter{who: who, called: called, logins: logins, shapes: sync.OnceValue(wire.NewShapes)}
 	for _, b := range ports {
 		g.listeners = append(g.listeners, b.Socket)
 		g.accepting.Go(func() { g.accept(b) })
@@ -68,7 +69,7 @@ func (g *greeter) stop() {
 		setDeadline(l, time.Time{})
 	}
 	g.mu.Lock()
-	for c := range g.conns {
+	for _, c := range g.conns {
 		_ = c.Close()
 	}
 	g.mu.Unlock()
@@ -93,12 +94,16 @@ func (g *greeter) accept(b *listeners.Bound) {
 			continue
 		}
 		g.mu.Lock()
-		if g.closed || len(g.conns) >= greeterConns {
+		if g.closed {
 			g.mu.Unlock()
 			_ = c.Close()
 			continue
 		}
-		g.conns[c] = struct{}{}
+		if len(g.conns) == greeterConns { // a node needs its connection for a moment, and idle ones must not keep it out
+			_ = g.conns[0].Close()
+			g.conns = slices.Delete(g.conns, 0, 1)
+		}
+		g.conns = append(g.conns, c)
 		g.talking.Go(func() { g.talk(c, b) })
 		g.mu.Unlock()
 	}
@@ -107,7 +112,7 @@ func (g *greeter) accept(b *listeners.Bound) {
 func (g *greeter) talk(c net.Conn, b *listeners.Bound) {
 	defer func() {
 		g.mu.Lock()
-		delete(g.conns, c)
+		g.conns = slices.DeleteFunc(g.conns, func(other net.Conn) bool { return other == c })
 		g.mu.Unlock()
 		_ = c.Close()
 	}()

@@ -76,6 +76,19 @@ func TestGreeterHostile(t *testing.T) {
 	}
 }
 
+func TestIdleConnectionsDoNotKeepNodesFromTheGreeter(t *testing.T) {
+	g, port := greeted(t, func() peer.Identity { return peer.Identity{NodeID: 3} })
+	addr := fmt.Sprintf("127.0.0.1:%d", port)
+	oldest := kit.Dial(t, addr)
+	for range greeterConns - 1 {
+		kit.Dial(t, addr)
+	}
+	if _, err := (asker{self: g.who}).hello(kit.Context(t), addr); err != nil {
+		t.Fatal(err)
+	}
+	oldest.Ended()
+}
+
 func TestGreeterDoesNotAnswerApacheNodes(t *testing.T) {
 	g := greet(nil, nil, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)))
 	for software, want := range map[string]bool{"apache-kafka-java": false, peer.SoftwareName: true} {

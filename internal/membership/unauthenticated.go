@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"cmp"
+
 	"gregor/internal/auth/login"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/wire"
@@ -55,9 +57,12 @@ func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Resp
 			return nil
 		}
 		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+		reported := c.exchange.Terms().Problem != nil // a token is found invalid one message before the refusal
 		answer, user, err := c.exchange.Next(req.SASLAuthBytes)
+		if problem := cmp.Or(c.exchange.Terms().Problem, err); problem != nil && !reported {
+			c.report(c.mechanism, c.exchange.Claimed(), problem)
+		}
 		if err != nil {
-			c.report(c.mechanism, c.exchange.Claimed(), err)
 			c.refused, resp.ErrorCode, resp.ErrorMessage = true, kerr.SaslAuthenticationFailed.Code, new(sasl.Explain(err, c.mechanism))
 			return resp
 		}

@@ -15,10 +15,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
@@ -250,6 +252,33 @@ func TestAuditWhileAControllerWaitsForItsQuorum(t *testing.T) {
 	audit.await(t, "'node':1", "'result':'failed','address':'127.0.0.1'", "'listener':'CONTROLLER','mechanism':'PLAIN','claimed':'ann'")
 	audit.await(t, "'result':'success','principal':'User:ann'")
 	auditLog(b.log).await(t, "login failed", "user=ann")
+}
+
+// The tokens and tickets of Active Directory have many kilobytes.
+func TestTokensWhileAControllerWaitsForItsQuorum(t *testing.T) {
+	t.Parallel()
+	controller := freeAddr(t)
+	s, audit := withAuditFile(t, setup{controller: "SASL_PLAINTEXT"}.with("process.roles=controller", "listeners=CONTROLLER://"+controller,
+		"advertised.listeners=CONTROLLER://"+controller, "controller.quorum.voters=1@"+controller+",0@"+freeAddr(t),
+		"sasl.enabled.mechanisms=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
+		"listener.name.controller.oauthbearer.sasl.jaas.config="+oauthClasses+`OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";`))
+	b := s.configure(t)
+	b.addr["CONTROLLER"], b.process = controller, kit.StartProcess(t, b.command("server-start", b.file))
+	audit.await(t, "'type':'start'")
+	token := func(expires time.Time) string {
+		claims := fmt.Appendf(nil, `{"sub":"ann","exp":%d,"groups":%q}`, expires.Unix(), strings.Repeat("x", 20_000))
+		return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + base64.RawURLEncoding.EncodeToString(claims) + "."
+	}
+	if err := logIn(b.connect("CONTROLLER", nil), oauth.Auth{Token: token(time.Now().Add(time.Hour))}.AsMechanism()); err != nil {
+		t.Fatalf("a large token does not get in: %v", err)
+	}
+	audit.await(t, "'result':'success','principal':'User:ann'", "OAUTHBEARER")
+
+	// This client gives up when it is told that its token is invalid, and does not wait for the refusal.
+	expired := token(time.Unix(1000, 0))
+	staysOut(t, "an expired token", logIn(b.connect("CONTROLLER", nil), oauth.Auth{Token: expired}.AsMechanism()))
+	audit.await(t, "'result':'failed'", "OAUTHBEARER", "expired")
+	audit.lacks(t, expired[:100])
 }
 
 func TestAuditOfLogins(t *testing.T) {
