@@ -184,6 +184,15 @@ func (b *bitnami) conflict(key, winner, loser string) error {
 	return nil
 }
 
+// require sets a protection that a variable asks for. In Bitnami's image such a variable overrides KAFKA_CFG_*.
+func (b *bitnami) require(key, value, variable string) error {
+	if other, ok := b.Properties[key]; ok && !strings.EqualFold(strings.TrimSpace(other), value) {
+		return b.conflict(key, cmp.Or(b.variables[key], "server.properties"), variable)
+	}
+	b.setDefault(key, value, variable)
+	return nil
+}
+
 // addFile adds a mounted server.properties. It wins over the variables, because Bitnami's image then ignores them.
 func (b *bitnami) addFile() error {
 	path := b.find("server.properties")

@@ -55,20 +55,32 @@ func (b *bitnami) addClientAuth() error {
 		ofOtherNodes := b.listenersIn(b.Properties["listener.security.protocol.map"])
 		switch i := slices.IndexFunc(secured, isFor); {
 		case variable == clientAuthVariable && len(secured) > 0:
-			b.setDefault("ssl.client.auth", auth, variable)
+			err = b.addAuth("ssl.client.auth", auth, variable)
 		case i >= 0:
-			b.setDefault(secured[i].prefix()+"ssl.client.auth", auth, variable)
+			err = b.addAuth(secured[i].prefix()+"ssl.client.auth", auth, variable)
 		case auth != "required" || b.isOnlyController() || slices.ContainsFunc(ofOtherNodes, func(l listener) bool { return isFor(l) && l.usesTLS() }):
 			b.warnUnused("this node has no such listener with TLS", variable)
 		default:
 			return fmt.Errorf("%s requires certificates, but there is no such listener with TLS: give a listener NAME the protocol SSL in "+
 				"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP and set %s or KAFKA_TLS_NAME_CLIENT_AUTH, or remove the variable", variable, clientAuthVariable)
 		}
+		if err != nil {
+			return err
+		}
 	}
 	if slices.ContainsFunc(secured, func(l listener) bool { return !l.usesSASL() }) && !b.hasFile {
 		b.setDefault("ssl.client.auth", "required", "")
 	}
 	return nil
+}
+
+// addAuth lets a property stand that is at least as strict as the variable.
+func (b *bitnami) addAuth(key, auth, variable string) error {
+	if auth == "none" || strings.EqualFold(strings.TrimSpace(b.Properties[key]), "required") {
+		b.setDefault(key, auth, variable)
+		return nil
+	}
+	return b.require(key, auth, variable)
 }
 
 func (b *bitnami) isOnlyController() bool {

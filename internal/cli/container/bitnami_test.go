@@ -66,6 +66,9 @@ func TestBitnamiProperties(t *testing.T) {
 			env:   compose("SSL", "KAFKA_TLS_CLIENT_AUTH=none", "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/opt/bitnami/kafka/config/k.p12"),
 			files: pairs{"bitnami/kafka/config/k.p12": ""}, want: pairs{"ssl.keystore.location": "ROOT/bitnami/kafka/config/k.p12", "ssl.client.auth": "none"},
 		},
+		"two variables that agree": {
+			env: compose("SSL", "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_CFG_SSL_CLIENT_AUTH=REQUIRED "), files: jks, want: pairs{"ssl.client.auth": "REQUIRED "},
+		},
 		"a mounted file": {
 			env: []string{"KAFKA_CFG_NUM_PARTITIONS=2"}, files: pairs{"bitnami/kafka/config/server.properties": "num.partitions=3\nlisteners=SASL_PLAINTEXT://:1"},
 			want: pairs{"num.partitions": "3", "listeners": "SASL_PLAINTEXT://:1", "offsets.topic.replication.factor": ""},
@@ -152,28 +155,35 @@ func TestBitnamiFormat(t *testing.T) {
 }
 
 func TestRefusedVariables(t *testing.T) {
+	onZooKeeper := func(more ...string) []string {
+		return append(more, "KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "KAFKA_ZOOKEEPER_PROTOCOL=SSL")
+	}
 	for want, c := range map[string]struct {
 		env   []string
 		files pairs
 	}{
-		"KAFKA_CLIENT_PASSWORDS has 0 passwords":  {env: compose("SASL_PLAINTEXT", "KAFKA_CLIENT_USERS=ann")},
-		"no listener asks for a login":            {env: []string{"KAFKA_CLIENT_USERS=ann", "KAFKA_CLIENT_PASSWORDS=SECRET"}},
-		"KAFKA_INTER_BROKER_PASSWORD is not set":  {env: compose("SASL_PLAINTEXT", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=CLIENT", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN")},
-		"KAFKA_CLIENT_PASSWORDS_FILE: ":           {env: compose("SASL_PLAINTEXT", "KAFKA_CLIENT_PASSWORDS_FILE=/missing")},
-		"kafka.keystore.jks is missing":           {env: compose("SSL")},
-		"kafka.truststore.jks is missing":         {env: compose("SSL"), files: pairs{certs + "kafka.keystore.jks": ""}},
-		"KAFKA_TLS_CLIENT_AUTH requires":          {env: compose("PLAINTEXT", "KAFKA_TLS_CLIENT_AUTH=required")},
-		"KAFKA_TLS_CLEINT_CLIENT_AUTH requires":   {env: compose("SSL", "KAFKA_TLS_CLEINT_CLIENT_AUTH=required")},
-		"must be one of required":                 {env: compose("SSL", "KAFKA_TLS_CLIENT_AUTH=need")},
-		"KAFKA_LISTENERS and KAFKA_CFG_LISTENERS": {env: compose("PLAINTEXT", "KAFKA_LISTENERS=SSL://:1")},
-		"different values for ssl.client.auth":    {env: []string{"KAFKA_CFG_SSL_CLIENT_AUTH=required"}, files: pairs{"bitnami/kafka/config/server.properties": "ssl.client.auth=none"}},
-		"KAFKA_EXTRA_FLAGS":                       {env: []string{"KAFKA_EXTRA_FLAGS=--override ssl.key.password=SECRET"}},
-		"set KAFKA_NODE_ID to the result":         {env: []string{"KAFKA_NODE_ID_COMMAND=hostname"}},
-		"ALLOW_PLAINTEXT_LISTENER is not yes":     {env: compose("PLAINTEXT", "ALLOW_PLAINTEXT_LISTENER=no")},
-		"KAFKA_ZOOKEEPER_USER and":                {env: []string{"KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "KAFKA_ZOOKEEPER_PROTOCOL=SASL"}},
-		"zookeeper.truststore.jks is missing":     {env: []string{"KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "KAFKA_ZOOKEEPER_PROTOCOL=SSL"}},
-		"ZOOKEEPER_CLIENT_PORT is a variable":     {env: []string{"ZOOKEEPER_CLIENT_PORT=2181", "KAFKA_OPTS=-Da=SECRET"}},
-		"ZOO_ENABLE_AUTH is a variable":           {env: []string{"ZOO_ENABLE_AUTH=yes", "ZOO_SERVER_PASSWORDS=SECRET"}},
+		"KAFKA_CLIENT_PASSWORDS has 0 passwords":              {env: compose("SASL_PLAINTEXT", "KAFKA_CLIENT_USERS=ann")},
+		"no listener asks for a login":                        {env: []string{"KAFKA_CLIENT_USERS=ann", "KAFKA_CLIENT_PASSWORDS=SECRET"}},
+		"KAFKA_INTER_BROKER_PASSWORD is not set":              {env: compose("SASL_PLAINTEXT", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=CLIENT", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN")},
+		"KAFKA_CLIENT_PASSWORDS_FILE: ":                       {env: compose("SASL_PLAINTEXT", "KAFKA_CLIENT_PASSWORDS_FILE=/missing")},
+		"kafka.keystore.jks is missing":                       {env: compose("SSL")},
+		"kafka.truststore.jks is missing":                     {env: compose("SSL"), files: pairs{certs + "kafka.keystore.jks": ""}},
+		"KAFKA_TLS_CLIENT_AUTH requires":                      {env: compose("PLAINTEXT", "KAFKA_TLS_CLIENT_AUTH=required")},
+		"KAFKA_TLS_CLEINT_CLIENT_AUTH requires":               {env: compose("SSL", "KAFKA_TLS_CLEINT_CLIENT_AUTH=required")},
+		"must be one of required":                             {env: compose("SSL", "KAFKA_TLS_CLIENT_AUTH=need")},
+		"KAFKA_LISTENERS and KAFKA_CFG_LISTENERS":             {env: compose("PLAINTEXT", "KAFKA_LISTENERS=SSL://:1")},
+		"different values for ssl.client.auth":                {env: []string{"KAFKA_CFG_SSL_CLIENT_AUTH=required"}, files: pairs{"bitnami/kafka/config/server.properties": "ssl.client.auth=none"}},
+		"KAFKA_CFG_SSL_CLIENT_AUTH and KAFKA_TLS_CLIENT_AUTH": {env: compose("SSL", "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_CFG_SSL_CLIENT_AUTH=none")},
+		"values for listener.name.client.ssl.client.auth":     {env: compose("SSL", "KAFKA_TLS_CLIENT_CLIENT_AUTH=required", "KAFKA_CFG_LISTENER_NAME_CLIENT_SSL_CLIENT_AUTH=requested")},
+		"values for zookeeper.ssl.client.enable":              {env: onZooKeeper("KAFKA_CFG_ZOOKEEPER_SSL_CLIENT_ENABLE=false")},
+		"values for zookeeper.ssl.endpoint":                   {env: onZooKeeper("KAFKA_ZOOKEEPER_TLS_VERIFY_HOSTNAME=true", "KAFKA_CFG_ZOOKEEPER_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=")},
+		"KAFKA_EXTRA_FLAGS":                                   {env: []string{"KAFKA_EXTRA_FLAGS=--override ssl.key.password=SECRET"}},
+		"set KAFKA_NODE_ID to the result":                     {env: []string{"KAFKA_NODE_ID_COMMAND=hostname"}},
+		"ALLOW_PLAINTEXT_LISTENER is not yes":                 {env: compose("PLAINTEXT", "ALLOW_PLAINTEXT_LISTENER=no")},
+		"KAFKA_ZOOKEEPER_USER and":                            {env: []string{"KAFKA_CFG_ZOOKEEPER_CONNECT=z:1", "KAFKA_ZOOKEEPER_PROTOCOL=SASL"}},
+		"zookeeper.truststore.jks is missing":                 {env: onZooKeeper()},
+		"ZOOKEEPER_CLIENT_PORT is a variable":                 {env: []string{"ZOOKEEPER_CLIENT_PORT=2181", "KAFKA_OPTS=-Da=SECRET"}},
+		"ZOO_ENABLE_AUTH is a variable":                       {env: []string{"ZOO_ENABLE_AUTH=yes", "ZOO_SERVER_PASSWORDS=SECRET"}},
 	} {
 		_, err := Read(c.env, tooltest.WriteFiles(t, c.files))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECRET") {

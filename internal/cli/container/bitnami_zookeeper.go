@@ -38,7 +38,14 @@ func (b *bitnami) addZooKeeperStores() error {
 		return err
 	}
 	extension := "." + strings.ToLower(kind)
-	b.setDefault("zookeeper.ssl.client.enable", "true", "KAFKA_ZOOKEEPER_PROTOCOL")
+	if err := b.require("zookeeper.ssl.client.enable", "true", "KAFKA_ZOOKEEPER_PROTOCOL"); err != nil {
+		return err
+	}
+	if variable := "KAFKA_ZOOKEEPER_TLS_VERIFY_HOSTNAME"; isYes(b.env[variable]) {
+		if err := b.require("zookeeper.ssl.endpoint.identification.algorithm", "HTTPS", variable); err != nil {
+			return err
+		}
+	}
 	trusted := cmp.Or(b.Properties["zookeeper.ssl.truststore.location"], b.trustStore("KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE", "zookeeper.truststore"+extension))
 	if trusted == "" {
 		return notMounted("zookeeper.truststore"+extension, "or set KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE")
