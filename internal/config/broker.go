@@ -193,7 +193,7 @@ func warnings(v *Values, props map[string]string) []Warning {
 		switch {
 		case name == "":
 			list = append(list, Warning{"(none)", "a line without a name before = is ignored"})
-		case isProviderKey(name):
+		case IsProviderKey(name):
 		case k == nil && mayBeSecret(name, props[name]):
 			list = append(list, Warning{"(hidden)", "a line without a setting is ignored; if it belongs to the value above it, end the line above with a backslash"})
 		case IsJava(name):

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"gregor/internal/config/jvm"
 	"gregor/internal/properties"
 )
 
@@ -25,19 +26,25 @@ func ReadProperties(path string) (map[string]string, error) {
 
 // ReadClientProperties reads the settings of a consumer, a producer or a tool. Blanks around a value are removed, as
 // Kafka does for all typed settings, and values may come from config.providers.
-func ReadClientProperties(path string) (map[string]string, error) {
+func ReadClientProperties(path string, java jvm.Options) (map[string]string, error) {
 	props, err := ReadProperties(path)
 	if err != nil {
 		return nil, err
 	}
-	if props, err = ResolveClient(props); err != nil {
+	if props, err = ResolveClient(props, java); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return props, nil
 }
 
-// ResolveClient returns the settings of a client with the values of config.providers, and without blanks around values.
-func ResolveClient(props map[string]string) (map[string]string, error) {
+// ResolveClient returns the settings of a client with the values of config.providers, and without blanks around values. Java's
+// options may limit the providers, whatever the settings say.
+func ResolveClient(props map[string]string, java jvm.Options) (map[string]string, error) {
+	if allowed, ok := java.Property(allowedProvidersKey); ok {
+		if err := checkProviderClasses(props, allowed); err != nil {
+			return nil, err
+		}
+	}
 	resolved, _, err := resolve(props)
 	if err != nil {
 		return nil, err

@@ -43,7 +43,7 @@ func TestReadClientProperties(t *testing.T) {
 	if err := os.WriteFile(path, []byte("security.protocol=SSL \r\nsasl.jaas.config=Login required \\\r\n  password=\"p\xe4\";\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got, err := ReadClientProperties(path)
+	got, err := ReadClientProperties(path, nil)
 	if want := map[string]string{"security.protocol": "SSL", "sasl.jaas.config": "Login required password=\"p\u00e4\";"}; err != nil || !maps.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}

@@ -102,13 +102,30 @@ func (all providers) replace(text string) (replacement, error) {
 	return r, nil
 }
 
-func isProviderKey(name string) bool {
+// IsProviderKey reports whether a setting defines providers.
+func IsProviderKey(name string) bool {
 	return name == providersKey || strings.HasPrefix(name, providersKey+".")
 }
 
 func providerClassKey(name string) string { return providersKey + "." + name + ".class" }
 
+// checkProviderClasses refuses the providers whose class is not in a list.
+func checkProviderClasses(props map[string]string, allowed string) error {
+	for _, name := range splitList(props[providersKey]) {
+		key := providerClassKey(name)
+		if class, ok := props[key]; ok && !slices.Contains(splitList(allowed), trim(class)) {
+			return whole(key, "%s: %s is not allowed; add it to %s", key, trim(class), allowedProvidersKey)
+		}
+	}
+	return nil
+}
+
 func providersOf(props map[string]string, files *providerFiles) (providers, error) {
+	if allowed, ok := props[allowedProvidersKey]; ok {
+		if err := checkProviderClasses(props, allowed); err != nil {
+			return nil, err
+		}
+	}
 	all := providers{}
 	for _, name := range splitList(props[providersKey]) {
 		key := providerClassKey(name)
@@ -117,9 +134,6 @@ func providersOf(props map[string]string, files *providerFiles) (providers, erro
 			continue // as in Kafka
 		}
 		class = trim(class)
-		if allowed, ok := props[allowedProvidersKey]; ok && !slices.Contains(splitList(allowed), class) {
-			return nil, whole(key, "%s: %s is not allowed; add it to %s", key, class, allowedProvidersKey)
-		}
 		open := providerClasses[class]
 		if open == nil {
 			return nil, &Error{Key: key, Value: &class, Reason: "this program cannot load Java classes; use EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider of " + strings.TrimSuffix(kafkaProvider, ".")}

@@ -90,7 +90,7 @@ func TestProvidersRefused(t *testing.T) {
 func TestProvidersOfAClient(t *testing.T) {
 	t.Setenv("GREGOR_TEST_PASSWORD", "p=1 2")
 	path := write(t, "client.properties", "config.providers=env\nconfig.providers.env.class="+kafkaProvider+"EnvVarConfigProvider\nssl.key.password=${env:GREGOR_TEST_PASSWORD}\n")
-	props, err := ReadClientProperties(path)
+	props, err := ReadClientProperties(path, nil)
 	if err != nil || props["ssl.key.password"] != "p=1 2" {
 		t.Errorf("%q, %v", props, err)
 	}

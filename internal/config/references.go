@@ -36,7 +36,7 @@ func newResolver(static map[string]string, reader *timedReader, layers ...map[st
 	for _, props := range layers {
 		for name, text := range props {
 			// Apache Kafka may have stored it. It may allow less than the definition in the file, so that one does not stand in for it.
-			if isProviderKey(name) && !repeatsProvider(static, name, text) {
+			if IsProviderKey(name) && !repeatsProvider(static, name, text) {
 				r.err = fmt.Errorf("%s was set at run time, and differs from the properties file; put it there, or delete it", name)
 			}
 		}
@@ -62,7 +62,7 @@ func (r *resolver) resolve(props map[string]string, before references) (map[stri
 	for _, name := range sortedKeys(props) {
 		text := props[name]
 		k := keyOf(name)
-		if k == nil || isProviderKey(name) || !strings.ContainsAny(text, "${") {
+		if k == nil || IsProviderKey(name) || !strings.ContainsAny(text, "${") {
 			values[name] = text
 			continue
 		}

@@ -42,7 +42,7 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	}
 	var readOnly, onlyBroker, onlyListener []string
 	for _, name := range sortedKeys(props) {
-		if isProviderKey(name) {
+		if IsProviderKey(name) {
 			if static == nil || !repeatsProvider(static.staticProps(), name, props[name]) {
 				return fmt.Errorf("%w: %s works only in properties files; define the provider there, and refer to it here", ErrNotDynamic, name)
 			}
@@ -102,7 +102,7 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 // the broker that they are for.
 func WithoutProviders(props map[string]string) map[string]string {
 	rest := maps.Clone(props)
-	maps.DeleteFunc(rest, func(name, _ string) bool { return isProviderKey(name) })
+	maps.DeleteFunc(rest, func(name, _ string) bool { return IsProviderKey(name) })
 	return rest
 }
 

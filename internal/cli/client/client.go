@@ -206,12 +206,12 @@ func WithOverrides(props map[string]string, words []string) (map[string]string, 
 	if len(words) == 0 {
 		return props, nil
 	}
-	return config.ResolveClient(props)
+	return config.ResolveClient(props, javaOptions())
 }
 
 // LoadClient reads the settings of a client.
 func LoadClient(path string) (map[string]string, error) {
-	props, err := config.ReadClientProperties(path)
+	props, err := config.ReadClientProperties(path, javaOptions())
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the properties file %s: %w", path, err)
 	}

@@ -3,11 +3,13 @@ package client
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/tooltest"
 )
 
 func TestProtectionIsHonouredRefusedOrWarnedOf(t *testing.T) {
@@ -60,5 +62,28 @@ func TestProtectionIsHonouredRefusedOrWarnedOf(t *testing.T) {
 	}
 	if _, err := ConsumerOptions(map[string]string{"interceptor.classes": "com.example.Verifier"}); err == nil {
 		t.Error("a consumer accepts an interceptor")
+	}
+}
+
+// TestJavaLimitsTheProvidersOfTools: neither a file nor the command line can use or allow a provider that Java's option forbids.
+func TestJavaLimitsTheProvidersOfTools(t *testing.T) {
+	const key, class = "org.apache.kafka.automatic.config.providers", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+	lines := []string{"config.providers=env", "config.providers.env.class=" + class, key + "=" + class}
+	file := filepath.Join(tooltest.WriteFiles(t, map[string]string{"client": strings.Join(lines, "\n")}), "client")
+	for allowed, refused := range map[string]bool{"none": true, class: false} {
+		t.Setenv("KAFKA_OPTS", "-D"+key+"="+allowed)
+		_, inFile := LoadClient(file)
+		_, inWords := WithOverrides(nil, lines)
+		if (inFile != nil) != refused || (inWords != nil) != refused {
+			t.Errorf("%s: %v; %v", allowed, inFile, inWords)
+		}
+	}
+}
+
+func TestWarningOfTLSIsPrintedOnce(t *testing.T) {
+	var said strings.Builder
+	_, err := secure(map[string]string{"security.protocol": "SSL", "ssl.enabled.protocols": "TLSv1,TLSv1.2"}, &said)
+	if err != nil || !strings.HasPrefix(said.String(), "WARN ssl.enabled.protocols") || strings.Count(said.String(), "\n") != 1 {
+		t.Errorf("got %q, %v", said.String(), err)
 	}
 }

@@ -38,7 +38,10 @@ func secure(props map[string]string, warnings io.Writer) (*tls.Client, error) {
 	if err != nil || !use {
 		return nil, err
 	}
-	log := slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	var level slog.LevelVar
+	level.Set(slog.LevelError) // the log is for what the client notices later; the warnings of the start are printed below
+	defer level.Set(slog.LevelWarn)
+	log := slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: &level}))
 	client, err := tls.NewLoggingClient(tls.Properties(props), log)
 	if err != nil {
 		return nil, err
