@@ -22,6 +22,8 @@ func TestFindings(t *testing.T) {
 		}
 		return []resource{{"node 1", "", c}, {"node 2", "", c}}
 	}
+	stored := with("", "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
+	stored[0].configs[0].Source = kmsg.ConfigSourceDynamicBrokerConfig
 	for _, c := range []struct {
 		want     string // "": no finding
 		settings []resource
@@ -31,6 +33,10 @@ func TestFindings(t *testing.T) {
 		{"", with("", "remote.log.storage.system.enable=FALSE"), nil},
 		{"Problem: node 1 and 1 more: authorizer.class.name=a.B: gregor cannot load", with("", "authorizer.class.name=a.B"), nil},
 		{"Problem: node 1 and 1 more: listener.name.x.plain.sasl.login.class", with("", "listener.name.x.plain.sasl.login.class=a.B"), nil},
+		{"Problem: node 1 and 1 more: ssl.provider=BCJSSE", with("", "ssl.provider=BCJSSE"), nil},
+		{"", with("", "sasl.login.class=org.apache.kafka.common.security.authenticator.DefaultLogin"), nil},
+		{"", with("", "config.providers.file.param.allowed.paths=/run"), nil},
+		{"Warning: node 1 and 1 more: config.providers.file.class is a dynamic setting", stored, nil},
 		{"Problem: topic a: remote.storage.enable=true", with("a", "remote.storage.enable=true"), nil},
 		{"Warning: node 1 and 1 more: metric.reporters", with("", "metric.reporters=a.B"), nil},
 		{"Warning: node 1 and 1 more: gregor ignores vendor.x", with("", "vendor.x=1"), nil},

@@ -84,7 +84,7 @@ func (g goal) judgeSettings(r *report, all []resource) {
 			if c.Source == kmsg.ConfigSourceDefaultConfig || res.topic != "" && c.Source != kmsg.ConfigSourceDynamicTopicConfig {
 				continue
 			}
-			if text, problem := g.judgeSetting(scope, c.Name, c.Value); text != "" {
+			if text, problem := g.judgeSetting(scope, c); text != "" {
 				where[text], blocks[text] = append(where[text], res.name), problem
 			}
 		}
@@ -99,7 +99,8 @@ func (g goal) judgeSettings(r *report, all []resource) {
 }
 
 // judgeSetting says why a setting will not work. A secret has no value.
-func (g goal) judgeSetting(scope config.Scope, name string, value *string) (text string, problem bool) {
+func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseResourceConfig) (text string, problem bool) {
+	name, value := c.Name, c.Value
 	k := config.Lookup(scope, name)
 	for rest, ok := strings.CutPrefix(name, "listener.name."); k == nil && ok; {
 		_, rest, ok = strings.Cut(rest, ".") // the listener, and then the mechanism
@@ -110,14 +111,21 @@ func (g goal) judgeSetting(scope config.Scope, name string, value *string) (text
 		return "Apache Kafka ignores " + name, false
 	case g.to == apache:
 		return "", false
+	case config.IsProviderKey(name) && c.Source != kmsg.ConfigSourceStaticBrokerConfig:
+		return name + " is a dynamic setting; put it into the properties file too, or gregor closes the listeners whose settings refer to that provider", false
+	case k == nil && (config.IsProviderKey(name) || config.IsJava(name) && c.Source == kmsg.ConfigSourceStaticBrokerConfig):
+		return "", false
 	case k == nil:
 		return "gregor ignores " + name + ", which is not a setting of Kafka", false
-	case value == nil || *value == "" || k.Default != nil && strings.EqualFold(*value, *k.Default) || k.Status == config.Irrelevant:
+	case value == nil || *value == "" || k.Default != nil && strings.EqualFold(*value, *k.Default) || k.Status == config.Irrelevant || k.IsBuiltIn(*value):
 		return "", false
 	case k.Status == config.Refused || k.Status == config.Later:
 		return fmt.Sprintf("%s=%s: %s", name, *value, k.Effect()), k.Status == config.Refused
 	case strings.Contains(k.Name, ".class") && !strings.HasPrefix(*value, "org.apache.kafka."):
 		return fmt.Sprintf("%s=%s: gregor cannot load Java classes; use one that comes with Kafka", name, *value), true
+	}
+	if err := config.CheckImplementation(name, *value); err != nil {
+		return err.Error(), true
 	}
 	if _, err := k.Parse(*value); err != nil {
 		return strings.TrimSuffix(err.Error(), "."), true
