@@ -102,9 +102,14 @@ func (l *Live) Preview(defaults, own map[string]string) (*Values, error) {
 
 // Blocked reports whether a listener must accept no connections, because one of its security settings has no value (see
 // [Values.Blocked]). It does not block.
-func (l *Live) Blocked(listener string) bool {
-	names := l.blocked.Load()
-	return names != nil && slices.Contains(*names, listener)
+func (l *Live) Blocked(listener string) bool { return slices.Contains(l.BlockedListeners(), listener) }
+
+// BlockedListeners returns the names of all such listeners. The caller must not change them.
+func (l *Live) BlockedListeners() []string {
+	if names := l.blocked.Load(); names != nil {
+		return *names
+	}
+	return nil
 }
 
 // sameAtRunTime reports whether the settings that were made at run time are the same, and have the same values.

@@ -169,10 +169,19 @@ func (v *Values) listenersInUse() []Listener {
 	if ls, err := v.Listeners(); err == nil {
 		all = slices.Concat(all, ls.Broker, ls.Controller)
 	}
-	if strings.HasPrefix(v.String("web.listener"), "https:") {
-		all = append(all, Listener{Name: "WEB", Protocol: "SSL"})
+	if v.servesHTTPS() {
+		all = append(all, Listener{Name: WebListener, Protocol: "SSL"})
 	}
 	return all
+}
+
+// WebListener is the name under which the HTTP ports have their settings of TLS.
+const WebListener = "WEB"
+
+func (v *Values) servesHTTPS() bool {
+	return slices.ContainsFunc([]string{"web.listener", "web.console.listener"}, func(key string) bool {
+		return strings.HasPrefix(strings.ToLower(v.String(key)), "https:")
+	})
 }
 
 // uses reports whether a security setting has an effect on this node.

@@ -31,12 +31,13 @@ func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (ser
 	}
 	if u.Scheme == "https" {
 		// With SASL_SSL only listener.name.web.ssl.client.auth asks clients for certificates.
-		l := config.Listener{Name: "WEB", Protocol: "SASL_SSL", Host: u.Hostname()}
+		l := config.Listener{Name: config.WebListener, Protocol: "SASL_SSL", Host: u.Hostname()}
 		l.Port, _ = strconv.Atoi(u.Port())
 		if err := h.prepareTLS(l); err != nil {
 			return nil, "", fmt.Errorf("%s: %w", key, err)
 		}
 		o.TLS = h.o.Listeners.Security.Server(l).HTTPS()
+		o.Blocked = func() bool { return h.o.Live.Blocked(l.Name) }
 	}
 	port, err := new(net.ListenConfig).Listen(ctx, "tcp", u.Host)
 	if err != nil {

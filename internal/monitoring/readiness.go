@@ -26,6 +26,9 @@ func (h *Listener) readiness(restart bool) error {
 	case (restart || !h.isBroker()) && h.parts.Controller.Leader() < 0:
 		return errors.New("there is no active controller")
 	}
+	if blocked := h.o.Live.BlockedListeners(); len(blocked) > 0 {
+		return fmt.Errorf("listener %s has a setting that cannot be resolved; the log has the cause", blocked[0])
+	}
 	if err := h.o.Listeners.Logins.Ready(); err != nil {
 		return err
 	}

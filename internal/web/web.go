@@ -41,6 +41,8 @@ type Options struct {
 	Logger *slog.Logger
 	// TLS makes it an https listener. nil: plain HTTP.
 	TLS *tls.Config
+	// Blocked reports whether TLS lacks a setting, and so may let in too many. Then only health checks are answered. It may be nil.
+	Blocked func() bool
 	// Hosts are the names that requests may use, besides localhost and addresses. nil: all names.
 	Hosts []string
 }
@@ -102,9 +104,12 @@ func (s *Server) routes() http.Handler {
 		mux.HandleFunc("GET /debug/", s.debug)
 	}
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isProbe(r) {
+		switch {
+		case isProbe(r):
 			mux.ServeHTTP(w, r)
-		} else {
+		case s.o.Blocked != nil && s.o.Blocked():
+			text(w, http.StatusServiceUnavailable, "A setting of this listener cannot be resolved. The log of the node has the cause.")
+		default:
 			limited.ServeHTTP(w, r)
 		}
 	})

@@ -168,7 +168,7 @@ func (b *zkBroker) run(settings ...string) *zkBroker {
 	return b
 }
 
-func (b *zkBroker) stop() {
+func (b *broker) stop() {
 	if b.process != nil {
 		_ = b.process.Cmd.Process.Signal(syscall.SIGTERM) // it may have refused to start
 		b.process.Wait(b.t)
