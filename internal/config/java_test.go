@@ -52,6 +52,8 @@ func TestJavaRefusals(t *testing.T) {
 		{withJava("SASL_PLAINTEXT", securityFile(t, "new.protection=SECRET")), "new.protection in "},
 		{withJava("SASL_PLAINTEXT", "-Dsun.security.krb5.new=SECRET"), "sun.security.krb5.new"},
 		{withJava("PLAINTEXT", "-Dcom.redhat.fips=true", "web.listener=https://localhost:8092"), "com.redhat.fips"},
+		{withJava("PLAINTEXT", "-Dcom.redhat.fips=true", "web.console.listener=https://localhost:8092"), "com.redhat.fips"},
+		{withJava("PLAINTEXT", "", "web.console.listener=HTTPS://localhost:8092", "ssl.provider=BCJSSE"), "ssl.provider"},
 		{withJava("SASL_SSL", "-D"+allowedURLsKey+"=SECRET", oauth, allowedURLsKey+"=*"), "one value in KAFKA_OPTS and another in the properties"},
 		{withJava("SASL_SSL", "-D"+allowedURLsKey+"=* "+securityFile(t, allowedURLsKey+"=SECRET"), oauth), "another in KAFKA_OPTS"},
 		{withJava("SASL_SSL", "", oauth, "listener.name.sasl_ssl.oauthbearer."+allowedURLsKey+"=SECRET"), "not for one listener"},
@@ -75,6 +77,9 @@ func TestHarmlessJavaOptions(t *testing.T) {
 			"-Djdk.tls.rejectClientInitiatedRenegotiation=true -Djdk.tls.ephemeralDHKeySize=2048 -Dhttps.nonProxyHosts=x"), nil},
 		{withJava("SSL", "-javaagent:/a/agent.jar=7071 -Dcom.sun.management.jmxremote.port=9999 -Djavax.net.debug=ssl"),
 			[]string{"agent.jar", "com.sun.management.jmxremote.port", "javax.net.debug"}},
+		{withJava("SASL_SSL", "-Djavax.net.ssl.debug=all -Djava.security.krb5.debug=true -Dcom.ibm.jsse2.overrideDefaultTLS=true"),
+			[]string{"java.security.krb5.debug", "javax.net.ssl.debug"}},
+		{withJava("SSL", securityFile(t, "jdk.quic.tls.keyLimits=AES/GCM/NoPadding 2^23\njdk.jar.maxSignatureFileSize=1")), nil},
 		{withJava("PLAINTEXT", "-Dcom.redhat.fips=true -Djdk.tls.new=1 -Dsun.security.krb5.new=1"), nil},
 		{withJava("PLAINTEXT", "-Djava.security.properties=/missing/file"), []string{"java.security.properties"}},
 		{withJava("SASL_SSL", "-Dsun.security.krb5.new=1", "sasl.enabled.mechanisms=PLAIN"), nil},
@@ -164,6 +169,16 @@ func TestJavaTable(t *testing.T) {
 	for _, k := range Keys(ScopeBroker) {
 		if row := LookupJava(k.Name); row != nil && row.Name != k.Name {
 			t.Errorf("the setting %s falls under %s", k.Name, row.Name)
+		}
+	}
+}
+
+// TestDigestCountsOnlyWithALoginAtZooKeeper: the login configuration of a broker on ZooKeeper may be for its listeners alone.
+func TestDigestCountsOnlyWithALoginAtZooKeeper(t *testing.T) {
+	for login, refused := range map[string]bool{"true": true, "false": false} {
+		props := map[string]string{loginConfigKey: "/jaas.conf", "jdk.sasl.disabledMechanisms": "DIGEST-MD5", "zookeeper.sasl.client": login}
+		if _, err := CheckJava(props, ZooKeeperUses(props)); (err != nil) != refused {
+			t.Errorf("zookeeper.sasl.client=%s: %v", login, err)
 		}
 	}
 }

@@ -120,7 +120,7 @@ func (c *javaCheck) option(o jvm.Option) error {
 func (c *javaCheck) property(k *JavaKey, o jvm.Option) error {
 	switch {
 	case k.Status == Used || k.Subject&c.uses == 0 || k.harmless(o.Value):
-	case k.Status == Refused:
+	case k.Status == Refused && !strings.HasSuffix(o.Name, ".debug"): // guides have many such names that Java does not know either
 		return refuseJava(o, "is not supported: "+k.Why)
 	default:
 		c.warnings = append(c.warnings, Warning{o.Name, withoutEffect})
@@ -237,7 +237,7 @@ func refuseJava(o jvm.Option, why string) error {
 // javaUses returns what a broker with these settings does.
 func (v *Values) javaUses() Uses {
 	uses := UsesServer
-	if strings.HasPrefix(strings.ToLower(v.String("web.listener")), "https:") {
+	if v.servesHTTPS() {
 		uses |= UsesTLS
 	}
 	if v.OnZooKeeper() {
@@ -276,7 +276,8 @@ func ZooKeeperUses(props map[string]string) Uses {
 	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") || strings.EqualFold(props["zookeeper.client.secure"], "true") {
 		uses |= UsesTLS
 	}
-	if props[loginConfigKey] != "" || props["zookeeper.sasl.jaas.config"] != "" {
+	hasLogin := props[loginConfigKey] != "" || props["zookeeper.sasl.jaas.config"] != ""
+	if hasLogin && !strings.EqualFold(trim(props["zookeeper.sasl.client"]), "false") {
 		uses |= UsesSASL | usesDigest
 	}
 	return uses

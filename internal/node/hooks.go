@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net"
+	"strings"
 
 	"gregor/internal/log/vfs"
 )
@@ -19,11 +20,17 @@ type Hooks struct {
 	Disk func(vfs.FS) vfs.FS
 }
 
-func (h Hooks) listen(ctx context.Context, addr string) (net.Listener, error) {
-	if h.Listen == nil {
-		return (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+// openPort opens the port of a listener. As in Java, one for all addresses has IPv6 too, unless java.net.preferIPv4Stack is set.
+func (n *Node) openPort(ctx context.Context, addr string) (net.Listener, error) {
+	if n.hooks.Listen != nil {
+		return n.hooks.Listen(ctx, addr)
 	}
-	return h.Listen(ctx, addr)
+	network := "tcp"
+	onlyIPv4, _ := n.live.Load().Text("java.net.preferIPv4Stack")
+	if host, _, _ := net.SplitHostPort(addr); strings.EqualFold(onlyIPv4, "true") && (host == "" || host == "0.0.0.0") {
+		network = "tcp4"
+	}
+	return new(net.ListenConfig).Listen(ctx, network, addr)
 }
 
 func (h Hooks) intercept(name string, l net.Listener) net.Listener {

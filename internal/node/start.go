@@ -76,7 +76,7 @@ func (n *Node) configure(o Options) error {
 	}
 	n.live = config.NewLive(v)
 	n.listeners, err = listeners.New(listeners.Options{
-		Live: n.live, Disk: n.disk, Dial: n.dial, Listen: n.hooks.listen, Intercept: n.hooks.intercept, Fail: n.fail, Logger: n.log,
+		Live: n.live, Disk: n.disk, Dial: n.dial, Listen: n.openPort, Intercept: n.hooks.intercept, Fail: n.fail, Logger: n.log,
 	})
 	if err != nil {
 		return err

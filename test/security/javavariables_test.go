@@ -3,7 +3,9 @@ package security
 import (
 	"crypto/rand"
 	"crypto/x509"
+	"errors"
 	"math/big"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -85,4 +87,22 @@ func TestJavaOptionsReachTheListeners(t *testing.T) {
 	getsIn(t, "a good certificate", b.enter("TLS", good.client(), nil))
 	staysOut(t, "a revoked certificate", b.enter("TLS", stolen.client(), nil))
 	staysOut(t, "a certificate of an authority of the system", b.enter("TLS", issue(t, public, "stranger", listed).client(), nil))
+}
+
+// TestOnlyIPv4: a listener for all addresses is not open to IPv6, for which the firewall may have no rules.
+func TestOnlyIPv4(t *testing.T) {
+	t.Parallel()
+	b := setup{env: []string{"KAFKA_OPTS=-Djava.net.preferIPv4Stack=true"}}.configure(t)
+	_, port, _ := net.SplitHostPort(b.addr["ADMIN"])
+	b.file = b.setup.with(
+		"listeners=ADMIN://:"+port+",CONTROLLER://"+b.addr["CONTROLLER"], "advertised.listeners=ADMIN://"+b.addr["ADMIN"],
+		"controller.quorum.voters=1@"+b.addr["CONTROLLER"]).configure(t).file
+	if err := errors.Join(b.format(), b.launch()); err != nil {
+		t.Fatal(err)
+	}
+	getsIn(t, "a client with IPv4", b.enter("ADMIN", nil, nil))
+	if c, err := net.DialTimeout("tcp", "[::1]:"+port, kit.Patience); err == nil {
+		c.Close()
+		t.Error("a client with IPv6 connects")
+	}
 }

@@ -105,9 +105,6 @@ func systemProperty(system map[string]string, name string) (string, bool) {
 			return u.Username, true
 		}
 	case "user.home":
-		if u, err := user.Current(); err == nil && u.HomeDir != "" {
-			return u.HomeDir, true
-		}
 		home, err := os.UserHomeDir()
 		return home, err == nil
 	}

@@ -110,8 +110,9 @@ func findFiles(props, system map[string]string) ([]file, error) {
 	return files, nil
 }
 
+// homeFile finds nothing without Java's options, so an embedded broker does not depend on the machine.
 func homeFile(system map[string]string) ([]file, error) {
-	home, ok := systemProperty(system, "user.home")
+	home, ok := system["user.home"]
 	path := filepath.Join(home, ".java.login.config")
 	if _, err := os.Stat(path); !ok || err != nil {
 		return nil, ErrNoFile

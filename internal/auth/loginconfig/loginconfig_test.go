@@ -27,11 +27,15 @@ func section(name, options string) string {
 }
 
 // withOptions returns properties with options of Java, each written NAME=VALUE.
-func withOptions(t *testing.T, lines ...string) map[string]string {
-	options := jvm.Options{{Kind: jvm.System, Name: "user.home", Value: t.TempDir()}}
+func withOptions(lines ...string) map[string]string {
+	var options jvm.Options
 	for _, line := range lines {
 		name, value, _ := strings.Cut(line, "=")
-		options = append(options, jvm.Option{Kind: jvm.System, Name: name, Value: value})
+		kind := jvm.System
+		if k := config.LookupJava(name); k != nil && k.Kind == "only security" {
+			kind = jvm.Security
+		}
+		options = append(options, jvm.Option{Kind: kind, Name: name, Value: value})
 	}
 	props := map[string]string{}
 	config.AddJava(props, options)
@@ -72,7 +76,7 @@ func TestSystemPropertiesAreFilledInOrRefused(t *testing.T) {
 		{"{{ admin_password }}", "x=1", "error: is not replaced"},
 	} {
 		file := write(t, "jaas.conf", section("KafkaServer", `q="sesame" p="`+c.value+`"`)+section("Unused", `p="${unknown}"`))
-		if got := outcome(withOptions(t, sasl.LoginConfigKey+"="+file, c.option)); !matches(got, c.want) {
+		if got := outcome(withOptions(sasl.LoginConfigKey+"="+file, c.option)); !matches(got, c.want) {
 			t.Errorf("%s with %s: %s, want %s", c.value, c.option, got, c.want)
 		}
 	}
@@ -117,7 +121,7 @@ func TestFilesAreFoundAsInJava(t *testing.T) {
 		{[]string{named + write(t, "client", section("KafkaClient", ""))}, "error: has no section own.KafkaServer or KafkaServer"},
 		{nil, "error: " + ErrNoFile.Error()},
 	} {
-		if got := outcome(withOptions(t, c.options...)); !matches(got, c.want) {
+		if got := outcome(withOptions(c.options...)); !matches(got, c.want) {
 			t.Errorf("%q: %s, want %s", c.options, got, c.want)
 		}
 	}
@@ -161,4 +165,18 @@ func FuzzExpand(f *testing.F) {
 		}
 		_, _ = expandOption(text, nil)
 	})
+}
+
+// TestHomeFileNeedsJavaOptions: an embedded broker, which reads no variables, does not take its users from the home directory.
+func TestHomeFileNeedsJavaOptions(t *testing.T) {
+	home := filepath.Dir(write(t, ".java.login.config", section("KafkaServer", "p=home")))
+	t.Setenv("HOME", home)
+	props := map[string]string{}
+	if _, _, err := Section(props, "KafkaServer"); err != ErrNoFile {
+		t.Errorf("without Java's options: %v", err)
+	}
+	config.AddJava(props, jvm.Read(jvm.Broker, func(name string) string { return map[string]string{"HOME": home}[name] }))
+	if got := outcome(props); got != "home" {
+		t.Errorf("with them: %s", got)
+	}
 }

@@ -1,6 +1,7 @@
 package jvm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,7 +73,14 @@ func Variables(p Program) []string {
 // Read returns the options of a program. It does not fail: what cannot be read becomes an option of the kind [Unreadable],
 // because only the caller knows whether that matters.
 func Read(p Program, getenv func(string) string) Options {
-	r := reader{getenv: getenv, position: map[Option]int{}}
+	return (&reader{getenv: getenv, systemPolicy: "/etc/crypto-policies/back-ends/java.config"}).read(p)
+}
+
+func (r *reader) read(p Program) Options {
+	r.position = map[Option]int{}
+	if home := cmp.Or(r.getenv("HOME"), r.getenv("USERPROFILE")); home != "" {
+		r.add(Option{System, "user.home", home, "HOME"})
+	}
 	for _, variable := range Variables(p) {
 		if err := r.readVariable(variable); err != nil {
 			r.add(Option{Unreadable, variable, err.Error(), variable})
@@ -88,7 +96,9 @@ func Read(p Program, getenv func(string) string) Options {
 }
 
 type reader struct {
-	getenv   func(string) string
+	getenv       func(string) string
+	systemPolicy string // the file of security properties that Red Hat's crypto policies write
+
 	options  Options
 	position map[Option]int // in options, by kind and name
 	included int            // files of security properties that have been read

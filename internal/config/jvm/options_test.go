@@ -92,9 +92,10 @@ func TestSecurityFile(t *testing.T) {
 }
 
 func TestUnreadable(t *testing.T) {
-	files := pairs{"circle": "include circle", "args": "@DIR/args", "large": strings.Repeat(" ", maxFileBytes+1), "includes": "include missing"}
+	files := pairs{"circle": "include circle", "args": "@DIR/args", "large": strings.Repeat(" ", maxFileBytes+1), "includes": "include missing",
+		"cut": "-Xmx1g#heap\n-Dadmin.password=a#bcdef"}
 	for text, want := range map[string]string{
-		"@DIR/missing": "missing", "@DIR/args": "nested", "@DIR/large": "larger",
+		"@DIR/missing": "missing", "@DIR/args": "nested", "@DIR/large": "larger", "@DIR/cut": "in quotes",
 		"-Djava.security.properties=DIR/circle":              "includes itself",
 		"-Djava.security.properties=DIR/includes":            "missing",
 		"-Djava.security.properties=http://u:p@127.0.0.1:1/": "copy the file",
@@ -122,4 +123,25 @@ func FuzzWords(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestPolicyOfTheSystem(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range (pairs{"policy": "a=system", "yes": "a=own\nsecurity.useSystemPropertiesFile=true", "no": "a=own"}) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct{ file, policy, want string }{
+		{"yes", "policy", "system"},
+		{"no", "policy", "own"},
+		{"yes", "missing", "own"},
+		{"yes -Djava.security.disableSystemPropertiesFile=true", "policy", "own"},
+	} {
+		env := pairs{"KAFKA_OPTS": "-D" + SecurityFile + "=" + filepath.Join(dir, c.file)}
+		r := reader{getenv: func(name string) string { return env[name] }, systemPolicy: filepath.Join(dir, c.policy)}
+		if got := r.read(Tool); !slices.Contains(texts(got), "security a="+c.want) || got.index(Unreadable, SecurityFile) >= 0 {
+			t.Errorf("%v: got %v", c, got)
+		}
+	}
 }

@@ -28,7 +28,26 @@ func (r *reader) readSecurity(named Option) error {
 	case strings.Contains(name, "://") && !strings.HasPrefix(strings.ToLower(name), "file:"):
 		return errors.New("it is the address of a server; copy the file to this machine")
 	}
-	return r.readSecurityFile(Path(name), named.Source)
+	if err := r.readSecurityFile(Path(name), named.Source); err != nil {
+		return err
+	}
+	return r.readSystemPolicy(named.Source)
+}
+
+// readSystemPolicy reads the policy of the system if the file asks for it. As in Red Hat's Java, it overrides that file, and may be
+// missing.
+func (r *reader) readSystemPolicy(variable string) error {
+	isTrue := func(kind Kind, name string) bool {
+		i := r.options.index(kind, name)
+		return i >= 0 && strings.EqualFold(r.options[i].Value, "true")
+	}
+	if !isTrue(Security, "security.useSystemPropertiesFile") || isTrue(System, "java.security.disableSystemPropertiesFile") {
+		return nil
+	}
+	if _, err := os.Stat(r.systemPolicy); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return r.readSecurityFile(r.systemPolicy, variable)
 }
 
 // readSecurityFile reads each line "include PATH" at its place, so that later lines override the included ones.
@@ -81,8 +100,6 @@ func (r *reader) expand(path string) string {
 			return string(filepath.Separator)
 		case "java.home":
 			return r.getenv("JAVA_HOME")
-		case "user.home":
-			return r.getenv("HOME")
 		case "user.dir":
 			dir, _ := os.Getwd() // without it the file is not found, and that error is reported
 			return dir

@@ -98,6 +98,9 @@ func fileWords(text string) ([]string, error) {
 		case c == '\n' || c == '\r' || quote == 0 && isBlank(rune(c)):
 			endWord()
 		case quote == 0 && c == '#':
+			if strings.HasPrefix(word.String(), "-D") { // Java drops it; what is left could be the first letter of a password
+				return nil, errors.New("an option -D has a #: write its value in quotes, or a blank before a comment")
+			}
 			endWord()
 			text = strings.TrimLeftFunc(text, func(c rune) bool { return c != '\n' && c != '\r' })
 		case quote == 0 && (c == '"' || c == '\''):
