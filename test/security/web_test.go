@@ -1,9 +1,11 @@
 package security
 
 import (
+	"errors"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"testing"
 
 	"gregor/test/kit"
@@ -66,6 +68,24 @@ func TestConsoleWithoutMetrics(t *testing.T) {
 	setup{settings: []string{"web.console=open", "web.console.listener=http://" + console}}.start(t)
 	if got := statusOf(t, console, "/topics", ""); got != http.StatusOK {
 		t.Errorf("the console answers %d", got)
+	}
+}
+
+// The doctor asks under the advertised name.
+func TestAdvertisedHostIsAllowed(t *testing.T) {
+	t.Parallel()
+	web, other := freeAddr(t), listener{name: "OTHER", protocol: "PLAINTEXT"}
+	b := setup{listeners: []listener{other}}.with("web.listener=http://" + web).configure(t)
+	text, err := os.ReadFile(b.file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.file = writeFile(t, "server.properties", string(text)+"advertised.listeners=ADMIN://"+b.addr["ADMIN"]+",OTHER://broker.localhost:9092\n")
+	if err := errors.Join(b.format(), b.launch()); err != nil {
+		t.Fatal(err)
+	}
+	if got := statusOf(t, web, "/health", "broker.localhost:8092"); got != http.StatusOK {
+		t.Errorf("/health answers %d", got)
 	}
 }
 
