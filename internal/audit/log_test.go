@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -212,6 +213,24 @@ func TestStopLogsTheChangesThatCannotBeWritten(t *testing.T) {
 		l.Close()
 		if text := out.String(); !strings.Contains(text, "payments") || !strings.Contains(text, "events=2") {
 			t.Errorf("the node's log lacks the change or the count:\n%s", text)
+		}
+	})
+}
+
+// The node needs most of its time to hand over its partitions and to answer its clients.
+func TestUnavailableTopicLeavesTheStopItsTime(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		l, _ := openLog(t)
+		defer l.Close()
+		l.OpenTopic(&memory{broken: true})
+		const allowed = 5 * time.Second
+		ctx, cancel := context.WithTimeout(t.Context(), allowed)
+		defer cancel()
+		began := time.Now()
+		l.Stopping(ctx)
+		l.CloseTopic(ctx)
+		if took := time.Since(began); took > allowed/2 {
+			t.Errorf("the audit log has taken %v of %v", took, allowed)
 		}
 	})
 }

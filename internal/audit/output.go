@@ -31,7 +31,7 @@ const (
 	// quietFailure is how long a destination may fail before the log says so: a topic has no leader for a moment in each election.
 	quietFailure = 5 * time.Second
 	warnEvery    = time.Minute
-	// stopPatience is how long a stop waits for a destination, each time.
+	// stopPatience is the longest that a stop waits for a destination, each time.
 	stopPatience = 3 * time.Second
 )
 
@@ -114,12 +114,17 @@ func (o *output) write(ctx context.Context, batch []entry) error {
 	return err
 }
 
-// flush waits a short time until the events so far are written.
+// flush waits a short time until the events so far are written. It leaves most of the time of ctx to the rest of the stop, which has to
+// hand over partitions and answer clients.
 func (o *output) flush(ctx context.Context) {
 	if o.destination == nil || o.closed {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopPatience)
+	patience := stopPatience
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/5)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	o.queue.await(o.node, ctx.Done())
 }

@@ -74,7 +74,7 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 	t.Parallel()
 	own, other, web := newIdentityProvider(t), newIdentityProvider(t), freeAddr(t)
 	other.up.Store(true)
-	s := withKeysAt(own.url).with("web.listener=http://" + web)
+	s, audit := withAuditFile(t, withKeysAt(own.url).with("web.listener=http://"+web))
 	s.env = []string{"KAFKA_OPTS=-D" + allowedURLs + "=" + own.url}
 	b := s.start(t)
 	ready := func() string {
@@ -103,6 +103,9 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 		}
 	}
 	staysOut(t, "a token of the other provider", b.enter("CLIENTS", nil, other.token))
+	audit.await(t, "'type':'login','result':'success','principal':'User:ann'", "OAUTHBEARER")
+	audit.await(t, "'type':'login','result':'failed'", "OAUTHBEARER", "signature")
+	audit.lacks(t, "eyJ") // the beginning of a token
 	if asked, warned := other.asked.Load(), strings.Count(b.log(), "skipped a key"); asked != 0 || warned != 1 {
 		t.Errorf("got %d requests to the other provider and %d warnings about the unknown key, want 0 and 1", asked, warned)
 	}
