@@ -95,13 +95,16 @@ func TestAuditTopicInACluster(t *testing.T) {
 		for node := 1; node <= 3; node++ {
 			auditTopic(conns...).await(t, fmt.Sprintf("'node':%d,'sequence':1,'type':'start'", node))
 		}
-		// Broker 1 writes to partition 1.
+		// Broker 1 writes to partition 1. The topic may have been created when only one broker was there, so all partitions are placed.
+		placed := []kmsg.AlterPartitionAssignmentsRequestTopicPartition{
+			{Partition: 0, Replicas: []int32{1}}, {Partition: 1, Replicas: []int32{3}}, {Partition: 2, Replicas: []int32{2}},
+		}
 		kit.Do[kmsg.Response](conns[0], &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 30_000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
-			Topic: "audit", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: 1, Replicas: []int32{3}}},
+			Topic: "audit", Partitions: placed,
 		}}})
-		kit.Until(t, "broker 3 has the only replica of partition 1", func() bool {
-			return slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](conns[0], metadataOf("audit")).Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
-				return p.Partition == 1 && slices.Equal(p.Replicas, []int32{3})
+		kit.Until(t, "the partitions have moved", func() bool {
+			return !slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](conns[0], metadataOf("audit")).Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+				return !slices.Equal(p.Replicas, placed[p.Partition].Replicas)
 			})
 		})
 		kit.Do[kmsg.Response](conns[0], newTopic("early"))
