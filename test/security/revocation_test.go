@@ -109,3 +109,36 @@ func TestAListIsGivenToARunningListenerAndToATool(t *testing.T) {
 		t.Errorf("a tool with soft failure: got %v and %q, want a warning", err, out)
 	}
 }
+
+// TestRevocationAtZooKeeper: the server and its clients check certificates under ZooKeeper's and Kafka's names of the settings.
+func TestRevocationAtZooKeeper(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewUnstartedServer(nil)
+	defer web.Close()
+	listed := func(c *x509.Certificate) { c.CRLDistributionPoints = []string{"http://" + web.Listener.Addr().String()} }
+	ca := issue(t, nil, "ca")
+	own, good, stolen := issue(t, ca, "zookeeper", listed), issue(t, ca, "good", listed), issue(t, ca, "stolen", listed)
+	list := ca.revocationList(t, own, stolen)
+	web.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, list) })
+	web.Start()
+	keys := func(i *identity) string { return writeFile(t, "own.pem", i.keyPEM()+i.certPEM()) }
+	trusted, port := writeFile(t, "ca.pem", ca.certPEM()), kit.FreePort(t)
+	z := startZooKeeper(t, "", fmt.Sprint("secureClientPort=", port), "secureClientPortAddress=127.0.0.1", "ssl.crl=true",
+		"ssl.keyStore.location="+keys(own), "ssl.trustStore.location="+trusted, "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory")
+	enter := func(i *identity, settings ...string) error {
+		props := map[string]string{"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.keystore.location": keys(i), "zookeeper.ssl.truststore.location": trusted}
+		for _, setting := range settings {
+			key, value, _ := strings.Cut(setting, "=")
+			props[key] = value
+		}
+		return z.ask(fmt.Sprint("127.0.0.1:", port), props)
+	}
+
+	getsIn(t, "a good certificate", enter(good))
+	staysOut(t, "a revoked certificate", enter(stolen))
+	for _, setting := range []string{
+		"zookeeper.ssl.crl.enable=true", "zookeeper.ssl.crl=true", "zookeeper.ssl.ocsp.enable=true", "zookeeper.ssl.crl.location=" + writeFile(t, "ca.crl", list),
+	} {
+		wantError(t, enter(good, setting), "says the list")
+	}
+}

@@ -77,6 +77,29 @@ func (z *zooKeeper) dial(props map[string]string) *gozk.Conn {
 	return conn
 }
 
+// ask sends srvr to a port with TLS, and returns why there is no answer.
+func (z *zooKeeper) ask(addr string, props map[string]string) error {
+	z.t.Helper()
+	dialer, err := secure.NewDialer(props)
+	if err != nil {
+		z.t.Fatal(err)
+	}
+	raw, err := net.Dial("tcp", addr)
+	if err != nil {
+		z.t.Fatal(err)
+	}
+	defer raw.Close()
+	_ = raw.SetDeadline(time.Now().Add(kit.Patience))
+	conn, err := dialer.TLS.Connect(kit.Context(z.t), raw, "127.0.0.1")
+	if err == nil {
+		_, err = conn.Write([]byte("srvr"))
+	}
+	if err == nil {
+		_, err = conn.Read(make([]byte, 1))
+	}
+	return err
+}
+
 func (z *zooKeeper) create(by *gozk.Conn, p, data string, acl []gozk.ACL) {
 	z.t.Helper()
 	if _, err := by.Create(z.chroot+p, []byte(data), 0, acl); err != nil {
