@@ -156,13 +156,39 @@ func (s *session) readOwners(ctx context.Context) error {
 	}
 	switch {
 	case err == nil:
-		s.c.setOwners(ownersOf(found.acl))
+		owners, err := s.withKnownSchemes(ctx, ownersOf(found.acl))
+		if err != nil {
+			return err
+		}
+		s.c.setOwners(owners)
 	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNoAuth): // the request that needs the znode reports it
 		s.c.setOwners(o.configuredOwners())
 	default:
 		return fmt.Errorf("cannot read the ACL of %s: %w", s.c.path(ownPath), err)
 	}
 	return nil
+}
+
+// withKnownSchemes leaves out the owners that ZooKeeper no longer takes in an ACL: brokers may have had a login and a certificate,
+// and the server now supports only one of them. ZooKeeper checks an ACL first, and each multi fails in any case.
+func (s *session) withKnownSchemes(ctx context.Context, owners []gozk.ACL) (known []gozk.ACL, err error) {
+	if len(owners) < 2 {
+		return owners, nil
+	}
+	for _, owner := range owners {
+		create := &gozk.CreateRequest{Path: s.c.path(ownPath), Acl: []gozk.ACL{owner}}
+		_, err := ask(ctx, s, func() ([]gozk.MultiResponse, error) { return s.conn.Multi(create, create) })
+		if !answered(err) {
+			return nil, err
+		}
+		if !errors.Is(err, gozk.ErrInvalidACL) {
+			known = append(known, owner)
+		}
+	}
+	if known == nil {
+		return owners, nil // nil would open the new znodes
+	}
+	return known, nil
 }
 
 // Protected reports whether only certain clients of ZooKeeper may change the metadata log.

@@ -155,12 +155,31 @@ func (c *aclChange) finish() error {
 
 // walkAll changes all trees, those with secrets first.
 func (c *aclChange) walkAll() error {
-	for _, root := range slices.Concat([]string{ownPath, usersPath, brokerConfigsPath, adminPath}, kafkaRoots) {
+	roots, err := c.roots()
+	if err != nil {
+		return err
+	}
+	for _, root := range roots {
 		if err := c.walk(root); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// roots returns the trees of the cluster. Below a cluster of Apache Kafka, ownPath may be the chroot of another one.
+func (c *aclChange) roots() ([]string, error) {
+	roots := slices.Concat([]string{usersPath, brokerConfigsPath, adminPath}, kafkaRoots)
+	if !c.hasLog {
+		other, err := c.s.exists(c.ctx, ownPath+ownPath)
+		if other != nil || errors.Is(err, gozk.ErrNoAuth) {
+			return roots, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return slices.Insert(roots, 0, ownPath), nil
 }
 
 // walk changes a znode and those below it. It lists the children of a znode after it has changed its ACL, so a stranger cannot add
@@ -303,8 +322,12 @@ func (c *aclChange) openParent(own []gozk.ACL) error {
 
 // neighbors returns the znodes in ZooKeeper's root that belong neither to this cluster nor to ZooKeeper.
 func (c *aclChange) neighbors() (others []string, err error) {
+	known, err := c.roots()
+	if err != nil {
+		return nil, err
+	}
+	known = append(known, openPath, "/zookeeper")
 	names, err := c.s.children(c.ctx, "/")
-	known := slices.Concat(kafkaRoots, []string{ownPath, adminPath, openPath, "/zookeeper"})
 	for _, name := range names {
 		if !slices.Contains(known, "/"+name) {
 			others = append(others, "/"+name)

@@ -26,7 +26,6 @@ const (
 // broker out. Until then it says why they are open.
 type protector struct {
 	m       *Mirror
-	started time.Time
 	release func() // lets the start of the broker continue
 
 	brokers  <-chan gozk.Event // fires when a broker comes or goes; nil: not set
@@ -34,6 +33,9 @@ type protector struct {
 	idle     time.Time         // since when nothing is in the way, while another node leads
 	warning  string
 	warnedAt time.Time
+
+	absent      []int32 // the brokers that do not run
+	absentSince time.Time
 }
 
 // ProtectZnodes starts to protect the znodes that exist, if the client has OwnZnodes. The broker must be registered, and the
@@ -43,7 +45,7 @@ func (m *Mirror) ProtectZnodes(ctx context.Context) {
 		return
 	}
 	released := make(chan struct{})
-	p := &protector{m: m, started: m.e.o.Now(), release: sync.OnceFunc(func() { close(released) })}
+	p := &protector{m: m, release: sync.OnceFunc(func() { close(released) })}
 	led := m.e.signalLead()
 	m.helpers.Go(func() { p.run(led) })
 	awaitBriefly(ctx, released)
@@ -140,6 +142,10 @@ func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 // obstacle says why protecting an open cluster could lock a broker out, or returns "". A broker that does not run may be in the
 // middle of its restart, and come back with another certificate.
 func (p *protector) obstacle(running runningBrokers) string {
+	image, now := p.m.currentImage(), p.m.e.o.Now()
+	if absent := running.absent(image, false); !slices.Equal(absent, p.absent) {
+		p.absent, p.absentSince = absent, now
+	}
 	own := running[p.m.e.o.NodeID]
 	if own == nil {
 		return "this broker is not registered in ZooKeeper"
@@ -147,8 +153,8 @@ func (p *protector) obstacle(running runningBrokers) string {
 	if why := running.obstacle(own); why != "" {
 		return why
 	}
-	onlyWithReplicas := p.m.e.o.Now().Sub(p.started) > absentBrokerWait
-	if absent := running.absent(p.m.currentImage(), onlyWithReplicas); len(absent) > 0 {
+	onlyWithReplicas := now.Sub(p.absentSince) > absentBrokerWait
+	if absent := running.absent(image, onlyWithReplicas); len(absent) > 0 {
 		return brokersText(absent, "does", "do") + " not run, and might be locked out; start all brokers, or run zookeeper-security-migration --zookeeper.acl secure"
 	}
 	return ""
@@ -223,7 +229,9 @@ func (p *protector) report(c *aclChange) {
 	}
 	if len(c.Deleted) > 0 {
 		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
-		p.m.rewrite()
+	}
+	if c.Changed > 0 || len(c.Deleted) > 0 {
+		p.m.rewrite() // strangers may have written into the copy, which Apache Kafka's kafka-configs builds on
 	}
 	if len(c.Neighbors) > 0 {
 		p.m.log.Warn("the root of ZooKeeper stays open, because other applications use it: everybody can delete /controller and so disturb elections; "+

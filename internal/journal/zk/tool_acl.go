@@ -71,7 +71,7 @@ func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error 
 		if err == nil && st.ordersOpen {
 			err = c.closeOrders()
 		}
-		if err == nil && st.logOpen {
+		if err == nil { // also in a protected cluster, whose owners may have changed
 			err = c.s.deposeController(c.ctx)
 		}
 		if err != nil {

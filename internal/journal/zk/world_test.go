@@ -38,9 +38,15 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	w := &world{t: t, servers: os.Getenv("GREGOR_ZOOKEEPER"), session: 30 * time.Second, history: history{at: map[int64]string{}, writers: map[int32]int32{}}}
+	return newWorldAt(t, os.Getenv("GREGOR_ZOOKEEPER"), zookeeper.Secure{})
+}
+
+// newWorldAt uses some servers, or starts one with these settings if there are none.
+func newWorldAt(t *testing.T, servers string, settings zookeeper.Secure) *world {
+	t.Helper()
+	w := &world{t: t, servers: servers, session: 30 * time.Second, history: history{at: map[int64]string{}, writers: map[int32]int32{}}}
 	if w.servers == "" {
-		w.config = zookeeper.Config{DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second, MaxSessionTimeout: time.Minute, PreAllocBytes: -1}
+		w.config = zookeeper.Config{DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second, MaxSessionTimeout: time.Minute, PreAllocBytes: -1, Secure: settings}
 		w.startServer()
 		t.Cleanup(w.stopServer)
 	}

@@ -1,0 +1,166 @@
+package zk
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/metadata"
+	"gregor/internal/zookeeper"
+	"gregor/internal/zookeeper/secure"
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+var kafkaOwns = []gozk.ACL{{Perms: gozk.PermAll, Scheme: "sasl", ID: "kafka"}}
+
+// worldWithLogins has a server in this process that knows the user kafka, and the names of certificates.
+func worldWithLogins(t *testing.T) *world {
+	users := filepath.Join(t.TempDir(), "jaas.conf")
+	if err := os.WriteFile(users, []byte(`Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_kafka="p"; };`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return newWorldAt(t, "", zookeeper.Secure{SASLACL: true, CertificateACL: true, LoginConfig: users})
+}
+
+// asKafka returns the options of a client that logs in, and has zookeeper.set.acl=true.
+func (w *world) asKafka(l *link) Options {
+	o := w.options(l)
+	dialer := secure.Dialer{Login: &sasl.Credentials{User: "kafka", Password: "p"}, TCP: l.dial}
+	o.Dial, o.Identified, o.OwnZnodes = dialer.Dial, true, true
+	return o
+}
+
+// joinAsKafka starts a registered member that logs in.
+func (w *world) joinAsKafka(id int32) *member {
+	m := &member{world: w, id: id, link: newLink(), directory: fmt.Sprint("directory of ", id)}
+	var err error
+	m.client, err = Connect(w.t.Context(), w.asKafka(m.link))
+	w.succeeds(err)
+	w.t.Cleanup(m.close)
+	w.succeeds(m.client.Register(w.t.Context(), BrokerInfo{ID: id}))
+	m.open()
+	return m
+}
+
+// toolAsKafka returns a tool that logs in, and its session.
+func (w *world) toolAsKafka() (*Tool, *session) {
+	tool, err := OpenTool(w.t.Context(), w.asKafka(newLink()))
+	w.succeeds(err)
+	w.t.Cleanup(tool.Close)
+	s, err := tool.c.live(w.t.Context())
+	w.succeeds(err)
+	w.succeeds(s.ensure(w.t.Context(), "/cluster", nil))
+	return tool, s
+}
+
+// addOwner creates a protected cluster that has a further owner.
+func (w *world) addOwner(other gozk.ACL) {
+	w.joinAsKafka(1).close()
+	tool, s := w.toolAsKafka()
+	defer tool.Close()
+	_, err := s.setACL(w.t.Context(), ownPath, append(slices.Clone(kafkaOwns), other))
+	w.succeeds(err)
+}
+
+// TestToolRemovesAnOwner: the controller no longer gives new znodes to an owner that the tool has removed.
+func TestToolRemovesAnOwner(t *testing.T) {
+	t.Parallel()
+	w, ctx := worldWithLogins(t), t.Context()
+	w.addOwner(gozk.DigestACL(gozk.PermAll, "stranger", "p")[0])
+	m := w.settled(w.joinAsKafka(1))
+	tool, s := w.toolAsKafka()
+	_, err := tool.SetACLs(ctx, true)
+	w.succeeds(err)
+	w.settled(m)
+	names, err := s.children(ctx, logPath)
+	w.succeeds(err)
+	for _, name := range names {
+		if found, err := s.getACL(ctx, logPath+"/"+name); !slices.Equal(found.acl, kafkaOwns) {
+			t.Errorf("%s has the ACL %v (%v)", name, found.acl, err)
+		}
+	}
+}
+
+// TestOwnerOfARemovedScheme: brokers that had a login and a certificate start when ZooKeeper knows only one of these schemes.
+func TestOwnerOfARemovedScheme(t *testing.T) {
+	t.Parallel()
+	w := worldWithLogins(t)
+	w.addOwner(gozk.ACL{Perms: gozk.PermAll, Scheme: "x509", ID: "CN=broker"})
+	w.plain.Close() // it would wait a second before it reconnects
+	w.stopServer()
+	w.config.Secure.CertificateACL = false
+	w.startServer()
+	w.settled(w.joinAsKafka(1))
+}
+
+// TestToolSparesAClusterAtOwnPath: the path of one cluster may be /gregor below that of a cluster of Apache Kafka.
+func TestToolSparesAClusterAtOwnPath(t *testing.T) {
+	t.Parallel()
+	w := worldWithLogins(t)
+	tool, s := w.toolAsKafka()
+	apache := w.chroot
+	w.chroot += ownPath
+	w.joinAsKafka(1)
+	w.chroot = apache
+	for _, protect := range []bool{false, true} {
+		_, err := tool.SetACLs(t.Context(), protect)
+		w.succeeds(err)
+		for p, want := range map[string][]gozk.ACL{headPath: kafkaOwns, topicsPath: aclFor(topicsPath, kafkaOwns)} {
+			if found, err := s.getACL(t.Context(), ownPath+p); !slices.Equal(found.acl, want) {
+				t.Errorf("%s of the other cluster has the ACL %v (%v)", p, found.acl, err)
+			}
+		}
+	}
+}
+
+// TestProtectionCorrectsTheCopy: a credential that a stranger has put into the copy is removed. Apache Kafka's tool would announce it
+// with the next change of that user.
+func TestProtectionCorrectsTheCopy(t *testing.T) {
+	t.Parallel()
+	w := worldWithLogins(t)
+	w.join(1).close()
+	c := w.leader(w.joinAsKafka(1)).mirrored()
+	c.apply()
+	c.settle()
+	_, s := w.toolAsKafka()
+	w.succeeds(s.ensure(t.Context(), annsPath, configJSON(map[string]string{sha512Name: credential("planted")})))
+	c.mirror.ProtectZnodes(t.Context())
+	kit.Until(t, "the credential is removed", func() bool {
+		stat, err := s.exists(t.Context(), annsPath)
+		return stat == nil && err == nil
+	})
+}
+
+// TestWaitForAnAbsentBroker: the time that a broker without replicas has for its restart begins when it stops.
+func TestWaitForAnAbsentBroker(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	delta := metadata.NewDelta(metadata.NewImage(""))
+	for id := range int32(2) {
+		if err := delta.Apply(&metadata.RegisterBrokerRecord{BrokerID: id}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := &protector{m: &Mirror{image: delta.Image(0, 0), e: &Engine{o: EngineOptions{Now: func() time.Time { return now }}}}}
+	for _, step := range []struct {
+		running runningBrokers
+		want    string
+	}{
+		{runningBrokers{0: kafkaOwns}, "broker 1 does not run"},
+		{runningBrokers{0: kafkaOwns, 1: nil}, "broker 1 runs without"},
+		{runningBrokers{0: kafkaOwns}, "broker 1 does not run"},
+		{runningBrokers{0: kafkaOwns}, ""},
+	} {
+		now = now.Add(absentBrokerWait + time.Second)
+		if got := p.obstacle(step.running); !strings.HasPrefix(got, step.want) || step.want == "" && got != "" {
+			t.Errorf("with %v the obstacle is %q, want %q", step.running, got, step.want)
+		}
+	}
+}
