@@ -115,7 +115,9 @@ func TestRevocationAtZooKeeper(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewUnstartedServer(nil)
 	defer web.Close()
-	listed := func(c *x509.Certificate) { c.CRLDistributionPoints = []string{"http://" + web.Listener.Addr().String()} }
+	listed := func(c *x509.Certificate) {
+		c.CRLDistributionPoints = []string{"http://" + web.Listener.Addr().String()}
+	}
 	ca := issue(t, nil, "ca")
 	own, good, stolen := issue(t, ca, "zookeeper", listed), issue(t, ca, "good", listed), issue(t, ca, "stolen", listed)
 	list := ca.revocationList(t, own, stolen)

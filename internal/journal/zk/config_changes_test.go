@@ -1,9 +1,9 @@
 package zk
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"testing"
 
@@ -148,11 +148,26 @@ func TestChangeAfterCopy(t *testing.T) {
 	_, err = c.plain.Multi(&gozk.CreateRequest{Path: c.path(changePrefix), Data: data, Acl: openACL, Flags: gozk.FlagSequence},
 		&gozk.DeleteRequest{Path: c.path(annsPath), Version: -1})
 	c.succeeds(err)
-	kit.Eventually(t, func() error {
-		if got := settingsOf(c.mirror.currentImage(), annsPath)[sha256Name]; got != credential("second") {
-			return fmt.Errorf("the credential is %s", got)
-		}
-		return nil
+	c.awaitPassword("second")
+}
+
+// TestChangeDuringComparison: the controller applies what Apache Kafka's tool writes while it compares the copy, and does not correct it.
+func TestChangeDuringComparison(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.applyAll()
+	c.settle()
+	c.link.once(deliver, func(frame []byte) bool {
+		return bytes.Contains(frame, []byte(annsPath)) && c.byApachesTool(map[string]string{sha256Name: credential("second")}) != ""
+	})
+	c.mirror.rewrite()
+	c.awaitPassword("second")
+}
+
+func (c changes) awaitPassword(password string) {
+	c.t.Helper()
+	kit.Until(c.t, "the user has the password "+password, func() bool {
+		return settingsOf(c.mirror.currentImage(), annsPath)[sha256Name] == credential(password)
 	})
 }
 
