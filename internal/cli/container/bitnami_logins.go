@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/config"
 	"gregor/internal/config/jvm"
 )
 
@@ -74,6 +75,16 @@ func (b *bitnami) addLogins() error {
 	}
 	if !slices.ContainsFunc(secured, b.isController) {
 		b.warnUnused("the listener of the controllers has no login", users.controller.variable)
+	}
+	return b.checkScramUsers()
+}
+
+// checkScramUsers refuses passwords that are placeholders. They are in no property, so the check of the settings does not see them.
+func (b *bitnami) checkScramUsers() error {
+	for _, u := range b.ScramUsers {
+		if err := config.CheckScramPassword(b.Properties, u.Mechanism, u.Password); err != nil {
+			return fmt.Errorf("user %s: %w", u.Name, err)
+		}
 	}
 	return nil
 }

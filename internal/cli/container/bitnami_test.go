@@ -177,6 +177,7 @@ func TestRefusedVariables(t *testing.T) {
 		"values for listener.name.client.ssl.client.auth":     {env: compose("SSL", "KAFKA_TLS_CLIENT_CLIENT_AUTH=required", "KAFKA_CFG_LISTENER_NAME_CLIENT_SSL_CLIENT_AUTH=requested")},
 		"values for zookeeper.ssl.client.enable":              {env: onZooKeeper("KAFKA_CFG_ZOOKEEPER_SSL_CLIENT_ENABLE=false")},
 		"values for zookeeper.ssl.endpoint":                   {env: onZooKeeper("KAFKA_ZOOKEEPER_TLS_VERIFY_HOSTNAME=true", "KAFKA_CFG_ZOOKEEPER_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=")},
+		"$(ANN_PASSWORD), which nothing has replaced":         {env: compose("SASL_PLAINTEXT", "KAFKA_CFG_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512", "KAFKA_CLIENT_PASSWORDS=$(ANN_PASSWORD)")},
 		"KAFKA_EXTRA_FLAGS":                                   {env: []string{"KAFKA_EXTRA_FLAGS=--override ssl.key.password=SECRET"}},
 		"set KAFKA_NODE_ID to the result":                     {env: []string{"KAFKA_NODE_ID_COMMAND=hostname"}},
 		"ALLOW_PLAINTEXT_LISTENER is not yes":                 {env: compose("PLAINTEXT", "ALLOW_PLAINTEXT_LISTENER=no")},
