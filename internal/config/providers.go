@@ -20,6 +20,7 @@ import (
 const (
 	providersKey        = "config.providers"
 	allowedProvidersKey = "org.apache.kafka.automatic.config.providers"
+	allowedPathsKey     = "allowed.paths"
 	kafkaProvider       = "org.apache.kafka.common.config.provider."
 )
 
@@ -185,6 +186,9 @@ func fileProvider(params map[string]string, files *providerFiles) (provider, err
 		if path == "" || !allowed(path) {
 			return "", false, nil
 		}
+		if params[allowedPathsKey] != "" {
+			path = filepath.Clean(path) // as it was checked: the system would resolve .. after a link to another place
+		}
 		props, err := files.properties(path)
 		if err != nil {
 			return "", false, err
@@ -215,18 +219,17 @@ func directoryProvider(params map[string]string, files *providerFiles) (provider
 
 // allowedPaths parses allowed.paths, a list of directories and files. Everything else must not be read.
 func allowedPaths(params map[string]string) (func(path string) bool, error) {
-	const key = "allowed.paths"
-	if params[key] == "" {
+	if params[allowedPathsKey] == "" {
 		return func(string) bool { return true }, nil
 	}
 	var roots []string
-	for path := range strings.SplitSeq(params[key], ",") {
+	for path := range strings.SplitSeq(params[allowedPathsKey], ",") {
 		root := filepath.Clean(path)
 		if !filepath.IsAbs(root) {
-			return nil, fmt.Errorf("%s: %s is not an absolute path", key, root)
+			return nil, fmt.Errorf("%s: %s is not an absolute path", allowedPathsKey, root)
 		}
 		if _, err := os.Stat(root); err != nil {
-			return nil, fmt.Errorf("%s: %w", key, err)
+			return nil, fmt.Errorf("%s: %w", allowedPathsKey, err)
 		}
 		roots = append(roots, root)
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -93,5 +94,20 @@ func TestProvidersOfAClient(t *testing.T) {
 	props, err := ReadClientProperties(path, nil)
 	if err != nil || props["ssl.key.password"] != "p=1 2" {
 		t.Errorf("%q, %v", props, err)
+	}
+}
+
+// TestAllowedPathIsThePathThatIsRead: .. after a link does not lead out of allowed.paths.
+func TestAllowedPathIsThePathThatIsRead(t *testing.T) {
+	allowed, outside := filepath.Dir(write(t, "secrets", "key=inside")), filepath.Dir(write(t, "secrets", "key=outside"))
+	if err := errors.Join(os.Mkdir(filepath.Join(outside, "below"), 0o700), os.Symlink(filepath.Join(outside, "below"), filepath.Join(allowed, "link"))); err != nil {
+		t.Fatal(err)
+	}
+	props, _, err := resolve(map[string]string{
+		providersKey: "file", providerClassKey("file"): kafkaProvider + "FileConfigProvider", providersKey + ".file.param.allowed.paths": allowed,
+		"broker.rack": "${file:" + allowed + "/link/../secrets:key}",
+	})
+	if err != nil || props["broker.rack"] != "inside" {
+		t.Errorf("got %q, %v", props["broker.rack"], err)
 	}
 }
