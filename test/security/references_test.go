@@ -134,13 +134,13 @@ func TestReferenceOnZooKeeper(t *testing.T) {
 	b.awaitAdmin("CLIENTS", "static")
 }
 
-// TestUnresolvedSettingOfTheWebListener: the trust store that the setting overrides opens nothing but the health check, and a rolling
-// restart does not go on.
-func TestUnresolvedSettingOfTheWebListener(t *testing.T) {
+// TestUnresolvedTrustStore: the trust store that the setting overrides opens nothing but the health check, and a rolling restart does
+// not go on.
+func TestUnresolvedTrustStore(t *testing.T) {
 	t.Parallel()
 	company, admins := issue(t, nil, "company"), issue(t, nil, "admins")
 	web, s := freeAddr(t), newSecret(t, writeFile(t, "admins.pem", admins.certPEM()))
-	b := setup{}.with(slices.Concat(fileProvider, mutualTLS(t, issue(t, company, "kafka"), company))...).
+	b := setup{listeners: []listener{{name: "CLIENTS", protocol: "SSL"}}}.with(slices.Concat(fileProvider, mutualTLS(t, issue(t, company, "kafka"), company))...).
 		with("web.listener=https://"+web, "listener.name.web.ssl.client.auth=required").start(t)
 	answers := func(secure *tls.Config, path string, want int) error {
 		req, err := http.NewRequestWithContext(kit.Context(t), http.MethodGet, "https://"+web+path, nil)
@@ -157,13 +157,14 @@ func TestUnresolvedSettingOfTheWebListener(t *testing.T) {
 		}
 		return nil
 	}
-	if err := b.alter("listener.name.web.ssl.truststore.location=" + s.reference()); err != nil {
+	if err := b.alter("listener.name.web.ssl.truststore.location="+s.reference(), "listener.name.clients.ssl.truststore.location="+s.reference()); err != nil {
 		t.Fatal(err)
 	}
 	admin, employee := issue(t, admins, "admin").client(), issue(t, company, "employee").client()
 	kit.Eventually(t, func() error { return answers(admin, "/ready", http.StatusOK) })
 	s.remove()
 	b.restart()
+	staysOut(t, "a certificate of the other trust store", b.enter("CLIENTS", employee, nil))
 	for path, want := range map[string]int{"/metrics": http.StatusServiceUnavailable, "/ready": http.StatusServiceUnavailable, "/health": http.StatusOK} {
 		if err := answers(employee, path, want); err != nil {
 			t.Error(err)
