@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -237,4 +238,14 @@ func checkJavaUpdate(props map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// Network returns the network on which a server listens at an address. As in Java, one for all addresses has IPv6 too, unless the
+// properties ask for IPv4: the firewall may then have no rules for IPv6.
+func Network(props map[string]string, addr string) string {
+	host, _, _ := net.SplitHostPort(addr)
+	if strings.EqualFold(trim(props["java.net.preferIPv4Stack"]), "true") && (host == "" || host == "0.0.0.0") {
+		return "tcp4"
+	}
+	return "tcp"
 }

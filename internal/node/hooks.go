@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 	"net"
-	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/log/vfs"
 )
 
@@ -20,17 +20,12 @@ type Hooks struct {
 	Disk func(vfs.FS) vfs.FS
 }
 
-// openPort opens the port of a listener. As in Java, one for all addresses has IPv6 too, unless java.net.preferIPv4Stack is set.
+// openPort opens the port of a listener.
 func (n *Node) openPort(ctx context.Context, addr string) (net.Listener, error) {
 	if n.hooks.Listen != nil {
 		return n.hooks.Listen(ctx, addr)
 	}
-	network := "tcp"
-	onlyIPv4, _ := n.live.Load().Text("java.net.preferIPv4Stack")
-	if host, _, _ := net.SplitHostPort(addr); strings.EqualFold(onlyIPv4, "true") && (host == "" || host == "0.0.0.0") {
-		network = "tcp4"
-	}
-	return new(net.ListenConfig).Listen(ctx, network, addr)
+	return new(net.ListenConfig).Listen(ctx, config.Network(n.live.Load().Static(), addr), addr)
 }
 
 func (h Hooks) intercept(name string, l net.Listener) net.Listener {

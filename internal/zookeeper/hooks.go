@@ -13,9 +13,9 @@ type Hooks struct {
 	Disk   vfs.FS                                                       // nil: the operating system's file system
 }
 
-func (h Hooks) listen(ctx context.Context, addr string) (net.Listener, error) {
+func (h Hooks) listen(ctx context.Context, network, addr string) (net.Listener, error) {
 	if h.Listen == nil {
-		return (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+		return (&net.ListenConfig{}).Listen(ctx, network, addr)
 	}
 	return h.Listen(ctx, addr)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/config"
 	"gregor/internal/holder"
 	"gregor/internal/log/vfs"
 	"gregor/internal/zookeeper/secure"
@@ -56,7 +57,7 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 		}
 	}()
 	if !s.Only {
-		l, err := listenAt(ctx, c.Hooks, "clientPort", c.ClientPortAddress, c.ClientPort)
+		l, err := listenAt(ctx, c, "clientPort", c.ClientPortAddress, c.ClientPort)
 		if err != nil {
 			return nil, err
 		}
@@ -67,7 +68,7 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 		ports = append(ports, p)
 	}
 	if s.Listen {
-		l, err := listenAt(ctx, c.Hooks, "secureClientPort", s.Address, s.Port)
+		l, err := listenAt(ctx, c, "secureClientPort", s.Address, s.Port)
 		if err != nil {
 			return ports, err
 		}
@@ -77,9 +78,9 @@ func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err
 }
 
 // listenAt opens one port. Errors name the process that uses it and say what to change.
-func listenAt(ctx context.Context, hooks Hooks, setting, address string, number int) (net.Listener, error) {
+func listenAt(ctx context.Context, c Config, setting, address string, number int) (net.Listener, error) {
 	addr := net.JoinHostPort(address, strconv.Itoa(number))
-	l, err := hooks.listen(ctx, addr)
+	l, err := c.Hooks.listen(ctx, config.Network(c.Secure.Java, addr), addr)
 	switch {
 	case err == nil:
 		return l, nil

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/config/jvm"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -132,7 +133,11 @@ func (s setup) refusal(t *testing.T, parts ...string) string {
 // command is a tool with the environment of the node.
 func (b *broker) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(kit.Binary(b.t), args...)
-	cmd.Env = append(cmd.Environ(), b.setup.env...)
+	cmd.Env = append(cmd.Environ(), "HOME=") // the machine's own options of Java and its login configuration do not count
+	for _, name := range jvm.Variables(jvm.ZooKeeperServer) {
+		cmd.Env = append(cmd.Env, name+"=")
+	}
+	cmd.Env = append(cmd.Env, b.setup.env...)
 	return cmd
 }
 

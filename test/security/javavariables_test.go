@@ -101,8 +101,16 @@ func TestOnlyIPv4(t *testing.T) {
 		t.Fatal(err)
 	}
 	getsIn(t, "a client with IPv4", b.enter("ADMIN", nil, nil))
-	if c, err := net.DialTimeout("tcp", "[::1]:"+port, kit.Patience); err == nil {
-		c.Close()
-		t.Error("a client with IPv6 connects")
+	_, ofZooKeeper, _ := net.SplitHostPort(freeAddr(t))
+	kit.StartProcess(t, b.command("zookeeper-server-start", writeFile(t, "zoo.cfg", "clientPort="+ofZooKeeper+"\ndataDir="+t.TempDir())))
+	connect := func(host, port string) error {
+		c, err := net.DialTimeout("tcp", net.JoinHostPort(host, port), kit.Patience)
+		if err == nil {
+			c.Close()
+		}
+		return err
 	}
+	kit.Eventually(t, func() error { return connect("127.0.0.1", ofZooKeeper) })
+	staysOut(t, "a client of the broker with IPv6", connect("::1", port))
+	staysOut(t, "a client of ZooKeeper with IPv6", connect("::1", ofZooKeeper))
 }
