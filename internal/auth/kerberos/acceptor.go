@@ -14,6 +14,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -127,7 +128,7 @@ func (a *Acceptor) verifyRequest(req *messages.APReq) error {
 	if err != nil {
 		return err
 	}
-	if ok, err := req.Verify(key, config.LibDefaults.Clockskew, types.HostAddress{}, nil); !ok {
+	if ok, err := req.Verify(key, config.LibDefaults.Clockskew, ownAddress(req.Ticket, key), nil); !ok {
 		return fmt.Errorf("the ticket is not valid for %s: %w", a.id, err)
 	}
 	if err := config.checkEnctype("the session key", req.Ticket.DecryptedEncPart.Key.KeyType); err != nil {
@@ -137,6 +138,15 @@ func (a *Acceptor) verifyRequest(req *messages.APReq) error {
 		return config.checkEnctype("the client's subkey", own.KeyType)
 	}
 	return nil
+}
+
+// ownAddress returns an address that a ticket is for, if it names any. gokrb5 wants the client to have one of them. Kafka does not ask,
+// and behind NAT or a load balancer nobody could tell.
+func ownAddress(t messages.Ticket, key *keytab.Keytab) types.HostAddress {
+	if t.DecryptEncPart(key, nil) != nil || len(t.DecryptedEncPart.CAddr) == 0 {
+		return types.HostAddress{}
+	}
+	return t.DecryptedEncPart.CAddr[0]
 }
 
 // mutualReply proves to the client that this server could read its ticket.

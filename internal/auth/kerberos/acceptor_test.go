@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,7 +13,12 @@ import (
 
 	"gregor/internal/auth/sasl"
 
+	"github.com/jcmturner/gofork/encoding/asn1"
+	"github.com/jcmturner/gokrb5/v8/asn1tools"
+	"github.com/jcmturner/gokrb5/v8/crypto"
+	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
@@ -74,6 +80,18 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		a.SubKey = types.EncryptionKey{KeyType: aes128, KeyValue: make([]byte, 16)}
 	}
 	late := func(_ *messages.Ticket, a *types.Authenticator) { a.CTime = a.CTime.Add(-4 * time.Minute) }
+	withAddress := func(ticket *messages.Ticket, _ *types.Authenticator) {
+		key, _, errKey := keys.GetEncryptionKey(ticket.SName, realm, 1, aes256)
+		opened := *ticket
+		errOpen := opened.Decrypt(key)
+		opened.DecryptedEncPart.CAddr = types.HostAddresses{types.HostAddressFromNetIP(net.IPv4(127, 0, 0, 1))}
+		plain, errMarshal := asn1.Marshal(opened.DecryptedEncPart)
+		sealed, errSeal := crypto.GetEncryptedData(asn1tools.AddASNAppTag(plain, asnAppTag.EncTicketPart), key, keyusage.KDC_REP_TICKET, 1)
+		if err := errors.Join(errKey, errOpen, errMarshal, errSeal); err != nil {
+			t.Fatal(err)
+		}
+		ticket.EncPart = sealed
+	}
 	for _, test := range []struct {
 		what, lines string
 		options     map[string]string
@@ -89,6 +107,7 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		{what: "a subkey that is not permitted", lines: "permitted_enctypes = aes256-cts", enctype: aes256, change: withSubkey, want: "subkey"},
 		{what: "RC4", enctype: rc4, change: withSubkey, want: "allow_weak_crypto"},
 		{what: "RC4 where it is allowed", lines: "allow_weak_crypto = on", enctype: rc4, change: withSubkey},
+		{what: "a ticket with addresses", enctype: aes256, change: withAddress},
 		{what: "a late client", enctype: aes256, change: late},
 		{what: "a late client and a small skew", lines: "clockskew = 1m", enctype: aes256, change: late, want: "clock skew"},
 		{what: "another version", enctype: aes256, change: func(t *messages.Ticket, _ *types.Authenticator) { t.EncPart.KVNO = 7 }},

@@ -115,5 +115,5 @@ func (r *profileReader) readFile(path string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	return err
+	return nil
 }

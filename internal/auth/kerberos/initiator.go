@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"gregor/internal/auth/sasl"
 	"maps"
 	"strconv"
 	"strings"
+
+	"gregor/internal/auth/sasl"
 
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"

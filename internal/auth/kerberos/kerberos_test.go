@@ -3,12 +3,13 @@ package kerberos
 import (
 	"errors"
 	"fmt"
-	"gregor/internal/auth/sasl"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"gregor/internal/auth/sasl"
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"gregor/internal/javaregex"
 	"regexp"
 	"strings"
+
+	"gregor/internal/javaregex"
 )
 
 const rulesKey = "sasl.kerberos.principal.to.local.rules"
