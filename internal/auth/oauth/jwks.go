@@ -5,8 +5,6 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rsa"
-	"crypto/sha1"
-	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
@@ -28,22 +26,17 @@ var errNotForSignatures = errors.New("it is not meant for signatures")
 
 // key is a key of a provider that verifies tokens (RFC 7517).
 type key struct {
-	id          string
-	algorithms  []string          // of the tokens that it may verify
-	thumbprints map[string]string // of its certificate, by the name of the token's header
-	material    any               // as the package jwt wants it
+	id         string
+	algorithms []string // of the tokens that it may verify
+	material   any      // as the package jwt wants it
 }
 
-// fits reports whether a token with this header may be verified with the key.
+// fits reports whether a token with this header may be verified with the key. Its x5t is not compared: providers write that in
+// different ways, and the signature decides.
 func (k key) fits(header map[string]any) bool {
 	algorithm, _ := header["alg"].(string)
 	if id := header["kid"]; id != nil && id != any(k.id) {
 		return false
-	}
-	for name, own := range k.thumbprints {
-		if named, ok := header[name].(string); ok && strings.TrimRight(named, "=") != own {
-			return false
-		}
 	}
 	return slices.Contains(k.algorithms, algorithm)
 }
@@ -108,7 +101,7 @@ func (j jwk) key(private bool) (key, error) {
 	if j.text("kty") == "oct" && !private {
 		return key{}, errors.New("it is a secret key, with which everybody who reads the address could sign; such a key must be in a file")
 	}
-	k := key{id: j.text("kid"), thumbprints: map[string]string{}}
+	k := key{id: j.text("kid")}
 	var err error
 	if k.material, err = j.material(); err != nil {
 		return key{}, err
@@ -125,18 +118,8 @@ func (j jwk) key(private bool) (key, error) {
 		}
 		k.algorithms = []string{named}
 	}
-	if certificate := j.certificate(); certificate != nil {
-		if !sameKey(k.material, certificate.PublicKey) {
-			return key{}, errors.New("its certificate (x5c) has another key")
-		}
-		short, long := sha1.Sum(certificate.Raw), sha256.Sum256(certificate.Raw)
-		k.thumbprints["x5t"] = base64.RawURLEncoding.EncodeToString(short[:])
-		k.thumbprints["x5t#S256"] = base64.RawURLEncoding.EncodeToString(long[:])
-	}
-	for _, name := range []string{"x5t", "x5t#S256"} {
-		if stated := j.text(name); stated != "" {
-			k.thumbprints[name] = strings.TrimRight(stated, "=")
-		}
+	if certificate := j.certificate(); certificate != nil && !sameKey(k.material, certificate.PublicKey) {
+		return key{}, errors.New("its certificate (x5c) has another key")
 	}
 	return k, nil
 }

@@ -132,7 +132,7 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 		{"a public Ed25519 key as the secret", setOf(ed), sign(t, "HS256", []byte(edPublic), nil), "fits its header"},
 		{"x5t without x5c", setOf(with(good, object{"x5t": "AAAA"})), rs256, ""},
 		{"x5c, and its x5t in the token", setOf(with(good, object{"x5c": chain})), sign(t, "RS256", private, object{"kid": nil, "x5t": b64(thumbprint[:])}), ""},
-		{"x5c, and another x5t in the token", setOf(with(good, object{"x5c": chain})), sign(t, "RS256", private, object{"x5t": "AAAA"}), "fits its header"},
+		{"x5c, and another x5t in the token", setOf(with(good, object{"x5c": chain})), sign(t, "RS256", private, object{"x5t": "AAAA"}), ""},
 		{"only x5c", setOf(object{"kty": "RSA", "kid": "k", "x5c": chain}), rs256, ""},
 		{"x5c of another key", setOf(with(p256, object{"x5c": chain})), es256, "has another key"},
 		{"its own key in the header", setOf(otherP256), sign(t, "ES256", p256Private, object{"jwk": p256}), "signature"},
