@@ -58,6 +58,7 @@ func newHTTP(s Settings, options map[string]string) (client *http.Client, warnin
 func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
 	own := map[string]string{}
 	maps.Copy(own, options)
+	delete(own, "ssl.endpoint.identification.algorithm") // Kafka always compares the host of a provider
 	for property, key := range map[string]string{"https.protocols": "ssl.enabled.protocols", "https.cipherSuites": "ssl.cipher.suites"} {
 		allowed := s.list(property)
 		if allowed == nil {
@@ -97,6 +98,7 @@ func (s Settings) checkRedirect(next *http.Request, before []*http.Request) erro
 func ask(client *http.Client, req *http.Request) (string, error) {
 	resp, err := client.Do(req)
 	if err != nil {
+		client.CloseIdleConnections() // also one that is still being made, which would outlast the request
 		return "", err
 	}
 	defer resp.Body.Close()

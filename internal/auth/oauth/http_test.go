@@ -2,10 +2,14 @@ package oauth
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -65,9 +69,9 @@ func redirecting(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func secureServer(t *testing.T) (url string, authority *kit.Authority) {
+func secureServer(t *testing.T, host string) (url string, authority *kit.Authority) {
 	authority = kit.NewAuthority(t)
-	file := authority.Issue("localhost", time.Now().Add(time.Hour))
+	file := authority.IssueFor("provider", time.Now().Add(time.Hour), host)
 	pair, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +90,7 @@ func TestRedirectsStayInTheListAndInTLS(t *testing.T) {
 	defer target.Close()
 	plain := httptest.NewServer(http.HandlerFunc(redirecting))
 	defer plain.Close()
-	secure, authority := secureServer(t)
+	secure, authority := secureServer(t, "127.0.0.1")
 	trust := map[string]string{"ssl.truststore.location": authority.File, "ssl.truststore.type": "PEM"}
 	url := plain.URL + "?" + target.URL
 	if err := get(t, url, map[string]string{AllowedURLs: url}, map[string]string{AllowedURLs: "*"}); !strings.Contains(fmt.Sprint(err), AllowedURLs) {
@@ -105,8 +109,37 @@ func TestRedirectsStayInTheListAndInTLS(t *testing.T) {
 	}
 }
 
+// Kafka takes only stores and protocols from the options, and Java's HTTP client always compares the host.
+func TestNoOptionAcceptsTheCertificateOfAnotherHost(t *testing.T) {
+	url, authority := secureServer(t, "other.example")
+	options := map[string]string{"ssl.truststore.location": authority.File, "ssl.truststore.type": "PEM", "ssl.endpoint.identification.algorithm": ""}
+	if err := get(t, url, nil, options); !strings.Contains(fmt.Sprint(err), "other.example") || strings.Contains(fmt.Sprint(err), "ssl.endpoint") {
+		t.Errorf("got %v, want an error that names the other host, and not the option", err)
+	}
+}
+
+func TestCloseEndsAHandshakeThatHangs(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	c := checker(t, "https://"+silent.Addr().String(), map[string]string{"sasl.login.connect.timeout.ms": "3600000"})
+	c.Start()
+	conn, err := silent.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	c.Close(nil)
+	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+	if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the connection is still open")
+	}
+}
+
 func TestJavasPropertiesCountForTheProvider(t *testing.T) {
-	url, authority := secureServer(t)
+	url, authority := secureServer(t, "127.0.0.1")
 	own := map[string]string{"ssl.truststore.location": authority.File, "ssl.truststore.type": "PEM"}
 	java := map[string]string{"javax.net.ssl.trustStore": authority.File, "javax.net.ssl.trustStoreType": "PEM"}
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))

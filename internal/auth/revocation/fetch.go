@@ -81,6 +81,7 @@ var errNotModified = errors.New("it answers 304 Not Modified")
 
 // do returns the body and the header of a successful answer. Its errors do not repeat the address.
 func (f *fetcher) do(req *http.Request) ([]byte, http.Header, error) {
+	defer f.client.CloseIdleConnections() // also one that is still being made, which would outlast the request
 	resp, err := f.client.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err
