@@ -265,7 +265,7 @@ func TestSource(t *testing.T) {
 	if next.Keep(s); next.token != second {
 		t.Error("a new connection forgets the token")
 	}
-	s.window = 0.8
+	s.window, s.renew = 0.8, time.Time{}
 	life.Store(3600)
 	before := asked.Load()
 	for range 5 {

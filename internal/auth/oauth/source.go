@@ -14,6 +14,9 @@ import (
 	"time"
 )
 
+// retryTokenAfter is how long the last token is used without another request, after one has failed.
+const retryTokenAfter = 10 * time.Second
+
 // Source gets the token that a client logs in with, and a new one before it expires.
 type Source struct {
 	// Extensions are more values that the client sends.
@@ -119,13 +122,19 @@ func (s *Source) Keep(old *Source) {
 	s.token, s.renew, s.expires = token, renew, expires
 }
 
-// Token returns a valid token. If there is no new one in time, it is the last one until its end.
+// Token returns a valid token. If there is no new one in time, it is the last one until its end. A file is read each time.
 func (s *Source) Token(ctx context.Context) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if now.Before(s.renew) {
+	isValid := now.Before(s.expires)
+	if isValid && now.Before(s.renew) && !s.inFile {
 		return s.token, nil
+	}
+	if deadline, ok := ctx.Deadline(); ok && isValid { // leave time to log in with the last token
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, deadline.Sub(now)/2)
+		defer cancel()
 	}
 	token, err := s.fetch(ctx)
 	var expires time.Time
@@ -139,7 +148,9 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 		if latest := expires.Add(-s.buffer); latest.After(now) && latest.Before(s.renew) {
 			s.renew = latest
 		}
-	case !now.Before(s.expires):
+	case isValid:
+		s.renew = time.Now().Add(retryTokenAfter)
+	default:
 		return "", fmt.Errorf("there is no token to log in with: %w", err)
 	}
 	return s.token, nil
