@@ -10,7 +10,7 @@ import (
 
 // readiness returns why this node should get no traffic. After a start that includes replicas that have not caught up, so a rolling
 // restart waits for them. A replica that falls behind later does not take the node from its clients. Nor does an identity
-// provider that fails after it has given its keys.
+// provider that fails later, or a change at run time to one without keys, which would reach all nodes at once.
 //
 // With restart it also returns why no node of the cluster should be stopped now.
 func (h *Listener) readiness(restart bool) error {
@@ -29,10 +29,10 @@ func (h *Listener) readiness(restart bool) error {
 	if blocked := h.o.Live.BlockedListeners(); len(blocked) > 0 {
 		return fmt.Errorf("listener %s has a setting that cannot be resolved; the log has the cause", blocked[0])
 	}
-	if err := h.o.Listeners.Logins.Ready(); err != nil {
-		return err
-	}
 	if !h.caughtUp.Load() {
+		if err := h.o.Listeners.Logins.Ready(); err != nil {
+			return err
+		}
 		if err := firstBehind(image, func(p *metadata.Partition, id int32) bool {
 			return id == h.parts.NodeID && p.Leader != metadata.NoLeader
 		}); err != nil {

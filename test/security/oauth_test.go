@@ -75,7 +75,7 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 	own, other, web := newIdentityProvider(t), newIdentityProvider(t), freeAddr(t)
 	other.up.Store(true)
 	s, audit := withAuditFile(t, withKeysAt(own.url).with("web.listener=http://"+web))
-	s.env = []string{"KAFKA_OPTS=-D" + allowedURLs + "=" + own.url}
+	s.env = []string{"KAFKA_OPTS=-D" + allowedURLs + "=" + own.url + "," + own.url + "/moved"}
 	b := s.start(t)
 	ready := func() string {
 		resp, err := http.Get("http://" + web + "/ready")
@@ -109,10 +109,26 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 	if asked, warned := other.asked.Load(), strings.Count(b.log(), "skipped a key"); asked != 0 || warned != 1 {
 		t.Errorf("got %d requests to the other provider and %d warnings about the unknown key, want 0 and 1", asked, warned)
 	}
+
+	// A wrong address for the whole cluster must not take all brokers from those who could correct it.
+	if err := b.alter(prefix + "sasl.oauthbearer.jwks.endpoint.url=" + own.url + "/moved"); err != nil {
+		t.Fatal(err)
+	}
+	kit.AwaitText(t, b.log, "/moved answers 503")
+	if got := ready(); !strings.HasPrefix(got, "status 200") {
+		t.Errorf("after a change to an address without keys: got %s, want status 200", got)
+	}
 }
 
 func TestFileWithoutKeysRefusesTheStart(t *testing.T) {
 	t.Parallel()
 	withKeysAt("file://"+filepath.Join(t.TempDir(), "missing")).refusal(t, "listener CLIENTS", "no such file")
 	withKeysAt("file://"+writeFile(t, "keys.json", `{"keys":[{"kty":"RSA","use":"enc"}]}`)).refusal(t, "not meant for signatures")
+}
+
+func TestMissingTokenFileOfANodeRefusesTheStart(t *testing.T) {
+	t.Parallel()
+	withKeysAt(newIdentityProvider(t).url).with("inter.broker.listener.name=CLIENTS", "sasl.mechanism.inter.broker.protocol=OAUTHBEARER",
+		"sasl.oauthbearer.token.endpoint.url=file://"+filepath.Join(t.TempDir(), "missing"),
+		"controller.quorum.voters=1@"+freeAddr(t)+",2@"+freeAddr(t)).refusal(t, "token.endpoint.url", "no such file")
 }
