@@ -2,9 +2,11 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"gregor/internal/auth/revocation"
 	"gregor/internal/config"
 	"gregor/internal/listeners"
 	"gregor/internal/peer"
@@ -55,6 +57,9 @@ func (m *Member) judgeAnswer(l config.Listener, who peer.Identity, err error) {
 	}
 	self := m.Hello()
 	switch {
+	case errors.As(err, new(*revocation.RevokedError)), errors.As(err, new(*revocation.UnknownError)):
+		m.o.Logger.Warn("the certificate of this broker does not pass its own check for revocation; nodes and tools with these settings refuse it",
+			"address", l.String(), "error", rootOf(err).Error())
 	case err != nil:
 		m.o.Logger.Warn("cannot connect to this broker at its advertised address; correct the setting, unless only other machines can use the address",
 			"setting", setting, "address", l.String(), "error", rootOf(err).Error())

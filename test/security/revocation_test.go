@@ -55,6 +55,7 @@ func TestJavasOptionsFetchTheListThroughAProxy(t *testing.T) {
 	getsIn(t, "a good certificate", b.enter("CLIENTS", good.client(), nil))
 	staysOut(t, "a revoked certificate", b.enter("CLIENTS", stolen.client(), nil))
 	staysOut(t, "a certificate that names no list", b.enter("CLIENTS", issue(t, ca, "unlisted").client(), nil))
+	kit.AwaitText(t, b.log, "the certificate of this broker does not pass its own check for revocation")
 	kit.Until(t, "the log says who is revoked, and by which list", func() bool {
 		return strings.Contains(b.log(), "CN=stolen") && strings.Contains(b.log(), "says the list "+point)
 	})

@@ -13,6 +13,8 @@ const (
 	handshakeMaxAge = 30 * time.Second
 	// watchMaxAge is the same for connections that are open. They are many, and would otherwise keep a responder busy.
 	watchMaxAge = 5 * time.Minute
+	// offline stands for a maximum age where nothing may be fetched.
+	offline time.Duration = -1
 	// retryAfter is how long a failure is remembered if nothing was ever fetched.
 	retryAfter = 10 * time.Second
 	// slowAfter is how long after the beginning of a fetch others wait for it, if they could use a recent value.

@@ -126,6 +126,18 @@ func (c *Checker) Check(ctx context.Context, peer Peer) ([]*x509.Certificate, er
 	return chain, err
 }
 
+// CheckOffline is Check without any request and any warning. A source that could be asked is taken to know nothing against the peer.
+func (c *Checker) CheckOffline(chains [][]*x509.Certificate) error {
+	if c == nil {
+		return nil
+	}
+	_, err := c.checkPeer(context.Background(), Peer{Chains: chains}, offline)
+	if _, unknown := errors.AsType[*UnknownError](err); unknown && c.policy.softFail {
+		return nil
+	}
+	return err
+}
+
 // checkPeer needs one chain that is good as a whole. Without one a revocation goes first, because soft failure does not excuse it.
 func (c *Checker) checkPeer(ctx context.Context, peer Peer, maxAge time.Duration) ([]*x509.Certificate, error) {
 	var worst error

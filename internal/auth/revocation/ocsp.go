@@ -71,6 +71,10 @@ func (r *responders) ask(ctx context.Context, q *question, f *finding) {
 		if f.settled() || !isHTTP(address) {
 			continue
 		}
+		if q.maxAge == offline {
+			f.covered = allReasons
+			return
+		}
 		source := "the OCSP responder " + redacted(address)
 		key := q.cacheKey(address) + q.cert.SerialNumber.Text(16)
 		a, err := r.answers.get(ctx, key, q.maxAge, func(ctx context.Context, before *answer) (*answer, error) {

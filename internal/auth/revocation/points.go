@@ -35,6 +35,10 @@ func (c *Checker) askPoints(ctx context.Context, q *question, f *finding) {
 			if f.settled() || n.kind != tagURI || !isHTTP(n.value) {
 				continue
 			}
+			if q.maxAge == offline {
+				f.covered = allReasons
+				return
+			}
 			asked = true
 			d, err := c.downloads.get(ctx, q.cacheKey(n.value), q.maxAge, func(ctx context.Context, before *download) (*download, error) {
 				d, err := c.download(ctx, q, n.value, before)

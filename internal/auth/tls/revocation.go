@@ -47,6 +47,37 @@ func (s *Server) revocationHistory() revocationHistory {
 	return h
 }
 
+// checkOwnRevocation refuses settings of a listener between nodes under which this node's own certificate is revoked, or can never be
+// checked. It is only for requests. To refuse settings that are stored already would leave their checks out.
+func checkOwnRevocation(old, next *serverConfig) error {
+	err := tryRevocation(next)
+	if err == nil || tryRevocation(old) != nil {
+		return nil
+	}
+	return fmt.Errorf("nodes connect to each other at this listener, and with the new settings they could not: %w", err)
+}
+
+// tryRevocation is tryHandshake with those checks for revocation that need no network.
+func tryRevocation(c *serverConfig) error {
+	checking := func(v verifier) *verifier {
+		v.checksOwn = true
+		return &v
+	}
+	server, client := *c, *c.client
+	server.verifier, client.verifier = checking(*server.verifier), checking(*client.verifier)
+	return tryHandshake(&client, &server)
+}
+
+func (v *verifier) checkOwn(chains [][]*x509.Certificate) error {
+	if !v.checksOwn {
+		return nil
+	}
+	if err := v.revocation.CheckOffline(chains); err != nil {
+		return refuse("its certificate does not pass the check for revocation", "%v", err)
+	}
+	return nil
+}
+
 // watchRevocation has the connection closed when the client's certificate is revoked.
 func (c *Conn) watchRevocation(certs []*x509.Certificate) error {
 	return c.watch.begin(c.NetConn(), certs, func() *verifier { return c.server.current.Load().verifier }, c.server.log)

@@ -164,3 +164,44 @@ func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 		})
 	}
 }
+
+// Nobody could undo such a change at a listener that refuses everybody. One that is stored already must count all the same.
+func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
+	ca := newRevokingAuthority(t)
+	member, own := ca.member("node")
+	with := func(key, value string) tls.Settings {
+		return func(name string) (string, bool) {
+			if name == key {
+				return value, true
+			}
+			if name == "ssl.crl.location" {
+				return "", false
+			}
+			return member(name)
+		}
+	}
+	current := with("", "")
+	server, err := tls.NewNodeServer(func(name string) (string, bool) { return current(name) }, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(key, value, want string) {
+		t.Helper()
+		if err := server.Check(with(key, value)); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s=%s: got %v, want the error %q", key, value, err, want)
+		}
+	}
+	expect("ssl.crl.location", ca.file, "")
+	expect("ssl.ocsp.responder.url", "http://127.0.0.1:1", "") // it is not asked
+	expect("ssl.crl.location", newRevokingAuthority(t).file, "no valid signature")
+	expect("ssl.revocation.fetch", "ocsp,crl", "names no distribution point")
+	ca.revoke(own.Cert)
+	expect("ssl.crl.location", ca.file, "was revoked")
+
+	current = member
+	expect("ssl.revocation.fetch", "crl", "") // no worse than now
+	near, _ := acceptInMemory(t, server)
+	if _, err := server.Client().Connect(t.Context(), near, "localhost"); err == nil || !strings.Contains(err.Error(), "was revoked") {
+		t.Errorf("with the stored settings: got %v, want a revocation", err)
+	}
+}

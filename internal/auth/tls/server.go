@@ -202,7 +202,11 @@ func (s *Server) Check(settings Settings) error {
 	if err != nil || !s.betweenNodes {
 		return err
 	}
-	return checkWithOld(s.current.Load(), next)
+	old := s.current.Load()
+	if err := checkWithOld(old, next); err != nil {
+		return err
+	}
+	return checkOwnRevocation(old, next)
 }
 
 // checkSuccessors is Kafka's rule for certificates that replace others while the broker runs: clients must find the same names.

@@ -33,6 +33,7 @@ type verifier struct {
 	allowSHA1        bool
 	allowNonCAAnchor bool
 	revocation       *revocation.Checker // nil if the settings ask for no checks
+	checksOwn        bool                // see tryRevocation
 }
 
 // newVerifier reads what the settings say about the peers of one side.
@@ -127,7 +128,7 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 		return nil, first
 	}
 	if p.ownCertificates {
-		return accepted[0], nil
+		return accepted[0], v.checkOwn(accepted)
 	}
 	// This comes last, because it fetches the addresses in the certificates.
 	return v.revocation.Check(ctx, revocation.Peer{Chains: accepted, Staple: p.staple})
