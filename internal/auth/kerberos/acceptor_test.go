@@ -116,6 +116,7 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		{what: "another case", options: map[string]string{"principal": "kafka/HOST"}, enctype: aes256},
 		{what: "another case where it counts", options: map[string]string{"principal": "kafka/HOST"}, properties: []string{"jdk.security.krb5.name.case.sensitive", "true"},
 			enctype: aes256, want: "has no key of kafka/HOST"},
+		{what: "another realm", options: map[string]string{"principal": "kafka/host@" + otherRealm}, enctype: aes256, want: "has no key of kafka/host"},
 		{what: "Java's principal", properties: []string{"sun.security.krb5.principal", "http/host"}, service: "http", enctype: aes256},
 		{what: "any principal", options: map[string]string{"principal": "*"}, enctype: aes256},
 		{what: "any principal, and another service", options: map[string]string{"principal": "*"}, service: "http", enctype: aes256, want: "no key of the service kafka"},

@@ -280,3 +280,12 @@ func TestFileOfKeys(t *testing.T) {
 		t.Error("a half-written file takes the last keys away")
 	}
 }
+
+func TestASecretKeyOfAServerVerifiesNothing(t *testing.T) {
+	c := checker(t, "http://127.0.0.1/keys", nil)
+	secret := make([]byte, 32)
+	c.keys().client.Transport = &falseServer{answer: setOf(object{"kty": "oct", "kid": "k", "k": b64(secret)})}
+	if _, _, err := c.Check(sign(t, "HS256", secret, nil)); !strings.Contains(fmt.Sprint(err), "must be in a file") {
+		t.Errorf("got %v, want that the key is skipped", err)
+	}
+}

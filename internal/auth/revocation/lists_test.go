@@ -71,6 +71,7 @@ func TestWhatAListShows(t *testing.T) {
 		"a weak signature and listed": {[][]byte{ca.list(sha384, revoking(ann))}, revoked},
 
 		"an older and a newer": {[][]byte{ca.list(issuedIn(-time.Hour)), ca.list(revoking(ann))}, revoked},
+		"taken back for later": {[][]byte{ca.list(revoking(ann)), ca.list(issuedIn(time.Hour))}, revoked},
 		"taken back":           {[][]byte{ca.list(issuedIn(-time.Hour), revoking(ann)), ca.list()}, good},
 
 		"a delta alone":           {[][]byte{ca.list(delta)}, unknown + "delta"},

@@ -222,3 +222,24 @@ func TestAnswersOutlastAChangeOfSettings(t *testing.T) {
 	same.CheckAlgorithm = func(x509.SignatureAlgorithm, *x509.Certificate) error { return errors.New("no longer allowed") }
 	newRigWith(t, same, askResponders, named).expect(cyd, unknown+"no longer allowed")
 }
+
+func TestAnAnswerIsNotTakenForAnAuthorityOfTheSameName(t *testing.T) {
+	ca, renewed := newAuthority("ca"), newAuthority("ca")
+	ann := ca.issue("ann")
+	namesake := renewed.issue("ann", func(c *x509.Certificate) { c.SerialNumber = ann.cert.SerialNumber })
+	responder := (*identity)(nil).issue("responder")
+	r := newRigWith(t, revocation.Options{Trusted: responder.chain}, askResponders, "ocsp.responderCertSubjectName=CN=responder")
+	r.serve(responderURL, responder.answer(ann, ocsp.Good))
+	r.expect(ann, good)
+	r.expect(namesake, unknown+"another authority")
+}
+
+func TestAStapleDoesNotHideALaterRevocation(t *testing.T) {
+	ca := newAuthority("ca")
+	ann := ca.issue("ann")
+	stapled := peer(ann)
+	stapled.Staple = ca.answer(ann, ocsp.Good, madeIn(-time.Minute))
+	r := newRig(t, askResponders)
+	r.serve(responderURL, ca.answer(ann, ocsp.Revoked))
+	r.expectPeer(stapled, revoked)
+}
