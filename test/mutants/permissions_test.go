@@ -43,7 +43,7 @@ var permissions = []mutation{
 		"if len(state.PeerCertificates) == 0 {", "if h.server.config.ClientAuth == tls.RequestClientCert {",
 		"internal/auth/tls", "TestClientCertificateIsVerified"},
 	{"trust every server if host names are not checked", "auth/tls/client.go",
-		"\tif _, err := c.verifier.verify(", "\tif !c.checkHost {\n\t\treturn nil\n\t}\n\tif _, err := c.verifier.verify(",
+		"if err != nil || !c.checkHost {\n\t\treturn err", "if !c.checkHost {\n\t\treturn nil\n\t}\n\tif err != nil {\n\t\treturn err",
 		"internal/auth/tls", "TestAuthorityIsCheckedWithoutHostNames"},
 	{"show a password that is set for all brokers", "config/describe.go",
 		"e.Sensitive, e.Value = true, nil", "e.Sensitive = true",
