@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -52,6 +53,32 @@ func TestWhichConnectionMakesRoom(t *testing.T) {
 	}
 	if len(all.open) != maxConnections {
 		t.Errorf("%d connections, want %d", len(all.open), maxConnections)
+	}
+}
+
+// closable is a connection that notes its Close, and can do nothing else.
+type closable struct {
+	remote
+	closed bool
+}
+
+func (c *closable) Close() error {
+	c.closed = true
+	return nil
+}
+
+func TestExcessConnectionIsClosed(t *testing.T) {
+	socket := new(closable)
+	for _, oldest := range []net.Conn{socket, tls.Server(socket, nil)} {
+		socket.closed = false
+		all := &connections{open: map[net.Conn]*connection{}}
+		all.track(oldest, http.StateNew)
+		for range maxConnections {
+			all.track(new(remote), http.StateNew)
+		}
+		if !socket.closed {
+			t.Errorf("the oldest connection, a %T, is still open", oldest)
+		}
 	}
 }
 

@@ -37,7 +37,12 @@ func stall(t *testing.T, b *broker, listener string, unfinished []byte) {
 func TestClientsShareOneBudgetBeforeTheirLogin(t *testing.T) {
 	t.Parallel()
 	b := withUsers("ann").with("queued.max.request.bytes=1000000", "socket.request.max.bytes=1000000").start(t)
-	known := b.as("CLIENTS", "ann")
+	known, padded := b.connect("CLIENTS", nil), &kmsg.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
+	padded.UnknownTags.Set(99, make([]byte, 400_000))
+	known.Ask(3, padded)
+	known.Ask(3, padded) // it has sent more than each of the strangers, so it would be the first to be closed
+	getsIn(t, "a user with a large login", logIn(known, password("ann", "p")))
+	kit.Do[kmsg.Response](known, &kmsg.MetadataRequest{Version: 8})
 	stall(t, b, "CLIENTS", append(binary.BigEndian.AppendUint32(nil, 524288), make([]byte, 524000)...))
 	getsIn(t, "a user, while the budget is used up", b.enter("CLIENTS", nil, password("ann", "p")))
 
