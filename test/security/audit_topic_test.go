@@ -82,6 +82,21 @@ func TestCompactedAuditTopic(t *testing.T) {
 	auditTopic(b.admin()).await(t, "CreateTopics", "orders")
 }
 
+// placeAuditTopic gives each partition of the topic audit one replica, and waits until they have moved.
+func placeAuditTopic(t *testing.T, c *kit.Conn, brokers ...int32) {
+	t.Helper()
+	topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: "audit"}
+	for i, id := range brokers {
+		topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i), Replicas: []int32{id}})
+	}
+	kit.Do[kmsg.Response](c, &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 30_000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{topic}})
+	kit.Until(t, "the partitions have moved", func() bool {
+		return !slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](c, metadataOf("audit")).Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+			return !slices.Equal(p.Replicas, []int32{brokers[p.Partition]})
+		})
+	})
+}
+
 // The first broker starts before the topic can be made, and the others go on when the only replica of a partition is gone.
 func TestAuditTopicInACluster(t *testing.T) {
 	t.Parallel()
@@ -95,20 +110,11 @@ func TestAuditTopicInACluster(t *testing.T) {
 		for node := 1; node <= 3; node++ {
 			auditTopic(conns...).await(t, fmt.Sprintf("'node':%d,'sequence':1,'type':'start'", node))
 		}
-		// Broker 1 writes to partition 1. The topic may have been created when only one broker was there, so all partitions are placed.
-		placed := []kmsg.AlterPartitionAssignmentsRequestTopicPartition{
-			{Partition: 0, Replicas: []int32{1}}, {Partition: 1, Replicas: []int32{3}}, {Partition: 2, Replicas: []int32{2}},
-		}
-		kit.Do[kmsg.Response](conns[0], &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 30_000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
-			Topic: "audit", Partitions: placed,
-		}}})
-		kit.Until(t, "the partitions have moved", func() bool {
-			return !slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](conns[0], metadataOf("audit")).Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
-				return !slices.Equal(p.Replicas, placed[p.Partition].Replicas)
-			})
-		})
+		// Which partition a broker uses depends on the errors that it has had, so at first all are at another broker.
+		placeAuditTopic(t, conns[0], 3, 3, 3)
 		kit.Do[kmsg.Response](conns[0], newTopic("early"))
 		auditTopic(conns[2]).await(t, "'node':1", "early")
+		placeAuditTopic(t, conns[0], 1, 3, 3)
 		if err := cluster.Node(3).Stop(); err != nil {
 			t.Fatal(err)
 		}
