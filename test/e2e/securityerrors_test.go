@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -44,7 +43,6 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 		return "security.protocol=SASL_SSL\nsasl.mechanism=" + mechanism + "\n" + trust(ca) +
 			`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="` + password + `";` + "\n"
 	}
-	beforeError := regexp.MustCompile(`^(WARN .*\n)*(Processed a total of 0 messages\n)?`)
 	stranger := kit.NewAuthority(t).File
 	for _, c := range []struct{ name, listener, config, want string }{
 		{"right", "LOGIN", login("PLAIN", "alice-secret"), ""},
@@ -73,7 +71,7 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 				}
 				r := kit.Tool(kit.Context(t), t, "a record\n", args[0], append(args[1:], "--bootstrap-server", at[c.listener], "--command-config", config)...)
 				text := strings.TrimSpace(r.Stdout + r.Stderr)
-				first, _, _ := strings.Cut(beforeError.ReplaceAllString(text, ""), "\n")
+				first, _, _ := strings.Cut(strings.TrimPrefix(text, "Processed a total of 0 messages\n"), "\n")
 				if r.Code < 0 || (r.Code == 0) != (c.want == "") || !strings.Contains(first, c.want) || strings.Contains(text, "-secret") {
 					t.Errorf("%s: exit code %d:\n%s", args[0], r.Code, text)
 				}

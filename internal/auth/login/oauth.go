@@ -4,29 +4,53 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
 )
 
-// tokenChecker reads how a listener checks tokens. Only the login module of OAUTHBEARER lets it accept those without a signature, as in
-// Kafka: a forgotten login configuration must not open it.
+// tokenChecker reads how a listener checks tokens. As in Kafka, those without a signature need the login module of OAUTHBEARER: a forgotten
+// login configuration must not open a listener to the network. On loopback, where that is for development, the module is optional.
 func (s settings) tokenChecker() (*oauth.Checker, error) {
 	modules, err := s.modules()
 	options, err := oauthOptions(modules, err)
 	if err != nil {
 		return nil, err
 	}
-	checker, err := oauth.NewChecker(s.lookup, options)
+	checker, err := oauth.NewChecker(s.forChecker(), options)
 	if err != nil {
 		return nil, err
 	}
-	if checker.Unsecured() && !slices.ContainsFunc(modules, func(m sasl.LoginModule) bool { return m.Class == sasl.OAuthModule }) {
+	hasModule := slices.ContainsFunc(modules, func(m sasl.LoginModule) bool { return m.Class == sasl.OAuthModule })
+	if checker.Unsecured() && !hasModule && !s.onLoopback() {
 		return nil, fmt.Errorf("sasl.enabled.mechanisms has OAUTHBEARER, but sasl.oauthbearer.jwks.endpoint.url is not set. Set it to the keys of "+
 			"your identity provider, or for tokens that everybody can make set %ssasl.jaas.config to %q", s.prefix(), sasl.OAuthModule+" required;")
 	}
 	return checker, nil
+}
+
+func (s settings) onLoopback() bool {
+	all, err := s.v.Listeners()
+	return err == nil && slices.ContainsFunc(slices.Concat(all.Broker, all.Controller), func(l config.Listener) bool {
+		return strings.EqualFold(l.Name, s.listener) && l.IsLoopback()
+	})
+}
+
+// forChecker is lookup for the tokens of clients. A listener whose own setting names the handler for tokens without a signature does not
+// get the general settings for signed ones: those are for the other listeners, as in Kafka.
+func (s settings) forChecker() oauth.Settings {
+	name, handler := s.text(oauth.ServerHandler)
+	if name == oauth.ServerHandler || !oauth.ChecksNoSignature(handler) {
+		return s.lookup
+	}
+	return func(key string) (string, bool) {
+		if name, _ := s.text(key); name == key && oauth.IsForSignedTokens(key) {
+			return "", false
+		}
+		return s.lookup(key)
+	}
 }
 
 // lookup is an [oauth.Settings]. Java's properties are read without a prefix, because they count for the whole process.

@@ -108,6 +108,36 @@ func TestUnsignedTokensNeedTheLoginModuleAndAreWarnedOf(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "jwks.endpoint.url is not set") {
 		t.Errorf("without keys and a login module: got %v, want a refusal", err)
 	}
+	for addr, starts := range map[string]bool{"localhost:9092": true, ":9092": false} {
+		props := map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER", "listeners": "PLAINTEXT://localhost:9091,SASL_SSL://" + addr}
+		if _, err := NewListener(parse(t, props), "SASL_SSL", nil); (err == nil) != starts {
+			t.Errorf("without keys and a login module at %s: got %v", addr, err)
+		}
+	}
+}
+
+func TestHandlerOfOneListenerGoesBeforeTheKeysOfAll(t *testing.T) {
+	const handler = "sasl.server.callback.handler.class"
+	const unsigned = "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+	const generalKeys = "sasl.oauthbearer.jwks.endpoint.url"
+	const own = "listener.name.clients.oauthbearer."
+	for _, test := range []struct {
+		handler, keys string
+		starts        bool
+	}{
+		{own + handler, generalKeys, true},
+		{own + handler, own + generalKeys, false},
+		{handler, generalKeys, false},
+	} {
+		props := withTokens("")
+		delete(props, keysKey)
+		props[test.handler] = unsigned
+		props[test.keys] = keysFile(t)
+		l, err := NewListener(parse(t, props), "CLIENTS", nil)
+		if (err == nil) != test.starts || err == nil && !l.oauth.Unsecured() {
+			t.Errorf("%s with %s: got %v", test.handler, test.keys, err)
+		}
+	}
 }
 
 func TestKerberosLoginCannotBePlayedAgainAtAnotherListener(t *testing.T) {

@@ -39,6 +39,16 @@ func newUnsecured(s Settings, options map[string]string) (*unsecured, error) {
 	return u, nil
 }
 
+// ChecksNoSignature reports whether a class is Kafka's handler for tokens without a signature.
+func ChecksNoSignature(handler string) bool {
+	return strings.HasSuffix(strings.TrimSpace(handler), ".OAuthBearerUnsecuredValidatorCallbackHandler")
+}
+
+// IsForSignedTokens reports whether that handler of Kafka ignores a setting which says whose tokens are accepted.
+func IsForSignedTokens(key string) bool {
+	return key == keysURL || key == issuerKey || key == audienceKey || key == validatorClass
+}
+
 func refuseChecksOfSignatures(s Settings) error {
 	if s.get(keysURL) != "" {
 		return fmt.Errorf("%s asks to check signatures, but the class in %s checks none. Remove that class, or for tokens that "+
