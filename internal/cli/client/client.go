@@ -88,8 +88,8 @@ func Duration(props map[string]string, key string, fallback time.Duration) (time
 
 // New makes a client from Kafka's client properties; opts come last and win. It connects with the first request.
 func New(io tool.IO, bootstrap string, props map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
-	warnUnused(io.Err, props)
-	return newFor(io, bootstrapServer, bootstrap, props, opts...)
+	warn := kgo.WithHooks(warnUnused(io.Err, props))
+	return newFor(io, bootstrapServer, bootstrap, props, append([]kgo.Opt{warn}, opts...)...)
 }
 
 // NewProbe makes a client that tries once to connect to an address, and prints no warnings. It is for tools that report what does

@@ -54,8 +54,7 @@ func (c *Connection) DialCluster(ctx context.Context, io tool.IO) (context.Conte
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	warnUnused(io.Err, props)
-	seeds, err := newFor(io, bootstrapController, c.Controllers.Value(), props)
+	seeds, err := newFor(io, bootstrapController, c.Controllers.Value(), props, kgo.WithHooks(warnUnused(io.Err, props)))
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -6,10 +6,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A setting of a client that asks for protection is honoured or refused. Kafka's clients ignore those of a protocol that
@@ -58,13 +62,14 @@ func checkClass(props map[string]string, name string) error {
 	return fmt.Errorf("%s is not supported: %s", name, k.Why)
 }
 
-// warnUnused warns about the security settings that have no effect. It shows no value.
-func warnUnused(log io.Writer, props map[string]string) {
+// warnUnused warns about the security settings that have no effect. It shows no value. The client needs the result as a hook.
+func warnUnused(log io.Writer, props map[string]string) *unencrypted {
+	later := &unencrypted{log: log}
 	useTLS, useSASL, err := protocol(props)
 	if err != nil || log == nil {
-		return
+		return later
 	}
-	var unknown, withoutTLS, withoutSASL []string
+	var unknown, withoutSASL []string
 	for _, name := range slices.Sorted(maps.Keys(props)) {
 		family, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(name)), ".")
 		family, _, _ = strings.Cut(family, "_")
@@ -77,7 +82,7 @@ func warnUnused(log io.Writer, props map[string]string) {
 		case config.Lookup(config.ScopeBroker, name) == nil && !config.IsJava(name) && name != "sasl.mechanism" && name != "sasl.oauthbearer.header.urlencode":
 			unknown = append(unknown, fmt.Sprintf("%q", name))
 		case family == "ssl" && !useTLS:
-			withoutTLS = append(withoutTLS, name)
+			later.unused = append(later.unused, name)
 		case family == "sasl" && !useSASL:
 			withoutSASL = append(withoutSASL, name)
 		}
@@ -85,12 +90,27 @@ func warnUnused(log io.Writer, props map[string]string) {
 	if len(unknown) > 0 {
 		fmt.Fprintf(log, "WARN Kafka's clients do not know these settings, so they have no effect: %s\n", strings.Join(unknown, ", "))
 	}
-	if len(withoutTLS) > 0 {
-		fmt.Fprintf(log, "WARN The connections to Kafka are not encrypted in spite of %s. Set security.protocol to SSL or SASL_SSL.\n", strings.Join(withoutTLS, ", "))
-	}
 	if len(withoutSASL) > 0 {
 		fmt.Fprintf(log, "WARN The tool does not log in in spite of %s. Set security.protocol to SASL_SSL or SASL_PLAINTEXT.\n", strings.Join(withoutSASL, ", "))
 	}
+	return later
+}
+
+// unencrypted warns about unused settings of TLS when a broker answers without it. If the broker requires TLS, the tool's error says so.
+type unencrypted struct {
+	log    io.Writer
+	unused []string
+	once   sync.Once
+}
+
+// OnBrokerRead implements [kgo.HookBrokerRead].
+func (u *unencrypted) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
+	if err != nil || len(u.unused) == 0 {
+		return
+	}
+	u.once.Do(func() {
+		fmt.Fprintf(u.log, "WARN The connections to Kafka are not encrypted in spite of %s. Set security.protocol to SSL or SASL_SSL.\n", strings.Join(u.unused, ", "))
+	})
 }
 
 // observers are the packages of interceptors that only measure or trace.

@@ -28,7 +28,6 @@ func TestProtectionIsHonouredRefusedOrWarnedOf(t *testing.T) {
 		plain + "|sasl.login.callback.handler.class=com.example.Handler": "error: sasl.login.callback.handler.class",
 		plain + "|sasl.client.callback.handler.class=com.example.Iam":    "error: sasl.client.callback.handler.class",
 		plain + "|sasl.login.class=com.example.Login":                    "error: sasl.login.class",
-		plain + "|ssl.truststore.password=sesame":                        "WARN The connections to Kafka are not encrypted",
 		"security.protocol=": "error: security.protocol is empty",
 		"security.protocol =ssl|ssl.engine.factory.class=com.example.Hsm":             "error: ssl.engine.factory.class",
 		"security.protocol=SSL|ssl.provider=BCJSSE":                                   "error: ssl.provider",
