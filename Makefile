@@ -20,7 +20,8 @@ export RAPID_SEED ?= 1
 #   test/sim     is one goroutine, and would be seven times slower. test/sim/nodes runs on one processor, and too many nodes.
 #   test/memory  measures another process under full load, which the detector would not let it make.
 #   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
-NORACE := test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console)$$
+#   test/security only drives other processes too. internal/auth/keystore has no goroutine, and would take ten times as long.
+NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security)|internal/auth/keystore)$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 
