@@ -109,8 +109,8 @@ func TestUnsignedTokensNeedTheLoginModuleAndAreWarnedOf(t *testing.T) {
 		t.Errorf("without keys and a login module: got %v, want a refusal", err)
 	}
 	for addr, starts := range map[string]bool{"localhost:9092": true, ":9092": false} {
-		props := map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER", "listeners": "PLAINTEXT://localhost:9091,SASL_SSL://" + addr}
-		if _, err := NewListener(parse(t, props), "SASL_SSL", nil); (err == nil) != starts {
+		props := map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER", "listeners": "CLIENTS://" + addr}
+		if _, err := NewListener(parse(t, props), "CLIENTS", nil); (err == nil) != starts {
 			t.Errorf("without keys and a login module at %s: got %v", addr, err)
 		}
 	}
@@ -133,8 +133,8 @@ func TestHandlerOfOneListenerGoesBeforeTheKeysOfAll(t *testing.T) {
 		delete(props, keysKey)
 		props[test.handler] = unsigned
 		props[test.keys] = keysFile(t)
-		l, err := NewListener(parse(t, props), "CLIENTS", nil)
-		if (err == nil) != test.starts || err == nil && !l.oauth.Unsecured() {
+		checker, err := settings{parse(t, props), "CLIENTS", sasl.OAuthBearer}.tokenChecker()
+		if (err == nil) != test.starts || err == nil && !checker.Unsecured() {
 			t.Errorf("%s with %s: got %v", test.handler, test.keys, err)
 		}
 	}
