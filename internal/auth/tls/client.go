@@ -28,6 +28,7 @@ type clientConfig struct {
 	*policy
 	verifier        *verifier
 	warnings        warnings
+	keys            []tls.Certificate
 	checkHost       bool
 	ownCertificates bool // see peer
 }
@@ -123,6 +124,7 @@ func (c *clientConfig) readKeys(s Settings) error {
 	if len(pairs) == 0 {
 		return err
 	}
+	c.keys = pairs
 	c.config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair := clientKey(pairs, request)
 		if isJavas && request.SupportsCertificate(pair) != nil {
@@ -154,11 +156,12 @@ func (c *clientConfig) verify(ctx context.Context, state *tls.ConnectionState, h
 
 // Connect does the handshake over a connection to host. The caller closes conn after an error.
 func (c *Client) Connect(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {
-	secure, err := c.latest().connect(ctx, conn, host)
+	latest := c.latest()
+	secure, err := latest.connect(ctx, conn, host)
 	if err != nil {
-		return nil, &HandshakeError{Host: host, Err: err}
+		return nil, &HandshakeError{Host: host, Err: explainAlert(err, latest.keys)}
 	}
-	return c.watchRevocation(secure)
+	return c.watchRevocation(&clientConn{Conn: secure, keys: latest.keys})
 }
 
 func (c *clientConfig) connect(ctx context.Context, conn net.Conn, host string) (*tls.Conn, error) {
@@ -182,7 +185,17 @@ func (c *clientConfig) connect(ctx context.Context, conn net.Conn, host string) 
 // clientConn closes without a close_notify: see [Conn.Close].
 type clientConn struct {
 	*tls.Conn
+	keys  []tls.Certificate // of which it may have shown one
 	watch revocationWatch
+}
+
+// Read explains the refusal of the client's certificate, which in TLS 1.3 comes after the handshake.
+func (c *clientConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err != nil {
+		err = explainAlert(err, c.keys)
+	}
+	return n, err
 }
 
 func (c *clientConn) Close() error {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"unicode"
@@ -107,6 +108,34 @@ func explain(err error) string {
 		return "it refuses the connection: " + alert + "; it may want a certificate from ssl.keystore that it trusts, or other ssl.cipher.suites; its log has the cause"
 	}
 	return err.Error()
+}
+
+// explainAlert says why a server may have refused the certificate of a client with these keys. An alert has no text, but the client can
+// look at its own certificates. Other errors stay as they are.
+func explainAlert(err error, keys []tls.Certificate) error {
+	alert, ok := errors.AsType[*net.OpError](err)
+	if !ok || alert.Op != "remote error" || !strings.Contains(alert.Err.Error(), "certificate") {
+		return err
+	}
+	reason := "the server refuses the client's certificate; it may not trust its authority, and its log has the cause"
+	switch {
+	case len(keys) == 0:
+		reason = "the server requires a certificate; set ssl.keystore.location to one that it trusts"
+	case !slices.ContainsFunc(keys, func(pair tls.Certificate) bool { return isValidNow(&pair) }):
+		reason = "the server refuses the client's certificate, which has expired or is not valid yet; issue a new one"
+	case !slices.ContainsFunc(keys, func(pair tls.Certificate) bool { return !signedWithSHA1(pair) }):
+		reason = "the server refuses the client's certificate, probably because it or an intermediate authority is signed with SHA-1, which is " +
+			"not secure; issue a new one, or set " + allowSHA1 + "=true on the server"
+	}
+	return refuse(reason, "%v", err).because(err)
+}
+
+// signedWithSHA1 reports whether a chain has such a signature. That of a root does not count, because nobody checks it.
+func signedWithSHA1(pair tls.Certificate) bool {
+	return slices.ContainsFunc(pair.Certificate, func(raw []byte) bool {
+		c, err := x509.ParseCertificate(raw)
+		return err == nil && usesSHA1(c) && nameKey(c.RawIssuer) != nameKey(c.RawSubject)
+	})
 }
 
 // clientError says why a client did not get through its handshake with a server.

@@ -1,7 +1,6 @@
 package tls
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
@@ -84,10 +83,9 @@ func (c *Conn) watchRevocation(certs []*x509.Certificate) error {
 }
 
 // watchRevocation returns a connection that is closed when the server's certificate is revoked.
-func (c *Client) watchRevocation(secure *tls.Conn) (net.Conn, error) {
-	conn := &clientConn{Conn: secure}
-	certs := secure.ConnectionState().PeerCertificates
-	if err := conn.watch.begin(secure.NetConn(), certs, func() *verifier { return c.latest().verifier }, c.log); err != nil {
+func (c *Client) watchRevocation(conn *clientConn) (net.Conn, error) {
+	certs := conn.ConnectionState().PeerCertificates
+	if err := conn.watch.begin(conn.NetConn(), certs, func() *verifier { return c.latest().verifier }, c.log); err != nil {
 		return nil, err
 	}
 	return conn, nil
