@@ -73,8 +73,9 @@ func (g *epochGroup) applyConsumer(r records.Record, deleted bool) {
 		c.assigned, c.revoking = c.readPartitions(r.Assigned), c.readPartitions(r.Revoking)
 		g.setCurrent(r.Member, deleted, c)
 	case *records.ConsumerRegex:
+		before := g.topicsOfRegex(r.Regex)
 		put(g.regexes, r.Regex, r, deleted)
-		g.soft.checked = 0
+		g.replaceReads(before, g.topicsOfRegex(r.Regex))
 	}
 }
 
@@ -91,7 +92,8 @@ func (g *epochGroup) applyShare(r records.Record, deleted bool) {
 	case *records.ShareCurrent:
 		g.setCurrent(r.Member, deleted, current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, assigned: new(current).readPartitions(r.Assigned)})
 	case *records.ShareTopics:
-		g.shared, g.soft.checked = *r, 0
+		g.shared = *r
+		g.readsVersion++
 	}
 }
 
@@ -113,10 +115,14 @@ func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
 		c.assigned, c.revoking = c.readTasks(r.Active, r.Standby, r.Warmup), c.readTasks(r.RevokingActive, r.RevokingStandby, r.RevokingWarmup)
 		g.setCurrent(r.Member, deleted, c)
 	case *records.StreamsTopology:
-		if g.topology = r; deleted {
+		before := g.topicsOfTopology()
+		g.topology = r
+		if deleted {
 			g.topology = nil
 		}
-		g.soft.checked, g.soft.plan, g.soft.description, g.soft.describeMs = 0, nil, nil, 0
+		g.replaceReads(before, g.topicsOfTopology())
+		g.readsVersion++
+		g.soft.plan, g.soft.description, g.soft.describeMs = nil, nil, 0
 	}
 }
 
@@ -140,12 +146,13 @@ func (g *epochGroup) setProfile(id string, deleted bool, p profile) {
 	if mb.instance != nil && g.static[*mb.instance] == mb {
 		delete(g.static, *mb.instance)
 	}
-	g.soft.checked = 0
 	if deleted {
+		g.replaceReads(mb.topics, nil)
 		g.setCurrent(id, true, current{})
 		delete(g.members, id)
 		return
 	}
+	g.replaceReads(mb.topics, p.topics)
 	mb.profile = p
 	g.names.add(1, p.topics...)
 	g.patterns.add(1, p.regex)

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/group/topology"
 	"gregor/internal/coordinator/records"
@@ -41,25 +39,22 @@ type epochGroup struct {
 	names    counts                         // subscribed topics
 	patterns counts                         // subscribed regular expressions
 
+	// reads counts the members, resolved regular expressions and subtopologies that name each topic.
+	reads counts
+	// readsVersion rises when reads gains or loses a topic, and with each record of the topology or of the share state. See inputs.
+	readsVersion int64
+
 	soft groupSoft
 }
 
 // groupSoft is lost in a failover. The next heartbeats rebuild it, except for a request to shut down.
 type groupSoft struct {
-	checked    int64 // the TopicsVersion that topicsHash was compared with; 0: compare again
-	assignedMs int64 // targetMs by the monotonic clock
-	movedMs    int64 // when the epoch or the target last changed
-	retryMs    int64 // topics are being created, or share state is being changed; do not ask again before this time
+	retryMs int64 // topics are being created, or share state is being changed; do not ask again before this time
 
-	resolved map[string]resolution // by regular expression
-
-	plan           *topology.Plan
-	delayUntilMs   int64  // no assignment before this time
-	shutdownBy     string // the member that asked all to shut down
-	creationError  string // why internal topics could not be created
-	endpointsEpoch int32
-	description    *kmsg.TopologyDescription
-	describeMs     int64 // a member was asked for the description; ask no other before this time
+	targetSoft
+	consumerSoft
+	shareSoft
+	streamsSoft
 }
 
 // firstEpoch is the epoch of a group before its first member joins.
@@ -70,6 +65,7 @@ func newEpochGroup(id string, kind Kind) *epochGroup {
 		id: id, kind: kind, epoch: firstEpoch, targetEpoch: firstEpoch,
 		target: map[string]assign.Tasks{}, members: map[string]*epochMember{}, regexes: map[string]*records.ConsumerRegex{},
 		static: map[string]*epochMember{}, owners: map[assign.Task][]*epochMember{}, names: counts{}, patterns: counts{},
+		reads: counts{},
 	}
 }
 
@@ -170,6 +166,22 @@ func (g *epochGroup) topicsOf(mb *epochMember) []string {
 		return slices.Concat(mb.topics, r.Topics)
 	}
 	return mb.topics
+}
+
+// topicsOfRegex returns the sorted names that are stored for a regular expression.
+func (g *epochGroup) topicsOfRegex(regex string) []string {
+	if r := g.regexes[regex]; r != nil {
+		return r.Topics
+	}
+	return nil
+}
+
+// topicsOfTopology returns the names of all topics of the topology, some perhaps twice.
+func (g *epochGroup) topicsOfTopology() []string {
+	if g.topology == nil {
+		return nil
+	}
+	return slices.Collect(topology.Topics(g.topology.Subtopologies))
 }
 
 // consumed returns the sorted names of the topics that any member reads.

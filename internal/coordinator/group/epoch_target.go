@@ -11,13 +11,22 @@ import (
 	"gregor/internal/coordinator/group/topology"
 )
 
+// targetSoft is the part of groupSoft that belongs to the group epoch and the target assignment.
+type targetSoft struct {
+	hash       int64  // of the group's topics as they are now
+	hashFor    inputs // what hash was computed from
+	assignedMs int64  // targetMs by the monotonic clock
+	movedMs    int64  // when the epoch or the target last changed
+}
+
 // updateEpoch raises the group epoch if the caller says so, or if topics or settings have changed.
 func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
-	hash := g.topicsHash
-	if g.soft.checked != m.cluster.TopicsVersion {
-		g.soft.plan = m.planOf(g)
-		hash, g.soft.checked = m.hashTopics(g), m.cluster.TopicsVersion
+	m.updatePlan(g)
+	if !m.isCurrent(g, &g.soft.hashFor) {
+		g.soft.hash = m.hashTopics(g)
+		g.soft.hashFor = m.inputsOf(g)
 	}
+	hash := g.soft.hash
 	if configs := m.assignmentConfigs(g); changed || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(g.epoch+1, hash, configs))
 		g.soft.movedMs = m.now

@@ -40,10 +40,10 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 	if f != nil {
 		return f
 	}
-	topicsChanged := g.soft.checked != m.cluster.TopicsVersion
 	moved := m.advance(g, mb, b, changed)
-	if topicsChanged || len(g.shared.Initializing)+len(g.shared.Deleting) > 0 {
+	if !m.isCurrent(g, &g.soft.ledgerFor) || len(g.shared.Initializing)+len(g.shared.Deleting) > 0 {
 		*work = m.prepareState(g)
+		g.soft.ledgerFor = m.inputsOf(g)
 	}
 
 	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = &b.member, mb.epoch, m.nextHeartbeat(g, mb)

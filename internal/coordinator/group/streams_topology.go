@@ -71,9 +71,15 @@ func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subto
 	})
 }
 
+// updatePlan makes g.soft.plan fit the current topics.
+func (m *Machine) updatePlan(g *epochGroup) {
+	g.soft.plan = m.planOf(g)
+	g.soft.planFor = m.inputsOf(g)
+}
+
 // planOf returns the plan of a group's topology for the current topics, or nil if it has no topology.
 func (m *Machine) planOf(g *epochGroup) *topology.Plan {
-	if g.topology == nil || g.soft.checked == m.cluster.TopicsVersion {
+	if g.topology == nil || m.isCurrent(g, &g.soft.planFor) {
 		return g.soft.plan
 	}
 	plan, err := topology.Resolve(g.topology.Subtopologies, m.cluster.partitions)

@@ -1,0 +1,40 @@
+package group
+
+import "slices"
+
+// inputs names a version of what a group reads and of the cluster's topics. Whoever derives something from the two keeps the inputs
+// beside the result, and asks isCurrent before it uses that again. Each reader has inputs of its own, so that no reader can take the
+// news of a change away from another. The zero value is never current.
+type inputs struct {
+	topicsVersion int64 // Cluster.TopicsVersion
+	readsVersion  int64 // epochGroup.readsVersion
+}
+
+// inputsOf returns the current inputs of a group.
+func (m *Machine) inputsOf(g *epochGroup) inputs {
+	return inputs{topicsVersion: m.cluster.TopicsVersion, readsVersion: g.readsVersion}
+}
+
+// isCurrent reports whether the group reads the same topics as at the time of in, and none of them was created, deleted or grown since.
+// If only other topics have changed it moves in forward, so that each of them is looked at once.
+func (m *Machine) isCurrent(g *epochGroup, in *inputs) bool {
+	if in.topicsVersion == 0 || in.readsVersion != g.readsVersion {
+		return false
+	}
+	return in.topicsVersion == m.cluster.TopicsVersion
+}
+
+// replaceReads notes that a member, a regular expression or the topology names other topics than before.
+func (g *epochGroup) replaceReads(before, after []string) {
+	if slices.Equal(before, after) {
+		return
+	}
+	count := len(g.reads)
+	g.reads.add(1, after...)
+	added := len(g.reads) > count
+	count = len(g.reads)
+	g.reads.add(-1, before...)
+	if added || len(g.reads) < count {
+		g.readsVersion++
+	}
+}
