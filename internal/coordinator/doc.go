@@ -14,6 +14,7 @@
 //	machine.go                      the interfaces of the state machine and its log
 //	runtime.go                      the shards of this broker
 //	shard.go, batch.go, replies.go  one shard: events in, records and replies out
+//	jobs.go                         computations outside the event loop
 //	alarm.go, clock.go              timers
 //	load.go                         loading a state machine from the log
 //	transactions.go                 batches and markers of transactions

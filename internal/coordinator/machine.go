@@ -84,14 +84,20 @@ type Effects[R any] struct {
 	// Divisible allows the records to be appended in several batches if they do not fit into one. Then a failure may
 	// leave only some of them in the log. It is meant for many tombstones.
 	Divisible bool
+	// Jobs are started at once, whether or not the records are committed.
+	Jobs []Job
 }
 
 func (e *Effects[R]) reset() {
 	clear(e.Records)
 	clear(e.Replies)
 	clear(e.Outgoing)
-	e.Records, e.Replies, e.Outgoing, e.Guard, e.Divisible = e.Records[:0], e.Replies[:0], e.Outgoing[:0], 0, false
+	clear(e.Jobs)
+	*e = Effects[R]{Records: e.Records[:0], Replies: e.Replies[:0], Outgoing: e.Outgoing[:0], Jobs: e.Jobs[:0]}
 }
+
+// Start runs a job outside the event loop.
+func (e *Effects[R]) Start(job Job) { e.Jobs = append(e.Jobs, job) }
 
 // Send passes body to Options.Outbox when everything decided so far is committed.
 func (e *Effects[R]) Send(body R) { e.Outgoing = append(e.Outgoing, body) }

@@ -30,6 +30,7 @@ type Options[E, R any] struct {
 // Runtime has the shards of the partitions that this broker leads. Its methods can be called from any goroutine.
 type Runtime[E, R any] struct {
 	options Options[E, R]
+	jobs    *jobQueues
 
 	mu     sync.Mutex
 	shards map[int32]*Shard[E, R]
@@ -45,7 +46,12 @@ func NewRuntime[E, R any](o Options[E, R]) *Runtime[E, R] {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	}
-	return &Runtime[E, R]{options: o, shards: make(map[int32]*Shard[E, R]), former: make(map[int32]*Shard[E, R])}
+	return &Runtime[E, R]{
+		options: o,
+		jobs:    newJobQueues(),
+		shards:  make(map[int32]*Shard[E, R]),
+		former:  make(map[int32]*Shard[E, R]),
+	}
 }
 
 // Elected starts a shard for a partition that this broker leads in leaderEpoch. Its log is loaded in the background.
@@ -63,7 +69,7 @@ func (r *Runtime[E, R]) Elected(partition, leaderEpoch int32, log Log) {
 	if old == nil {
 		old = r.former[partition]
 	}
-	r.shards[partition] = startShard(&r.options, partition, leaderEpoch, log, old)
+	r.shards[partition] = startShard(&r.options, r.jobs, partition, leaderEpoch, log, old)
 	delete(r.former, partition)
 }
 
@@ -119,7 +125,7 @@ func (r *Runtime[E, R]) Partitions() []int32 {
 	return ps
 }
 
-// Close stops all shards and waits for their goroutines.
+// Close stops all shards and waits for their goroutines and jobs.
 func (r *Runtime[E, R]) Close() {
 	r.mu.Lock()
 	r.closed = true
@@ -139,4 +145,5 @@ func (r *Runtime[E, R]) Close() {
 	for _, s := range all {
 		<-s.ended // each goroutine waits for the previous one
 	}
+	r.jobs.wait()
 }

@@ -16,6 +16,7 @@ import (
 // two groups.
 type Shard[E, R any] struct {
 	options     *Options[E, R]
+	jobs        *jobQueues
 	partition   int32
 	leaderEpoch int32
 	log         Log
@@ -37,6 +38,8 @@ type Shard[E, R any] struct {
 	replies replies[R]
 	batch   batch
 	alarm   alarm
+
+	machineContext context.Context // of the machine's jobs; it ends when the machine is dropped
 }
 
 // state says what happens to a submitted event.
@@ -52,12 +55,15 @@ type submission[E, R any] struct {
 	event  E
 	marker *Marker // instead of an event
 	done   func(R, error)
+	// startedIn is set for the result of a job: the context of the machine that started it.
+	startedIn context.Context
 }
 
 // startShard starts the goroutine of a shard. It stops before first, if that is not nil.
-func startShard[E, R any](o *Options[E, R], partition, leaderEpoch int32, log Log, before *Shard[E, R]) *Shard[E, R] {
+func startShard[E, R any](o *Options[E, R], jobs *jobQueues, partition, leaderEpoch int32, log Log, before *Shard[E, R]) *Shard[E, R] {
 	s := &Shard[E, R]{
 		options:     o,
+		jobs:        jobs,
 		partition:   partition,
 		leaderEpoch: leaderEpoch,
 		log:         log,
@@ -229,6 +235,9 @@ func (s *Shard[E, R]) pause(d time.Duration) bool {
 
 // serve handles events until the shard is stopped (nil) or an append fails.
 func (s *Shard[E, R]) serve() error {
+	ctx, cancelJobs := context.WithCancel(context.Background())
+	defer cancelJobs()
+	s.machineContext = ctx
 	var out Effects[R]
 	s.machine.Elected(s.clock.Now(), &out)
 	if err := s.carryOut(&out); err != nil {
@@ -285,9 +294,16 @@ func (s *Shard[E, R]) tick(now clock.Time, out *Effects[R]) error {
 func (s *Shard[E, R]) decide(taken []submission[E, R], now clock.Time, out *Effects[R]) error {
 	for i, sub := range taken {
 		var err error
-		if sub.marker != nil {
+		switch {
+		case sub.marker != nil:
 			err = s.mark(*sub.marker, s.replies.open(sub.done))
-		} else {
+		case sub.startedIn == s.machineContext:
+			out.reset()
+			s.machine.Decide(0, sub.event, now, out)
+			err = s.carryOut(out)
+		case sub.startedIn != nil:
+			// The machine that started this job has been dropped.
+		default:
 			out.reset()
 			s.machine.Decide(s.replies.open(sub.done), sub.event, now, out)
 			err = s.carryOut(out)
@@ -314,6 +330,7 @@ func (s *Shard[E, R]) takeInbox() []submission[E, R] {
 // carryOut applies the records of a decision to the machine, so that the next decision sees them, and adds them to
 // the batch that flush appends. If the append fails, the machine is dropped.
 func (s *Shard[E, R]) carryOut(out *Effects[R]) error {
+	s.startJobs(out.Jobs)
 	if len(out.Records) > 0 && out.Records[0].ProducerID != NoProducer {
 		if refused, err := s.appendTransactional(out); refused || err != nil {
 			return err

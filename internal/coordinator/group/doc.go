@@ -9,7 +9,7 @@
 // Files:
 //
 //	service.go, api.go, spread.go                             the methods for request handlers
-//	machine.go, event.go, timers.go                           the state machine
+//	machine.go, event.go, timers.go, jobs.go                  the state machine
 //	group.go, member.go, state.go                             a classic group, its members, its valid states
 //	join.go, sync.go, heartbeat.go, leave.go                  requests of members
 //	rebalance.go, protocol.go, static.go                      rebalances, the choice of an assignor, static members

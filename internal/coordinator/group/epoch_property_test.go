@@ -58,6 +58,7 @@ func TestEpochGroupsAtRandom(t *testing.T) {
 		all := convert([]string{"a1", "a2", "b1", "c1"}, func(id string) *follower { return &follower{id: id, topics: []string{"t"}} })
 		one := func(t *rapid.T) *follower { return all[rapid.IntRange(0, 3).Draw(t, "member")] }
 		finish := func(*rapid.T) { w.token++; w.decide(Event{Finished: &w.work}) }
+		w.holdJobs = rapid.Bool().Draw(t, "jobs are late")
 		t.Repeat(map[string]func(*rapid.T){
 			"beat":     func(t *rapid.T) { one(t).beat(t, w, kind, false) },
 			"two beat": func(t *rapid.T) { one(t).beat(t, w, kind, false); one(t).beat(t, w, kind, false) },
@@ -69,9 +70,15 @@ func TestEpochGroupsAtRandom(t *testing.T) {
 			},
 			"pass":     func(t *rapid.T) { w.pass(15_000) },
 			"failover": func(*rapid.T) { w.elect() },
-			"finish":   finish,
-			"":         func(t *rapid.T) { checkEpochGroup(t, w, all) },
+			"job": func(t *rapid.T) {
+				if len(w.jobs) > 0 {
+					w.runJob(rapid.IntRange(0, len(w.jobs)-1).Draw(t, "job"))
+				}
+			},
+			"finish": finish,
+			"":       func(t *rapid.T) { checkEpochGroup(t, w, all) },
 		})
+		w.releaseJobs()
 		for range 60 {
 			for _, f := range all {
 				f.beat(t, w, kind, false)

@@ -14,4 +14,6 @@ type Event struct {
 	DeletedTopics []string
 	// Finished is work that has been done. Request is nil then.
 	Finished *Work
+	// Result is the result of a job. Request is nil then.
+	Result outcome
 }

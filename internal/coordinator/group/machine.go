@@ -198,9 +198,12 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coor
 	case *kmsg.DeleteGroupsRequest:
 		m.deleteGroups(t, req)
 	case nil:
-		if e.Finished != nil {
+		switch {
+		case e.Result != nil:
+			e.Result.apply(m)
+		case e.Finished != nil:
 			m.finished(e.Finished)
-		} else {
+		default:
 			m.topicsDeleted(e.DeletedTopics)
 		}
 		m.out.Reply(t, nil)

@@ -211,6 +211,12 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		w.hold = true
 	case "release":
 		w.release()
+	case "hold-jobs":
+		w.holdJobs = true
+	case "run-job": // the oldest one, unless index says otherwise
+		w.runJob(a.number("index", 0))
+	case "release-jobs":
+		w.releaseJobs()
 	default:
 		s.runEpoch(a, c, group)
 	}

@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,6 +27,9 @@ type world struct {
 	hold      bool // appended records are not committed
 	committed int  // number of records
 	waiting   []coordinator.Reply[kmsg.Response]
+
+	holdJobs bool // jobs wait for runJob; otherwise they run right after the decision that started them
+	jobs     []coordinator.Job
 
 	token    coordinator.Token
 	ids      int
@@ -58,6 +62,7 @@ func (w *world) elect() {
 	w.m = replayed(func() Config { return w.config }, w.log, w.markers)
 	w.m.Committed(int64(w.committed))
 	w.waiting = nil
+	w.jobs = nil
 	var out coordinator.Effects[kmsg.Response]
 	w.m.Elected(w.time(), &out)
 	w.carryOut(&out)
@@ -104,6 +109,27 @@ func (w *world) carryOut(out *coordinator.Effects[kmsg.Response]) {
 		} else {
 			w.waiting = append(w.waiting, r)
 		}
+	}
+	w.jobs = append(w.jobs, out.Jobs...)
+	if !w.holdJobs {
+		w.releaseJobs()
+	}
+}
+
+// runJob runs one of the waiting jobs and passes its result to the machine.
+func (w *world) runJob(index int) {
+	job := w.jobs[index]
+	w.jobs = slices.Delete(w.jobs, index, index+1)
+	var out coordinator.Effects[kmsg.Response]
+	w.m.Decide(0, job.Run(context.Background()).(Event), w.time(), &out)
+	w.carryOut(&out)
+}
+
+// releaseJobs runs all waiting jobs. Later ones run at once.
+func (w *world) releaseJobs() {
+	w.holdJobs = false
+	for len(w.jobs) > 0 {
+		w.runJob(0)
 	}
 }
 

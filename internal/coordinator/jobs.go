@@ -1,0 +1,143 @@
+package coordinator
+
+import (
+	"container/heap"
+	"context"
+	"runtime"
+	"sync"
+)
+
+// Job is a computation that must not run in the event loop, because a client can choose its cost.
+type Job struct {
+	// Cost is a rough estimate in steps of 10 to 100 ns. It chooses the queue and the place in it.
+	Cost int64
+	// Run returns an event of the machine that started the job. The shard passes it to Decide with token 0. Run must
+	// read only immutable data. ctx ends when the machine is dropped: then Run should return soon, and its result is
+	// ignored.
+	Run func(ctx context.Context) (event any)
+}
+
+// MaxShortJobCost is the highest cost of a short job: a few milliseconds.
+const MaxShortJobCost = 100_000
+
+// maxJobCost keeps sums of costs from overflowing. It stands for minutes.
+const maxJobCost = 1 << 32
+
+// jobQueues runs the jobs of all shards of a runtime. Short jobs have their own queue, so they never wait for a long
+// one. Each queue uses at most half of the CPUs, so long jobs leave room for requests.
+type jobQueues struct {
+	short jobQueue
+	long  jobQueue
+}
+
+func newJobQueues() *jobQueues {
+	workers := max(1, runtime.GOMAXPROCS(0)/2)
+	return &jobQueues{short: jobQueue{maxWorkers: workers}, long: jobQueue{maxWorkers: workers}}
+}
+
+// add queues a job. done gets its result, unless ctx ends before the job starts.
+func (q *jobQueues) add(ctx context.Context, job Job, done func(event any)) {
+	if job.Cost <= MaxShortJobCost {
+		q.short.add(ctx, job, done)
+	} else {
+		q.long.add(ctx, job, done)
+	}
+}
+
+// wait waits until no job is left. Nobody may add one meanwhile.
+func (q *jobQueues) wait() {
+	q.short.running.Wait()
+	q.long.running.Wait()
+}
+
+// jobQueue runs cheap jobs before costly ones, and starves none. It has goroutines only while it has jobs.
+//
+// The queue counts the cost of all jobs that it has started. A new job's rank is that count plus its own cost, and the
+// lowest rank runs first. So a job is overtaken only until the queue has started as much work as the job itself costs.
+type jobQueue struct {
+	maxWorkers int
+	running    sync.WaitGroup
+
+	mu          sync.Mutex
+	waiting     jobHeap
+	workers     int
+	added       int64 // number of jobs
+	startedCost int64
+}
+
+type queuedJob struct {
+	Job
+	ctx    context.Context
+	done   func(event any)
+	rank   int64
+	number int64 // orders jobs of the same rank
+}
+
+func (q *jobQueue) add(ctx context.Context, job Job, done func(event any)) {
+	job.Cost = min(max(job.Cost, 1), maxJobCost)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.added++
+	heap.Push(&q.waiting, &queuedJob{Job: job, ctx: ctx, done: done, rank: q.startedCost + job.Cost, number: q.added})
+	if q.workers < q.maxWorkers {
+		q.workers++
+		q.running.Go(q.work)
+	}
+}
+
+func (q *jobQueue) work() {
+	for job := q.next(); job != nil; job = q.next() {
+		if job.ctx.Err() == nil {
+			job.done(job.Run(job.ctx))
+			runtime.Gosched() // requests that became ready meanwhile go first
+		}
+	}
+}
+
+// next returns the job to run. If there is none it returns nil, and the worker must end.
+func (q *jobQueue) next() *queuedJob {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.waiting) == 0 {
+		q.workers--
+		return nil
+	}
+	job := heap.Pop(&q.waiting).(*queuedJob)
+	q.startedCost += job.Cost
+	return job
+}
+
+type jobHeap []*queuedJob
+
+func (h jobHeap) Len() int      { return len(h) }
+func (h jobHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h jobHeap) Less(i, j int) bool {
+	if h[i].rank != h[j].rank {
+		return h[i].rank < h[j].rank
+	}
+	return h[i].number < h[j].number
+}
+
+// Push implements heap.Interface.
+func (h *jobHeap) Push(x any) { *h = append(*h, x.(*queuedJob)) }
+
+// Pop implements heap.Interface.
+func (h *jobHeap) Pop() any {
+	last := len(*h) - 1
+	job := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return job
+}
+
+// startJobs queues the jobs of a decision. Each result comes back through the inbox.
+func (s *Shard[E, R]) startJobs(jobs []Job) {
+	ctx := s.machineContext
+	for _, job := range jobs {
+		s.jobs.add(ctx, job, func(event any) {
+			if ctx.Err() == nil {
+				s.accept(submission[E, R]{event: event.(E), startedIn: ctx, done: func(R, error) {}})
+			}
+		})
+	}
+}
