@@ -51,6 +51,53 @@ var groupBounds = []struct{ key, low, high string }{
 	{"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", ""},
 }
 
+// EffectiveGroup returns the settings that a group works with. They were checked when they were stored, but with the bounds of that
+// time and of the controller. So, as in Kafka, a number outside this broker's bounds is replaced by the nearest bound. A value that
+// is invalid here is left out, and the others still apply. There is a warning for each.
+func EffectiveGroup(broker *Values, overrides map[string]string) (*Values, []Warning) {
+	var warnings []Warning
+	valid := map[string]string{}
+	for _, name := range sortedKeys(overrides) {
+		key := Lookup(ScopeGroup, name)
+		if key == nil {
+			continue
+		}
+		if _, err := key.Parse(overrides[name]); err != nil {
+			warnings = append(warnings, Warning{name, fmt.Sprintf("the default applies: %s", err)})
+			continue
+		}
+		valid[name] = overrides[name]
+	}
+	stored, _ := Group(broker, valid) // each value has been parsed
+	for _, b := range groupBounds {
+		if stored.Source(b.key) != SourceGroup {
+			continue
+		}
+		n, bound := stored.Int64(b.key), ""
+		switch {
+		case b.low != "" && n < broker.Int64(b.low):
+			bound = b.low
+		case b.high != "" && n > broker.Int64(b.high):
+			bound = b.high
+		default:
+			continue
+		}
+		valid[b.key] = strconv.FormatInt(broker.Int64(bound), 10)
+		warnings = append(warnings, Warning{b.key, fmt.Sprintf("%d is beyond %s, so %s applies", n, bound, valid[b.key])})
+	}
+	bounded, _ := Group(broker, valid)
+	for _, kind := range []string{"consumer", "share", "streams"} {
+		// Such a group would lose its members again and again. Kafka only warns of it.
+		beat, session := kind+".heartbeat.interval.ms", kind+".session.timeout.ms"
+		if timeoutMs := bounded.Int64(session); bounded.Int64(beat) >= timeoutMs {
+			valid[beat] = strconv.FormatInt(max(timeoutMs/3, 1), 10)
+			warnings = append(warnings, Warning{beat, fmt.Sprintf("it must be less than %s=%d, so %s applies", session, timeoutMs, valid[beat])})
+		}
+	}
+	effective, _ := Group(broker, valid)
+	return effective, warnings
+}
+
 // checkGroup checks the settings of one group.
 func checkGroup(v *Values) error {
 	for _, b := range groupBounds {

@@ -1,64 +1,93 @@
 package settings
 
 import (
-	"cmp"
 	"log/slog"
-	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	iradix "github.com/hashicorp/go-immutable-radix/v2"
 
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/share"
-	"gregor/internal/share/flight"
 )
 
 // Groups has the topics, features and settings that consumer, share and streams groups depend on. It follows the metadata, and gets
-// each image before the coordinators do.
+// each image before the coordinators do. A change costs as much as the topics and groups that it names.
 type Groups struct {
 	live *config.Live
 	log  *slog.Logger
 	now  atomic.Pointer[groupView]
 }
 
-// groupView is immutable.
+// groupView is immutable once it is published.
 type groupView struct {
 	group.Cluster
-	image         *metadata.Image
-	broker        *config.Values
-	shareDefaults *share.Settings
-	shareByGroup  map[string]*share.Settings
+	image    *metadata.Image
+	broker   *config.Values
+	defaults ofGroup
+	own      *iradix.Tree[any] // an ofGroup for each group with settings of its own
 }
 
 // NewGroups returns the settings of groups in an image.
 func NewGroups(live *config.Live, image *metadata.Image, log *slog.Logger) *Groups {
 	c := &Groups{live: live, log: log}
-	c.now.Store(c.read(image))
+	view := &groupView{image: image}
+	view.TopicsVersion = max(image.Offset(), 1)
+	c.readAll(view)
+	c.store(view)
 	return c
 }
 
 // Publish implements metadata.Publisher.
 func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	view := *c.now.Load()
-	if view.broker != c.live.Load() || len(delta.Features()) > 0 || ChangesConfigs(delta, metadata.GroupConfig) {
-		c.now.Store(c.read(image))
-		return
-	}
-	view.image, view.Topics = image, image
-	for t := range delta.Topics() {
-		if t.Old == nil || t.New == nil || len(t.Old.Partitions) != len(t.New.Partitions) {
-			view.TopicsVersion = topicsVersion(image)
+	// The version is stored with resolved regular expressions, and Kafka compares it with offsets of the metadata log.
+	version := max(image.Offset(), view.TopicsVersion+1)
+	skips := delta.Base().Offset() != view.image.Offset() // the first delta begins with an empty image, and names nothing that is gone
+	view.image = image
+	if skips || view.broker != c.live.Load() || len(delta.Features()) > 0 {
+		c.readAll(&view)
+	} else {
+		for resource := range delta.Configs() {
+			if resource.Kind == metadata.GroupConfig {
+				c.readGroup(&view, resource.Name)
+			}
 		}
 	}
-	for range delta.ACLs() {
-		view.TopicsVersion = topicsVersion(image)
+	if skips {
+		view.TopicsVersion = version
+		view.Changes = group.TopicChanges{}
+		view.AccessVersion++
+	} else if names := changedTopics(delta); names != nil {
+		view.NoteTopicChanges(version, names)
 	}
-	c.now.Store(&view)
+	for range delta.ACLs() {
+		view.AccessVersion++
+	}
+	c.store(&view)
 }
 
-func topicsVersion(image *metadata.Image) int64 { return cmp.Or(image.Offset(), -1) }
+func (c *Groups) store(view *groupView) {
+	view.Topics = view.image
+	view.ByGroup = func(id string) *group.Settings { return view.of(id).coordinator }
+	c.now.Store(view)
+}
+
+// changedTopics returns the names of the topics that were created, deleted or given partitions.
+func changedTopics(delta *metadata.Delta) (names []string) {
+	for t := range delta.Topics() {
+		switch {
+		case t.New != nil && (t.Old == nil || len(t.Old.Partitions) != len(t.New.Partitions)):
+			names = append(names, t.New.Name)
+		case t.Deleted():
+			names = append(names, t.Old.Name)
+		}
+	}
+	return names
+}
 
 // ChangesConfigs reports whether a delta changes the settings of a resource of this kind.
 func ChangesConfigs(delta *metadata.Delta, kind metadata.ConfigKind) bool {
@@ -74,88 +103,56 @@ func ChangesConfigs(delta *metadata.Delta, kind metadata.ConfigKind) bool {
 func (c *Groups) Image() *metadata.Image { return c.now.Load().image }
 
 // Share returns the settings of a share group.
-func (c *Groups) Share(group string) *share.Settings {
-	view := c.now.Load()
-	return cmp.Or(view.shareByGroup[group], view.shareDefaults)
+func (c *Groups) Share(group string) *share.Settings { return c.now.Load().of(group).share }
+
+func (view *groupView) of(group string) ofGroup {
+	if own, found := view.own.Get([]byte(group)); found {
+		return own.(ofGroup)
+	}
+	return view.defaults
 }
 
-func (c *Groups) read(image *metadata.Image) *groupView {
-	v, features := c.live.Load(), image.Features()
-	protocols, policy := v.List("group.coordinator.rebalance.protocols"), strings.ToLower(v.String("group.consumer.migration.policy"))
-	view := &groupView{image: image, broker: v, shareByGroup: map[string]*share.Settings{}, Cluster: group.Cluster{
-		Topics: image, TopicsVersion: topicsVersion(image),
-		Enabled: [3]bool{
-			group.Consumer: features[metadata.GroupVersionFeature] > 0 && slices.Contains(protocols, "consumer"),
-			group.Share:    features[metadata.ShareVersionFeature] > 0,
-			group.Streams:  features[metadata.StreamsVersionFeature] > 0 && slices.Contains(protocols, "streams"),
-		},
-		Assignors:            v.Assignors("group.consumer.assignors"),
-		Upgrade:              policy == "bidirectional" || policy == "upgrade",
-		Downgrade:            policy == "bidirectional" || policy == "downgrade",
-		RegexRefreshMs:       v.Int64("group.consumer.regex.refresh.interval.ms"),
-		RebalanceHeartbeatMs: v.Int32("group.rebalance.heartbeat.interval.ms"),
-		InitializeRetryMs:    v.Int64("group.share.initialize.retry.interval.ms"),
-		Descriptions:         v.String("group.streams.topology.description.plugin.class") != "",
-		ByGroup:              map[string]*group.Settings{},
-	}}
-	deadLetters := features[metadata.ShareVersionFeature] >= 2
+// readAll reads the features and the broker's settings, and then all groups, because their defaults and bounds come from these.
+func (c *Groups) readAll(view *groupView) {
+	v := c.live.Load()
+	features := view.image.Features()
+	protocols := v.List("group.coordinator.rebalance.protocols")
+	policy := strings.ToLower(v.String("group.consumer.migration.policy"))
+	view.broker = v
+	view.Enabled = [3]bool{
+		group.Consumer: features[metadata.GroupVersionFeature] > 0 && slices.Contains(protocols, "consumer"),
+		group.Share:    features[metadata.ShareVersionFeature] > 0,
+		group.Streams:  features[metadata.StreamsVersionFeature] > 0 && slices.Contains(protocols, "streams"),
+	}
+	view.Assignors = v.Assignors("group.consumer.assignors")
+	view.Upgrade = policy == "bidirectional" || policy == "upgrade"
+	view.Downgrade = policy == "bidirectional" || policy == "downgrade"
+	view.RegexRefreshMs = v.Int64("group.consumer.regex.refresh.interval.ms")
+	view.RebalanceHeartbeatMs = v.Int32("group.rebalance.heartbeat.interval.ms")
+	view.InitializeRetryMs = v.Int64("group.share.initialize.retry.interval.ms")
+	view.Descriptions = v.String("group.streams.topology.description.plugin.class") != ""
+
 	defaults, _ := config.Group(v, nil) // only overrides can be invalid
-	view.Defaults, view.shareDefaults = groupSettings(v, defaults), shareSettings(v, defaults, deadLetters)
-	for resource, overrides := range image.Configs() {
-		if resource.Kind != metadata.GroupConfig {
-			continue
+	view.defaults = newOfGroup(v, defaults, view.image)
+	view.Defaults = view.defaults.coordinator
+	view.own = iradix.New[any]()
+	for resource := range view.image.Configs() {
+		if resource.Kind == metadata.GroupConfig {
+			c.readGroup(view, resource.Name)
 		}
-		own, err := config.Group(v, overrides)
-		if err != nil {
-			c.log.Error("the settings of a group are invalid, so it has the defaults; correct them with kafka-configs", "group", resource.Name, "error", err.Error())
-			continue
-		}
-		view.ByGroup[resource.Name], view.shareByGroup[resource.Name] = groupSettings(v, own), shareSettings(v, own, deadLetters)
-	}
-	return view
-}
-
-func groupSettings(broker, v *config.Values) *group.Settings {
-	return &group.Settings{
-		Of: [3]group.Limits{
-			group.Consumer: {
-				SessionTimeoutMs: v.Int32("consumer.session.timeout.ms"), HeartbeatIntervalMs: v.Int32("consumer.heartbeat.interval.ms"),
-				AssignmentIntervalMs: v.Int32("consumer.assignment.interval.ms"), MaxSize: broker.Int("group.consumer.max.size"),
-			},
-			group.Share: {
-				SessionTimeoutMs: v.Int32("share.session.timeout.ms"), HeartbeatIntervalMs: v.Int32("share.heartbeat.interval.ms"),
-				AssignmentIntervalMs: v.Int32("share.assignment.interval.ms"), MaxSize: broker.Int("group.share.max.size"),
-			},
-			group.Streams: {
-				SessionTimeoutMs: v.Int32("streams.session.timeout.ms"), HeartbeatIntervalMs: v.Int32("streams.heartbeat.interval.ms"),
-				AssignmentIntervalMs: v.Int32("streams.assignment.interval.ms"), MaxSize: broker.Int("group.streams.max.size"),
-			},
-		},
-		InitialDelayMs:       v.Int64("streams.initial.rebalance.delay.ms"),
-		Standbys:             v.Int("streams.num.standby.replicas"),
-		Warmups:              v.Int("streams.num.warmup.replicas"),
-		RecoveryLag:          v.Int64("streams.acceptable.recovery.lag"),
-		TaskOffsetIntervalMs: v.Int32("streams.task.offset.interval.ms"),
-		RackTags:             v.List("streams.rack.aware.assignment.tags"),
 	}
 }
 
-func shareSettings(broker, v *config.Values, deadLetters bool) *share.Settings {
-	queue := strings.TrimSpace(v.String("errors.deadletterqueue.topic.name"))
-	return &share.Settings{
-		Rules: flight.Rules{
-			LockMs:        v.Int64("share.record.lock.duration.ms"),
-			MaxLocks:      v.Int64("share.partition.max.record.locks"),
-			MaxDeliveries: int16(min(v.Int("share.delivery.count.limit"), math.MaxInt16)),
-			Renew:         v.Bool("share.renew.acknowledge.enable"),
-			DeadLetters:   deadLetters && queue != "",
-		},
-		ReadCommitted:    v.String("share.isolation.level") == "read_committed",
-		Earliest:         v.String("share.auto.offset.reset") == "earliest",
-		Back:             v.ResetDuration(),
-		DeadLetterTopic:  queue,
-		DeadLetterCopy:   v.Bool("errors.deadletterqueue.copy.record.enable"),
-		DeadLetterPrefix: broker.String("errors.deadletterqueue.topic.name.prefix"),
-		DeadLetterCreate: broker.Bool("errors.deadletterqueue.auto.create.topics.enable"),
+// readGroup reads the settings of one group.
+func (c *Groups) readGroup(view *groupView, id string) {
+	overrides := view.image.Config(metadata.GroupConfig, id)
+	if len(overrides) == 0 {
+		view.own, _, _ = view.own.Delete([]byte(id))
+		return
 	}
+	own, warnings := config.EffectiveGroup(view.broker, overrides)
+	for _, w := range warnings {
+		c.log.Warn("a setting of a group does not apply as it is stored; correct it with kafka-configs", "group", id, "setting", w.Key, "reason", w.Message)
+	}
+	view.own, _, _ = view.own.Insert([]byte(id), newOfGroup(view.broker, own, view.image))
 }

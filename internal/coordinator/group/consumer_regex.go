@@ -35,13 +35,13 @@ func (m *Machine) resolveRegex(g *epochGroup, regex string, c Caller) bool {
 	}
 	old := g.regexes[regex]
 	if at, known := g.soft.resolved[regex]; known {
-		if age := m.now - at.ms; age < minRegexAgeMs || at.version == m.cluster.TopicsVersion && age < m.cluster.RegexRefreshMs {
+		if age := m.now - at.ms; age < minRegexAgeMs || at.version == m.cluster.TopicsVersion+m.cluster.AccessVersion && age < m.cluster.RegexRefreshMs {
 			return false
 		}
 	} else if g.soft.resolved == nil {
 		g.soft.resolved = map[string]resolution{}
 	}
-	g.soft.resolved[regex] = resolution{m.cluster.TopicsVersion, m.now}
+	g.soft.resolved[regex] = resolution{m.cluster.TopicsVersion + m.cluster.AccessVersion, m.now}
 	r := &records.ConsumerRegex{Group: g.id, Regex: regex, Topics: m.match(regex, c), Version: m.cluster.TopicsVersion, TimestampMs: m.wallMs}
 	switch {
 	case old != nil && slices.Equal(old.Topics, r.Topics):

@@ -17,6 +17,7 @@
 //	describe.go, delete.go                                    requests of administrators
 //	records.go                                                stored offsets and classic groups
 //	epoch_*.go, settings.go, work.go, failure.go              what epoch groups have in common; start with epoch_group.go
+//	topic_changes.go                                          which topics have changed lately
 //	consumer_*.go, share_*.go, streams_*.go                   what each kind adds
 //	migrate_*.go                                              between the classic and the consumer protocol
 package group

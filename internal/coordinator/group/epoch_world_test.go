@@ -49,7 +49,7 @@ func testCluster() *Cluster {
 
 func (w *world) setTopic(name string, partitions int) {
 	put(w.config.Cluster.Topics.(topicSizes), name, partitions, partitions == 0)
-	w.config.Cluster.TopicsVersion++
+	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
 }
 
 // heartbeatOf returns a heartbeat with all fields. A streams group has one subtopology with state, which has the name of its topic.

@@ -22,8 +22,11 @@ func (k Kind) String() string { return [...]string{"consumer", "share", "streams
 // Cluster is what consumer, share and streams groups depend on. It is immutable.
 type Cluster struct {
 	Topics Topics
-	// TopicsVersion changes when a topic is created, deleted or gets partitions, and when ACLs change. It is not 0.
+	// TopicsVersion changes when a topic is created, deleted or gets partitions. It only rises, and it is not 0.
 	TopicsVersion int64
+	Changes       TopicChanges
+	// AccessVersion changes when ACLs change.
+	AccessVersion int64
 
 	Enabled              [3]bool  // by Kind: the cluster has the feature, and the broker the protocol
 	Assignors            []string // group.consumer.assignors; the first is the default
@@ -34,7 +37,8 @@ type Cluster struct {
 	Descriptions         bool     // group.streams.topology.description.plugin.class is set
 
 	Defaults *Settings
-	ByGroup  map[string]*Settings // groups with settings of their own
+	// ByGroup returns nil for a group without settings of its own. It may be nil itself.
+	ByGroup func(group string) *Settings
 }
 
 // Topics is the part of a [metadata.Image] that groups read.
@@ -62,7 +66,12 @@ type Limits struct {
 	MaxSize                                                     int
 }
 
-func (c *Cluster) settings(group string) *Settings { return cmp.Or(c.ByGroup[group], c.Defaults) }
+func (c *Cluster) settings(group string) *Settings {
+	if c.ByGroup == nil {
+		return c.Defaults
+	}
+	return cmp.Or(c.ByGroup(group), c.Defaults)
+}
 
 // partitions returns 0 for a topic that does not exist.
 func (c *Cluster) partitions(topic string) int32 {
