@@ -25,6 +25,7 @@ type beat struct {
 	owned         assign.Tasks   // what the member says it has; nil: it does not say
 	update        func(*profile) // applies the rest of the request
 	classic       bool
+	replaces      *conversion // set by groupFor if the group is still a classic one
 }
 
 // check refuses what no group accepts.
@@ -60,8 +61,8 @@ func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 	return nil, fail(kerr.GroupIDNotFound, "Group %s not found.", id)
 }
 
-// groupFor returns the group of a heartbeat. A member that joins creates it, or converts a classic group. A new group is stored with its
-// first record.
+// groupFor returns the group of a heartbeat. For a member that joins that may be a new group, or what a classic group would become.
+// It changes nothing, because the heartbeat may still be refused: only enter makes such a group real.
 func (m *Machine) groupFor(b *beat) (*epochGroup, *failure) {
 	g, f := m.find(b.group, b.kind)
 	classic := m.groups[b.group]
@@ -74,9 +75,9 @@ func (m *Machine) groupFor(b *beat) (*epochGroup, *failure) {
 	case b.epoch != joinEpoch || b.kind == Share:
 		return nil, f
 	case classic.live.state == Empty:
-		m.dissolve(classic)
+		b.replaces = &conversion{classic: classic}
 	case b.kind == Consumer:
-		return m.upgrade(classic)
+		return m.planUpgrade(classic, b)
 	default:
 		return nil, f
 	}
@@ -143,8 +144,8 @@ func (m *Machine) sender(g *epochGroup, b *beat) (*epochMember, *failure) {
 	return mb, nil
 }
 
-// enter stores what a member says about itself, and adds a new one. changed says that the group needs a new assignment. After enter has
-// succeeded, a heartbeat does not fail.
+// enter stores what a member says about itself, and adds a new one. changed says that the group needs a new assignment. A heartbeat changes
+// nothing before enter has accepted it, and does not fail afterwards.
 func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, f *failure) {
 	if mb, f = m.sender(g, b); f != nil {
 		return nil, false, f
@@ -156,7 +157,7 @@ func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, 
 	p := old
 	p.instance, p.rack, p.clientID, p.clientHost = cmp.Or(b.instance, p.instance), cmp.Or(b.rack, p.rack), b.caller.ClientID, b.caller.ClientHost
 	b.update(&p)
-	if mb != nil && mb.id == b.member && reflect.DeepEqual(p, old) {
+	if mb != nil && mb.id == b.member && b.replaces == nil && reflect.DeepEqual(p, old) {
 		return mb, false, nil
 	}
 	record := g.profileRecord(b.member, p)
@@ -164,6 +165,9 @@ func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, 
 		return nil, false, tooLarge("subscription of the member")
 	}
 	m.epochGroups[g.id] = g
+	if b.replaces != nil {
+		m.convert(b.replaces, g)
+	}
 	if mb != nil && mb.id != b.member {
 		m.handOver(g, mb, b.member, record)
 	} else {

@@ -82,23 +82,27 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 	j := &joining{token: t, caller: c, req: req, protocols: readProtocols(req.Protocols), newID: newID}
 	switch e := m.epochGroups[req.Group]; {
 	case e == nil:
-	case e.kind != Share && len(e.members) == 0:
-		m.eraseGroup(e) // it goes on as a classic group, with its offsets
-	case e.kind == Consumer:
+	case e.kind == Consumer && len(e.members) > 0:
 		m.joinAsClassic(e, j)
 		return
-	default:
+	case e.kind == Share || len(e.members) > 0:
 		m.refuseJoin(t, "", kerr.InconsistentGroupProtocol)
 		return
 	}
-	g := m.groups[req.Group]
+	g, emptied := m.groups[req.Group], m.epochGroups[req.Group]
+	if g == nil || emptied != nil {
+		// The checks come first, so that a refused request neither creates a group nor ends one of another type.
+		if err := m.mayFound(j); err != nil {
+			m.refuseJoin(t, req.MemberID, err)
+			return
+		}
+	}
+	if emptied != nil {
+		m.eraseGroup(emptied) // it goes on as a classic group, with its offsets
+	}
 	isNew := g == nil
 	before := len(m.out.Records)
 	if isNew {
-		if req.MemberID != "" {
-			m.refuseJoin(t, req.MemberID, kerr.UnknownMemberID)
-			return
-		}
 		g = m.create(req.Group)
 	}
 	switch {
@@ -118,6 +122,17 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		// listed.
 		m.out.Append(groupRecord(g.id, newLive(m.wallMs)))
 	}
+}
+
+// mayFound checks the first JoinGroup of a classic group.
+func (m *Machine) mayFound(j *joining) *kerr.Error {
+	switch {
+	case j.req.MemberID != "":
+		return kerr.UnknownMemberID
+	case !newLive(m.wallMs).supports(j.req.ProtocolType, j.protocols):
+		return kerr.InconsistentGroupProtocol
+	}
+	return nil
 }
 
 // accepts reports whether there is room for another member (group.max.size). During a join phase, only members that

@@ -26,8 +26,28 @@ func (m *Machine) dissolve(g *group) {
 	m.out.Append(groupTombstone(g.id))
 }
 
-// upgrade turns a classic group with members into a consumer group. Its generation becomes the epoch.
-func (m *Machine) upgrade(old *group) (*epochGroup, *failure) {
+// conversion is the change of a classic group into an epoch group. It waits until the heartbeat that asks for it is accepted.
+type conversion struct {
+	classic *group
+	records []records.Record // of the members that go on; the epoch group has applied them already
+}
+
+// convert replaces a classic group by g.
+func (m *Machine) convert(c *conversion, g *epochGroup) {
+	m.dissolve(c.classic)
+	for _, r := range c.records {
+		m.out.Append(records.Encode(r))
+	}
+	for _, mb := range g.sorted() {
+		m.renewSession(g, mb)
+	}
+	if len(g.members) > 0 {
+		m.logger.Info("classic group became a consumer group", "group", g.id, "members", len(g.members))
+	}
+}
+
+// planUpgrade returns the consumer group that a classic group with members would become. Its generation is the epoch.
+func (m *Machine) planUpgrade(old *group, b *beat) (*epochGroup, *failure) {
 	refuse := func(why string) (*epochGroup, *failure) {
 		return nil, fail(kerr.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because %s.", old.id, why)
 	}
@@ -59,15 +79,11 @@ func (m *Machine) upgrade(old *group) (*epochGroup, *failure) {
 		c.assigned = m.storable(g, &epochMember{id: mb.id}, c.assigned.Sorted())
 		all = append(all, g.profileRecord(mb.id, p), g.targetRecord(mb.id, c.assigned), g.currentRecord(mb.id, c))
 	}
-	m.dissolve(old)
-	m.epochGroups[g.id] = g
-	for _, r := range append(all, g.targetEpochRecord(l.generation, 0)) {
-		m.write(r)
+	all = append(all, g.targetEpochRecord(l.generation, 0))
+	for _, r := range all {
+		g.applyConsumer(r, false)
 	}
-	for _, mb := range g.sorted() {
-		m.renewSession(g, mb)
-	}
-	m.logger.Info("classic group became a consumer group", "group", g.id, "members", len(g.members))
+	b.replaces = &conversion{classic: old, records: all}
 	return g, nil
 }
 

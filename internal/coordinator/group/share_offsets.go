@@ -48,15 +48,16 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 	if w.IsEmpty() {
 		return nil
 	}
+	if !m.fits(m.ledgerRecord(g, l)) {
+		return tooLarge("list of the group's partitions")
+	}
 	if m.epochGroups[g.id] == nil {
 		m.epochGroups[g.id] = g
 		m.write(g.epochRecord(firstEpoch, 0, nil))
 	} else {
 		m.updateEpoch(g, true)
 	}
-	if !m.storeLedger(g, l) {
-		return tooLarge("list of the group's partitions")
-	}
+	m.storeLedger(g, l)
 	w.StateEpoch = g.epoch
 	*work, g.soft.retryMs = w, m.now+m.cluster.InitializeRetryMs
 	return nil

@@ -40,8 +40,8 @@ func (m *Machine) ledger(g *epochGroup) stateLedger {
 	return l
 }
 
-// storeLedger writes a ledger if it has changed, without deleted topics. It returns false if the ledger is too large.
-func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
+// ledgerRecord returns the record of a ledger, without deleted topics.
+func (m *Machine) ledgerRecord(g *epochGroup, l stateLedger) *records.ShareTopics {
 	list := func(ts assign.Tasks) []records.NamedPartitions {
 		return convert(m.named(slices.Clone(ts).Sorted()), func(t kmsg.AssignmentTopicPartition) records.NamedPartitions {
 			return records.NamedPartitions{TopicID: t.TopicID, Name: t.Topic, Partitions: t.Partitions}
@@ -51,6 +51,12 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 	for _, t := range list(l.deleting) {
 		r.Deleting = append(r.Deleting, records.NamedTopic{TopicID: t.TopicID, Name: t.Name})
 	}
+	return r
+}
+
+// storeLedger writes a ledger if it has changed. It returns false if the ledger is too large.
+func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
+	r := m.ledgerRecord(g, l)
 	if !m.fits(r) {
 		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit", "group", g.id, "setting", "max.message.bytes of "+Topic)
 		return false
