@@ -91,9 +91,18 @@ func (b *Broker) createTopics(ctx context.Context, client caller, from Caller, r
 	case resp := <-answered:
 		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			if err := kerr.TypedErrorForCode(t.ErrorCode); err != nil && err != kerr.TopicAlreadyExists {
-				return fmt.Errorf("%s (%s)", t.Topic, *cmp.Or(t.ErrorMessage, &err.Message))
+				return topicNotCreated{topic: t.Topic, reason: *cmp.Or(t.ErrorMessage, &err.Message), code: err}
 			}
 		}
 		return nil
 	}
 }
+
+// topicNotCreated is the controller's answer about a topic. Its code tells whether another try can succeed.
+type topicNotCreated struct {
+	topic, reason string
+	code          *kerr.Error
+}
+
+func (e topicNotCreated) Error() string { return fmt.Sprintf("%s (%s)", e.topic, e.reason) }
+func (e topicNotCreated) Unwrap() error { return e.code }

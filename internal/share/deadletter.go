@@ -1,157 +1,185 @@
 package share
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"gregor/internal/metadata"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/logging"
 	"gregor/internal/share/flight"
 )
 
-// deadLetterSetting marks a topic that share groups may write to. Without it, whoever may configure a group could write to any topic.
-const deadLetterSetting = "errors.deadletterqueue.group.enable"
+const (
+	// maxRefusals is how often a letter is refused before its record is given up. The tries leave time for a change of the metadata
+	// that is on its way.
+	maxRefusals = 5
+	// archiveInterval is how often a long delivery archives the records that have their letters. Archiving walks the window, so it
+	// must not follow each batch: a small max.message.bytes makes as many batches as letters.
+	archiveInterval = time.Second
+	// rangesPerLine is how many ranges of offsets one log line names.
+	rangesPerLine = 200
+)
 
-// errNoQueue means that the settings do not allow the dead-letter queue. Trying again does not help.
-var errNoQueue = errors.New("the dead-letter queue cannot be used")
+// delivery takes records to the dead-letter queue. It belongs to one goroutine.
+type delivery struct {
+	p          *partition
+	dead       []flight.Dead // not archived yet; in the order of their offsets
+	next       int64         // the records of dead before this offset have a letter, or are given up
+	tooLarge   []flight.Dead // given up, and not logged yet
+	archivedAt time.Time
+	rest       time.Duration // see deadReader.rest
+}
 
-// sendDeadLetters writes records to the dead-letter queue, and then archives them. While the queue is unavailable they stay in the window,
-// so the group stops before it loses one. A record may be written twice.
+// sendDeadLetters writes a letter for each record, and then archives the records. A letter may be written twice.
+//
+// While the queue is unavailable the records stay in the window, so the group waits and loses no letter. If the queue is up and does
+// not take them, waiting would stop the partition for ever. Then the records are given up, and the log names them.
 func (p *partition) sendDeadLetters(dead []flight.Dead) {
-	for pause := firstPause; len(dead) > 0 && p.ctx.Err() == nil; {
-		err := p.sendRange(dead[0])
-		if errors.Is(err, errNoQueue) {
-			p.logger().Error("records are given up without a dead letter", "first_offset", dead[0].First, "last_offset", dead[0].Last, "error", err.Error())
-		} else if err != nil {
-			if pause = min(2*pause, 10*time.Second); pause > time.Second {
-				p.logger().Warn("cannot write to the dead-letter queue; trying again", "queue", p.settings().DeadLetterTopic, "error", err.Error())
-			}
-			sleep(p.ctx, pause)
-			continue
-		}
-		p.change(func(w *flight.Window) bool {
-			w.Archive(dead[0].First, dead[0].Last)
-			p.archiving = len(dead) > 1
-			return true
-		})
-		dead, pause = dead[1:], firstPause
+	d := &delivery{p: p, dead: dead, next: dead[0].First, archivedAt: time.Now()}
+	d.run()
+	if d.rest >= time.Millisecond {
+		sleep(p.ctx, d.rest)
 	}
-}
-
-// queue returns the dead-letter topic and the size of its largest batch.
-func (p *partition) queue(s *Settings) (*metadata.Topic, int, error) {
-	name := s.DeadLetterTopic
-	if name == "" || strings.HasPrefix(name, "__") || !strings.HasPrefix(name, s.DeadLetterPrefix) {
-		return nil, 0, fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s", errNoQueue, name, s.DeadLetterPrefix)
-	}
-	topic := p.m.o.Image().Topic(name)
-	switch {
-	case topic != nil:
-	case s.DeadLetterCreate:
-		err := p.m.o.Create(p.ctx, name, map[string]string{deadLetterSetting: "true", "message.timestamp.type": "LogAppendTime"})
-		return nil, 0, cmp.Or(err, replica.ErrUnknownPartition)
-	default:
-		return nil, 0, fmt.Errorf("%w: create the topic %s with %s=true", errNoQueue, name, deadLetterSetting)
-	}
-	v, err := p.m.o.TopicConfig(name)
-	if err != nil || !v.Bool(deadLetterSetting) {
-		return nil, 0, cmp.Or(err, fmt.Errorf("%w: set %s=true for the topic %s", errNoQueue, deadLetterSetting, name))
-	}
-	return topic, v.Int("max.message.bytes"), nil
-}
-
-func (p *partition) sendRange(d flight.Dead) error {
-	s := p.settings()
-	topic, maxBytes, err := p.queue(s)
-	if err != nil {
-		return err
-	}
-	batch := record.NewBuilder(record.BuilderOptions{})
-	flush := func() error {
-		if batch.Count() == 0 {
-			return nil
-		}
-		defer batch.Reset(record.BuilderOptions{})
-		return p.m.produce(p.ctx, topic, p.key.Partition%int32(len(topic.Partitions)), batch.Build())
-	}
-	err = p.eachRecord(d.First, d.Last, func(r record.Record) error {
-		letter := record.Record{Key: r.Key, Value: r.Value, Headers: p.headers(r.Offset, d)}
-		if !s.DeadLetterCopy || record.HeaderSize+sizeOf(letter) > maxBytes { // the headers say where the record is
-			letter.Key, letter.Value = nil, nil
-		}
-		if record.HeaderSize+batch.Len()+sizeOf(letter) > maxBytes {
-			if err := flush(); err != nil {
-				return err
-			}
-		}
-		batch.Append(time.Now().UnixMilli(), letter.Key, letter.Value, letter.Headers...)
-		return nil
+	p.change(func(*flight.Window) bool {
+		p.archiving = false
+		return true
 	})
+}
+
+func (d *delivery) run() {
+	pause := firstPause
+	refusals := 0
+	for {
+		before := d.next
+		err := d.try()
+		d.archive()
+		if len(d.dead) == 0 || d.p.ctx.Err() != nil {
+			return
+		}
+		if d.next > before {
+			pause = firstPause
+			refusals = 0
+		}
+		if errors.Is(err, errRefused) {
+			refusals++
+		}
+		if errors.Is(err, errNoQueue) || refusals == maxRefusals {
+			d.logGivenUp(d.dead, err)
+			d.next = d.end()
+			d.archive()
+			return
+		}
+		pause = min(2*pause, 10*time.Second)
+		if pause > time.Second && d.p.mayLog("dead letters wait") {
+			d.p.logger().Warn("cannot write to the dead-letter queue; trying again. The partition stops when its window is full. "+
+				"To go on without letters, delete errors.deadletterqueue.topic.name of the group",
+				"queue", d.p.settings().DeadLetterTopic, "error", err.Error())
+		}
+		sleep(d.p.ctx, pause)
+	}
+}
+
+// try writes letters until all are written or something fails. Each try takes the settings as they are by then, and keeps no record
+// in memory for the next.
+func (d *delivery) try() error {
+	q, err := d.p.queue()
 	if err != nil {
 		return err
 	}
-	return flush()
-}
-
-// headers returns Kafka's headers of a dead letter.
-func (p *partition) headers(offset int64, d flight.Dead) []record.Header {
-	why := "Offset delivery count exceeded the threshold."
-	if d.Rejected {
-		why = "Offset rejected by client."
+	w := newLetterWriter(d, q)
+	r := newDeadReader(d.p, d.dead, w.add)
+	err = r.readAll()
+	d.rest = r.rest()
+	if err != nil {
+		return err
 	}
-	h := func(name string, value any) record.Header {
-		return record.Header{Key: "__dlq.errors." + name, Value: fmt.Append(nil, value)}
+	if err := w.flush(); err != nil {
+		return err
 	}
-	return []record.Header{
-		h("topic", p.replica.Topic()), h("partition", p.key.Partition), h("offset", offset), h("group", p.key.Group), h("delivery.count", d.Deliveries), h("message", why),
-	}
-}
-
-// sizeOf returns an upper limit for the size of a record in a batch.
-func sizeOf(r record.Record) int {
-	size := 32 + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += 10 + len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
-// eachRecord calls f for the records from first to last. Of those that retention has deleted it passes only the offset.
-func (p *partition) eachRecord(first, last int64, f func(record.Record) error) error {
-	for ; first <= last && first < p.replica.StartOffset(); first++ {
-		if err := f(record.Record{Offset: first}); err != nil {
-			return err
-		}
-	}
-	for first <= last {
-		b, err := p.batchAt(first)
-		if err != nil {
-			return err
-		}
-		for r, err := range b.Records() {
-			if err == nil && !b.IsControl() && r.Offset >= first && r.Offset <= last {
-				err = f(r)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		first = b.NextOffset()
-	}
+	d.next = d.end()
 	return nil
 }
 
-func (p *partition) batchAt(offset int64) (record.Batch, error) {
-	o := p.readOptions(offset, 1, true)
-	o.Committed = false
-	res, err := p.replica.Read(o)
-	if err != nil || res.Slice.Len() == 0 { // a new leader does not know yet that the record is committed
-		return nil, cmp.Or(err, replica.ErrOffsetNotAvailable)
+// end returns an offset after all records that are left.
+func (d *delivery) end() int64 {
+	if len(d.dead) == 0 {
+		return d.next
 	}
-	defer res.Slice.Close()
-	return res.Slice.Bytes()
+	return d.dead[len(d.dead)-1].Last + 1
+}
+
+// finish notes that the records up to an offset need nothing more.
+func (d *delivery) finish(offset int64) {
+	d.next = offset + 1
+	if time.Since(d.archivedAt) >= archiveInterval {
+		d.archive()
+	}
+}
+
+// giveUpTooLarge finishes a record without a letter.
+func (d *delivery) giveUpTooLarge(offset int64) {
+	last := len(d.tooLarge) - 1
+	if last >= 0 && d.tooLarge[last].Last == offset-1 {
+		d.tooLarge[last].Last = offset
+	} else {
+		d.tooLarge = append(d.tooLarge, flight.Dead{Range: flight.Range{First: offset, Last: offset}})
+	}
+	d.finish(offset)
+}
+
+// archive ends the records before next.
+func (d *delivery) archive() {
+	d.logGivenUp(d.tooLarge, errLetterTooLarge)
+	d.tooLarge = nil
+	var finished []flight.Range
+	for len(d.dead) > 0 && d.dead[0].First < d.next {
+		r := d.dead[0].Range
+		if r.Last < d.next {
+			d.dead = d.dead[1:]
+		} else {
+			r.Last = d.next - 1
+			d.dead[0].First = d.next
+		}
+		finished = append(finished, r)
+	}
+	d.archivedAt = time.Now()
+	if len(finished) == 0 {
+		return
+	}
+	d.p.change(func(w *flight.Window) bool {
+		for _, r := range finished {
+			w.Archive(r.First, r.Last)
+		}
+		return true
+	})
+}
+
+func (d *delivery) logGivenUp(dead []flight.Dead, why error) {
+	for part := range slices.Chunk(dead, rangesPerLine) {
+		if !d.p.mayLog("records without a dead letter") {
+			continue
+		}
+		d.p.logger().Error("records are given up without a dead letter", "queue", d.p.settings().DeadLetterTopic,
+			"first_offset", part[0].First, "last_offset", part[len(part)-1].Last, "offsets", offsetsOf(part), "error", why.Error())
+	}
+}
+
+// offsetsOf returns a text such as "3,5-9".
+func offsetsOf(dead []flight.Dead) string {
+	words := make([]string, len(dead))
+	for i, d := range dead {
+		words[i] = fmt.Sprint(d.First)
+		if d.Last > d.First {
+			words[i] += fmt.Sprint("-", d.Last)
+		}
+	}
+	return strings.Join(words, ",")
+}
+
+// mayLog limits the lines that consumers can cause. Each share partition has a limit of its own, so none hides the lines of another.
+func (p *partition) mayLog(class string) bool {
+	source := logging.Source{Principal: fmt.Sprintf("group %s, partition %s-%d", p.key.Group, p.replica.Topic(), p.key.Partition)}
+	return p.m.logLimit.Spend(source, class, 1)
 }

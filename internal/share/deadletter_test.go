@@ -54,8 +54,8 @@ const (
 	tooOftenSent = "Offset delivery count exceeded the threshold."
 )
 
-// letter is the line of a record of t0 that was delivered once.
-func letter(keyAndValue string, offset int64, why string) string {
+// letterLine is the line of a record of t0 that was delivered once.
+func letterLine(keyAndValue string, offset int64, why string) string {
 	return strings.ReplaceAll(fmt.Sprintf("%s @topic=t @partition=0 @offset=%d @group=g @delivery.count=1 @message=%s\n", keyAndValue, offset, why), "@", "__dlq.errors.")
 }
 
@@ -70,7 +70,7 @@ func TestDeadLetters(t *testing.T) {
 		time.Sleep(time.Second)
 		f.set(func(s *Settings) { s.DeadLetterCopy = false })
 		a.wantAnswer(flight.Release, 2, 2, nil)
-		wantEqual(f, "the letters", f.letters(queueTopic), letter("=", 0, rejected)+letter("key=1", 1, rejected)+letter("=", 2, tooOftenSent))
+		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("=", 0, rejected)+letterLine("key=1", 1, rejected)+letterLine("=", 2, tooOftenSent))
 		f.wantStored("start 3")
 	})
 }
@@ -89,7 +89,7 @@ func TestRecordIsArchivedAfterItsLetterIsCommitted(t *testing.T) {
 		a.wantAnswer(flight.Accept, 1, 1, nil)
 		f.setISR(queueTopic, here)
 		f.wantStored("start 2")
-		wantEqual(f, "the letters", f.letters(queueTopic), letter("key=0", 0, rejected))
+		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("key=0", 0, rejected))
 	})
 }
 
@@ -120,7 +120,7 @@ func TestLetterOutlastsFailures(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		f.wantStored("start 1")
 		wantEqual(f, "the letters that were taken", len(taken), 1)
-		wantEqual(f, "the letter", <-taken, queueTopic+" acks=-1 "+letter("key=0", 0, rejected))
+		wantEqual(f, "the letter", <-taken, queueTopic+" acks=-1 "+letterLine("key=0", 0, rejected))
 	})
 }
 
@@ -133,7 +133,7 @@ func TestLettersFitTheQueue(t *testing.T) {
 		a.wantAnswer(flight.Reject, 0, 3, nil)
 		want := ""
 		for offset := range int64(4) {
-			want += letter(fmt.Sprint("key=", offset), offset, rejected)
+			want += letterLine(fmt.Sprint("key=", offset), offset, rejected)
 			batch, err := f.replica(TopicPartition{topicID(queueTopic), 0}).CoordinatorLog().Read(offset, 1)
 			f.must(err)
 			if len(batch) > 600 {

@@ -12,6 +12,7 @@
 //	fetch.go       its long poll
 //	partition.go   a share partition: loading, storing, timers
 //	read.go        from the log to the consumer
-//	deadletter.go  the dead-letter queue (KIP-1191)
+//	deadletter.go  the dead-letter queue (KIP-1191): when to try again, and when to give records up
+//	               deadletter_queue.go: its settings and errors; deadletter_read.go: the records; deadletter_write.go: their letters
 //	remote.go      requests to share coordinators and partition leaders, here or on other brokers
 package share

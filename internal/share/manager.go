@@ -11,6 +11,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/logging"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 	"gregor/internal/share/flight"
@@ -27,6 +28,9 @@ type Settings struct {
 	DeadLetterCopy   bool   // errors.deadletterqueue.copy.record.enable
 	DeadLetterPrefix string // errors.deadletterqueue.topic.name.prefix
 	DeadLetterCreate bool   // errors.deadletterqueue.auto.create.topics.enable
+
+	// DeadLetterMaxBytes is the largest batch that fits into a request to another broker; 0: any.
+	DeadLetterMaxBytes int
 }
 
 // Options are the arguments of NewManager. All are required.
@@ -54,6 +58,8 @@ type Manager struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
+	logLimit *logging.Limiter
+
 	mu         sync.Mutex
 	sessions   map[[2]string]*Session                   // by group and member
 	partitions map[string]map[TopicPartition]*partition // by group
@@ -68,6 +74,7 @@ type TopicPartition struct {
 // NewManager returns a manager without sessions. The caller must call Close.
 func NewManager(o Options) *Manager {
 	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
+	m.logLimit = logging.NewLogLimiter(o.Logger)
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m
 }
@@ -78,6 +85,7 @@ func (m *Manager) Close() {
 	m.stop()
 	m.mu.Unlock()
 	m.running.Wait()
+	m.logLimit.Close()
 }
 
 // LockMs returns how long the consumers of a group have for their records.

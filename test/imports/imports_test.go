@@ -104,7 +104,7 @@ var rules = []rule{
 		"a leaf: connections to other nodes are below everything that has another node to talk to"},
 	{"internal/coordinator", []string{"internal/clock", "internal/record", "internal/metadata"},
 		"a coordinator sees its partition through an interface of its own, so that a scenario can run it without disks or sockets"},
-	{"internal/share", []string{"internal/clock", "internal/config", "internal/coordinator", "internal/log", "internal/metadata", "internal/record", "internal/replica"},
+	{"internal/share", []string{"internal/clock", "internal/config", "internal/coordinator", "internal/log", "internal/logging", "internal/metadata", "internal/record", "internal/replica"},
 		"share partitions read replicas and store their state at a coordinator; connections come to them"},
 	{"internal/share/flight", []string{"internal/coordinator/sharestate"}, "a state machine: it knows the state that it stores, and no log"},
 	{"internal/telemetry", []string{"internal/clock", "internal/config", "internal/metadata", "internal/record"}, "what clients push, whoever receives or shows it"},
