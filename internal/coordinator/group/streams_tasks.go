@@ -39,46 +39,83 @@ func (m *Machine) noteProgress(mb *epochMember, c Caller, req *kmsg.StreamsGroup
 	mb.progress.reports = c.Version >= 1
 }
 
+// warmth is a copy of all that says which tasks a member may take over. It does not change, so a job may read it.
+type warmth struct {
+	progress    *progress // nil: it has not been heard of since the election
+	assigned    assign.Tasks
+	recoveryLag int64
+	overdue     bool
+}
+
+func (m *Machine) warmthOf(g *epochGroup, mb *epochMember) warmth {
+	settings := m.cluster.settings(g.id)
+	w := warmth{assigned: mb.assigned, recoveryLag: settings.RecoveryLag}
+	w.overdue = m.now-max(g.soft.assignedMs, m.electedAt.MonotonicMs) > 2*int64(settings.TaskOffsetIntervalMs)
+	if mb.progress != nil {
+		w.progress = new(*mb.progress)
+	}
+	return w
+}
+
 // isWarm reports whether a member may take over a task that runs elsewhere. A warm-up must end, so a member that cannot tell its lag, or
 // has not done so for two intervals, counts as warm.
-func (m *Machine) isWarm(g *epochGroup, mb *epochMember, t assign.Task) bool {
-	p, settings := mb.progress, m.cluster.settings(g.id)
+func (w warmth) isWarm(t assign.Task) bool {
+	p := w.progress
 	if p == nil || !p.reports {
 		return p != nil
 	}
 	offset, hasOffset := p.offsets[t]
 	if end, hasEnd := p.ends[t]; hasOffset && hasEnd && end != math.MaxInt64 {
-		return end-offset <= settings.RecoveryLag
+		return end-offset <= w.recoveryLag
 	}
-	return mb.assigned.Has(t.As(assign.Warmup)) && m.now-max(g.soft.assignedMs, m.electedAt.MonotonicMs) > 2*int64(settings.TaskOffsetIntervalMs)
+	return w.assigned.Has(t.As(assign.Warmup)) && w.overdue
 }
 
 // hasWarmedUp reports whether a warm-up task of the member can become active, which takes a new assignment.
 func (m *Machine) hasWarmedUp(g *epochGroup, mb *epochMember) bool {
+	w := m.warmthOf(g, mb)
 	return g.epoch == g.targetEpoch && slices.ContainsFunc(g.target[mb.id], func(t assign.Task) bool {
-		return t.Role == assign.Warmup && m.isWarm(g, mb, t.As(assign.Active))
+		return t.Role == assign.Warmup && w.isWarm(t.As(assign.Active))
 	})
 }
 
 func (m *Machine) assignTasks(g *epochGroup, members []*epochMember) []assign.Tasks {
-	if !isReady(g.soft.plan) {
-		return make([]assign.Tasks, len(members))
+	_, run := m.taskAssignor(g, members)
+	return run()
+}
+
+// taskAssignor takes a snapshot of a streams group, in time linear in its members. run computes the tasks of each member from that
+// snapshot alone, so a job may call it. cost estimates its steps.
+func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int64, run func() []assign.Tasks) {
+	plan := m.planOf(g)
+	if !isReady(plan) {
+		none := make([]assign.Tasks, len(members))
+		return 0, func() []assign.Tasks { return none }
 	}
 	settings := m.cluster.settings(g.id)
-	app := assign.Application{Sizes: g.soft.plan.Tasks, Stateful: map[string]bool{}, Standbys: settings.Standbys, Warmups: settings.Warmups}
-	for _, s := range g.topology.Subtopologies {
-		app.Stateful[s.ID] = len(s.Changelogs) > 0
+	subtopologies := g.topology.Subtopologies
+	threads := make([]assign.Thread, len(members))
+	warmths := make([]warmth, len(members))
+	for i, mb := range members {
+		threads[i] = assign.Thread{Process: mb.process, Tags: convert(settings.RackTags, mb.tag), Had: g.target[mb.id]}
+		warmths[i] = m.warmthOf(g, mb)
 	}
-	return assign.Sticky(convert(members, func(mb *epochMember) assign.Thread {
-		th := assign.Thread{
-			Process: mb.process, Tags: convert(settings.RackTags, mb.tag), Had: g.target[mb.id],
-			Ready: func(t assign.Task) bool { return m.isWarm(g, mb, t) },
+	for _, n := range plan.Tasks {
+		cost += 50 * int64(n) * int64(1+settings.Standbys)
+	}
+	return cost, func() []assign.Tasks {
+		app := assign.Application{Sizes: plan.Tasks, Stateful: map[string]bool{}, Standbys: settings.Standbys, Warmups: settings.Warmups}
+		for _, s := range subtopologies {
+			app.Stateful[s.ID] = len(s.Changelogs) > 0
 		}
-		if mb.progress != nil {
-			th.Stored = assign.Tasks(slices.Collect(maps.Keys(mb.progress.offsets))).Sorted()
+		for i, w := range warmths {
+			threads[i].Ready = w.isWarm
+			if w.progress != nil {
+				threads[i].Stored = assign.Tasks(slices.Collect(maps.Keys(w.progress.offsets))).Sorted()
+			}
 		}
-		return th
-	}), app)
+		return assign.Sticky(threads, app)
+	}
 }
 
 // assignmentConfigs returns the settings whose change needs a new assignment.
