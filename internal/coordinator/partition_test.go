@@ -1,6 +1,10 @@
 package coordinator
 
-import "testing"
+import (
+	"testing"
+
+	"gregor/internal/javahash"
+)
 
 // Java's hash codes, and Kafka's partitions for them with 50 partitions.
 func TestPartitionOf(t *testing.T) {
@@ -16,7 +20,7 @@ func TestPartitionOf(t *testing.T) {
 		{"über", 7604755, 5},
 		{"😀", 1772899, 49},
 	} {
-		if got := javaHash(c.key); got != c.hash {
+		if got := javahash.Code(c.key); got != c.hash {
 			t.Errorf("hash of %q: got %d, want %d", c.key, got, c.hash)
 		}
 		if got := PartitionOf(c.key, 50); got != c.partition {

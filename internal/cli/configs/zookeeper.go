@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
-	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/zkadmin"
 	"gregor/internal/config"
 	"gregor/internal/controlplane"
+	"gregor/internal/javahash"
 	"gregor/internal/journal/zk"
 )
 
@@ -227,7 +227,7 @@ func describeOnZooKeeper(ctx context.Context, t *zk.Tool, asked znodeEntity, io 
 			continue // it only has quotas for some clients
 		}
 		keys := slices.Sorted(maps.Keys(values))
-		java.SortByHash(keys, func(key string) string { return key })
+		javahash.Sort(keys, func(key string) string { return key })
 		var pairs []string
 		for _, key := range keys {
 			if e.kind == brokerEntities && isPassword(key) {

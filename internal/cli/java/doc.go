@@ -2,6 +2,5 @@
 //
 //	datetime.go  java.text.SimpleDateFormat; duration.go: java.time.Duration
 //	float.go     Float and Double as text
-//	hash.go      the order of a HashMap
 //	text.go      bytes that are no UTF-8
 package java

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"gregor/internal/cli/client"
-	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
+	"gregor/internal/javahash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -263,7 +263,7 @@ func (c topicsClient) addConfigs(ctx context.Context, topics []topicDescription)
 		if i < 0 {
 			continue
 		}
-		java.SortByHash(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) string { return c.Name })
+		javahash.Sort(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) string { return c.Name })
 		for _, entry := range r.Configs {
 			value := "null"
 			if entry.Value != nil {

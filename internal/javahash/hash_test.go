@@ -1,4 +1,4 @@
-package java
+package javahash
 
 import (
 	"strings"
@@ -15,7 +15,7 @@ func TestHashOrder(t *testing.T) {
 		min.compaction.lag.ms min.insync.replicas preallocate remote.log.copy.disable remote.log.delete.on.disable
 		remote.storage.enable segment.bytes segment.index.bytes segment.jitter.ms segment.ms retention.bytes retention.ms
 		unclean.leader.election.enable`)
-	SortByHash(names, func(s string) string { return s })
+	Sort(names, func(s string) string { return s })
 	var got []string
 	for _, name := range names {
 		if strings.Contains(" compression.type min.insync.replicas cleanup.policy segment.bytes retention.ms ", " "+name+" ") {

@@ -1,0 +1,43 @@
+package javahash
+
+import (
+	"cmp"
+	"slices"
+	"unicode/utf16"
+)
+
+// Code is String.hashCode: over UTF-16 code units, with 32-bit overflow.
+func Code(s string) int32 {
+	var h int32
+	for _, r := range s {
+		if r < 0x10000 {
+			h = 31*h + r
+			continue
+		}
+		high, low := utf16.EncodeRune(r)
+		h = 31*(31*h+high) + low
+	}
+	return h
+}
+
+// Sort orders items as a HashMap holds them that was grown from its default size by putting them in their present order. Java
+// reorders a bucket of more than eight keys, which takes keys that were chosen to collide. Sort does not.
+func Sort[T any](items []T, name func(T) string) {
+	size := uint32(16)
+	for uint32(len(items)) > size/4*3 {
+		size *= 2
+	}
+	type entry struct {
+		bucket uint32
+		item   T
+	}
+	entries := make([]entry, len(items))
+	for i, item := range items {
+		h := uint32(Code(name(item)))
+		entries[i] = entry{(h ^ h>>16) & (size - 1), item}
+	}
+	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.bucket, b.bucket) })
+	for i, e := range entries {
+		items[i] = e.item
+	}
+}
