@@ -46,7 +46,7 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 // even if nothing is written in it.
 func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	l := p.log.Load()
-	p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch})
+	p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
@@ -80,6 +80,10 @@ func (p *Partition) resign(m *Manager, next *role) {
 func (p *Partition) swap(next *role) *role {
 	p.lockRole()
 	defer p.roleMu.Unlock()
+	next.otherLeaders = p.role.Load().otherLeaders
+	if next.leaderID != p.nodeID && next.leaderID != metadata.NoLeader {
+		next.otherLeaders++
+	}
 	return p.role.Swap(next)
 }
 

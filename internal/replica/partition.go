@@ -45,6 +45,9 @@ type role struct {
 	leaderEpoch int32
 	gone        bool // deleted or moved away
 	offline     bool // its log could not be opened
+
+	continues    *leader // of the epoch before, for the moment in which a leader begins its next epoch
+	otherLeaders int     // how many roles so far have named another broker as the leader
 }
 
 // Topic is the topic's name.
@@ -70,6 +73,24 @@ func (p *Partition) Config() *TopicConfig { return p.config.Load() }
 func (p *Partition) Leader() (id, epoch int32) {
 	r := p.role.Load()
 	return r.leaderID, r.leaderEpoch
+}
+
+// Leadership says whether this broker leads a partition, for those who keep state from one leader epoch to the next.
+type Leadership struct {
+	Leads bool // also between two epochs in which it leads; Epoch is then the earlier one
+	Epoch int32
+	// Term changes when the replica learns of another leader. The same term does not prove that there was none: one step of the
+	// metadata may contain several elections.
+	Term int
+}
+
+// Leadership returns the current leadership. The waiters are woken after it has changed.
+func (p *Partition) Leadership() Leadership {
+	r := p.role.Load()
+	if r.continues != nil {
+		return Leadership{Leads: true, Epoch: r.continues.epoch, Term: r.otherLeaders}
+	}
+	return Leadership{Leads: r.leaderID == p.nodeID, Epoch: r.leaderEpoch, Term: r.otherLeaders}
 }
 
 // StartOffset is where the log starts; -1 if its directory is offline.

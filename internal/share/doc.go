@@ -10,7 +10,8 @@
 //	manager.go     the share partitions and sessions of this broker
 //	session.go     a consumer's session, and its acknowledgements
 //	fetch.go       its long poll
-//	partition.go   a share partition: loading, storing, timers
+//	partition.go   a share partition: its rounds and timers
+//	stored.go      its state at the share coordinator: loading, storing, comparing, new leader epochs
 //	read.go        from the log to the consumer
 //	deadletter.go  the dead-letter queue (KIP-1191): when to try again, and when to give records up
 //	               deadletter_queue.go: its settings and errors; deadletter_read.go: the records; deadletter_write.go: their letters

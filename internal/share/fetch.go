@@ -97,7 +97,7 @@ func (q *poll) ready() (ready []*partition, failed []Fetched) {
 		p, err := q.watch(i)
 		if err != nil {
 			failed = append(failed, Fetched{TopicPartition: src.TopicPartition, Err: err})
-		} else if p.isCheckedFor(src) {
+		} else if p.mayServe(src) {
 			ready = append(ready, p)
 		}
 	}

@@ -91,7 +91,7 @@ func (m *Manager) Close() {
 // LockMs returns how long the consumers of a group have for their records.
 func (m *Manager) LockMs(group string) int32 { return int32(m.o.Settings(group).LockMs) }
 
-// partition returns a share partition in the current leader epoch. It starts to load one that is not in memory.
+// partition returns a share partition that this broker leads. It starts to load one that is not in memory.
 func (m *Manager) partition(group string, tp TopicPartition) (*partition, error) {
 	r, err := m.o.Replicas.PartitionByID(tp.TopicID, tp.Partition)
 	if err != nil {
@@ -99,31 +99,36 @@ func (m *Manager) partition(group string, tp TopicPartition) (*partition, error)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	leader, epoch := r.Leader()
+	leadership := r.Leadership()
 	old := m.partitions[group][tp]
-	if old != nil && (old.replica != r || old.leaderEpoch != epoch) {
+	if old != nil && (old.replica != r || old.term != leadership.Term) {
 		old.drop(errStale)
 	}
 	switch {
-	case leader != m.o.NodeID || m.ctx.Err() != nil:
+	case !leadership.Leads || m.ctx.Err() != nil:
 		return nil, replica.ErrNotLeader
 	case old != nil && old.ctx.Err() == nil:
 		return old, nil
 	case m.partitions[group] == nil:
 		m.partitions[group] = map[TopicPartition]*partition{}
 	}
-	p := newPartition(m, sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}, r, epoch)
+	p := newPartition(m, sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}, r, leadership)
 	m.partitions[group][tp] = p
 	m.running.Go(func() {
 		p.end(p.run())
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if m.partitions[group][tp] == p {
-			delete(m.partitions[group], tp)
-		}
-		if len(m.partitions[group]) == 0 {
-			delete(m.partitions, group)
-		}
+		m.forget(group, tp, p)
 	})
 	return p, nil
+}
+
+// forget removes a partition that has ended, unless another has replaced it.
+func (m *Manager) forget(group string, tp TopicPartition, p *partition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.partitions[group][tp] == p {
+		delete(m.partitions[group], tp)
+	}
+	if len(m.partitions[group]) == 0 {
+		delete(m.partitions, group)
+	}
 }

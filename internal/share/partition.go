@@ -1,36 +1,36 @@
 package share
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/replica"
 	"gregor/internal/share/flight"
 )
 
-// partition is a share partition in one leader epoch. Its goroutine works in rounds: each stores all that has changed with one write.
+// partition is a share partition, for as long as no other broker leads it and its stored state is not replaced. Its goroutine works in
+// rounds: each stores all that has changed.
 type partition struct {
-	m           *Manager
-	key         sharestate.Key
-	replica     *replica.Partition
-	leaderEpoch int32
-	ctx         context.Context // ends when the partition is dropped
-	drop        context.CancelCauseFunc
-	work        waker
-	stored      sharestate.State // what the coordinator has, without the batches; only for the goroutine
+	m       *Manager
+	key     sharestate.Key
+	replica *replica.Partition
+	term    int             // of the replica's leadership
+	ctx     context.Context // ends when the partition is dropped
+	drop    context.CancelCauseFunc
+	work    waker
+	stored  storedState // only for the goroutine
 
 	mu           sync.Mutex
+	leaderEpoch  int32          // that the coordinator knows; only the goroutine changes it
 	window       *flight.Window // nil until it is loaded
 	begun, ended int64          // rounds
 	roundEnd     chan struct{}  // closed at the end of the next round
 	compare      bool           // the next round compares the state with the coordinator's
+	servesAfter  int64          // no record is acquired until this round has ended
 	archiving    bool           // records are on their way to the dead-letter queue
 	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
 	used         time.Time
@@ -40,11 +40,15 @@ type partition struct {
 // errStale drops a partition that the next request loads again.
 var errStale = errors.New("the share partition must be loaded again")
 
-// idleTime is how long a partition without consumers stays in memory.
+// idleTime is how long a partition without consumers stays in memory. One with consumers compares its state with the coordinator's when
+// it has stored nothing for that long.
 const idleTime = time.Minute
 
-func newPartition(m *Manager, key sharestate.Key, r *replica.Partition, epoch int32) *partition {
-	p := &partition{m: m, key: key, replica: r, leaderEpoch: epoch, work: make(waker, 1), roundEnd: make(chan struct{}), used: time.Now(), polls: map[waker]struct{}{}}
+func newPartition(m *Manager, key sharestate.Key, r *replica.Partition, leadership replica.Leadership) *partition {
+	p := &partition{
+		m: m, key: key, replica: r, term: leadership.Term, leaderEpoch: leadership.Epoch,
+		work: make(waker, 1), roundEnd: make(chan struct{}), used: time.Now(), polls: map[waker]struct{}{},
+	}
 	p.ctx, p.drop = context.WithCancelCause(m.ctx)
 	return p
 }
@@ -69,10 +73,14 @@ func (p *partition) run() error {
 		case <-p.ctx.Done():
 			return errStale
 		}
-		if err := p.round(); err != nil {
+		r, err := p.beginRound()
+		if err != nil {
 			return err
 		}
-		alarm.Reset(p.setAlarm())
+		if err := p.store(r); err != nil {
+			return err
+		}
+		alarm.Reset(p.endRound(r))
 	}
 }
 
@@ -83,112 +91,67 @@ func (p *partition) end(why error) {
 	p.wakePolls()
 }
 
-// ask sends an event to the coordinator until it answers. The locks of the records outlast a change of coordinators.
-func (p *partition) ask(op sharestate.Op, s sharestate.State) (sharestate.State, error) {
-	s.StateEpoch, s.LeaderEpoch = p.stored.StateEpoch, p.leaderEpoch
-	r := p.m.State(p.ctx, sharestate.Event{Op: op, Key: p.key, State: s})
-	switch {
-	case r.Err == nil:
-		return r.State, nil
-	case r.Err == kerr.FencedLeaderEpoch:
-		return s, replica.ErrNotLeader
-	case r.Err == kerr.FencedStateEpoch, p.ctx.Err() != nil, r.Err == kerr.InvalidRequest && p.window != nil:
-		return s, errStale
-	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition: // the group has not got the partition, or no longer has it
-		return s, flight.Refusal{Err: kerr.UnknownTopicOrPartition, Text: r.Text}
-	}
-	p.logger().Error("the share coordinator refuses the state of a partition, so its records are not delivered", "error", r.Err.Message, "reason", r.Text)
-	return s, flight.Refusal{Err: kerr.UnknownServerError, Text: r.Text}
+// round is what one round has to do.
+type round struct {
+	changes     sharestate.State
+	changed     bool
+	compare     bool
+	leaderEpoch int32 // in which the partition goes on
 }
 
-// load reads the state. The start of a new partition is stored before any delivery: otherwise the next leader would choose a later one.
-func (p *partition) load() (err error) {
-	if p.stored, err = p.ask(sharestate.Read, sharestate.State{}); err != nil {
-		return err
-	}
-	if p.stored.StartOffset < 0 {
-		if p.stored.StartOffset, err = p.firstOffset(); err != nil {
-			return err
-		}
-		if _, err = p.ask(sharestate.Write, sharestate.State{StartOffset: p.stored.StartOffset}); err != nil {
-			return err
-		}
-	}
+// beginRound expires locks, and takes the changes. It drops a partition that has nothing to do, or has had another leader.
+func (p *partition) beginRound() (round, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.window, p.stored.Batches = flight.New(p.stored.StartOffset, p.stored.Batches), nil
-	return nil
-}
-
-func (p *partition) firstOffset() (int64, error) {
-	s, isolation, timestamp := p.settings(), replica.ReadUncommitted, replica.LatestTimestamp
-	if s.ReadCommitted {
-		isolation = replica.ReadCommitted
-	}
-	if s.Earliest {
-		timestamp = replica.EarliestTimestamp
-	} else if s.Back > 0 {
-		timestamp = max(time.Now().Add(-s.Back).UnixMilli(), 0)
-	}
-	found, err := p.replica.ListOffset(timestamp, isolation, p.leaderEpoch)
-	if err == nil && found.Offset < 0 {
-		found, err = p.replica.ListOffset(replica.LatestTimestamp, isolation, p.leaderEpoch)
-	}
-	if errors.Is(err, replica.ErrOffsetNotAvailable) { // a new leader; share consumers retry after this error, but not after that one
-		err = replica.ErrNotLeader
-	}
-	return found.Offset, err
-}
-
-// round expires locks, and stores the changes.
-func (p *partition) round() error {
-	p.mu.Lock()
 	p.begun++
 	p.refresh()
-	compare, changed, changes := p.compare, p.window.Changed(), p.window.Changes()
+	leadership := p.replica.Leadership()
+	if leadership.Term != p.term || p.isIdle() {
+		p.drop(errStale) // while mu is held, so that nobody acquires a record of an idle partition
+	}
+	if p.ctx.Err() != nil {
+		return round{}, errStale
+	}
+	r := round{changed: p.window.Changed(), compare: p.compare, leaderEpoch: p.leaderEpoch}
+	r.changes = p.window.Changes()
 	p.compare = false
-	p.mu.Unlock()
-
-	if compare {
-		if s, err := p.ask(sharestate.Read, sharestate.State{}); err != nil || s.StateEpoch != p.stored.StateEpoch || s.StartOffset != p.stored.StartOffset {
-			return cmp.Or(err, errStale)
-		}
+	if leadership.Leads {
+		r.leaderEpoch = leadership.Epoch
 	}
-	if changed {
-		if _, err := p.ask(sharestate.Write, changes); err != nil {
-			return err
-		}
-		p.stored.StartOffset = changes.StartOffset
-	}
+	return r, nil
+}
 
+// isIdle reports whether nothing would be lost without the partition, and no consumer has asked for a while. mu is held.
+func (p *partition) isIdle() bool {
+	if p.archiving || p.window.Changed() || len(p.polls) > 0 || time.Since(p.used) < idleTime {
+		return false
+	}
+	_, locked := p.window.Deadline()
+	return !locked
+}
+
+// endRound confirms the acknowledgements of a round, and returns the time until the next one is due.
+func (p *partition) endRound(r round) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	close(p.roundEnd)
-	if p.ended, p.roundEnd = p.begun, make(chan struct{}); compare {
+	if p.ended == 0 || r.compare || r.leaderEpoch != p.leaderEpoch {
 		p.wakePolls()
 	}
+	p.leaderEpoch = r.leaderEpoch
+	p.ended = p.begun
+	close(p.roundEnd)
+	p.roundEnd = make(chan struct{})
+
 	if dead := p.window.Dead(); dead != nil && !p.archiving {
 		p.archiving = true
 		p.m.running.Go(func() { p.sendDeadLetters(dead) })
 	}
-	return nil
-}
 
-// setAlarm returns the time until the next lock expires. It drops a partition that has nothing to do.
-func (p *partition) setAlarm() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	atMs, locked := p.window.Deadline()
-	nowMs := p.m.clock.MonotonicMs()
-	p.alarmMs = atMs
-	if !locked {
-		p.alarmMs = nowMs + idleTime.Milliseconds()
+	p.alarmMs = p.stored.confirmedMs + idleTime.Milliseconds()
+	if expiryMs, locked := p.window.Deadline(); locked {
+		p.alarmMs = min(p.alarmMs, expiryMs)
 	}
-	_, epoch := p.replica.Leader()
-	if epoch != p.leaderEpoch || !locked && !p.archiving && !p.window.Changed() && len(p.polls) == 0 && time.Since(p.used) >= idleTime {
-		p.drop(errStale)
-	}
-	return time.Duration(p.alarmMs-nowMs) * time.Millisecond
+	return time.Duration(p.alarmMs-p.m.clock.MonotonicMs()) * time.Millisecond
 }
 
 // refresh brings the window up to the settings and the time. mu is held.
@@ -207,23 +170,37 @@ func (p *partition) change(f func(*flight.Window) bool) {
 	if p.window == nil {
 		return
 	}
-	if p.refresh(); f(p.window) {
+	p.refresh()
+	if f(p.window) {
 		p.work.Wake(nil)
 		p.wakePolls()
 	}
 }
 
-// isCheckedFor reports whether the partition may serve a session. If not, it wakes the polls when it may.
-func (p *partition) isCheckedFor(src *source) bool {
+// mayServe reports whether a session may acquire records now. If not, the polls are woken when it may.
+func (p *partition) mayServe(src *source) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := src.checked.Load()
 	if c == nil || c.p != p {
-		c, p.compare = &check{p, p.begun + 1}, true
+		c = &check{p: p, round: 1}
+		if p.window != nil { // otherwise the state is being read right now
+			c.round = p.requestComparison()
+		}
 		src.checked.Store(c)
-		p.work.Wake(nil)
 	}
-	return p.ended >= c.round
+	if p.replica.Leadership().Epoch != p.leaderEpoch {
+		p.work.Wake(nil)
+		return false
+	}
+	return p.ended >= max(c.round, p.servesAfter)
+}
+
+// requestComparison has the state compared with the coordinator's, and returns the round that does it. mu is held.
+func (p *partition) requestComparison() int64 {
+	p.compare = true
+	p.work.Wake(nil)
+	return p.begun + 1
 }
 
 func (p *partition) wakePolls() {
@@ -236,7 +213,8 @@ func (p *partition) watch(w waker) {
 	p.replica.AddWaiter(w)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.polls[w] = struct{}{}; p.ctx.Err() != nil {
+	p.polls[w] = struct{}{}
+	if p.ctx.Err() != nil {
 		w.Wake(nil)
 	}
 }

@@ -20,7 +20,7 @@ const headerChunk = 4 << 10
 func (p *partition) readOptions(offset int64, maxBytes int, atLeastOne bool) replica.ReadOptions {
 	return replica.ReadOptions{
 		Offset: offset, MaxBytes: maxBytes, AtLeastOne: atLeastOne,
-		LeaderEpoch: p.leaderEpoch, LastFetchedEpoch: replica.NoEpoch, Committed: p.settings().ReadCommitted,
+		LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch, Committed: p.settings().ReadCommitted,
 	}
 }
 
@@ -70,7 +70,12 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if !ok || offset == previous || p.ctx.Err() != nil {
 			return log.Slice{}, nil, nil
 		}
-		res, err := p.replica.Read(p.readOptions(offset, maxBytes, atLeastOne))
+		o := p.readOptions(offset, maxBytes, atLeastOne)
+		o.LeaderEpoch = p.leaderEpoch
+		res, err := p.replica.Read(o)
+		if errors.Is(err, replica.ErrFencedEpoch) { // the replica wakes the poll when it has its new role
+			err = nil
+		}
 		if errors.Is(err, log.ErrOffsetOutOfRange) { // the start has just moved, or the group was reset to an offset that is yet to come
 			err = nil
 		}
