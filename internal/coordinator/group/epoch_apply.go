@@ -1,8 +1,6 @@
 package group
 
 import (
-	"slices"
-
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
 )
@@ -73,9 +71,7 @@ func (g *epochGroup) applyConsumer(r records.Record, deleted bool) {
 		c.assigned, c.revoking = c.readPartitions(r.Assigned), c.readPartitions(r.Revoking)
 		g.setCurrent(r.Member, deleted, c)
 	case *records.ConsumerRegex:
-		before := g.topicsOfRegex(r.Regex)
-		put(g.regexes, r.Regex, r, deleted)
-		g.replaceReads(before, g.topicsOfRegex(r.Regex))
+		g.setRegex(r, deleted)
 	}
 }
 
@@ -126,59 +122,9 @@ func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
 	}
 }
 
-func put[V any](in map[string]V, key string, value V, deleted bool) {
+func put[K comparable, V any](in map[K]V, key K, value V, deleted bool) {
 	if in[key] = value; deleted {
 		delete(in, key)
-	}
-}
-
-func (g *epochGroup) memberOrNew(id string) *epochMember {
-	if g.members[id] == nil {
-		g.members[id] = &epochMember{id: id}
-	}
-	return g.members[id]
-}
-
-func (g *epochGroup) setProfile(id string, deleted bool, p profile) {
-	mb := g.memberOrNew(id)
-	g.names.add(-1, mb.topics...)
-	g.patterns.add(-1, mb.regex)
-	if mb.instance != nil && g.static[*mb.instance] == mb {
-		delete(g.static, *mb.instance)
-	}
-	if deleted {
-		g.replaceReads(mb.topics, nil)
-		g.setCurrent(id, true, current{})
-		delete(g.members, id)
-		return
-	}
-	g.replaceReads(mb.topics, p.topics)
-	mb.profile = p
-	g.names.add(1, p.topics...)
-	g.patterns.add(1, p.regex)
-	if p.instance != nil {
-		g.static[*p.instance] = mb
-	}
-}
-
-func (g *epochGroup) setCurrent(id string, deleted bool, c current) {
-	if deleted && g.members[id] == nil {
-		return
-	}
-	mb := g.memberOrNew(id)
-	old := mb.current
-	if mb.current = c; g.kind == Share {
-		return // its partitions have no owner
-	}
-	for _, t := range slices.Concat(old.assigned, old.revoking) {
-		t = t.As(assign.Active)
-		if g.owners[t] = slices.DeleteFunc(g.owners[t], func(o *epochMember) bool { return o == mb }); len(g.owners[t]) == 0 {
-			delete(g.owners, t)
-		}
-	}
-	for _, t := range slices.Concat(c.assigned, c.revoking) {
-		t = t.As(assign.Active)
-		g.owners[t] = append(g.owners[t], mb)
 	}
 }
 

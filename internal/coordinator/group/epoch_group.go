@@ -22,7 +22,7 @@ type epochGroup struct {
 	kind Kind
 
 	epoch       int32
-	topicsHash  int64 // of the topics that the epoch was made for
+	topicsHash  int64 // of the topics and subscriptions that the epoch was made for; see epoch_hash.go
 	targetEpoch int32
 	targetMs    int64
 	target      map[string]assign.Tasks
@@ -33,16 +33,7 @@ type epochGroup struct {
 	topology *records.StreamsTopology          // streams groups
 	configs  []records.KeyValue                // streams groups: the settings that the epoch was made for
 
-	// Indexes of members.
-	static   map[string]*epochMember
-	owners   map[assign.Task][]*epochMember // who has or still revokes a task, in any role; the key has the role Active
-	names    counts                         // subscribed topics
-	patterns counts                         // subscribed regular expressions
-
-	// reads counts the members, resolved regular expressions and subtopologies that name each topic.
-	reads counts
-	// readsVersion rises when reads gains or loses a topic, and with each record of the topology or of the share state. See inputs.
-	readsVersion int64
+	epochIndex
 
 	soft groupSoft
 }
@@ -64,8 +55,7 @@ func newEpochGroup(id string, kind Kind) *epochGroup {
 	return &epochGroup{
 		id: id, kind: kind, epoch: firstEpoch, targetEpoch: firstEpoch,
 		target: map[string]assign.Tasks{}, members: map[string]*epochMember{}, regexes: map[string]*records.ConsumerRegex{},
-		static: map[string]*epochMember{}, owners: map[assign.Task][]*epochMember{}, names: counts{}, patterns: counts{},
-		reads: counts{},
+		epochIndex: newEpochIndex(),
 	}
 }
 
@@ -74,12 +64,16 @@ type epochMember struct {
 	id string
 	profile
 	current
+	profileHash uint64 // its part of subscriptionsHash
 
 	// The rest is lost in a failover. Then all deadlines start again.
 	session  timer
 	deadline timer // to revoke; for a classic member to join or sync
 	dueMs    int64 // when its next heartbeat is expected
 	progress *progress
+
+	blocked   blockage     // when it last found that none of the tasks that it waits for is free
+	successor *epochMember // the static member that has replaced it
 }
 
 // profile is what a member has said about itself.
@@ -129,9 +123,8 @@ type counts map[string]int
 
 func (c counts) add(by int, keys ...string) {
 	for _, key := range keys {
-		if c[key] += by; c[key] == 0 || key == "" {
-			delete(c, key)
-		}
+		n := c[key] + by
+		put(c, key, n, n == 0 || key == "")
 	}
 }
 
@@ -158,14 +151,6 @@ func (m *Machine) state(g *epochGroup) string {
 		}
 	}
 	return "Stable"
-}
-
-// topicsOf returns the names of the topics that a member subscribes to, some perhaps twice.
-func (g *epochGroup) topicsOf(mb *epochMember) []string {
-	if r := g.regexes[mb.regex]; r != nil {
-		return slices.Concat(mb.topics, r.Topics)
-	}
-	return mb.topics
 }
 
 // topicsOfRegex returns the sorted names that are stored for a regular expression.

@@ -190,6 +190,7 @@ func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile r
 	target, c := g.target[old.id], current{assigned: old.assigned}
 	m.eraseMember(g, old)
 	m.write(profile)
+	old.successor = g.members[id]
 	m.write(g.targetRecord(id, target))
 	m.write(g.currentRecord(id, c))
 }
@@ -198,10 +199,9 @@ func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile r
 func (m *Machine) advance(g *epochGroup, mb *epochMember, b *beat, changed bool) bool {
 	m.updateEpoch(g, changed)
 	m.updateTarget(g, mb)
-	before := mb.assigned
-	m.reconcile(g, mb, b.owned, changed)
+	moved := m.reconcile(g, mb, b.owned, changed)
 	m.renewSession(g, mb)
-	return !slices.Equal(before, mb.assigned)
+	return moved
 }
 
 // nextHeartbeat returns the interval until a member's next heartbeat. A partition moves in up to three heartbeats, so the interval is

@@ -21,20 +21,13 @@ func (m *Machine) isCurrent(g *epochGroup, in *inputs) bool {
 	if in.topicsVersion == 0 || in.readsVersion != g.readsVersion {
 		return false
 	}
-	return in.topicsVersion == m.cluster.TopicsVersion
-}
-
-// replaceReads notes that a member, a regular expression or the topology names other topics than before.
-func (g *epochGroup) replaceReads(before, after []string) {
-	if slices.Equal(before, after) {
-		return
+	if in.topicsVersion == m.cluster.TopicsVersion {
+		return true
 	}
-	count := len(g.reads)
-	g.reads.add(1, after...)
-	added := len(g.reads) > count
-	count = len(g.reads)
-	g.reads.add(-1, before...)
-	if added || len(g.reads) < count {
-		g.readsVersion++
+	changed, known := m.cluster.Changes.Since(in.topicsVersion)
+	if !known || slices.ContainsFunc(changed, func(topic string) bool { return g.reads[topic] > 0 }) {
+		return false
 	}
+	in.topicsVersion = m.cluster.TopicsVersion
+	return true
 }

@@ -56,7 +56,8 @@ func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) 
 	m.updateEpoch(g, true)
 	if len(g.members) == 0 {
 		m.write(g.targetEpochRecord(g.epoch, 0))
-		g.soft.assignedMs, g.soft.shutdownBy = 0, ""
+		g.soft.assignedMs = 0
+		g.soft.shutdownBy = ""
 	}
 }
 

@@ -2,118 +2,168 @@ package group
 
 import (
 	"cmp"
-	"encoding/binary"
-	"hash/fnv"
+	"context"
 	"maps"
 	"slices"
 
 	"gregor/internal/coordinator/group/assign"
-	"gregor/internal/coordinator/group/topology"
 )
 
 // targetSoft is the part of groupSoft that belongs to the group epoch and the target assignment.
 type targetSoft struct {
-	hash       int64  // of the group's topics as they are now
-	hashFor    inputs // what hash was computed from
-	assignedMs int64  // targetMs by the monotonic clock
-	movedMs    int64  // when the epoch or the target last changed
+	summary    topicsSummary
+	summaryFor inputs // what summary was made from
+
+	next       *nextTarget // nil unless a target is being computed or stored
+	assignedMs int64       // targetMs by the monotonic clock
+	movedMs    int64       // when the epoch or the target last changed
 }
 
-// updateEpoch raises the group epoch if the caller says so, or if topics or settings have changed.
+// updateEpoch raises the group epoch if the assignment is stale, or if the caller has a reason of its own. See epoch_hash.go.
 func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	m.updatePlan(g)
-	if !m.isCurrent(g, &g.soft.hashFor) {
-		g.soft.hash = m.hashTopics(g)
-		g.soft.hashFor = m.inputsOf(g)
-	}
-	hash := g.soft.hash
-	if configs := m.assignmentConfigs(g); changed || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
-		m.write(g.epochRecord(g.epoch+1, hash, configs))
+	hash := m.stateHash(g)
+	configs := m.assignmentConfigs(g)
+	// A failover can cut the records that pass the tasks of a static member on. The hash does not show that.
+	incomplete := g.targetEpoch >= g.epoch && len(g.target) < len(g.members)
+	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
+		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))
 		g.soft.movedMs = m.now
 	}
 }
 
-// hashTopics returns a number that changes with the ids and sizes of the group's topics. Kafka computes another one, so a group gets a
-// new epoch when it moves between the two.
-func (m *Machine) hashTopics(g *epochGroup) int64 {
-	names := g.consumed()
-	if g.topology != nil {
-		names = slices.Collect(topology.Topics(g.topology.Subtopologies))
-	}
-	h, sizes := fnv.New64a(), m.sizes(g, names)
-	for _, set := range slices.Sorted(maps.Keys(sizes)) {
-		h.Write(binary.BigEndian.AppendUint32([]byte(set), uint32(sizes[set])))
-	}
-	return int64(h.Sum64())
-}
+// maxInlineCost is the highest cost of an assignment that the event loop computes itself, so that the heartbeat that asked for it is
+// answered with it. That is about 1,000 partitions, and less than a millisecond.
+const maxInlineCost = 10_000
 
-// sizes returns how many partitions of each topic can be assigned. In a share group they must have their state first.
-func (m *Machine) sizes(g *epochGroup, topics []string) assign.Sizes {
-	sizes, initialized := assign.Sizes{}, tasksOf(g.shared.Initialized)
-	for _, name := range topics {
-		t := m.cluster.Topics.Topic(name)
-		if t == nil {
-			continue
-		}
-		set, n := setOf(t.ID), int32(len(t.Partitions))
-		for p := int32(0); g.kind == Share && p < n; p++ {
-			if !initialized.Has(assign.Task{Set: set, Partition: p}) {
-				n = p
-			}
-		}
-		sizes[set] = n
-	}
-	return sizes
-}
-
-// subscription returns the sorted sets of the existing topics that a member subscribes to.
-func (m *Machine) subscription(g *epochGroup, mb *epochMember) (sets []string) {
-	for _, name := range g.topicsOf(mb) {
-		if t := m.cluster.Topics.Topic(name); t != nil {
-			sets = append(sets, setOf(t.ID))
-		}
-	}
-	return sortedSet(sets)
-}
-
-// updateTarget computes the assignment of the group epoch, at most once in each assignment interval (KIP-1263).
+// updateTarget starts to compute the assignment of the group epoch, at most once in each assignment interval (KIP-1263). The caller has
+// just called updateEpoch.
 func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
-	age := m.now - g.soft.assignedMs // negative if the clock of the previous coordinator was ahead
-	if g.targetEpoch >= g.epoch || m.now < g.soft.delayUntilMs || age >= 0 && age < int64(m.limits(g).AssignmentIntervalMs) {
+	if g.targetEpoch >= g.epoch || g.soft.next != nil || m.now < g.soft.delayUntilMs {
 		return
 	}
-	members := m.nextToAsk(g, asking)
-	var result []assign.Tasks
+	age := m.now - g.soft.assignedMs // negative if the clock of the previous coordinator was ahead
+	if age >= 0 && age < int64(m.limits(g).AssignmentIntervalMs) {
+		return
+	}
+	next := &nextTarget{group: g, epoch: g.epoch, members: m.nextToAsk(g, asking)}
+	g.soft.next = next
+	snapshot := m.partitionAssignor
 	if g.kind == Streams {
-		result = m.assignTasks(g, members)
-	} else {
-		result = m.assignPartitions(g, members)
+		snapshot = m.taskAssignor
 	}
-	for i, mb := range members {
-		if old, had := g.target[mb.id]; !had || !slices.Equal(old, result[i]) {
-			m.write(g.targetRecord(mb.id, m.storable(g, mb, result[i])))
+	cost, run := snapshot(g, next.members)
+	if cost <= maxInlineCost && !m.cluster.OffloadAll {
+		computedTarget{next, run()}.apply(m)
+		return
+	}
+	m.start(cost, func(context.Context) outcome { return computedTarget{next, run()} })
+}
+
+// nextTarget is a target assignment from the snapshot of its group until its epoch is stored.
+//
+// The group goes on meanwhile, and its epoch may rise. The target is stored all the same, with the epoch of the snapshot: if it were
+// dropped, a group whose members come and go faster than its assignor runs would never get one. That is the state that any group is in
+// between a change and the next assignment. The group epoch is above the target epoch, so another assignment follows. Members that have
+// left get nothing, and targetOf keeps from the others what they no longer subscribe to.
+type nextTarget struct {
+	group   *epochGroup
+	epoch   int32
+	members []*epochMember // whose target is not stored yet
+	tasks   []assign.Tasks // for each of members
+	timer   timer          // for the next step
+}
+
+// computedTarget is the result of an assignor.
+type computedTarget struct {
+	next  *nextTarget
+	tasks []assign.Tasks
+}
+
+func (c computedTarget) apply(m *Machine) {
+	c.next.tasks = c.tasks
+	m.storeTarget(c.next)
+}
+
+// One step stores about tasksPerStep tasks, and counts a member as tasksPerMember more. A target that is computed in the event loop
+// takes one step as a rule.
+const (
+	tasksPerStep   = 4000
+	tasksPerMember = 10
+)
+
+// storeTarget stores the targets of some members, and lets other events run before it goes on. The epoch comes last.
+//
+// Until then the stored targets are a mix of two assignments, in which a task may be twice. That gives no task two owners: a member takes
+// one only when isFree says so, which looks at what members have and not at targets. A coordinator that loads such a mix finds the target
+// epoch below the group epoch, and assigns again.
+func (m *Machine) storeTarget(next *nextTarget) {
+	g := next.group
+	if m.epochGroups[g.id] != g || g.targetEpoch >= next.epoch { // the group was deleted or converted, or has been empty
+		g.soft.next = nil
+		return
+	}
+	for budget := tasksPerStep; len(next.members) > 0; {
+		if budget <= 0 {
+			m.timers.schedule(&next.timer, m.now+1, func() { m.storeTarget(next) })
+			return
 		}
+		m.storeTargetOf(g, next.members[0], next.tasks[0])
+		budget -= tasksPerMember + len(next.tasks[0])
+		next.members = next.members[1:]
+		next.tasks = next.tasks[1:]
 	}
-	m.write(g.targetEpochRecord(g.epoch, m.wallMs))
-	g.soft.assignedMs, g.soft.movedMs = m.now, m.now
-	m.logger.Info("group has a new assignment", "group", g.id, "epoch", g.epoch, "members", len(members), "assignor", m.assignor(g))
+	m.write(g.targetEpochRecord(next.epoch, m.wallMs))
+	g.soft.next = nil
+	g.soft.assignedMs = m.now
+	g.soft.movedMs = m.now
+	m.logger.Info("group has a new assignment", "group", g.id, "epoch", next.epoch, "members", len(g.members), "assignor", m.assignor(g))
+}
+
+// storeTargetOf stores the target of a member of the snapshot. A static member may have been replaced since, which raises no epoch. Then
+// the target is that of its successor.
+func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tasks) {
+	for mb.successor != nil {
+		mb = mb.successor
+	}
+	if g.members[mb.id] != mb {
+		return
+	}
+	tasks = m.storable(g, mb, tasks)
+	old, had := g.target[mb.id]
+	if !had || !slices.Equal(old, tasks) {
+		m.write(g.targetRecord(mb.id, tasks))
+	}
 }
 
 // nextToAsk orders the members by their next heartbeat, so that a free partition goes to one that learns of it soon. Members that are
 // late come last: they may be dead.
 func (m *Machine) nextToAsk(g *epochGroup, asking *epochMember) []*epochMember {
 	asking.dueMs = m.now
-	members := g.sorted()
-	slices.SortStableFunc(members, func(a, b *epochMember) int { return cmp.Compare(uint64(a.dueMs-m.now), uint64(b.dueMs-m.now)) })
+	members := slices.AppendSeq(make([]*epochMember, 0, len(g.members)), maps.Values(g.members))
+	slices.SortFunc(members, func(a, b *epochMember) int {
+		if a.dueMs == b.dueMs {
+			return cmp.Compare(a.id, b.id)
+		}
+		return cmp.Compare(uint64(a.dueMs-m.now), uint64(b.dueMs-m.now))
+	})
 	return members
 }
 
-// storable cuts a target down to what fits into the member's record, even if each topic is listed twice there: kept and revoked.
+// What a task takes in the record of a member at most. Each set may be listed twice there: kept and revoked.
+const (
+	storedPartitionBytes = 8 // its number and its epoch
+	storedSetBytes       = 16
+	storedTopicBytes     = 2 * (16 + storedSetBytes)
+)
+
+// storable cuts a target down to what fits into the member's record.
 func (m *Machine) storable(g *epochGroup, mb *epochMember, ts assign.Tasks) assign.Tasks {
 	room := m.maxRecordBytes() - len(g.id) - len(mb.id)
 	for i, t := range ts {
-		if room -= 8; i == 0 || ts[i-1].Set != t.Set {
-			room -= 2 * (len(t.Set) + 16)
+		room -= storedPartitionBytes
+		if i == 0 || ts[i-1].Set != t.Set || ts[i-1].Role != t.Role {
+			room -= 2 * (len(t.Set) + storedSetBytes)
 		}
 		if room < 0 {
 			m.logger.Error("the assignment of a member does not fit into a record, so nobody reads some partitions; add members or raise the limit",
@@ -122,39 +172,4 @@ func (m *Machine) storable(g *epochGroup, mb *epochMember, ts assign.Tasks) assi
 		}
 	}
 	return ts
-}
-
-func (m *Machine) assignPartitions(g *epochGroup, members []*epochMember) []assign.Tasks {
-	in := make([]assign.Member, len(members))
-	for i, mb := range members {
-		in[i] = assign.Member{ID: mb.id, Instance: orEmpty(mb.instance), Had: g.target[mb.id]}
-		if i > 0 && mb.regex == members[i-1].regex && slices.Equal(mb.topics, members[i-1].topics) {
-			in[i].Topics = in[i-1].Topics
-		} else {
-			in[i].Topics = m.subscription(g, mb)
-		}
-	}
-	sizes := m.sizes(g, g.consumed())
-	switch m.assignor(g) {
-	case "simple":
-		return assign.Simple(in, sizes)
-	case "range":
-		return assign.Range(in, sizes)
-	}
-	return assign.Uniform(in, sizes)
-}
-
-// assignor returns the name of the group's assignor. In a consumer group it is the one that most members ask for.
-func (m *Machine) assignor(g *epochGroup) string {
-	switch g.kind {
-	case Share:
-		return "simple"
-	case Streams:
-		return "sticky"
-	}
-	votes := counts{}
-	for _, mb := range g.members {
-		votes.add(1, orEmpty(mb.assignor))
-	}
-	return slices.MaxFunc(m.cluster.Assignors, func(a, b string) int { return votes[a] - votes[b] })
 }

@@ -48,7 +48,9 @@ func testCluster() *Cluster {
 }
 
 func (w *world) setTopic(name string, partitions int) {
-	put(w.config.Cluster.Topics.(topicSizes), name, partitions, partitions == 0)
+	topics := maps.Clone(w.config.Cluster.Topics.(topicSizes)) // jobs still read the old ones
+	put(topics, name, partitions, partitions == 0)
+	w.config.Cluster.Topics = topics
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
 }
 

@@ -54,16 +54,7 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joining) {
 
 // supports reports whether one of the protocols is common to all classic members, so that the group can become classic again.
 func (g *epochGroup) supports(protocols []protocol) bool {
-	offered, classic := counts{}, 0
-	for _, mb := range g.members {
-		if mb.classic != nil {
-			classic++
-			for _, p := range mb.classic.Protocols {
-				offered.add(1, p.Name)
-			}
-		}
-	}
-	return slices.ContainsFunc(protocols, func(p protocol) bool { return offered[p.name] >= classic })
+	return slices.ContainsFunc(protocols, func(p protocol) bool { return g.classicProtocols[p.name] >= g.classicMembers })
 }
 
 func (g *epochGroup) classicMember(id string, instance *string, generation int32) (*epochMember, *kerr.Error) {
@@ -103,8 +94,7 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 	}
 	m.renewSession(g, mb)
 	m.updateEpoch(g, false) // no leader watches the topics
-	waits := mb.state == unreleased && slices.ContainsFunc(g.target[mb.id], func(t assign.Task) bool { return !g.isFree(t, mb) })
-	if mb.epoch >= g.epoch && (mb.state == settled || waits) {
+	if mb.epoch >= g.epoch && (mb.state == settled || g.waitsForOthers(mb)) {
 		return nil
 	}
 	if !mb.deadline.set() {
@@ -113,17 +103,28 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 	return kerr.RebalanceInProgress
 }
 
+// waitsForOthers reports whether a classic member should not join yet, because another member still has one of its partitions.
+func (g *epochGroup) waitsForOthers(mb *epochMember) bool {
+	if g.isBlocked(mb) {
+		return true
+	}
+	return mb.state == unreleased && slices.ContainsFunc(g.target[mb.id], func(t assign.Task) bool { return !g.isFree(t, mb) })
+}
+
 // leaveAsClassic handles LeaveGroup. Administrators use it for members of either protocol.
 func (m *Machine) leaveAsClassic(g *epochGroup, req *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	r := kmsg.NewPtrLeaveGroupResponse()
 	var leaving []*epochMember
+	named := map[*epochMember]bool{}
 	for _, who := range req.Members {
 		rm := kmsg.LeaveGroupResponseMember{MemberID: who.MemberID, InstanceID: who.InstanceID}
 		if static := g.static[orEmpty(who.InstanceID)]; static != nil && who.MemberID == "" {
 			who.MemberID = static.id
 		}
 		mb, f := g.identify(who.MemberID, who.InstanceID)
-		if rm.ErrorCode, _ = f.fields(); f == nil && !slices.Contains(leaving, mb) {
+		rm.ErrorCode, _ = f.fields()
+		if f == nil && !named[mb] {
+			named[mb] = true
 			leaving = append(leaving, mb)
 		}
 		r.Members = append(r.Members, rm)

@@ -36,6 +36,9 @@ type Cluster struct {
 	InitializeRetryMs    int64    // group.share.initialize.retry.interval.ms
 	Descriptions         bool     // group.streams.topology.description.plugin.class is set
 
+	// OffloadAll makes a job of every assignment, however small. Only tests set it.
+	OffloadAll bool
+
 	Defaults *Settings
 	// ByGroup returns nil for a group without settings of its own. It may be nil itself.
 	ByGroup func(group string) *Settings

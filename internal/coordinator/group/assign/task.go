@@ -28,7 +28,13 @@ type Task struct {
 func (t Task) As(role Role) Task { return Task{t.Set, t.Partition, role} }
 
 func (t Task) compare(u Task) int {
-	return cmp.Or(cmp.Compare(t.Role, u.Role), strings.Compare(t.Set, u.Set), cmp.Compare(t.Partition, u.Partition))
+	switch {
+	case t.Role != u.Role:
+		return cmp.Compare(t.Role, u.Role)
+	case t.Set != u.Set:
+		return strings.Compare(t.Set, u.Set)
+	}
+	return cmp.Compare(t.Partition, u.Partition)
 }
 
 // Tasks is a list of tasks. Has and Sets need it sorted.
@@ -57,6 +63,22 @@ func (ts Tasks) Has(t Task) bool {
 // HasInAnyRole reports whether t is in the list, whatever its role there.
 func (ts Tasks) HasInAnyRole(t Task) bool {
 	return ts.Has(t.As(Active)) || ts.Has(t.As(Standby)) || ts.Has(t.As(Warmup))
+}
+
+// Without returns a new list of the tasks that are not among others. Both lists must be sorted.
+func (ts Tasks) Without(others Tasks) (rest Tasks) {
+	for i, t := range ts {
+		if len(others) == 0 {
+			return append(rest, ts[i:]...)
+		}
+		for len(others) > 0 && others[0].compare(t) < 0 {
+			others = others[1:]
+		}
+		if len(others) == 0 || others[0] != t {
+			rest = append(rest, t)
+		}
+	}
+	return rest
 }
 
 // Split returns the tasks for which f is true, and the others.

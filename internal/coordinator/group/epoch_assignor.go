@@ -1,0 +1,132 @@
+package group
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/metadata"
+)
+
+// assignor returns the name of the group's assignor. In a consumer group it is the one that most members ask for.
+func (m *Machine) assignor(g *epochGroup) string {
+	switch g.kind {
+	case Share:
+		return "simple"
+	case Streams:
+		return "sticky"
+	}
+	return slices.MaxFunc(m.cluster.Assignors, func(a, b string) int { return g.assignors[a] - g.assignors[b] })
+}
+
+// subscribedTopics is the names of the topics that a member subscribes to. Records replace these lists and never change them, so a job may
+// read them.
+type subscribedTopics struct {
+	named   []string
+	regex   string
+	matched []string // by regex
+}
+
+func (g *epochGroup) subscriptionOf(mb *epochMember) subscribedTopics {
+	return subscribedTopics{named: mb.topics, regex: mb.regex, matched: g.topicsOfRegex(mb.regex)}
+}
+
+// has reports whether a topic is part of the subscription.
+func (s subscribedTopics) has(topic string) bool {
+	_, named := slices.BinarySearch(s.named, topic)
+	_, matched := slices.BinarySearch(s.matched, topic)
+	return named || matched
+}
+
+// The cost of an assignment for each partition, each member, and each topic of each member.
+const (
+	partitionCost    = 8
+	memberCost       = 30
+	subscriptionCost = 2
+)
+
+// partitionAssignor takes a snapshot of a consumer or share group, in time linear in its members. run computes the partitions of each
+// member from that snapshot alone, so a job may call it. cost estimates its steps.
+func (m *Machine) partitionAssignor(g *epochGroup, members []*epochMember) (cost int64, run func() []assign.Tasks) {
+	in := make([]assign.Member, len(members))
+	subscriptions := make([]subscribedTopics, len(members))
+	cost = partitionCost * g.soft.summary.partitions
+	for i, mb := range members {
+		in[i] = assign.Member{ID: mb.id, Instance: orEmpty(mb.instance), Had: g.target[mb.id]}
+		s := g.subscriptionOf(mb)
+		subscriptions[i] = s
+		cost += memberCost + int64(len(in[i].Had)+subscriptionCost*(len(s.named)+len(s.matched)))
+	}
+	assignor := assign.Uniform
+	switch m.assignor(g) {
+	case "simple":
+		assignor = assign.Simple
+	case "range":
+		assignor = assign.Range
+	}
+	topics := m.cluster.Topics
+	kind := g.kind
+	initialized := g.shared.Initialized
+	return cost, func() []assign.Tasks {
+		lookup := newSetLookup(topics, assignablePartitions(kind, initialized))
+		for i, s := range subscriptions {
+			in[i].Topics = lookup.setsOf(s)
+		}
+		return assignor(in, lookup.sizes)
+	}
+}
+
+// setLookup turns subscriptions into the input of an assignor. It looks each topic up once, and members with the same subscription share
+// one list.
+type setLookup struct {
+	topics     Topics
+	assignable func(*metadata.Topic) int32
+
+	sizes  assign.Sizes
+	byName map[string]string
+	lists  map[string][]string
+}
+
+func newSetLookup(topics Topics, assignable func(*metadata.Topic) int32) *setLookup {
+	return &setLookup{topics: topics, assignable: assignable, sizes: assign.Sizes{}, byName: map[string]string{}, lists: map[string][]string{}}
+}
+
+// setsOf returns the sorted sets of the existing topics of a subscription.
+func (l *setLookup) setsOf(s subscribedTopics) []string {
+	key := appendText(nil, s.regex)
+	for _, name := range s.named {
+		key = appendText(key, name)
+	}
+	sets, known := l.lists[string(key)]
+	if known {
+		return sets
+	}
+	for _, name := range slices.Concat(s.named, s.matched) {
+		if set := l.setOf(name); set != "" {
+			sets = append(sets, set)
+		}
+	}
+	sets = sortedSet(sets)
+	l.lists[string(key)] = sets
+	return sets
+}
+
+func (l *setLookup) setOf(name string) string {
+	if set, known := l.byName[name]; known {
+		return set
+	}
+	t := l.topics.Topic(name)
+	if t == nil {
+		return ""
+	}
+	set := setOf(t.ID)
+	l.byName[name] = set
+	l.sizes[set] = l.assignable(t)
+	return set
+}
+
+// appendText appends a text with its length, so that two lists of texts have the same bytes only if they are equal.
+func appendText(b []byte, text string) []byte {
+	b = binary.AppendUvarint(b, uint64(len(text)))
+	return append(b, text...)
+}

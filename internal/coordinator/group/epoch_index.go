@@ -1,0 +1,144 @@
+package group
+
+import (
+	"slices"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+// epochIndex has what a heartbeat must know about the whole group without walking it. It follows from the records alone, and each
+// record updates it at the cost of its own size.
+type epochIndex struct {
+	static map[string]*epochMember
+	// owners says who has or still revokes a task, in any role. The key has the role Active.
+	owners map[assign.Task][]*epochMember
+	// releases counts the records with which a member gave up a task.
+	releases int64
+
+	names     counts // subscribed topics
+	patterns  counts // subscribed regular expressions
+	assignors counts // that members ask for
+
+	classicMembers   int
+	classicProtocols counts
+
+	// reads counts the members, resolved regular expressions and subtopologies that name each topic.
+	reads counts
+	// readsVersion rises when reads gains or loses a topic, and with each record of the topology or of the share state. See inputs.
+	readsVersion int64
+
+	// subscriptionsHash is the sum of the hashes of all members and resolved regular expressions.
+	subscriptionsHash uint64
+}
+
+func newEpochIndex() epochIndex {
+	return epochIndex{
+		static:           map[string]*epochMember{},
+		owners:           map[assign.Task][]*epochMember{},
+		names:            counts{},
+		patterns:         counts{},
+		assignors:        counts{},
+		classicProtocols: counts{},
+		reads:            counts{},
+	}
+}
+
+func (g *epochGroup) memberOrNew(id string) *epochMember {
+	if g.members[id] == nil {
+		g.members[id] = &epochMember{id: id}
+	}
+	return g.members[id]
+}
+
+// setProfile applies the record that adds, changes or removes a member.
+func (g *epochGroup) setProfile(id string, deleted bool, p profile) {
+	mb := g.memberOrNew(id)
+	g.countProfile(&mb.profile, -1)
+	g.subscriptionsHash -= mb.profileHash
+	if mb.instance != nil && g.static[*mb.instance] == mb {
+		delete(g.static, *mb.instance)
+	}
+	if deleted {
+		g.replaceReads(mb.topics, nil)
+		g.setCurrent(id, true, current{})
+		delete(g.members, id)
+		return
+	}
+	g.replaceReads(mb.topics, p.topics)
+	mb.profile = p
+	mb.profileHash = p.hash()
+	g.countProfile(&p, 1)
+	g.subscriptionsHash += mb.profileHash
+	if p.instance != nil {
+		g.static[*p.instance] = mb
+	}
+}
+
+func (g *epochGroup) countProfile(p *profile, by int) {
+	g.names.add(by, p.topics...)
+	g.patterns.add(by, p.regex)
+	g.assignors.add(by, orEmpty(p.assignor))
+	if p.classic == nil {
+		return
+	}
+	g.classicMembers += by
+	protocols := convert(p.classic.Protocols, func(c records.ClassicProtocol) string { return c.Name })
+	g.classicProtocols.add(by, sortedSet(protocols)...)
+}
+
+// setRegex applies the record with the topics of a regular expression.
+func (g *epochGroup) setRegex(r *records.ConsumerRegex, deleted bool) {
+	before := g.topicsOfRegex(r.Regex)
+	put(g.regexes, r.Regex, r, deleted)
+	after := g.topicsOfRegex(r.Regex)
+	g.replaceReads(before, after)
+	g.subscriptionsHash += hashRegex(r.Regex, after) - hashRegex(r.Regex, before)
+}
+
+// setCurrent applies the record with the tasks that a member has.
+func (g *epochGroup) setCurrent(id string, deleted bool, c current) {
+	if deleted && g.members[id] == nil {
+		return
+	}
+	mb := g.memberOrNew(id)
+	old := mb.current
+	mb.current = c
+	if g.kind == Share {
+		return // its partitions have no owner
+	}
+	g.replaceOwned(mb, old.assigned, c.assigned)
+	g.replaceOwned(mb, old.revoking, c.revoking)
+}
+
+// replaceOwned updates owners for one of a member's two lists. A member is among the owners of a task once for each entry in its lists.
+func (g *epochGroup) replaceOwned(mb *epochMember, before, after assign.Tasks) {
+	lost := before.Without(after)
+	if len(lost) > 0 {
+		g.releases++
+	}
+	for _, t := range lost {
+		t = t.As(assign.Active)
+		owners := g.owners[t]
+		at := slices.Index(owners, mb)
+		put(g.owners, t, slices.Delete(owners, at, at+1), len(owners) == 1)
+	}
+	for _, t := range after.Without(before) {
+		t = t.As(assign.Active)
+		g.owners[t] = append(g.owners[t], mb)
+	}
+}
+
+// replaceReads notes that a member, a regular expression or the topology names other topics than before.
+func (g *epochGroup) replaceReads(before, after []string) {
+	if slices.Equal(before, after) {
+		return
+	}
+	countBefore := len(g.reads)
+	g.reads.add(1, after...)
+	countOfBoth := len(g.reads)
+	g.reads.add(-1, before...)
+	if countOfBoth > countBefore || countOfBoth > len(g.reads) {
+		g.readsVersion++
+	}
+}
