@@ -1,0 +1,66 @@
+package topology
+
+import (
+	"iter"
+	"slices"
+
+	"gregor/internal/coordinator/records"
+)
+
+// Topics yields the names of all topics of a topology, some more than once.
+func Topics(subs []records.Subtopology) iter.Seq[string] {
+	var all []string
+	for _, s := range subs {
+		all = append(all, Inputs(&s)...)
+		all = append(all, s.RepartitionSinks...)
+		for _, t := range s.Changelogs {
+			all = append(all, t.Name)
+		}
+	}
+	return slices.Values(all)
+}
+
+// Inputs returns the topics that the tasks of a subtopology consume.
+func Inputs(s *records.Subtopology) []string {
+	names := slices.Clone(s.Sources)
+	for _, t := range s.RepartitionSources {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// Index answers questions about a topology without a walk over it. It is immutable.
+type Index struct {
+	Inputs     map[string][]string // by subtopology: the topics that it consumes, each once
+	Changelogs map[string][]string // by subtopology, each topic once; only those with state have an entry
+	Reader     map[string]string   // by topic: the first subtopology that consumes it
+}
+
+// NewIndex returns the index of a topology.
+func NewIndex(subs []records.Subtopology) *Index {
+	x := &Index{Inputs: map[string][]string{}, Changelogs: map[string][]string{}, Reader: map[string]string{}}
+	for _, s := range slices.Backward(subs) {
+		x.Inputs[s.ID] = distinct(Inputs(&s))
+		for _, name := range x.Inputs[s.ID] {
+			x.Reader[name] = s.ID
+		}
+		var changelogs []string
+		for _, t := range s.Changelogs {
+			changelogs = append(changelogs, t.Name)
+		}
+		if changelogs != nil {
+			x.Changelogs[s.ID] = distinct(changelogs)
+		}
+	}
+	return x
+}
+
+// distinct removes repeated names in place, and keeps the order.
+func distinct(names []string) []string {
+	seen := make(map[string]bool, len(names))
+	return slices.DeleteFunc(names, func(name string) bool {
+		repeated := seen[name]
+		seen[name] = true
+		return repeated
+	})
+}

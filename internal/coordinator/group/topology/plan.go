@@ -1,0 +1,176 @@
+package topology
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+	"gregor/internal/javahash"
+)
+
+// Limits for the memory and the time that one small request can claim.
+const (
+	MaxTasks         = 100_000
+	maxSubtopologies = 2_000
+)
+
+// Plan is a topology with the sizes of its topics. It is immutable.
+type Plan struct {
+	Problem    *Status                 // nil: tasks can be assigned
+	Tasks      assign.Sizes            // nil if the existing topics do not allow to say it
+	Partitions map[string]int32        // of each internal topic
+	Missing    []records.InternalTopic // to be created
+}
+
+// Resolve makes the plan. existing returns the number of partitions of a topic, or 0 if it does not exist.
+//
+// The sizes are Kafka's, so that an application can move between the two with its internal topics. Earlier releases of gregor gave some
+// topics other sizes, and ran some topologies that Kafka refuses. Such an application works as well, and must keep running. So if
+// Kafka's rules find a wrong size and the earlier rules find none, the earlier rules decide.
+func Resolve(subs []records.Subtopology, existing func(topic string) int32) (*Plan, error) {
+	if len(subs) > maxSubtopologies {
+		return nil, Invalid(fmt.Sprintf("The topology has more than %d subtopologies. Split the application.", maxSubtopologies))
+	}
+	plan, err := resolve(subs, existing, kafkaRules)
+	if err != nil || !plan.hasWrongSize() {
+		return plan, err
+	}
+	earlier, err := resolve(subs, existing, earlierRules)
+	if err != nil || earlier.hasWrongSize() {
+		return plan, nil
+	}
+	return earlier, nil
+}
+
+func (p *Plan) hasWrongSize() bool {
+	return p.Problem != nil && p.Problem.Code == IncorrectlyPartitioned
+}
+
+// rules says whose sizes a planner computes.
+type rules int8
+
+const (
+	// kafkaRules visit the subtopologies in the order of a Java HashMap of their ids. Once the repartition topics have a first size,
+	// a topic that exists counts with the size that it has.
+	kafkaRules rules = iota
+	// earlierRules visit the subtopologies in the order of the request, and do not look at internal topics until all sizes are known.
+	earlierRules
+)
+
+// planner makes one plan.
+type planner struct {
+	Plan
+	rules    rules
+	subs     []records.Subtopology // in the order in which they are visited
+	existing func(topic string) int32
+
+	isRepartition map[string]bool
+	isFixed       map[string]bool // repartition topics whose size is part of the topology
+	fixedSizes    map[int32]bool  // the sizes with which those count
+}
+
+func resolve(subs []records.Subtopology, existing func(topic string) int32, r rules) (*Plan, error) {
+	p := &planner{Plan: Plan{Partitions: map[string]int32{}}, rules: r, subs: subs, existing: existing}
+	if r == kafkaRules {
+		p.subs = slices.Clone(subs)
+		javahash.Sort(p.subs, func(s records.Subtopology) string { return s.ID })
+	}
+	for _, step := range []func() error{p.checkSources, p.sizeRepartitions, p.copartitionAll, p.sizeTasks, p.findMissing} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+		if p.Problem != nil {
+			break
+		}
+	}
+	plan := p.Plan // a copy, so that the plan does not keep the planner and its metadata in memory
+	return &plan, nil
+}
+
+func (p *planner) checkSources() error {
+	var missing []string
+	for _, s := range p.subs {
+		for _, name := range s.Sources {
+			if p.existing(name) == 0 {
+				missing = append(missing, name)
+			}
+		}
+	}
+	if missing != nil {
+		p.Problem = &Status{MissingSourceTopics, "Source topics " + summary(missing) + " are missing."}
+	}
+	return nil
+}
+
+// size returns the number of partitions with which an input of a subtopology counts, after sizeRepartitions.
+func (p *planner) size(topic string) int32 {
+	if p.rules == earlierRules && p.isRepartition[topic] {
+		return p.Partitions[topic]
+	}
+	if n := p.existing(topic); n > 0 {
+		return n
+	}
+	return p.Partitions[topic]
+}
+
+func (p *planner) wrongSize(format string, args ...any) {
+	p.Problem = &Status{IncorrectlyPartitioned, fmt.Sprintf(format, args...)}
+	p.Tasks = nil
+	p.Missing = nil
+}
+
+// sizeTasks gives each subtopology a task, and each of its changelogs a partition, for each partition of its widest input.
+func (p *planner) sizeTasks() error {
+	p.Tasks = assign.Sizes{}
+	total := int64(0)
+	for _, s := range p.subs {
+		widest := int32(0)
+		for _, name := range Inputs(&s) {
+			widest = max(widest, p.size(name))
+		}
+		total += int64(widest)
+		switch {
+		case widest == 0:
+			return Invalid("No source topics found for subtopology " + s.ID)
+		case p.Tasks[s.ID] != 0:
+			return Invalid("The topology has subtopology " + s.ID + " twice.")
+		case total > MaxTasks:
+			return Invalid(fmt.Sprintf("The topology has more than %d tasks. Split the application.", MaxTasks))
+		}
+		p.Tasks[s.ID] = widest
+		for _, t := range s.Changelogs {
+			// If subtopologies share a changelog, the last decides in Kafka, and the widest did in earlier releases.
+			if p.rules == kafkaRules || widest > p.Partitions[t.Name] {
+				p.Partitions[t.Name] = widest
+			}
+		}
+	}
+	return nil
+}
+
+// findMissing compares the internal topics with those that exist.
+func (p *planner) findMissing() error {
+	missing := map[string]bool{}
+	for _, s := range p.subs {
+		for _, t := range slices.Concat(s.RepartitionSources, s.Changelogs) {
+			if t.Partitions <= 0 {
+				t.Partitions = p.Partitions[t.Name]
+			}
+			switch n := p.existing(t.Name); {
+			case n == t.Partitions || missing[t.Name]:
+			case n == 0:
+				p.Missing = append(p.Missing, t)
+				missing[t.Name] = true
+			default:
+				p.wrongSize("Existing topic %s has different number of partitions: expected %d, found %d", t.Name, t.Partitions, n)
+				return nil
+			}
+		}
+	}
+	if len(missing) > 0 {
+		p.Problem = &Status{MissingInternalTopics, "Internal topics are missing: " + summary(slices.Collect(maps.Keys(missing)))}
+	}
+	return nil
+}

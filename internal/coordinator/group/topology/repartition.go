@@ -1,0 +1,92 @@
+package topology
+
+import (
+	"slices"
+
+	"gregor/internal/coordinator/records"
+)
+
+// sizeRepartitions gives a repartition topic without a size of its own the size of its writer's widest input.
+//
+// Kafka passes over the subtopologies again and again. The first time that it finds one with an input of a known size, it sizes that
+// one's sinks for good, even if another input turns out to be wider later. So the order decides. Here only those visits are made, in
+// the same order: visit number v is that of subtopology v%n in pass v/n.
+func (p *planner) sizeRepartitions() error {
+	p.isRepartition = map[string]bool{}
+	p.isFixed = map[string]bool{}
+	readers := map[string][]int{}
+	for i, s := range p.subs {
+		for _, t := range s.RepartitionSources {
+			readers[t.Name] = append(readers[t.Name], i)
+			p.isRepartition[t.Name] = true
+			if t.Partitions > 0 {
+				p.isFixed[t.Name] = true
+				p.Partitions[t.Name] = t.Partitions
+			}
+		}
+	}
+	n := len(p.subs)
+	var visits []int // ascending
+	hasVisit := make([]bool, n)
+	for i := range p.subs {
+		if p.widestKnownInput(&p.subs[i]) > 0 {
+			visits = append(visits, i)
+			hasVisit[i] = true
+		}
+	}
+	for len(visits) > 0 {
+		now := visits[0]
+		visits = visits[1:]
+		for _, sink := range p.sizeSinks(&p.subs[now%n]) {
+			for _, reader := range readers[sink] {
+				if hasVisit[reader] {
+					continue
+				}
+				next := now + (reader-now%n+n)%n
+				at, _ := slices.BinarySearch(visits, next)
+				visits = slices.Insert(visits, at, next)
+				hasVisit[reader] = true
+			}
+		}
+	}
+	return p.checkRepartitions()
+}
+
+func (p *planner) widestKnownInput(s *records.Subtopology) int32 {
+	widest := int32(0)
+	for _, name := range s.Sources {
+		widest = max(widest, p.existing(name))
+	}
+	for _, t := range s.RepartitionSources {
+		widest = max(widest, p.Partitions[t.Name])
+	}
+	return widest
+}
+
+// sizeSinks sizes the sinks of a subtopology that have no size yet, and returns them.
+func (p *planner) sizeSinks(s *records.Subtopology) (sized []string) {
+	widest := p.widestKnownInput(s)
+	for _, sink := range s.RepartitionSinks {
+		if p.Partitions[sink] == 0 {
+			p.Partitions[sink] = widest
+			sized = append(sized, sink)
+		}
+	}
+	return sized
+}
+
+func (p *planner) checkRepartitions() error {
+	for _, s := range p.subs {
+		for _, sink := range s.RepartitionSinks {
+			if p.Partitions[sink] == 0 {
+				return Invalid("Failed to compute number of partitions for all repartition topics. There may be loops in the topology that cannot be resolved.")
+			}
+		}
+	}
+	for name := range p.isRepartition {
+		if p.Partitions[name] == 0 {
+			return Invalid("Failed to compute number of partitions for all repartition topics, because a repartition source topic is never used as a sink topic.")
+		}
+	}
+	return nil
+}

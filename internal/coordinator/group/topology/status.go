@@ -1,0 +1,39 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Status is what a heartbeat response tells a member about its group. The texts are Kafka's.
+type Status struct {
+	Code   int8
+	Detail string
+}
+
+// The codes of a status.
+const (
+	StaleTopology int8 = iota
+	MissingSourceTopics
+	IncorrectlyPartitioned
+	MissingInternalTopics
+	Shutdown
+	AssignmentDelayed
+	MissingClientTags
+)
+
+// Invalid is the error of a topology that cannot run, whatever topics there are.
+type Invalid string
+
+func (e Invalid) Error() string { return string(e) }
+
+// summary names the first three topics.
+func summary(names []string) string {
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) > 3 {
+		return fmt.Sprintf("%s and %d additional topics", strings.Join(names[:3], ", "), len(names)-3)
+	}
+	return strings.Join(names, ", ")
+}
