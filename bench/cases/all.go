@@ -8,5 +8,5 @@ import (
 
 // All is every case, in the order of the report.
 func All() []harness.Case {
-	return slices.Concat(Produce(), Fetch(), Paired(), Cluster(), Scale(), Groups(), EpochGroups(), Start(), Tools(), Clients())
+	return slices.Concat(Produce(), Fetch(), Paired(), Cluster(), Scale(), Groups(), EpochGroups(), BusyCoordinator(), Start(), Tools(), Clients())
 }

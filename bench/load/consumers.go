@@ -36,6 +36,18 @@ func JoinRequest(group, member, topic string) *kmsg.ConsumerGroupHeartbeatReques
 	}
 }
 
+// heartbeatAfter returns a member's next heartbeat. It confirms the assignment of the response, if that has one.
+func heartbeatAfter(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.ConsumerGroupHeartbeatResponse) *kmsg.ConsumerGroupHeartbeatRequest {
+	next := &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: req.Group, MemberID: req.MemberID, MemberEpoch: resp.MemberEpoch, RebalanceTimeoutMillis: -1}
+	if resp.Assignment != nil {
+		next.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		for _, t := range resp.Assignment.Topics {
+			next.Topics = append(next.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic(t))
+		}
+	}
+	return next
+}
+
 // Heartbeat sends a heartbeat, again while the coordinator is loading.
 func (c *Conn) Heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
 	for tries := 0; ; tries++ {
@@ -114,12 +126,12 @@ func (g *Consumers) member(ctx context.Context, c *Conn, id string) error {
 		if err != nil || req.MemberEpoch < 0 {
 			return err
 		}
-		req = &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: g.Name, MemberID: id, MemberEpoch: resp.MemberEpoch, RebalanceTimeoutMillis: -1}
+		req = heartbeatAfter(req, resp)
 		if resp.Assignment != nil {
 			g.mu.Lock()
-			req.Topics, g.owned[id] = []kmsg.ConsumerGroupHeartbeatRequestTopic{}, 0
-			for _, t := range resp.Assignment.Topics {
-				req.Topics, g.owned[id] = append(req.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic(t)), len(t.Partitions)
+			g.owned[id] = 0
+			for _, t := range req.Topics {
+				g.owned[id] += len(t.Partitions)
 			}
 			g.mu.Unlock()
 			continue
