@@ -43,6 +43,8 @@ func (n *Node) newReplicas() {
 				n.broker.transactions.Resigned(partition, epoch)
 			}
 		},
+		// The transaction coordinator loads again in each epoch, as in Kafka: its markers carry the epoch, and an old one may be fenced.
+		SpansEpochs: func(topic string) bool { return topic == group.Topic || topic == sharestate.Topic },
 		Alter:       n.alterPartition,
 		AssignDirs:  n.assignReplicasToDirs,
 		ReportLogs:  n.reportLogs,

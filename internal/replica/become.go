@@ -45,34 +45,54 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 // becomeLeader begins a leader epoch. The log stores the start of the epoch before its first append, so that followers find it
 // even if nothing is written in it.
 func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
+	p.epochMu.Lock()
+	defer p.epochMu.Unlock()
 	l := p.log.Load()
-	p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
+	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
+	goesOn := previous != nil && previous.log.load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
+	if !goesOn {
+		p.announceEnd(m, previous)
+	}
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
+		if goesOn {
+			p.announceEnd(m, previous)
+		}
 		return
 	}
 	p.acceptHole(m, l)
 	ld := newLeader(p, l, mp)
+	if goesOn {
+		ld.leadership = previous.leadership
+		ld.leadership.newest.Store(ld)
+	}
 	p.swap(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 	ld.advance()
-	if m.o.OnLeader != nil {
+	if !goesOn && m.o.OnLeader != nil {
 		m.o.OnLeader(p.topic, p.index, ld.epoch, p)
 	}
 }
 
 // resign ends the current role and starts the next one.
-func (p *Partition) resign(m *Manager, next *role) {
+func (p *Partition) resign(m *Manager, next *role) { p.announceEnd(m, p.endRole(m, next)) }
+
+// endRole is resign without the call of OnResign. It returns the leader of the old role, or nil.
+func (p *Partition) endRole(m *Manager, next *role) *leader {
 	old := p.swap(next)
 	if old.follower != nil {
 		m.followers.leave(old.follower)
 	}
-	if old.leader == nil {
-		return
+	if old.leader != nil {
+		old.leader.resign()
 	}
-	old.leader.resign()
-	if m.o.OnResign != nil {
-		m.o.OnResign(p.topic, p.index, old.leader.epoch)
+	return old.leader
+}
+
+// announceEnd calls OnResign for a leader that has resigned, unless that is nil.
+func (p *Partition) announceEnd(m *Manager, resigned *leader) {
+	if resigned != nil && m.o.OnResign != nil {
+		m.o.OnResign(p.topic, p.index, resigned.epoch)
 	}
 }
 

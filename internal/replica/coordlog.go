@@ -1,45 +1,74 @@
 package replica
 
 import (
+	"sync/atomic"
+
 	"gregor/internal/log"
 )
 
-// CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic, in one leader epoch.
-type CoordinatorLog struct {
-	p  *Partition
-	ld *leader // nil: this broker did not lead
+// leadership is a sequence of leader epochs between which this replica had no other role. It has one epoch, unless
+// Options.SpansEpochs allows more.
+//
+// A coordinator may keep its state for a whole leadership, because that state still is what a replay of the log would give. Only
+// a follower truncates its log or takes records from another broker, and this replica was no follower in between. That also holds
+// if the metadata skipped an epoch in which another broker led. What that broker wrote is not in this log, and this log is now the
+// one that counts: either nothing was committed meanwhile, because this replica stayed in sync without fetching, or the election
+// was unclean. In both cases the other broker truncates its log.
+type leadership struct {
+	newest atomic.Pointer[leader]
 }
 
-// CoordinatorLog returns the log in the current leader epoch.
-func (p *Partition) CoordinatorLog() CoordinatorLog { return CoordinatorLog{p, p.role.Load().leader} }
+// CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic, during one leadership.
+type CoordinatorLog struct {
+	p          *Partition
+	leadership *leadership // nil: this broker did not lead
+	firstEpoch int32
+}
 
-// Append appends batches as the leader of an epoch, with the same requirement for the ISR as acks=all. It returns the last
-// offset.
-func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error) {
-	info, err := c.p.Append(batch, AcksAll, leaderEpoch, log.Coordinator)
+// CoordinatorLog returns the log in the current leadership.
+func (p *Partition) CoordinatorLog() CoordinatorLog {
+	ld := p.role.Load().leader
+	if ld == nil {
+		return CoordinatorLog{p: p}
+	}
+	return CoordinatorLog{p: p, leadership: ld.leadership, firstEpoch: ld.epoch}
+}
+
+// append appends with the same requirement for the ISR as acks=all. The epoch in which the coordinator got the log stands for all
+// later epochs of the leadership.
+func (c CoordinatorLog) append(leaderEpoch int32, a appending) (lastOffset int64, err error) {
+	c.p.epochMu.RLock()
+	defer c.p.epochMu.RUnlock()
+	if c.leadership != nil && leaderEpoch == c.firstEpoch {
+		leaderEpoch = c.leadership.newest.Load().epoch
+	}
+	info, err := c.p.append(AcksAll, leaderEpoch, a)
 	return info.LastOffset, err
+}
+
+// Append appends batches as the leader of an epoch. It returns the last offset.
+func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error) {
+	return c.AppendGuarded(leaderEpoch, batch, log.Unverified)
 }
 
 // AppendGuarded is Append for transactional batches, with the guard from [Manager.Verify], or log.Unverified without
 // verification.
 func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard log.Guard) (lastOffset int64, err error) {
-	info, err := c.p.AppendGuarded(batch, AcksAll, leaderEpoch, log.Coordinator, guard)
-	return info.LastOffset, err
+	return c.append(leaderEpoch, appending{records: batch, origin: log.Coordinator, guard: guard})
 }
 
 // AppendMarker ends a producer's transaction in this partition.
 func (c CoordinatorLog) AppendMarker(leaderEpoch int32, m log.Marker) (lastOffset int64, err error) {
-	info, err := c.p.AppendMarker(m, leaderEpoch)
-	return info.LastOffset, err
+	return c.append(leaderEpoch, appending{marker: &m})
 }
 
-// Committed returns the high watermark. After the end of the epoch it returns the last value of the epoch: another leader may
-// have truncated and extended the log, so the current high watermark says nothing about earlier appends.
+// Committed returns the high watermark. After the end of the leadership it returns its last value: another leader may have
+// truncated and extended the log, so the current high watermark says nothing about earlier appends.
 func (c CoordinatorLog) Committed() int64 {
-	if c.ld == nil {
+	if c.leadership == nil {
 		return 0
 	}
-	return c.ld.highWatermark()
+	return c.leadership.newest.Load().highWatermark()
 }
 
 // OnCommitted sets a function that is called with each new high watermark while this broker leads; nil removes it.

@@ -17,6 +17,8 @@ type leader struct {
 	epoch int32
 	start int64 // log end when the epoch began
 
+	leadership *leadership
+
 	mu             sync.Mutex
 	partitionEpoch int32
 	replicas       []int32
@@ -62,6 +64,8 @@ func (ld *leader) do(c *effects) {
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
 	ld.log.store(l)
+	ld.leadership = &leadership{}
+	ld.leadership.newest.Store(ld)
 	ld.update(m)
 	return ld
 }

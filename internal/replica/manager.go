@@ -68,6 +68,9 @@ type Options struct {
 	// for several, and before Publish returns. They must return soon.
 	OnLeader func(topic string, partition, epoch int32, p *Partition)
 	OnResign func(topic string, partition, epoch int32)
+	// SpansEpochs reports whether the leadership of a topic's partitions goes on when a new leader epoch has the same leader. Then
+	// neither OnResign nor OnLeader is called, and a [CoordinatorLog] stays valid. nil: for no topic.
+	SpansEpochs func(topic string) bool
 
 	// Alter sends the active controller a change of ISRs (KIP-497). done is called exactly once, on any goroutine, perhaps
 	// before Alter returns. nil: ISRs stay as in the metadata.

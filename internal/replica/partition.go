@@ -25,6 +25,10 @@ type Partition struct {
 	configMu sync.Mutex // held to change config or log, so that the log has the newest config
 	config   atomic.Pointer[TopicConfig]
 
+	// epochMu is held for reading by an append of a coordinator, and for writing while a leader epoch begins. So the coordinator
+	// never meets the moment without a leader between two epochs of one leadership.
+	epochMu sync.RWMutex
+
 	roleMu  sync.RWMutex // held for reading by an append, for writing by a change of role
 	role    atomic.Pointer[role]
 	log     atomic.Pointer[log.Log] // nil while its directory is offline
