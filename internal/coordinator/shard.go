@@ -249,17 +249,18 @@ func (s *Shard[E, R]) serve() error {
 			return nil
 		default:
 		}
+		// Events go before timers, and the clock is read before the inbox. So a heartbeat that has arrived by a deadline counts,
+		// however long it has waited.
 		now := s.clock.Now()
-		if err := s.tick(now, &out); err != nil {
+		if err := s.decide(s.takeInbox(), now, &out); err != nil {
 			return err
 		}
-		if err := s.decide(s.takeInbox(), now, &out); err != nil {
+		if err := s.tick(now, &out); err != nil {
 			return err
 		}
 		if err := s.flush(now); err != nil {
 			return err
 		}
-		s.advance()
 		s.replies.expire(now.MonotonicMs)
 		s.setAlarm()
 		select {
@@ -272,14 +273,27 @@ func (s *Shard[E, R]) serve() error {
 	}
 }
 
-// maxTicks limits how long many due timers can delay events.
-const maxTicks = 1000
+// Limits for how long many due timers can delay events.
+const (
+	maxTicks    = 1000
+	tickSliceMs = 2
+)
 
+// tick runs the timers that are due at now. It stops after tickSliceMs, or after as long as the events of this turn took if that is
+// longer: neither timers nor events can starve the others.
 func (s *Shard[E, R]) tick(now clock.Time, out *Effects[R]) error {
-	for range maxTicks {
+	var stopMs int64
+	for ticks := range maxTicks {
 		at, ok := s.machine.Deadline()
 		if !ok || at > now.MonotonicMs {
 			return nil
+		}
+		clockMs := s.clock.MonotonicMs()
+		if ticks == 0 {
+			stopMs = clockMs + max(tickSliceMs, clockMs-now.MonotonicMs)
+		}
+		if clockMs >= stopMs {
+			break
 		}
 		out.reset()
 		s.machine.Tick(now, out)
@@ -382,15 +396,15 @@ func (s *Shard[E, R]) stage(records []Record) error {
 
 // flush appends everything decided since the last flush as one batch.
 func (s *Shard[E, R]) flush(now clock.Time) error {
-	s.replies.setDeadline(now.MonotonicMs + s.options.WriteTimeoutMs())
-	if s.batch.size == 0 {
-		return nil
+	if s.batch.size > 0 {
+		last, err := s.log.Append(s.leaderEpoch, s.batch.encode(now.WallMs))
+		if err != nil {
+			return err
+		}
+		s.batch.appended(last + 1)
 	}
-	last, err := s.log.Append(s.leaderEpoch, s.batch.encode(now.WallMs))
-	if err != nil {
-		return err
-	}
-	s.batch.appended(last + 1)
+	// The timeout is for the followers, so it begins when they can fetch the records.
+	s.replies.setDeadline(s.clock.MonotonicMs() + s.options.WriteTimeoutMs())
 	// If the log has no followers, its high watermark has already moved.
 	s.advance()
 	return nil

@@ -1,0 +1,199 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/test/kit"
+)
+
+// step is an event of scripted: the decision itself.
+type step func(m *scripted, t Token, out *Effects[int])
+
+// scripted is a machine whose events say what it does.
+type scripted struct {
+	Machine[step, int] // for the methods that the tests do not use
+
+	dueMs  int64 // of its timer; 0: none
+	nowMs  int64
+	onTick func()
+}
+
+func (m *scripted) Apply(int64, Record)               {}
+func (m *scripted) Committed(int64)                   {}
+func (m *scripted) Elected(clock.Time, *Effects[int]) {}
+func (m *scripted) Deadline() (int64, bool)           { return m.dueMs, m.dueMs != 0 }
+func (m *scripted) Tick(clock.Time, *Effects[int])    { m.onTick() }
+
+func (m *scripted) Decide(t Token, e step, now clock.Time, out *Effects[int]) {
+	m.nowMs = now.MonotonicMs
+	e(m, t, out)
+}
+
+// scriptedShard is one partition with a scripted machine. It keeps a list of what has happened.
+type scriptedShard struct {
+	*Runtime[step, int]
+	t   *testing.T
+	log *memoryLog
+
+	mu       sync.Mutex
+	happened []string
+}
+
+func withScriptedShard(t *testing.T, f func(s *scriptedShard)) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := &scriptedShard{t: t, log: &memoryLog{}}
+		s.Runtime = NewRuntime(Options[step, int]{
+			New:            func(int32) Machine[step, int] { return &scripted{} },
+			MaxBatchBytes:  func() int { return 4096 },
+			WriteTimeoutMs: func() int64 { return 5000 },
+		})
+		defer s.Close()
+		s.jobs.short.maxWorkers = 1
+		s.jobs.long.maxWorkers = 1
+		s.Elected(0, 1, s.log)
+		synctest.Wait()
+		f(s)
+	})
+}
+
+func (s *scriptedShard) note(what string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.happened = append(s.happened, what)
+}
+
+// want checks what has happened since the last call.
+func (s *scriptedShard) want(want ...string) {
+	s.t.Helper()
+	synctest.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Equal(s.happened, want) {
+		s.t.Errorf("got %q, want %q", s.happened, want)
+	}
+	s.happened = nil
+}
+
+// do makes a decision and answers it. It notes an error.
+func (s *scriptedShard) do(decide func(*scripted, *Effects[int])) {
+	event := func(m *scripted, t Token, out *Effects[int]) {
+		decide(m, out)
+		out.Reply(t, 0)
+	}
+	s.Submit(0, event, func(_ int, err error) {
+		if err != nil {
+			s.note(err.Error())
+		}
+	})
+	synctest.Wait()
+}
+
+// start starts a job. When its result reaches the machine, name is noted.
+func (s *scriptedShard) start(name string, cost int64, run func(context.Context)) {
+	s.do(func(_ *scripted, out *Effects[int]) {
+		out.Start(Job{Cost: cost, Run: func(ctx context.Context) any {
+			run(ctx)
+			return step(func(*scripted, Token, *Effects[int]) { s.note(name) })
+		}})
+	})
+}
+
+func atOnce(context.Context)         {}
+func forASecond(context.Context)     { time.Sleep(time.Second) }
+func untilDropped(c context.Context) { <-c.Done() }
+
+func TestLongJobDelaysNeitherRequestsNorShortJobs(t *testing.T) {
+	withScriptedShard(t, func(s *scriptedShard) {
+		s.start("long", MaxShortJobCost+1, forASecond)
+		s.start("short", MaxShortJobCost, atOnce)
+		s.do(func(*scripted, *Effects[int]) { s.note("request") })
+		s.want("short", "request")
+		time.Sleep(time.Second)
+		s.want("long")
+	})
+}
+
+func TestCheapJobsGoFirstButStarveNoCostlyOne(t *testing.T) {
+	withScriptedShard(t, func(s *scriptedShard) {
+		s.start("cheap", 10, forASecond)
+		s.start("costly", 30, forASecond)
+		for range 4 { // a cheap job always waits
+			s.start("cheap", 10, forASecond)
+			time.Sleep(time.Second)
+			synctest.Wait()
+		}
+		time.Sleep(time.Minute)
+		s.want("cheap", "cheap", "cheap", "costly", "cheap", "cheap")
+	})
+}
+
+func TestResultOfAJobNeverReachesAnotherMachine(t *testing.T) {
+	withScriptedShard(t, func(s *scriptedShard) {
+		s.start("slow to notice", 1, forASecond)
+		s.start("queued", 1, func(context.Context) { s.note("ran after its machine was dropped") })
+		s.start("running", MaxShortJobCost+1, untilDropped)
+		s.log.fail(1)
+		s.do(func(_ *scripted, out *Effects[int]) { out.Append(number(1)) })
+		time.Sleep(time.Minute)
+		s.want(ErrAppend.Error())
+		s.start("of the new machine", MaxShortJobCost+1, atOnce)
+		s.want("of the new machine")
+		s.start("ended by Close", 1, untilDropped)
+	})
+}
+
+func TestEventThatCameBeforeADeadlineGoesBeforeItsTimer(t *testing.T) {
+	withScriptedShard(t, func(s *scriptedShard) {
+		s.do(func(m *scripted, _ *Effects[int]) {
+			m.dueMs = m.nowMs + 1000
+			m.onTick = func() {
+				m.dueMs = 0
+				s.note("timer")
+			}
+			time.Sleep(time.Minute)
+		})
+		s.do(func(*scripted, *Effects[int]) { s.note("heartbeat") })
+		time.Sleep(time.Minute)
+		s.want("heartbeat", "timer")
+	})
+}
+
+func TestEventsAreHandledBetweenSlowTimers(t *testing.T) {
+	withScriptedShard(t, func(s *scriptedShard) {
+		s.do(func(m *scripted, _ *Effects[int]) {
+			m.dueMs = m.nowMs
+			ticks := 0
+			m.onTick = func() {
+				time.Sleep(tickSliceMs * time.Millisecond)
+				s.note("timer")
+				ticks++
+				if ticks == 3 {
+					m.dueMs = 0
+				}
+			}
+		})
+		s.do(func(*scripted, *Effects[int]) { s.note("request") })
+		time.Sleep(time.Second)
+		s.want("timer", "request", "timer", "timer")
+	})
+}
+
+func TestSlowDecisionDoesNotUseUpTheWriteTimeout(t *testing.T) {
+	withScriptedShard(t, func(s *scriptedShard) {
+		s.log.hold()
+		s.do(func(_ *scripted, out *Effects[int]) {
+			out.Append(number(1))
+			time.Sleep(time.Minute)
+		})
+		time.Sleep(time.Minute + 4999*time.Millisecond)
+		s.want()
+		time.Sleep(time.Millisecond)
+		s.want(ErrTimeout.Error())
+	})
+}
