@@ -22,10 +22,11 @@ type Machine struct {
 	config func() Config
 	logger *slog.Logger
 
-	txns    map[string]*transaction
-	ongoing map[string]*transaction // transactions in state Ongoing
-	abortAt int64                   // next check for transactions that have timed out; 0: not elected yet
-	expire  expiry
+	txns     map[string]*transaction
+	ongoing  map[string]*transaction // transactions in state Ongoing
+	abortAt  int64                   // next check for transactions that have timed out; 0: not elected yet
+	aborting round
+	expire   expiry
 
 	now clock.Time                  // of the current or the last decision
 	out *coordinator.Effects[Reply] // only set during a decision

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"maps"
 	"slices"
 
 	"gregor/internal/clock"
@@ -25,47 +24,67 @@ func (t *transaction) loadedAt(now clock.Time) {
 	t.updatedMs = now.MonotonicOf(min(t.updateMs, now.WallMs))
 }
 
+// round is a check that handles many transactional ids in several decisions.
+type round struct {
+	remaining []string // ids that were due when the round began
+}
+
+// step handles the next ids of a round, or begins one, and reports whether the round has ended. Only the ids that are due are
+// sorted, and only once. due is asked again before handle, because other events happen between two steps.
+func (r *round) step(all map[string]*transaction, due func(*transaction) bool, handle func(*transaction)) (ended bool) {
+	if len(r.remaining) == 0 {
+		for id, t := range all {
+			if due(t) {
+				r.remaining = append(r.remaining, id)
+			}
+		}
+		slices.Sort(r.remaining)
+	}
+	n := min(len(r.remaining), maxPerStep)
+	for _, id := range r.remaining[:n] {
+		if t := all[id]; t != nil && due(t) {
+			handle(t)
+		}
+	}
+	r.remaining = r.remaining[n:]
+	if len(r.remaining) > 0 {
+		return false
+	}
+	r.remaining = nil
+	return true
+}
+
 // abortTimedOut aborts transactions that have been open for longer than their timeout. It may take several decisions.
 func (m *Machine) abortTimedOut() {
 	m.out.Divisible = true
-	for _, id := range slices.Sorted(maps.Keys(m.ongoing)) {
-		t := m.ongoing[id]
-		if t.startedMs+int64(t.timeoutMs) >= m.now.MonotonicMs {
-			continue
-		}
-		if len(m.out.Records) >= maxPerStep {
-			return // and continue at once
-		}
-		m.logger.Info("aborting a transaction that has timed out", "transactional_id", id, "producer_id", t.producerID, "epoch", t.epoch,
+	timedOut := func(t *transaction) bool { return t.startedMs+int64(t.timeoutMs) < m.now.MonotonicMs }
+	abort := func(t *transaction) {
+		m.logger.Info("aborting a transaction that has timed out", "transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch,
 			"timeoutMs", t.timeoutMs, "partitions", len(t.partitions))
 		m.fence(t)
 	}
-	m.abortAt = m.now.MonotonicMs + m.config().AbortIntervalMs
+	if m.aborting.step(m.ongoing, timedOut, abort) {
+		m.abortAt = m.now.MonotonicMs + m.config().AbortIntervalMs
+	}
 }
 
-// expiry is a round over all ids that looks for unused ones.
+// expiry is the check for unused ids.
 type expiry struct {
-	at        int64
-	remaining []string // ids that the current round has not looked at yet
+	at int64
+	round
 }
 
 // expireUnused deletes ids that no producer has used for transactional.id.expiration.ms. It may take several
 // decisions.
 func (m *Machine) expireUnused() {
 	m.out.Divisible = true
-	if len(m.expire.remaining) == 0 {
-		m.expire.remaining = slices.Sorted(maps.Keys(m.txns))
-	}
 	oldest := m.now.MonotonicMs - m.config().IDExpirationMs
-	for len(m.expire.remaining) > 0 && len(m.out.Records) < maxPerStep {
-		id := m.expire.remaining[0]
-		m.expire.remaining = m.expire.remaining[1:]
-		if t := m.txns[id]; t != nil && t.state.mayExpire() && t.updatedMs <= oldest {
-			m.logger.Debug("transactional id expired", "transactional_id", id)
-			m.out.Append(tombstone(id))
-		}
+	unused := func(t *transaction) bool { return t.state.mayExpire() && t.updatedMs <= oldest }
+	remove := func(t *transaction) {
+		m.logger.Debug("transactional id expired", "transactional_id", t.id)
+		m.out.Append(tombstone(t.id))
 	}
-	if len(m.expire.remaining) == 0 {
+	if m.expire.step(m.txns, unused, remove) {
 		m.expire.at = m.now.MonotonicMs + m.config().ExpireIntervalMs
 	}
 }
