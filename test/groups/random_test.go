@@ -48,7 +48,7 @@ type randomHistory struct {
 	rng    *rand.Rand
 	actors []*actor
 	// both is the preference of every member that offers two protocols. With different preferences the vote would be tied, and
-	// Kafka decides a tie by the order of a hash table, where gregor asks the oldest member.
+	// the recorded answers have no ties.
 	both []string
 }
 

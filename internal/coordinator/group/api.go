@@ -38,7 +38,7 @@ func (s *Service) JoinGroup(c Caller, req *kmsg.JoinGroupRequest, done func(*kms
 	case req.SessionTimeoutMillis < config.MinSessionTimeoutMs, req.SessionTimeoutMillis > config.MaxSessionTimeoutMs:
 		done(refuse(kerr.InvalidSessionTimeout))
 		return
-	case !memberIDFits(c, req):
+	case !memberIDFits(c, req), len(req.Protocols) > maxProtocols:
 		done(refuse(kerr.InvalidRequest))
 		return
 	}

@@ -27,7 +27,7 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	}
 	r := kmsg.NewPtrOffsetCommitResponse()
 	r.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
-	size := 0
+	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		rt := &r.Topics[i]
@@ -43,13 +43,13 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 				continue
 			}
 			size += bytes
+			if size > maxBytes { // at once: each record repeats the group id, so all may be a thousand times the request
+				m.out.Records = m.out.Records[:0]
+				m.out.ReplyNow(t, refuseCommit(req, kerr.InvalidCommitOffsetSize))
+				return
+			}
 			m.out.Append(record)
 		}
-	}
-	if size > m.maxRecordBytes() {
-		m.out.Records = m.out.Records[:0]
-		m.out.ReplyNow(t, refuseCommit(req, kerr.InvalidCommitOffsetSize))
-		return
 	}
 	m.out.Reply(t, r)
 }

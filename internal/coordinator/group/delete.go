@@ -1,7 +1,6 @@
 package group
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,16 +19,17 @@ type deletion struct {
 // deleteGroups deletes empty groups and all their offsets.
 func (m *Machine) deleteGroups(t coordinator.Token, req *kmsg.DeleteGroupsRequest) {
 	r := deletion{DeleteGroupsResponse: kmsg.NewPtrDeleteGroupsResponse()}
-	m.out.Divisible = true
-	for _, id := range req.Groups {
+	visit := func(i int) int {
+		m.out.Divisible = true
 		rg := kmsg.NewDeleteGroupsResponseGroup()
-		rg.Group = id
-		if err := m.deleteGroup(id, &r.work); err != nil {
+		rg.Group = req.Groups[i]
+		if err := m.deleteGroup(rg.Group, &r.work); err != nil {
 			rg.ErrorCode = err.Code
 		}
 		r.Groups = append(r.Groups, rg)
+		return 0
 	}
-	m.out.Reply(t, r)
+	m.inSteps(len(req.Groups), visit, func() { m.out.Reply(t, r) })
 }
 
 func (m *Machine) deleteGroup(id string, work *[]Work) *kerr.Error {
@@ -72,32 +72,27 @@ func (m *Machine) forget(id string) {
 	}
 }
 
-// places returns the partitions for which the group has offsets, committed or in an open transaction. If topics is
-// not nil, only those topics count.
-func (m *Machine) places(g *group, topics []string) []place {
-	found := map[place]struct{}{}
-	named := make(map[string]bool, len(topics))
-	for _, topic := range topics {
-		named[topic] = true
-	}
-	wanted := func(topic string) bool { return topics == nil || named[topic] }
+// places returns the partitions for which the group has offsets, committed or in an open transaction. If wanted is not nil, only
+// the topics that it accepts count.
+func (m *Machine) places(g *group, wanted func(topic string) bool) []place {
+	var found []place
 	for topic, partitions := range m.offsets[g.id] {
-		if wanted(topic) {
-			for p, s := range partitions {
-				if s.latest != nil {
-					found[place{g.id, topic, p}] = struct{}{}
-				}
+		if wanted != nil && !wanted(topic) {
+			continue
+		}
+		for p, s := range partitions {
+			if s.latest != nil {
+				found = append(found, place{g.id, topic, p})
 			}
 		}
 	}
-	for producer := range g.openTxn {
-		for p := range m.transactions[producer] {
-			if p.group == g.id && wanted(p.topic) {
-				found[p] = struct{}{}
-			}
+	for p := range m.inTransactions[g.id] {
+		if wanted == nil || wanted(p.topic) {
+			found = append(found, p)
 		}
 	}
-	return slices.SortedFunc(maps.Keys(found), place.compare)
+	slices.SortFunc(found, place.compare)
+	return slices.Compact(found)
 }
 
 // deleteOffsets deletes offsets of topics that no member reads.
@@ -115,6 +110,7 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 	}
 	m.out.Divisible = true
 	reads := m.reads(g)
+	deleted := map[place]bool{} // four bytes that name a partition again must not cause another record
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		rt := kmsg.NewOffsetDeleteResponseTopic()
@@ -124,10 +120,13 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 			rp := kmsg.NewOffsetDeleteResponseTopicPartition()
 			rp.Partition = topic.Partitions[j].Partition
 			s := m.offsets[g.id].get(topic.Topic, rp.Partition)
+			p := place{g.id, topic.Topic, rp.Partition}
 			switch {
 			case read:
 				rp.ErrorCode = kerr.GroupSubscribedToTopic.Code
+			case deleted[p]:
 			case s != nil && s.latest != nil || m.inOpenTxn(g, topic.Topic, rp.Partition):
+				deleted[p] = true
 				m.out.Append(offsetTombstone(g.id, topic.Topic, rp.Partition))
 			}
 			rt.Partitions = append(rt.Partitions, rp)
@@ -135,14 +134,4 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 		r.Topics = append(r.Topics, rt)
 	}
 	m.out.Reply(t, r)
-}
-
-// topicsDeleted deletes the offsets of deleted topics. A later topic with the same name is a different one.
-func (m *Machine) topicsDeleted(topics []string) {
-	m.out.Divisible = true
-	for _, id := range slices.Sorted(maps.Keys(m.groups)) {
-		for _, p := range m.places(m.groups[id], topics) {
-			m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
-		}
-	}
 }

@@ -1,8 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,10 +18,12 @@ const describeNotFoundFrom = 6
 
 func (m *Machine) describeGroups(t coordinator.Token, c Caller, req *kmsg.DescribeGroupsRequest) {
 	r := kmsg.NewPtrDescribeGroupsResponse()
-	for _, id := range req.Groups {
-		r.Groups = append(r.Groups, m.describe(id, c.Version))
+	visit := func(i int) int {
+		described := m.describe(req.Groups[i], c.Version)
+		r.Groups = append(r.Groups, described)
+		return len(described.Members)
 	}
-	m.out.ReplyNow(t, r)
+	m.inSteps(len(req.Groups), visit, func() { m.out.ReplyNow(t, r) })
 }
 
 func (m *Machine) describe(id string, version int16) kmsg.DescribeGroupsResponseGroup {
@@ -60,10 +60,9 @@ func (m *Machine) describe(id string, version int16) kmsg.DescribeGroupsResponse
 	return r
 }
 
-// listGroups lists the groups of this partition that match the filters. Filters ignore upper and lower case. An
-// unknown name matches nothing.
+// listGroups lists the groups of this partition that match the filters, classic groups first.
 func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
-	r := kmsg.NewPtrListGroupsResponse()
+	// Filters ignore upper and lower case. An unknown name matches nothing.
 	states, types := map[string]bool{}, map[string]bool{}
 	for _, s := range req.StatesFilter {
 		states[strings.ToLower(strings.ReplaceAll(strings.TrimSpace(s), "_", ""))] = true // Kafka trims states but not types
@@ -71,22 +70,31 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 	for _, s := range req.TypesFilter {
 		types[strings.ToLower(s)] = true
 	}
-	add := func(id, kind, protocolType string, state string) {
-		if len(types) > 0 && !types[strings.ToLower(kind)] || len(states) > 0 && !states[strings.ToLower(state)] {
-			return
-		}
+	wanted := func(filter map[string]bool, name string) bool {
+		return len(filter) == 0 || filter[strings.ToLower(name)]
+	}
+	var classic, others []kmsg.ListGroupsResponseGroup
+	visit := func(id string) (work int) {
 		rg := kmsg.NewListGroupsResponseGroup()
-		rg.Group, rg.ProtocolType, rg.GroupState, rg.GroupType = id, protocolType, state, kind
-		r.Groups = append(r.Groups, rg)
-	}
-	for _, id := range slices.Sorted(maps.Keys(m.groups)) {
-		if m.epochGroups[id] == nil {
-			add(id, typeName, m.groups[id].live.protocolType, m.groups[id].live.state.String())
+		rg.Group = id
+		list := &classic
+		switch g, e := m.groups[id], m.epochGroups[id]; {
+		case e != nil:
+			rg.GroupType, rg.ProtocolType, rg.GroupState = e.kind.String(), e.kind.String(), m.state(e)
+			list, work = &others, len(e.members)
+		case g != nil:
+			rg.GroupType, rg.ProtocolType, rg.GroupState = typeName, g.live.protocolType, g.live.state.String()
+		default:
+			return 0
 		}
+		if wanted(types, rg.GroupType) && wanted(states, rg.GroupState) {
+			*list = append(*list, rg)
+		}
+		return work
 	}
-	for _, id := range slices.Sorted(maps.Keys(m.epochGroups)) {
-		g := m.epochGroups[id]
-		add(id, g.kind.String(), g.kind.String(), m.state(g))
-	}
-	m.out.ReplyNow(t, r)
+	m.forEachGroup(visit, func() {
+		r := kmsg.NewPtrListGroupsResponse()
+		r.Groups = append(classic, others...)
+		m.out.ReplyNow(t, r)
+	})
 }

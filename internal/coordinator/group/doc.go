@@ -10,11 +10,12 @@
 //
 //	service.go, api.go, spread.go                             the methods for request handlers
 //	machine.go, event.go, timers.go, jobs.go                  the state machine
-//	group.go, member.go, state.go                             a classic group, its members, its valid states
+//	stalls.go, steps.go                                       time that the event loop lost; work that takes several decisions
+//	group.go, member.go, join_order.go, state.go              a classic group, its members, its valid states
 //	join.go, sync.go, heartbeat.go, leave.go                  requests of members
 //	rebalance.go, protocol.go, static.go                      rebalances, the choice of an assignor, static members
 //	commit.go, txncommit.go, fetch.go, offsets.go, expire.go  committed offsets
-//	describe.go, delete.go                                    requests of administrators
+//	describe.go, delete.go, deleted_topics.go                 requests of administrators
 //	records.go                                                stored offsets and classic groups
 //	epoch_*.go, settings.go, work.go, failure.go              what epoch groups have in common; start with epoch_group.go
 //	topic_changes.go                                          which topics have changed lately

@@ -1,34 +1,20 @@
 package group
 
-import (
-	"maps"
-	"slices"
-)
-
-// maxTombstones is how many tombstones one decision of an expiry round writes.
-const maxTombstones = 1000
-
 // scheduleExpiry schedules a round over all groups. Later rounds follow every offsets.retention.check.interval.ms.
 func (m *Machine) scheduleExpiry(at int64) { m.timers.schedule(&m.expiry, at, m.expire) }
 
 // expire deletes expired offsets, and empty groups without offsets. A round may take several decisions.
 func (m *Machine) expire() {
-	if len(m.expiring) == 0 {
-		m.expiring = sortedSet(slices.AppendSeq(slices.Collect(maps.Keys(m.groups)), maps.Keys(m.epochGroups)))
-	}
-	m.out.Divisible = true
-	for len(m.expiring) > 0 && len(m.out.Records) < maxTombstones {
-		id := m.expiring[0]
-		m.expiring = m.expiring[1:]
-		if g, e := m.offsetsOf(id), m.epochGroups[id]; g != nil && (e == nil || e.kind != Share) { // share groups do not expire
-			m.expireGroup(g)
+	visit := func(id string) int {
+		g, e := m.offsetsOf(id), m.epochGroups[id]
+		if g == nil || e != nil && e.kind == Share { // share groups do not expire
+			return 0
 		}
+		m.out.Divisible = true
+		m.expireGroup(g)
+		return m.offsets[id].count()
 	}
-	if len(m.expiring) > 0 {
-		m.scheduleExpiry(m.now)
-	} else {
-		m.scheduleExpiry(m.now + m.config().OffsetsRetentionCheckMs)
-	}
+	m.forEachGroup(visit, func() { m.scheduleExpiry(m.now + m.config().OffsetsRetentionCheckMs) })
 }
 
 func (m *Machine) expireGroup(g *group) {
@@ -58,7 +44,7 @@ func (m *Machine) expireGroup(g *group) {
 // retentionNowMs returns the time that the stored timestamps of offsets are compared with. That is the wall clock, but not later
 // than it would be without steps since the election: a clock that is set forward by mistake must not delete offsets.
 func (m *Machine) retentionNowMs() int64 {
-	return min(m.wallMs, m.electedAt.WallMs+m.now-m.electedAt.MonotonicMs)
+	return min(m.wallMs, m.electedAt.WallMs+m.now+m.stalls.lostMs-m.electedAt.MonotonicMs)
 }
 
 // retainedSince returns when the retention time of the group's offsets started (KIP-211): when the group became

@@ -20,14 +20,22 @@ import (
 func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest) {
 	r := kmsg.NewPtrOffsetFetchResponse()
 	f := fetchingOffsets{Machine: m, stable: req.RequireStable}
-	for i := range req.Groups {
-		r.Groups = append(r.Groups, f.group(&req.Groups[i]))
+	reply := func() {
+		if req.RequireStable {
+			m.out.Reply(t, r)
+		} else {
+			m.out.ReplyNow(t, r)
+		}
 	}
-	if req.RequireStable {
-		m.out.Reply(t, r)
-	} else {
-		m.out.ReplyNow(t, r)
+	visit := func(i int) (work int) {
+		fetched := f.group(&req.Groups[i])
+		r.Groups = append(r.Groups, fetched)
+		for _, topic := range fetched.Topics {
+			work += len(topic.Partitions)
+		}
+		return work
 	}
+	m.inSteps(len(req.Groups), visit, reply)
 }
 
 // fetchingOffsets handles one OffsetFetch. If the request names something twice, the second answer is shorter: all
@@ -54,12 +62,15 @@ func (m *fetchingOffsets) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFe
 		}
 		return r
 	}
+	ofGroup := m.offsets[req.Group]
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()
 		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
+		rt.Partitions = slices.Grow(rt.Partitions, len(topic.Partitions))
+		slots := ofGroup[topic.Topic]
 		for _, p := range topic.Partitions {
-			rt.Partitions = append(rt.Partitions, m.fetchPartition(place{req.Group, topic.Topic, p}, topic.TopicID))
+			rt.Partitions = append(rt.Partitions, m.fetchPartition(place{req.Group, topic.Topic, p}, slots[p], topic.TopicID))
 		}
 		r.Topics = append(r.Topics, rt)
 	}
@@ -80,8 +91,8 @@ func (m *fetchingOffsets) fetchAll(group string) []kmsg.OffsetFetchResponseGroup
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()
 		rt.Topic = name
 		for p, s := range m.offsets[group][name] {
-			if s.seen(m.stable) != nil {
-				rt.Partitions = append(rt.Partitions, m.fetchPartition(place{group, name, p}, [16]byte{}))
+			if o := s.seen(m.stable); o != nil && !m.isOfDeletedTopic(name, o) {
+				rt.Partitions = append(rt.Partitions, m.fetchPartition(place{group, name, p}, s, [16]byte{}))
 			}
 		}
 		if len(rt.Partitions) > 0 {
@@ -106,16 +117,16 @@ func (s *slot) seen(stable bool) *offset {
 }
 
 // fetchPartition answers for one partition. The offset is -1 if there is none.
-func (m *fetchingOffsets) fetchPartition(p place, id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
+func (m *fetchingOffsets) fetchPartition(p place, s *slot, id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
 	r := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	none := ""
 	r.Partition, r.Offset, r.LeaderEpoch, r.Metadata = p.partition, -1, -1, &none
-	if g := m.groups[p.group]; g != nil && m.stable && m.inOpenTxn(g, p.topic, p.partition) {
+	if m.stable && len(m.inTransactions[p.group][p]) > 0 {
 		r.ErrorCode = kerr.UnstableOffsetCommit.Code
 		return r
 	}
-	o := m.offsets[p.group].get(p.topic, p.partition).seen(m.stable)
-	if o == nil || id != [16]byte{} && o.topicID != [16]byte{} && o.topicID != id {
+	o := s.seen(m.stable)
+	if o == nil || m.isOfDeletedTopic(p.topic, o) || id != [16]byte{} && o.topicID != [16]byte{} && o.topicID != id {
 		return r
 	}
 	r.Offset, r.LeaderEpoch = o.at, o.leaderEpoch

@@ -42,7 +42,7 @@ type live struct {
 	leader       string // member id, "" without members
 
 	members   map[string]*member
-	order     []*member         // in the order of joining; used in records and responses
+	joinOrder                   // used in records and responses
 	static    map[string]string // instance id -> member id
 	offered   map[string]int    // protocol -> number of members that offer it
 	awaitJoin int               // number of members that wait for the end of the join phase
@@ -113,7 +113,7 @@ func (l *live) add(m *member) {
 		l.leader = m.id
 	}
 	l.members[m.id] = m
-	l.order = append(l.order, m)
+	l.insert(l.newest, m, nil)
 	l.countProtocols(m, 1)
 	if m.awaitsJoin() {
 		l.awaitJoin++
@@ -122,7 +122,7 @@ func (l *live) add(m *member) {
 
 func (l *live) remove(m *member) {
 	delete(l.members, m.id)
-	l.order = slices.DeleteFunc(l.order, func(o *member) bool { return o == m })
+	l.link(m.older, m.newer)
 	l.countProtocols(m, -1)
 	if m.awaitsJoin() {
 		l.awaitJoin--
@@ -132,8 +132,8 @@ func (l *live) remove(m *member) {
 	}
 	if l.leader == m.id {
 		l.leader = ""
-		if len(l.order) > 0 {
-			l.leader = l.order[0].id
+		if l.oldest != nil {
+			l.leader = l.oldest.id
 		}
 	}
 	delete(l.unsynced, m.id)
@@ -142,7 +142,8 @@ func (l *live) remove(m *member) {
 func (l *live) countProtocols(m *member, by int) {
 	for i := range m.protocols {
 		name := m.protocols[i].name
-		if l.offered[name] += by; l.offered[name] == 0 {
+		l.offered[name] += by
+		if l.offered[name] == 0 {
 			delete(l.offered, name)
 		}
 	}

@@ -19,6 +19,9 @@ const (
 	// skipAssignmentFrom is the first version in which a returning static leader is told that it is the leader but
 	// must not assign partitions (KIP-814). In older versions it is told the id of a leader that no longer exists.
 	skipAssignmentFrom = 9
+	// maxProtocols is how many protocols a member may offer. Clients offer a few. The group keeps them, and later requests, however
+	// small, look through them.
+	maxProtocols = 1000
 	// noGeneration is the generation in an error response.
 	noGeneration = -1
 )
@@ -46,7 +49,7 @@ func (l *live) joinResponse(memberID string) *kmsg.JoinGroupResponse {
 
 // memberList returns the members as the leader receives them.
 func (l *live) memberList() []kmsg.JoinGroupResponseMember {
-	ms := make([]kmsg.JoinGroupResponseMember, len(l.order))
+	ms := make([]kmsg.JoinGroupResponseMember, len(l.members))
 	for i, mb := range l.order {
 		ms[i] = kmsg.NewJoinGroupResponseMember()
 		ms[i].MemberID = mb.id
@@ -59,7 +62,7 @@ func (l *live) memberList() []kmsg.JoinGroupResponseMember {
 // readProtocols copies the protocols of a request. It ignores duplicate names.
 func readProtocols(offered []kmsg.JoinGroupRequestProtocol) []protocol {
 	ps := make([]protocol, 0, len(offered))
-	seen := make(map[string]struct{}, len(offered)) // a map, because a request may offer a million protocols and blocks the shard
+	seen := make(map[string]struct{}, len(offered))
 	for i := range offered {
 		if _, twice := seen[offered[i].Name]; !twice {
 			seen[offered[i].Name] = struct{}{}

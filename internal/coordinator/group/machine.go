@@ -22,16 +22,21 @@ type Machine struct {
 	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
 	epochGroups  map[string]*epochGroup // such a group hides the entry in groups, which then only stands for its offsets
 	transactions map[int64]transaction  // by producer id
-	uncommitted  []change               // ordered by position
+	// inTransactions is an index of transactions, by group.
+	inTransactions map[string]map[place]producers
+	uncommitted    []change // ordered by position
+	position       int64    // of the last record or marker
 
 	elected   bool
 	electedAt clock.Time
 	timers    timers
 	expiry    timer
-	expiring  []string // groups that the current expiry round has not looked at yet
+	stalls    stalls
+	// deletedTopics are topics whose offsets are being deleted, with the position at which the machine heard of it.
+	deletedTopics map[string]int64
 
 	// Only set during a decision.
-	now     int64 // by the monotonic clock, for timers and ages
+	now     int64 // for timers and ages: by the monotonic clock, without the time lost in stalls
 	wallMs  int64 // for timestamps that are stored
 	cluster *Cluster
 	out     *coordinator.Effects[kmsg.Response]
@@ -46,6 +51,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	return &Machine{
 		config: config, logger: logger,
 		groups: map[string]*group{}, offsets: map[string]offsets{}, epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
+		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]int64{},
 	}
 }
 
@@ -62,6 +68,7 @@ func (m *Machine) create(id string) *group {
 // Apply applies a record of the log. It skips unreadable records: refusing to load the partition would make all its
 // groups unavailable because of one.
 func (m *Machine) Apply(position int64, r coordinator.Record) {
+	m.position = position
 	if m.elected && isOfEpochGroup(r.Key) {
 		return // see write
 	}
@@ -91,6 +98,7 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 		}
 		o.position = position
 		t[p] = o
+		m.addToIndex(p, producer)
 		g := m.groups[p.group]
 		if g == nil {
 			g = m.create(p.group)
@@ -102,10 +110,9 @@ func (m *Machine) applyOffset(position int64, p place, o *offset, producer int64
 		return
 	}
 	if o == nil {
-		if g := m.groups[p.group]; g != nil {
-			for id := range g.openTxn {
-				delete(m.transactions[id], p)
-			}
+		for id := range m.inTransactions[p.group][p] {
+			delete(m.transactions[id], p)
+			m.removeFromIndex(p, id)
 		}
 	}
 	m.setOffset(position, p, o)
@@ -128,7 +135,8 @@ func (m *Machine) applyGroup(id string, s *stored) {
 
 // begin prepares a decision.
 func (m *Machine) begin(now clock.Time, out *coordinator.Effects[kmsg.Response]) {
-	m.now, m.wallMs = now.MonotonicMs, now.WallMs
+	m.setNow(now.MonotonicMs)
+	m.wallMs = now.WallMs
 	m.out, m.cluster = out, m.config().Cluster
 }
 
@@ -157,9 +165,6 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response
 	m.divideIfLarge()
 	m.out = nil
 }
-
-// Deadline returns the time of the earliest timer.
-func (m *Machine) Deadline() (int64, bool) { return m.timers.next() }
 
 // Tick runs the earliest timer that is due.
 func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[kmsg.Response]) {

@@ -31,6 +31,8 @@ type member struct {
 	sync      coordinator.Token // the waiting SyncGroup request, or 0
 	isNew     bool              // has not seen a generation yet: its client does not know the member id and cannot send heartbeats
 	heartbeat timer
+
+	older, newer *member // see joinOrder
 }
 
 func (m *member) awaitsJoin() bool { return m.join != 0 }

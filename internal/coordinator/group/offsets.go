@@ -29,6 +29,15 @@ type offsets map[string]map[int32]*slot
 
 func (o offsets) get(topic string, partition int32) *slot { return o[topic][partition] }
 
+// count returns the number of slots.
+func (o offsets) count() int {
+	n := 0
+	for _, partitions := range o {
+		n += len(partitions)
+	}
+	return n
+}
+
 func (o offsets) slot(topic string, partition int32) *slot {
 	partitions := o[topic]
 	if partitions == nil {
@@ -120,9 +129,11 @@ func (m *Machine) Committed(position int64) {
 
 // Mark ends a transaction: its offsets take effect or are dropped.
 func (m *Machine) Mark(position int64, mark coordinator.Marker) {
+	m.position = position
 	t := m.transactions[mark.ProducerID]
 	delete(m.transactions, mark.ProducerID)
 	for p, o := range t {
+		m.removeFromIndex(p, mark.ProducerID)
 		if g := m.groups[p.group]; g != nil {
 			delete(g.openTxn, mark.ProducerID)
 		}
@@ -140,12 +151,33 @@ func (m *Machine) Mark(position int64, mark coordinator.Marker) {
 
 // inOpenTxn reports whether an open transaction has an offset for the partition.
 func (m *Machine) inOpenTxn(g *group, topic string, partition int32) bool {
-	for producer := range g.openTxn {
-		if _, ok := m.transactions[producer][place{g.id, topic, partition}]; ok {
-			return true
-		}
+	return len(m.inTransactions[g.id][place{g.id, topic, partition}]) > 0
+}
+
+// producers is a set of producer ids.
+type producers map[int64]struct{}
+
+func (m *Machine) addToIndex(p place, producer int64) {
+	places := m.inTransactions[p.group]
+	if places == nil {
+		places = map[place]producers{}
+		m.inTransactions[p.group] = places
 	}
-	return false
+	if places[p] == nil {
+		places[p] = producers{}
+	}
+	places[p][producer] = struct{}{}
+}
+
+func (m *Machine) removeFromIndex(p place, producer int64) {
+	places := m.inTransactions[p.group]
+	delete(places[p], producer)
+	if len(places[p]) == 0 {
+		delete(places, p)
+	}
+	if len(places) == 0 {
+		delete(m.inTransactions, p.group)
+	}
 }
 
 func (p place) compare(q place) int {

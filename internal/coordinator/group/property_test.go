@@ -304,9 +304,10 @@ func (h *history) removedAfter(p place, at int64) bool {
 
 // sound checks that the fields of a group are consistent.
 func (l *live) sound() error {
-	joining := 0
+	joining, listed := 0, 0
 	offered := map[string]int{}
 	for _, m := range l.order {
+		listed++
 		if l.members[m.id] != m {
 			return fmt.Errorf("member %s is listed but not found", m.id)
 		}
@@ -330,8 +331,8 @@ func (l *live) sound() error {
 		}
 	}
 	switch {
-	case len(l.order) != len(l.members):
-		return fmt.Errorf("%d members are listed, %d found", len(l.order), len(l.members))
+	case listed != len(l.members):
+		return fmt.Errorf("%d members are listed, %d found", listed, len(l.members))
 	case joining != l.awaitJoin:
 		return fmt.Errorf("%d members are joining, %d counted", joining, l.awaitJoin)
 	case fmt.Sprint(offered) != fmt.Sprint(l.offered):

@@ -1,11 +1,17 @@
 package group
 
+import "gregor/internal/javahash"
+
 // consumerProtocolType is the protocol type of consumers. Other users of the group protocol, such as Connect, have
 // their own.
 const consumerProtocolType = "consumer"
 
-// selectProtocol chooses the assignment protocol. Each member votes for its first protocol that all members offer.
-// The most votes win; in a tie, the preference of the oldest member decides. The group must have members.
+// selectProtocol chooses the assignment protocol. Each member votes for its first protocol that all members offer, and the most
+// votes win. The group must have members.
+//
+// In a tie Kafka takes the first entry of a Java HashMap of the votes, which is the one in the lowest bucket. The same choice here
+// keeps a group from changing its assignor when its coordinator moves between the two. Within a bucket Kafka's order depends on
+// random member ids; here the preference of the oldest member decides.
 func (l *live) selectProtocol() string {
 	votes := map[string]int{}
 	for _, m := range l.order {
@@ -16,9 +22,17 @@ func (l *live) selectProtocol() string {
 			}
 		}
 	}
-	best, most := "", 0
-	for i := range l.order[0].protocols {
-		if name := l.order[0].protocols[i].name; votes[name] > most {
+	var candidates []string
+	for _, p := range l.oldest.protocols {
+		if votes[p.name] > 0 {
+			candidates = append(candidates, p.name)
+		}
+	}
+	javahash.Sort(candidates, func(name string) string { return name })
+	best := ""
+	most := 0
+	for _, name := range candidates {
+		if votes[name] > most {
 			best, most = name, votes[name]
 		}
 	}
@@ -33,7 +47,7 @@ func (l *live) subscribedTopics() map[string]struct{} {
 		return nil
 	}
 	topics := map[string]struct{}{}
-	if len(l.order) > 0 && l.protocol == nil {
+	if len(l.members) > 0 && l.protocol == nil {
 		return nil
 	}
 	for _, m := range l.order {
@@ -63,7 +77,9 @@ func readSubscription(b []byte, into map[string]struct{}) bool {
 		if size > len(b)-2 || size > 1<<15-1 {
 			return false
 		}
-		into[string(b[2:2+size])] = struct{}{}
+		if _, known := into[string(b[2:2+size])]; !known { // unlike an assignment, a lookup does not copy the name
+			into[string(b[2:2+size])] = struct{}{}
+		}
 		b = b[2+size:]
 	}
 	return true

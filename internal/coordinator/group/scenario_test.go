@@ -202,6 +202,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		w.stepClock(int64(a.number("ms", 0)))
 	case "pass":
 		w.pass(int64(a.number("ms", 0)))
+	case "stall": // time passes, but the event loop does not run
+		w.now += int64(a.number("ms", 0))
 	case "failover":
 		if a.has("truncate") { // the new leader does not have the uncommitted records
 			w.log = w.log[:w.committed]

@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"testing"
 
@@ -76,7 +77,7 @@ func TestSelectProtocol(t *testing.T) {
 			l.add(m)
 		}
 		common := func(name string) bool {
-			return !slices.ContainsFunc(l.order, func(m *member) bool {
+			return !slices.ContainsFunc(slices.Collect(maps.Values(l.members)), func(m *member) bool {
 				return !slices.ContainsFunc(m.protocols, func(p protocol) bool { return p.name == name })
 			})
 		}

@@ -31,7 +31,7 @@ func (m *Machine) replaceStatic(g *group, j *joining, old *member, id string) {
 		m.rebalanceOrComplete(g, "static member "+id+" changed the choice of protocol"+reasonOf(j.req.Reason))
 	default:
 		record := groupRecord(g.id, l)
-		if len(record.Value) > m.maxRecordBytes() {
+		if len(record.Key)+len(record.Value) > m.maxRecordBytes() {
 			m.failJoin(g, mb, "", kerr.UnknownServerError)
 			m.prepareRebalance(g, "the group's metadata became too large")
 			return
@@ -54,11 +54,7 @@ func (m *Machine) replaceStatic(g *group, j *joining, old *member, id string) {
 func (l *live) rename(old, mb *member) {
 	delete(l.members, old.id)
 	l.members[mb.id] = mb
-	for i, o := range l.order {
-		if o == old {
-			l.order[i] = mb
-		}
-	}
+	l.insert(old.older, mb, old.newer)
 	if l.leader == old.id {
 		l.leader = mb.id
 	}

@@ -92,7 +92,7 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 		}
 	}
 	record := groupRecord(g.id, l)
-	if len(record.Value) > m.maxRecordBytes() {
+	if len(record.Key)+len(record.Value) > m.maxRecordBytes() {
 		m.logger.Error("the metadata of a group does not fit into a record, so the group rebalances without an assignment; raise the limit or use fewer members", "group", g.id, "bytes", len(record.Value),
 			"limit", m.maxRecordBytes(), "setting", "max.message.bytes of "+Topic)
 		m.cancelAssignment(g, kerr.UnknownServerError)
@@ -110,5 +110,6 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 	}
 }
 
-// maxRecordBytes is the maximum size of a record's value, with room for the key and the batch.
+// maxRecordBytes is the maximum size of a record, with room for the batch. A larger one would fail the append, and with it
+// the requests of all groups of the partition.
 func (m *Machine) maxRecordBytes() int { return m.config().OffsetsTopicMaxBatchSize - 1024 }

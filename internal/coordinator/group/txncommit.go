@@ -13,10 +13,14 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 		m.out.ReplyNow(t, refuseTxnCommit(req, err))
 		return
 	}
+	if m.namesDeletedTopic(req) {
+		m.out.ReplyNow(t, refuseTxnCommit(req, kerr.CoordinatorLoadInProgress))
+		return
+	}
 	config := m.config()
 	r := kmsg.NewPtrTxnOffsetCommitResponse()
 	r.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(req.Topics))
-	size := 0
+	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		rt := &r.Topics[i]
@@ -33,13 +37,13 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 			}
 			record.ProducerID, record.ProducerEpoch = req.ProducerID, req.ProducerEpoch
 			size += bytes
+			if size > maxBytes { // at once: each record repeats the group id, so all may be a thousand times the request
+				m.out.Records = m.out.Records[:0]
+				m.out.ReplyNow(t, refuseTxnCommit(req, kerr.InvalidCommitOffsetSize))
+				return
+			}
 			m.out.Append(record)
 		}
-	}
-	if size > m.maxRecordBytes() {
-		m.out.Records = m.out.Records[:0]
-		m.out.ReplyNow(t, refuseTxnCommit(req, kerr.InvalidCommitOffsetSize))
-		return
 	}
 	m.out.Guard = guard
 	m.out.Reply(t, r)

@@ -1,0 +1,73 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The offsets of a deleted topic are deleted, because a later topic with the same name is a different one. With many groups that
+// takes several decisions, and meanwhile the name may be in use again. So the machine remembers the log position at which it heard
+// of the deletion. Offsets up to that position belong to the old topic: they are not returned, and get a tombstone. Later ones stay.
+
+// topicsDeleted begins to delete the offsets of deleted topics.
+func (m *Machine) topicsDeleted(topics []string) {
+	running := len(m.deletedTopics) > 0
+	for _, topic := range topics {
+		m.deletedTopics[topic] = m.position
+	}
+	if !running {
+		m.deleteOffsetsOfDeletedTopics()
+	}
+}
+
+// deleteOffsetsOfDeletedTopics makes one round over all groups. Topics that are deleted meanwhile share the next round.
+func (m *Machine) deleteOffsetsOfDeletedTopics() {
+	if len(m.deletedTopics) == 0 {
+		return
+	}
+	round := maps.Clone(m.deletedTopics)
+	inRound := func(topic string) bool {
+		_, found := round[topic]
+		return found
+	}
+	visit := func(id string) int {
+		g := m.groups[id]
+		if g == nil {
+			return 0
+		}
+		m.out.Divisible = true
+		for _, p := range m.places(g, inRound) {
+			// With a newer offset, an older one in an open transaction needs no tombstone: it loses when that commits.
+			latest := m.offsets[id].get(p.topic, p.partition).seen(true)
+			if latest == nil || m.isOfDeletedTopic(p.topic, latest) {
+				m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
+			}
+		}
+		return len(m.offsets[id]) + len(m.inTransactions[id])
+	}
+	m.forEachGroup(visit, func() {
+		for topic, position := range round {
+			if m.deletedTopics[topic] == position {
+				delete(m.deletedTopics, topic)
+			}
+		}
+		m.deleteOffsetsOfDeletedTopics()
+	})
+}
+
+// isOfDeletedTopic reports whether an offset only waits for its tombstone.
+func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
+	position, deleted := m.deletedTopics[topic]
+	return deleted && o.position <= position
+}
+
+// namesDeletedTopic reports whether a transaction's commit must wait until old offsets are deleted. A tombstone also removes the
+// offsets in open transactions, so it could not delete the old offset and keep the new one.
+func (m *Machine) namesDeletedTopic(req *kmsg.TxnOffsetCommitRequest) bool {
+	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool {
+		_, deleted := m.deletedTopics[t.Topic]
+		return deleted
+	})
+}

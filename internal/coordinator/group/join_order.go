@@ -1,0 +1,36 @@
+package group
+
+// joinOrder lists the members of a classic group in the order of joining. Removing one takes constant time, because thousands may
+// leave in one decision.
+type joinOrder struct {
+	oldest *member
+	newest *member
+}
+
+// order yields the members with their indexes, oldest first. The list must not change meanwhile.
+func (o *joinOrder) order(yield func(int, *member) bool) {
+	index := 0
+	for mb := o.oldest; mb != nil && yield(index, mb); mb = mb.newer {
+		index++
+	}
+}
+
+// link makes two members neighbours. nil stands for an end of the list.
+func (o *joinOrder) link(older, newer *member) {
+	if older == nil {
+		o.oldest = newer
+	} else {
+		older.newer = newer
+	}
+	if newer == nil {
+		o.newest = older
+	} else {
+		newer.older = older
+	}
+}
+
+// insert puts a member between two others, and so drops what was between them.
+func (o *joinOrder) insert(older, mb, newer *member) {
+	o.link(older, mb)
+	o.link(mb, newer)
+}
