@@ -3,6 +3,8 @@
 // Files:
 //
 //	task.go     what is assigned
+//	pool.go     topics with the same subscribers
+//	queue.go    members by their load
 //	spread.go   equal parts for members with the same subscription
 //	uniform.go  "uniform", for consumer groups
 //	range.go    "range", for consumer groups

@@ -10,17 +10,23 @@ import (
 func Range(members []Member, sizes Sizes) []Tasks {
 	rank := make([]string, len(members))
 	for i, m := range members {
-		if rank[i] = "1" + m.ID; m.Instance != "" {
+		if m.Instance != "" {
 			rank[i] = "0" + m.Instance
+		} else {
+			rank[i] = "1" + m.ID
 		}
 	}
 	result := make([]Tasks, len(members))
-	for topic, order := range subscribers(members) {
+	for _, p := range poolsOf(members) {
+		order := p.members
 		slices.SortFunc(order, func(a, b int) int { return cmp.Compare(rank[a], rank[b]) })
-		rest := sizes.tasks(topic)
-		for at, i := range order {
-			n := divideUp(len(rest), len(order)-at)
-			result[i], rest = append(result[i], rest[:n]...), rest[n:]
+		for _, topic := range p.topics {
+			rest := sizes.tasks(topic)
+			for at := 0; len(rest) > 0; at++ {
+				n := divideUp(len(rest), len(order)-at)
+				result[order[at]] = append(result[order[at]], rest[:n]...)
+				rest = rest[n:]
+			}
 		}
 	}
 	return sortAll(result)

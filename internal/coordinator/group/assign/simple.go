@@ -3,22 +3,30 @@ package assign
 // Simple is the assignor of share groups. Every partition gets a member, and every member a partition: if there are more members than
 // partitions, all partitions are shared by the same number of them. With different subscriptions this holds for each topic.
 func Simple(members []Member, sizes Sizes) []Tasks {
-	if sameTopics(members) {
-		return shareOut(members, sizes.tasks(members[0].Topics...))
+	pools := poolsOf(members)
+	if isOnePool(pools, members) {
+		return shareOut(hadOf(members), pools[0].topics, sizes)
 	}
 	result := make([]Tasks, len(members))
-	for topic, indexes := range subscribers(members) {
-		some := make([]Member, len(indexes))
-		for at, i := range indexes {
-			some[at].Had, _ = members[i].Had.Split(func(t Task) bool { return t.Set == topic })
-		}
-		for at, tasks := range shareOut(some, sizes.tasks(topic)) {
-			result[indexes[at]] = append(result[indexes[at]], tasks...)
+	for _, p := range pools {
+		had := make([]Tasks, len(p.members))
+		for _, topic := range p.topics {
+			for at, i := range p.members {
+				had[at] = members[i].Had.ofSet(topic)
+			}
+			for at, tasks := range shareOut(had, []string{topic}, sizes) {
+				i := p.members[at]
+				result[i] = append(result[i], tasks...)
+			}
 		}
 	}
 	return sortAll(result)
 }
 
-func shareOut(members []Member, tasks Tasks) []Tasks {
-	return spread(members, tasks, divideUp(len(members), max(len(tasks), 1)))
+func shareOut(had []Tasks, topics []string, sizes Sizes) []Tasks {
+	partitions := 0
+	for _, topic := range topics {
+		partitions += int(sizes[topic])
+	}
+	return spread(had, topics, sizes, divideUp(len(had), max(partitions, 1)))
 }

@@ -5,27 +5,33 @@ import (
 	"slices"
 )
 
-// spread gives each of the sorted tasks to as many members as copies says. All members get about the same number, and keep as many as
-// they can of those that they had.
-func spread(members []Member, tasks Tasks, copies int) []Tasks {
-	result := make([]Tasks, len(members))
-	holders := make(map[Task][]int, len(tasks))
-	q := newQuota(len(tasks)*copies, len(members))
-	all := make([]int, len(members))
-	for i, m := range members {
-		all[i] = i
-		for _, t := range byPartition(m.Had) {
-			if tasks.Has(t) && len(holders[t]) < copies && q.grants(len(result[i])) {
-				result[i], holders[t] = append(result[i], t), append(holders[t], i)
+// spread gives each partition of the sorted topics to as many members as copies says. All members get about the same number, and keep as
+// many as they can of those that they had.
+func spread(had []Tasks, topics []string, sizes Sizes, copies int) []Tasks {
+	numbers := newNumbering(topics, sizes)
+	result := make([]Tasks, len(had))
+	keepers := make([][]int, numbers.count)
+	q := newQuota(numbers.count*copies, len(had))
+	for i, tasks := range had {
+		if len(tasks) > q.each {
+			tasks = byPartition(tasks)
+		}
+		for _, t := range tasks {
+			number, exists := numbers.of(t)
+			if exists && len(keepers[number]) < copies && q.grants(len(result[i])) {
+				result[i] = append(result[i], t)
+				keepers[number] = append(keepers[number], i)
 			}
 		}
 	}
-	idle := newQueue(all, func(i int) int { return len(result[i]) })
-	for _, t := range tasks {
-		var taken []int
-		for missing := copies - len(holders[t]); missing > 0; {
+	idle := newQueue(indexes(len(had)), func(i int) int { return len(result[i]) })
+	var taken []int // out of the queue, so that no member gets a task twice
+	for number, t := range sizes.tasks(topics...) {
+		taken = taken[:0]
+		for missing := copies - len(keepers[number]); missing > 0; {
 			i := idle.pop()
-			if taken = append(taken, i); !slices.Contains(holders[t], i) {
+			taken = append(taken, i)
+			if _, keeps := slices.BinarySearch(keepers[number], i); !keeps {
 				result[i] = append(result[i], t)
 				missing--
 			}
@@ -35,6 +41,15 @@ func spread(members []Member, tasks Tasks, copies int) []Tasks {
 		}
 	}
 	return sortAll(result)
+}
+
+// indexes returns the numbers from 0 to n-1.
+func indexes(n int) []int {
+	all := make([]int, n)
+	for i := range all {
+		all[i] = i
+	}
+	return all
 }
 
 // byPartition orders tasks so that a member who must give up the last ones gives up some of each topic.
@@ -54,26 +69,4 @@ func (q *quota) grants(load int) bool {
 		return true
 	}
 	return load < q.each
-}
-
-// queue has indexes of members, the lowest load first. The load of a member must not change while it is in the queue.
-type queue struct {
-	members []int
-	compare func(a, b int) int
-}
-
-func newQueue(members []int, load func(int) int) *queue {
-	compare := func(a, b int) int { return cmp.Or(load(a)-load(b), a-b) }
-	return &queue{slices.SortedFunc(slices.Values(members), compare), compare}
-}
-
-func (q *queue) pop() int {
-	first := q.members[0]
-	q.members = q.members[1:]
-	return first
-}
-
-func (q *queue) push(member int) {
-	at, _ := slices.BinarySearchFunc(q.members, member, q.compare)
-	q.members = slices.Insert(q.members, at, member)
 }

@@ -3,6 +3,7 @@ package assign
 import (
 	"cmp"
 	"iter"
+	"math"
 	"slices"
 	"strings"
 )
@@ -63,6 +64,13 @@ func (ts Tasks) Has(t Task) bool {
 // HasInAnyRole reports whether t is in the list, whatever its role there.
 func (ts Tasks) HasInAnyRole(t Task) bool {
 	return ts.Has(t.As(Active)) || ts.Has(t.As(Standby)) || ts.Has(t.As(Warmup))
+}
+
+// ofSet returns the part of the list with the active tasks of a set.
+func (ts Tasks) ofSet(set string) Tasks {
+	from, _ := slices.BinarySearchFunc(ts, Task{Set: set}, Task.compare)
+	to, _ := slices.BinarySearchFunc(ts, Task{Set: set, Partition: math.MaxInt32}, Task.compare)
+	return ts[from:to]
 }
 
 // Without returns a new list of the tasks that are not among others. Both lists must be sorted.
@@ -130,23 +138,16 @@ func (s Sizes) tasks(sets ...string) (all Tasks) {
 type Member struct {
 	ID       string
 	Instance string   // "" unless the member is static
-	Topics   []string // its subscription: sets, sorted
-	Had      Tasks    // in the previous assignment
+	Topics   []string // its subscription: sets, sorted; an assignor is faster if equal subscriptions are one slice
+	Had      Tasks    // in the previous assignment, sorted; several members may have had one task
 }
 
-func sameTopics(members []Member) bool {
-	return len(members) > 0 && !slices.ContainsFunc(members, func(m Member) bool { return !slices.Equal(m.Topics, members[0].Topics) })
-}
-
-// subscribers returns the indexes of the members of each topic.
-func subscribers(members []Member) map[string][]int {
-	of := map[string][]int{}
+func hadOf(members []Member) []Tasks {
+	had := make([]Tasks, len(members))
 	for i, m := range members {
-		for _, topic := range m.Topics {
-			of[topic] = append(of[topic], i)
-		}
+		had[i] = m.Had
 	}
-	return of
+	return had
 }
 
 func sortAll(result []Tasks) []Tasks {

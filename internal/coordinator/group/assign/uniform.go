@@ -1,91 +1,141 @@
 package assign
 
-import (
-	"cmp"
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Uniform gives each partition to one subscriber, and moves few. In the result no member has a partition that a subscriber with at least
 // two fewer could take.
 func Uniform(members []Member, sizes Sizes) []Tasks {
-	if sameTopics(members) {
-		return spread(members, sizes.tasks(members[0].Topics...), 1)
+	pools := poolsOf(members)
+	if isOnePool(pools, members) {
+		return spread(hadOf(members), pools[0].topics, sizes, 1)
 	}
-	u := uniform{owner: map[Task]int{}, load: make([]int, len(members))}
+	// Pools with few subscribers come first, because they leave the least choice.
+	slices.SortStableFunc(pools, func(a, b *pool) int { return len(a.members) - len(b.members) })
+	u := newUniform(len(members), pools, sizes)
 	for i, m := range members {
-		for _, t := range m.Had {
-			_, subscribed := slices.BinarySearch(m.Topics, t.Set)
-			if _, taken := u.owner[t]; subscribed && !taken && t.Partition >= 0 && t.Partition < sizes[t.Set] {
-				u.give(t, i)
-			}
-		}
+		u.keep(i, m)
 	}
-	of := subscribers(members)
-	// Topics with few subscribers come first, because they leave the least choice.
-	topics := slices.SortedFunc(maps.Keys(of), func(a, b string) int { return cmp.Or(len(of[a])-len(of[b]), cmp.Compare(a, b)) })
-	for _, topic := range topics {
-		u.fill(sizes.tasks(topic), of[topic])
+	for p := range pools {
+		u.fill(p)
 	}
-	for moved := true; moved; { // ends, because each move lowers the sum of the squares of the loads
-		moved = false
-		for _, topic := range topics {
-			moved = u.level(sizes.tasks(topic), of[topic]) || moved
-		}
-	}
+	u.levelAll()
 	result := make([]Tasks, len(members))
-	for t, i := range u.owner {
-		result[i] = append(result[i], t)
+	for _, held := range u.held {
+		for i, tasks := range held {
+			result[i] = append(result[i], tasks...)
+		}
 	}
 	return sortAll(result)
 }
 
-// uniform is an assignment in progress for members with different subscriptions.
+// uniform is an assignment in progress for members with different subscriptions. It refers to members and pools by their indexes.
 type uniform struct {
-	owner map[Task]int
-	load  []int
+	pools         []*pool
+	poolOfTopic   map[string]int
+	poolsOfMember [][]int
+	numbers       numbering
+
+	taken []bool          // by the number of a task
+	held  []map[int]Tasks // by pool and member
+	load  []int           // by member
 }
 
-func (u *uniform) give(t Task, member int) {
-	u.owner[t] = member
+func newUniform(members int, pools []*pool, sizes Sizes) *uniform {
+	u := &uniform{pools: pools, poolOfTopic: map[string]int{}, poolsOfMember: make([][]int, members), load: make([]int, members)}
+	var topics []string
+	for at, p := range pools {
+		u.held = append(u.held, map[int]Tasks{})
+		topics = append(topics, p.topics...)
+		for _, topic := range p.topics {
+			u.poolOfTopic[topic] = at
+		}
+		for _, i := range p.members {
+			u.poolsOfMember[i] = append(u.poolsOfMember[i], at)
+		}
+	}
+	u.numbers = newNumbering(topics, sizes)
+	u.taken = make([]bool, u.numbers.count)
+	return u
+}
+
+func (u *uniform) give(t Task, pool, member int) {
+	u.held[pool][member] = append(u.held[pool][member], t)
 	u.load[member]++
 }
 
 func (u *uniform) loadOf(member int) int { return u.load[member] }
 
-// fill assigns the partitions of a topic that have no owner.
-func (u *uniform) fill(tasks Tasks, members []int) {
-	idle := newQueue(members, u.loadOf)
-	for _, t := range tasks {
-		if _, taken := u.owner[t]; !taken {
+// keep gives a member the partitions that it had and may still have.
+func (u *uniform) keep(member int, m Member) {
+	for _, t := range byPartition(m.Had) {
+		number, exists := u.numbers.of(t)
+		_, subscribed := slices.BinarySearch(m.Topics, t.Set)
+		if exists && subscribed && !u.taken[number] {
+			u.taken[number] = true
+			u.give(t, u.poolOfTopic[t.Set], member)
+		}
+	}
+}
+
+// fill assigns the partitions of a pool that nobody has kept.
+func (u *uniform) fill(pool int) {
+	idle := newQueue(u.pools[pool].members, u.loadOf)
+	for _, t := range u.numbers.sizes.tasks(u.pools[pool].topics...) {
+		number, _ := u.numbers.of(t)
+		if !u.taken[number] {
 			i := idle.pop()
-			u.give(t, i)
+			u.give(t, pool, i)
 			idle.push(i)
 		}
 	}
 }
 
-// level moves partitions of a topic from the busiest members to the idlest.
-func (u *uniform) level(tasks Tasks, members []int) (moved bool) {
-	held := map[int]Tasks{}
-	for _, t := range tasks {
-		held[u.owner[t]] = append(held[u.owner[t]], t)
+// levelAll levels pools until nothing moves. That ends, because each move lowers the sum of the squares of the loads. After the first
+// round it looks only at pools with a member whose load has changed.
+func (u *uniform) levelAll() {
+	pools := indexes(len(u.pools))
+	for len(pools) > 0 {
+		var changed []int
+		for _, pool := range pools {
+			changed = append(changed, u.level(pool)...)
+		}
+		slices.Sort(changed)
+		pools = pools[:0]
+		for _, member := range slices.Compact(changed) {
+			pools = append(pools, u.poolsOfMember[member]...)
+		}
+		slices.Sort(pools)
+		pools = slices.Compact(pools)
 	}
-	q := newQueue(members, u.loadOf)
-	for len(q.members) > 1 {
-		busiest := q.members[len(q.members)-1]
-		q.members = q.members[:len(q.members)-1]
-		if u.load[busiest] < u.load[q.members[0]]+2 {
+}
+
+// level moves partitions of a pool from the busiest members to the idlest. It returns the members whose load has changed, some perhaps
+// twice.
+//
+// A member is in both queues, and only its entry in one of them follows its load. The other entry never matters. The highest load of a
+// holder only falls, and the lowest load only rises. So a member that has given is within one of the highest load from then on, and gets
+// nothing. One that has got is within one of the lowest, and gives nothing.
+func (u *uniform) level(pool int) (changed []int) {
+	members := u.pools[pool].members
+	held := u.held[pool]
+	holders := slices.DeleteFunc(slices.Clone(members), func(i int) bool { return len(held[i]) == 0 })
+	idle := newQueue(members, u.loadOf)
+	busy := newQueue(holders, func(i int) int { return -u.load[i] })
+	for !busy.isEmpty() {
+		from := busy.pop()
+		to := idle.pop()
+		if u.load[from] < u.load[to]+2 {
 			break
 		}
-		if last := len(held[busiest]) - 1; last >= 0 {
-			idlest := q.pop()
-			u.give(held[busiest][last], idlest)
-			u.load[busiest]--
-			held[busiest], moved = held[busiest][:last], true
-			q.push(idlest)
-			q.push(busiest)
+		last := len(held[from]) - 1
+		u.give(held[from][last], pool, to)
+		held[from] = held[from][:last]
+		u.load[from]--
+		idle.push(to)
+		if last > 0 {
+			busy.push(from)
 		}
+		changed = append(changed, from, to)
 	}
-	return moved
+	return changed
 }

@@ -1,0 +1,99 @@
+package assign
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+)
+
+// pool is all topics that have the same subscribers. Most groups have one pool, and a group whose members change their subscription one
+// after the other has three. So an assignor that works on pools does not take time for each topic of each member.
+type pool struct {
+	topics  []string // sorted
+	members []int    // indexes, ascending
+}
+
+// poolsOf returns the pools of a group, ordered by their first topic.
+func poolsOf(members []Member) []*pool {
+	classes := bySharedTopics(members)
+	classesOf := map[string][]int{}
+	for class, ofClass := range classes {
+		for _, topic := range members[ofClass[0]].Topics {
+			classesOf[topic] = append(classesOf[topic], class)
+		}
+	}
+	var pools []*pool
+	var key []byte
+	byClasses := map[string]*pool{}
+	for _, topic := range slices.Sorted(maps.Keys(classesOf)) {
+		key = key[:0]
+		for _, class := range classesOf[topic] {
+			key = binary.AppendUvarint(key, uint64(class))
+		}
+		p := byClasses[string(key)]
+		if p == nil {
+			p = &pool{}
+			for _, class := range classesOf[topic] {
+				p.members = append(p.members, classes[class]...)
+			}
+			slices.Sort(p.members)
+			byClasses[string(key)] = p
+			pools = append(pools, p)
+		}
+		p.topics = append(p.topics, topic)
+	}
+	return pools
+}
+
+// bySharedTopics groups the indexes of the members whose Topics are one and the same slice. It leaves out members without topics.
+func bySharedTopics(members []Member) (classes [][]int) {
+	type slice struct {
+		first  *string
+		length int
+	}
+	classOf := map[slice]int{}
+	for i, m := range members {
+		if len(m.Topics) == 0 {
+			continue
+		}
+		s := slice{&m.Topics[0], len(m.Topics)}
+		class, known := classOf[s]
+		if !known {
+			class = len(classes)
+			classOf[s] = class
+			classes = append(classes, nil)
+		}
+		classes[class] = append(classes[class], i)
+	}
+	return classes
+}
+
+// isOnePool reports whether all members have the same subscription, which is not empty.
+func isOnePool(pools []*pool, members []Member) bool {
+	return len(pools) == 1 && len(pools[0].members) == len(members)
+}
+
+// numbering gives the active tasks of some sets the numbers from 0, in their order.
+type numbering struct {
+	sizes Sizes
+	first map[string]int // the number of each set's partition 0
+	count int
+}
+
+func newNumbering(sets []string, sizes Sizes) numbering {
+	n := numbering{sizes: sizes, first: make(map[string]int, len(sets))}
+	for _, set := range sets {
+		n.first[set] = n.count
+		n.count += int(sizes[set])
+	}
+	return n
+}
+
+// of returns the number of a task, or false if it has none.
+func (n numbering) of(t Task) (int, bool) {
+	first, known := n.first[t.Set]
+	if !known || t.Role != Active || t.Partition < 0 || t.Partition >= n.sizes[t.Set] {
+		return 0, false
+	}
+	return first + int(t.Partition), true
+}
