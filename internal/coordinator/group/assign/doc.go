@@ -9,5 +9,5 @@
 //	uniform.go  "uniform", for consumer groups
 //	range.go    "range", for consumer groups
 //	simple.go   "simple", for share groups
-//	sticky.go   "sticky", for streams groups: active, warm-up and standby tasks
+//	sticky.go   "sticky", for streams groups: active, warm-up and standby tasks; sticky_loads.go finds the thread for a task
 package assign

@@ -1,7 +1,6 @@
 package assign
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 )
@@ -9,10 +8,10 @@ import (
 // Thread is a member of a streams group. The threads of one process share a state directory.
 type Thread struct {
 	Process string
-	Tags    []string // its values of the tags over which standby tasks are spread
+	Tags    []string // its values of the tags over which standby tasks are spread; the first thread speaks for its process
 	Had     Tasks    // in the previous assignment
 	Stored  Tasks    // it has state of these tasks on disk
-	// Ready reports whether it may take over a running task without a warm-up.
+	// Ready reports whether it may take over a running task without a warm-up. It must read only data that does not change.
 	Ready func(Task) bool
 }
 
@@ -24,65 +23,103 @@ type Application struct {
 	Warmups  int             // at most, in the whole group; 0: tasks move at once
 }
 
-// Sticky gives each task to one thread, evenly, and where its state is if possible. A running task with state moves to another process
-// only when that is ready; until then it is a warm-up task there. No process gets a task twice.
+// Sticky gives each task to one thread, evenly, and where its state is if possible. A task with state moves away from its state only
+// when the new process is ready; until then it is a warm-up task there. No process gets a task twice.
 func Sticky(threads []Thread, app Application) []Tasks {
 	if len(threads) == 0 {
 		return nil
 	}
-	s := sticky{Application: app, threads: threads, result: make([]Tasks, len(threads)), holders: map[Task][]int{}, process: make([]*process, len(threads))}
-	byID := map[string]*process{}
-	for i, th := range threads {
-		if byID[th.Process] == nil {
-			byID[th.Process] = &process{}
-		}
-		s.process[i] = byID[th.Process]
-		s.process[i].threads++
-	}
-	all := app.Sizes.tasks(slices.Sorted(maps.Keys(app.Sizes))...)
-	stateful, stateless := all.Split(func(t Task) bool { return app.Stateful[t.Set] })
-	s.keepActive(all)
-	for _, t := range slices.Concat(stateful, stateless) {
-		if len(s.holders[t]) == 0 {
-			s.give(t, s.best(t, s.compareLoad))
+	s := newSticky(threads, app)
+	s.keepActive()
+	for _, stateful := range []bool{true, false} {
+		for i := range s.tasks {
+			if t := &s.tasks[i]; t.stateful == stateful && len(t.holders) == 0 {
+				s.give(t, Active, s.loads.best(nil).thread)
+			}
 		}
 	}
 	if app.Warmups > 0 {
 		s.warmUp()
 	}
-	s.addStandbys(stateful, len(all), min(app.Standbys, len(byID)-1))
-	return sortAll(s.result)
+	s.addStandbys()
+	return s.result()
 }
 
 type sticky struct {
 	Application
 	threads []Thread
-	process []*process // of each thread
-	result  []Tasks
-	holders map[Task][]int // in any role; the key has the role Active
+	loads   *loadTree
+	tasks   []stickyTask   // sorted
+	first   map[string]int // by subtopology: the index of its task 0
 }
 
-type process struct{ threads, tasks int }
+type stickyTask struct {
+	Task     // with the role Active
+	stateful bool
+	before   []holder // in the previous assignment
+	holders  []holder // in the new one; the first has it active
+}
 
-func (s *sticky) give(t Task, i int) {
-	s.result[i] = append(s.result[i], t)
-	s.holders[t.As(Active)] = append(s.holders[t.As(Active)], i)
-	s.process[i].tasks++
+type holder struct {
+	thread int
+	role   Role
+}
+
+func newSticky(threads []Thread, app Application) *sticky {
+	s := &sticky{Application: app, threads: threads, loads: newLoadTree(threads), first: map[string]int{}}
+	sets := slices.Sorted(maps.Keys(app.Sizes))
+	count := 0
+	for _, set := range sets {
+		s.first[set] = count
+		count += int(app.Sizes[set])
+	}
+	s.tasks = make([]stickyTask, 0, count)
+	for _, set := range sets {
+		stateful := app.Stateful[set]
+		for p := range app.Sizes[set] {
+			s.tasks = append(s.tasks, stickyTask{Task: Task{Set: set, Partition: p}, stateful: stateful})
+		}
+	}
+	for i, th := range threads {
+		for _, had := range th.Had {
+			if t := s.find(had); t != nil {
+				t.before = append(t.before, holder{i, had.Role})
+			}
+		}
+	}
+	return s
+}
+
+// find returns nil for a task that the application does not have.
+func (s *sticky) find(t Task) *stickyTask {
+	if t.Partition < 0 || t.Partition >= s.Sizes[t.Set] {
+		return nil
+	}
+	return &s.tasks[s.first[t.Set]+int(t.Partition)]
+}
+
+func (s *sticky) give(t *stickyTask, role Role, thread int) {
+	t.holders = append(t.holders, holder{thread, role})
+	s.loads.add(thread, 1)
 }
 
 // keepActive makes tasks active where their state is, as far as the quota allows. A warm-up comes first: it is a move that has begun.
-func (s *sticky) keepActive(all Tasks) {
-	q := newQuota(len(all), len(s.threads))
-	keep := func(t Task, i int) {
-		if all.Has(t) && len(s.holders[t]) == 0 && q.grants(len(s.result[i])) {
-			s.give(t, i)
+func (s *sticky) keepActive() {
+	q := newQuota(len(s.tasks), len(s.threads))
+	keep := func(task Task, thread int) {
+		if t := s.find(task); t != nil && len(t.holders) == 0 && q.grants(s.loads.of(thread)) {
+			s.give(t, Active, thread)
 		}
 	}
+	had := make([]Tasks, len(s.threads))
+	for i, th := range s.threads {
+		had[i] = byPartition(th.Had)
+	}
 	for _, role := range []Role{Warmup, Active, Standby} {
-		for i, th := range s.threads {
-			for _, t := range byPartition(th.Had) {
+		for i := range s.threads {
+			for _, t := range had[i] {
 				if t.Role == role {
-					keep(t.As(Active), i)
+					keep(t, i)
 				}
 			}
 		}
@@ -94,72 +131,122 @@ func (s *sticky) keepActive(all Tasks) {
 	}
 }
 
-func (s *sticky) compareLoad(a, b int) int {
-	p, q := s.process[a], s.process[b]
-	return cmp.Or(len(s.result[a])-len(s.result[b]), p.tasks*q.threads-q.tasks*p.threads)
-}
-
-// best returns the first thread in the order of compare whose process does not have the task, or -1.
-func (s *sticky) best(t Task, compare func(a, b int) int) int {
-	best, holders := -1, s.holders[t]
-	for i := range s.threads {
-		if !slices.ContainsFunc(holders, func(h int) bool { return s.process[h] == s.process[i] }) && (best < 0 || compare(i, best) < 0) {
-			best = i
-		}
-	}
-	return best
-}
-
 // warmUp takes back the moves whose new process is not ready. Warm-ups that have begun go on, before new ones begin.
 func (s *sticky) warmUp() {
-	left := s.Warmups
-	for _, begun := range []bool{true, false} {
-		for from, th := range s.threads {
-			for _, t := range th.Had {
-				if !s.Stateful[t.Set] || len(s.holders[t]) != 1 { // also skips the roles other than Active
-					continue
-				}
-				to := s.holders[t][0]
-				if s.process[to] == s.process[from] || s.threads[to].Ready(t) || s.threads[to].Had.Has(t.As(Warmup)) != begun {
-					continue
-				}
-				s.result[to], s.holders[t] = slices.DeleteFunc(s.result[to], func(u Task) bool { return u == t }), nil
-				s.process[to].tasks--
-				s.give(t, from)
-				if left > 0 {
-					s.give(t.As(Warmup), to)
-					left--
-				}
-			}
+	type move struct {
+		task     *stickyTask
+		from, to int
+	}
+	var begun, others []move
+	for i := range s.tasks {
+		t := &s.tasks[i]
+		to := t.holders[0].thread
+		from, mustWait := s.waitsAt(t, to)
+		switch {
+		case !mustWait:
+		case slices.Contains(t.before, holder{to, Warmup}):
+			begun = append(begun, move{t, from, to})
+		default:
+			others = append(others, move{t, from, to})
+		}
+	}
+	for i, m := range slices.Concat(begun, others) {
+		m.task.holders = m.task.holders[:0]
+		s.loads.add(m.to, -1)
+		s.give(m.task, Active, m.from)
+		if i < s.Warmups {
+			s.give(m.task, Warmup, m.to)
 		}
 	}
 }
 
-// addStandbys prefers threads with other tags than those that have the task, then threads that had it and have room, then idle ones.
-func (s *sticky) addStandbys(stateful Tasks, active, copies int) {
-	most := divideUp(active+copies*len(stateful), len(s.threads))
+// waitsAt returns the thread that runs a task until the process of the thread to is ready. That is the one that ran it, or if that one
+// is gone, one with a better copy of the state than to has.
+func (s *sticky) waitsAt(t *stickyTask, to int) (from int, mustWait bool) {
+	if !t.stateful || len(t.before) == 0 {
+		return 0, false
+	}
+	hasStandby := false
+	for _, h := range t.before {
+		if !s.loads.sameProcess(h.thread, to) {
+			continue
+		}
+		if h.role == Active || s.threads[h.thread].Ready(t.Task) {
+			return 0, false
+		}
+		hasStandby = hasStandby || h.role == Standby
+	}
+	if s.threads[to].Ready(t.Task) {
+		return 0, false
+	}
+	betterCopies := []func(holder) bool{
+		func(h holder) bool { return h.role == Active },
+		func(h holder) bool { return s.threads[h.thread].Ready(t.Task) },
+		func(h holder) bool { return h.role == Standby && !hasStandby },
+	}
+	for _, isBetter := range betterCopies {
+		if i := slices.IndexFunc(t.before, isBetter); i >= 0 {
+			return t.before[i].thread, true
+		}
+	}
+	return 0, false
+}
+
+func (s *sticky) addStandbys() {
+	copies := min(s.Standbys, s.loads.processes-1)
+	total := len(s.tasks)
+	for i := range s.tasks {
+		if s.tasks[i].stateful {
+			total += copies
+		}
+	}
+	fairLoad := divideUp(total, len(s.threads))
 	for range copies {
-		for _, t := range stateful {
-			cost := func(i int) int {
-				had := s.threads[i].Had
-				if (had.Has(t) || had.Has(t.As(Standby))) && len(s.result[i]) < most {
-					return 2 * s.sharedTags(t, i)
-				}
-				return 2*s.sharedTags(t, i) + 1
+		for i := range s.tasks {
+			t := &s.tasks[i]
+			if !t.stateful {
+				continue
 			}
-			if i := s.best(t, func(a, b int) int { return cmp.Or(cost(a)-cost(b), s.compareLoad(a, b)) }); i >= 0 {
-				s.give(t.As(Standby), i)
+			if thread := s.standbyOf(t, fairLoad); thread != noThread {
+				s.give(t, Standby, thread)
 			}
 		}
 	}
 }
 
-// sharedTags counts the tags that a thread has in common with those that have the task.
-func (s *sticky) sharedTags(t Task, i int) (n int) {
-	for k, value := range s.threads[i].Tags {
-		if slices.ContainsFunc(s.holders[t], func(h int) bool { return s.threads[h].Tags[k] == value }) {
-			n++
+// standbyOf prefers threads with other tags than those that have the task, then threads that had it and have room, then idle ones.
+func (s *sticky) standbyOf(t *stickyTask, fairLoad int) int {
+	best := s.loads.best(t.holders)
+	kept := noThread
+	for _, h := range t.before {
+		shared, allowed := s.loads.sharedTags(h.thread, t.holders)
+		if !allowed || shared > best.sharedTags || s.loads.of(h.thread) >= fairLoad {
+			continue
+		}
+		if kept == noThread || s.loads.compare(h.thread, kept) < 0 {
+			kept = h.thread
 		}
 	}
-	return n
+	if kept != noThread {
+		return kept
+	}
+	return best.thread
+}
+
+// result returns the sorted tasks of each thread.
+func (s *sticky) result() []Tasks {
+	result := make([]Tasks, len(s.threads))
+	for i := range result {
+		result[i] = slices.Grow(result[i], s.loads.of(i))
+	}
+	for _, role := range []Role{Active, Standby, Warmup} {
+		for i := range s.tasks {
+			for _, h := range s.tasks[i].holders {
+				if h.role == role {
+					result[h.thread] = append(result[h.thread], s.tasks[i].As(role))
+				}
+			}
+		}
+	}
+	return result
 }

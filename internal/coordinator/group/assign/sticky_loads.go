@@ -1,0 +1,221 @@
+package assign
+
+import (
+	"cmp"
+	"container/heap"
+	"slices"
+)
+
+const noThread = -1
+
+// loadTree counts the tasks of threads, and finds the best thread for another task without looking at all of them.
+//
+// Below the root it has a level for each tag, one for processes and one for threads. Each node keeps its children in a heap, by the
+// least loaded thread below each. The tags with the fewest values come first, because a search must look below each value that the
+// holders of a task have, and with few values those lead to many processes.
+type loadTree struct {
+	root      *loadNode
+	leaves    []*loadNode // by thread
+	processes int
+	tags      int
+}
+
+type loadNode struct {
+	tree     *loadTree
+	parent   *loadNode
+	children []*loadNode
+	position int // among the children of parent
+	least    int // the least loaded thread at or below this node
+
+	value          string // of the level's tag
+	isProcess      bool
+	threads, tasks int // of a process or a thread
+}
+
+func newLoadTree(threads []Thread) *loadTree {
+	t := &loadTree{leaves: make([]*loadNode, len(threads))}
+	t.root = &loadNode{tree: t}
+	type branch struct {
+		parent *loadNode
+		value  string
+	}
+	branches := map[branch]*loadNode{}
+	processes := map[string]*loadNode{}
+	tags := tagsByValues(threads)
+	for i, th := range threads {
+		if processes[th.Process] == nil {
+			node := t.root
+			for _, tag := range tags {
+				b := branch{node, th.Tags[tag]}
+				if branches[b] == nil {
+					branches[b] = node.addChild(&loadNode{value: b.value})
+				}
+				node = branches[b]
+			}
+			processes[th.Process] = node.addChild(&loadNode{isProcess: true})
+		}
+		processes[th.Process].threads++
+		t.leaves[i] = processes[th.Process].addChild(&loadNode{least: i})
+	}
+	t.processes = len(processes)
+	t.tags = len(tags)
+	t.root.order()
+	return t
+}
+
+// tagsByValues returns the indexes of the tags, the one with the fewest values first.
+func tagsByValues(threads []Thread) []int {
+	var tags, counts []int
+	for tag := range threads[0].Tags {
+		values := map[string]bool{}
+		for _, th := range threads {
+			values[th.Tags[tag]] = true
+		}
+		tags = append(tags, tag)
+		counts = append(counts, len(values))
+	}
+	slices.SortStableFunc(tags, func(a, b int) int { return cmp.Compare(counts[a], counts[b]) })
+	return tags
+}
+
+func (n *loadNode) addChild(child *loadNode) *loadNode {
+	child.tree = n.tree
+	child.parent = n
+	child.position = len(n.children)
+	n.children = append(n.children, child)
+	return child
+}
+
+// order makes the heaps of a new tree.
+func (n *loadNode) order() {
+	if len(n.children) == 0 {
+		return
+	}
+	for _, child := range n.children {
+		child.order()
+	}
+	heap.Init(n)
+	n.least = n.children[0].least
+}
+
+func (n *loadNode) Len() int { return len(n.children) }
+
+func (n *loadNode) Less(i, j int) bool {
+	return n.tree.compare(n.children[i].least, n.children[j].least) < 0
+}
+
+func (n *loadNode) Swap(i, j int) {
+	n.children[i], n.children[j] = n.children[j], n.children[i]
+	n.children[i].position = i
+	n.children[j].position = j
+}
+
+func (n *loadNode) Push(any) { panic("assign: the children of a node do not change") }
+
+func (n *loadNode) Pop() any { panic("assign: the children of a node do not change") }
+
+// of returns the number of tasks of a thread.
+func (t *loadTree) of(thread int) int { return t.leaves[thread].tasks }
+
+func (t *loadTree) sameProcess(a, b int) bool { return t.leaves[a].parent == t.leaves[b].parent }
+
+// compare orders threads by their tasks, then by the tasks per thread of their processes, then by their indexes.
+func (t *loadTree) compare(a, b int) int {
+	x, y := t.leaves[a], t.leaves[b]
+	if x.tasks != y.tasks {
+		return x.tasks - y.tasks
+	}
+	return cmp.Or(cmp.Compare(int64(x.parent.tasks)*int64(y.parent.threads), int64(y.parent.tasks)*int64(x.parent.threads)), a-b)
+}
+
+// add changes the number of tasks of a thread. That also changes how the other threads of its process compare with other processes,
+// but not with each other. So only the heaps on the way to the root need repair.
+func (t *loadTree) add(thread, tasks int) {
+	leaf := t.leaves[thread]
+	leaf.tasks += tasks
+	leaf.parent.tasks += tasks
+	for n := leaf; n.parent != nil; n = n.parent {
+		heap.Fix(n.parent, n.position)
+		n.parent.least = n.parent.children[0].least
+	}
+}
+
+// sharedTags counts the tags in which a thread equals one of the holders of a task. allowed is false if its process is among them.
+func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed bool) {
+	process := t.leaves[thread].parent
+	if t.isHeld(process, 0, holders) {
+		return 0, false
+	}
+	n := process
+	for height := 1; height <= t.tags; height++ {
+		n = n.parent
+		if t.isHeld(n, height, holders) {
+			shared++
+		}
+	}
+	return shared, true
+}
+
+// isHeld reports whether one of the holders is in the process n, or has the value of the tag n. height counts from the processes.
+func (t *loadTree) isHeld(n *loadNode, height int, holders []holder) bool {
+	for _, h := range holders {
+		other := t.leaves[h.thread].parent
+		for range height {
+			other = other.parent
+		}
+		if other == n || !n.isProcess && other.value == n.value {
+			return true
+		}
+	}
+	return false
+}
+
+// candidate is a thread that could get a task.
+type candidate struct{ thread, sharedTags int }
+
+// best returns the least loaded of the threads that share the fewest tags with the holders of a task, or noThread if each process is
+// among them.
+func (t *loadTree) best(holders []holder) candidate {
+	if len(holders) == 0 {
+		return candidate{thread: t.root.least}
+	}
+	return t.search(holders).best
+}
+
+func (t *loadTree) search(holders []holder) loadSearch {
+	s := loadSearch{tree: t, holders: holders, best: candidate{thread: noThread}}
+	s.visit(t.root, 0, t.tags, 0)
+	return s
+}
+
+type loadSearch struct {
+	tree    *loadTree
+	holders []holder
+	best    candidate
+	visits  int // the cost of the search, for tests
+}
+
+// visit searches the child of parent at a position of its heap, and the children behind it in the heap. shared counts the tags down to
+// parent. None of the threads there shares fewer, or is less loaded than that child's least. So if those two cannot beat the best
+// candidate, nothing there can.
+func (s *loadSearch) visit(parent *loadNode, position, height, shared int) {
+	if position >= len(parent.children) {
+		return
+	}
+	s.visits++
+	n := parent.children[position]
+	if s.best.thread != noThread && cmp.Or(shared-s.best.sharedTags, s.tree.compare(n.least, s.best.thread)) >= 0 {
+		return
+	}
+	switch held := s.tree.isHeld(n, height, s.holders); {
+	case n.isProcess && held:
+	case n.isProcess:
+		s.best = candidate{n.least, shared}
+	case held:
+		s.visit(n, 0, height-1, shared+1)
+	default:
+		s.visit(n, 0, height-1, shared)
+	}
+	s.visit(parent, 2*position+1, height, shared)
+	s.visit(parent, 2*position+2, height, shared)
+}
