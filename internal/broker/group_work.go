@@ -34,32 +34,95 @@ func (b *Broker) inParallel(n int, f func(ctx context.Context, i int)) {
 	wg.Wait()
 }
 
-// changeShareState initializes and deletes state at the share coordinators, and tells the group what has succeeded. It blocks, and
+// changeShareState does the work of a share group at the share coordinators, and tells the group what has succeeded. It blocks, and
 // returns the first failure.
 func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
+	if len(w.Check) > 0 {
+		b.checkShareState(w)
+		return failed
+	}
 	if w.IsEmpty() {
 		return failed
 	}
-	do := func(op sharestate.Op, all []group.SharePartition) (done []group.SharePartition) {
-		results := make([]sharestate.Result, len(all))
-		b.inParallel(len(all), func(ctx context.Context, i int) {
-			key := sharestate.Key{Group: w.Group, TopicID: all[i].TopicID, Partition: all[i].Partition}
-			results[i] = b.shares.State(ctx, sharestate.Event{Op: op, Key: key, State: sharestate.State{StateEpoch: w.StateEpoch, StartOffset: all[i].StartOffset}})
-		})
+	succeeded := func(all []group.SharePartition, results []sharestate.Result) (done []group.SharePartition) {
 		for i, r := range results {
+			w.FoundEpoch = max(w.FoundEpoch, r.StateEpoch)
 			if r.Err == nil {
 				done = append(done, all[i])
 			} else if failed.Err == nil {
-				failed, w.Error, w.Fenced = r, r.Err.Message+": "+r.Text, r.Err == kerr.FencedStateEpoch
+				failed = r
+				w.Error = r.Err.Message + ": " + r.Text
 			}
 		}
 		return done
 	}
-	w.Delete, w.Initialize = do(sharestate.Delete, w.Delete), do(sharestate.Initialize, w.Initialize)
+	initialize := b.createShareState
+	if w.Reset {
+		initialize = b.resetShareState
+	}
+	w.Delete = succeeded(w.Delete, b.askShareCoordinators(&w, sharestate.Delete, w.Delete, b.shares.State))
+	w.Initialize = succeeded(w.Initialize, b.askShareCoordinators(&w, sharestate.Initialize, w.Initialize, initialize))
 	if err := b.finish(w); err != nil {
 		failed = sharestate.Result{Err: err, Text: err.Description}
 	}
 	return failed
+}
+
+// askShareCoordinators calls ask with an event for each partition, and returns the results in their order.
+func (b *Broker) askShareCoordinators(w *group.Work, op sharestate.Op, partitions []group.SharePartition,
+	ask func(context.Context, sharestate.Event) sharestate.Result) []sharestate.Result {
+	results := make([]sharestate.Result, len(partitions))
+	b.inParallel(len(partitions), func(ctx context.Context, i int) {
+		p := partitions[i]
+		results[i] = ask(ctx, sharestate.Event{
+			Op:    op,
+			Key:   sharestate.Key{Group: w.Group, TopicID: p.TopicID, Partition: p.Partition},
+			State: sharestate.State{StateEpoch: w.StateEpoch, StartOffset: p.StartOffset},
+		})
+	})
+	return results
+}
+
+// createShareState initializes a partition unless it has a position. The result has the state epoch that it found.
+//
+// That a group does not list a partition as initialized does not prove that it has no position: the last step of an initialization or of
+// a reset may have been lost, and Apache Kafka forgets all partitions of a request if one of them fails. A share coordinator of Kafka
+// overwrites whatever it has, so this asks first. KeepPosition covers the time between the two requests, in which another attempt may
+// succeed and consumers begin.
+func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
+	found := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: e.Key})
+	if found.Err != nil || found.StartOffset >= 0 {
+		return found
+	}
+	if found.ProvesState() && e.StartOffset == sharestate.Unknown {
+		return found
+	}
+	e.StateEpoch = max(e.StateEpoch, found.StateEpoch)
+	e.KeepPosition = true
+	r := b.shares.State(ctx, e)
+	r.StateEpoch = found.StateEpoch
+	return r
+}
+
+// resetShareState gives a partition a new position. If that is fenced, the result has the state epoch that a repetition needs.
+func (b *Broker) resetShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
+	r := b.shares.State(ctx, e)
+	if r.Err == kerr.FencedStateEpoch {
+		r.StateEpoch = b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: e.Key}).StateEpoch
+	}
+	return r
+}
+
+// checkShareState tells a group which of its partitions have no state. Those whose coordinator does not answer wait for the next check.
+func (b *Broker) checkShareState(w group.Work) {
+	for i, r := range b.askShareCoordinators(&w, sharestate.Summarize, w.Check, b.shares.State) {
+		if r.Err == nil && !r.ProvesState() {
+			w.Missing = append(w.Missing, w.Check[i])
+		}
+	}
+	if len(w.Missing) > 0 {
+		b.finish(w)
+	}
 }
 
 // createInternalTopics creates the topics of a streams group in the name of the member whose heartbeat missed them. It blocks.

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
-	"gregor/internal/coordinator/group/assign"
 )
 
 // deletion is the reply to DeleteGroups, with work for each share group that still has state. That must be deleted first.
@@ -40,7 +39,7 @@ func (m *Machine) deleteGroup(id string, work *[]Work) *kerr.Error {
 	case !m.isEmpty(g):
 		return kerr.NonEmptyGroup
 	case e != nil && e.kind == Share:
-		if w := m.deleteState(e, func(assign.Task) bool { return true }); !w.IsEmpty() {
+		if w := m.deleteState(e, func(string) bool { return true }); !w.IsEmpty() {
 			*work = append(*work, w)
 			return kerr.CoordinatorNotAvailable
 		}

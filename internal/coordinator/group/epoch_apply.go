@@ -29,6 +29,9 @@ func kindOf(r records.Record) Kind {
 
 // applyEpoch applies a record. Compaction leaves the records of a group in any order, so none may need an earlier one.
 func (m *Machine) applyEpoch(r records.Record, deleted bool) {
+	if !m.elected {
+		m.replaceClassicGroup(r, deleted)
+	}
 	g := m.epochGroups[r.GroupID()]
 	if g == nil || g.kind != kindOf(r) {
 		if deleted {
@@ -37,11 +40,8 @@ func (m *Machine) applyEpoch(r records.Record, deleted bool) {
 		g = newEpochGroup(r.GroupID(), kindOf(r))
 		m.epochGroups[g.id] = g
 	}
-	switch r.(type) {
-	case *records.ConsumerGroup, *records.ShareGroup, *records.StreamsGroup:
-		if deleted {
-			delete(m.epochGroups, g.id)
-		}
+	if deleted && isEpochRecord(r) {
+		delete(m.epochGroups, g.id)
 	}
 	switch g.kind {
 	case Consumer:
@@ -67,8 +67,9 @@ func (g *epochGroup) applyConsumer(r records.Record, deleted bool) {
 	case *records.ConsumerTarget:
 		put(g.target, r.Member, new(current).readPartitions(r.Topics), deleted)
 	case *records.ConsumerCurrent:
-		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, state: memberState(r.State), since: map[assign.Task]int32{}}
+		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, since: map[assign.Task]int32{}}
 		c.assigned, c.revoking = c.readPartitions(r.Assigned), c.readPartitions(r.Revoking)
+		c.readState(r.State)
 		g.setCurrent(r.Member, deleted, c)
 	case *records.ConsumerRegex:
 		g.setRegex(r, deleted)
@@ -88,7 +89,7 @@ func (g *epochGroup) applyShare(r records.Record, deleted bool) {
 	case *records.ShareCurrent:
 		g.setCurrent(r.Member, deleted, current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, assigned: new(current).readPartitions(r.Assigned)})
 	case *records.ShareTopics:
-		g.shared = *r
+		g.shared = *readLedger(r).record(g.id)
 		g.readsVersion++
 	}
 }
@@ -107,8 +108,9 @@ func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
 	case *records.StreamsTarget:
 		put(g.target, r.Member, new(current).readTasks(r.Active, r.Standby, r.Warmup), deleted)
 	case *records.StreamsCurrent:
-		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, state: memberState(r.State - firstStreamsState), since: map[assign.Task]int32{}}
+		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, since: map[assign.Task]int32{}}
 		c.assigned, c.revoking = c.readTasks(r.Active, r.Standby, r.Warmup), c.readTasks(r.RevokingActive, r.RevokingStandby, r.RevokingWarmup)
+		c.readState(r.State - firstStreamsState)
 		g.setCurrent(r.Member, deleted, c)
 	case *records.StreamsTopology:
 		before := g.topicsOfTopology()

@@ -136,6 +136,19 @@ func (c *current) readPartitions(list []records.Partitions) assign.Tasks {
 	}))
 }
 
+// readState sets the state of a member whose tasks have been read. For a state that only a later version knows it chooses one in which
+// the member reconciles with its next heartbeat, and in which it has a deadline for the tasks that it must give up.
+func (c *current) readState(stored int8) {
+	c.state = memberState(stored)
+	switch {
+	case c.state >= settled && c.state <= unreleased:
+	case len(c.revoking) > 0:
+		c.state = unrevoked
+	default:
+		c.state = unreleased
+	}
+}
+
 // fits reports whether a record can be written. One that cannot would make the whole partition load again.
 func (m *Machine) fits(r records.Record) bool {
 	encoded := records.Encode(r)

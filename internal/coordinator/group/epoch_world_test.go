@@ -153,7 +153,7 @@ func (w *world) takeWork(r kmsg.Response) kmsg.Response {
 		r, all = reply.DeleteGroupsResponse, reply.work
 	}
 	for _, work := range all {
-		if !work.IsEmpty() {
+		if !work.IsEmpty() && work.Check == nil { // in this world no state is lost
 			w.work = work
 			fmt.Fprintf(&w.story, "work    initialize %s, delete %s, create %v\n",
 				showTasks(convert(work.Initialize, SharePartition.task)), showTasks(convert(work.Delete, SharePartition.task)), work.Create)
@@ -211,4 +211,8 @@ func (s *scenario) runEpoch(a args, c Caller, group string) {
 	default:
 		a.t.Fatalf("%s: unknown command %q", a.d.Pos, a.d.Cmd)
 	}
+}
+
+func (p SharePartition) task() assign.Task {
+	return assign.Task{Set: setOf(p.TopicID), Partition: p.Partition}
 }

@@ -81,6 +81,7 @@ func (m *Machine) Apply(position int64, r coordinator.Record) {
 	case keyLegacyOffset, keyOffset:
 		m.applyOffset(position, place{e.group, e.topic, e.partition}, e.offset, r.ProducerID)
 	case keyGroup:
+		m.replaceEpochGroup(e.group)
 		m.applyGroup(e.group, e.stored)
 	default:
 		if e.record != nil {
@@ -155,6 +156,7 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response
 		}
 	}
 	for _, g := range m.epochGroups {
+		m.eraseStrayTargets(g)
 		g.soft.assignedMs = now.MonotonicOf(g.targetMs)
 		for _, mb := range g.sorted() {
 			m.renewSession(g, mb)

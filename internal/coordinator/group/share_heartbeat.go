@@ -41,10 +41,7 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 		return f
 	}
 	moved := m.advance(g, mb, b, changed)
-	if !m.isCurrent(g, &g.soft.ledgerFor) || len(g.shared.Initializing)+len(g.shared.Deleting) > 0 {
-		*work = m.prepareState(g)
-		g.soft.ledgerFor = m.inputsOf(g)
-	}
+	*work = m.prepareState(g)
 
 	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = &b.member, mb.epoch, m.nextHeartbeat(g, mb)
 	if moved || req.SubscribedTopicNames != nil {

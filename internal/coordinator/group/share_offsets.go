@@ -1,10 +1,13 @@
 package group
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
 )
 
 // Kafka's texts for errors that need no more words.
@@ -23,32 +26,16 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 	case len(g.members) > 0:
 		return fail(kerr.NonEmptyGroup, notEmptyText)
 	}
-	l, w := m.ledger(g), Work{Group: g.id}
+	l := m.ledger(g)
+	starts := map[records.UUID]map[int32]int64{} // of a partition that is named twice, the last offset counts
 	for _, t := range req.Topics {
-		rt := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
-		if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
-			rt.TopicID = topic.ID
-		}
-		for _, p := range t.Partitions {
-			rp := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
-			switch sp := (SharePartition{t.Topic, rt.TopicID, p.Partition, p.StartOffset}); {
-			case p.Partition < 0 || p.Partition >= m.cluster.partitions(t.Topic):
-				rp.ErrorCode, rp.ErrorMessage = kerr.UnknownTopicOrPartition.Code, new(unknownTopicText)
-			case l.deleting.Has(sp.task()):
-				rp.ErrorCode, rp.ErrorMessage = invalid("The deletion of this topic's offsets has not ended. Delete them again first.").fields()
-			default:
-				if w.Initialize = append(w.Initialize, sp); !l.initialized.Has(sp.task()) {
-					l.initializing = append(l.initializing, sp.task())
-				}
-			}
-			rt.Partitions = append(rt.Partitions, rp)
-		}
-		r.Topics = append(r.Topics, rt)
+		r.Topics = append(r.Topics, m.acceptStarts(g, l, t, starts))
 	}
-	if w.IsEmpty() {
+	if len(starts) == 0 {
 		return nil
 	}
-	if !m.fits(m.ledgerRecord(g, l)) {
+	w := m.planReset(g, l, starts)
+	if !m.fits(l.record(g.id)) {
 		return tooLarge("list of the group's partitions")
 	}
 	if m.epochGroups[g.id] == nil {
@@ -59,8 +46,54 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 	}
 	m.storeLedger(g, l)
 	w.StateEpoch = g.epoch
-	*work, g.soft.retryMs = w, m.now+m.cluster.InitializeRetryMs
+	*work = w
+	g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
 	return nil
+}
+
+// acceptStarts answers for one topic of a reset, and adds the offsets that it accepts to starts.
+func (m *Machine) acceptStarts(g *epochGroup, l stateLedger, t kmsg.AlterShareGroupOffsetsRequestTopic, starts map[records.UUID]map[int32]int64) kmsg.AlterShareGroupOffsetsResponseTopic {
+	rt := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
+	if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
+		rt.TopicID = topic.ID
+	}
+	size := m.cluster.partitions(t.Topic)
+	// A deletion that is on its way could remove the new offsets. One that has failed, or that an earlier coordinator began, cannot.
+	isBeingDeleted := l[rt.TopicID] != nil && l[rt.TopicID].deleting && m.now < g.soft.retryMs
+	for _, p := range t.Partitions {
+		rp := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
+		switch {
+		case p.Partition < 0 || p.Partition >= size:
+			rp.ErrorCode, rp.ErrorMessage = kerr.UnknownTopicOrPartition.Code, new(unknownTopicText)
+		case isBeingDeleted:
+			rp.ErrorCode, rp.ErrorMessage = invalid("The deletion of this topic's offsets has not ended. Try again later.").fields()
+		default:
+			if starts[rt.TopicID] == nil {
+				starts[rt.TopicID] = map[int32]int64{}
+			}
+			starts[rt.TopicID][p.Partition] = p.StartOffset
+		}
+		rt.Partitions = append(rt.Partitions, rp)
+	}
+	return rt
+}
+
+// planReset notes new start offsets in a ledger, and returns the work for them.
+func (m *Machine) planReset(g *epochGroup, l stateLedger, starts map[records.UUID]map[int32]int64) Work {
+	w := Work{Group: g.id, Reset: true}
+	for _, id := range sortedIDs(starts) {
+		topic := m.cluster.Topics.TopicByID(id)
+		t := l.topic(id, topic.Name)
+		named := slices.Sorted(maps.Keys(starts[id]))
+		if t.deleting { // the reset takes the place of the deletion, except for the partitions that it does not name
+			w.Delete = append(w.Delete, sharePartitions(topic, without(partitionsOf(topic), named), noStartOffset)...)
+		}
+		t.beginInitializing(named)
+		for _, p := range named {
+			w.Initialize = append(w.Initialize, SharePartition{Topic: topic.Name, TopicID: id, Partition: p, StartOffset: starts[id][p]})
+		}
+	}
+	return w
 }
 
 // deleteShareOffsets deletes the state of topics in an empty share group.
@@ -72,11 +105,12 @@ func (m *Machine) deleteShareOffsets(req *kmsg.DeleteShareGroupOffsetsRequest, r
 	case len(g.members) > 0:
 		return fail(kerr.NonEmptyGroup, notEmptyText)
 	}
-	chosen, hasState := map[string]bool{}, map[string]bool{}
+	chosen := map[string]bool{}
 	for _, t := range req.Topics {
-		chosen[m.setOfTopic(g, t.Topic)] = true
+		chosen[t.Topic] = true
 	}
-	*work = m.deleteState(g, func(t assign.Task) bool { return chosen[t.Set] })
+	*work = m.deleteState(g, func(topic string) bool { return chosen[topic] })
+	hasState := map[string]bool{}
 	for _, p := range work.Delete {
 		hasState[p.Topic] = true
 	}
@@ -102,8 +136,12 @@ func (m *Machine) sharedPartitions(req kmsg.DescribeShareGroupOffsetsRequestGrou
 	if g == nil {
 		return r
 	}
-	for _, t := range m.named(tasksOf(g.shared.Initialized)) {
-		rt := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
+	for _, t := range g.shared.Initialized {
+		topic := m.cluster.Topics.TopicByID(t.TopicID)
+		if topic == nil {
+			continue
+		}
+		rt := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: topic.Name, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			rt.Partitions = append(rt.Partitions, kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: p})
 		}

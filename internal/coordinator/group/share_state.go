@@ -1,127 +1,196 @@
 package group
 
 import (
-	"bytes"
+	"math"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
 	"gregor/internal/metadata"
 )
 
-// stateLedger says which partitions of a share group have state at the share coordinators. A change takes three steps: the group stores
-// that it is initializing or deleting, the share coordinators do it, and the group stores that it is done. So no state is forgotten in a
-// failover, and no partition is assigned before it has state.
-type stateLedger struct{ initializing, initialized, deleting assign.Tasks }
+// stateCheckIntervalMs is how often a share group with members checks that its initialized partitions have their state.
+const stateCheckIntervalMs = 10 * 60 * 1000
 
-func tasksOf(list []records.NamedPartitions) (ts assign.Tasks) {
-	for _, t := range list {
-		ts = ts.Add(setOf(t.TopicID), assign.Active, t.Partitions)
-	}
-	return ts.Sorted()
-}
-
-// addTopic adds all partitions of a topic, which may be nil.
-func addTopic(ts assign.Tasks, t *metadata.Topic) assign.Tasks {
-	for p := 0; t != nil && p < len(t.Partitions); p++ {
-		ts = append(ts, assign.Task{Set: setOf(t.ID), Partition: int32(p)})
-	}
-	return ts
-}
-
-func (m *Machine) ledger(g *epochGroup) stateLedger {
-	l := stateLedger{initializing: tasksOf(g.shared.Initializing), initialized: tasksOf(g.shared.Initialized)}
-	for _, t := range g.shared.Deleting {
-		l.deleting = addTopic(l.deleting, m.cluster.Topics.TopicByID(t.TopicID))
-	}
-	l.deleting = l.deleting.Sorted()
-	return l
-}
-
-// ledgerRecord returns the record of a ledger, without deleted topics.
-func (m *Machine) ledgerRecord(g *epochGroup, l stateLedger) *records.ShareTopics {
-	list := func(ts assign.Tasks) []records.NamedPartitions {
-		return convert(m.named(slices.Clone(ts).Sorted()), func(t kmsg.AssignmentTopicPartition) records.NamedPartitions {
-			return records.NamedPartitions{TopicID: t.TopicID, Name: t.Topic, Partitions: t.Partitions}
-		})
-	}
-	r := &records.ShareTopics{Group: g.id, Initializing: list(l.initializing), Initialized: list(l.initialized)}
-	for _, t := range list(l.deleting) {
-		r.Deleting = append(r.Deleting, records.NamedTopic{TopicID: t.TopicID, Name: t.Name})
-	}
-	return r
-}
-
-// storeLedger writes a ledger if it has changed. It returns false if the ledger is too large.
-func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
-	r := m.ledgerRecord(g, l)
-	if !m.fits(r) {
-		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit", "group", g.id, "setting", "max.message.bytes of "+Topic)
-		return false
-	}
-	if !bytes.Equal(records.Encode(r).Value, records.Encode(&g.shared).Value) {
-		m.write(r)
-	}
-	return true
-}
-
-func (m *Machine) sharePartitions(ts assign.Tasks) (out []SharePartition) {
-	for _, t := range m.named(ts) {
-		for _, p := range t.Partitions {
-			out = append(out, SharePartition{t.Topic, t.TopicID, p, -1})
-		}
-	}
-	return out
-}
-
-func (p SharePartition) task() assign.Task {
-	return assign.Task{Set: setOf(p.TopicID), Partition: p.Partition}
-}
-
-// prepareState starts to initialize the subscribed partitions that have no state, and repeats changes that have not ended.
+// prepareState returns what the share coordinators must do for a group with members.
+//
+// It derives that from the ledger, the subscriptions and the topics alone. soft.ledgerFor only remembers a comparison that found nothing
+// to do, so neither another event nor work that fails or is lost can make it overlook a partition.
 func (m *Machine) prepareState(g *epochGroup) Work {
-	l := m.ledger(g)
-	var subscribed assign.Tasks
-	for _, name := range g.consumed() {
-		subscribed = addTopic(subscribed, m.cluster.Topics.Topic(name))
-	}
-	_, missing := subscribed.Split(func(t assign.Task) bool { return l.initialized.Has(t) || l.deleting.Has(t) })
-	l.initializing = append(l.initializing, missing...).Sorted()
-	if !m.storeLedger(g, l) || m.now < g.soft.retryMs {
+	if m.now < g.soft.retryMs {
 		return Work{}
 	}
-	w := Work{Group: g.id, StateEpoch: g.epoch, Initialize: m.sharePartitions(l.initializing), Delete: m.sharePartitions(l.deleting)}
-	if !w.IsEmpty() {
-		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
+	if m.isCurrent(g, &g.soft.ledgerFor) {
+		return m.checkState(g)
+	}
+	l := m.ledger(g)
+	if len(l) == 0 {
+		g.soft.checkMs = m.now + stateCheckIntervalMs // this coordinator will see all state being created
+	}
+	w := Work{Group: g.id, StateEpoch: g.epoch}
+	for _, name := range g.consumed() {
+		if topic := m.cluster.Topics.Topic(name); topic != nil {
+			w.Initialize = append(w.Initialize, l.subscribe(topic)...)
+		}
+	}
+	for _, id := range sortedIDs(l) {
+		if l[id].deleting {
+			w.Delete = append(w.Delete, m.allSharePartitions(id)...)
+		}
+	}
+	if !m.storeLedger(g, l) {
+		w.Initialize = nil
+		return w
+	}
+	if w.IsEmpty() {
+		g.soft.ledgerFor = m.inputsOf(g)
+		return m.checkState(g)
+	}
+	g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
+	return w
+}
+
+// subscribe notes that the group reads a topic, and returns the partitions that need state.
+//
+// A partition of a topic that the group already knows starts at offset 0, as in Kafka 4.4 (KAFKA-20742). It was added later, or has lost
+// its state, so any other start could skip records that were written for this group.
+func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
+	if l[topic.ID] == nil {
+		l.topic(topic.ID, topic.Name).isNew = true
+	}
+	t := l[topic.ID]
+	switch {
+	case t.deleting:
+		return nil // afterwards it is new
+	case t.isNew:
+		return sharePartitions(topic, partitionsOf(topic), noStartOffset)
+	}
+	missing := without(partitionsOf(topic), t.initialized)
+	t.beginInitializing(missing)
+	return sharePartitions(topic, missing, 0)
+}
+
+// checkState asks whether the subscribed partitions still have their state: once after loading, and then rarely. A deletion that arrives
+// late, here or in Apache Kafka, can leave a partition initialized without state. Its leader would refuse all consumers for ever, and has
+// no way to tell the group.
+func (m *Machine) checkState(g *epochGroup) Work {
+	if m.now < g.soft.checkMs {
+		return Work{}
+	}
+	g.soft.checkMs = m.now + stateCheckIntervalMs
+	w := Work{Group: g.id, StateEpoch: g.epoch}
+	for _, name := range g.consumed() {
+		if topic := m.cluster.Topics.Topic(name); topic != nil {
+			w.Check = append(w.Check, sharePartitions(topic, partitionsOf(topic), noStartOffset)...)
+		}
 	}
 	return w
+}
+
+// stateChecked lets the partitions be initialized again that have lost their state.
+func (m *Machine) stateChecked(g *epochGroup, w *Work) {
+	if len(w.Missing) == 0 {
+		return
+	}
+	if w.StateEpoch != g.epoch { // the members may have left, and the offsets been deleted on purpose
+		g.soft.checkMs = 0
+		return
+	}
+	l := m.ledger(g)
+	for id, missing := range byTopic(w.Missing) {
+		t := l[id]
+		if t == nil || t.initialized == nil {
+			continue
+		}
+		m.logger.Warn("partitions of a share group have lost their state, so their records are delivered again from the start",
+			"group", g.id, "topic", t.name, "partitions", len(missing))
+		t.initialized = without(t.initialized, missing)
+		t.beginInitializing(missing)
+	}
+	m.storeLedger(g, l)
 }
 
 // stateChanged stores what the share coordinators have done.
 func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	l := m.ledger(g)
-	var done assign.Tasks
-	done, l.initializing = l.initializing.Split(assign.Tasks(convert(w.Initialize, SharePartition.task)).Sorted().Has)
-	l.initialized = append(l.initialized, done...)
-	_, l.deleting = l.deleting.Split(assign.Tasks(convert(w.Delete, SharePartition.task)).Sorted().Has)
+	for id, deleted := range byTopic(w.Delete) {
+		switch t := l[id]; {
+		case t == nil:
+		case !t.deleting:
+			g.soft.checkMs = 0 // this deletion may have come after the next initialization
+		case m.areAllPartitions(id, deleted):
+			delete(l, id)
+		}
+	}
+	for id, done := range byTopic(w.Initialize) {
+		t := l[id]
+		if t == nil {
+			continue
+		}
+		// A new topic becomes known as a whole. Otherwise the partitions that have failed would look as if they were added later.
+		if t.isNew && m.areAllPartitions(id, done) {
+			t.beginInitializing(done)
+		}
+		t.endInitializing(done)
+	}
 	m.storeLedger(g, l)
-	if w.Fenced { // by what an earlier group of this name has left behind
-		m.updateEpoch(g, true)
+
+	// An earlier group of this name may have left state with a later epoch, which would fence every reset. The group skips to that epoch,
+	// unless too few would be left after it.
+	if w.FoundEpoch > g.epoch && w.FoundEpoch < math.MaxInt32/2 {
+		m.write(g.epochRecord(w.FoundEpoch, g.topicsHash, nil))
 	}
 }
 
-// deleteState starts to delete the state of the topics whose sets are chosen.
-func (m *Machine) deleteState(g *epochGroup, chosen func(assign.Task) bool) Work {
+// deleteState starts to delete the state of the chosen topics.
+func (m *Machine) deleteState(g *epochGroup, isChosen func(topic string) bool) Work {
 	l := m.ledger(g)
-	l.deleting = append(l.deleting, slices.DeleteFunc(slices.Concat(l.initializing, l.initialized), func(t assign.Task) bool { return !chosen(t) })...)
-	l.initializing, l.initialized = slices.DeleteFunc(l.initializing, chosen), slices.DeleteFunc(l.initialized, chosen)
+	w := Work{Group: g.id}
+	for _, id := range sortedIDs(l) {
+		if name := l[id].name; isChosen(name) {
+			l[id] = &ledgerTopic{name: name, deleting: true}
+			w.Delete = append(w.Delete, m.allSharePartitions(id)...)
+		}
+	}
 	m.storeLedger(g, l)
-	deleting, _ := m.ledger(g).deleting.Split(chosen)
-	w := Work{Group: g.id, Delete: m.sharePartitions(deleting)}
 	if !w.IsEmpty() {
 		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
 	}
 	return w
+}
+
+func partitionsOf(topic *metadata.Topic) []int32 {
+	partitions := make([]int32, len(topic.Partitions))
+	for i := range partitions {
+		partitions[i] = int32(i)
+	}
+	return partitions
+}
+
+// areAllPartitions reports whether a list without duplicates has all partitions of a topic in the ledger.
+func (m *Machine) areAllPartitions(id records.UUID, partitions []int32) bool {
+	return len(partitions) >= len(m.cluster.Topics.TopicByID(id).Partitions)
+}
+
+// allSharePartitions returns the partitions of a topic in the ledger.
+func (m *Machine) allSharePartitions(id records.UUID) []SharePartition {
+	topic := m.cluster.Topics.TopicByID(id)
+	return sharePartitions(topic, partitionsOf(topic), noStartOffset)
+}
+
+func sharePartitions(topic *metadata.Topic, partitions []int32, startOffset int64) []SharePartition {
+	return convert(partitions, func(p int32) SharePartition {
+		return SharePartition{Topic: topic.Name, TopicID: topic.ID, Partition: p, StartOffset: startOffset}
+	})
+}
+
+// byTopic returns the sorted partitions of each topic.
+func byTopic(list []SharePartition) map[records.UUID][]int32 {
+	partitions := map[records.UUID][]int32{}
+	for _, p := range list {
+		partitions[p.TopicID] = append(partitions[p.TopicID], p.Partition)
+	}
+	for _, of := range partitions {
+		slices.Sort(of)
+	}
+	return partitions
 }

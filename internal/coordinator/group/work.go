@@ -11,16 +11,20 @@ import (
 type Work struct {
 	Group string
 
-	// For share coordinators.
+	// For share coordinators. Deletions come first.
 	StateEpoch int32
-	Initialize []SharePartition
 	Delete     []SharePartition
+	Initialize []SharePartition
+	Reset      bool             // Initialize replaces positions; otherwise a partition that has one keeps it
+	Check      []SharePartition // should have state; such work has nothing else to do
 
 	// For the controller: internal topics of a streams group.
 	Create []records.InternalTopic
 
-	Error  string // in Finished: why the rest has failed
-	Fenced bool   // in Finished: a share coordinator has a later state epoch
+	// Only in Finished.
+	Error      string           // why the rest has failed
+	FoundEpoch int32            // the latest state epoch that a share coordinator had
+	Missing    []SharePartition // those of Check that have no state
 }
 
 // SharePartition is a partition that a share group has state for.
@@ -28,11 +32,14 @@ type SharePartition struct {
 	Topic       string
 	TopicID     [16]byte
 	Partition   int32
-	StartOffset int64 // -1: share.auto.offset.reset decides
+	StartOffset int64
 }
 
+// noStartOffset lets share.auto.offset.reset decide.
+const noStartOffset = -1
+
 // IsEmpty reports whether there is nothing to do.
-func (w *Work) IsEmpty() bool { return len(w.Initialize)+len(w.Delete)+len(w.Create) == 0 }
+func (w *Work) IsEmpty() bool { return len(w.Initialize)+len(w.Delete)+len(w.Check)+len(w.Create) == 0 }
 
 // withWork is a reply of the state machine with its work.
 type withWork struct {
@@ -49,7 +56,13 @@ func (m *Machine) finished(w *Work) {
 	if g == nil {
 		return
 	}
-	if g.soft.retryMs, g.soft.creationError = 0, w.Error; w.Error != "" {
+	if len(w.Check) > 0 {
+		m.stateChecked(g, w)
+		return
+	}
+	g.soft.creationError = w.Error
+	g.soft.retryMs = 0
+	if w.Error != "" {
 		g.soft.retryMs = m.now + retryAfterMs
 	}
 	if g.kind == Share {

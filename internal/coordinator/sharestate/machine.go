@@ -40,6 +40,9 @@ type Event struct {
 	Op Op
 	Key
 	State
+
+	// KeepPosition makes Initialize leave a partition alone that has a start offset. So it may be repeated, or arrive late.
+	KeepPosition bool
 }
 
 // Result is the answer to an event.
@@ -50,6 +53,10 @@ type Result struct {
 
 	written int // by snapshotAll: the number of its records
 }
+
+// ProvesState reports whether the result of Summarize shows that the partition has state. The protocol has no field for that: it answers
+// for a partition without state as for one that was initialized in epoch 0 and never read.
+func (r Result) ProvesState() bool { return r.StartOffset >= 0 || r.StateEpoch > 0 }
 
 // Config has the settings of the coordinator.
 type Config struct {
@@ -97,12 +104,27 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 			delete(m.entries, k)
 		}
 	case *records.ShareUpdate:
-		// Without an entry the snapshot was pruned, and a newer one follows.
-		if e := m.entries[Key{r.Group, r.TopicID, r.Partition}]; e != nil && stored.Value != nil {
-			e.State = e.merged(State{Unknown, r.LeaderEpoch, r.StartOffset, r.Completed, r.Batches})
-			e.updates++
+		if stored.Value != nil {
+			m.applyUpdate(r)
 		}
 	}
+}
+
+// applyUpdate applies an update as Apache Kafka does.
+func (m *Machine) applyUpdate(r *records.ShareUpdate) {
+	k := Key{r.Group, r.TopicID, r.Partition}
+	e := m.entries[k]
+	if e == nil {
+		// The snapshot was deleted. If that was pruning, a newer snapshot or a tombstone follows. If not, the update has the position.
+		e = &entry{State: State{StartOffset: Unknown}, snapshotEpoch: r.SnapshotEpoch}
+		m.entries[k] = e
+	}
+	if r.StartOffset != Unknown {
+		// Only Kafka before 4.4 stores a start offset that goes back, and then delivers from there.
+		e.StartOffset = min(e.StartOffset, r.StartOffset)
+	}
+	e.State = e.merged(State{Unknown, r.LeaderEpoch, r.StartOffset, r.Completed, r.Batches})
+	e.updates++
 }
 
 // Decide implements [coordinator.Machine].
@@ -116,8 +138,7 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 		r.written = len(m.entries)
 		m.snapshotAll(now, out)
 	case ev.Op == Initialize:
-		// A repeated request must not reset a partition that is in use.
-		if e == nil || ev.StateEpoch != e.StateEpoch || ev.StartOffset != Unknown {
+		if !ev.keeps(e) {
 			s := State{StateEpoch: ev.StateEpoch, StartOffset: ev.StartOffset, Completed: int32(min(ev.StartOffset, 0))}
 			out.Append(e.snapshot(ev.Key, s, now))
 		}
@@ -133,6 +154,17 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 		}
 	}
 	out.Reply(t, r)
+}
+
+// keeps reports whether an Initialize leaves an entry as it is. A repeated request must not reset a partition that is in use.
+func (ev *Event) keeps(e *entry) bool {
+	switch {
+	case e == nil:
+		return false
+	case ev.KeepPosition:
+		return e.StartOffset != Unknown || ev.StartOffset == Unknown
+	}
+	return ev.StateEpoch == e.StateEpoch && ev.StartOffset == Unknown
 }
 
 // storedBatchBytes is the size of a Batch in a record.

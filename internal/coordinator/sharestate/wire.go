@@ -7,6 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// keepPositionTag is a tagged field without a value, in a partition of InitializeShareGroupState. It stands for Event.KeepPosition.
+// Apache Kafka and earlier versions ignore it, like any tag that they do not know. The number is far from those that Kafka gives out.
+const keepPositionTag = 10_000
+
 // Request returns an event as a request to a coordinator on another broker.
 func (e *Event) Request() kmsg.Request {
 	switch e.Op {
@@ -14,6 +18,9 @@ func (e *Event) Request() kmsg.Request {
 		p := []kmsg.InitializeShareGroupStateRequestTopicPartition{{
 			Partition: e.Partition, StateEpoch: e.StateEpoch, StartOffset: e.StartOffset,
 		}}
+		if e.KeepPosition {
+			p[0].UnknownTags.Set(keepPositionTag, nil)
+		}
 		return &kmsg.InitializeShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
 	case Read:
 		p := []kmsg.ReadShareGroupStateRequestTopicPartition{{
@@ -93,7 +100,11 @@ func answerInitialize(req *kmsg.InitializeShareGroupStateRequest, do func(Event)
 	for _, t := range req.Topics {
 		rt := kmsg.InitializeShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Initialize, Key{req.GroupID, t.TopicID, p.Partition}, State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}})
+			e := Event{Op: Initialize, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}}
+			p.UnknownTags.Each(func(tag uint32, _ []byte) {
+				e.KeepPosition = e.KeepPosition || tag == keepPositionTag
+			})
+			r := do(e)
 			rp := kmsg.InitializeShareGroupStateResponseTopicPartition{Partition: p.Partition}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
@@ -108,7 +119,7 @@ func answerRead(req *kmsg.ReadShareGroupStateRequest, do func(Event) Result) kms
 	for _, t := range req.Topics {
 		rt := kmsg.ReadShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Read, Key{req.GroupID, t.TopicID, p.Partition}, State{LeaderEpoch: p.LeaderEpoch}})
+			r := do(Event{Op: Read, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{LeaderEpoch: p.LeaderEpoch}})
 			rp := kmsg.ReadShareGroupStateResponseTopicPartition{Partition: p.Partition, StateEpoch: r.StateEpoch, StartOffset: r.StartOffset, StateBatches: toWire[readBatch](r.Batches)}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
@@ -123,7 +134,7 @@ func answerWrite(req *kmsg.WriteShareGroupStateRequest, do func(Event) Result) k
 	for _, t := range req.Topics {
 		rt := kmsg.WriteShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Write, Key{req.GroupID, t.TopicID, p.Partition}, State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount, Batches: fromWire(p.StateBatches)}})
+			r := do(Event{Op: Write, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount, Batches: fromWire(p.StateBatches)}})
 			rp := kmsg.WriteShareGroupStateResponseTopicPartition{Partition: p.Partition}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
@@ -138,7 +149,7 @@ func answerDelete(req *kmsg.DeleteShareGroupStateRequest, do func(Event) Result)
 	for _, t := range req.Topics {
 		rt := kmsg.DeleteShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Delete, Key{req.GroupID, t.TopicID, p.Partition}, State{}})
+			r := do(Event{Op: Delete, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{}})
 			rp := kmsg.DeleteShareGroupStateResponseTopicPartition{Partition: p.Partition}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
@@ -153,7 +164,7 @@ func answerSummarize(req *kmsg.ReadShareGroupStateSummaryRequest, do func(Event)
 	for _, t := range req.Topics {
 		rt := kmsg.ReadShareGroupStateSummaryResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Summarize, Key{req.GroupID, t.TopicID, p.Partition}, State{LeaderEpoch: p.LeaderEpoch}})
+			r := do(Event{Op: Summarize, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{LeaderEpoch: p.LeaderEpoch}})
 			rp := kmsg.ReadShareGroupStateSummaryResponseTopicPartition{Partition: p.Partition, StateEpoch: r.StateEpoch, LeaderEpoch: r.LeaderEpoch, StartOffset: r.StartOffset, DeliveryCompleteCount: r.Completed}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)

@@ -1,0 +1,156 @@
+package group
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+// stateLedger says which partitions of a share group have state at the share coordinators. A change takes three steps: the group stores
+// that it is initializing or deleting, the share coordinators do it, and the group stores that it is done. So no state is forgotten in a
+// failover, and no partition is assigned before it has state.
+//
+// A ledger is a copy to work on. Only its record changes the group.
+type stateLedger map[records.UUID]*ledgerTopic
+
+// ledgerTopic is one topic of a ledger. It is new, or it is being deleted, or it has partitions.
+type ledgerTopic struct {
+	name string
+
+	// isNew says that a member has subscribed to a topic which was not in the ledger. Only such a topic starts where
+	// share.auto.offset.reset says. It is stored as initializing with no partitions, so that it is still new after a failover.
+	isNew    bool
+	deleting bool
+
+	// Both are sorted, and no partition is in both.
+	initializing []int32
+	initialized  []int32
+}
+
+// readLedger returns the ledger of a record. Apache Kafka can leave a topic in several lists, and means this by it:
+//
+//   - Initializing and initialized: a reset has failed. The partition has kept its position, and the group goes on from there.
+//   - Deleting and initialized: an initialization has ended after a deletion began. Kafka goes on delivering, and never resumes the
+//     deletion by itself. So the state may be in use and must stay. If it is gone, checkState notices that.
+//   - Deleting and initializing: the deletion came later, because an initialization takes the topic out of that list.
+//
+// A refused reset can also leave negative partitions.
+func readLedger(r *records.ShareTopics) stateLedger {
+	l := stateLedger{}
+	for _, stored := range r.Initialized {
+		if partitions := validPartitions(stored.Partitions); partitions != nil {
+			l.topic(stored.TopicID, stored.Name).initialized = partitions
+		}
+	}
+	for _, stored := range r.Deleting {
+		t := l.topic(stored.TopicID, stored.Name)
+		t.deleting = t.initialized == nil
+	}
+	for _, stored := range r.Initializing {
+		t := l.topic(stored.TopicID, stored.Name)
+		if !t.deleting {
+			t.initializing = without(validPartitions(stored.Partitions), t.initialized)
+			t.isNew = t.initializing == nil && t.initialized == nil
+		}
+	}
+	return l
+}
+
+// topic returns an entry, and adds it if necessary.
+func (l stateLedger) topic(id records.UUID, name string) *ledgerTopic {
+	if l[id] == nil {
+		l[id] = &ledgerTopic{name: name}
+	}
+	return l[id]
+}
+
+func sortedIDs[V any](topics map[records.UUID]V) []records.UUID {
+	return slices.SortedFunc(maps.Keys(topics), func(a, b records.UUID) int { return bytes.Compare(a[:], b[:]) })
+}
+
+func (l stateLedger) record(group string) *records.ShareTopics {
+	r := &records.ShareTopics{Group: group}
+	for _, id := range sortedIDs(l) {
+		t := l[id]
+		if t.isNew || len(t.initializing) > 0 {
+			r.Initializing = append(r.Initializing, records.NamedPartitions{TopicID: id, Name: t.name, Partitions: t.initializing})
+		}
+		if len(t.initialized) > 0 {
+			r.Initialized = append(r.Initialized, records.NamedPartitions{TopicID: id, Name: t.name, Partitions: t.initialized})
+		}
+		if t.deleting {
+			r.Deleting = append(r.Deleting, records.NamedTopic{TopicID: id, Name: t.name})
+		}
+	}
+	return r
+}
+
+// beginInitializing notes that sorted partitions get state, unless they have it.
+func (t *ledgerTopic) beginInitializing(partitions []int32) {
+	t.isNew = false
+	t.deleting = false
+	t.initializing = union(t.initializing, without(partitions, t.initialized))
+}
+
+// endInitializing notes that sorted partitions have state, if they are still meant to.
+func (t *ledgerTopic) endInitializing(partitions []int32) {
+	waiting := without(t.initializing, partitions)
+	t.initialized = union(t.initialized, without(t.initializing, waiting))
+	t.initializing = waiting
+}
+
+// ledger returns the ledger of a group, without the topics that no longer exist.
+func (m *Machine) ledger(g *epochGroup) stateLedger {
+	l := readLedger(&g.shared)
+	for id, t := range l {
+		if topic := m.cluster.Topics.TopicByID(id); topic != nil {
+			t.name = topic.Name
+		} else {
+			delete(l, id)
+		}
+	}
+	return l
+}
+
+// storeLedger writes a ledger if it has changed. It returns false if the ledger is too large.
+func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
+	r := l.record(g.id)
+	if bytes.Equal(records.Encode(r).Value, records.Encode(&g.shared).Value) {
+		return true
+	}
+	if !m.fits(r) {
+		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit",
+			"group", g.id, "setting", "max.message.bytes of "+Topic)
+		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
+		return false
+	}
+	m.write(r)
+	return true
+}
+
+func tasksOf(list []records.NamedPartitions) (ts assign.Tasks) {
+	for _, t := range list {
+		ts = ts.Add(setOf(t.TopicID), assign.Active, t.Partitions)
+	}
+	return ts.Sorted()
+}
+
+// validPartitions returns a sorted copy without negative numbers, or nil if that is empty.
+func validPartitions(partitions []int32) []int32 {
+	return sortedSet(slices.DeleteFunc(slices.Clone(partitions), func(p int32) bool { return p < 0 }))
+}
+
+// without returns the partitions that are not in the sorted list others, or nil.
+func without(partitions, others []int32) (rest []int32) {
+	for _, p := range partitions {
+		if _, found := slices.BinarySearch(others, p); !found {
+			rest = append(rest, p)
+		}
+	}
+	return rest
+}
+
+func union(a, b []int32) []int32 { return sortedSet(slices.Concat(a, b)) }
