@@ -126,9 +126,13 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 		return nil, err
 	}
 	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, patience: patience}
+	connect := dial.DialContext
+	if io.DryRun {
+		connect = readOnly(connect)
+	}
 	// A tool runs for a short time: it asks for the metadata that it needs, and retries soon.
 	all := []kgo.Opt{
-		kgo.SeedBrokers(seeds...), kgo.Dialer(dial.DialContext), kgo.ClientID("adminclient-1"), kgo.DisableClientMetrics(),
+		kgo.SeedBrokers(seeds...), kgo.Dialer(connect), kgo.ClientID("adminclient-1"), kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 	}

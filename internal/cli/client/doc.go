@@ -7,6 +7,7 @@
 //	changes.go         the wait until all brokers know a change
 //	controllers.go     --bootstrap-controller
 //	dialer.go          connecting, and what is said when no broker answers
+//	dryrun.go          the requests that a dry run may send
 //	security.go        TLS and SASL; login.go: a JAAS file
 //	javaoptions.go     Java's options in the environment
 //	protection.go      security settings that the tools refuse, or that have no effect

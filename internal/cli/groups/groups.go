@@ -22,6 +22,9 @@ type actions interface {
 
 // perform connects to the cluster, and runs the action that the command line names.
 func (f *options) perform(ctx context.Context, io tool.IO, a actions) error {
+	if f.reset.Seen() && !f.execute.Seen() {
+		io.DryRun = true
+	}
 	ctx, cl, done, err := f.connection.Dial(ctx, io)
 	if err != nil {
 		return err

@@ -87,6 +87,9 @@ func (f *options) checkCommon(moreViews ...*tool.Flag) error {
 	case f.reset.Seen() && f.dryRun.Seen() && f.execute.Seen():
 		return tool.Usagef("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
 	}
+	if err := tool.Exclude(f.dryRun, f.delete, f.deleteOffsets); err != nil {
+		return tool.Usagef("%v: only --reset-offsets has a dry run. Nothing was deleted.", err)
+	}
 	if f.reset.Seen() {
 		for _, scenario := range f.scenarios() {
 			if err := tool.Exclude(scenario, without(f.scenarios(), scenario)...); err != nil {

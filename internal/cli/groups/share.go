@@ -57,7 +57,6 @@ func (f *shareTool) check() error {
 	return cmp.Or(
 		f.checkCommon(), f.checkResetMode(), f.checkOneGroup(f.reset), f.checkOneGroup(f.deleteOffsets),
 		needsOneOf(f.reset, f.allTopics, f.fromFile, f.topic), needsOneOf(f.reset, f.scenarios()...),
-		tool.Exclude(f.dryRun, f.delete, f.deleteOffsets), // they have no dry run, and would delete
 	)
 }
 

@@ -19,6 +19,7 @@ type IO struct {
 	Out, Err io.Writer
 
 	JSONOnly bool // Out gets JSON and nothing else
+	DryRun   bool // the tool must change nothing; its clients send no request that would
 }
 
 // Failures is where a tool reports what the cluster refuses: on standard output, as Kafka's tools do, unless a program
@@ -63,6 +64,9 @@ func (c Command) Flags() *Flags {
 // Exec runs the command and returns its exit code.
 func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 	if c.Build == nil {
+		if refusesDryRun(args, io) {
+			return 1
+		}
 		return c.Run(ctx, args, io)
 	}
 	if !c.Raw {
@@ -76,10 +80,14 @@ func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 	}
 	err := f.Parse(args)
 	if err == nil {
+		err = f.checkDryRun(args)
+	}
+	if err == nil {
 		for _, warning := range f.warnings() {
 			fmt.Fprintln(io.Err, warning)
 		}
 		io.JSONOnly = f.JSON()
+		io.DryRun = f.isDryRun()
 		err = action(ctx, io)
 	}
 	return Report(err, f, io)

@@ -8,6 +8,7 @@
 //
 //	command.go    Command, IO, and how a tool is run
 //	flags.go      options, read with the rules of Kafka's tools
+//	dryrun.go     --dry-run is never overlooked
 //	help.go       --help
 //	lookalike.go  characters that look like dashes and quotes
 //	properties.go properties files, and key=value words

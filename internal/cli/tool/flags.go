@@ -132,6 +132,9 @@ func (g *Flag) Default(v string) *Flag { g.fallback = v; return g }
 // Required makes parsing fail without this option (unless --help or --version is there).
 func (g *Flag) Required() *Flag { g.required = true; return g }
 
+// IsRequired tells whether parsing fails without this option.
+func (g *Flag) IsRequired() bool { return g.required }
+
 // OptionalArg lets the option come with or without its value.
 func (g *Flag) OptionalArg() *Flag { g.optionalArg = true; return g }
 

@@ -1,0 +1,88 @@
+package client
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net"
+
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// DryRunError means that a tool has tried to change something in a dry run. The request was not sent.
+type DryRunError struct{ Request string }
+
+func (e *DryRunError) Error() string {
+	return fmt.Sprintf("This action has no dry run: its request %s would change the cluster. Nothing was changed.", e.Request)
+}
+
+// Complete says that the text needs no explanation.
+func (e *DryRunError) Complete() {}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// readOnly returns a dial function whose connections carry no request that changes something. The check is here, below all ways to
+// send a request, so that it also covers an action that does not know about dry runs.
+func readOnly(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return readOnlyConn{conn}, nil
+	}
+}
+
+type readOnlyConn struct{ net.Conn }
+
+// Write expects one whole request, as the client writes them. It refuses anything else.
+func (c readOnlyConn) Write(frame []byte) (int, error) {
+	const sizeBytes = 4
+	if len(frame) < sizeBytes || int(binary.BigEndian.Uint32(frame)) != len(frame)-sizeBytes {
+		return 0, &DryRunError{Request: "of an unknown kind"}
+	}
+	header, body, err := wire.ReadRequestHeader(frame[sizeBytes:])
+	if err != nil {
+		return 0, &DryRunError{Request: "of an unknown kind"}
+	}
+	if !onlyReads(kmsg.Key(header.Key), header.Version, body) {
+		return 0, &DryRunError{Request: kmsg.NameForKey(header.Key)}
+	}
+	return c.Conn.Write(frame)
+}
+
+// onlyReads lists the harmless requests, so that a new kind is refused until somebody has looked at it.
+func onlyReads(key kmsg.Key, version int16, body []byte) bool {
+	switch key {
+	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.FindCoordinator,
+		kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch, kmsg.DescribeTopicPartitions, kmsg.DescribeProducers,
+		kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.StreamsGroupDescribe,
+		kmsg.OffsetFetch, kmsg.DescribeShareGroupOffsets, kmsg.ListTransactions, kmsg.DescribeTransactions,
+		kmsg.DescribeCluster, kmsg.DescribeQuorum, kmsg.DescribeLogDirs, kmsg.ListPartitionReassignments,
+		kmsg.DescribeConfigs, kmsg.ListConfigResources, kmsg.DescribeClientQuotas,
+		kmsg.DescribeACLs, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeDelegationToken:
+		return true
+	case kmsg.Metadata:
+		// Before version 4 a broker may create each topic that the request names.
+		req := kmsg.MetadataRequest{Version: version}
+		return decodes(&req, body) && (len(req.Topics) == 0 || version >= 4 && !req.AllowAutoTopicCreation)
+	case kmsg.UpdateFeatures:
+		// Version 0 lacks ValidateOnly, so an old broker would make the change.
+		req := kmsg.UpdateFeaturesRequest{Version: version}
+		return decodes(&req, body) && req.ValidateOnly
+	}
+	return false
+}
+
+// decodes reads a request from what follows the client id.
+func decodes(req kmsg.Request, body []byte) bool {
+	if req.IsFlexible() {
+		var err error
+		if body, err = wire.SkipTags(body); err != nil {
+			return false
+		}
+	}
+	return req.ReadFrom(body) == nil
+}
