@@ -48,6 +48,7 @@ type fixture struct {
 	image       atomic.Pointer[metadata.Image]
 	settings    atomic.Pointer[Settings]
 	unreadable  atomic.Bool // reads of the disk fail
+	diskReads   atomic.Int64
 
 	// send answers the requests to the other broker. It may block.
 	send func(kmsg.Request) (kmsg.Response, error)
@@ -105,6 +106,9 @@ func newFixture(t *testing.T) *fixture {
 func (f *fixture) openReplicas() {
 	cluster := topicID("cluster").String()
 	disk := &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, _ string) error {
+		if op == vfs.OpRead {
+			f.diskReads.Add(1)
+		}
 		if op == vfs.OpRead && f.unreadable.Load() {
 			return vfs.ErrFault
 		}
@@ -114,8 +118,13 @@ func (f *fixture) openReplicas() {
 	f.must(err)
 	f.t.Cleanup(func() { dirs.Close() })
 	f.image.Store(metadata.NewImage(cluster))
-	f.replicas = replica.NewManager(replica.Options{NodeID: here, Dirs: dirs, TopicConfig: func(string, map[string]string) (replica.TopicConfig, error) {
-		return replica.TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}, nil
+	f.replicas = replica.NewManager(replica.Options{NodeID: here, Dirs: dirs, TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
+		c := log.DefaultConfig()
+		c.CleanupCompact = overrides["cleanup.policy"] == "compact"
+		if bytes, err := strconv.Atoi(overrides["internal.segment.bytes"]); err == nil {
+			c.SegmentBytes = bytes
+		}
+		return replica.TopicConfig{Log: c, MinInSyncReplicas: 1}, nil
 	}})
 	f.t.Cleanup(f.replicas.Close)
 }

@@ -5,13 +5,17 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
 )
+
+var fileNames = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\b(kafka|zookeeper)-[a-z-]+\.sh\b|\bconfig/[\w/-]+\.properties\b`)
+})
 
 // Advice fits a text of the program to this installation. A script that is not installed becomes a command of gregor. A sample file
 // gets its path from here, or loses its directory if it is not installed. The text must not contain anything that a user wrote.
 func Advice(text string) string {
-	files := regexp.MustCompile(`\b(kafka|zookeeper)-[a-z-]+\.sh\b|\bconfig/[\w/-]+\.properties\b`)
-	return files.ReplaceAllStringFunc(text, func(name string) string {
+	return fileNames().ReplaceAllStringFunc(text, func(name string) string {
 		if sample, ok := strings.CutPrefix(name, "config/"); ok {
 			if file, ok := installed("config", sample); ok {
 				return FromHere(file)
