@@ -1,0 +1,226 @@
+package pattern
+
+import (
+	"encoding/binary"
+	"math"
+	"regexp/syntax"
+	"unicode/utf8"
+)
+
+// Program is a compiled expression. It is immutable.
+type Program struct{ code *syntax.Prog }
+
+// Compile compiles an expression.
+func (e *Expression) Compile() *Program {
+	code, err := syntax.Compile(e.tree.Simplify())
+	if err != nil {
+		panic("pattern: a parsed expression does not compile: " + err.Error())
+	}
+	return &Program{code}
+}
+
+// Size returns the number of instructions. Each takes 40 bytes.
+func (p *Program) Size() int { return len(p.code.Inst) }
+
+// maxStateBytes limits the memory of a Matcher. Above it, the matcher forgets its states.
+const maxStateBytes = 2 << 20
+
+// Matcher matches names against a program, in one goroutine at a time.
+//
+// It follows all ways through the program at once, as package regexp does. But it remembers each set of instructions that it has
+// reached as a state, and which character led from one state to another. Names are much alike, so after the first few a character
+// takes one look-up, whatever the expression. A new state takes time in proportion to [Expression.Cost].
+type Matcher struct {
+	code  *syntax.Prog
+	steps int
+
+	start      *state
+	states     map[string]*state // by key
+	stateBytes int
+
+	// Reused for each new state.
+	visited []uint32 // by instruction: the round in which it was last reached
+	round   uint32
+	stack   []uint32
+	reached []uint32
+	key     []byte
+}
+
+// state is where the matcher is after some characters.
+type state struct {
+	// key has the kind of the last character in one byte, for ^ and \b. Then it has the instructions that come next, in four bytes each.
+	key string
+	// next has the states that follow, by ASCII character; nil: not known yet. It is in two levels, because most states use few entries.
+	next [utf8.RuneSelf / 16]*[16]*state
+
+	endKnown bool
+	accepts  bool // a name may end here
+}
+
+// The kinds of the last character. Each but the first is itself a character of that kind.
+const (
+	atStart      = 0
+	afterNewline = '\n'
+	afterWord    = 'a'
+	afterOther   = ' '
+)
+
+// Matcher returns a new matcher.
+func (p *Program) Matcher() *Matcher {
+	m := &Matcher{code: p.code, visited: make([]uint32, p.Size()), steps: p.Size() / 16}
+	m.forget()
+	return m
+}
+
+// Steps returns how much work the matcher has done.
+func (m *Matcher) Steps() int { return m.steps }
+
+// Matches reports whether the whole name matches.
+func (m *Matcher) Matches(name string) bool {
+	matches, _ := m.MatchesWithin(name, math.MaxInt)
+	return matches
+}
+
+// MatchesWithin is Matches for names that may be long. It gives up when [Matcher.Steps] is above maxSteps.
+func (m *Matcher) MatchesWithin(name string, maxSteps int) (matches, finished bool) {
+	m.steps += 1 + len(name)/4
+	s := m.start
+	for _, r := range name {
+		next := s.after(r)
+		if next == nil {
+			if m.steps > maxSteps {
+				return false, false
+			}
+			next = m.follow(s, r)
+		}
+		if len(next.key) == 1 {
+			return false, true // no instruction is left
+		}
+		s = next
+	}
+	if !s.endKnown {
+		s.endKnown = true
+		s.accepts = m.acceptsAt(s)
+	}
+	return s.accepts, true
+}
+
+func (s *state) after(r rune) *state {
+	if r >= utf8.RuneSelf || s.next[r/16] == nil {
+		return nil
+	}
+	return s.next[r/16][r%16]
+}
+
+// follow computes the state after a character.
+func (m *Matcher) follow(from *state, r rune) *state {
+	m.key = append(m.key[:0], kindOf(r))
+	for _, pc := range m.expand(from, r) {
+		if inst := &m.code.Inst[pc]; consumes(inst, r) {
+			m.key = binary.LittleEndian.AppendUint32(m.key, inst.Out)
+		}
+	}
+	m.steps += 5
+	to := m.states[string(m.key)]
+	if to == nil {
+		if m.stateBytes > maxStateBytes {
+			m.forget()
+		}
+		to = &state{key: string(m.key)}
+		m.states[to.key] = to
+		m.stateBytes += len(to.key) + 150
+		m.steps += 20
+	}
+	if r < utf8.RuneSelf {
+		if from.next[r/16] == nil {
+			from.next[r/16] = new([16]*state)
+			m.stateBytes += 128
+			m.steps += 10
+		}
+		from.next[r/16][r%16] = to
+	}
+	return to
+}
+
+func (m *Matcher) acceptsAt(s *state) bool {
+	for _, pc := range m.expand(s, -1) {
+		if m.code.Inst[pc].Op == syntax.InstMatch {
+			return true
+		}
+	}
+	return false
+}
+
+// expand returns the instructions that a state reaches without taking a character, and that take one or end the match. r is the next
+// character, or -1 at the end. The result is valid until the next call.
+func (m *Matcher) expand(s *state, r rune) []uint32 {
+	last := rune(s.key[0])
+	if last == atStart {
+		last = -1
+	}
+	holds := syntax.EmptyOpContext(last, r)
+	m.round++
+	if m.round == 0 {
+		clear(m.visited)
+		m.round++
+	}
+	stack := m.stack[:0]
+	for i := len(s.key) - 4; i > 0; i -= 4 {
+		stack = append(stack, binary.LittleEndian.Uint32([]byte(s.key[i:i+4])))
+	}
+	m.reached = m.reached[:0]
+	for len(stack) > 0 {
+		pc := stack[len(stack)-1]
+		stack = stack[:len(stack)-1]
+		m.steps++
+		if m.visited[pc] == m.round {
+			continue
+		}
+		m.visited[pc] = m.round
+		switch inst := &m.code.Inst[pc]; inst.Op {
+		case syntax.InstAlt, syntax.InstAltMatch:
+			stack = append(stack, inst.Arg, inst.Out)
+		case syntax.InstNop, syntax.InstCapture:
+			stack = append(stack, inst.Out)
+		case syntax.InstEmptyWidth:
+			if syntax.EmptyOp(inst.Arg)&^holds == 0 {
+				stack = append(stack, inst.Out)
+			}
+		default:
+			m.reached = append(m.reached, pc)
+		}
+	}
+	m.stack = stack
+	return m.reached
+}
+
+// forget drops all states.
+func (m *Matcher) forget() {
+	m.start = &state{key: string(binary.LittleEndian.AppendUint32([]byte{atStart}, uint32(m.code.Start)))}
+	m.states = map[string]*state{}
+	m.stateBytes = 0
+}
+
+func kindOf(r rune) byte {
+	switch {
+	case r == '\n':
+		return afterNewline
+	case syntax.IsWordChar(r):
+		return afterWord
+	}
+	return afterOther
+}
+
+func consumes(inst *syntax.Inst, r rune) bool {
+	switch inst.Op {
+	case syntax.InstRune1:
+		return r == inst.Rune[0]
+	case syntax.InstRune:
+		return inst.MatchRune(r)
+	case syntax.InstRuneAny:
+		return true
+	case syntax.InstRuneAnyNotNL:
+		return r != '\n'
+	}
+	return false
+}

@@ -1,0 +1,123 @@
+package pattern
+
+import (
+	"errors"
+	"fmt"
+	"regexp/syntax"
+)
+
+// The limits of an expression.
+const (
+	// MaxBytes is the length of the longest string in the key of a record.
+	MaxBytes = 32767
+	// MaxCost limits the time for one character of a name. See [Expression.Cost].
+	MaxCost = 5000
+	// MaxRepeated limits memory: how many elements counted repetitions such as {1,249} may add when they are written out.
+	MaxRepeated = 20_000
+	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for each group around it.
+	MaxDepth = 64
+	// MaxOperators limits the classes and operators in one of several alternatives. The parser takes out what alternatives begin
+	// with one class at a time, and copies the rest each time.
+	MaxOperators = 256
+	// MaxUnicodeClasses limits classes such as \pL. The parser copies and sorts a table for each.
+	MaxUnicodeClasses = 100
+	// MaxFoldedRanges limits ranges that end beyond ASCII if case is ignored. The parser visits each character in them.
+	MaxFoldedRanges = 8
+)
+
+// SyntaxError says that a text is no regular expression.
+type SyntaxError struct{ Reason string }
+
+func (e *SyntaxError) Error() string { return e.Reason }
+
+// LimitError says that an expression is above a limit.
+type LimitError struct {
+	What       string
+	Has, Limit int
+	Advice     string
+}
+
+func (e *LimitError) Error() string {
+	return fmt.Sprintf("%s is %d, and the limit is %d; %s", e.What, e.Has, e.Limit, e.Advice)
+}
+
+// Expression is a parsed regular expression. It is immutable.
+type Expression struct {
+	tree *syntax.Regexp
+	size int
+	cost int
+}
+
+// Parse reads an expression, and checks it against the limits. The error is a [SyntaxError] or a [LimitError].
+func Parse(text string) (*Expression, error) {
+	if err := checkText(text); err != nil {
+		return nil, err
+	}
+	e, err := ParseStored(text)
+	if err != nil {
+		return nil, err
+	}
+	if e.cost > MaxCost {
+		return nil, &LimitError{"its cost", e.cost, MaxCost, "use fewer wildcards, optional parts and counted repetitions"}
+	}
+	if repeated := e.size - size(e.tree, false); repeated > MaxRepeated {
+		return nil, &LimitError{"the number of elements that its counted repetitions add", repeated, MaxRepeated, "use * or + instead"}
+	}
+	return e, nil
+}
+
+// ParseStored is [Parse] without the limits, for an expression that was accepted earlier, perhaps by Apache Kafka.
+func ParseStored(text string) (*Expression, error) {
+	tree, err := syntax.Parse(text, syntax.Perl)
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		return nil, &SyntaxError{e.Code.String()}
+	}
+	if err != nil {
+		return nil, &SyntaxError{err.Error()}
+	}
+	tree = withoutCaptures(tree)
+	return &Expression{tree: tree, size: size(tree, true), cost: measure(tree).once}, nil
+}
+
+// ParseSteps estimates from the text how many steps it takes to parse.
+func ParseSteps(text string) int {
+	o := outlineOf(text)
+	return len(text)*(30+5*o.depth+o.operators) + 20_000*o.unicodeClasses + 500_000*o.foldedRanges
+}
+
+// CompileSteps estimates how many steps [Expression.Compile] takes.
+func (e *Expression) CompileSteps() int { return 20 * e.size }
+
+// Cost returns at how many places in the expression a match can be at the same time, at most. Each character of a name is compared
+// with all of them. A name in a list of alternatives costs 1, and .* costs 2. A counted repetition multiplies the cost of its part,
+// unless that part and all before it have a fixed length.
+func (e *Expression) Cost() int { return e.cost }
+
+// checkText refuses what would take long to parse.
+func checkText(text string) error {
+	if len(text) > MaxBytes {
+		return &LimitError{"its length in bytes", len(text), MaxBytes, "make it shorter"}
+	}
+	switch o := outlineOf(text); {
+	case o.depth > MaxDepth:
+		return &LimitError{"the depth of its parentheses", o.depth, MaxDepth, "nest fewer groups"}
+	case o.operators > MaxOperators:
+		return &LimitError{"the number of classes and operators in one alternative", o.operators, MaxOperators, "make it shorter"}
+	case o.unicodeClasses > MaxUnicodeClasses:
+		return &LimitError{"the number of its Unicode classes", o.unicodeClasses, MaxUnicodeClasses, "use ranges such as [a-z] instead"}
+	case o.foldedRanges > MaxFoldedRanges:
+		return &LimitError{"the number of its ranges beyond ASCII that ignore case", o.foldedRanges, MaxFoldedRanges, "remove the flag i"}
+	}
+	return nil
+}
+
+// withoutCaptures removes the capturing groups from a tree, in place. They do not change what matches.
+func withoutCaptures(re *syntax.Regexp) *syntax.Regexp {
+	for re.Op == syntax.OpCapture {
+		re = re.Sub[0]
+	}
+	for i, sub := range re.Sub {
+		re.Sub[i] = withoutCaptures(sub)
+	}
+	return re
+}
