@@ -4,10 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/pattern"
 )
 
 // Topic returns the effective configuration of a topic: its overrides, and the broker's values for the rest. The
@@ -86,11 +87,14 @@ func ValidateClientMetrics(props map[string]string) error {
 	if ms := v.Int64("interval.ms"); ms < 100 || ms > 3600000 {
 		return fmt.Errorf("%w: Invalid value %d for interval.ms, interval must be between 100 and 3600000 (1 hour)", ErrClientMetrics, ms)
 	}
-	for _, pattern := range v.List("match") {
-		name, expr, ok := strings.Cut(pattern, "=")
-		_, err := regexp.Compile(strings.TrimSpace(expr))
+	for _, pair := range v.List("match") {
+		name, expr, ok := strings.Cut(pair, "=")
+		_, err := pattern.Parse(strings.TrimSpace(expr))
+		if limit, isLimit := errors.AsType[*pattern.LimitError](err); isLimit {
+			return &Error{Key: "match", Value: &pair, whole: true, Reason: fmt.Sprintf("The client matching pattern %.200s is too costly: %v", pair, limit)}
+		}
 		if !ok || err != nil || !slices.Contains(matchable, strings.TrimSpace(name)) {
-			return &Error{Key: "match", Value: &pattern, whole: true, Reason: "Illegal client matching pattern: " + pattern}
+			return &Error{Key: "match", Value: &pair, whole: true, Reason: "Illegal client matching pattern: " + pair}
 		}
 	}
 	return nil

@@ -23,6 +23,7 @@ type Receiver struct {
 
 	mu            sync.Mutex
 	subscriptions []Subscription
+	version       int // of subscriptions
 	instances     map[metadata.UUID]*list.Element
 	byAge         list.List // of *instance, the longest silent first
 	bytes         int
@@ -38,6 +39,7 @@ type Push struct {
 type instance struct {
 	Push
 	order
+	orderFrom   int   // the version of the subscriptions, plus one; 0: it has no order yet
 	askedMs     int64 // its last accepted GetTelemetrySubscriptions
 	heardMs     int64
 	mayPush     bool // the first push after asking comes at a random time
@@ -58,9 +60,31 @@ func (r *Receiver) Subscribe(all []Subscription) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.subscriptions = all
+	r.version++
 }
 
-// instance returns a client with its current order. One that this broker does not know may have asked another.
+// lockInstance takes the lock, and returns a client with its current order. Patterns are matched without the lock, and only once for
+// each client and change of the subscriptions.
+func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
+	r.mu.Lock()
+	in := r.instance(c, nowMs)
+	for in.orderFrom != r.version+1 {
+		client, subscriptions, version := in.Client, r.subscriptions, r.version
+		r.mu.Unlock()
+		o := orderFor(&client, subscriptions)
+		r.mu.Lock()
+		in = r.instance(c, nowMs) // it may have been forgotten meanwhile
+		in.orderFrom = version + 1
+		if o.id != in.id {
+			in.order = o
+			in.mayPush = true
+			in.mustAsk = true
+		}
+	}
+	return in
+}
+
+// instance returns a client. One that this broker does not know may have asked another.
 func (r *Receiver) instance(c Client, nowMs int64) *instance {
 	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isGone(nowMs)); e = r.byAge.Front() {
 		old := r.byAge.Remove(e).(*instance)
@@ -78,18 +102,14 @@ func (r *Receiver) instance(c Client, nowMs int64) *instance {
 	e := r.instances[c.Instance]
 	r.byAge.MoveToBack(e)
 	in := e.Value.(*instance)
-	if o := orderFor(&in.Client, r.subscriptions); o.id != in.id {
-		in.order, in.mayPush, in.mustAsk = o, true, true
-	}
 	in.heardMs = nowMs
 	return in
 }
 
 // Subscriptions answers GetTelemetrySubscriptions.
 func (r *Receiver) Subscriptions(c Client, maxBytes int32, nowMs int64) *kmsg.GetTelemetrySubscriptionsResponse {
-	r.mu.Lock()
+	in := r.lockInstance(c, nowMs)
 	defer r.mu.Unlock()
-	in := r.instance(c, nowMs)
 	if !in.mustAsk && nowMs-max(in.askedMs, in.TimeMs) < int64(in.intervalMs) {
 		return &kmsg.GetTelemetrySubscriptionsResponse{ErrorCode: kerr.ThrottlingQuotaExceeded.Code}
 	}
@@ -107,9 +127,8 @@ func (r *Receiver) Receive(c Client, req *kmsg.PushTelemetryRequest, maxBytes in
 		return kerr.InvalidRequest
 	}
 	metrics, err := decompress(req, int(maxBytes))
-	r.mu.Lock()
+	in := r.lockInstance(c, nowMs)
 	defer r.mu.Unlock()
-	in := r.instance(c, nowMs)
 	switch {
 	case in.terminating:
 		return kerr.InvalidRequest

@@ -7,33 +7,37 @@ package telemetry
 import (
 	"fmt"
 	"hash/crc32"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/pattern"
 )
 
 // Subscription says which clients push which metrics, and how often.
 type Subscription struct {
 	metrics    []string // prefixes of names; "*": all
 	intervalMs int32
-	match      map[string]*regexp.Regexp // by label
+	match      map[string]func() *pattern.Program // by label
 }
 
-// ParseSubscription reads the configuration of a resource of type client-metrics.
+// ParseSubscription reads the configuration of a resource of type client-metrics. Its patterns are compiled when a client first needs
+// them, so that they do not delay the metadata. The controller has checked them against the limits, or they are older than those.
 func ParseSubscription(props map[string]string) (Subscription, error) {
 	v, err := config.ClientMetrics(props)
 	if err != nil {
 		return Subscription{}, err
 	}
-	s := Subscription{v.List("metrics"), v.Int32("interval.ms"), map[string]*regexp.Regexp{}}
+	s := Subscription{v.List("metrics"), v.Int32("interval.ms"), map[string]func() *pattern.Program{}}
 	for _, pair := range v.List("match") {
-		label, pattern, _ := strings.Cut(pair, "=")
-		if s.match[strings.TrimSpace(label)], err = regexp.Compile("^(?:" + strings.TrimSpace(pattern) + ")$"); err != nil {
-			return Subscription{}, err
+		label, text, _ := strings.Cut(pair, "=")
+		parsed, err := pattern.ParseStored(strings.TrimSpace(text))
+		if err != nil {
+			return Subscription{}, fmt.Errorf("the pattern for %s is invalid: %w", label, err)
 		}
+		s.match[strings.TrimSpace(label)] = sync.OnceValue(parsed.Compile)
 	}
 	return s, nil
 }
@@ -45,13 +49,18 @@ type Client struct {
 	Principal                            string
 }
 
+// maxMatchSteps limits the time for one label, whose length the client chooses. It is enough for 300 characters and any pattern
+// within the limits. A label that takes longer does not match.
+const maxMatchSteps = 300 * 4 * pattern.MaxCost
+
 func (s *Subscription) matches(c *Client) bool {
 	labels := map[string]string{
 		"client_instance_id": c.Instance.String(), "client_id": c.ID, "client_software_name": c.Software,
 		"client_software_version": c.Version, "client_source_address": c.Address, "client_source_port": c.Port,
 	}
-	for label, re := range s.match {
-		if !re.MatchString(labels[label]) {
+	for label, program := range s.match {
+		matches, _ := program().Matcher().MatchesWithin(labels[label], maxMatchSteps)
+		if !matches {
 			return false
 		}
 	}

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"regexp"
 	"slices"
 	"sync"
 
@@ -155,6 +154,7 @@ func (s *Service) Describe(id string, done func(*kmsg.DescribeTransactionsRespon
 }
 
 // List lists the transactional ids of this broker that match a request. It fails while a partition is loading.
+// It ignores the pattern: see [Service.ListMatching].
 func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTransactionsResponse)) {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	f := filter{anyState: len(req.StateFilters) == 0, producers: req.ProducerIDFilters, durationMs: req.DurationFilterMillis}
@@ -163,14 +163,6 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 			f.states = append(f.states, state)
 		} else {
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, name)
-		}
-	}
-	if req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {
-		var err error
-		if f.pattern, err = regexp.Compile("^(?:" + *req.TransactionalIDPattern + ")$"); err != nil {
-			resp.ErrorCode = kerr.InvalidRegularExpression.Code
-			done(resp)
-			return
 		}
 	}
 	partitions := s.runtime.Partitions()

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,17 +37,15 @@ func (m *Machine) describe(to coordinator.Token, e *describe) {
 type filter struct {
 	anyState   bool
 	states     []State
-	producers  []int64        // empty: all
-	durationMs int64          // only transactions that have been open longer; negative: all
-	pattern    *regexp.Regexp // must match the whole id; nil: all
+	producers  []int64 // empty: all
+	durationMs int64   // only transactions that have been open longer; negative: all
 }
 
 func (f *filter) wants(t *transaction, now int64) bool {
 	switch {
 	case len(f.producers) > 0 && !slices.Contains(f.producers, t.producerID),
 		!f.anyState && !slices.Contains(f.states, t.state),
-		f.durationMs >= 0 && now-t.startMs <= f.durationMs,
-		f.pattern != nil && !f.pattern.MatchString(t.id):
+		f.durationMs >= 0 && now-t.startMs <= f.durationMs:
 		return false
 	}
 	return true

@@ -15,7 +15,7 @@
 //
 // Files:
 //
-//	service.go, api.go                                        the methods for request handlers
+//	service.go, api.go, list_matching.go                      the methods for request handlers
 //	machine.go, event.go                                      the state machine
 //	transaction.go, state.go                                  a transaction, and its valid states
 //	init.go, partitions.go, end.go, timeouts.go, describe.go  requests and timeouts

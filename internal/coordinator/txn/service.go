@@ -50,14 +50,16 @@ type Options struct {
 }
 
 // Service coordinates the transactions in the partitions of __transaction_state that this broker leads. All methods
-// can be called from any goroutine. Only Close blocks. done is called exactly once, in any goroutine, possibly before
-// the method returns, and must not block.
+// can be called from any goroutine. Only Close and ListMatching block. done is called exactly once, in any goroutine,
+// possibly before the method returns, and must not block.
 type Service struct {
 	config     func() Config
 	producerID func(done func(id int64, err error))
 	partitions atomic.Int32
 	runtime    *coordinator.Runtime[Event, Reply]
 	sender     *sender
+
+	matchingTurn chan struct{} // full while ListMatching runs
 }
 
 // NewService starts a coordinator without partitions. The caller must call Close.
@@ -68,7 +70,7 @@ func NewService(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{config: o.Config, producerID: o.ProducerID}
+	s := &Service{config: o.Config, producerID: o.ProducerID, matchingTurn: make(chan struct{}, 1)}
 	s.sender = newSender(o.Cluster, o.Clock, o.Logger, s.written)
 	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, Reply]{
 		New: func(int32) coordinator.Machine[Event, Reply] {
