@@ -20,7 +20,10 @@ func groupCaller(r *server.Request) group.Caller {
 // follows from it: the member sees the outcome in a later heartbeat.
 func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	from, c, who := groupCaller(r), b.caller(r), callerOf(r)
-	from.Sees = func(topic string) bool { return c.Sees(toDescribe, topics, topic) }
+	if c.Authorizer != nil {
+		from.Principal = c.Client.Principal
+		from.Sees = func(topic string) bool { return c.Sees(toDescribe, topics, topic) }
+	}
 	b.groups.Ask(from, kind, authorize.GroupOf(r.Body), r.Body, func(resp kmsg.Response, w group.Work) {
 		r.Reply(resp)
 		if len(w.Create) > 0 {

@@ -11,31 +11,52 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
+// answerConsumer decides a ConsumerGroupHeartbeat and replies. resolved is nil unless the heartbeat was held.
+func (m *Machine) answerConsumer(h heldHeartbeat, resolved *resolution) {
+	r := Response(h.request, nil).(*kmsg.ConsumerGroupHeartbeatResponse)
+	r.ErrorCode, r.ErrorMessage = m.consumerHeartbeat(h.caller, h.request, resolved, r).fields()
+	m.out.Reply(h.token, withWork{Response: r})
+}
+
 // consumerHeartbeat handles ConsumerGroupHeartbeat. Fields that are null have not changed since the member's last heartbeat.
-func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest, r *kmsg.ConsumerGroupHeartbeatResponse) *failure {
+func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest, resolved *resolution, r *kmsg.ConsumerGroupHeartbeatResponse) *failure {
 	b := consumerBeat(c, req)
 	if f := cmp.Or(b.check(), m.checkConsumer(req)); f != nil {
 		return f
+	}
+	if resolved != nil && resolved.err != nil {
+		return regexFailure(resolved.matching.regex, resolved.err)
 	}
 	g, f := m.groupFor(b)
 	if f != nil {
 		return f
 	}
 	if b.epoch < 0 {
-		if f = m.depart(g, b); f == nil {
-			r.MemberID, r.MemberEpoch = &b.member, b.epoch
+		if f := m.depart(g, b); f != nil {
+			return f
 		}
-		return f
+		r.MemberID = &b.member
+		r.MemberEpoch = b.epoch
+		return nil
 	}
 	mb, changed, f := m.enter(g, b)
 	if f != nil {
 		return f
 	}
-	m.dropUnusedRegexes(g)
-	changed = m.resolveRegex(g, mb.regex, c) || changed
+	if changed || len(g.regexes) > len(g.patterns) {
+		m.dropUnusedRegexes(g)
+	}
+	if resolved != nil && mb.regex != "" && mb.regex == resolved.matching.regex {
+		changed = m.useResolution(g, mb, resolved) || changed
+	}
 	moved := m.advance(g, mb, b, changed)
+	if e := g.soft.expressions[mb.regex]; e != nil && e.scanning {
+		g.soft.movedMs = m.now // new topics may come soon, so the next heartbeat should too
+	}
 
-	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = &b.member, mb.epoch, m.nextHeartbeat(g, mb)
+	r.MemberID = &b.member
+	r.MemberEpoch = mb.epoch
+	r.HeartbeatIntervalMillis = m.nextHeartbeat(g, mb)
 	// A client sends all fields after an error. It may have missed a response then.
 	complete := req.RebalanceTimeoutMillis != -1 && req.Topics != nil && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil)
 	if moved || complete {
@@ -85,5 +106,5 @@ func (m *Machine) checkConsumer(req *kmsg.ConsumerGroupHeartbeatRequest) *failur
 	case req.ServerAssignor != nil && !slices.Contains(m.cluster.Assignors, *req.ServerAssignor):
 		return fail(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(m.cluster.Assignors, ", "))
 	}
-	return checkRegex(orEmpty(req.SubscribedTopicRegex))
+	return nil
 }

@@ -1,83 +1,166 @@
 package group
 
 import (
+	"context"
 	"errors"
-	"maps"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/coordinator/records"
+	"gregor/internal/pattern"
 )
 
-// minRegexAgeMs limits how often a regular expression is matched against all topics while topics come and go.
-const minRegexAgeMs = 1000
+// A regular expression becomes a subscription in three steps:
+//
+//  1. The group's expression has all topics that match, as of a TopicsVersion.
+//  2. Each member's regexView has those of them that it may not describe, as of an AccessVersion.
+//  3. The group stores the topics that some member may describe. A member subscribes to these, without those hidden from it.
+//
+// Jobs compute the first two. Each result names what it was computed from, and each heartbeat compares that with the present. So no
+// change is lost, whether it comes during a job, a result is dropped, or a failover loses both steps: the next heartbeat finds them stale.
+//
+// A topic that one member has stored may get into the target of another that has no view of it yet. It never gets into that member's
+// assignment: only the member's own heartbeat changes that, and it is held until the member has a view of all stored topics.
 
-// checkRegex checks a subscription. The protocol asks for the syntax of RE2, which is Go's.
-func checkRegex(regex string) *failure {
-	if regex == "" {
-		return nil
-	}
-	_, err := syntax.Parse(regex, syntax.Perl)
-	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", regex, e.Code)
-	}
-	return nil
+// expression is the soft state of a regular expression that members of a group subscribe to.
+type expression struct {
+	matching
+	scanning   bool // long jobs advance matching, and no heartbeat waits for them
+	restricted bool // some topic has been hidden from some member
 }
 
-// resolveRegex finds the topics of a regular expression that the caller may describe, if the stored ones may be stale. It reports whether
-// they have changed.
-func (m *Machine) resolveRegex(g *epochGroup, regex string, c Caller) bool {
-	if regex == "" {
+// hiddenTopics returns the sorted topics of the member's regular expression that it is known not to be allowed to describe.
+func (mb *epochMember) hiddenTopics() []string {
+	if mb.view == nil || mb.view.regex != mb.regex {
+		return nil
+	}
+	return mb.view.hidden
+}
+
+// regexFailure returns the answer to an expression that package pattern refuses.
+func regexFailure(regex string, err error) *failure {
+	if _, ok := errors.AsType[*pattern.LimitError](err); ok {
+		return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%.200s` is too costly for the broker: %v.", regex, err)
+	}
+	return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", regex, err)
+}
+
+// useResolution takes over what the job of a heartbeat has found, after the group has accepted the heartbeat. It reports whether the
+// subscription of any member has changed.
+func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) bool {
+	e := g.soft.expressions[mb.regex]
+	if e == nil {
+		e = &expression{matching: r.matching}
+		if g.soft.expressions == nil {
+			g.soft.expressions = map[string]*expression{}
+		}
+		g.soft.expressions[mb.regex] = e
+	}
+	if r.advances {
+		e.matching = r.matching
+	}
+	if !e.scanning && (e.scan != nil || r.advances && e.version != r.cluster.TopicsVersion) {
+		e.scanning = true
+		m.scanLater(g, e)
+	}
+
+	hiddenBefore := mb.hiddenTopics()
+	mb.view = r.view
+	// A hidden topic stays stored for the other members, unless it is hidden from each of them too.
+	hidden := commonNames(r.view.hidden, g.topicsOfRegex(mb.regex))
+	forOthers := namesWithout(hidden, g.hiddenFromAll(mb.regex, hidden))
+	changed := m.storeRegex(g, e, unitedNames(namesWithout(r.view.of.names, r.view.hidden), forOthers))
+	e.restricted = e.restricted || len(r.view.hidden) > 0
+	return changed || !slices.Equal(forOthers, commonNames(hiddenBefore, g.topicsOfRegex(mb.regex)))
+}
+
+// hiddenFromAll returns those of some topics that no member with a regular expression may describe, as far as that is known.
+func (g *epochGroup) hiddenFromAll(regex string, topics []string) []string {
+	for _, mb := range g.members {
+		if len(topics) == 0 {
+			break
+		}
+		if mb.regex == regex {
+			topics = commonNames(topics, mb.hiddenTopics())
+		}
+	}
+	return topics
+}
+
+// storeRegex stores the topics of an expression, and reports whether they have changed.
+func (m *Machine) storeRegex(g *epochGroup, e *expression, topics []string) bool {
+	before := g.topicsOfRegex(e.regex)
+	isStored := g.regexes[e.regex] != nil
+	if slices.Equal(before, topics) && (isStored || e.version == 0) {
 		return false
 	}
-	old := g.regexes[regex]
-	if at, known := g.soft.resolved[regex]; known {
-		if age := m.now - at.ms; age < minRegexAgeMs || at.version == m.cluster.TopicsVersion+m.cluster.AccessVersion && age < m.cluster.RegexRefreshMs {
+	r := &records.ConsumerRegex{Group: g.id, Regex: e.regex, Topics: topics, Version: e.version, TimestampMs: m.wallMs}
+	if !m.fits(r) {
+		m.logger.Error("the topics of a regular expression do not fit into a record, so the group gets no new ones; raise the limit",
+			"group", g.id, "regex", e.regex, "topics", len(topics), "setting", "max.message.bytes of "+Topic)
+		r.Topics = commonNames(before, topics)
+		if len(r.Topics) == len(before) {
 			return false
 		}
-	} else if g.soft.resolved == nil {
-		g.soft.resolved = map[string]resolution{}
-	}
-	g.soft.resolved[regex] = resolution{m.cluster.TopicsVersion + m.cluster.AccessVersion, m.now}
-	r := &records.ConsumerRegex{Group: g.id, Regex: regex, Topics: m.match(regex, c), Version: m.cluster.TopicsVersion, TimestampMs: m.wallMs}
-	switch {
-	case old != nil && slices.Equal(old.Topics, r.Topics):
-		return false
-	case !m.fits(r):
-		m.logger.Error("the topics of a regular expression do not fit into a record, so the group does not get them; raise the limit",
-			"group", g.id, "regex", regex, "topics", len(r.Topics), "setting", "max.message.bytes of "+Topic)
-		return false
 	}
 	m.write(r)
 	return true
 }
 
-// resolution says when a regular expression was last resolved.
-type resolution struct{ version, ms int64 }
-
-// match returns the sorted names that a regular expression matches as a whole.
-func (m *Machine) match(regex string, c Caller) (names []string) {
-	re, err := regexp.Compile(regex)
-	if err != nil {
-		return nil // only in a log of another broker
-	}
-	re.Longest()
-	for t := range m.cluster.Topics.Topics() {
-		if re.FindString(t.Name) == t.Name && (c.Sees == nil || c.Sees(t.Name)) {
-			names = append(names, t.Name)
+// scanLater lets long jobs finish the matching of an expression. After each job the other expressions of the shard have their turn.
+func (m *Machine) scanLater(g *epochGroup, e *expression) {
+	m.regexWork.scans.add(func() bool {
+		if m.epochGroups[g.id] != g || g.soft.expressions[e.regex] != e {
+			return false
 		}
-	}
-	return sortedSet(names)
+		before := e.matching
+		cluster := *m.cluster
+		m.start(longJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
+			after, _ := before.advance(ctx, &cluster, true) // only an expression that is not accepted can fail
+			return &scanned{group: g, expression: e, matching: after}
+		})
+		return true
+	})
 }
 
+// scanned is the outcome of a job of scanLater. The members' next heartbeats store what it has found.
+type scanned struct {
+	group      *epochGroup
+	expression *expression
+	matching   matching
+}
+
+func (s *scanned) apply(m *Machine) {
+	s.expression.matching = s.matching // harmless if the group has dropped it
+	s.expression.scanning = s.matching.scan != nil
+	if s.expression.scanning {
+		m.scanLater(s.group, s.expression)
+	}
+	m.regexWork.scans.finished()
+}
+
+// dropUnusedRegexes forgets the regular expressions that no member has any more, and the topics that none of the remaining members may
+// describe. The caller raises the group epoch.
 func (m *Machine) dropUnusedRegexes(g *epochGroup) {
-	for _, regex := range slices.Sorted(maps.Keys(g.regexes)) {
+	var unused, restricted []string
+	for regex := range g.regexes {
 		if g.patterns[regex] == 0 {
-			m.erase(&records.ConsumerRegex{Group: g.id, Regex: regex})
-			delete(g.soft.resolved, regex)
+			unused = append(unused, regex)
 		}
+	}
+	for regex, e := range g.soft.expressions {
+		if g.patterns[regex] == 0 {
+			delete(g.soft.expressions, regex)
+		} else if e.restricted && g.regexes[regex] != nil {
+			restricted = append(restricted, regex)
+		}
+	}
+	for _, regex := range sortedSet(unused) {
+		m.erase(&records.ConsumerRegex{Group: g.id, Regex: regex})
+	}
+	for _, regex := range sortedSet(restricted) {
+		topics := g.topicsOfRegex(regex)
+		m.storeRegex(g, g.soft.expressions[regex], namesWithout(topics, g.hiddenFromAll(regex, topics)))
 	}
 }

@@ -2,5 +2,5 @@ package group
 
 // consumerSoft is the part of groupSoft that only consumer groups use.
 type consumerSoft struct {
-	resolved map[string]resolution // by regular expression
+	expressions map[string]*expression // by regular expression
 }

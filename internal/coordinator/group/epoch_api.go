@@ -11,11 +11,15 @@ import (
 
 // decideEpoch handles the requests that only epoch groups have.
 func (m *Machine) decideEpoch(t coordinator.Token, c Caller, request kmsg.Request) {
+	if req, ok := request.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
+		h := heldHeartbeat{token: t, caller: c, request: req}
+		if !m.holdHeartbeat(h) {
+			m.answerConsumer(h, nil)
+		}
+		return
+	}
 	reply := withWork{Response: Response(request, nil)}
 	switch req := request.(type) {
-	case *kmsg.ConsumerGroupHeartbeatRequest:
-		r := reply.Response.(*kmsg.ConsumerGroupHeartbeatResponse)
-		r.ErrorCode, r.ErrorMessage = m.consumerHeartbeat(c, req, r).fields()
 	case *kmsg.ShareGroupHeartbeatRequest:
 		r := reply.Response.(*kmsg.ShareGroupHeartbeatResponse)
 		r.ErrorCode, r.ErrorMessage = m.shareHeartbeat(c, req, r, &reply.work).fields()

@@ -25,17 +25,19 @@ type subscribedTopics struct {
 	named   []string
 	regex   string
 	matched []string // by regex
+	hidden  []string // the member does not get these by regex
 }
 
 func (g *epochGroup) subscriptionOf(mb *epochMember) subscribedTopics {
-	return subscribedTopics{named: mb.topics, regex: mb.regex, matched: g.topicsOfRegex(mb.regex)}
+	return subscribedTopics{named: mb.topics, regex: mb.regex, matched: g.topicsOfRegex(mb.regex), hidden: mb.hiddenTopics()}
 }
 
 // has reports whether a topic is part of the subscription.
 func (s subscribedTopics) has(topic string) bool {
 	_, named := slices.BinarySearch(s.named, topic)
 	_, matched := slices.BinarySearch(s.matched, topic)
-	return named || matched
+	_, hidden := slices.BinarySearch(s.hidden, topic)
+	return named || matched && !hidden
 }
 
 // The cost of an assignment for each partition, each member, and each topic of each member.
@@ -94,14 +96,19 @@ func newSetLookup(topics Topics, assignable func(*metadata.Topic) int32) *setLoo
 // setsOf returns the sorted sets of the existing topics of a subscription.
 func (l *setLookup) setsOf(s subscribedTopics) []string {
 	key := appendText(nil, s.regex)
+	key = binary.AppendUvarint(key, uint64(len(s.named)))
 	for _, name := range s.named {
+		key = appendText(key, name)
+	}
+	hidden := commonNames(s.matched, s.hidden)
+	for _, name := range hidden {
 		key = appendText(key, name)
 	}
 	sets, known := l.lists[string(key)]
 	if known {
 		return sets
 	}
-	for _, name := range slices.Concat(s.named, s.matched) {
+	for _, name := range slices.Concat(s.named, namesWithout(s.matched, hidden)) {
 		if set := l.setOf(name); set != "" {
 			sets = append(sets, set)
 		}

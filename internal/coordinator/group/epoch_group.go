@@ -71,6 +71,7 @@ type epochMember struct {
 	deadline timer // to revoke; for a classic member to join or sync
 	dueMs    int64 // when its next heartbeat is expected
 	progress *progress
+	view     *regexView // nil unless it has had a regular expression
 
 	blocked   blockage     // when it last found that none of the tasks that it waits for is free
 	successor *epochMember // the static member that has replaced it

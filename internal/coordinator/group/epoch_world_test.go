@@ -39,6 +39,12 @@ func (ts topicSizes) Topics() iter.Seq[*metadata.Topic] {
 	return slices.Values(convert(slices.Sorted(maps.Keys(ts)), ts.Topic))
 }
 
+func (ts topicSizes) TopicsFrom(name string) iter.Seq[*metadata.Topic] {
+	names := slices.Sorted(maps.Keys(ts))
+	first, _ := slices.BinarySearch(names, name)
+	return slices.Values(convert(names[first:], ts.Topic))
+}
+
 func testCluster() *Cluster {
 	l := Limits{SessionTimeoutMs: 45_000, HeartbeatIntervalMs: 5000, MaxSize: 100}
 	return &Cluster{
@@ -186,6 +192,8 @@ func (s *scenario) runEpoch(a args, c Caller, group string) {
 	switch a.d.Cmd {
 	case "topic":
 		w.setTopic(a.text("name", "t"), a.number("partitions", 0))
+	case "acls":
+		cluster.AccessVersion++
 	case "settings":
 		cluster.RebalanceHeartbeatMs, cluster.Defaults.Of[Consumer].AssignmentIntervalMs = int32(a.number("hurry", 0)), int32(a.number("interval", 0))
 		cluster.Defaults.InitialDelayMs, cluster.Upgrade = int64(a.number("delay", 0)), !a.has("no-upgrade")

@@ -35,6 +35,8 @@ type Machine struct {
 	// deletedTopics are topics whose offsets are being deleted, with the position at which the machine heard of it.
 	deletedTopics map[string]int64
 
+	regexWork regexWork
+
 	// Only set during a decision.
 	now     int64 // for timers and ages: by the monotonic clock, without the time lost in stalls
 	wallMs  int64 // for timestamps that are stored

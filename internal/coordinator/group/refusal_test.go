@@ -78,6 +78,9 @@ func doubtfulRequests(tooLong []string) map[string]kmsg.Request {
 		"large reset":               manyPartitions,
 		"deletion of share offsets": &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "g"},
 	}
+	all["invalid expression"] = regexHeartbeat("g", "new", joinEpoch, "(")
+	all["costly expression"] = regexHeartbeat("g", "new", joinEpoch, tooCostlyRegex)
+	all["expression beyond the group's size"] = regexHeartbeat("g", "new", joinEpoch, "t.*")
 	for _, kind := range []Kind{Consumer, Share, Streams} {
 		all[fmt.Sprint("first ", kind, " heartbeat")] = firstHeartbeatOf(kind)
 		all[fmt.Sprint("large ", kind, " heartbeat")] = heartbeatOf(kind, "g", "new", joinEpoch, tooLong, assign.Tasks{})

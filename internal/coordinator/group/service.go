@@ -19,7 +19,11 @@ type Caller struct {
 	ClientID   string
 	ClientHost string // as "/127.0.0.1"
 	Version    int16  // of the request
-	// Sees reports whether the client may describe a topic; nil: all. Only regular expressions need it.
+
+	// Only regular expressions need these two.
+	Principal string
+	// Sees reports whether the client may describe a topic; nil: all. It is called by jobs. Its answers depend only on Principal,
+	// ClientHost and the ACLs.
 	Sees func(topic string) bool
 }
 

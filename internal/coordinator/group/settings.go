@@ -49,6 +49,7 @@ type Topics interface {
 	Topic(name string) *metadata.Topic
 	TopicByID(id metadata.UUID) *metadata.Topic
 	Topics() iter.Seq[*metadata.Topic]
+	TopicsFrom(name string) iter.Seq[*metadata.Topic] // sorted by name
 }
 
 // Settings are the settings of one group.
