@@ -7,6 +7,9 @@ import (
 	"gregor/internal/coordinator"
 )
 
+// maxLoggedLeaves is how many members of one request are named in the log. A line costs more than the removal itself.
+const maxLoggedLeaves = 100
+
 // leaveGroup removes members, with a result for each. For versions before 3 the service has made a list of the single
 // member.
 func (m *Machine) leaveGroup(t coordinator.Token, req *kmsg.LeaveGroupRequest) {
@@ -16,19 +19,22 @@ func (m *Machine) leaveGroup(t coordinator.Token, req *kmsg.LeaveGroupRequest) {
 	}
 	r := kmsg.NewPtrLeaveGroupResponse()
 	g := m.groups[req.Group]
-	left := false
+	left := 0
 	for i := range req.Members {
 		who := &req.Members[i]
 		rm := kmsg.NewLeaveGroupResponseMember()
 		rm.MemberID, rm.InstanceID = who.MemberID, who.InstanceID
-		if err := m.leave(g, who); err != nil {
+		if err := m.leave(g, who, left < maxLoggedLeaves); err != nil {
 			rm.ErrorCode = err.Code
 		} else {
-			left = true
+			left++
 		}
 		r.Members = append(r.Members, rm)
 	}
-	if left {
+	if left > maxLoggedLeaves {
+		m.logger.Info("more members left the group", "group", g.id, "members", left-maxLoggedLeaves)
+	}
+	if left > 0 {
 		switch g.live.state {
 		case Stable, CompletingRebalance:
 			m.prepareRebalance(g, "members left")
@@ -39,7 +45,7 @@ func (m *Machine) leaveGroup(t coordinator.Token, req *kmsg.LeaveGroupRequest) {
 	m.out.Reply(t, r)
 }
 
-func (m *Machine) leave(g *group, who *kmsg.LeaveGroupRequestMember) *kerr.Error {
+func (m *Machine) leave(g *group, who *kmsg.LeaveGroupRequestMember, logged bool) *kerr.Error {
 	if g == nil {
 		return kerr.UnknownMemberID
 	}
@@ -60,6 +66,8 @@ func (m *Machine) leave(g *group, who *kmsg.LeaveGroupRequestMember) *kerr.Error
 	m.failSync(mb, kerr.UnknownMemberID)
 	m.timers.cancel(&mb.heartbeat)
 	l.remove(mb)
-	m.logger.Info("member left the group", "group", g.id, "member", id, "reason", reasonOf(who.Reason))
+	if logged {
+		m.logger.Info("member left the group", "group", g.id, "member", id, "reason", reasonOf(who.Reason))
+	}
 	return nil
 }

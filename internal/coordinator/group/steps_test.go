@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 	"testing"
@@ -187,6 +188,19 @@ func TestLongGroupIDCountsTowardsTheSizeOfItsRecord(t *testing.T) {
 	}}
 	if got, want := w.tell(sync), "sync: UNKNOWN_SERVER_ERROR"; got != want {
 		t.Errorf("got %.40q, want %q", got, want)
+	}
+}
+
+func TestLeaveOfManyMembersWritesFewLogLines(t *testing.T) {
+	s := newStepper()
+	leaving := convert(fill(s, 3*maxLoggedLeaves), func(id string) kmsg.LeaveGroupRequestMember {
+		return kmsg.LeaveGroupRequestMember{MemberID: id}
+	})
+	var log strings.Builder
+	s.m.logger = slog.New(slog.NewTextHandler(&log, nil))
+	s.step(Event{Request: &kmsg.LeaveGroupRequest{Group: "g", Members: leaving}})
+	if got := strings.Count(log.String(), "left the group"); got != maxLoggedLeaves+1 || s.m.groups["g"].live.state != Empty {
+		t.Errorf("got %d lines and the state %s, want %d and Empty", got, s.m.groups["g"].live.state, maxLoggedLeaves+1)
 	}
 }
 
