@@ -19,7 +19,7 @@ func (b *Broker) offsetFetch(_ context.Context, r *server.Request) {
 	case r.Version < 8:
 		b.offsetFetchOne(r, req)
 	case r.Version < 10:
-		b.groups.OffsetFetch(groupCaller(r), req, func(resp *kmsg.OffsetFetchResponse) { r.Reply(resp) })
+		b.groups.OffsetFetch(groupCaller(r), req, outsideLoopIfLarge(b, r, func(resp *kmsg.OffsetFetchResponse) { r.Reply(resp) }))
 	default:
 		b.offsetFetchByID(r, req)
 	}
@@ -38,7 +38,7 @@ func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest)
 	forwarded := kmsg.NewPtrOffsetFetchRequest()
 	forwarded.RequireStable = req.RequireStable && r.Version >= 7
 	forwarded.Groups = append(forwarded.Groups, g)
-	b.groups.OffsetFetch(groupCaller(r), forwarded, func(answer *kmsg.OffsetFetchResponse) {
+	b.groups.OffsetFetch(groupCaller(r), forwarded, outsideLoopIfLarge(b, r, func(answer *kmsg.OffsetFetchResponse) {
 		got := &answer.Groups[0]
 		resp := kmsg.NewPtrOffsetFetchResponse()
 		resp.ErrorCode = got.ErrorCode
@@ -57,7 +57,7 @@ func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest)
 			resp.Topics = append(resp.Topics, t)
 		}
 		r.Reply(resp)
-	})
+	}))
 }
 
 // offsetFetchByID replaces topic ids by names for the coordinator, and adds the ids to its response.
@@ -80,7 +80,7 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 		}
 		g.Topics = known
 	}
-	b.groups.OffsetFetch(groupCaller(r), req, func(resp *kmsg.OffsetFetchResponse) {
+	b.groups.OffsetFetch(groupCaller(r), req, outsideLoopIfLarge(b, r, func(resp *kmsg.OffsetFetchResponse) {
 		for i := range resp.Groups {
 			g := &resp.Groups[i]
 			if g.ErrorCode != 0 {
@@ -92,7 +92,7 @@ func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest
 			g.Topics = append(g.Topics, protocol.FailedOffsets(unknown[i], kerr.UnknownTopicID.Code)...)
 		}
 		r.Reply(resp)
-	})
+	}))
 }
 
 // withIDs adds the ids of topics. It omits deleted topics, because the response cannot name a topic without an id.

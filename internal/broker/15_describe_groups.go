@@ -17,7 +17,7 @@ import (
 // If a group is named twice, the response contains it once, because it may be large. Kafka answers twice.
 func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.DescribeGroupsRequest), b.caller(r)
-	b.groups.DescribeGroups(groupCaller(r), req, func(resp *kmsg.DescribeGroupsResponse) {
+	b.groups.DescribeGroups(groupCaller(r), req, outsideLoopIfLarge(b, r, func(resp *kmsg.DescribeGroupsResponse) {
 		for i := range resp.Groups {
 			if text := resp.Groups[i].ErrorMessage; text != nil {
 				resp.Groups[i].ErrorMessage = ptr(controller.ClipText(*text)) // the message contains the group's id
@@ -28,5 +28,5 @@ func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 			}
 		}
 		r.Reply(resp)
-	})
+	}))
 }

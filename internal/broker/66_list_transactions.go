@@ -16,5 +16,5 @@ func (b *Broker) listTransactions(ctx context.Context, r *server.Request) {
 		b.later(r, func() kmsg.Response { return b.txns.ListMatching(ctx, req) })
 		return
 	}
-	b.txns.List(req, func(resp *kmsg.ListTransactionsResponse) { r.Reply(resp) })
+	b.txns.List(req, outsideLoopIfLarge(b, r, func(resp *kmsg.ListTransactionsResponse) { r.Reply(resp) }))
 }

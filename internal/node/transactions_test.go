@@ -269,6 +269,9 @@ func TestListAndDescribeTransactions(t *testing.T) {
 		{func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{"Empty"} }, 0},
 		{func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{"NoSuch"} }, 0},
 		{func(r *kmsg.ListTransactionsRequest) { r.ProducerIDFilters = []int64{d["app"].ProducerID + 1} }, 0},
+		{func(r *kmsg.ListTransactionsRequest) {
+			r.ProducerIDFilters = []int64{1 << 41, 1 << 40, d["app"].ProducerID}
+		}, 1},
 		{func(r *kmsg.ListTransactionsRequest) { r.DurationFilterMillis = 1 << 40 }, 0},
 		{func(r *kmsg.ListTransactionsRequest) { r.TransactionalIDPattern = kmsg.StringPtr("a.*") }, 1},
 		{func(r *kmsg.ListTransactionsRequest) { r.TransactionalIDPattern = kmsg.StringPtr("p.*") }, 0},

@@ -157,12 +157,15 @@ func (s *Service) Describe(id string, done func(*kmsg.DescribeTransactionsRespon
 // It ignores the pattern: see [Service.ListMatching].
 func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTransactionsResponse)) {
 	resp := kmsg.NewPtrListTransactionsResponse()
-	f := filter{anyState: len(req.StateFilters) == 0, producers: req.ProducerIDFilters, durationMs: req.DurationFilterMillis}
+	f := filter{anyState: len(req.StateFilters) == 0, durationMs: req.DurationFilterMillis}
+	f.producers = slices.Sorted(slices.Values(req.ProducerIDFilters))
 	for _, name := range req.StateFilters {
-		if state, ok := stateNamed(name); ok {
-			f.states = append(f.states, state)
-		} else {
+		state, known := stateNamed(name)
+		switch {
+		case !known:
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, name)
+		case !slices.Contains(f.states, state):
+			f.states = append(f.states, state)
 		}
 	}
 	partitions := s.runtime.Partitions()

@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,14 +36,15 @@ func (m *Machine) describe(to coordinator.Token, e *describe) {
 // filter selects transactional ids for ListTransactions.
 type filter struct {
 	anyState   bool
-	states     []State
-	producers  []int64 // empty: all
+	states     []State // each once
+	producers  []int64 // sorted; empty: all
 	durationMs int64   // only transactions that have been open longer; negative: all
 }
 
 func (f *filter) wants(t *transaction, now int64) bool {
+	_, named := slices.BinarySearch(f.producers, t.producerID)
 	switch {
-	case len(f.producers) > 0 && !slices.Contains(f.producers, t.producerID),
+	case len(f.producers) > 0 && !named,
 		!f.anyState && !slices.Contains(f.states, t.state),
 		f.durationMs >= 0 && now-t.startMs <= f.durationMs:
 		return false
@@ -53,8 +54,7 @@ func (f *filter) wants(t *transaction, now int64) bool {
 
 func (m *Machine) list(to coordinator.Token, e *list) {
 	var found []kmsg.ListTransactionsResponseTransactionState
-	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
-		t := m.txns[id]
+	for id, t := range m.txns {
 		if !e.filter.wants(t, m.now.WallMs) {
 			continue
 		}
@@ -62,5 +62,8 @@ func (m *Machine) list(to coordinator.Token, e *list) {
 		r.TransactionalID, r.ProducerID, r.TransactionState = id, t.producerID, t.state.String()
 		found = append(found, r)
 	}
+	slices.SortFunc(found, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
+		return cmp.Compare(a.TransactionalID, b.TransactionalID)
+	})
 	m.out.ReplyNow(to, found)
 }
