@@ -40,10 +40,9 @@ func (s subscribedTopics) has(topic string) bool {
 	return named || matched && !hidden
 }
 
-// The cost of an assignment for each partition, each member, and each topic of each member.
+// The cost of an assignment for each partition, and for each topic of each member.
 const (
 	partitionCost    = 8
-	memberCost       = 30
 	subscriptionCost = 2
 )
 
@@ -57,7 +56,7 @@ func (m *Machine) partitionAssignor(g *epochGroup, members []*epochMember) (cost
 		in[i] = assign.Member{ID: mb.id, Instance: orEmpty(mb.instance), Had: g.target[mb.id]}
 		s := g.subscriptionOf(mb)
 		subscriptions[i] = s
-		cost += memberCost + int64(len(in[i].Had)+subscriptionCost*(len(s.named)+len(s.matched)))
+		cost += int64(len(in[i].Had) + subscriptionCost*(len(s.named)+len(s.matched)))
 	}
 	assignor := assign.Uniform
 	switch m.assignor(g) {

@@ -145,11 +145,8 @@ func (m *Machine) state(g *epochGroup) string {
 		return "NotReady"
 	case g.epoch > g.targetEpoch:
 		return "Assigning"
-	}
-	for _, mb := range g.members {
-		if mb.state != settled || mb.epoch != g.targetEpoch {
-			return "Reconciling"
-		}
+	case g.settledAt[g.targetEpoch] < len(g.members):
+		return "Reconciling"
 	}
 	return "Stable"
 }

@@ -77,12 +77,20 @@ type topicsSummary struct {
 	partitions int64 // that can be assigned
 }
 
-// stateHash returns the hash for the present state of a group. It walks the group's topics only if one of them has changed.
-func (m *Machine) stateHash(g *epochGroup) int64 {
-	if !m.isCurrent(g, &g.soft.summaryFor) {
-		g.soft.summary = m.summarizeTopics(g)
-		g.soft.summaryFor = m.inputsOf(g)
+// add counts a topic, or takes it out again if by is -1. t is nil if it does not exist.
+func (s *topicsSummary) add(by int64, t *metadata.Topic, assignable func(*metadata.Topic) int32) {
+	if t == nil {
+		return
 	}
+	n := assignable(t)
+	s.hash += uint64(by) * fnvOffset.add(string(t.ID[:])).addNumber(int(n)).sum()
+	s.topics += by
+	s.partitions += by * int64(n)
+}
+
+// stateHash returns the hash for the present state of a group.
+func (m *Machine) stateHash(g *epochGroup) int64 {
+	m.updateSummary(g)
 	s := g.soft.summary
 	hash := s.hash + g.subscriptionsHash
 	// A group this large may have a target that storable has cut. It gets the rest when the limit is raised.
@@ -93,15 +101,29 @@ func (m *Machine) stateHash(g *epochGroup) int64 {
 	return int64(hash)
 }
 
-func (m *Machine) summarizeTopics(g *epochGroup) (s topicsSummary) {
-	assignable := assignablePartitions(g.kind, g.shared.Initialized)
-	for t := range m.existingTopics(g) {
-		n := assignable(t)
-		s.hash += fnvOffset.add(string(t.ID[:])).addNumber(int(n)).sum()
-		s.topics++
-		s.partitions += int64(n)
+// updateSummary makes g.soft.summary current. If one member's subscription is all that has changed, it looks only at the topics that the
+// group has gained and lost by that. So members with topics of their own come and go in linear time.
+func (m *Machine) updateSummary(g *epochGroup) {
+	if m.isCurrent(g, &g.soft.summaryFor) {
+		return
 	}
-	return s
+	assignable := assignablePartitions(g.kind, g.shared.Initialized)
+	change := g.lastReadsChange
+	beforeChange := inputs{topicsVersion: m.cluster.TopicsVersion, readsVersion: change.version - 1}
+	if change.version == g.readsVersion && g.soft.summaryFor == beforeChange {
+		for _, name := range change.gained {
+			g.soft.summary.add(1, m.cluster.Topics.Topic(name), assignable)
+		}
+		for _, name := range change.lost {
+			g.soft.summary.add(-1, m.cluster.Topics.Topic(name), assignable)
+		}
+	} else {
+		g.soft.summary = topicsSummary{}
+		for t := range m.existingTopics(g) {
+			g.soft.summary.add(1, t, assignable)
+		}
+	}
+	g.soft.summaryFor = m.inputsOf(g)
 }
 
 // maxNamesLookedUp is the number of names above which it is cheaper to go through the topics of the cluster. Members can subscribe to

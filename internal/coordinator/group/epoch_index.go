@@ -15,6 +15,8 @@ type epochIndex struct {
 	owners map[assign.Task][]*epochMember
 	// releases counts the records with which a member gave up a task.
 	releases int64
+	// settledAt counts the settled members by their epoch.
+	settledAt map[int32]int
 
 	names     counts // subscribed topics
 	patterns  counts // subscribed regular expressions
@@ -26,16 +28,24 @@ type epochIndex struct {
 	// reads counts the members, resolved regular expressions and subtopologies that name each topic.
 	reads counts
 	// readsVersion rises when reads gains or loses a topic, and with each record of the topology or of the share state. See inputs.
-	readsVersion int64
+	readsVersion    int64
+	lastReadsChange readsChange
 
 	// subscriptionsHash is the sum of the hashes of all members and resolved regular expressions.
 	subscriptionsHash uint64
+}
+
+// readsChange says which topics a group gained and lost when readsVersion rose to version.
+type readsChange struct {
+	version      int64
+	gained, lost []string
 }
 
 func newEpochIndex() epochIndex {
 	return epochIndex{
 		static:           map[string]*epochMember{},
 		owners:           map[assign.Task][]*epochMember{},
+		settledAt:        map[int32]int{},
 		names:            counts{},
 		patterns:         counts{},
 		assignors:        counts{},
@@ -104,11 +114,20 @@ func (g *epochGroup) setCurrent(id string, deleted bool, c current) {
 	mb := g.memberOrNew(id)
 	old := mb.current
 	mb.current = c
+	g.countSettled(&old, -1)
+	g.countSettled(&c, 1)
 	if g.kind == Share {
 		return // its partitions have no owner
 	}
 	g.replaceOwned(mb, old.assigned, c.assigned)
 	g.replaceOwned(mb, old.revoking, c.revoking)
+}
+
+func (g *epochGroup) countSettled(c *current, by int) {
+	if c.state == settled && c.epoch != joinEpoch {
+		n := g.settledAt[c.epoch] + by
+		put(g.settledAt, c.epoch, n, n == 0)
+	}
 }
 
 // replaceOwned updates owners for one of a member's two lists. A member is among the owners of a task once for each entry in its lists.
@@ -134,11 +153,21 @@ func (g *epochGroup) replaceReads(before, after []string) {
 	if slices.Equal(before, after) {
 		return
 	}
-	countBefore := len(g.reads)
-	g.reads.add(1, after...)
-	countOfBoth := len(g.reads)
-	g.reads.add(-1, before...)
-	if countOfBoth > countBefore || countOfBoth > len(g.reads) {
-		g.readsVersion++
+	change := readsChange{version: g.readsVersion + 1}
+	for _, topic := range after {
+		if g.reads[topic] == 0 {
+			change.gained = append(change.gained, topic)
+		}
+		g.reads.add(1, topic)
+	}
+	for _, topic := range before {
+		g.reads.add(-1, topic)
+		if g.reads[topic] == 0 {
+			change.lost = append(change.lost, topic)
+		}
+	}
+	if len(change.gained)+len(change.lost) > 0 {
+		g.readsVersion = change.version
+		g.lastReadsChange = change
 	}
 }

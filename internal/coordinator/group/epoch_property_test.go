@@ -59,6 +59,7 @@ func TestEpochGroupsAtRandom(t *testing.T) {
 		one := func(t *rapid.T) *follower { return all[rapid.IntRange(0, 3).Draw(t, "member")] }
 		finish := func(*rapid.T) { w.token++; w.decide(Event{Finished: &w.work}) }
 		w.holdJobs = rapid.Bool().Draw(t, "jobs are late")
+		w.config.Cluster.OffloadAll = rapid.Bool().Draw(t, "all assignments are jobs")
 		t.Repeat(map[string]func(*rapid.T){
 			"beat":     func(t *rapid.T) { one(t).beat(t, w, kind, false) },
 			"two beat": func(t *rapid.T) { one(t).beat(t, w, kind, false); one(t).beat(t, w, kind, false) },

@@ -14,9 +14,9 @@ type targetSoft struct {
 	summary    topicsSummary
 	summaryFor inputs // what summary was made from
 
-	next       *nextTarget // nil unless a target is being computed or stored
-	assignedMs int64       // targetMs by the monotonic clock
-	movedMs    int64       // when the epoch or the target last changed
+	assigning  bool  // a target is being computed or stored
+	assignedMs int64 // targetMs by the monotonic clock
+	movedMs    int64 // when the epoch or the target last changed
 }
 
 // updateEpoch raises the group epoch if the assignment is stale, or if the caller has a reason of its own. See epoch_hash.go.
@@ -36,88 +36,80 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 // answered with it. That is about 1,000 partitions, and less than a millisecond.
 const maxInlineCost = 10_000
 
+// memberCost is what each member adds to the cost of an assignment.
+const memberCost = 30
+
 // updateTarget starts to compute the assignment of the group epoch, at most once in each assignment interval (KIP-1263). The caller has
 // just called updateEpoch.
 func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
-	if g.targetEpoch >= g.epoch || g.soft.next != nil || m.now < g.soft.delayUntilMs {
+	if g.targetEpoch >= g.epoch || g.soft.assigning || m.now < g.soft.delayUntilMs {
 		return
 	}
 	age := m.now - g.soft.assignedMs // negative if the clock of the previous coordinator was ahead
 	if age >= 0 && age < int64(m.limits(g).AssignmentIntervalMs) {
 		return
 	}
-	next := &nextTarget{group: g, epoch: g.epoch, members: m.nextToAsk(g, asking)}
-	g.soft.next = next
+	g.soft.assigning = true
+	epoch := g.epoch
+	members := m.nextToAsk(g, asking)
 	snapshot := m.partitionAssignor
 	if g.kind == Streams {
 		snapshot = m.taskAssignor
 	}
-	cost, run := snapshot(g, next.members)
+	cost, run := snapshot(g, members)
+	cost += memberCost * int64(len(members))
+	compute := func(context.Context) outcome {
+		return &nextTarget{group: g, epoch: epoch, members: members, tasks: run()}
+	}
 	if cost <= maxInlineCost && !m.cluster.OffloadAll {
-		computedTarget{next, run()}.apply(m)
+		compute(context.Background()).apply(m)
 		return
 	}
-	m.start(cost, func(context.Context) outcome { return computedTarget{next, run()} })
+	m.start(cost, compute)
 }
 
-// nextTarget is a target assignment from the snapshot of its group until its epoch is stored.
+// nextTarget is the result of an assignor.
 //
-// The group goes on meanwhile, and its epoch may rise. The target is stored all the same, with the epoch of the snapshot: if it were
-// dropped, a group whose members come and go faster than its assignor runs would never get one. That is the state that any group is in
+// The group goes on while a job runs, and its epoch may rise. The target is stored all the same, with the epoch of the snapshot: if it
+// were dropped, a group whose members come and go faster than its assignor runs would never get one. That is the state that any group is in
 // between a change and the next assignment. The group epoch is above the target epoch, so another assignment follows. Members that have
 // left get nothing, and targetOf keeps from the others what they no longer subscribe to.
 type nextTarget struct {
 	group   *epochGroup
 	epoch   int32
-	members []*epochMember // whose target is not stored yet
+	members []*epochMember // of the snapshot
 	tasks   []assign.Tasks // for each of members
-	timer   timer          // for the next step
 }
 
-// computedTarget is the result of an assignor.
-type computedTarget struct {
-	next  *nextTarget
-	tasks []assign.Tasks
-}
+// tasksPerWork is how many stored tasks count as one in stepWork.
+const tasksPerWork = 4
 
-func (c computedTarget) apply(m *Machine) {
-	c.next.tasks = c.tasks
-	m.storeTarget(c.next)
-}
-
-// One step stores about tasksPerStep tasks, and counts a member as tasksPerMember more. A target that is computed in the event loop
-// takes one step as a rule.
-const (
-	tasksPerStep   = 4000
-	tasksPerMember = 10
-)
-
-// storeTarget stores the targets of some members, and lets other events run before it goes on. The epoch comes last.
+// apply stores the targets of the members, a large one in steps with other events between them. The epoch comes last.
 //
 // Until then the stored targets are a mix of two assignments, in which a task may be twice. That gives no task two owners: a member takes
 // one only when isFree says so, which looks at what members have and not at targets. A coordinator that loads such a mix finds the target
 // epoch below the group epoch, and assigns again.
-func (m *Machine) storeTarget(next *nextTarget) {
-	g := next.group
-	if m.epochGroups[g.id] != g || g.targetEpoch >= next.epoch { // the group was deleted or converted, or has been empty
-		g.soft.next = nil
-		return
+func (n *nextTarget) apply(m *Machine) {
+	g := n.group
+	// The group may have been deleted or converted. Or it has been empty, which raises the target epoch too.
+	isWanted := func() bool { return m.epochGroups[g.id] == g && g.targetEpoch < n.epoch }
+	storeMember := func(i int) (work int) {
+		if !isWanted() {
+			return 0
+		}
+		m.storeTargetOf(g, n.members[i], n.tasks[i])
+		return len(n.tasks[i]) / tasksPerWork
 	}
-	for budget := tasksPerStep; len(next.members) > 0; {
-		if budget <= 0 {
-			m.timers.schedule(&next.timer, m.now+1, func() { m.storeTarget(next) })
+	m.inSteps(len(n.members), storeMember, func() {
+		g.soft.assigning = false
+		if !isWanted() {
 			return
 		}
-		m.storeTargetOf(g, next.members[0], next.tasks[0])
-		budget -= tasksPerMember + len(next.tasks[0])
-		next.members = next.members[1:]
-		next.tasks = next.tasks[1:]
-	}
-	m.write(g.targetEpochRecord(next.epoch, m.wallMs))
-	g.soft.next = nil
-	g.soft.assignedMs = m.now
-	g.soft.movedMs = m.now
-	m.logger.Info("group has a new assignment", "group", g.id, "epoch", next.epoch, "members", len(g.members), "assignor", m.assignor(g))
+		m.write(g.targetEpochRecord(n.epoch, m.wallMs))
+		g.soft.assignedMs = m.now
+		g.soft.movedMs = m.now
+		m.logger.Info("group has a new assignment", "group", g.id, "epoch", n.epoch, "members", len(g.members), "assignor", m.assignor(g))
+	})
 }
 
 // storeTargetOf stores the target of a member of the snapshot. A static member may have been replaced since, which raises no epoch. Then

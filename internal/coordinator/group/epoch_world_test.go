@@ -197,6 +197,8 @@ func (s *scenario) runEpoch(a args, c Caller, group string) {
 	case "settings":
 		cluster.RebalanceHeartbeatMs, cluster.Defaults.Of[Consumer].AssignmentIntervalMs = int32(a.number("hurry", 0)), int32(a.number("interval", 0))
 		cluster.Defaults.InitialDelayMs, cluster.Upgrade = int64(a.number("delay", 0)), !a.has("no-upgrade")
+	case "offload-all":
+		cluster.OffloadAll = true
 	case "finished":
 		if w.token++; a.has("error") {
 			w.work = Work{Group: group, Error: a.text("error", "")}

@@ -61,9 +61,10 @@ func (m *Machine) planUpgrade(old *group, b *beat) (*epochGroup, *failure) {
 		return refuse("the group size exceeds the consumer group maximum size")
 	}
 	all := []records.Record{g.epochRecord(l.generation, 0, nil)}
+	lastAssignment := old.lastAssignments()
 	for _, mb := range l.order {
 		subscription, ok := parseSubscription(mb.protocols)
-		assignment, okAssignment := parseAssignment(old.lastAssignment(mb))
+		assignment, okAssignment := parseAssignment(lastAssignment(mb))
 		p := profile{instance: mb.instanceID, clientID: mb.clientID, clientHost: mb.clientHost}
 		p.setClassic(subscription, mb.protocols, mb.sessionTimeoutMs, mb.rebalanceTimeoutMs)
 		switch {
@@ -87,15 +88,21 @@ func (m *Machine) planUpgrade(old *group, b *beat) (*epochGroup, *failure) {
 	return g, nil
 }
 
-// lastAssignment returns what a member was last given. A rebalance that is interrupted clears the member's own field, but a cooperative
-// consumer still reads those partitions.
-func (g *group) lastAssignment(mb *member) []byte {
-	if len(mb.assignment) == 0 && g.stored != nil {
-		if i := slices.IndexFunc(g.stored.members, func(s storedMember) bool { return s.id == mb.id }); i >= 0 {
-			return g.stored.members[i].assignment
+// lastAssignments returns a function that says what a member was last given. A rebalance that is interrupted clears the member's own
+// field, but a cooperative consumer still reads those partitions.
+func (g *group) lastAssignments() func(*member) []byte {
+	stored := map[string][]byte{}
+	if g.stored != nil {
+		for _, s := range g.stored.members {
+			stored[s.id] = s.assignment
 		}
 	}
-	return mb.assignment
+	return func(mb *member) []byte {
+		if len(mb.assignment) > 0 {
+			return mb.assignment
+		}
+		return stored[mb.id]
+	}
 }
 
 // unusedGenerations is more than a group goes through between two stored ones.
@@ -103,11 +110,11 @@ const unusedGenerations = 1000
 
 // downgrade turns a consumer group into a classic group if it has only classic members, and reports whether it did. They rebalance then.
 func (m *Machine) downgrade(g *epochGroup) bool {
-	if !m.cluster.Downgrade || len(g.members) == 0 || len(g.members) > m.config().MaxSize {
+	if !m.cluster.Downgrade || len(g.members) == 0 || g.classicMembers < len(g.members) || len(g.members) > m.config().MaxSize {
 		return false
 	}
 	for _, mb := range g.members {
-		if mb.classic == nil || len(mb.classic.Protocols) == 0 {
+		if len(mb.classic.Protocols) == 0 {
 			return false
 		}
 	}
