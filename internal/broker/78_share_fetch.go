@@ -69,13 +69,15 @@ func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []share.TopicPart
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			tp := share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition}
-			if named = append(named, tp); len(p.AcknowledgementBatches) > 0 {
-				s.acknowledge(tp, protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+			named = append(named, tp)
+			if len(p.AcknowledgementBatches) > 0 {
+				s.collect(tp, protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
 			}
 		}
 	}
+	s.acknowledge()
 	var forgotten []share.TopicPartition
 	for _, t := range req.ForgottenTopicsData {
 		for _, p := range t.Partitions {

@@ -26,12 +26,13 @@ func (b *Broker) shareAcknowledge(ctx context.Context, r *server.Request) {
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			s.acknowledge(share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition},
+			s.collect(share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition},
 				protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
 		}
 	}
+	s.acknowledge()
 	if req.ShareSessionEpoch == share.CloseEpoch {
 		s.session.Close()
 	}

@@ -19,12 +19,14 @@ type shareCall struct {
 	session  *share.Session
 	renews   bool
 	receipts []shareReceipt
+	named    map[share.TopicPartition]int // the index of a partition's receipt
 	leaders  leaders
 }
 
 type shareReceipt struct {
 	share.TopicPartition
 	share.Receipt
+	acks []flight.Ack
 }
 
 // beginShareCall takes the step. It runs on the connection's goroutine, so that requests reach the session in their order.
@@ -50,20 +52,38 @@ func (s *shareCall) check(tp share.TopicPartition) error {
 	return nil
 }
 
-func (s *shareCall) acknowledge(tp share.TopicPartition, acks []flight.Ack) {
+// collect notes acknowledgements. Those of a partition that the request names several times are joined, because each call of the
+// session takes time in proportion to the partition's records in flight.
+func (s *shareCall) collect(tp share.TopicPartition, acks []flight.Ack) {
+	if i, ok := s.named[tp]; ok {
+		s.receipts[i].acks = append(s.receipts[i].acks, acks...)
+		return
+	}
+	if s.named == nil {
+		s.named = map[share.TopicPartition]int{}
+	}
+	s.named[tp] = len(s.receipts)
+	s.receipts = append(s.receipts, shareReceipt{TopicPartition: tp, acks: acks})
+}
+
+// acknowledge applies what was collected.
+func (s *shareCall) acknowledge() {
 	highest := flight.Reject
 	if s.renews {
 		highest = flight.Renew
 	}
-	receipt := share.Receipt{Err: s.check(tp)}
-	switch {
-	case receipt.Err != nil || len(acks) == 0:
-	case !flight.Valid(acks, highest):
-		receipt.Err = kerr.InvalidRequest
-	default:
-		receipt = s.session.Acknowledge(tp, acks)
+	for i := range s.receipts {
+		r := &s.receipts[i]
+		r.Err = s.check(r.TopicPartition)
+		switch {
+		case r.Err != nil || len(r.acks) == 0:
+		case !flight.Valid(r.acks, highest):
+			r.Err = kerr.InvalidRequest
+		default:
+			r.Receipt = s.session.Acknowledge(r.TopicPartition, r.acks)
+		}
+		r.acks = nil // a long poll does not keep them
 	}
-	s.receipts = append(s.receipts, shareReceipt{tp, receipt})
 }
 
 // confirm waits until the acknowledgements are stored, and leaves the outcome in the receipts.

@@ -102,8 +102,8 @@ func (s *Session) Update(add, forget []TopicPartition) {
 
 // Receipt stands for acknowledgements that are applied, but perhaps not stored yet.
 type Receipt struct {
-	Err   error
-	p     *partition
+	Err   error      // the answer to the consumer, once all is stored
+	p     *partition // nil if nothing was applied
 	round int64
 }
 
@@ -113,27 +113,39 @@ func (s *Session) Acknowledge(tp TopicPartition, acks []flight.Ack) Receipt {
 	if err != nil {
 		return Receipt{Err: err}
 	}
-	r := Receipt{p: p, Err: flight.Refusal{Err: kerr.InvalidRecordState, Text: "The records were acquired from an earlier leader. They are delivered again."}}
+	r := Receipt{Err: flight.Refusal{
+		Err:  kerr.InvalidRecordState,
+		Text: "The records were acquired from an earlier leader, or before the group's offsets were changed.",
+	}}
 	p.change(func(w *flight.Window) bool {
-		r.Err, r.round = w.Acknowledge(s.member, acks, s.m.clock.MonotonicMs()), p.begun+1
-		return r.Err == nil
+		applied, err := w.Acknowledge(s.member, acks, s.m.clock.MonotonicMs())
+		r.Err = err
+		if applied {
+			r.p = p
+			r.round = p.begun + 1
+		}
+		return applied
 	})
 	return r
 }
 
 // Wait waits until the acknowledgements are stored. If ctx ends first, they may still be stored later.
 func (r Receipt) Wait(ctx context.Context) error {
-	for r.Err == nil {
+	for r.p != nil {
+		isDropped := r.p.ctx.Err() != nil // read first: a round may end just before the partition is dropped
 		r.p.mu.Lock()
-		done, next := r.p.ended >= r.round, r.p.roundEnd
+		isStored := r.p.ended >= r.round
+		next := r.p.roundEnd
 		r.p.mu.Unlock()
-		if done {
+		if isStored {
 			break
+		}
+		if isDropped {
+			return replica.ErrNotLeader
 		}
 		select {
 		case <-next:
 		case <-r.p.ctx.Done():
-			return replica.ErrNotLeader
 		case <-ctx.Done():
 			return kerr.RequestTimedOut
 		}

@@ -1,9 +1,7 @@
 package flight
 
 import (
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
+	"iter"
 
 	"gregor/internal/coordinator/sharestate"
 )
@@ -23,91 +21,79 @@ type Ack struct {
 	Types       []int8
 }
 
-// Refusal is an error for the consumer, with Kafka's text.
-type Refusal struct {
-	Err  *kerr.Error
-	Text string
-}
-
-func (r Refusal) Error() string { return r.Text }
-func (r Refusal) Unwrap() error { return r.Err }
-
-// Valid reports whether acknowledgements ascend and have known types, up to highest.
-func Valid(acks []Ack, highest int8) bool {
-	previous := int64(-1)
-	for _, a := range acks {
-		n := int64(len(a.Types))
-		if a.First <= previous || a.Last < a.First || n != 1 && n != a.Last-a.First+1 || slices.Min(a.Types) < Gap || slices.Max(a.Types) > highest {
-			return false
-		}
-		previous = a.Last
+// Acknowledge applies valid acknowledgements to the records that owner holds, and reports whether it has done so. Records that are
+// finished already do not keep it from that. Any other record that owner does not hold does, and then nothing changes.
+//
+// It returns an error although it has applied them if a finished record is accepted or renewed that may have gone to another consumer.
+func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) (applied bool, err error) {
+	if err := w.check(owner, acks); err != nil {
+		return false, err
 	}
-	return true
-}
-
-// Acknowledge applies all of the valid acknowledgements, or none.
-func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) error {
-	for _, a := range acks {
-		if err := w.check(owner, a); err != nil {
-			return err
+	var runs []run
+	var bounds []int64
+	for r := range runsOf(acks) {
+		if w.claimsTooMuch(owner, r) {
+			err = errFinishedByAnother
+		}
+		if r.last >= w.start {
+			runs = append(runs, r)
+			bounds = append(bounds, r.first, r.last+1)
 		}
 	}
-	for _, a := range acks {
-		if len(a.Types) == 1 {
-			w.apply(a.First, a.Last, a.Types[0], nowMs)
-			continue
-		}
-		for from, i := 0, 1; i <= len(a.Types); i++ {
-			if i == len(a.Types) || a.Types[i] != a.Types[from] {
-				w.apply(a.First+int64(from), a.First+int64(i-1), a.Types[from], nowMs)
-				from = i
+	w.cutAll(bounds)
+	for _, r := range runs {
+		for s := range w.within(r.first, r.last) {
+			if s.state == sharestate.Acquired {
+				w.apply(s, r.kind, nowMs)
 			}
 		}
 	}
 	w.tidy()
-	return nil
+	return true, err
 }
 
-func (w *Window) check(owner string, a Ack) error {
-	const notAcquired = "The batch cannot be acknowledged. The batch is not in the acquired state."
-	switch {
-	case a.First < w.start: // Kafka reports success here, also to a consumer that has lost the record to another
-		return Refusal{kerr.InvalidRecordState, notAcquired}
-	case len(w.spans) == 0:
-		return Refusal{kerr.InvalidRecordState, "Batch record not found. The request batch offsets are not found in the cache."}
-	case a.First >= w.end:
-		return Refusal{kerr.InvalidRequest, "Batch record not found. The first offset in request is past acquired records."}
-	case a.Last >= w.end:
-		return Refusal{kerr.InvalidRequest, "Batch record not found. The last offset in request is past acquired records."}
-	case !w.Renew && slices.Contains(a.Types, Renew):
-		return Refusal{kerr.InvalidRecordState, "Renewing acquisition locks is not enabled for the group."}
-	}
-	for _, s := range w.spans[w.find(a.First) : w.find(a.Last)+1] {
-		if s.state != sharestate.Acquired {
-			return Refusal{kerr.InvalidRecordState, notAcquired}
-		}
-		if s.owner != owner {
-			return Refusal{kerr.InvalidRecordState, "Member is not the owner of batch record"}
-		}
-	}
-	return nil
+// run is a range of records with the same type of acknowledgement.
+type run struct {
+	first, last int64
+	kind        int8
 }
 
-func (w *Window) apply(first, last int64, kind int8, nowMs int64) {
-	for s := range w.within(first, last) {
-		switch kind {
-		case Gap:
-			w.set(s, sharestate.Archived)
-		case Accept:
-			w.set(s, sharestate.Acknowledged)
-		case Release:
-			w.release(s)
-		case Reject:
-			w.giveUp(s)
-			s.rejected = s.state == sharestate.Archiving
-		case Renew:
-			s.untilMs = nowMs + w.LockMs
+// runsOf splits acknowledgements where their type changes.
+func runsOf(acks []Ack) iter.Seq[run] {
+	return func(yield func(run) bool) {
+		for _, a := range acks {
+			r := run{first: a.First, kind: a.Types[0]}
+			for i, kind := range a.Types {
+				if kind == r.kind {
+					continue
+				}
+				r.last = a.First + int64(i) - 1
+				if !yield(r) {
+					return
+				}
+				r = run{first: r.last + 1, kind: kind}
+			}
+			r.last = a.Last
+			if !yield(r) {
+				return
+			}
 		}
+	}
+}
+
+func (w *Window) apply(s *span, kind int8, nowMs int64) {
+	switch kind {
+	case Gap:
+		w.set(s, sharestate.Archived)
+	case Accept:
+		w.set(s, sharestate.Acknowledged)
+	case Release:
+		w.release(s)
+	case Reject:
+		w.giveUp(s)
+		s.rejected = s.state == sharestate.Archiving
+	case Renew:
+		s.untilMs = nowMs + w.LockMs
 	}
 }
 
@@ -176,6 +162,8 @@ func (w *Window) Dead() (all []Dead) {
 // Archive ends records of Dead.
 func (w *Window) Archive(first, last int64) {
 	for s := range w.within(first, last) {
-		w.set(s, sharestate.Archived)
+		if s.state == sharestate.Archiving {
+			w.set(s, sharestate.Archived)
+		}
 	}
 }

@@ -44,6 +44,10 @@ func (w *Window) Skip(first, last int64) {
 	}
 }
 
+// maxOverrun is how many records a window may have beyond MaxLocks, because a batch of the log is acquired to its end. A compressed
+// batch may have millions, and each record may get a state of its own.
+const maxOverrun = 100_000
+
 // Acquire locks the available records of one batch of the log. It reports whether there were any, and whether the fetch can go on with
 // the next batch.
 func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
@@ -56,6 +60,8 @@ func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
 			return acquired, false
 		} else if g.Exact {
 			s.last = w.start + w.MaxLocks - 1
+		} else {
+			s.last = w.start + w.MaxLocks + maxOverrun - 1
 		}
 		n := min(s.last, last) - at + 1
 		if s.state != sharestate.Available {

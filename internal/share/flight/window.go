@@ -7,7 +7,8 @@
 //	   release, lock expires     reject, or             is in the dead-letter
 //	                             too many deliveries    queue, if there is one
 //
-// window.go has the state, acquire.go the first arrow, and acknowledge.go the others.
+// window.go has the state, acquire.go the first arrow, and acknowledge.go the others. check.go decides which acknowledgements are taken.
+// No operation takes more than linear time in the spans of the window and the size of its arguments, apart from binary searches.
 package flight
 
 import (
@@ -34,6 +35,7 @@ type Window struct {
 	start, end int64
 	spans      []span // without holes
 	changed    bool   // since the last call of Changes
+	history    []span // the last records before start, without holes; it says only who had them last
 }
 
 // span is a range of offsets in the same condition.
@@ -49,7 +51,7 @@ type condition struct {
 	rejected   bool // why it is Archiving; not stored
 
 	// The lock is not stored. A new leader delivers the records again.
-	owner   string
+	owner   string // who holds the records, or held them last; empty if that is not known
 	untilMs int64
 }
 
@@ -57,12 +59,18 @@ func (c condition) isDone() bool {
 	return c.state == sharestate.Acknowledged || c.state == sharestate.Archived
 }
 
+// wasLastWith reports whether the records are known to have gone to nobody after owner.
+func (c condition) wasLastWith(owner string) bool {
+	return c.deliveries == 0 || c.owner == owner
+}
+
 // New returns the window of a stored state.
 func New(start int64, batches []sharestate.Batch) *Window {
 	w := &Window{start: start, end: start}
 	for _, b := range batches {
 		for s := range w.within(b.First, b.Last) {
-			if s.deliveries = b.Deliveries; b.State != sharestate.Acquired {
+			s.deliveries = b.Deliveries
+			if b.State != sharestate.Acquired {
 				s.state = b.State
 			}
 		}
@@ -74,15 +82,29 @@ func New(start int64, batches []sharestate.Batch) *Window {
 // within yields the spans from first to last. It widens the window and cuts spans so that they fit.
 func (w *Window) within(first, last int64) iter.Seq[*span] {
 	return func(yield func(*span) bool) {
-		if first = max(first, w.start); last < first {
+		first = max(first, w.start)
+		if last < first {
 			return
 		}
 		if last >= w.end {
-			w.spans, w.end = append(w.spans, span{first: w.end, last: last}), last+1
+			w.spans = append(w.spans, span{first: w.end, last: last})
+			w.end = last + 1
 		}
-		for i, end := w.cut(first), w.cut(last+1); i < end && yield(&w.spans[i]); i++ {
+		from := w.cut(first)
+		to := w.cut(last + 1)
+		for i := from; i < to; i++ {
+			if !yield(&w.spans[i]) {
+				return
+			}
 		}
 	}
+}
+
+// overlapping returns the spans of a sorted list that have offsets from first to last.
+func overlapping(spans []span, first, last int64) []span {
+	from := sort.Search(len(spans), func(i int) bool { return spans[i].last >= first })
+	to := sort.Search(len(spans), func(i int) bool { return spans[i].first > last })
+	return spans[from:to]
 }
 
 // find returns the index of the span with an offset, or the number of spans.
@@ -101,6 +123,26 @@ func (w *Window) cut(offset int64) int {
 	return i + 1
 }
 
+// cutAll makes spans begin at ascending offsets. It moves each span once; a call of cut for each offset would move all later spans again.
+func (w *Window) cutAll(offsets []int64) {
+	if len(offsets) == 0 {
+		return
+	}
+	from := w.find(offsets[0])
+	to := min(w.find(offsets[len(offsets)-1])+1, len(w.spans))
+	pieces := make([]span, 0, to-from+len(offsets))
+	for _, s := range w.spans[from:to] {
+		for ; len(offsets) > 0 && offsets[0] <= s.last; offsets = offsets[1:] {
+			if offsets[0] > s.first {
+				pieces = append(pieces, span{s.first, offsets[0] - 1, s.condition})
+				s.first = offsets[0]
+			}
+		}
+		pieces = append(pieces, s)
+	}
+	w.spans = slices.Replace(w.spans, from, to, pieces...)
+}
+
 // tidy moves the start over the records that are done, and joins equal neighbours.
 func (w *Window) tidy() {
 	kept := w.spans[:0]
@@ -108,18 +150,39 @@ func (w *Window) tidy() {
 		switch n := len(kept); {
 		case n == 0 && s.isDone():
 			w.start = s.last + 1
+			w.remember(s)
 		case n > 0 && kept[n-1].condition == s.condition:
 			kept[n-1].last = s.last
 		default:
 			kept = append(kept, s)
 		}
 	}
+	if cap(kept) > 1024+8*len(kept) { // a large batch is done
+		kept = append([]span(nil), kept...)
+	}
 	w.spans = kept
+}
+
+// historyLength is how many changes of the consumer a window remembers at least.
+const historyLength = 64
+
+// remember adds records that the start has passed to the history.
+func (w *Window) remember(s span) {
+	s.condition = condition{state: sharestate.Archived, deliveries: min(s.deliveries, 1), owner: s.owner}
+	if n := len(w.history); n > 0 && w.history[n-1].condition == s.condition {
+		w.history[n-1].last = s.last
+		return
+	}
+	if len(w.history) == 2*historyLength {
+		w.history = slices.Delete(w.history, 0, historyLength)
+	}
+	w.history = append(w.history, s)
 }
 
 // set gives a span a state that must be stored.
 func (w *Window) set(s *span, state int8) {
-	s.condition, w.changed = condition{state: state, deliveries: s.deliveries, unsaved: true}, true
+	s.condition = condition{state: state, deliveries: s.deliveries, owner: s.owner, unsaved: true}
+	w.changed = true
 }
 
 // Changed reports whether there is something to store.
@@ -142,8 +205,18 @@ func (w *Window) Changes() sharestate.State {
 		if s.state == sharestate.Acquired { // released, and acquired again before this call
 			b.State, b.Deliveries = sharestate.Available, s.deliveries-1
 		}
-		out.Batches, s.unsaved = append(out.Batches, b), false
+		s.unsaved = false
+		if n := len(out.Batches); n > 0 && continues(out.Batches[n-1], b) { // they differ only in what is not stored
+			out.Batches[n-1].Last = b.Last
+		} else {
+			out.Batches = append(out.Batches, b)
+		}
 	}
-	out.Completed, w.changed = int32(min(completed, math.MaxInt32)), false
+	out.Completed = int32(min(completed, math.MaxInt32))
+	w.changed = false
 	return out
+}
+
+func continues(a, b sharestate.Batch) bool {
+	return a.Last+1 == b.First && a.State == b.State && a.Deliveries == b.Deliveries
 }

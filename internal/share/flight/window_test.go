@@ -21,6 +21,7 @@ type model struct {
 
 type entry struct {
 	owner      string
+	lastOwner  string // as far as this leader knows
 	untilMs    int64
 	deliveries int16
 	accepted   bool
@@ -42,7 +43,7 @@ func (m *model) fetch(t *rapid.T, g Grant) []Range {
 			if wanted--; e.owner != "" || e.accepted || e.dead || r.Deliveries != e.deliveries+1 || g.Exact && wanted < 0 || o >= m.w.start+m.w.MaxLocks+batchSize {
 				t.Fatalf("%+v delivers offset %d, which is %+v", g, o, *e)
 			}
-			*e = entry{owner: g.Owner, untilMs: m.now + m.w.LockMs, deliveries: r.Deliveries}
+			*e = entry{owner: g.Owner, lastOwner: g.Owner, untilMs: m.now + m.w.LockMs, deliveries: r.Deliveries}
 		}
 	}
 	return g.Ranges
@@ -50,11 +51,22 @@ func (m *model) fetch(t *rapid.T, g Grant) []Range {
 
 func (m *model) acknowledge(t *rapid.T, owner string, a Ack) {
 	records := m.records[a.First : a.Last+1]
-	owns := !slices.ContainsFunc(records, func(e entry) bool { return e.owner != owner })
-	if err := m.w.Acknowledge(owner, []Ack{a}, m.now); (err == nil) != owns {
-		t.Fatalf("%s acknowledges %+v: %v", owner, records, err)
+	holdsAny := slices.ContainsFunc(records, func(e entry) bool { return e.owner == owner })
+	lacksAny := slices.ContainsFunc(records, func(e entry) bool { return e.owner != owner && !e.accepted && !e.dead })
+	mayConfirm := holdsAny && !lacksAny
+	for i, e := range records {
+		if kind := a.Types[i%len(a.Types)]; e.lastOwner != owner && (kind == Accept || kind == Renew) {
+			mayConfirm = false
+		}
 	}
-	for i := 0; owns && i < len(records); i++ {
+	applied, err := m.w.Acknowledge(owner, []Ack{a}, m.now)
+	if applied != (holdsAny && !lacksAny) || (err == nil) != mayConfirm {
+		t.Fatalf("%s acknowledges %+v with %v: applied %t, %v", owner, records, a.Types, applied, err)
+	}
+	for i := 0; applied && i < len(records); i++ {
+		if records[i].owner != owner {
+			continue
+		}
 		switch e, kind := &records[i], a.Types[i%len(a.Types)]; kind {
 		case Release:
 			m.release(e)
@@ -91,6 +103,9 @@ func (m *model) failover(*rapid.T) {
 	m.w = New(start, m.stored)
 	m.w.Rules = rules
 	m.each(func(e *entry) { e.owner, e.deliveries = "", e.deliveries-1 })
+	for i := range m.records {
+		m.records[i].lastOwner = ""
+	}
 }
 
 // TestAtRandom: no record is delivered while it is held or done, and each is accepted or becomes one dead letter.
@@ -105,7 +120,7 @@ func TestAtRandom(t *testing.T) {
 			},
 			"acknowledge": func(t *rapid.T) {
 				types := rapid.SliceOfN(rapid.Int8Range(Accept, Renew), 1, 3).Draw(t, "types")
-				first := min(max(0, m.w.start+rapid.Int64Range(-1, 8).Draw(t, "first")), logSize-3)
+				first := min(max(0, m.w.start+rapid.Int64Range(-2, 8).Draw(t, "first")), logSize-3)
 				m.acknowledge(t, owner.Draw(t, "owner"), Ack{first, first + int64(len(types)) - 1, types})
 			},
 			"pass": func(*rapid.T) {
@@ -140,7 +155,7 @@ func TestDeletedRecordsAreSkippedUnlessHeld(t *testing.T) {
 	w.Rules = Rules{LockMs: 1, MaxLocks: 10, MaxDeliveries: 5}
 	w.Acquire(&Grant{Owner: "a", Wanted: 1}, 0, 0)
 	w.Skip(0, 1<<40)
-	if err := w.Acknowledge("a", []Ack{{0, 0, []int8{Accept}}}, 0); err != nil {
+	if _, err := w.Acknowledge("a", []Ack{{0, 0, []int8{Accept}}}, 0); err != nil {
 		t.Fatal(err)
 	}
 	if next, ok := w.Next(); next != 1<<40+1 || !ok {

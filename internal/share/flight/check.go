@@ -1,0 +1,89 @@
+package flight
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/sharestate"
+)
+
+// Refusal is an error for the consumer, with Kafka's text.
+type Refusal struct {
+	Err  *kerr.Error
+	Text string
+}
+
+func (r Refusal) Error() string { return r.Text }
+func (r Refusal) Unwrap() error { return r.Err }
+
+// Valid reports whether acknowledgements ascend and have known types, up to highest.
+func Valid(acks []Ack, highest int8) bool {
+	previous := int64(-1)
+	for _, a := range acks {
+		n := int64(len(a.Types))
+		if a.First <= previous || a.Last < a.First || n != 1 && n != a.Last-a.First+1 || slices.Min(a.Types) < Gap || slices.Max(a.Types) > highest {
+			return false
+		}
+		previous = a.Last
+	}
+	return true
+}
+
+var (
+	errNotAcquired       = Refusal{kerr.InvalidRecordState, "The batch cannot be acknowledged. The batch is not in the acquired state."}
+	errFinishedByAnother = Refusal{kerr.InvalidRecordState,
+		"Some records were finished already, and may have been delivered to another member. The other records are acknowledged."}
+)
+
+// check returns an error unless owner holds at least one of the records, and all others are finished.
+func (w *Window) check(owner string, acks []Ack) error {
+	holdsAny := false
+	for _, a := range acks {
+		switch {
+		case a.Last < w.start:
+			continue
+		case len(w.spans) == 0 && a.First < w.start:
+			return errNotAcquired
+		case len(w.spans) == 0:
+			return Refusal{kerr.InvalidRecordState, "Batch record not found. The request batch offsets are not found in the cache."}
+		case a.First >= w.end:
+			return Refusal{kerr.InvalidRequest, "Batch record not found. The first offset in request is past acquired records."}
+		case a.Last >= w.end:
+			return Refusal{kerr.InvalidRequest, "Batch record not found. The last offset in request is past acquired records."}
+		case !w.Renew && slices.Contains(a.Types, Renew):
+			return Refusal{kerr.InvalidRecordState, "Renewing acquisition locks is not enabled for the group."}
+		}
+		for _, s := range overlapping(w.spans, a.First, a.Last) {
+			switch {
+			case s.state == sharestate.Available:
+				return errNotAcquired
+			case s.state != sharestate.Acquired:
+			case s.owner != owner:
+				return Refusal{kerr.InvalidRecordState, "Member is not the owner of batch record"}
+			default:
+				holdsAny = true
+			}
+		}
+	}
+	if !holdsAny {
+		return errNotAcquired
+	}
+	return nil
+}
+
+// claimsTooMuch reports whether owner accepts or renews a record that another consumer may have got after it. That must not be
+// confirmed: both would take the record for theirs. Apache Kafka confirms it if the record lies before the start.
+func (w *Window) claimsTooMuch(owner string, r run) bool {
+	if r.kind != Accept && r.kind != Renew {
+		return false
+	}
+	knownFrom := w.start
+	if len(w.history) > 0 {
+		knownFrom = w.history[0].first
+	}
+	isForeign := func(s span) bool { return !s.wasLastWith(owner) }
+	return r.first < knownFrom ||
+		slices.ContainsFunc(overlapping(w.history, r.first, r.last), isForeign) ||
+		slices.ContainsFunc(overlapping(w.spans, r.first, r.last), isForeign)
+}
