@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,9 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/logging"
+	"gregor/internal/share"
 )
 
 // stateTimeout is how long a request waits for share coordinators.
@@ -60,8 +63,15 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	if w.Reset {
 		initialize = b.resetShareState
 	}
+	replaced := w.Delete // also those that fail: the coordinator may have done it
+	if w.Reset {
+		replaced = slices.Concat(replaced, w.Initialize)
+	}
 	w.Delete = succeeded(w.Delete, b.askShareCoordinators(&w, sharestate.Delete, w.Delete, b.shares.State))
 	w.Initialize = succeeded(w.Initialize, b.askShareCoordinators(&w, sharestate.Initialize, w.Initialize, initialize))
+	b.shares.StateChanged(b.server.Context(), w.Group, protocol.AnswerAll(replaced, func(p *group.SharePartition) share.TopicPartition {
+		return share.TopicPartition{TopicID: p.TopicID, Partition: p.Partition}
+	}))
 	if err := b.finish(w); err != nil {
 		failed = sharestate.Result{Err: err, Text: err.Description}
 	}

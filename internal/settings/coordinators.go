@@ -1,6 +1,9 @@
 package settings
 
 import (
+	"strconv"
+	"strings"
+
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
@@ -54,7 +57,7 @@ func TransactionCoordinator(live *config.Live, image func() *metadata.Image) fun
 
 // ShareCoordinator returns the current settings of the share coordinator.
 func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sharestate.Config {
-	return cached(live, func(v *config.Values) sharestate.Config {
+	current := cached(live, func(v *config.Values) sharestate.Config {
 		return sharestate.Config{
 			UpdatesPerSnapshot: v.Int("share.coordinator.snapshot.update.records.per.snapshot"),
 			WriteTimeoutMs:     v.Int64("share.coordinator.write.timeout.ms"),
@@ -63,4 +66,13 @@ func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sh
 			Exists:             func(id [16]byte, partition int32) bool { return share.Exists(image(), id, partition) },
 		}
 	})
+	return func() sharestate.Config {
+		c := current()
+		if own, ok := image().Config(metadata.TopicConfig, sharestate.Topic)["max.message.bytes"]; ok {
+			if bytes, err := strconv.Atoi(strings.TrimSpace(own)); err == nil {
+				c.MaxBatchBytes = bytes
+			}
+		}
+		return c
+	}
 }

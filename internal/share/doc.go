@@ -12,6 +12,7 @@
 //	fetch.go       its long poll
 //	partition.go   a share partition: its rounds and timers
 //	stored.go      its state at the share coordinator: loading, storing, comparing, new leader epochs
+//	notice.go      tells leaders that the stored state was reset or deleted
 //	read.go        from the log to the consumer
 //	deadletter.go  the dead-letter queue (KIP-1191): when to try again, and when to give records up
 //	               deadletter_queue.go: its settings and errors; deadletter_read.go: the records; deadletter_write.go: their letters

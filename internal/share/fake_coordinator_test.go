@@ -73,6 +73,9 @@ func (c *fakeCoordinator) decide(e sharestate.Event) sharestate.Result {
 // do is an operation of somebody else: the group coordinator, or another leader.
 func (c *fakeCoordinator) do(op sharestate.Op, tp TopicPartition, s sharestate.State) sharestate.State {
 	c.t.Helper()
+	if op == sharestate.Write { // a leader reads first
+		c.decide(sharestate.Event{Op: sharestate.Read, Key: keyOf(tp), State: s})
+	}
 	r := c.decide(sharestate.Event{Op: op, Key: keyOf(tp), State: s})
 	if r.Err != nil {
 		c.t.Fatalf("cannot %s: %s", op, r.Text)

@@ -67,7 +67,7 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 	p.window.Skip(0, p.replica.StartOffset()-1)
 	for previous := int64(-1); ; {
 		offset, ok := p.window.Next()
-		if !ok || offset == previous || p.ctx.Err() != nil {
+		if !ok || offset == previous || p.ctx.Err() != nil || p.ended < p.servesAfter {
 			return log.Slice{}, nil, nil
 		}
 		o := p.readOptions(offset, maxBytes, atLeastOne)

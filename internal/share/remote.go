@@ -96,7 +96,7 @@ func (m *Manager) stateOnce(ctx context.Context, e *sharestate.Event) (sharestat
 	}
 }
 
-// Coordinate answers a request of another broker to this broker's share coordinator. It blocks.
+// Coordinate answers a request of another broker to this broker's share coordinator, or takes its notice. It blocks.
 func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 	partitions := int32(1) // without the topic nobody is the coordinator
 	if topic := m.o.Image().Topic(sharestate.Topic); topic != nil {
@@ -104,12 +104,22 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 	}
 	// The first pass submits all events, so that they share their writes. The second collects the results.
 	var results []<-chan sharestate.Result
-	sharestate.Answer(req, func(e sharestate.Event) (none sharestate.Result) {
-		results = append(results, m.o.Coordinator.Submit(coordinator.PartitionOf(e.Key.String(), partitions), e))
-		return none
+	sharestate.Answer(req, func(e sharestate.Event) sharestate.Result {
+		if !isNotice(e) {
+			results = append(results, m.o.Coordinator.Submit(coordinator.PartitionOf(e.Key.String(), partitions), e))
+		}
+		return sharestate.Result{}
 	})
-	return sharestate.Answer(req, func(sharestate.Event) (r sharestate.Result) {
-		r, results = <-results[0], results[1:]
+	return sharestate.Answer(req, func(e sharestate.Event) sharestate.Result {
+		var r sharestate.Result
+		if !isNotice(e) {
+			r = <-results[0]
+			results = results[1:]
+		}
+		// A group coordinator of Apache Kafka sends no notices. The partitions that this broker leads need none.
+		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
+			m.distrust(e.Group, TopicPartition{e.TopicID, e.Partition})
+		}
 		return r
 	})
 }

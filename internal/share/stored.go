@@ -40,7 +40,9 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition: // the group has not got the partition, or no longer has it
 		return s, flight.Refusal{Err: kerr.UnknownTopicOrPartition, Text: r.Text}
 	}
-	p.logger().Error("the share coordinator refuses the state of a partition, so its records are not delivered", "error", r.Err.Message, "reason", r.Text)
+	if p.mayLog("refused state") {
+		p.logger().Error("the share coordinator refuses the state of a partition, so its records are not delivered", "error", r.Err.Message, "reason", r.Text)
+	}
 	return s, flight.Refusal{Err: kerr.UnknownServerError, Text: r.Text}
 }
 

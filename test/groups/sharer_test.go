@@ -103,13 +103,20 @@ func (s *script) queue(settings []string, batches ...int) (a, b *sharer) {
 	s.configure(append(settings, "share.auto.offset.reset=earliest")...)
 	s.ownTopic(1)
 	for _, size := range batches {
-		batch := record.NewBuilder(record.BuilderOptions{})
-		for i := range size {
-			batch.Append(time.Now().UnixMilli(), []byte("k"), fmt.Append(nil, "v", i), record.Header{Key: "own", Value: []byte("h")})
-		}
-		req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{Topic: s.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build()}}}}}
-		s.until("the leader", func() bool { return quietly[*kmsg.ProduceResponse](s, 9, req).Topics[0].Partitions[0].ErrorCode == 0 })
+		s.fill(s.as("quiet"), size)
 	}
 	s.joinShare("a")
 	return &sharer{s: s, id: "a", version: 2}, &sharer{s: s, id: "b", version: 1}
+}
+
+// fill appends one batch to partition 0.
+func (s *script) fill(leader *conn, records int) {
+	batch := record.NewBuilder(record.BuilderOptions{})
+	for i := range records {
+		batch.Append(time.Now().UnixMilli(), []byte("k"), fmt.Append(nil, "v", i), record.Header{Key: "own", Value: []byte("h")})
+	}
+	req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{Topic: s.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build()}}}}}
+	s.until("the leader", func() bool {
+		return leader.send(9, req).reply().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
+	})
 }

@@ -6,6 +6,7 @@
 //
 //	state.go    the state of a share partition, and how a write is merged into it
 //	machine.go  the state machine of one partition of __share_group_state
+//	write.go    writes and snapshots as records, for a state of any size
 //	service.go  the partitions that this broker leads, and the deletion of their old records
 //	wire.go     events as requests between brokers
 package sharestate

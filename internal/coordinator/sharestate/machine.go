@@ -99,6 +99,9 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	switch r := decoded.(type) {
 	case *records.ShareSnapshot:
 		k := Key{r.Group, r.TopicID, r.Partition}
+		if isPartOf(r, m.entries[k]) {
+			return
+		}
 		m.entries[k] = &entry{State: State{r.StateEpoch, r.LeaderEpoch, r.StartOffset, r.Completed, combine(r.Batches, r.StartOffset)}, snapshotEpoch: r.SnapshotEpoch}
 		if stored.Value == nil {
 			delete(m.entries, k)
@@ -123,7 +126,8 @@ func (m *Machine) applyUpdate(r *records.ShareUpdate) {
 		// Only Kafka before 4.4 stores a start offset that goes back, and then delivers from there.
 		e.StartOffset = min(e.StartOffset, r.StartOffset)
 	}
-	e.State = e.merged(State{Unknown, r.LeaderEpoch, r.StartOffset, r.Completed, r.Batches})
+	e.State = e.withPosition(State{LeaderEpoch: r.LeaderEpoch, StartOffset: r.StartOffset, Completed: r.Completed})
+	e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 	e.updates++
 }
 
@@ -135,23 +139,23 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 	switch {
 	case r.Err != nil:
 	case ev.Op == snapshotAll:
-		r.written = len(m.entries)
-		m.snapshotAll(now, out)
+		r = m.snapshotAll(now, out)
 	case ev.Op == Initialize:
 		if !ev.keeps(e) {
-			s := State{StateEpoch: ev.StateEpoch, StartOffset: ev.StartOffset, Completed: int32(min(ev.StartOffset, 0))}
-			out.Append(e.snapshot(ev.Key, s, now))
+			s := State{StateEpoch: ev.StateEpoch, LeaderEpoch: Unknown, StartOffset: ev.StartOffset, Completed: int32(min(ev.StartOffset, 0))}
+			out.Append(snapshot(ev.Key, s, e.nextSnapshotEpoch(), now))
 		}
 	case e == nil:
 		r.State = State{StartOffset: Unknown, Completed: Unknown}
 	case ev.Op == Delete:
 		out.Append(tombstone(ev.Key))
 	case ev.Op == Write:
-		out.Append(m.update(ev.Key, e, ev.State, now))
+		m.write(ev.Key, e, ev.State, now, out)
+	case ev.Op == Read:
+		r.State = e.read()
+		m.write(ev.Key, e, State{LeaderEpoch: ev.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed}, now, out)
 	default:
-		if r.State = e.State; ev.Op == Read && ev.LeaderEpoch > e.LeaderEpoch {
-			out.Append(m.update(ev.Key, e, State{Unknown, ev.LeaderEpoch, e.StartOffset, e.Completed, nil}, now))
-		}
+		r.State = e.read()
 	}
 	out.Reply(t, r)
 }
@@ -166,9 +170,6 @@ func (ev *Event) keeps(e *entry) bool {
 	}
 	return ev.StateEpoch == e.StateEpoch && ev.StartOffset == Unknown
 }
-
-// storedBatchBytes is the size of a Batch in a record.
-const storedBatchBytes = 20
 
 func (m *Machine) check(ev *Event, e *entry) Result {
 	refuse := func(err *kerr.Error, text string) Result {
@@ -188,55 +189,35 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 		return refuse(kerr.InvalidRequest, "Write operation on uninitialized share partition not allowed.")
 	case byLeader && ev.LeaderEpoch < e.LeaderEpoch:
 		return refuse(kerr.FencedLeaderEpoch, "The leader epoch in the request is older than the epoch on the broker.")
-	case e != nil && (ev.Op == Write || ev.Op == Initialize) && ev.StateEpoch < e.StateEpoch:
+	case ev.Op == Initialize && e != nil && ev.StateEpoch < e.StateEpoch, ev.Op == Write && (ev.StateEpoch != e.StateEpoch || e.isUnread()):
 		return refuse(kerr.FencedStateEpoch, "The coordinator rejected the request because the state epoch did not match.")
 	case !m.config().Exists(ev.TopicID, ev.Partition):
 		return refuse(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
-	case ev.Op == Write && (len(e.Batches)+2*len(ev.Batches))*storedBatchBytes+len(ev.Group)+1024 > m.config().MaxBatchBytes:
-		return refuse(kerr.MessageTooLarge, "The state may not fit into a record. Raise max.message.bytes of "+Topic+".")
+	case ev.Op != Summarize && m.batchesPerRecord(ev.Key) <= 0:
+		return refuse(kerr.MessageTooLarge, tooLargeText)
 	}
 	return Result{}
 }
 
-// update returns the record of a write: the change, or from time to time the whole state.
-func (m *Machine) update(k Key, e *entry, w State, now int64) coordinator.Record {
-	if e.updates >= m.config().UpdatesPerSnapshot || w.StateEpoch > e.StateEpoch || w.StartOffset < e.StartOffset {
-		return e.snapshot(k, e.merged(w), now)
-	}
-	return records.Encode(&records.ShareUpdate{
-		Group: k.Group, TopicID: k.TopicID, Partition: k.Partition, SnapshotEpoch: e.snapshotEpoch,
-		LeaderEpoch: w.LeaderEpoch, StartOffset: w.StartOffset, Batches: w.Batches, Completed: w.Completed,
-	})
-}
-
-// snapshot returns the record that replaces e, which may be nil.
-func (e *entry) snapshot(k Key, s State, now int64) coordinator.Record {
-	r := &records.ShareSnapshot{
-		Group: k.Group, TopicID: k.TopicID, Partition: k.Partition, StateEpoch: s.StateEpoch, LeaderEpoch: s.LeaderEpoch,
-		StartOffset: s.StartOffset, CreatedMs: now, WrittenMs: now, Batches: s.Batches, Completed: s.Completed,
-	}
-	if e != nil {
-		r.SnapshotEpoch = e.snapshotEpoch + 1
-	}
-	return records.Encode(r)
-}
-
-func tombstone(k Key) coordinator.Record {
-	return records.Tombstone(&records.ShareSnapshot{Group: k.Group, TopicID: k.TopicID, Partition: k.Partition})
-}
+const tooLargeText = "Not even the smallest state fits into a record. Raise max.message.bytes of " + Topic + "."
 
 // snapshotAll makes all earlier records unnecessary. It also deletes the state of deleted topics.
-func (m *Machine) snapshotAll(now int64, out *effects) {
+func (m *Machine) snapshotAll(now int64, out *effects) Result {
 	out.Divisible = true
 	for _, k := range slices.SortedFunc(maps.Keys(m.entries), func(a, b Key) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
 	}) {
-		if e := m.entries[k]; m.config().Exists(k.TopicID, k.Partition) {
-			out.Append(e.snapshot(k, e.State, now))
-		} else {
+		switch {
+		case m.batchesPerRecord(k) <= 0:
+			out.Records = nil
+			return Result{Err: kerr.MessageTooLarge, Text: tooLargeText}
+		case m.config().Exists(k.TopicID, k.Partition):
+			m.rewrite(k, m.entries[k], now, out)
+		default:
 			out.Append(tombstone(k))
 		}
 	}
+	return Result{written: len(out.Records)}
 }
 
 // The rest of [coordinator.Machine] has nothing to do.

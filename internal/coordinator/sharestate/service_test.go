@@ -82,7 +82,7 @@ func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 		write(Initialize, 0) // offset 0
 		time.Sleep(config.PruneInterval)
 		synctest.Wait() // the snapshot is at offset 1, and not committed
-		write(Write, 1) // offset 2
+		write(Read, 0)  // the first read stores the leader epoch, at offset 2
 		for range 5 {
 			time.Sleep(config.PruneInterval)
 			l.commit()

@@ -60,13 +60,14 @@ type State struct {
 	Batches     []Batch // sorted; offsets between them were never delivered
 }
 
-// merged returns the state after a write. Records only move forward, so a write that arrives late or twice takes nothing back.
-func (s State) merged(w State) State {
+// withPosition returns the state with the leader epoch, start offset and count of a write. These only move forward, as the records do, so
+// a write that arrives late or twice takes nothing back.
+func (s State) withPosition(w State) State {
 	if w.StartOffset >= s.StartOffset || w.StartOffset == Unknown {
 		s.Completed = w.Completed
 	}
-	s.StateEpoch, s.LeaderEpoch, s.StartOffset = max(s.StateEpoch, w.StateEpoch), max(s.LeaderEpoch, w.LeaderEpoch), max(s.StartOffset, w.StartOffset)
-	s.Batches = combine(slices.Concat(s.Batches, w.Batches), s.StartOffset)
+	s.LeaderEpoch = max(s.LeaderEpoch, w.LeaderEpoch)
+	s.StartOffset = max(s.StartOffset, w.StartOffset)
 	return s
 }
 

@@ -1,0 +1,125 @@
+package sharestate
+
+import (
+	"slices"
+	"sort"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/records"
+)
+
+const (
+	storedBatchBytes = 20  // the size of a Batch in a record
+	fixedRecordBytes = 200 // an upper limit for the rest of a record batch with one record, without the group id
+)
+
+// batchesPerRecord returns how many batches of a share partition fit into one record. It is not positive if none does.
+func (m *Machine) batchesPerRecord(k Key) int {
+	return (m.config().MaxBatchBytes - fixedRecordBytes - len(k.Group)) / storedBatchBytes
+}
+
+// isUnread reports whether no leader has read the state since it was initialized. A write then comes from a leader that still has an
+// earlier state. The state epoch does not always show that: a group that is deleted and created again counts its epochs anew.
+func (e *entry) isUnread() bool { return e.LeaderEpoch == Unknown }
+
+// read returns the state for an answer, which outlives the next write.
+func (e *entry) read() State {
+	s := e.State
+	s.LeaderEpoch = max(s.LeaderEpoch, 0) // as Kafka answers for a state that is unread
+	s.Batches = slices.Clone(s.Batches)
+	return s
+}
+
+// write appends the records of a write: the change, or from time to time the whole state if that fits into one record.
+func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
+	next := e.withPosition(w)
+	next.Batches = nil
+	isSame := next.StartOffset == e.StartOffset && next.LeaderEpoch == e.LeaderEpoch && next.Completed == e.Completed
+	if isSame && len(w.Batches) == 0 {
+		return
+	}
+	perRecord := m.batchesPerRecord(k)
+	// Each written batch may cut a stored one in two.
+	if e.updates >= m.config().UpdatesPerSnapshot && len(e.Batches)+2*len(w.Batches) <= perRecord {
+		next.Batches = mergeBatches(slices.Clone(e.Batches), w.Batches, next.StartOffset)
+		out.Append(snapshot(k, next, e.nextSnapshotEpoch(), now))
+		return
+	}
+	// A failure may leave only the first updates. They are true without the others, and the leader repeats the write.
+	out.Divisible = true
+	if len(w.Batches) == 0 {
+		out.Append(update(k, next, e.snapshotEpoch))
+	}
+	for next.Batches = range slices.Chunk(w.Batches, perRecord) {
+		out.Append(update(k, next, e.snapshotEpoch))
+	}
+}
+
+// rewrite appends records that make all earlier ones of a share partition unnecessary.
+//
+// A state that does not fit into one record becomes a snapshot of its first batches, and updates with the others. Apache Kafka and
+// earlier versions read that like any snapshot with updates. A failure may cut the updates off, and the snapshot alone would then take
+// confirmed acknowledgements back. So it keeps the snapshot epoch, which every other snapshot raises, and by that isPartOf knows that it
+// replaces nothing. The earlier records are deleted only after all of these are committed.
+func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
+	perRecord := m.batchesPerRecord(k)
+	if len(e.Batches) <= perRecord {
+		out.Append(snapshot(k, e.State, e.nextSnapshotEpoch(), now))
+		return
+	}
+	part := e.State
+	part.Batches = e.Batches[:perRecord]
+	out.Append(snapshot(k, part, e.snapshotEpoch, now))
+	for part.Batches = range slices.Chunk(e.Batches[perRecord:], perRecord) {
+		out.Append(update(k, part, e.snapshotEpoch))
+	}
+}
+
+// isPartOf reports whether a snapshot only repeats the first batches of an entry, which may be nil. See rewrite.
+func isPartOf(r *records.ShareSnapshot, e *entry) bool {
+	return e != nil && len(r.Batches) > 0 && r.SnapshotEpoch == e.snapshotEpoch && r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset
+}
+
+// nextSnapshotEpoch returns the epoch of the snapshot that replaces e, which may be nil.
+func (e *entry) nextSnapshotEpoch() int32 {
+	if e == nil {
+		return 0
+	}
+	return e.snapshotEpoch + 1
+}
+
+func snapshot(k Key, s State, snapshotEpoch int32, now int64) coordinator.Record {
+	return records.Encode(&records.ShareSnapshot{
+		Group: k.Group, TopicID: k.TopicID, Partition: k.Partition, SnapshotEpoch: snapshotEpoch, StateEpoch: s.StateEpoch,
+		LeaderEpoch: s.LeaderEpoch, StartOffset: s.StartOffset, CreatedMs: now, WrittenMs: now, Batches: s.Batches, Completed: s.Completed,
+	})
+}
+
+func update(k Key, s State, snapshotEpoch int32) coordinator.Record {
+	return records.Encode(&records.ShareUpdate{
+		Group: k.Group, TopicID: k.TopicID, Partition: k.Partition, SnapshotEpoch: snapshotEpoch,
+		LeaderEpoch: s.LeaderEpoch, StartOffset: s.StartOffset, Batches: s.Batches, Completed: s.Completed,
+	})
+}
+
+func tombstone(k Key) coordinator.Record {
+	return records.Tombstone(&records.ShareSnapshot{Group: k.Group, TopicID: k.TopicID, Partition: k.Partition})
+}
+
+// mergeBatches merges written batches into the stored ones, in place. It combines only those between the first and the last written
+// offset, so that a small write to a large state is cheap.
+func mergeBatches(stored, written []Batch, start int64) []Batch {
+	stored = stored[sort.Search(len(stored), func(i int) bool { return stored[i].Last >= start }):]
+	if len(stored) == 0 {
+		return combine(slices.Clone(written), start)
+	}
+	stored[0].First = max(stored[0].First, start)
+	written = combine(slices.Clone(written), start)
+	if len(written) == 0 {
+		return stored
+	}
+	// Neighbours are included, because they may be joined.
+	from := sort.Search(len(stored), func(i int) bool { return stored[i].Last+1 >= written[0].First })
+	to := sort.Search(len(stored), func(i int) bool { return stored[i].First-1 > written[len(written)-1].Last })
+	return slices.Replace(stored, from, to, combine(slices.Concat(stored[from:to], written), start)...)
+}

@@ -1,0 +1,155 @@
+package sharestate
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/clock"
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/records"
+	"gregor/internal/record"
+)
+
+// loggedMachine is a coordinator of one share partition that keeps its records, and checks their size.
+type loggedMachine struct {
+	t        *testing.T
+	key      Key
+	maxBytes int
+	machine  *Machine
+	log      []coordinator.Record
+}
+
+// newLoggedMachine returns a machine whose partition is initialized in epoch 1, at offset 0.
+func newLoggedMachine(t *testing.T, maxBytes int) *loggedMachine {
+	l := &loggedMachine{t: t, key: Key{Group: strings.Repeat("g", 200)}, maxBytes: maxBytes}
+	l.load(nil)
+	l.want(nil, Initialize, State{StateEpoch: 1})
+	return l
+}
+
+func (l *loggedMachine) load(log []coordinator.Record) {
+	l.log = slices.Clone(log)
+	l.machine = NewMachine(func() Config {
+		return Config{UpdatesPerSnapshot: 2, MaxBatchBytes: l.maxBytes, Exists: func([16]byte, int32) bool { return true }}
+	}, slog.Default())
+	for _, r := range log {
+		l.machine.Apply(0, r)
+	}
+}
+
+func (l *loggedMachine) want(err *kerr.Error, op Op, s State) State {
+	l.t.Helper()
+	var out effects
+	l.machine.Decide(1, Event{Op: op, Key: l.key, State: s}, clock.Time{}, &out)
+	if len(out.Records) > 1 && !out.Divisible {
+		l.t.Fatalf("%v: %d records must share a batch", op, len(out.Records))
+	}
+	for _, r := range out.Records {
+		batch := record.NewBuilder(record.BuilderOptions{})
+		batch.Append(0, r.Key, r.Value)
+		if size := len(batch.Build()); size > l.maxBytes {
+			l.t.Fatalf("%v: a record takes %d bytes, want at most %d", op, size, l.maxBytes)
+		}
+		l.machine.Apply(0, r)
+	}
+	l.log = append(l.log, out.Records...)
+	r := out.Replies[0].Body
+	if r.Err != err {
+		l.t.Fatalf("%v: got the error %v, want %v", op, r.Err, err)
+	}
+	return r.State
+}
+
+func (l *loggedMachine) wantBatches(when string, want []Batch) {
+	l.t.Helper()
+	if got := l.want(nil, Summarize, State{}).Batches; !slices.Equal(got, want) {
+		l.t.Fatalf("%s: got %d batches that are not the %d written ones", when, len(got), len(want))
+	}
+}
+
+// alternating returns a batch for each of n offsets.
+func alternating(n int) (batches []Batch) {
+	for i := range int64(n) {
+		batches = append(batches, Batch{First: i, Last: i, State: []int8{Available, Acknowledged}[i%2], Deliveries: 1})
+	}
+	return batches
+}
+
+// TestStateOfAnySizeIsStored checks that no record exceeds max.message.bytes, that a failure during the pruning loses nothing, and that
+// the records after the pruning have the form of a snapshot with updates.
+func TestStateOfAnySizeIsStored(t *testing.T) {
+	for maxBytes, n := range map[int]int{420: 30, 1000: 300, 1 << 20: 60_000} {
+		l := newLoggedMachine(t, maxBytes)
+		l.want(nil, Read, State{})
+		batches := alternating(n)
+		for part := range slices.Chunk(batches, n/3) {
+			l.want(nil, Write, State{StateEpoch: 1, Batches: part})
+		}
+		l.want(nil, Read, State{LeaderEpoch: 1})
+		l.want(nil, Write, State{StateEpoch: 1, LeaderEpoch: 1, Completed: int32(n / 2)})
+		before := len(l.log)
+		l.want(nil, snapshotAll, State{})
+		log := l.log
+		for end := before; end <= len(log); end++ {
+			l.load(log[:end])
+			l.wantBatches("after a failure during the pruning", batches)
+		}
+		l.load(log[before:])
+		l.wantBatches("after the pruning", batches)
+		for i, stored := range log[before:] {
+			r, err := records.Decode(stored.Key, stored.Value)
+			if _, isSnapshot := r.(*records.ShareSnapshot); err != nil || isSnapshot != (i == 0) {
+				t.Fatalf("record %d is a %T (%v), want a snapshot and then updates", i, r, err)
+			}
+		}
+	}
+}
+
+// TestLimitBelowTheSmallestRecord checks that only the request fails: a record that the log refuses would stop the whole coordinator.
+func TestLimitBelowTheSmallestRecord(t *testing.T) {
+	l := newLoggedMachine(t, 1000)
+	l.want(nil, Read, State{})
+	l.maxBytes = 300
+	l.want(kerr.MessageTooLarge, Write, State{StateEpoch: 1, Batches: alternating(1)})
+	l.want(kerr.MessageTooLarge, Initialize, State{StateEpoch: 2})
+	l.want(kerr.MessageTooLarge, snapshotAll, State{})
+	l.wantBatches("after the refusals", nil)
+}
+
+// TestWriteNeedsARead checks that only a leader which has read the state may change it, also after a pruning and a failover.
+func TestWriteNeedsARead(t *testing.T) {
+	l := newLoggedMachine(t, 1000)
+	write := State{StateEpoch: 1, StartOffset: 5}
+	l.want(nil, Summarize, State{})
+	l.want(kerr.FencedStateEpoch, Write, write)
+	l.want(nil, snapshotAll, State{})
+	l.load(l.log[len(l.log)-1:])
+	l.want(kerr.FencedStateEpoch, Write, write)
+	l.want(nil, Read, State{})
+	l.load(l.log)
+	l.want(kerr.FencedStateEpoch, Write, State{StateEpoch: 2, StartOffset: 5})
+	l.want(nil, Write, write)
+
+	written := len(l.log)
+	l.want(nil, Write, write)
+	if len(l.log) != written {
+		t.Error("a write that changes nothing has appended a record")
+	}
+}
+
+// TestAnswerOutlivesAWrite checks that a write does not change the batches of an answer that is still on its way.
+func TestAnswerOutlivesAWrite(t *testing.T) {
+	l := newLoggedMachine(t, 1000)
+	l.want(nil, Read, State{})
+	l.want(nil, Write, State{StateEpoch: 1, Batches: alternating(4)})
+	answer := l.want(nil, Read, State{})
+	l.machine.entries[l.key].updates = 0
+	l.want(nil, Write, State{StateEpoch: 1, Batches: []Batch{{First: 2, Last: 2, Deliveries: 2}}})
+	if !slices.Equal(answer.Batches, alternating(4)) {
+		t.Errorf("the answer has changed to %v", answer.Batches)
+	}
+}
