@@ -26,9 +26,12 @@ func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	}
 	b.groups.Ask(from, kind, authorize.GroupOf(r.Body), r.Body, func(resp kmsg.Response, w group.Work) {
 		r.Reply(resp)
-		if len(w.Create) > 0 {
+		switch {
+		case len(w.Create) > 0:
 			b.server.Start(func() { b.createInternalTopics(c, who, w) })
-		} else if !w.IsEmpty() {
+		case w.Measure != nil:
+			b.server.Start(func() { b.measureChangelogs(w) })
+		case !w.IsEmpty():
 			b.server.Start(func() { b.changeShareState(w) })
 		}
 	})

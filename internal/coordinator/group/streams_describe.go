@@ -22,39 +22,6 @@ func streamsAssignment(ts assign.Tasks) kmsg.StreamsAssignment {
 	return kmsg.StreamsAssignment{ActiveTasks: in(assign.Active), StandbyTasks: in(assign.Standby), WarmupTasks: in(assign.Warmup)}
 }
 
-// endpoints says where the state of each partition can be queried (application.server).
-func (m *Machine) endpoints(g *epochGroup) []kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint {
-	type topicPartitions = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointActivePartition
-	inputs := map[string][]string{}
-	for i, s := range g.topology.Subtopologies {
-		inputs[s.ID] = topology.Inputs(&g.topology.Subtopologies[i])
-	}
-	read := func(mb *epochMember, role assign.Role) (list []topicPartitions) {
-		for set, partitions := range mb.assigned.Sets(role) {
-			for _, topic := range inputs[set] {
-				if n, _ := slices.BinarySearch(partitions, m.cluster.partitions(topic)); n > 0 {
-					list = append(list, topicPartitions{Topic: topic, Partitions: partitions[:n]})
-				}
-			}
-		}
-		return list
-	}
-	all := []kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint{}
-	for _, mb := range g.sorted() {
-		if mb.endpoint == nil {
-			continue
-		}
-		e := kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint{
-			UserEndpoint: kmsg.Endpoint{Host: mb.endpoint.Host, Port: mb.endpoint.Port}, ActivePartitions: read(mb, assign.Active),
-		}
-		for _, t := range append(read(mb, assign.Standby), read(mb, assign.Warmup)...) {
-			e.StandbyPartitions = append(e.StandbyPartitions, kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition(t))
-		}
-		all = append(all, e)
-	}
-	return all
-}
-
 func (m *Machine) describeStreams(id string, withDescription bool) kmsg.StreamsGroupDescribeResponseGroup {
 	r := kmsg.NewStreamsGroupDescribeResponseGroup()
 	r.Group = id

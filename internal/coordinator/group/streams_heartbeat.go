@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/group/assign"
@@ -14,6 +15,9 @@ import (
 
 // streamsHeartbeat handles StreamsGroupHeartbeat.
 func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse, work *Work) *failure {
+	if f := checkStreamsLimits(req); f != nil {
+		return f
+	}
 	b := streamsBeat(c, req)
 	if f := cmp.Or(b.check(), checkStreams(req)); f != nil {
 		return f
@@ -23,17 +27,24 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 		return f
 	}
 	if b.epoch < 0 {
-		if f = m.depart(g, b); f == nil {
-			r.MemberID, r.MemberEpoch = b.member, b.epoch
-			g.askShutdown(req)
+		if f := m.depart(g, b); f != nil {
+			return f
 		}
+		r.MemberID = b.member
+		r.MemberEpoch = b.epoch
+		g.askShutdown(req)
+		return nil
+	}
+	newTopology, topologyFailure := m.acceptTopology(g, req.Topology)
+	report, reportFailure := readProgress(c, req)
+	if f := cmp.Or(topologyFailure, m.checkTasks(g, b), reportFailure); f != nil {
 		return f
 	}
-	newTopology, f := m.acceptTopology(g, req.Topology)
-	if f = cmp.Or(f, g.checkTasks(b.owned)); f != nil {
-		return f
+	first := len(g.members) == 0
+	var endpointBefore *records.Endpoint
+	if mb := g.members[b.member]; mb != nil {
+		endpointBefore = mb.endpoint
 	}
-	first, settings := len(g.members) == 0, m.cluster.settings(g.id)
 	mb, changed, f := m.enter(g, b)
 	if f != nil {
 		return f
@@ -42,29 +53,43 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 		m.write(newTopology)
 	}
 	if first {
-		g.soft.delayUntilMs = m.now + settings.InitialDelayMs
+		g.soft.delayUntilMs = m.now + m.cluster.settings(g.id).InitialDelayMs
 	}
 	g.askShutdown(req)
-	m.noteProgress(mb, c, req)
-	moved := m.advance(g, mb, b, changed || m.hasWarmedUp(g, mb)) || b.epoch == joinEpoch
-	*work = m.missingTopics(g)
+	joins := b.epoch == joinEpoch
+	m.noteProgress(mb, report, joins)
+	moved := m.advance(g, mb, b, changed || m.hasWarmedUp(g, mb)) || joins
+	if moved {
+		m.watchWarmups(mb)
+	}
+	g.noteEndpoint(mb, endpointBefore, moved)
+	*work = Work{Group: g.id, Create: m.missingTopics(g), Measure: m.measureIfNeeded(g, mb)}
 
-	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = mb.id, mb.epoch, m.nextHeartbeat(g, mb)
-	r.TaskOffsetIntervalMillis, r.AcceptableRecoveryLag = settings.TaskOffsetIntervalMs, settings.RecoveryLag
-	r.Status = append(r.Status, m.statuses(g, mb, c)...)
-	r.TopologyDescriptionRequired = c.Version >= 1 && m.wantsDescription(g, mb)
+	m.answerStreams(g, mb, c, req, r)
 	// A member that reports other tasks than it was given may have missed a response.
 	if moved || b.owned != nil && !slices.Equal(b.owned, mb.assigned) {
 		a := streamsAssignment(mb.assigned)
-		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = a.ActiveTasks, a.StandbyTasks, a.WarmupTasks
-	}
-	if moved && mb.endpoint != nil {
-		g.soft.endpointsEpoch++
-	}
-	if r.EndpointInformationEpoch = g.soft.endpointsEpoch; req.EndpointInformationEpoch != r.EndpointInformationEpoch || !mb.progress.knowsEndpoints {
-		r.PartitionsByUserEndpoint, mb.progress.knowsEndpoints = m.endpoints(g), true
+		r.ActiveTasks = a.ActiveTasks
+		r.StandbyTasks = a.StandbyTasks
+		r.WarmupTasks = a.WarmupTasks
 	}
 	return nil
+}
+
+// answerStreams fills in all of a response but the tasks.
+func (m *Machine) answerStreams(g *epochGroup, mb *epochMember, c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse) {
+	r.MemberID = mb.id
+	r.MemberEpoch = mb.epoch
+	r.HeartbeatIntervalMillis = m.nextHeartbeat(g, mb)
+	r.TaskOffsetIntervalMillis = m.offsetIntervalMs(g, mb)
+	r.AcceptableRecoveryLag = m.cluster.settings(g.id).RecoveryLag
+	r.Status = append(r.Status, m.statuses(g, mb, c)...)
+	r.TopologyDescriptionRequired = c.Version >= 1 && m.wantsDescription(g, mb)
+	r.EndpointInformationEpoch = g.soft.endpointsEpoch
+	if req.EndpointInformationEpoch != g.soft.endpointsEpoch || !mb.progress.knowsEndpoints {
+		r.PartitionsByUserEndpoint = m.endpoints(g)
+		mb.progress.knowsEndpoints = true
+	}
 }
 
 func streamsBeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *beat {
@@ -119,6 +144,33 @@ func checkStreams(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	return nil
 }
 
+// maxSubtopologyIDBytes limits an id that is compared and hashed for each task. Kafka Streams numbers its subtopologies.
+const maxSubtopologyIDBytes = 255
+
+func checkSubtopologyID(id string) *failure {
+	if len(id) > maxSubtopologyIDBytes {
+		return fail(kerr.InvalidRequest, "The id of a subtopology has %d bytes. It may have at most %d.", len(id), maxSubtopologyIDBytes)
+	}
+	return nil
+}
+
+// checkStreamsLimits refuses lists that no topology can need, before they are sorted or stored.
+func checkStreamsLimits(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
+	owned := 0
+	for _, list := range [][]kmsg.TaskIDs{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
+		for _, t := range list {
+			if f := checkSubtopologyID(t.SubtopologyID); f != nil {
+				return f
+			}
+			owned += len(t.Partitions)
+		}
+	}
+	if most := max(owned, len(req.TaskOffsets), len(req.TaskEndOffsets)); most > topology.MaxTasks {
+		return fail(kerr.InvalidRequest, "The heartbeat lists %d tasks. A topology has at most %d.", most, topology.MaxTasks)
+	}
+	return nil
+}
+
 // askShutdown tells all members to end, until the group is empty.
 func (g *epochGroup) askShutdown(req *kmsg.StreamsGroupHeartbeatRequest) {
 	if req.ShutdownApplication && len(g.members) > 0 {
@@ -139,7 +191,7 @@ func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg
 	} else if g.targetEpoch < g.epoch {
 		add(topology.AssignmentDelayed, "Assignment delayed due to the configured assignment interval.")
 	}
-	if p := g.soft.plan.Problem; p != nil && p.Code == topology.MissingInternalTopics && g.soft.creationError != "" {
+	if p := m.planOf(g).Problem; p != nil && p.Code == topology.MissingInternalTopics && g.soft.creationError != "" {
 		add(p.Code, "%s; Creation failed: %s.", p.Detail, g.soft.creationError)
 	} else if p != nil {
 		add(p.Code, "%s", p.Detail)
@@ -147,7 +199,12 @@ func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg
 	if g.soft.shutdownBy != "" {
 		add(topology.Shutdown, "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.", g.soft.shutdownBy)
 	}
-	missing := slices.DeleteFunc(slices.Clone(m.cluster.settings(g.id).RackTags), func(key string) bool { return mb.tag(key) != "" })
+	var missing []string
+	for _, key := range m.cluster.settings(g.id).RackTags {
+		if _, found := findTag(mb.tags, key); !found {
+			missing = append(missing, key)
+		}
+	}
 	if len(missing) > 0 && c.Version >= 1 {
 		add(topology.MissingClientTags, "Missing required client tags for rack-aware standby assignment: [%s]. Configure them via 'client.tag.<tagKey>' in your Streams config.", strings.Join(missing, ", "))
 	}

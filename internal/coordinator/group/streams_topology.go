@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/group/topology"
 	"gregor/internal/coordinator/records"
 )
@@ -24,6 +23,9 @@ func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeat
 	}
 	t := &records.StreamsTopology{Group: g.id, Epoch: sent.Epoch, Subtopologies: Subtopologies(sent)}
 	for _, s := range t.Subtopologies {
+		if f := checkSubtopologyID(s.ID); f != nil {
+			return nil, f
+		}
 		if len(s.SourceRegexes) > 0 {
 			return nil, invalid("Regular expressions for source topics are not supported yet.")
 		}
@@ -37,7 +39,7 @@ func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeat
 	case !m.fits(t):
 		return nil, tooLarge("topology")
 	case g.topology == nil:
-	case t.Epoch < g.topology.Epoch, bytes.Equal(canonical(*t), canonical(*g.topology)):
+	case t.Epoch < g.topology.Epoch, bytes.Equal(canonical(*t), g.canonicalTopology()):
 		return nil, nil
 	case len(g.members) > 0:
 		return nil, invalid("Topology updates are not supported yet.")
@@ -71,47 +73,55 @@ func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subto
 	})
 }
 
-// updatePlan makes g.soft.plan fit the current topics.
-func (m *Machine) updatePlan(g *epochGroup) {
-	g.soft.plan = m.planOf(g)
-	g.soft.planFor = m.inputsOf(g)
-}
-
-// planOf returns the plan of a group's topology for the current topics, or nil if it has no topology.
+// planOf returns the plan of a group's topology for the current topics, or nil if it has no topology. It plans again only when the
+// topology or one of its topics has changed. That tells nobody else of the change: each reader of the topics notices it by itself.
 func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 	if g.topology == nil || m.isCurrent(g, &g.soft.planFor) {
 		return g.soft.plan
 	}
 	plan, err := topology.Resolve(g.topology.Subtopologies, m.cluster.partitions)
 	if err != nil { // it was accepted while its source topics were missing
-		return &topology.Plan{Problem: &topology.Status{Code: topology.IncorrectlyPartitioned, Detail: err.Error()}}
+		plan = &topology.Plan{Problem: &topology.Status{Code: topology.IncorrectlyPartitioned, Detail: err.Error()}}
 	}
+	g.soft.plan = plan
+	g.soft.planFor = m.inputsOf(g)
+	g.soft.measurement = nil
+	g.soft.measureMs = 0
+	g.forgetEndpoints()
 	return plan
 }
 
+// updatePlan makes g.soft.plan fit the current topics.
+func (m *Machine) updatePlan(g *epochGroup) { m.planOf(g) }
+
 func isReady(p *topology.Plan) bool { return p != nil && p.Problem == nil }
 
-// checkTasks refuses tasks that the topology does not have.
-func (g *epochGroup) checkTasks(owned assign.Tasks) *failure {
-	if !isReady(g.soft.plan) {
+// checkTasks refuses tasks that the topology does not have. A member may name those that it was given before their topic was created
+// again with fewer partitions: it cannot know yet, and the error would end its application.
+func (m *Machine) checkTasks(g *epochGroup, b *beat) *failure {
+	plan := m.planOf(g)
+	if !isReady(plan) {
 		return nil
 	}
-	for _, t := range owned {
-		switch n, exists := g.soft.plan.Tasks[t.Set]; {
+	mb := g.members[b.member]
+	for _, t := range b.owned {
+		switch n, exists := plan.Tasks[t.Set]; {
+		case t.Partition >= 0 && t.Partition < n:
 		case !exists:
 			return fail(kerr.InvalidRequest, "Subtopology %s does not exist in the topology.", t.Set)
-		case t.Partition < 0 || t.Partition >= n:
+		case mb == nil || !mb.assigned.HasInAnyRole(t) && !mb.revoking.HasInAnyRole(t):
 			return fail(kerr.InvalidRequest, "Task %d for subtopology %s is invalid. Number of tasks for this subtopology: %d", t.Partition, t.Set, n)
 		}
 	}
 	return nil
 }
 
-// missingTopics asks for the internal topics that do not exist, unless another heartbeat has just done that.
-func (m *Machine) missingTopics(g *epochGroup) Work {
-	if len(g.soft.plan.Missing) == 0 || m.now < g.soft.retryMs {
-		return Work{}
+// missingTopics returns the internal topics that do not exist, unless another heartbeat has just done that.
+func (m *Machine) missingTopics(g *epochGroup) []records.InternalTopic {
+	missing := m.planOf(g).Missing
+	if len(missing) == 0 || m.now < g.soft.retryMs {
+		return nil
 	}
 	g.soft.retryMs = m.now + int64(m.limits(g).HeartbeatIntervalMs)
-	return Work{Group: g.id, Create: g.soft.plan.Missing}
+	return missing
 }

@@ -21,6 +21,9 @@ type Work struct {
 	// For the controller: internal topics of a streams group.
 	Create []records.InternalTopic
 
+	// For the leaders of a streams group's changelogs. Such work has nothing else to do.
+	Measure *Measurement
+
 	// Only in Finished.
 	Error      string           // why the rest has failed
 	FoundEpoch int32            // the latest state epoch that a share coordinator had
@@ -39,7 +42,9 @@ type SharePartition struct {
 const noStartOffset = -1
 
 // IsEmpty reports whether there is nothing to do.
-func (w *Work) IsEmpty() bool { return len(w.Initialize)+len(w.Delete)+len(w.Check)+len(w.Create) == 0 }
+func (w *Work) IsEmpty() bool {
+	return len(w.Initialize)+len(w.Delete)+len(w.Check)+len(w.Create) == 0 && w.Measure == nil
+}
 
 // withWork is a reply of the state machine with its work.
 type withWork struct {
@@ -54,6 +59,10 @@ const retryAfterMs = 1000
 func (m *Machine) finished(w *Work) {
 	g := m.epochGroups[w.Group]
 	if g == nil {
+		return
+	}
+	if w.Measure != nil {
+		m.measured(g, w.Measure)
 		return
 	}
 	if len(w.Check) > 0 {

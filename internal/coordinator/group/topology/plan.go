@@ -20,6 +20,7 @@ const (
 type Plan struct {
 	Problem    *Status                 // nil: tasks can be assigned
 	Tasks      assign.Sizes            // nil if the existing topics do not allow to say it
+	TaskCount  int32                   // their sum
 	Partitions map[string]int32        // of each internal topic
 	Missing    []records.InternalTopic // to be created
 }
@@ -118,28 +119,28 @@ func (p *planner) size(topic string) int32 {
 func (p *planner) wrongSize(format string, args ...any) {
 	p.Problem = &Status{IncorrectlyPartitioned, fmt.Sprintf(format, args...)}
 	p.Tasks = nil
+	p.TaskCount = 0
 	p.Missing = nil
 }
 
 // sizeTasks gives each subtopology a task, and each of its changelogs a partition, for each partition of its widest input.
 func (p *planner) sizeTasks() error {
 	p.Tasks = assign.Sizes{}
-	total := int64(0)
 	for _, s := range p.subs {
 		widest := int32(0)
 		for _, name := range Inputs(&s) {
 			widest = max(widest, p.size(name))
 		}
-		total += int64(widest)
 		switch {
 		case widest == 0:
 			return Invalid("No source topics found for subtopology " + s.ID)
 		case p.Tasks[s.ID] != 0:
 			return Invalid("The topology has subtopology " + s.ID + " twice.")
-		case total > MaxTasks:
+		case widest > MaxTasks-p.TaskCount:
 			return Invalid(fmt.Sprintf("The topology has more than %d tasks. Split the application.", MaxTasks))
 		}
 		p.Tasks[s.ID] = widest
+		p.TaskCount += widest
 		for _, t := range s.Changelogs {
 			// If subtopologies share a changelog, the last decides in Kafka, and the widest did in earlier releases.
 			if p.rules == kafkaRules || widest > p.Partitions[t.Name] {

@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/replica"
+)
+
+// measureChangelogs tells a streams group how large its changelogs are. It blocks.
+func (b *Broker) measureChangelogs(w group.Work) {
+	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
+	defer cancel()
+	changelogs := w.Measure.Topics()
+	starts := b.shares.ListOffsets(ctx, changelogs, replica.EarliestTimestamp)
+	ends := b.shares.ListOffsets(ctx, changelogs, replica.LatestTimestamp)
+	w.Measure.Sum(starts, ends)
+	b.finish(w)
+}

@@ -1,0 +1,88 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+	"gregor/internal/coordinator/records"
+)
+
+type (
+	endpointEntry   = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint
+	topicPartitions = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointActivePartition
+)
+
+// endpointList says where the state of each partition can be queried (application.server). Each member needs it after each change, so
+// it is kept, and only the entries of the members that have changed are made again. Responses share it: it is replaced, never changed.
+type endpointList struct {
+	entries []endpointEntry // nil: it must be made again
+	epoch   int32           // the endpointsEpoch that entries were made for
+	of      map[*epochMember]endpointEntry
+}
+
+// noteEndpoint is called after a heartbeat has perhaps changed the tasks or the endpoint of a member.
+func (g *epochGroup) noteEndpoint(mb *epochMember, before *records.Endpoint, moved bool) {
+	if mb.endpoint == nil && before == nil {
+		return
+	}
+	if moved || mb.endpoint == nil || before == nil || *mb.endpoint != *before {
+		delete(g.soft.endpoints.of, mb)
+		g.soft.endpointsEpoch++
+	}
+}
+
+// forgetEndpoints is called when the topics have changed. A task may have got another partition, though no task moves.
+func (g *epochGroup) forgetEndpoints() {
+	if len(g.soft.endpoints.entries) > 0 {
+		g.soft.endpointsEpoch++
+	}
+	g.soft.endpoints = endpointList{}
+}
+
+func (m *Machine) endpoints(g *epochGroup) []endpointEntry {
+	old := g.soft.endpoints
+	if old.entries != nil && old.epoch == g.soft.endpointsEpoch {
+		return old.entries
+	}
+	list := endpointList{entries: []endpointEntry{}, epoch: g.soft.endpointsEpoch, of: make(map[*epochMember]endpointEntry, len(old.of))}
+	for _, mb := range g.sorted() {
+		if mb.endpoint == nil {
+			continue
+		}
+		entry, kept := old.of[mb]
+		if !kept {
+			entry = m.endpointOf(g, mb)
+		}
+		list.of[mb] = entry
+		list.entries = append(list.entries, entry)
+	}
+	g.soft.endpoints = list
+	return list.entries
+}
+
+func (m *Machine) endpointOf(g *epochGroup, mb *epochMember) endpointEntry {
+	entry := endpointEntry{
+		UserEndpoint:     kmsg.Endpoint{Host: mb.endpoint.Host, Port: mb.endpoint.Port},
+		ActivePartitions: m.inputPartitions(g, mb.assigned, assign.Active),
+	}
+	for _, role := range []assign.Role{assign.Standby, assign.Warmup} {
+		for _, t := range m.inputPartitions(g, mb.assigned, role) {
+			entry.StandbyPartitions = append(entry.StandbyPartitions, kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition(t))
+		}
+	}
+	return entry
+}
+
+// inputPartitions returns the partitions that the tasks of one role consume. A topic may have fewer than its subtopology has tasks.
+func (m *Machine) inputPartitions(g *epochGroup, tasks assign.Tasks, role assign.Role) (list []topicPartitions) {
+	for set, partitions := range tasks.Sets(role) {
+		for _, topic := range g.topologyIndex().Inputs[set] {
+			if n, _ := slices.BinarySearch(partitions, m.cluster.partitions(topic)); n > 0 {
+				list = append(list, topicPartitions{Topic: topic, Partitions: partitions[:n]})
+			}
+		}
+	}
+	return list
+}

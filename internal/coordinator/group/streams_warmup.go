@@ -1,0 +1,198 @@
+package group
+
+import (
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/group/assign"
+)
+
+// progress is what a member of a streams group has reported about the state on its disk. A client reports only what has changed, so
+// after a failover parts may be missing. The maps are replaced and never changed, so a job may read a copy of the struct.
+//
+// Kafka Streams 4.4 reports an offset for each task whose state its process has, except for those that the member runs. It reports an
+// end for each task that the member restores or keeps a copy of, which is math.MaxInt64 if it does not know it. See [Measurement].
+type progress struct {
+	offsets, ends  map[assign.Task]int64      // sums over the changelogs of a task
+	warmups        map[assign.Task]standstill // the warm-up tasks that it has; the key has the role Active
+	reports        bool                       // its client can report offsets: Kafka Streams from 4.4 on
+	knowsEndpoints bool                       // it has got the list from this coordinator, whose epochs of it start anew
+}
+
+// standstill says since when a warm-up task has been at an offset.
+type standstill struct{ offset, sinceMs int64 }
+
+// A warm-up must end, even if its member has got stuck, or its lag consists of aborted records that it will never restore. So it ends when
+// it has stood still for so many times streams.task.offset.interval.ms.
+const (
+	intervalsWithUnknownLag = 2
+	intervalsWithKnownLag   = 10
+)
+
+// warmupOffsetIntervalMs is how often a member with a warm-up task reports its offsets, though never more often than it sends heartbeats.
+// By itself a client reports early only when it knows that it has caught up.
+const warmupOffsetIntervalMs = 500
+
+func warmupsIn(sorted assign.Tasks) assign.Tasks {
+	return sorted[sort.Search(len(sorted), func(i int) bool { return sorted[i].Role >= assign.Warmup }):]
+}
+
+// readOffsets returns nil for a list that is null, which means "as before".
+func readOffsets(list []kmsg.TaskOffset) (map[assign.Task]int64, *failure) {
+	if list == nil {
+		return nil, nil
+	}
+	offsets := make(map[assign.Task]int64, len(list))
+	for i, o := range list {
+		offsets[assign.Task{Set: o.SubtopologyID, Partition: o.Partition}] = o.Offset
+		if len(offsets) <= i {
+			return nil, fail(kerr.InvalidRequest, "Task offsets contain a duplicate entry for subtopology %s and partition %d.", o.SubtopologyID, o.Partition)
+		}
+	}
+	return offsets, nil
+}
+
+// readProgress returns what one heartbeat reports.
+func readProgress(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) (progress, *failure) {
+	offsets, f := readOffsets(req.TaskOffsets)
+	if f != nil {
+		return progress{}, f
+	}
+	ends, f := readOffsets(req.TaskEndOffsets)
+	return progress{offsets: offsets, ends: ends, reports: c.Version >= 1}, f
+}
+
+// noteProgress stores a report. What a member has reported before it joins again no longer holds.
+func (m *Machine) noteProgress(mb *epochMember, report progress, joins bool) {
+	if mb.progress == nil {
+		mb.progress = &progress{}
+	}
+	p := mb.progress
+	p.reports = report.reports
+	if report.offsets != nil || joins {
+		p.offsets = report.offsets
+	}
+	if report.ends != nil || joins {
+		p.ends = report.ends
+	}
+	m.watchWarmups(mb)
+}
+
+// watchWarmups notes which warm-up tasks of a member have begun or come further. A client copies no state while it restores active
+// tasks, so that time is no standstill.
+func (m *Machine) watchWarmups(mb *epochMember) {
+	p := mb.progress
+	before := p.warmups
+	p.warmups = nil
+	warmups := warmupsIn(mb.assigned)
+	if len(warmups) == 0 {
+		return
+	}
+	restoring := p.restoresAny(mb.assigned)
+	p.warmups = make(map[assign.Task]standstill, len(warmups))
+	for _, t := range warmups {
+		t = t.As(assign.Active)
+		s, begun := before[t]
+		if !begun || restoring || s.offset != p.offsets[t] {
+			s = standstill{p.offsets[t], m.now}
+		}
+		p.warmups[t] = s
+	}
+}
+
+// restoresAny reports whether one of a member's active tasks is behind its changelogs.
+func (p *progress) restoresAny(assigned assign.Tasks) bool {
+	for t := range p.ends {
+		if end, _ := knownOffset(p.ends, t); p.offsets[t] < end && assigned.Has(t) {
+			return true
+		}
+	}
+	return false
+}
+
+// knownOffset returns a reported sum, unless that stands for "unknown".
+func knownOffset(reported map[assign.Task]int64, t assign.Task) (offset int64, known bool) {
+	offset, known = reported[t]
+	if !known || offset < 0 || offset == math.MaxInt64 {
+		return 0, false
+	}
+	return offset, true
+}
+
+// lacksLag reports whether the member has a warm-up task whose end it does not know: it has said so, or has said nothing about a task
+// that it already had at graceMs.
+func (p *progress) lacksLag(graceMs int64) bool {
+	for t, s := range p.warmups {
+		_, knowsEnd := knownOffset(p.ends, t)
+		_, mentionsEnd := p.ends[t]
+		_, mentionsOffset := p.offsets[t]
+		if p.reports && !knowsEnd && (mentionsEnd || mentionsOffset || s.sinceMs <= graceMs) {
+			return true
+		}
+	}
+	return false
+}
+
+// warmth is a copy of all that says which tasks a member may take over. It does not change, so a job may read it.
+type warmth struct {
+	progress
+	heard       bool // the member has sent a heartbeat to this coordinator
+	measurement *Measurement
+	settings    *Settings
+	nowMs       int64
+}
+
+func (m *Machine) warmthOf(g *epochGroup, mb *epochMember) warmth {
+	if mb.progress == nil {
+		return warmth{}
+	}
+	return warmth{progress: *mb.progress, heard: true, measurement: m.recentMeasurement(g), settings: m.cluster.settings(g.id), nowMs: m.now}
+}
+
+// isWarm reports whether a member may take over a task that runs elsewhere. One whose client cannot report offsets always may.
+func (w *warmth) isWarm(t assign.Task) bool {
+	if !w.heard {
+		return false
+	}
+	if !w.reports {
+		return true
+	}
+	offset, knowsOffset := knownOffset(w.offsets, t)
+	end, knowsEnd := knownOffset(w.ends, t)
+	lag, knowsLag := end-offset, knowsEnd
+	if !knowsEnd {
+		lag, knowsLag = w.measurement.lag(t, offset)
+	}
+	if knowsLag && lag <= w.settings.RecoveryLag {
+		return true
+	}
+	intervals := int64(intervalsWithUnknownLag)
+	if knowsEnd && knowsOffset {
+		intervals = intervalsWithKnownLag
+	}
+	s, isWarmup := w.warmups[t]
+	return isWarmup && w.nowMs-s.sinceMs > intervals*int64(w.settings.TaskOffsetIntervalMs)
+}
+
+// hasWarmedUp reports whether a warm-up task of the member can become active, which takes a new assignment.
+func (m *Machine) hasWarmedUp(g *epochGroup, mb *epochMember) bool {
+	warmups := warmupsIn(g.target[mb.id])
+	if g.epoch != g.targetEpoch || len(warmups) == 0 {
+		return false
+	}
+	w := m.warmthOf(g, mb)
+	return w.settings.Warmups == 0 || slices.ContainsFunc(warmups, func(t assign.Task) bool { return w.isWarm(t.As(assign.Active)) })
+}
+
+// offsetIntervalMs returns how often a member must report its offsets.
+func (m *Machine) offsetIntervalMs(g *epochGroup, mb *epochMember) int32 {
+	interval := m.cluster.settings(g.id).TaskOffsetIntervalMs
+	if len(mb.progress.warmups) > 0 {
+		return min(interval, warmupOffsetIntervalMs)
+	}
+	return interval
+}
