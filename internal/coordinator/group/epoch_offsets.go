@@ -37,8 +37,10 @@ func (m *Machine) mayCommitIn(g *epochGroup, c epochCommit) *kerr.Error {
 	case c.epoch > mb.epoch:
 		return mb.stale()
 	}
+	setOfTopic := m.setsOfTopics(g)
 	for topic, partition := range c.partitions {
-		if since, has := mb.since[assign.Task{Set: m.setOfTopic(g, topic), Partition: partition}]; !has || c.epoch < since {
+		since, has := mb.since[assign.Task{Set: setOfTopic(topic), Partition: partition}]
+		if !has || c.epoch < since {
 			return mb.stale()
 		}
 	}
@@ -52,18 +54,25 @@ func (mb *epochMember) stale() *kerr.Error {
 	return kerr.StaleMemberEpoch
 }
 
-// setOfTopic returns the set of the tasks that read a topic, or "".
-func (m *Machine) setOfTopic(g *epochGroup, topic string) string {
-	if g.topology != nil {
-		for i, s := range g.topology.Subtopologies {
-			if slices.Contains(topology.Inputs(&g.topology.Subtopologies[i]), topic) {
-				return s.ID
+// setsOfTopics returns a function that gives the set of the tasks that read a topic, or "". It walks a topology once, however many
+// partitions a commit has.
+func (m *Machine) setsOfTopics(g *epochGroup) func(topic string) string {
+	if g.topology == nil {
+		return func(topic string) string {
+			if t := m.cluster.Topics.Topic(topic); t != nil {
+				return setOf(t.ID)
 			}
+			return ""
 		}
-	} else if t := m.cluster.Topics.Topic(topic); t != nil {
-		return setOf(t.ID)
 	}
-	return ""
+	sets := map[string]string{}
+	for i := range slices.Backward(g.topology.Subtopologies) { // the first one that reads a topic counts
+		subtopology := &g.topology.Subtopologies[i]
+		for _, topic := range topology.Inputs(subtopology) {
+			sets[topic] = subtopology.ID
+		}
+	}
+	return func(topic string) string { return sets[topic] }
 }
 
 func commitOf(c Caller, req *kmsg.OffsetCommitRequest) epochCommit {
