@@ -1,0 +1,279 @@
+package group
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/records"
+	"gregor/internal/metadata"
+)
+
+// workFor returns the work that comes with the answer to a request.
+func (w *world) workFor(req kmsg.Request) Work {
+	w.token++
+	var out coordinator.Effects[kmsg.Response]
+	w.m.Decide(w.token, Event{Caller: Caller{Version: 1}, Request: req}, w.time(), &out)
+	var work Work
+	switch reply := out.Replies[0].Body.(type) {
+	case withWork:
+		work = reply.work
+	case deletion:
+		work = reply.work[0]
+	}
+	w.carryOut(&out)
+	return work
+}
+
+// shareBeat sends a heartbeat of a member of the share group g, which reads the topic t.
+func (w *world) shareBeat(member string) Work {
+	epoch := int32(joinEpoch)
+	if g := w.m.epochGroups["g"]; g != nil && g.members[member] != nil {
+		epoch = g.members[member].epoch
+	}
+	return w.workFor(heartbeatOf(Share, "g", member, epoch, []string{"t"}, nil))
+}
+
+func (w *world) shareLeave(member string) {
+	w.workFor(heartbeatOf(Share, "g", member, leaveEpoch, nil, nil))
+}
+
+func (w *world) finishWork(work Work) {
+	w.token++
+	w.decide(Event{Finished: &work})
+}
+
+// sharingWorld returns a world in which the members have all partitions of t.
+func sharingWorld(partitions int, members ...string) *world {
+	w := newWorld()
+	w.setTopic("t", partitions)
+	for range 2 {
+		for _, member := range members {
+			w.finishWork(w.shareBeat(member))
+		}
+	}
+	return w
+}
+
+// showWork writes a partition that starts at offset 5 as t/0@5.
+func showWork(w Work) string {
+	var parts []string
+	add := func(verb string, list []SharePartition) {
+		if len(list) > 0 {
+			parts = append(parts, verb)
+		}
+		for _, p := range list {
+			text := fmt.Sprint(p.Topic, "/", p.Partition)
+			if p.StartOffset != noStartOffset {
+				text += fmt.Sprint("@", p.StartOffset)
+			}
+			parts = append(parts, text)
+		}
+	}
+	add("delete", w.Delete)
+	if w.Reset {
+		add("reset", w.Initialize)
+	} else {
+		add("initialize", w.Initialize)
+	}
+	add("check", w.Check)
+	return strings.Join(parts, " ")
+}
+
+func wantWork(t *testing.T, got Work, want string) Work {
+	t.Helper()
+	if showWork(got) != want {
+		t.Fatalf("the work is %q, want %q", showWork(got), want)
+	}
+	return got
+}
+
+func wantShared(t *testing.T, w *world, member, want string) {
+	t.Helper()
+	w.shareBeat(member)
+	if got := showTasks(w.m.epochGroups["g"].members[member].assigned); got != want {
+		t.Fatalf("%s has %s, want %s", member, got, want)
+	}
+}
+
+func resetOf(partitionsAndOffsets ...int) *kmsg.AlterShareGroupOffsetsRequest {
+	topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: "t"}
+	for i := 0; i < len(partitionsAndOffsets); i += 2 {
+		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{
+			Partition: int32(partitionsAndOffsets[i]), StartOffset: int64(partitionsAndOffsets[i+1]),
+		})
+	}
+	return &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}}
+}
+
+// From each ledger that Apache Kafka can leave, a member gets all partitions, and no state in use is deleted or initialized again.
+func TestLedgersOfKafka(t *testing.T) {
+	of := func(topic string, partitions ...int32) []records.NamedPartitions {
+		return []records.NamedPartitions{{TopicID: idOf(topic), Name: "<UNKNOWN>", Partitions: partitions}}
+	}
+	deleting := []records.NamedTopic{{TopicID: idOf("t"), Name: "t"}}
+	for name, c := range map[string]struct {
+		ledger records.ShareTopics
+		want   string
+	}{
+		"failed reset":                  {records.ShareTopics{Initializing: of("t", 1, 0), Initialized: of("t", 1, 0)}, "check t/0 t/1"},
+		"failed reset of a grown topic": {records.ShareTopics{Initializing: of("t", 0, 1), Initialized: of("t", 0)}, "initialize t/1@0"},
+		"failed first reset":            {records.ShareTopics{Initializing: of("t", 1)}, "initialize t/0@0 t/1@0"},
+		"reset of one partition":        {records.ShareTopics{Initialized: of("t", 1)}, "initialize t/0@0"},
+		"reset of a negative partition": {records.ShareTopics{Initializing: of("t", -1), Initialized: of("t", 0, 1, -1)}, "check t/0 t/1"},
+		"failed reset of another topic": {records.ShareTopics{Initializing: of("u", 0), Initialized: of("t", 0, 1)}, "check t/0 t/1"},
+		"topic that is gone":            {records.ShareTopics{Initializing: of("gone", 0), Initialized: of("t", 0, 1)}, "check t/0 t/1"},
+		"failed deletion":               {records.ShareTopics{Deleting: deleting}, "delete t/0 t/1"},
+		"failed reset and deletion":     {records.ShareTopics{Initializing: of("t", 0), Deleting: deleting}, "delete t/0 t/1"},
+		"initialized during a deletion": {records.ShareTopics{Initialized: of("t", 0, 1), Deleting: deleting}, "check t/0 t/1"},
+		"failed initialization":         {records.ShareTopics{}, "initialize t/0 t/1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld()
+			w.setTopic("u", 1)
+			c.ledger.Group = "g"
+			w.log = append(w.log, records.Encode(&c.ledger)) // a reset creates a group without a record of its epoch
+			w.elect()
+			w.finishWork(wantWork(t, w.shareBeat("a"), c.want))
+			w.finishWork(w.shareBeat("a"))
+			wantShared(t, w, "a", "[t/0 t/1]")
+			wantWork(t, w.shareBeat("a"), "")
+		})
+	}
+}
+
+// Whatever happens between the growth of a topic and the next heartbeat, the new partitions start at offset 0 and are assigned.
+func TestNewPartitionsGetState(t *testing.T) {
+	for name, between := range map[string]func(*world){
+		"nothing":  func(*world) {},
+		"a leave":  func(w *world) { w.shareLeave("b") },
+		"expiry":   func(w *world) { w.pass(60_000) },
+		"failover": (*world).elect,
+		"refusal":  func(w *world) { w.workFor(heartbeatOf(Share, "g", "a", 99, nil, nil)) },
+		"lost work": func(w *world) {
+			w.shareBeat("b")
+			w.pass(30_000)
+		},
+		"failed work": func(w *world) {
+			w.shareBeat("b")
+			w.finishWork(Work{Group: "g", Error: "down"})
+			w.pass(retryAfterMs)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := sharingWorld(2, "a", "b")
+			w.setTopic("t", 4)
+			between(w)
+			w.finishWork(wantWork(t, w.shareBeat("a"), "initialize t/2@0 t/3@0"))
+			w.shareLeave("b")
+			wantShared(t, w, "a", "[t/0 t/1 t/2 t/3]")
+		})
+	}
+}
+
+// A first subscription starts where share.auto.offset.reset says, also after a partial failure, a failover and growth.
+func TestNewTopicStaysNewUntilAllPartitionsHaveState(t *testing.T) {
+	w := newWorld()
+	work := wantWork(t, w.shareBeat("a"), "initialize t/0 t/1")
+	work.Initialize = work.Initialize[:1]
+	w.finishWork(work)
+	wantWork(t, w.shareBeat("a"), "initialize t/0 t/1")
+	w.elect()
+	work = wantWork(t, w.shareBeat("a"), "initialize t/0 t/1")
+	w.setTopic("t", 3)
+	w.finishWork(work)
+	w.finishWork(wantWork(t, w.shareBeat("a"), "initialize t/0 t/1 t/2"))
+	wantShared(t, w, "a", "[t/0 t/1 t/2]")
+}
+
+func TestPartitionThatLostItsStateGetsItAgain(t *testing.T) {
+	w := sharingWorld(2, "a")
+	for range stateCheckIntervalMs/30_000 - 1 {
+		w.pass(30_000)
+		wantWork(t, w.shareBeat("a"), "")
+	}
+	w.pass(30_000)
+	check := wantWork(t, w.shareBeat("a"), "check t/0 t/1")
+	check.Missing = check.Check[1:]
+
+	// An answer from an earlier epoch may be about offsets that were deleted on purpose.
+	w.shareBeat("b")
+	w.finishWork(check)
+	check.StateEpoch = wantWork(t, w.shareBeat("a"), "check t/0 t/1").StateEpoch
+
+	w.finishWork(check)
+	w.finishWork(wantWork(t, w.shareBeat("a"), "initialize t/1@0"))
+	w.shareLeave("b")
+	wantShared(t, w, "a", "[t/0 t/1]")
+}
+
+func TestDeletionThatEndsLateCausesACheck(t *testing.T) {
+	w := sharingWorld(2, "a")
+	w.shareLeave("a")
+	req := &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: "t"}}}
+	late := wantWork(t, w.workFor(req), "delete t/0 t/1")
+	w.finishWork(w.workFor(req))
+	w.finishWork(wantWork(t, w.shareBeat("a"), "initialize t/0 t/1"))
+	wantWork(t, w.shareBeat("a"), "")
+	w.finishWork(late)
+	wantWork(t, w.shareBeat("a"), "check t/0 t/1")
+}
+
+func TestResetReplacesOnlyADeletionThatIsNotOnItsWay(t *testing.T) {
+	w := sharingWorld(2, "a")
+	w.shareLeave("a")
+	wantWork(t, w.workFor(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}}), "delete t/0 t/1")
+	wantWork(t, w.workFor(resetOf(0, 5)), "")
+	w.elect()
+	w.finishWork(wantWork(t, w.workFor(resetOf(0, 5, 0, 7)), "delete t/1 reset t/0@7"))
+	wantWork(t, w.shareBeat("a"), "initialize t/1@0")
+}
+
+func TestGroupSkipsToTheEpochOfLeftoverState(t *testing.T) {
+	w := newWorld()
+	fenced := w.workFor(resetOf(0, 5))
+	w.finishWork(Work{Group: "g", StateEpoch: fenced.StateEpoch, Error: "fenced", FoundEpoch: 500})
+	if got := w.workFor(resetOf(0, 5)).StateEpoch; got != 501 {
+		t.Errorf("the second reset has the epoch %d, want 501", got)
+	}
+}
+
+// countedTopics counts how often a topic is looked up.
+type countedTopics struct {
+	topicSizes
+	lookups *int
+}
+
+func (c countedTopics) Topic(name string) *metadata.Topic {
+	*c.lookups++
+	return c.topicSizes.Topic(name)
+}
+
+func (c countedTopics) TopicByID(id metadata.UUID) *metadata.Topic {
+	*c.lookups++
+	return c.topicSizes.TopicByID(id)
+}
+
+func TestHeartbeatLeavesTheLedgerAloneUnlessSomethingIsToDo(t *testing.T) {
+	for name, prepare := range map[string]func(*world){
+		"an unrelated topic": func(w *world) { w.setTopic("other", 1) },
+		"work on its way": func(w *world) {
+			w.setTopic("t", 3)
+			w.shareBeat("a")
+			w.shareBeat("a")
+		},
+	} {
+		w := sharingWorld(2, "a")
+		w.shareBeat("a")
+		prepare(w)
+		lookups := 0
+		w.config.Cluster.Topics = countedTopics{w.config.Cluster.Topics.(topicSizes), &lookups}
+		w.shareBeat("a")
+		if lookups > 0 {
+			t.Errorf("after %s a heartbeat looks up %d topics, want none", name, lookups)
+		}
+	}
+}
