@@ -38,8 +38,13 @@ func (ts topicsWithIDs) TopicByID(id metadata.UUID) *metadata.Topic {
 }
 
 func (ts topicsWithIDs) Topics() iter.Seq[*metadata.Topic] {
-	*ts.reads += len(ts.byName)
-	return maps.Values(ts.byName)
+	return ts.TopicsFrom("")
+}
+
+func (ts topicsWithIDs) TopicsFrom(first string) iter.Seq[*metadata.Topic] {
+	names := slices.Sorted(maps.Keys(ts.byName))
+	at, _ := slices.BinarySearch(names, first)
+	return slices.Values(convert(names[at:], ts.Topic))
 }
 
 // targetWorld is a world with one epoch group "g" and topicsWithIDs.
