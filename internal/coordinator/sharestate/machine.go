@@ -43,6 +43,8 @@ type Event struct {
 
 	// KeepPosition makes Initialize leave a partition alone that has a start offset. So it may be repeated, or arrive late.
 	KeepPosition bool
+
+	only []Key // for snapshotAll: the share partitions of one step; nil: all
 }
 
 // Result is the answer to an event.
@@ -52,6 +54,8 @@ type Result struct {
 	State
 
 	written int // by snapshotAll: the number of its records
+	// remaining is set by snapshotAll if there are too many share partitions for one decision. They are in no order.
+	remaining []Key
 }
 
 // ProvesState reports whether the result of Summarize shows that the partition has state. The protocol has no field for that: it answers
@@ -139,7 +143,7 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 	switch {
 	case r.Err != nil:
 	case ev.Op == snapshotAll:
-		r = m.snapshotAll(now, out)
+		r = m.snapshotAll(ev.only, now, out)
 	case ev.Op == Initialize:
 		if !ev.keeps(e) {
 			s := State{StateEpoch: ev.StateEpoch, LeaderEpoch: Unknown, StartOffset: ev.StartOffset, Completed: int32(min(ev.StartOffset, 0))}
@@ -201,13 +205,22 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 
 const tooLargeText = "Not even the smallest state fits into a record. Raise max.message.bytes of " + Topic + "."
 
+// snapshotsPerStep is how many share partitions get a snapshot in one decision. That takes about a millisecond.
+const snapshotsPerStep = 500
+
 // snapshotAll makes all earlier records unnecessary. It also deletes the state of deleted topics.
-func (m *Machine) snapshotAll(now int64, out *effects) Result {
+func (m *Machine) snapshotAll(keys []Key, now int64, out *effects) Result {
+	if keys == nil {
+		keys = slices.Collect(maps.Keys(m.entries))
+		if len(keys) > snapshotsPerStep {
+			return Result{remaining: keys}
+		}
+		slices.SortFunc(keys, compareKeys)
+	}
 	out.Divisible = true
-	for _, k := range slices.SortedFunc(maps.Keys(m.entries), func(a, b Key) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
-	}) {
+	for _, k := range keys {
 		switch {
+		case m.entries[k] == nil: // it was deleted after an earlier step
 		case m.batchesPerRecord(k) <= 0:
 			out.Records = nil
 			return Result{Err: kerr.MessageTooLarge, Text: tooLargeText}
@@ -218,6 +231,10 @@ func (m *Machine) snapshotAll(now int64, out *effects) Result {
 		}
 	}
 	return Result{written: len(out.Records)}
+}
+
+func compareKeys(a, b Key) int {
+	return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Partition, b.Partition))
 }
 
 // The rest of [coordinator.Machine] has nothing to do.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -109,8 +110,27 @@ func (s *Service) prune() {
 			continue
 		}
 		// The log's new end would also count updates that were written meanwhile, and no later round would prune those.
-		if r := <-s.Submit(partition, Event{Op: snapshotAll}); r.Err == nil {
-			l.from, l.to = end, end+int64(r.written)
+		if written, ok := s.snapshotAll(partition); ok {
+			l.from, l.to = end, end+int64(written)
 		}
 	}
+}
+
+// snapshotAll writes a snapshot of each share partition, and returns the number of records. Many take several decisions, so that
+// acknowledgements do not wait. A share partition that is created meanwhile is not among them, but it begins with a snapshot.
+func (s *Service) snapshotAll(partition int32) (written int, ok bool) {
+	first := <-s.Submit(partition, Event{Op: snapshotAll})
+	if first.Err != nil {
+		return 0, false
+	}
+	written = first.written
+	slices.SortFunc(first.remaining, compareKeys)
+	for keys := range slices.Chunk(first.remaining, snapshotsPerStep) {
+		step := <-s.Submit(partition, Event{Op: snapshotAll, only: keys})
+		if step.Err != nil {
+			return 0, false
+		}
+		written += step.written
+	}
+	return written, true
 }

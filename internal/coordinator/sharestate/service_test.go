@@ -92,3 +92,37 @@ func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 		}
 	})
 }
+
+func TestPruningWritesManySnapshotsInSteps(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		config := Config{UpdatesPerSnapshot: 100, WriteTimeoutMs: 5000, PruneInterval: time.Minute, MaxBatchBytes: 1 << 20,
+			Exists: func([16]byte, int32) bool { return true }}
+		s := NewService(func() Config { return config }, slog.New(slog.DiscardHandler))
+		defer s.Close()
+		l := new(countingLog)
+		s.Elected(0, 1, l, l.deleteBefore)
+		synctest.Wait()
+		const n = 2*snapshotsPerStep + 2
+		for p := range int32(n) {
+			s.Submit(0, Event{Op: Initialize, Key: Key{Group: "g", Partition: p}})
+		}
+		l.commit()
+		time.Sleep(config.PruneInterval)
+		synctest.Wait()
+		if got := l.EndOffset() - n; got != snapshotsPerStep {
+			t.Fatalf("the first step wrote %d snapshots, want %d", got, snapshotsPerStep)
+		}
+		s.Submit(0, Event{Op: Delete, Key: Key{Group: "g", Partition: n - 1}})
+		for range 3 {
+			l.commit()
+		}
+		if got := l.EndOffset() - n; got != n {
+			t.Errorf("the round has %d records, want a tombstone and %d snapshots", got, n-1)
+		}
+		time.Sleep(config.PruneInterval)
+		synctest.Wait()
+		if got := l.StartOffset(); got != n {
+			t.Errorf("the log starts at %d, want %d", got, n)
+		}
+	})
+}
