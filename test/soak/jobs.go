@@ -34,6 +34,7 @@ var suites = []job{
 	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
 	{name: "sim-nodes", kind: "nodes", command: "make sim-nodes SEEDS=1000"},
+	{name: "sim-groups", kind: "nodes", command: "make sim-groups SEEDS=200"},
 	{name: "sim-mutants", kind: "mutants", command: "make sim-mutants", once: true},
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }

@@ -45,12 +45,15 @@ func (b *bootstrapServers) list() []string {
 
 // client sends one request at a time. It is far cheaper than a client library, and does not retry.
 type client struct {
-	port  *port
-	conns map[string]net.Conn
+	port    *port
+	conns   map[string]net.Conn
+	timeout time.Duration // for an answer
 }
 
-func (w *world) newClient() *client {
-	return &client{port: w.clientPort, conns: map[string]net.Conn{}}
+func (w *world) newClient() *client { return newClientAt(w.clientPort) }
+
+func newClientAt(p *port) *client {
+	return &client{port: p, conns: map[string]net.Conn{}, timeout: requestTimeout + requestTimeout/4}
 }
 
 // ask sends a request in its version. If the server has closed the connection meanwhile, it is sent on a new one.
@@ -78,19 +81,28 @@ func (c *client) exchange(addr string, req kmsg.Request, resp kmsg.Response) err
 		}
 		c.conns[addr] = conn
 	}
-	body, err := roundTrip(c.conns[addr], req)
+	body, err := roundTrip(c.conns[addr], req, c.timeout)
 	if err != nil {
-		_ = c.conns[addr].Close()
-		delete(c.conns, addr)
+		c.disconnect(addr)
 		return err
 	}
 	return resp.ReadFrom(body)
 }
 
-// roundTrip returns the body of the response. All requests of the simulation have a flexible version.
-func roundTrip(conn net.Conn, req kmsg.Request) ([]byte, error) {
-	const headerBytes = 5 // the correlation id, and no tagged fields
-	_ = conn.SetDeadline(time.Now().Add(requestTimeout + requestTimeout/4))
+func (c *client) disconnect(addr string) {
+	if conn := c.conns[addr]; conn != nil {
+		_ = conn.Close()
+		delete(c.conns, addr)
+	}
+}
+
+// roundTrip returns the body of the response.
+func roundTrip(conn net.Conn, req kmsg.Request, timeout time.Duration) ([]byte, error) {
+	headerBytes := 4 // the correlation id
+	if req.IsFlexible() {
+		headerBytes++ // no tagged fields
+	}
+	_ = conn.SetDeadline(time.Now().Add(timeout))
 	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("sim")).AppendRequest(nil, req, 1)); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-// Package nodes simulates clusters of whole nodes, and an operator who makes mistakes.
+// Package nodes simulates clusters of whole nodes: with an operator who makes mistakes, or with groups of all types.
 //
 // What runs is node.Start, from the text of a properties file on, and the ZooKeeper server. The network and the disks are in
 // memory, and the clock is that of testing/synctest. A seed chooses a layout and one or two mistakes. Clients write all the time.
@@ -14,6 +14,22 @@
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seeds=2000 -nodes.processes=2 -nodes.mistakes=lost-voters
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seed=17 -nodes.exact -nodes.trace -nodes.debug -v
 //
+// # Groups
+//
+// In the worlds of TestGroups the operator makes no mistakes. Members of classic, consumer, share and streams groups speak their
+// protocols, lose answers, leave and die. In each round that meets a change of the cluster: a topic grows, is deleted or is created
+// again, partitions get other replicas, leaders or directories, or a server fails. The operator also resets and deletes offsets,
+// deletes groups, gives them another protocol, and sends requests that must be refused. These things must hold:
+//
+//   - When the cluster has settled, each partition and task is assigned to a member that subscribes to it.
+//   - No partition or task has two owners, and no record two holders. A lock ends only with its time, its session or its leader.
+//   - A share group finishes each record from its start on, and gets none again that it has finished.
+//   - A committed offset stays, and a refused request changes nothing.
+//
+// The checks excuse only what a change of leader explains, and only for the brokers and topics that the operator has disturbed.
+//
+//	go test ./test/sim/nodes -run 'TestGroups$' -nodes.seeds=200 -nodes.processes=2
+//
 // # Replay
 //
 // The seed decides the operator's steps, the delays of the network, what a power failure leaves, and all ids. But Go's runtime
@@ -25,7 +41,7 @@
 // # What is not simulated
 //
 // A disk takes no time. A process cannot be paused, only its connections. Sockets need no file descriptors. There are no TLS,
-// logins, groups or transactions, and no nodes of other versions.
+// logins, transactions or dead-letter topics, and no nodes of other versions.
 //
 // The operator leaves out a few combinations against which no node can guard. Each has a comment where it is left out. The main
 // one is a voter that is restored from a backup and elects a leader with one that is behind, while the third is down.
@@ -45,6 +61,14 @@
 //	operator.go           the operator's ordinary steps; voters.go: those for the quorum
 //	mistakes.go           the table of mistakes; mistakes_*.go: one function for each
 //	advice.go, tools.go   following what the nodes advise, with gregor recover
+//
+//	groups_world.go       a run with groups: its settings and its rounds
+//	groups_cluster.go     changes and faults of the cluster; groups_topics.go: its topics and their producer
+//	groups_group.go       an application, and how its members come and go; groups_member.go: what they have in common
+//	groups_classic.go, groups_consumer.go, groups_share.go, groups_streams.go: a member of each protocol
+//	groups_client.go      requests to coordinators
+//	groups_admin.go       resets and deletions; groups_refusals.go: requests that must change nothing
+//	groups_owners.go, groups_deliveries.go, groups_offsets.go: what must hold for partitions, records and offsets
 //
 // To add a mistake, write a function that makes it and then takes the way out, and give it a row in mistakes.go. Wrap each step
 // that may take a copy of a record in destroy, and blame the nodes that may refuse to start.

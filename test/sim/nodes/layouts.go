@@ -127,8 +127,17 @@ func (m *machine) setQuorum(bootstrap bool, controllers []*machine) {
 	}
 }
 
-// setUp starts a new cluster, with or without the format step, and fills two topics.
+// setUp starts a new cluster, and fills two topics.
 func (w *world) setUp() {
+	w.startNewCluster()
+	w.createTopic(w.newTopicWith(len(w.brokers())))
+	w.createTopic(w.newTopic())
+	w.write()
+	w.age()
+}
+
+// startNewCluster starts all servers for the first time, with or without the format step.
+func (w *world) startNewCluster() {
 	w.logf("LAYOUT %s, dynamic quorum: %v", w.layout, w.dynamic)
 	upgrades := w.dynamic && w.nodes()[0].settings["controller.quorum.voters"] != ""
 	if upgrades {
@@ -150,10 +159,6 @@ func (w *world) setUp() {
 	if upgrades {
 		w.makeQuorumDynamic()
 	}
-	w.createTopic(w.newTopicWith(len(w.brokers())))
-	w.createTopic(w.newTopic())
-	w.write()
-	w.age()
 }
 
 // initialVoters returns the argument --initial-controllers of kafka-storage format, or nothing for a static quorum.

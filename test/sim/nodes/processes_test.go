@@ -18,7 +18,7 @@ var processes = flag.Int("nodes.processes", 1, "how many processes share the see
 const seedsPerProcess = 100
 
 var (
-	seedBegins = regexp.MustCompile(`(?m)^=== RUN +TestSeeds/(\d+)$`)
+	seedBegins = regexp.MustCompile(`(?m)^=== RUN +Test\w+/(\d+)$`)
 	seedFails  = regexp.MustCompile(`seed \d+: .*\n\s*again: .*`)
 	crashes    = regexp.MustCompile(`(?ms)^(panic|fatal error): .*`)
 )
@@ -46,7 +46,7 @@ func shareSeeds(t *testing.T, first uint64, count int) {
 
 // runChild runs the seeds from first to before end, and returns the first one that it has not begun.
 func runChild(t *testing.T, first, end uint64) (next uint64) {
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=TestSeeds$", "-test.v", "-nodes.brief",
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-nodes.brief",
 		fmt.Sprint("-nodes.seed=", first), fmt.Sprint("-nodes.seeds=", end-first),
 		"-nodes.mistakes="+*onlyMistakes, "-nodes.layouts="+*onlyLayouts,
 		fmt.Sprint("-nodes.runtime-is-exact=", *runtimeIsExact))

@@ -19,7 +19,7 @@ import (
 
 var (
 	firstSeed    = flag.Uint64("nodes.seed", kit.Seed(), "the first seed; without -nodes.seeds the only one")
-	seedCount    = flag.Int("nodes.seeds", kit.Size(100, 600), "how many worlds to simulate")
+	seedCount    = flag.Int("nodes.seeds", 0, "how many worlds to simulate; each test has its own default")
 	onlyMistakes = flag.String("nodes.mistakes", "", "only these mistakes, separated by commas")
 	onlyLayouts  = flag.String("nodes.layouts", "", "only these layouts, separated by commas")
 	trace        = flag.Bool("nodes.trace", false, "print the history while it happens")
@@ -76,9 +76,20 @@ func simulate(t *testing.T, seed uint64, o Options) (result Result) {
 }
 
 // TestSeeds simulates worlds. A seed that fails prints its history, and the command that replays it.
-func TestSeeds(t *testing.T) {
-	count := *seedCount
-	if isSet("nodes.seed") && !isSet("nodes.seeds") {
+func TestSeeds(t *testing.T) { checkSeeds(t, kit.Size(100, 600), optionsFromFlags(t)) }
+
+// TestGroups simulates worlds in which groups of all types meet changes of the cluster.
+func TestGroups(t *testing.T) {
+	o := optionsFromFlags(t)
+	o.Groups = true
+	checkSeeds(t, kit.Size(16, 200), o)
+}
+
+// checkSeeds simulates so many worlds, unless the flags ask for others.
+func checkSeeds(t *testing.T, count int, o Options) {
+	if isSet("nodes.seeds") {
+		count = *seedCount
+	} else if isSet("nodes.seed") {
 		count = 1
 	}
 	if *exact {
@@ -89,7 +100,6 @@ func TestSeeds(t *testing.T) {
 		shareSeeds(t, *firstSeed, count)
 		return
 	}
-	o := optionsFromFlags(t)
 	for i := range uint64(count) {
 		t.Run(fmt.Sprint(*firstSeed+i), func(t *testing.T) { checkSeed(t, *firstSeed+i, o) })
 	}
@@ -118,6 +128,9 @@ func checkSeed(t *testing.T, seed uint64, o Options) {
 		r = simulate(t, seed, o)
 	}
 	world := fmt.Sprintf("%s: %s; %v", r.Layout, strings.Join(r.Mistakes, ", "), r.Took.Round(time.Second))
+	if o.Groups {
+		world = fmt.Sprintf("%s; %v", r.Layout, r.Took.Round(time.Second))
+	}
 	if r.Err == nil {
 		t.Log(world)
 		return
@@ -129,7 +142,11 @@ func checkSeed(t *testing.T, seed uint64, o Options) {
 }
 
 func replayCommand(seed uint64, o Options) string {
-	command := fmt.Sprintf("go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seed=%d", seed)
+	test := "TestSeeds"
+	if o.Groups {
+		test = "TestGroups"
+	}
+	command := fmt.Sprintf("go test ./test/sim/nodes -run '%s$' -nodes.seed=%d", test, seed)
 	if *runtimeIsExact {
 		command += " -nodes.exact"
 	} else {

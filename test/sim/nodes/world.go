@@ -16,6 +16,7 @@ const patience = time.Minute
 
 // Options narrow down what a seed decides.
 type Options struct {
+	Groups   bool       // the world has groups and their members, and the operator makes no mistakes
 	Mistakes []string   // the names of the mistakes to choose from; empty: all
 	Layouts  []string   // the names of the layouts to choose from; empty: all
 	Trace    io.Writer  // gets the history while it happens; may be nil
@@ -89,13 +90,22 @@ func Run(seed uint64, o Options) Result {
 	return result
 }
 
-// play sets up a cluster and makes one or two mistakes. The cluster must serve all records after each.
+// play takes the operator's steps, up to the first check that fails.
 func (w *world) play(seed uint64, result *Result) {
 	defer func() {
 		if reason := recover(); reason != nil && reason != (aborted{}) {
 			panic(reason)
 		}
 	}()
+	if w.options.Groups {
+		w.playGroups(seed, result)
+	} else {
+		w.playMistakes(seed, result)
+	}
+}
+
+// playMistakes sets up a cluster and makes one or two mistakes. The cluster must serve all records after each.
+func (w *world) playMistakes(seed uint64, result *Result) {
 	first := w.chooseFirstMistake()
 	result.Layout = w.layout
 	w.setUp()

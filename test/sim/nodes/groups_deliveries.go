@@ -1,0 +1,232 @@
+package nodes
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// deliveries has what became of the records of a share group.
+type deliveries struct {
+	mu         sync.Mutex
+	partitions map[task]*sharedPartition
+}
+
+// sharedPartition is a partition of a share group since its last reset or deletion.
+type sharedPartition struct {
+	start    int64 // the first offset that the group must get
+	isPinned bool  // the start is known; otherwise a group that starts late begins at the lowest offset that it gets
+	resetAt  time.Time
+	records  map[int64]*sharedRecord
+}
+
+type sharedRecord struct {
+	latest    *delivery
+	finished  bool      // a member that got it has tried to accept or reject it
+	confirmed *delivery // the one for which that was confirmed; may be nil
+}
+
+// delivery is one record that one member has acquired.
+type delivery struct {
+	member    *member
+	broker    string
+	partition task
+	offset    int64
+	count     int16
+	requested time.Time // the lock began after this
+	due       time.Time // when the member has done its work
+	verdict   int8
+
+	// The mutex of the deliveries guards these.
+	shared      *sharedPartition
+	dropped     bool // the member has acknowledged it, or has ended its session
+	confirmedAt time.Time
+}
+
+// isLocked reports whether the lock cannot have expired yet. The broker's clock counts whole milliseconds.
+func (d *delivery) isLocked() bool { return time.Since(d.requested) < recordLock-time.Millisecond }
+
+// isUndisturbed reports whether the broker has been the leader of the partition all the time since then.
+func (d *delivery) isUndisturbed(since time.Time) bool {
+	w := d.member.world
+	t, exists := w.topics.withID(d.partition.topicID)
+	return exists && !w.disturbances.since(since, d.broker, t.name)
+}
+
+func (d *delivery) isSameRecord(other *delivery) bool {
+	return d.partition == other.partition && d.offset == other.offset
+}
+
+func (d *delivery) String() string { return fmt.Sprintf("offset %d of %v", d.offset, d.partition) }
+
+func (all *deliveries) partition(p task) *sharedPartition {
+	if all.partitions == nil {
+		all.partitions = map[task]*sharedPartition{}
+	}
+	if all.partitions[p] == nil {
+		all.partitions[p] = &sharedPartition{records: map[int64]*sharedRecord{}}
+	}
+	return all.partitions[p]
+}
+
+// add notes a delivery, and checks that the record was free.
+func (all *deliveries) add(d *delivery) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	w := d.member.world
+	p := all.partition(d.partition)
+	d.shared = p
+	if !p.isPinned && d.member.group.startsLate && (len(p.records) == 0 || d.offset < p.start) {
+		p.start = d.offset
+	}
+	if d.offset < p.start && d.isUndisturbed(p.resetAt) {
+		w.violate("a reset is ignored: %v gets %v, but the group starts at %d", d.member, d, p.start)
+	}
+	r := p.records[d.offset]
+	if r == nil {
+		p.records[d.offset] = &sharedRecord{latest: d}
+		return
+	}
+	before := r.latest
+	held := !before.dropped && before.isLocked() && d.isLocked()
+	if held && before.isUndisturbed(before.requested) && d.isUndisturbed(d.requested) {
+		w.violate("two holders: %v gets %v while %v has its lock", d.member, d, before.member)
+	}
+	if r.confirmed != nil && r.confirmed.confirmedAt.Before(d.requested) && d.isUndisturbed(d.requested) {
+		w.violate("a finished record is delivered again: %v gets %v, which %v has finished", d.member, d, r.confirmed.member)
+	}
+	r.latest = d
+}
+
+func (all *deliveries) drop(records []*delivery) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, d := range records {
+		d.dropped = true
+	}
+}
+
+// acknowledging is called before acknowledgements are sent. They may take effect whatever the answer is.
+func (all *deliveries) acknowledging(records []*delivery) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, d := range records {
+		d.dropped = true
+		if d.verdict != releaseRecord {
+			d.shared.records[d.offset].finished = true
+		}
+	}
+}
+
+// acknowledged checks the answer to the acknowledgements of one partition.
+func (all *deliveries) acknowledged(records []*delivery, err error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	first := records[0]
+	w := first.member.world
+	mayBeLost := func(d *delivery) bool {
+		return !d.isLocked() || !d.isUndisturbed(d.requested) || d.shared != all.partitions[d.partition]
+	}
+	if errors.Is(err, kerr.InvalidRecordState) && !slices.ContainsFunc(records, mayBeLost) {
+		w.violate("a lock is lost: %v cannot acknowledge %v: %v", first.member, first, err)
+	}
+	if err != nil {
+		return
+	}
+	for _, d := range records {
+		r := d.shared.records[d.offset]
+		if d.verdict == releaseRecord || d.shared != all.partitions[d.partition] {
+			continue
+		}
+		if r.confirmed != nil && r.confirmed.member != d.member {
+			w.violate("two holders: both %v and %v are told that they have finished %v", r.confirmed.member, d.member, d)
+		}
+		d.confirmedAt = time.Now()
+		r.confirmed = d
+	}
+}
+
+// forget is called before the state of partitions is reset or deleted, while no member fetches. What members still hold no
+// longer counts.
+func (all *deliveries) forget(partitions []task) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, p := range partitions {
+		delete(all.partitions, p)
+	}
+}
+
+// reset is forget for a partition that is to start at an offset.
+func (all *deliveries) reset(partition task, offset int64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.partitions, partition)
+	p := all.partition(partition)
+	p.start = offset
+	p.isPinned = true
+	p.resetAt = time.Now()
+}
+
+// topicGrows notes that a group which already reads a topic must get all records of the new partitions, also if it starts late.
+func (all *deliveries) topicGrows(before, added []task) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if slices.ContainsFunc(before, func(p task) bool { return len(all.partition(p).records) > 0 }) {
+		for _, p := range added {
+			all.partition(p).isPinned = true
+		}
+	}
+}
+
+// checkFinished returns an error unless members have finished each record that the group must get, up to an offset.
+func (all *deliveries) checkFinished(g *group, partition task, end int64) error {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	p := all.partition(partition)
+	if g.startsLate && !p.isPinned && len(p.records) == 0 {
+		return fmt.Errorf("group %s gets nothing of %v", g.id, partition)
+	}
+	for offset := p.start; offset < end; offset++ {
+		if r := p.records[offset]; r == nil || !r.finished {
+			return fmt.Errorf("group %s has not finished offset %d of %v, and does not get it", g.id, offset, partition)
+		}
+	}
+	return nil
+}
+
+// checkDeliveries waits until the share groups have finished all records that are acknowledged by now, and have stored that.
+func (w *groupWorld) checkDeliveries() {
+	w.settle()
+	w.logf("check the deliveries")
+	ends := w.topics.endOffsets()
+	for _, g := range w.groups {
+		if g.kind != shareKind {
+			continue
+		}
+		for _, partition := range w.subscribedTasks(g.members...) {
+			w.await("a record is skipped", func() error { return g.deliveries.checkFinished(g, partition, ends[partition]) })
+			w.await("a share partition makes no progress", func() error { return w.checkStoredStart(g, partition, ends[partition]) })
+		}
+	}
+}
+
+func (w *groupWorld) checkStoredStart(g *group, partition task, least int64) error {
+	t, _ := w.topics.withID(partition.topicID)
+	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{
+		GroupID: g.id,
+		Topics:  []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: t.name, Partitions: []int32{partition.partition}}},
+	}}}
+	resp, err := askCoordinator[*kmsg.DescribeShareGroupOffsetsResponse](w.admin, g.id, req)
+	if err != nil {
+		return err
+	}
+	if start := resp.Groups[0].Topics[0].Partitions[0].StartOffset; max(start, 0) < least {
+		return fmt.Errorf("group %s has the start offset %d in %v, want at least %d", g.id, start, partition, least)
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package nodes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/mutants"
+)
+
+// groupMutation is a fault of groups, and the check that must find it.
+type groupMutation struct {
+	name     string
+	findings []string // the failure has one of these texts
+	changes  []mutants.Change
+}
+
+var groupMutations = []groupMutation{
+	{"a member that leaves hides new partitions from a share group", []string{"not everything is assigned", "a record is skipped"},
+		change("coordinator/group/epoch_leave.go", "m.updateEpoch(g, true)",
+			"m.updateEpoch(g, true); if g.kind == Share && g.soft.ledgerFor.readsVersion == g.readsVersion { g.soft.ledgerFor = m.inputsOf(g) }")},
+	{"a member that leaves hides new partitions from the assignor", []string{"not everything is assigned"},
+		change("coordinator/group/epoch_leave.go", "m.updateEpoch(g, true)",
+			"g.soft.summaryFor = m.inputsOf(g); m.updateEpoch(g, true)")},
+	{"a new leader epoch drops the locks", []string{"two holders", "a lock is lost"},
+		change("share/manager.go", "old.term != leadership.Term", "old.term != leadership.Term || old.leaderEpoch != leadership.Epoch")},
+	{"a refused heartbeat removes an empty classic group", []string{"a refused request changes its group"},
+		change("coordinator/group/epoch_heartbeat.go", "b.replaces = &conversion{classic: classic}", "m.dissolve(classic)")},
+	{"a partition is assigned before its owner has given it up", []string{"two owners"},
+		change("coordinator/group/epoch_reconcile.go", "func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool {",
+			"func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool { if g.kind != Streams { return true }")},
+	{"a partition that is added starts at its end", []string{"a record is skipped"},
+		change("coordinator/group/share_state.go", "return sharePartitions(topic, missing, 0)", "return sharePartitions(topic, missing, noStartOffset)")},
+}
+
+func TestGroupMutationsFitTheSource(t *testing.T) {
+	for _, m := range groupMutations {
+		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+}
+
+// TestMutantsOfGroups builds the simulation with one fault at a time, and looks whether the right check fails. It takes minutes.
+func TestMutantsOfGroups(t *testing.T) {
+	if *mutantWorlds == 0 {
+		t.Skip("needs -nodes.mutants=N")
+	}
+	for _, m := range groupMutations {
+		t.Run(m.name, func(t *testing.T) {
+			out, _ := mutants.GoTestAll(t, moduleRoot, m.changes, "-run", "TestGroups$", "./test/sim/nodes", "-nodes.brief",
+				fmt.Sprint("-nodes.seeds=", *mutantWorlds))
+			found := failedCheck.FindString(out)
+			if found == "" {
+				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
+			}
+			if !slices.ContainsFunc(m.findings, func(text string) bool { return strings.Contains(found, text) }) {
+				t.Fatalf("got %q, want one of %q", found, m.findings)
+			}
+			t.Log(found)
+		})
+	}
+}

@@ -1,0 +1,127 @@
+package nodes
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// handOverTime is more than a healthy broker goes on as a coordinator after another one has begun.
+const handOverTime = 500 * time.Millisecond
+
+// owners has what the members of a group take for their own.
+type owners struct {
+	mu     sync.Mutex
+	claims map[*member]claim
+}
+
+// claim is what a member owns, and until when it can be sure of that. A coordinator removes no member within a session timeout
+// after a heartbeat, and a new coordinator begins with a full one. The rebalance timeout is longer. But a broker that was deposed
+// without knowing it still answers heartbeats, as Kafka's do. So the answer of a disturbed broker does not prolong a claim.
+type claim struct {
+	tasks []task // sorted
+	until time.Time
+}
+
+// own notes what a member has after the coordinator has accepted a request, and checks that nobody else has any of it.
+func (m *member) own(tasks []task, sent time.Time) {
+	o := &m.group.owners
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.claims == nil {
+		o.claims = map[*member]claim{}
+	}
+	c := o.claims[m]
+	tasks = slices.SortedFunc(slices.Values(tasks), task.compare)
+	if !slices.Equal(c.tasks, tasks) {
+		m.logf("has %v", tasks)
+	}
+	c.tasks = tasks
+	if !m.world.disturbances.since(sent, m.client.coordinators[m.group.id]) {
+		c.until = sent.Add(memberSession - handOverTime)
+	}
+	o.claims[m] = c
+	if m.protocol == shareKind || !c.holds() {
+		return
+	}
+	for other, theirs := range o.claims {
+		if other == m || !theirs.holds() {
+			continue
+		}
+		for _, t := range tasks {
+			if theirs.has(t) && m.world.exists(t) {
+				m.world.violate("two owners: %v gets %v while %v has it", m, t, other)
+			}
+		}
+	}
+}
+
+func (c claim) has(t task) bool {
+	_, found := slices.BinarySearchFunc(c.tasks, t, task.compare)
+	return found
+}
+
+func (c claim) holds() bool { return time.Now().Before(c.until) }
+
+// exists is false for a partition of a deleted topic.
+func (w *groupWorld) exists(t task) bool {
+	_, ok := w.topics.withID(t.topicID)
+	return ok || t.subtopology != ""
+}
+
+func (m *member) disown() {
+	o := &m.group.owners
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.claims[m].tasks) > 0 {
+		m.logf("has nothing")
+	}
+	delete(o.claims, m)
+}
+
+func (o *owners) claimOf(m *member) claim {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.claims[m]
+}
+
+// checkAssignment returns an error unless all members are in the group, and together they have exactly what they subscribe to.
+func (w *groupWorld) checkAssignment(g *group) error {
+	assigned := map[task]bool{}
+	for _, m := range g.members {
+		c := g.owners.claimOf(m)
+		if !c.holds() {
+			return fmt.Errorf("%v is not in its group", m)
+		}
+		allowed := claim{tasks: w.subscribedTasks(m)}
+		for _, t := range c.tasks {
+			if !allowed.has(t) {
+				return fmt.Errorf("%v has %v, which it does not subscribe to", m, t)
+			}
+			assigned[t] = true
+		}
+	}
+	for _, t := range w.subscribedTasks(g.members...) {
+		if !assigned[t] {
+			return fmt.Errorf("no member of the %s group %s has %v", g.kind, g.id, t)
+		}
+	}
+	return nil
+}
+
+// subscribedTasks returns all that these members of one group can be assigned, sorted.
+func (w *groupWorld) subscribedTasks(members ...*member) (tasks []task) {
+	for _, t := range w.topics.all() {
+		switch {
+		case members[0].protocol != streamsKind:
+			if slices.ContainsFunc(members, func(m *member) bool { return m.subscription.Load().has(t.name) }) {
+				tasks = append(tasks, t.tasks()...)
+			}
+		case t.name == members[0].group.source:
+			tasks = members[0].group.streamsTasks(t)
+		}
+	}
+	slices.SortFunc(tasks, task.compare)
+	return tasks
+}
