@@ -78,10 +78,13 @@ func consumerBeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *beat {
 		b.owned = b.owned.Sorted()
 	}
 	b.update = func(p *profile) {
-		p.classic, p.assignor = nil, cmp.Or(req.ServerAssignor, p.assignor)
-		if req.MemberEpoch == joinEpoch {
-			p.topics, p.regex, p.assignor = nil, "", req.ServerAssignor // a static member does not inherit them
+		p.classic = nil
+		if req.MemberEpoch == joinEpoch { // a static member does not inherit these
+			p.topics = nil
+			p.regex = ""
+			p.assignor = nil
 		}
+		p.assignor = cmp.Or(req.ServerAssignor, p.assignor)
 		if req.RebalanceTimeoutMillis != -1 {
 			p.rebalanceTimeoutMs = req.RebalanceTimeoutMillis
 		}

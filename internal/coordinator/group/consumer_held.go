@@ -25,6 +25,8 @@ type regexWork struct {
 	// A shard has at most two long jobs for all expressions, so any number of costly ones delays other jobs only a little.
 	heartbeats jobLine // for held heartbeats
 	scans      jobLine
+
+	sweeper sweeper
 }
 
 type heldHeartbeat struct {
@@ -70,6 +72,9 @@ func (m *Machine) resolveFirst(group string) {
 		r = &resolution{heartbeat: *h}
 	}
 	m.start(r.shortJobCost(), r.run)
+	if r.advances && r.matching.version != 0 {
+		m.startSweep()
+	}
 }
 
 // resolution is the input of the job of a held heartbeat, and then its outcome.
@@ -78,7 +83,7 @@ type resolution struct {
 	cluster   Cluster
 	long      bool // it is the second job
 	isNew     bool // the group does not have the expression
-	advances  bool // the job matches topics; nothing else changes the expression meanwhile
+	advances  bool // the job matches topics; no scan of the expression runs meanwhile
 
 	matching matching   // without a regex there is nothing to do
 	view     *regexView // the member's, or an empty one

@@ -83,10 +83,15 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 		x.scan = &s
 		return x, nil
 	}
+	return x.finish(&s), nil
+}
+
+// finish takes over the result of a finished scan.
+func (x matching) finish(s *scan) matching {
 	x.found = s.result(x.found)
 	x.version = s.version
 	x.scan = nil
-	return x, nil
+	return x
 }
 
 func (x matching) parse() (*pattern.Expression, error) {

@@ -28,6 +28,7 @@ type expression struct {
 	matching
 	scanning   bool // long jobs advance matching, and no heartbeat waits for them
 	restricted bool // some topic has been hidden from some member
+	index      int  // in the sweeper
 }
 
 // hiddenTopics returns the sorted topics of the member's regular expression that it is known not to be allowed to describe.
@@ -56,6 +57,7 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 			g.soft.expressions = map[string]*expression{}
 		}
 		g.soft.expressions[mb.regex] = e
+		m.regexWork.sweeper.add(e)
 	}
 	if r.advances {
 		e.matching = r.matching
@@ -151,13 +153,19 @@ func (m *Machine) dropUnusedRegexes(g *epochGroup) {
 	}
 	for regex, e := range g.soft.expressions {
 		if g.patterns[regex] == 0 {
-			delete(g.soft.expressions, regex)
+			unused = append(unused, regex)
 		} else if e.restricted && g.regexes[regex] != nil {
 			restricted = append(restricted, regex)
 		}
 	}
 	for _, regex := range sortedSet(unused) {
-		m.erase(&records.ConsumerRegex{Group: g.id, Regex: regex})
+		if g.regexes[regex] != nil {
+			m.erase(&records.ConsumerRegex{Group: g.id, Regex: regex})
+		}
+		if e := g.soft.expressions[regex]; e != nil {
+			m.regexWork.sweeper.remove(e)
+			delete(g.soft.expressions, regex)
+		}
 	}
 	for _, regex := range sortedSet(restricted) {
 		topics := g.topicsOfRegex(regex)

@@ -44,13 +44,12 @@ type regexMember struct {
 func (c *regexMember) send() {
 	req := heartbeatOf(Consumer, c.group, c.id, c.epoch, nil, c.tasks).(*kmsg.ConsumerGroupHeartbeatRequest)
 	req.SubscribedTopicRegex = new(c.regex)
-	denied := c.denied
 	c.pending = c.w.ask(Caller{Version: 1, Principal: c.principal, Sees: func(topic string) bool {
 		if c.w.m.out != nil {
 			panic("the event loop asks about permissions")
 		}
 		c.questions++
-		return !slices.Contains(denied, topic)
+		return !slices.Contains(c.denied, topic)
 	}}, req)
 }
 
@@ -209,6 +208,33 @@ func TestOnlyChangedTopicsAreMatched(t *testing.T) {
 	}
 }
 
+func TestNewTopicTakesFewJobsForManyGroups(t *testing.T) {
+	w := newWorld()
+	var members []*regexMember
+	for i := range 1200 {
+		members = append(members, &regexMember{w: w, group: fmt.Sprint("g", i), id: "a", regex: fmt.Sprintf(`.*\.team%d\..*`, i)})
+		members[i].beat()
+	}
+	w.addTopics("eu.team1100.logs")
+	w.holdJobs = true
+	jobs := 0
+	for _, c := range members {
+		c.send()
+		for ; len(w.jobs) > 0; jobs++ {
+			w.runJob(0)
+		}
+		c.receive()
+	}
+	members[1100].expect(t, "eu.team1100.logs")
+	if jobs > 10 {
+		t.Errorf("%d groups have taken %d jobs, want at most 10", len(members), jobs)
+	}
+	w.pass(60_000)
+	if n := len(w.m.regexWork.sweeper.expressions); n > 0 {
+		t.Errorf("%d expressions are left after all members have gone", n)
+	}
+}
+
 func TestCostlyExpressionsTakeTurns(t *testing.T) {
 	w := newWorld()
 	matching := w.addSlowTopics(250)
@@ -354,6 +380,9 @@ func TestNoChangeOfAnExpressionIsLost(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld()
 		w.config.Cluster.OffloadAll = seed%2 == 0
+		for _, other := range []string{"x", "y"} { // so that there are sweeps
+			w.ask(Caller{}, regexHeartbeat(other, "a", joinEpoch, ".*"))
+		}
 		w.holdJobs = true
 		var members []*regexMember
 		for i := range 3 {
@@ -381,6 +410,8 @@ func TestNoChangeOfAnExpressionIsLost(t *testing.T) {
 				}
 			case action == 9:
 				w.ask(Caller{}, regexHeartbeat("g", c.id, leaveEpoch, ""))
+			case action == 10:
+				w.pass(minSweepIntervalMs)
 			case action < 15 && len(w.jobs) > 0:
 				w.runJob(random.IntN(len(w.jobs)))
 			case c.pending == 0:

@@ -20,6 +20,6 @@
 //	epoch_*.go, settings.go, work.go, failure.go              what epoch groups have in common; start with epoch_group.go
 //	topic_changes.go                                          which topics have changed lately
 //	consumer_*.go, share_*.go, streams_*.go                   what each kind adds
-//	consumer_regex.go, consumer_held.go, consumer_match.go    regular expressions, heartbeats that wait for them, their jobs
+//	consumer_{regex,held,match,sweep}.go                      regular expressions, heartbeats that wait for them, their jobs
 //	migrate_*.go                                              between the classic and the consumer protocol
 package group

@@ -1,0 +1,105 @@
+package group
+
+import (
+	"context"
+	"slices"
+)
+
+// A job costs much more than to match one name. So the first heartbeat that finds its expression behind the topics also starts a sweep,
+// which brings all expressions of the shard up to date in few jobs. The heartbeats of other groups then need no job, unless their topics
+// have changed. A sweep only saves work: an expression that it leaves out is still stale at its next heartbeat.
+
+const (
+	minSweepIntervalMs = 1000
+	minSweepSize       = 3    // expressions
+	sweepJobSize       = 1000 // the most expressions in one job
+
+	sweepSteps     = shortJobSteps / 10 // the most for one expression
+	stepsPerChange = 20                 // to sort the name of a changed topic, and to look it up
+)
+
+// sweeper has the expressions of all groups of a shard.
+type sweeper struct {
+	expressions []*expression
+	running     bool
+	version     int64 // the TopicsVersion at which the last sweep began
+	notBeforeMs int64
+}
+
+func (s *sweeper) add(e *expression) {
+	e.index = len(s.expressions)
+	s.expressions = append(s.expressions, e)
+}
+
+func (s *sweeper) remove(e *expression) {
+	last := len(s.expressions) - 1
+	s.expressions[last].index = e.index
+	s.expressions[e.index] = s.expressions[last]
+	s.expressions = slices.Delete(s.expressions, last, last+1)
+}
+
+// startSweep starts a sweep if one is due.
+func (m *Machine) startSweep() {
+	s := &m.regexWork.sweeper
+	if s.running || s.version == m.cluster.TopicsVersion || m.now < s.notBeforeMs || len(s.expressions) < minSweepSize {
+		return
+	}
+	s.running = true
+	s.version = m.cluster.TopicsVersion
+	m.sweepFrom(0)
+}
+
+// sweepFrom starts the next job of a sweep, or ends it.
+func (m *Machine) sweepFrom(first int) {
+	s := &m.regexWork.sweeper
+	if first >= len(s.expressions) {
+		s.running = false
+		s.notBeforeMs = m.now + minSweepIntervalMs
+		return
+	}
+	expressions := slices.Clone(s.expressions[first:min(first+sweepJobSize, len(s.expressions))])
+	before := convert(expressions, func(e *expression) matching { return e.matching })
+	cluster := *m.cluster
+	m.start(shortJobSteps/stepsPerJobCost, func(ctx context.Context) outcome {
+		return swept{first: first, expressions: expressions, before: before, after: catchUp(ctx, before, &cluster)}
+	})
+}
+
+// catchUp matches the changed topics for as many expressions as fit into a short job, and at least for one. Those for which that is
+// much work stay as they are.
+func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []matching) {
+	steps := 0
+	for _, x := range all {
+		if steps > shortJobSteps {
+			break
+		}
+		changed, known := cluster.Changes.Since(x.version)
+		if known && len(changed) > 0 && x.program != nil && x.scan == nil {
+			s := x.nextScan(cluster)
+			matcher := x.program.Matcher()
+			if s.run(ctx, matcher, sweepSteps) {
+				x = x.finish(&s)
+			}
+			steps += matcher.Steps() + len(changed)*stepsPerChange
+		}
+		after = append(after, x)
+	}
+	return after
+}
+
+// swept is the outcome of a job of a sweep.
+type swept struct {
+	first       int
+	expressions []*expression
+	before      []matching
+	after       []matching // for the first expressions
+}
+
+func (s swept) apply(m *Machine) {
+	for i, after := range s.after {
+		if e := s.expressions[i]; e.matching == s.before[i] && !e.scanning {
+			e.matching = after
+		}
+	}
+	m.sweepFrom(s.first + len(s.after))
+}
