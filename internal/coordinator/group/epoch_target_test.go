@@ -231,7 +231,7 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 				w.runJob(0)
 			}
 		}
-		t.Repeat(map[string]func(*rapid.T){
+		events := map[string]func(*rapid.T){
 			"heartbeat": func(t *rapid.T) { w.heartbeat(one(t)) },
 			"round":     func(*rapid.T) { w.settle(members, 1) },
 			"leave":     func(t *rapid.T) { leave(one(t), leaveEpoch) },
@@ -276,12 +276,20 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 					t.Fatal(err)
 				}
 			},
-		})
-		w.releaseJobs()
-		w.settle(members, 30) // a static member may have to wait for the session of its predecessor to end
-		if err := w.checkAssigned(members); err != nil {
-			t.Fatalf("%v\n%s", err, w.summary(w.group()))
 		}
+		checkSettles := func() {
+			w.releaseJobs()
+			w.settle(members, 30) // a static member may have to wait for the session of its predecessor to end
+			if err := w.checkAssigned(members); err != nil {
+				t.Fatalf("%v\n%s", err, w.summary(w.group()))
+			}
+		}
+		t.Repeat(events)
+		checkSettles()
+		// In a long history a later event often makes up for a change that was missed. So a stable group gets one change and one event.
+		events[rapid.SampledFrom([]string{"grow", "create again", "create or delete"}).Draw(t, "change")](t)
+		events[rapid.SampledFrom(slices.Sorted(maps.Keys(events))).Draw(t, "event")](t)
+		checkSettles()
 		epoch := w.group().epoch
 		w.elect()
 		w.settle(members, 1)
