@@ -197,7 +197,9 @@ func (w *groupWorld) disturbAllBrokers() {
 }
 
 // beforeSilence is for a server whose connections stay open. On ZooKeeper it may be the controller, which the others then wait for.
+// A broker that waits for a controller may still lose its session when that controller is back.
 func (w *groupWorld) beforeSilence() {
+	w.calmAt = time.Now().Add(silenceLimit + sessionTimeout)
 	if w.onZooKeeper() {
 		w.disturbAllBrokers()
 	}
@@ -232,6 +234,7 @@ func (w *groupWorld) settle() {
 		return
 	}
 	w.repair()
+	w.pause(time.Until(w.calmAt))
 	w.await("the cluster does not settle", w.isSettled)
 	w.disturbances.endAll()
 	w.moving = nil

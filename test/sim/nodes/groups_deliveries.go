@@ -26,9 +26,11 @@ type sharedPartition struct {
 }
 
 type sharedRecord struct {
-	latest    *delivery
-	finished  bool      // a member that got it has tried to accept or reject it
-	confirmed *delivery // the one for which that was confirmed; may be nil
+	latest      *delivery
+	finished    bool      // a member that got it has tried to accept or reject it
+	confirmed   *delivery // the first one for which that was confirmed; may be nil
+	confirmedAt time.Time
+	acceptedBy  *member // the one whose acceptance was confirmed; may be nil
 }
 
 // delivery is one record that one member has acquired.
@@ -43,9 +45,8 @@ type delivery struct {
 	verdict   int8
 
 	// The mutex of the deliveries guards these.
-	shared      *sharedPartition
-	dropped     bool // the member has acknowledged it, or has ended its session
-	confirmedAt time.Time
+	shared  *sharedPartition
+	dropped bool // the member has acknowledged it, or has ended its session
 }
 
 // isLocked reports whether the lock cannot have expired yet. The broker's clock counts whole milliseconds.
@@ -97,7 +98,7 @@ func (all *deliveries) add(d *delivery) {
 	if held && before.isUndisturbed(before.requested) && d.isUndisturbed(d.requested) {
 		w.violate("two holders: %v gets %v while %v has its lock", d.member, d, before.member)
 	}
-	if r.confirmed != nil && r.confirmed.confirmedAt.Before(d.requested) && d.isUndisturbed(d.requested) {
+	if r.confirmed != nil && r.confirmedAt.Before(d.requested) && d.isUndisturbed(d.requested) {
 		w.violate("a finished record is delivered again: %v gets %v, which %v has finished", d.member, d, r.confirmed.member)
 	}
 	r.latest = d
@@ -143,11 +144,18 @@ func (all *deliveries) acknowledged(records []*delivery, err error) {
 		if d.verdict == releaseRecord || d.shared != all.partitions[d.partition] {
 			continue
 		}
-		if r.confirmed != nil && r.confirmed.member != d.member {
-			w.violate("two holders: both %v and %v are told that they have finished %v", r.confirmed.member, d.member, d)
+		if r.confirmed == nil {
+			r.confirmed = d
+			r.confirmedAt = time.Now()
 		}
-		d.confirmedAt = time.Now()
-		r.confirmed = d
+		// A late rejection of a finished record succeeds, as in Kafka. It claims no work.
+		if d.verdict != acceptRecord {
+			continue
+		}
+		if r.acceptedBy != nil && r.acceptedBy != d.member {
+			w.violate("two holders: both %v and %v are told that they have accepted %v", r.acceptedBy, d.member, d)
+		}
+		r.acceptedBy = d.member
 	}
 }
 
@@ -183,18 +191,16 @@ func (all *deliveries) topicGrows(before, added []task) {
 	}
 }
 
-// checkFinished returns an error unless members have finished each record that the group must get, up to an offset.
-func (all *deliveries) checkFinished(g *group, partition task, end int64) error {
+// checkFinished returns an error if the group must get the record at an offset, and no member has finished it.
+func (all *deliveries) checkFinished(g *group, partition task, offset int64) error {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	p := all.partition(partition)
 	if g.startsLate && !p.isPinned && len(p.records) == 0 {
 		return fmt.Errorf("group %s gets nothing of %v", g.id, partition)
 	}
-	for offset := p.start; offset < end; offset++ {
-		if r := p.records[offset]; r == nil || !r.finished {
-			return fmt.Errorf("group %s has not finished offset %d of %v, and does not get it", g.id, offset, partition)
-		}
+	if r := p.records[offset]; offset >= p.start && (r == nil || !r.finished) {
+		return fmt.Errorf("group %s has not finished offset %d of %v, and does not get it", g.id, offset, partition)
 	}
 	return nil
 }
@@ -209,7 +215,10 @@ func (w *groupWorld) checkDeliveries() {
 			continue
 		}
 		for _, partition := range w.subscribedTasks(g.members...) {
-			w.await("a record is skipped", func() error { return g.deliveries.checkFinished(g, partition, ends[partition]) })
+			// Each record has its own time limit, because members need long for all of a topic after a reset.
+			for offset := range ends[partition] {
+				w.await("a record is skipped", func() error { return g.deliveries.checkFinished(g, partition, offset) })
+			}
 			w.await("a share partition makes no progress", func() error { return w.checkStoredStart(g, partition, ends[partition]) })
 		}
 	}

@@ -49,9 +49,10 @@ type groupWorld struct {
 	memberCount int
 	admin       *groupClient // the operator's
 
-	impaired *machine // the one that is down, cut off or stalled; nil: none
-	moving   []string // the topics with reassignments that may not have ended
-	settled  bool     // nothing was done to the cluster since it was last seen in full service
+	impaired *machine  // the one that is down, cut off or stalled; nil: none
+	moving   []string  // the topics with reassignments that may not have ended
+	calmAt   time.Time // from then on no connection waits for a server that was silent
+	settled  bool      // nothing was done to the cluster since it was last seen in full service
 
 	topics       topicRegistry
 	disturbances disturbances
