@@ -267,6 +267,7 @@ func TestOldKnowledgeEndsNoWarmup(t *testing.T) {
 	a.setTopic("log", 0)
 	a.setTopic("log", 2)
 	a.setChangelog("log", 0, 5000)
+	a.beat(b)
 	a.token++
 	a.decide(Event{Finished: &late})
 	a.run(4)
