@@ -104,10 +104,11 @@ func (w *groupWorld) groupSettings() map[string]string {
 	replicas := strconv.Itoa(len(w.brokers()))
 	minISR := strconv.Itoa(w.minISR())
 	settings := map[string]string{
-		"log.retention.ms":           "-1",
-		"message.max.bytes":          strconv.Itoa(messageBytes),
-		"default.replication.factor": replicas,
-		"min.insync.replicas":        minISR,
+		"auto.leader.rebalance.enable": "false", // leaders change only when the operator has disturbed them
+		"log.retention.ms":             "-1",
+		"message.max.bytes":            strconv.Itoa(messageBytes),
+		"default.replication.factor":   replicas,
+		"min.insync.replicas":          minISR,
 
 		"offsets.topic.num.partitions":                     "2",
 		"offsets.topic.replication.factor":                 replicas,
@@ -122,6 +123,9 @@ func (w *groupWorld) groupSettings() map[string]string {
 		"group.share.min.record.lock.duration.ms":  ms(recordLock),
 		"group.share.record.lock.duration.ms":      ms(recordLock),
 		"group.share.max.delivery.count.limit":     strconv.Itoa(deliveryLimit),
+	}
+	if w.settings["log.roll.ms"] != "" {
+		settings["log.roll.ms"] = "3000" // a fetch reads one segment, so with smaller ones the members fall behind the producer
 	}
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		settings["group."+kind+".min.session.timeout.ms"] = ms(memberSession)
