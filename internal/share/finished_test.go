@@ -41,17 +41,16 @@ func TestOwnFinishedRecordInAnAcknowledgement(t *testing.T) {
 	}
 }
 
-// TestRecordThatAnotherHasFinished checks that the consumer's other records are acknowledged, but that only one acceptance of the
-// finished record is confirmed.
+// TestRecordThatAnotherHasFinished checks that such a record fails an acknowledgement only while the other consumer holds it, or if the
+// acknowledgement has nothing else.
 func TestRecordThatAnotherHasFinished(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset int64
 		kind   int8
-		want   error
 	}{
-		"accepted before the start": {0, flight.Accept, kerr.InvalidRecordState},
-		"accepted in the middle":    {2, flight.Accept, kerr.InvalidRecordState},
-		"rejected":                  {0, flight.Reject, nil},
+		"accepted before the start": {0, flight.Accept},
+		"accepted in the middle":    {2, flight.Accept},
+		"rejected":                  {0, flight.Reject},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRecordsHeld(t, func(f *fixture, a *consumer) {
@@ -61,9 +60,23 @@ func TestRecordThatAnotherHasFinished(t *testing.T) {
 				a.wantAnswer(c.kind, 0, 3, kerr.InvalidRecordState)
 				wantEqual(f, "the records that a refusal has left", len(b.fetch(time.Second)), 0)
 				b.wantAnswer(flight.Accept, c.offset, c.offset, nil)
-				a.wantAnswer(c.kind, 0, 3, c.want)
+				a.wantAnswer(c.kind, c.offset, c.offset, kerr.InvalidRecordState)
+				a.wantAnswer(flight.Renew, 0, 3, nil)
+				a.wantAnswer(c.kind, 0, 3, nil)
 				f.wantStored("start 4")
 			})
 		})
 	}
+}
+
+// TestRecordFinishedUnderAnEarlierLeader checks that it does not matter whether the leader knows who has finished a record.
+func TestRecordFinishedUnderAnEarlierLeader(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		a.wantAnswer(flight.Accept, 0, 0, nil)
+		a.wantAnswer(flight.Accept, 2, 2, nil)
+		f.failOver()
+		a.wantFetch("1-1#1 3-3#1")
+		a.wantAnswer(flight.Accept, 0, 3, nil)
+		f.wantStored("start 4")
+	})
 }

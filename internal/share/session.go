@@ -102,7 +102,7 @@ func (s *Session) Update(add, forget []TopicPartition) {
 
 // Receipt stands for acknowledgements that are applied, but perhaps not stored yet.
 type Receipt struct {
-	Err   error      // the answer to the consumer, once all is stored
+	Err   error      // why they are refused
 	p     *partition // nil if nothing was applied
 	round int64
 }
@@ -118,13 +118,13 @@ func (s *Session) Acknowledge(tp TopicPartition, acks []flight.Ack) Receipt {
 		Text: "The records were acquired from an earlier leader, or before the group's offsets were changed.",
 	}}
 	p.change(func(w *flight.Window) bool {
-		applied, err := w.Acknowledge(s.member, acks, s.m.clock.MonotonicMs())
-		r.Err = err
-		if applied {
-			r.p = p
-			r.round = p.begun + 1
+		r.Err = w.Acknowledge(s.member, acks, s.m.clock.MonotonicMs())
+		if r.Err != nil {
+			return false
 		}
-		return applied
+		r.p = p
+		r.round = p.begun + 1
+		return true
 	})
 	return r
 }

@@ -36,6 +36,7 @@ type reader struct {
 	leaders     [partitions]int32
 	epoch       int32
 	owned       []int32
+	finished    [partitions][]int64 // none, or an offset whose acceptance was confirmed
 }
 
 // live returns when the member is killed.
@@ -226,11 +227,19 @@ func (r *reader) share(p int32) {
 	}
 }
 
-// acknowledge rejects some records, releases some once, and accepts the others.
+// acknowledge rejects some records, releases some once, and accepts the others. It also repeats an earlier acceptance, which must not
+// make the others fail, and must not succeed without them. The records of one fetch lose their locks together, so a success proves
+// that the member held them all.
 func (r *reader) acknowledge(id int32, got *kmsg.ShareFetchResponseTopicPartition) {
 	const accept, release, reject = 1, 2, 3
 	var accepted []place
 	p := kmsg.ShareAcknowledgeRequestTopicPartition{Partition: got.Partition}
+	for _, offset := range r.finished[got.Partition] {
+		if offset < got.AcquiredRecords[0].FirstOffset {
+			again := kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{FirstOffset: offset, LastOffset: offset, AcknowledgeTypes: []int8{accept}}
+			p.AcknowledgementBatches = append(p.AcknowledgementBatches, again)
+		}
+	}
 	for _, a := range got.AcquiredRecords {
 		batch := kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{FirstOffset: a.FirstOffset, LastOffset: a.LastOffset}
 		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
@@ -256,6 +265,9 @@ func (r *reader) acknowledge(id int32, got *kmsg.ShareFetchResponseTopicPartitio
 		return
 	case resp.Topics[0].Partitions[0].ErrorCode == 0:
 		confirmed = 1
+	}
+	if confirmed == 1 && len(accepted) > 0 {
+		r.finished[got.Partition] = []int64{accepted[0].offset}
 	}
 	r.locked(func() {
 		r.commits[r.group] += confirmed

@@ -21,20 +21,16 @@ type Ack struct {
 	Types       []int8
 }
 
-// Acknowledge applies valid acknowledgements to the records that owner holds, and reports whether it has done so. Records that are
-// finished already do not keep it from that. Any other record that owner does not hold does, and then nothing changes.
-//
-// It returns an error although it has applied them if a finished record is accepted or renewed that may have gone to another consumer.
-func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) (applied bool, err error) {
+// Acknowledge applies valid acknowledgements to the records that owner holds. It passes over records that are finished, whoever has
+// finished them: a consumer gets one answer for the whole partition, so an error would tell it that its own records have failed too.
+// After an error nothing has changed.
+func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) error {
 	if err := w.check(owner, acks); err != nil {
-		return false, err
+		return err
 	}
 	var runs []run
 	var bounds []int64
 	for r := range runsOf(acks) {
-		if w.claimsTooMuch(owner, r) {
-			err = errFinishedByAnother
-		}
 		if r.last >= w.start {
 			runs = append(runs, r)
 			bounds = append(bounds, r.first, r.last+1)
@@ -49,7 +45,7 @@ func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) (applied boo
 		}
 	}
 	w.tidy()
-	return true, err
+	return nil
 }
 
 // run is a range of records with the same type of acknowledgement.

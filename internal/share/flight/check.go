@@ -30,11 +30,7 @@ func Valid(acks []Ack, highest int8) bool {
 	return true
 }
 
-var (
-	errNotAcquired       = Refusal{kerr.InvalidRecordState, "The batch cannot be acknowledged. The batch is not in the acquired state."}
-	errFinishedByAnother = Refusal{kerr.InvalidRecordState,
-		"Some records were finished already, and may have been delivered to another member. The other records are acknowledged."}
-)
+var errNotAcquired = Refusal{kerr.InvalidRecordState, "The batch cannot be acknowledged. The batch is not in the acquired state."}
 
 // check returns an error unless owner holds at least one of the records, and all others are finished.
 func (w *Window) check(owner string, acks []Ack) error {
@@ -54,11 +50,11 @@ func (w *Window) check(owner string, acks []Ack) error {
 		case !w.Renew && slices.Contains(a.Types, Renew):
 			return Refusal{kerr.InvalidRecordState, "Renewing acquisition locks is not enabled for the group."}
 		}
-		for _, s := range overlapping(w.spans, a.First, a.Last) {
+		for _, s := range w.overlapping(a.First, a.Last) {
 			switch {
 			case s.state == sharestate.Available:
 				return errNotAcquired
-			case s.state != sharestate.Acquired:
+			case s.state != sharestate.Acquired: // finished
 			case s.owner != owner:
 				return Refusal{kerr.InvalidRecordState, "Member is not the owner of batch record"}
 			default:
@@ -70,20 +66,4 @@ func (w *Window) check(owner string, acks []Ack) error {
 		return errNotAcquired
 	}
 	return nil
-}
-
-// claimsTooMuch reports whether owner accepts or renews a record that another consumer may have got after it. That must not be
-// confirmed: both would take the record for theirs. Apache Kafka confirms it if the record lies before the start.
-func (w *Window) claimsTooMuch(owner string, r run) bool {
-	if r.kind != Accept && r.kind != Renew {
-		return false
-	}
-	knownFrom := w.start
-	if len(w.history) > 0 {
-		knownFrom = w.history[0].first
-	}
-	isForeign := func(s span) bool { return !s.wasLastWith(owner) }
-	return r.first < knownFrom ||
-		slices.ContainsFunc(overlapping(w.history, r.first, r.last), isForeign) ||
-		slices.ContainsFunc(overlapping(w.spans, r.first, r.last), isForeign)
 }

@@ -22,38 +22,13 @@ func TestBatchIsAcquiredUpToALimit(t *testing.T) {
 	if want := []Range{{0, limit - 1, 1}}; !slices.Equal(got, want) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
-	if _, err := w.Acknowledge("a", []Ack{{0, limit - 1, []int8{Accept}}}, 0); err != nil {
+	if err := w.Acknowledge("a", []Ack{{0, limit - 1, []int8{Accept}}}, 0); err != nil {
 		t.Fatal(err)
 	}
 	g := Grant{Owner: "a", Wanted: 1}
 	w.Acquire(&g, 0, records-1)
 	if want := []Range{{limit, records - 1, 1}}; !slices.Equal(g.Ranges, want) {
 		t.Errorf("then got %v, want %v", g.Ranges, want)
-	}
-}
-
-// TestHistoryIsBounded checks that the window forgets who had old records, and then confirms no acceptance of them.
-func TestHistoryIsBounded(t *testing.T) {
-	const records = 10 * historyLength
-	w, _ := windowWithBatch(0)
-	for offset := range int64(records) {
-		owner := fmt.Sprint(offset % 2)
-		w.Acquire(&Grant{Owner: owner, Wanted: 1}, offset, offset)
-		if _, err := w.Acknowledge(owner, []Ack{{offset, offset, []int8{Accept}}}, 0); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(w.history) > 2*historyLength {
-		t.Errorf("the history has %d entries, want at most %d", len(w.history), 2*historyLength)
-	}
-	next := int64(records)
-	for old, want := range map[int64]error{0: errFinishedByAnother, records - historyLength: nil} {
-		w.Acquire(&Grant{Owner: "0", Wanted: 1}, next, next)
-		applied, err := w.Acknowledge("0", []Ack{{old, old, []int8{Accept}}, {next, next, []int8{Accept}}}, 0)
-		if !applied || err != want {
-			t.Errorf("with offset %d: got applied %t and the error %v, want it applied with the error %v", old, applied, err, want)
-		}
-		next++
 	}
 }
 
@@ -65,7 +40,7 @@ func BenchmarkMixedAcknowledgements(b *testing.B) {
 			for b.Loop() {
 				w, _ := windowWithBatch(records)
 				for _, first := range []int64{records / 2, 0} {
-					if _, err := w.Acknowledge("a", []Ack{{first, first + records/2 - 1, types}}, 0); err != nil {
+					if err := w.Acknowledge("a", []Ack{{first, first + records/2 - 1, types}}, 0); err != nil {
 						b.Fatal(err)
 					}
 				}

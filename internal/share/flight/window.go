@@ -35,7 +35,6 @@ type Window struct {
 	start, end int64
 	spans      []span // without holes
 	changed    bool   // since the last call of Changes
-	history    []span // the last records before start, without holes; it says only who had them last
 }
 
 // span is a range of offsets in the same condition.
@@ -51,17 +50,12 @@ type condition struct {
 	rejected   bool // why it is Archiving; not stored
 
 	// The lock is not stored. A new leader delivers the records again.
-	owner   string // who holds the records, or held them last; empty if that is not known
+	owner   string
 	untilMs int64
 }
 
 func (c condition) isDone() bool {
 	return c.state == sharestate.Acknowledged || c.state == sharestate.Archived
-}
-
-// wasLastWith reports whether the records are known to have gone to nobody after owner.
-func (c condition) wasLastWith(owner string) bool {
-	return c.deliveries == 0 || c.owner == owner
 }
 
 // New returns the window of a stored state.
@@ -100,11 +94,10 @@ func (w *Window) within(first, last int64) iter.Seq[*span] {
 	}
 }
 
-// overlapping returns the spans of a sorted list that have offsets from first to last.
-func overlapping(spans []span, first, last int64) []span {
-	from := sort.Search(len(spans), func(i int) bool { return spans[i].last >= first })
-	to := sort.Search(len(spans), func(i int) bool { return spans[i].first > last })
-	return spans[from:to]
+// overlapping returns the spans that have offsets from first to last. It cuts none.
+func (w *Window) overlapping(first, last int64) []span {
+	to := sort.Search(len(w.spans), func(i int) bool { return w.spans[i].first > last })
+	return w.spans[w.find(first):to]
 }
 
 // find returns the index of the span with an offset, or the number of spans.
@@ -150,7 +143,6 @@ func (w *Window) tidy() {
 		switch n := len(kept); {
 		case n == 0 && s.isDone():
 			w.start = s.last + 1
-			w.remember(s)
 		case n > 0 && kept[n-1].condition == s.condition:
 			kept[n-1].last = s.last
 		default:
@@ -163,25 +155,9 @@ func (w *Window) tidy() {
 	w.spans = kept
 }
 
-// historyLength is how many changes of the consumer a window remembers at least.
-const historyLength = 64
-
-// remember adds records that the start has passed to the history.
-func (w *Window) remember(s span) {
-	s.condition = condition{state: sharestate.Archived, deliveries: min(s.deliveries, 1), owner: s.owner}
-	if n := len(w.history); n > 0 && w.history[n-1].condition == s.condition {
-		w.history[n-1].last = s.last
-		return
-	}
-	if len(w.history) == 2*historyLength {
-		w.history = slices.Delete(w.history, 0, historyLength)
-	}
-	w.history = append(w.history, s)
-}
-
 // set gives a span a state that must be stored.
 func (w *Window) set(s *span, state int8) {
-	s.condition = condition{state: state, deliveries: s.deliveries, owner: s.owner, unsaved: true}
+	s.condition = condition{state: state, deliveries: s.deliveries, unsaved: true}
 	w.changed = true
 }
 

@@ -21,7 +21,6 @@ type model struct {
 
 type entry struct {
 	owner      string
-	lastOwner  string // as far as this leader knows
 	untilMs    int64
 	deliveries int16
 	accepted   bool
@@ -43,7 +42,7 @@ func (m *model) fetch(t *rapid.T, g Grant) []Range {
 			if wanted--; e.owner != "" || e.accepted || e.dead || r.Deliveries != e.deliveries+1 || g.Exact && wanted < 0 || o >= m.w.start+m.w.MaxLocks+batchSize {
 				t.Fatalf("%+v delivers offset %d, which is %+v", g, o, *e)
 			}
-			*e = entry{owner: g.Owner, lastOwner: g.Owner, untilMs: m.now + m.w.LockMs, deliveries: r.Deliveries}
+			*e = entry{owner: g.Owner, untilMs: m.now + m.w.LockMs, deliveries: r.Deliveries}
 		}
 	}
 	return g.Ranges
@@ -53,15 +52,10 @@ func (m *model) acknowledge(t *rapid.T, owner string, a Ack) {
 	records := m.records[a.First : a.Last+1]
 	holdsAny := slices.ContainsFunc(records, func(e entry) bool { return e.owner == owner })
 	lacksAny := slices.ContainsFunc(records, func(e entry) bool { return e.owner != owner && !e.accepted && !e.dead })
-	mayConfirm := holdsAny && !lacksAny
-	for i, e := range records {
-		if kind := a.Types[i%len(a.Types)]; e.lastOwner != owner && (kind == Accept || kind == Renew) {
-			mayConfirm = false
-		}
-	}
-	applied, err := m.w.Acknowledge(owner, []Ack{a}, m.now)
-	if applied != (holdsAny && !lacksAny) || (err == nil) != mayConfirm {
-		t.Fatalf("%s acknowledges %+v with %v: applied %t, %v", owner, records, a.Types, applied, err)
+	err := m.w.Acknowledge(owner, []Ack{a}, m.now)
+	applied := err == nil
+	if applied != (holdsAny && !lacksAny) {
+		t.Fatalf("%s acknowledges %+v with %v: %v", owner, records, a.Types, err)
 	}
 	for i := 0; applied && i < len(records); i++ {
 		if records[i].owner != owner {
@@ -103,9 +97,6 @@ func (m *model) failover(*rapid.T) {
 	m.w = New(start, m.stored)
 	m.w.Rules = rules
 	m.each(func(e *entry) { e.owner, e.deliveries = "", e.deliveries-1 })
-	for i := range m.records {
-		m.records[i].lastOwner = ""
-	}
 }
 
 // TestAtRandom: no record is delivered while it is held or done, and each is accepted or becomes one dead letter.
@@ -155,7 +146,7 @@ func TestDeletedRecordsAreSkippedUnlessHeld(t *testing.T) {
 	w.Rules = Rules{LockMs: 1, MaxLocks: 10, MaxDeliveries: 5}
 	w.Acquire(&Grant{Owner: "a", Wanted: 1}, 0, 0)
 	w.Skip(0, 1<<40)
-	if _, err := w.Acknowledge("a", []Ack{{0, 0, []int8{Accept}}}, 0); err != nil {
+	if err := w.Acknowledge("a", []Ack{{0, 0, []int8{Accept}}}, 0); err != nil {
 		t.Fatal(err)
 	}
 	if next, ok := w.Next(); next != 1<<40+1 || !ok {

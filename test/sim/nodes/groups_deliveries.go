@@ -30,7 +30,7 @@ type sharedRecord struct {
 	finished    bool      // a member that got it has tried to accept or reject it
 	confirmed   *delivery // the first one for which that was confirmed; may be nil
 	confirmedAt time.Time
-	acceptedBy  *member // the one whose acceptance was confirmed; may be nil
+	finishedBy  *member // the one that is known to have held it until it was finished; may be nil
 }
 
 // delivery is one record that one member has acquired.
@@ -39,7 +39,6 @@ type delivery struct {
 	broker    string
 	partition task
 	offset    int64
-	count     int16
 	requested time.Time // the lock began after this
 	due       time.Time // when the member has done its work
 	verdict   int8
@@ -47,6 +46,7 @@ type delivery struct {
 	// The mutex of the deliveries guards these.
 	shared  *sharedPartition
 	dropped bool // the member has acknowledged it, or has ended its session
+	isLate  bool // the record was known to be finished when the member acknowledged it
 }
 
 // isLocked reports whether the lock cannot have expired yet. The broker's clock counts whole milliseconds.
@@ -58,6 +58,9 @@ func (d *delivery) isUndisturbed(since time.Time) bool {
 	t, exists := w.topics.withID(d.partition.topicID)
 	return exists && !w.disturbances.since(since, d.broker, t.name)
 }
+
+// keepsLock reports whether only the member itself can have ended the lock.
+func (d *delivery) keepsLock() bool { return d.isLocked() && d.isUndisturbed(d.requested) }
 
 func (d *delivery) isSameRecord(other *delivery) bool {
 	return d.partition == other.partition && d.offset == other.offset
@@ -94,8 +97,7 @@ func (all *deliveries) add(d *delivery) {
 		return
 	}
 	before := r.latest
-	held := !before.dropped && before.isLocked() && d.isLocked()
-	if held && before.isUndisturbed(before.requested) && d.isUndisturbed(d.requested) {
+	if !before.dropped && before.keepsLock() && d.keepsLock() {
 		w.violate("two holders: %v gets %v while %v has its lock", d.member, d, before.member)
 	}
 	if r.confirmed != nil && r.confirmedAt.Before(d.requested) && d.isUndisturbed(d.requested) {
@@ -117,45 +119,64 @@ func (all *deliveries) acknowledging(records []*delivery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, d := range records {
+		r := d.shared.records[d.offset]
 		d.dropped = true
+		d.isLate = r.confirmed != nil
 		if d.verdict != releaseRecord {
-			d.shared.records[d.offset].finished = true
+			r.finished = true
 		}
 	}
 }
 
-// acknowledged checks the answer to the acknowledgements of one partition.
+// acknowledged checks the answer to the acknowledgements of one partition. They must succeed if the member holds at least one of the
+// records and all others are finished, whoever has finished them. Otherwise they must fail.
 func (all *deliveries) acknowledged(records []*delivery, err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	first := records[0]
 	w := first.member.world
-	mayBeLost := func(d *delivery) bool {
-		return !d.isLocked() || !d.isUndisturbed(d.requested) || d.shared != all.partitions[d.partition]
-	}
-	if errors.Is(err, kerr.InvalidRecordState) && !slices.ContainsFunc(records, mayBeLost) {
-		w.violate("a lock is lost: %v cannot acknowledge %v: %v", first.member, first, err)
-	}
-	if err != nil {
-		return
+	isBeforeReset := func(d *delivery) bool { return d.shared != all.partitions[d.partition] }
+	if !slices.ContainsFunc(records, isBeforeReset) {
+		open := slices.DeleteFunc(slices.Clone(records), func(d *delivery) bool { return d.isLate })
+		mayBeLost := func(d *delivery) bool { return !d.keepsLock() }
+		if errors.Is(err, kerr.InvalidRecordState) && len(open) > 0 && !slices.ContainsFunc(open, mayBeLost) {
+			w.violate("a lock is lost: %v cannot acknowledge %v: %v", first.member, open[0], err)
+		}
+		if err == nil {
+			checkConfirmed(first, open)
+		}
 	}
 	for _, d := range records {
 		r := d.shared.records[d.offset]
-		if d.verdict == releaseRecord || d.shared != all.partitions[d.partition] {
-			continue
-		}
-		if r.confirmed == nil {
+		if err == nil && d.verdict != releaseRecord && r.confirmed == nil {
 			r.confirmed = d
 			r.confirmedAt = time.Now()
 		}
-		// A late rejection of a finished record succeeds, as in Kafka. It claims no work.
-		if d.verdict != acceptRecord {
+	}
+}
+
+// checkConfirmed checks an acknowledgement that has succeeded. open has those of its records that were not known to be finished.
+func checkConfirmed(first *delivery, open []*delivery) {
+	m := first.member
+	if len(open) == 0 {
+		m.world.violate("two holders: %v is told that it has acknowledged %v, but all its records were finished", m, first)
+	}
+	for _, d := range open {
+		if d.verdict == releaseRecord { // another member may have got it since
 			continue
 		}
-		if r.acceptedBy != nil && r.acceptedBy != d.member {
-			w.violate("two holders: both %v and %v are told that they have accepted %v", r.acceptedBy, d.member, d)
+		r := d.shared.records[d.offset]
+		if other := r.latest; other.member != m && !other.dropped && other.keepsLock() {
+			m.world.violate("two holders: %v is told that it has finished %v while %v has its lock", m, d, other.member)
 		}
-		r.acceptedBy = d.member
+		// Among several records, the answer does not say which ones the member still held.
+		if len(open) > 1 {
+			continue
+		}
+		if r.finishedBy != nil && r.finishedBy != m {
+			m.world.violate("two holders: both %v and %v have held %v until they finished it", r.finishedBy, m, d)
+		}
+		r.finishedBy = m
 	}
 }
 

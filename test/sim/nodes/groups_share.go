@@ -42,7 +42,7 @@ type shareSession struct {
 	epoch      int32
 	partitions []task
 	held       []*delivery
-	accepted   *delivery // a record that nobody else has ever had, and whose acceptance was confirmed; may be nil
+	accepted   *delivery // a record whose acceptance was confirmed; may be nil
 }
 
 func (m *shareMember) step() time.Duration {
@@ -196,7 +196,6 @@ func (m *shareMember) receive(s *shareSession, partition task, p *kmsg.ShareFetc
 				m.world.violate("a record is skipped: %v acquires offset %d of %v, but does not get it", m, offset, partition)
 			}
 			d := &delivery{member: m.member, broker: s.broker, partition: partition, offset: offset, requested: sent}
-			d.count = r.DeliveryCount
 			d.due = time.Now().Add(work)
 			d.verdict = m.drawVerdict()
 			m.group.deliveries.add(d)
@@ -303,7 +302,7 @@ func (m *shareMember) acknowledged(s *shareSession, records []*delivery, err err
 		m.logf("cannot acknowledge records of %v: %v", records[0].partition, err)
 	}
 	m.group.deliveries.acknowledged(records, err)
-	if last := records[len(records)-1]; err == nil && last.verdict == acceptRecord && last.count == 1 {
+	if last := records[len(records)-1]; err == nil && last.verdict == acceptRecord {
 		s.accepted = last
 	}
 }
