@@ -15,6 +15,8 @@ const (
 	// maxRefusals is how often a letter is refused before its record is given up. The tries leave time for a change of the metadata
 	// that is on its way.
 	maxRefusals = 5
+	// aclPatience is how long a partition waits for a missing ACL. That is an operator's slip, which can be mended.
+	aclPatience = 20 * time.Second
 	// archiveInterval is how often a long delivery archives the records that have their letters. Archiving walks the window, so it
 	// must not follow each batch: a small max.message.bytes makes as many batches as letters.
 	archiveInterval = time.Second
@@ -62,16 +64,22 @@ func (d *delivery) run() {
 			pause = firstPause
 			refusals = 0
 		}
-		if errors.Is(err, errRefused) {
+		pause = min(2*pause, 10*time.Second)
+		givesUp := errors.Is(err, errNoQueue)
+		switch {
+		case lacksACL(err):
+			pause = min(pause, time.Second)
+			givesUp = !d.p.waitsForACL(err)
+		case errors.Is(err, errRefused):
 			refusals++
+			givesUp = refusals == maxRefusals
 		}
-		if errors.Is(err, errNoQueue) || refusals == maxRefusals {
+		if givesUp {
 			d.logGivenUp(d.dead, err)
 			d.next = d.end()
 			d.archive()
 			return
 		}
-		pause = min(2*pause, 10*time.Second)
 		if pause > time.Second && d.p.mayLog("dead letters wait") {
 			d.p.logger().Warn("cannot write to the dead-letter queue; trying again. The partition stops when its window is full. "+
 				"To go on without letters, delete errors.deadletterqueue.topic.name of the group",
@@ -79,6 +87,19 @@ func (d *delivery) run() {
 		}
 		sleep(d.p.ctx, pause)
 	}
+}
+
+// waitsForACL notes a refusal for a missing ACL, and reports whether to try again. The time counts from the first refusal since the
+// partition has written a letter: if each letter had a time of its own, the partition would hardly move.
+func (p *partition) waitsForACL(refusal error) bool {
+	if p.deniedSince.IsZero() {
+		p.deniedSince = time.Now()
+		if p.mayLog("dead letters wait") {
+			p.logger().Warn("cannot write to the dead-letter queue; waiting for an ACL. After that, records are given up without a letter",
+				"queue", p.settings().DeadLetterTopic, "wait", aclPatience.String(), "error", refusal.Error())
+		}
+	}
+	return time.Since(p.deniedSince) < aclPatience
 }
 
 // try writes letters until all are written or something fails. Each try takes the settings as they are by then, and keeps no record

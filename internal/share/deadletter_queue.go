@@ -127,6 +127,11 @@ func isFinalAnswer(err error) bool {
 	return !answer.Retriable
 }
 
+// lacksACL reports whether the broker may not write to the queue, or may not create it.
+func lacksACL(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+}
+
 // isTooLarge reports whether a leader, here or on another broker, has refused a batch for its size.
 func isTooLarge(err error) bool {
 	return errors.Is(err, log.ErrTooLarge) || errors.Is(err, log.ErrTooLargeForSegment) ||

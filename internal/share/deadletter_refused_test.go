@@ -81,7 +81,6 @@ func TestImpossibleLettersAreGivenUp(t *testing.T) {
 		"create the topic dlq.g":     (*fixture).deleteQueue,
 		"raise its max.message.byte": func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "100") },
 		"does not take a letter":     func(f *fixture) { f.refuseLetters(kerr.MessageTooLarge) },
-		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
 		"type=LogAppendTime":         func(f *fixture) { f.refuseLetters(kerr.InvalidTimestamp) },
 		"INVALID_RECORD":             func(f *fixture) { f.refuseLetters(kerr.InvalidRecord) },
 		"CORRUPT_MESSAGE":            func(f *fixture) { f.refuseLetters(kerr.CorruptMessage) },
@@ -105,6 +104,52 @@ func TestImpossibleLettersAreGivenUp(t *testing.T) {
 				f.wantStored("start 4")
 				f.wantLogged(logged, "offsets=0,2-3", reason)
 			})
+		})
+	}
+}
+
+// TestLettersWaitForAnACL checks that an operator has time to add an ACL, and has it again if the ACL is lost later.
+func TestLettersWaitForAnACL(t *testing.T) {
+	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+		var refusal atomic.Pointer[kerr.Error]
+		f.answerLetters(func(record.Batch) *kerr.Error { return refusal.Load() })
+		for offset := range int64(2) {
+			refusal.Store(kerr.TopicAuthorizationFailed)
+			a.wantAnswer(flight.Reject, offset, offset, nil)
+			time.Sleep(18 * time.Second)
+			f.wantStored(fmt.Sprintf("start %d, %d-%d#1 archiving", offset, offset, offset))
+			refusal.Store(nil)
+			time.Sleep(time.Second)
+			f.wantStored(fmt.Sprint("start ", offset+1))
+			a.wantAnswer(flight.Renew, offset+1, 3, nil)
+		}
+		wantEqual(f, "the warnings", strings.Count(logged.String(), "waiting for an ACL"), 2)
+		wantEqual(f, "whether a record was given up", strings.Contains(logged.String(), "level=ERROR"), false)
+	})
+}
+
+// TestPartitionWaitsOnceForAnACL checks that the wait has an end, and that later letters do not stop the partition again.
+func TestPartitionWaitsOnceForAnACL(t *testing.T) {
+	for reason, deny := range map[string]func(f *fixture){
+		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
+		"create the topic with": func(f *fixture) {
+			f.deleteQueue()
+			f.set(func(s *Settings) { s.DeadLetterCreate = true })
+			f.manager.o.Create = func(context.Context, string, map[string]string) error { return kerr.ClusterAuthorizationFailed }
+		},
+	} {
+		withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+			deny(f)
+			a.wantAnswer(flight.Reject, 0, 0, nil)
+			time.Sleep(19 * time.Second)
+			a.wantAnswer(flight.Reject, 1, 1, nil)
+			f.wantStored("start 0, 0-1#1 archiving")
+			time.Sleep(2 * time.Second)
+			f.wantStored("start 2")
+			a.wantAnswer(flight.Reject, 2, 3, nil)
+			f.wantStored("start 4")
+			f.wantLogged(logged, "offsets=0 ", "offsets=1 ", "offsets=2-3 ", reason)
+			wantEqual(f, "the warnings", strings.Count(logged.String(), "waiting for an ACL"), 1)
 		})
 	}
 }

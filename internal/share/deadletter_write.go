@@ -93,6 +93,7 @@ func (w *letterWriter) write(letters []letter) error {
 	err := p.m.produce(p.ctx, w.q.topic, w.q.partition, w.builder.Build())
 	switch {
 	case err == nil:
+		p.deniedSince = time.Time{}
 		w.d.finish(letters[len(letters)-1].offset)
 		return nil
 	case !isTooLarge(err):

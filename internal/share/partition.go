@@ -24,6 +24,8 @@ type partition struct {
 	work    waker
 	stored  storedState // only for the goroutine
 
+	deniedSince time.Time // see waitsForACL; only for the one delivery of dead letters that runs
+
 	mu           sync.Mutex
 	leaderEpoch  int32          // that the coordinator knows; only the goroutine changes it
 	window       *flight.Window // nil until it is loaded
