@@ -18,7 +18,8 @@ func (n *Node) settingsPublishers() []metadata.Publisher {
 }
 
 // openReplicas subscribes the parts to the metadata. The order matters: a partition is opened with the configuration
-// of the same metadata image, and the coordinators are told about partitions that exist.
+// of the same metadata image, and the coordinators are told about partitions that exist. The group coordinator knows all topics
+// of an image before it leads a partition in it, or it would take their offsets for those of deleted topics.
 //
 // Retention and compaction begin here, so the broker must have caught up with its own registration. An older image, such as the
 // node's own copy of the metadata log, may lack a setting that keeps records.

@@ -10,6 +10,9 @@ import (
 // The offsets of a deleted topic are deleted, because a later topic with the same name is a different one. With many groups that
 // takes several decisions, and meanwhile the name may be in use again. So the machine remembers the log position at which it heard
 // of the deletion. Offsets up to that position belong to the old topic: they are not returned, and get a tombstone. Later ones stay.
+//
+// Some offsets miss that: the shard was loading, lost its leadership during the round, or got the commit after the deletion. They are
+// recognized by the id of their topic, see isOutdated.
 
 // topicsDeleted begins to delete the offsets of deleted topics.
 func (m *Machine) topicsDeleted(topics []string) {
@@ -61,6 +64,24 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
 	position, deleted := m.deletedTopics[topic]
 	return deleted && o.position <= position
+}
+
+// isOutdated reports whether an offset must not be returned, because it was committed for another topic than the one that has the name
+// now. A consumer would skip the first records of the new topic.
+//
+// A topic that is only too new for m.cluster cannot have offsets. A commit is checked against an image that its broker has fully applied,
+// so that image is older than the one that ended the broker's leadership, and m.cluster gets each image before the replicas do. That
+// argument does not cover a log that Apache Kafka wrote, or metadata that was restored. So such an offset gets no tombstone: it is
+// overwritten or expires.
+func (m *Machine) isOutdated(topic string, o *offset) bool {
+	if m.isOfDeletedTopic(topic, o) {
+		return true
+	}
+	if o.topicID == [16]byte{} || m.cluster == nil {
+		return false
+	}
+	current := m.cluster.Topics.Topic(topic)
+	return current == nil || current.ID != o.topicID
 }
 
 // namesDeletedTopic reports whether a transaction's commit must wait until old offsets are deleted. A tombstone also removes the

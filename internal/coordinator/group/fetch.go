@@ -91,7 +91,7 @@ func (m *fetchingOffsets) fetchAll(group string) []kmsg.OffsetFetchResponseGroup
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()
 		rt.Topic = name
 		for p, s := range m.offsets[group][name] {
-			if o := s.seen(m.stable); o != nil && !m.isOfDeletedTopic(name, o) {
+			if o := s.seen(m.stable); o != nil && !m.isOutdated(name, o) {
 				rt.Partitions = append(rt.Partitions, m.fetchPartition(place{group, name, p}, s, [16]byte{}))
 			}
 		}
@@ -126,7 +126,7 @@ func (m *fetchingOffsets) fetchPartition(p place, s *slot, id [16]byte) kmsg.Off
 		return r
 	}
 	o := s.seen(m.stable)
-	if o == nil || m.isOfDeletedTopic(p.topic, o) || id != [16]byte{} && o.topicID != [16]byte{} && o.topicID != id {
+	if o == nil || m.isOutdated(p.topic, o) || id != [16]byte{} && o.topicID != [16]byte{} && o.topicID != id {
 		return r
 	}
 	r.Offset, r.LeaderEpoch = o.at, o.leaderEpoch
