@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -30,7 +31,9 @@ func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 	})
 	return func() group.Config {
 		c := current()
-		c.Cluster = &groups.now.Load().Cluster
+		view := groups.now.Load()
+		c.Cluster = &view.Cluster
+		c.OffsetsTopicMaxBatchSize = cmp.Or(view.offsetsBatchBytes, c.OffsetsTopicMaxBatchSize)
 		return c
 	}
 }
@@ -51,6 +54,7 @@ func TransactionCoordinator(live *config.Live, image func() *metadata.Image) fun
 	return func() txn.Config {
 		c := current()
 		c.TransactionVersion = image().Features()[metadata.TransactionVersion]
+		c.MaxBatchBytes = cmp.Or(ownBatchBytes(image(), txn.Topic), c.MaxBatchBytes)
 		return c
 	}
 }
@@ -68,11 +72,17 @@ func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sh
 	})
 	return func() sharestate.Config {
 		c := current()
-		if own, ok := image().Config(metadata.TopicConfig, sharestate.Topic)["max.message.bytes"]; ok {
-			if bytes, err := strconv.Atoi(strings.TrimSpace(own)); err == nil {
-				c.MaxBatchBytes = bytes
-			}
-		}
+		c.MaxBatchBytes = cmp.Or(ownBatchBytes(image(), sharestate.Topic), c.MaxBatchBytes)
 		return c
 	}
+}
+
+// ownBatchBytes returns max.message.bytes of a topic, or 0 if the topic does not set it.
+func ownBatchBytes(image *metadata.Image, topic string) int {
+	own, found := image.Config(metadata.TopicConfig, topic)["max.message.bytes"]
+	if !found {
+		return 0
+	}
+	bytes, _ := strconv.Atoi(strings.TrimSpace(own)) // the controller has checked it
+	return bytes
 }

@@ -29,6 +29,8 @@ type groupView struct {
 	broker   *config.Values
 	defaults ofGroup
 	own      *iradix.Tree[any] // an ofGroup for each group with settings of its own
+	// offsetsBatchBytes is ownBatchBytes of __consumer_offsets. It is kept here because every commit needs it.
+	offsetsBatchBytes int
 }
 
 // NewGroups returns the settings of groups in an image.
@@ -72,6 +74,7 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
+	view.offsetsBatchBytes = ownBatchBytes(view.image, group.Topic)
 	view.ByGroup = func(id string) *group.Settings { return view.of(id).coordinator }
 	c.now.Store(view)
 }

@@ -111,5 +111,8 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 }
 
 // maxRecordBytes is the maximum size of a record, with room for the batch. A larger one would fail the append, and with it
-// the requests of all groups of the partition.
-func (m *Machine) maxRecordBytes() int { return m.config().OffsetsTopicMaxBatchSize - 1024 }
+// the requests of all groups of the partition. A very low limit still leaves room for small records.
+func (m *Machine) maxRecordBytes() int {
+	batchBytes := m.config().OffsetsTopicMaxBatchSize
+	return max(batchBytes-1024, batchBytes/2)
+}
