@@ -103,7 +103,9 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	switch r := decoded.(type) {
 	case *records.ShareSnapshot:
 		k := Key{r.Group, r.TopicID, r.Partition}
-		if isPartOf(r, m.entries[k]) {
+		if e := m.entries[k]; isPartOf(r, e) {
+			// If the pruning has deleted the earlier snapshot, e has only the last updates.
+			e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 			return
 		}
 		m.entries[k] = &entry{State: State{r.StateEpoch, r.LeaderEpoch, r.StartOffset, r.Completed, combine(r.Batches, r.StartOffset)}, snapshotEpoch: r.SnapshotEpoch}

@@ -75,7 +75,7 @@ func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	}
 }
 
-// isPartOf reports whether a snapshot only repeats the first batches of an entry, which may be nil. See rewrite.
+// isPartOf reports whether a snapshot has only the first batches of the state of an entry, which may be nil. See rewrite.
 func isPartOf(r *records.ShareSnapshot, e *entry) bool {
 	return e != nil && len(r.Batches) > 0 && r.SnapshotEpoch == e.snapshotEpoch && r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset
 }

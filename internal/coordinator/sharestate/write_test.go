@@ -109,6 +109,22 @@ func TestStateOfAnySizeIsStored(t *testing.T) {
 	}
 }
 
+// TestUpdateBeforeASplitSnapshot checks a log that the pruning has cut just before a write. The write alone looks like a state of epoch 0,
+// which the snapshot after it must complete.
+func TestUpdateBeforeASplitSnapshot(t *testing.T) {
+	l := newLoggedMachine(t, 1000)
+	l.load(nil)
+	l.want(nil, Initialize, State{})
+	l.want(nil, Read, State{})
+	batches := alternating(100)
+	l.want(nil, Write, State{Batches: batches[:99]})
+	from := len(l.log)
+	l.want(nil, Write, State{Batches: batches[99:]})
+	l.want(nil, snapshotAll, State{})
+	l.load(l.log[from:])
+	l.wantBatches("after the pruning", batches)
+}
+
 // TestLimitBelowTheSmallestRecord checks that only the request fails: a record that the log refuses would stop the whole coordinator.
 func TestLimitBelowTheSmallestRecord(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
