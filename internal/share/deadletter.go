@@ -170,9 +170,7 @@ func (d *delivery) archive() {
 		return
 	}
 	d.p.change(func(w *flight.Window) bool {
-		for _, r := range finished {
-			w.Archive(r.First, r.Last)
-		}
+		w.Archive(finished)
 		return true
 	})
 }

@@ -155,11 +155,18 @@ func (w *Window) Dead() (all []Dead) {
 	return all
 }
 
-// Archive ends records of Dead.
-func (w *Window) Archive(first, last int64) {
-	for s := range w.within(first, last) {
-		if s.state == sharestate.Archiving {
-			w.set(s, sharestate.Archived)
+// Archive ends records of Dead. The ranges must ascend.
+func (w *Window) Archive(ranges []Range) {
+	bounds := make([]int64, 0, 2*len(ranges))
+	for _, r := range ranges {
+		bounds = append(bounds, r.First, r.Last+1)
+	}
+	w.cutAll(bounds) // the ranges may have been joined with records that died later
+	for _, r := range ranges {
+		for s := range w.within(r.First, r.Last) {
+			if s.state == sharestate.Archiving {
+				w.set(s, sharestate.Archived)
+			}
 		}
 	}
 }

@@ -32,6 +32,33 @@ func TestBatchIsAcquiredUpToALimit(t *testing.T) {
 	}
 }
 
+// BenchmarkArchive ends records whose spans were joined while their letters were written, with many spans behind them.
+func BenchmarkArchive(b *testing.B) {
+	for _, records := range []int64{10_000, 100_000} {
+		b.Run(fmt.Sprint(records), func(b *testing.B) {
+			for b.Loop() {
+				w, _ := windowWithBatch(records)
+				w.DeadLetters = true
+				w.Renew = true
+				if err := w.Acknowledge("a", []Ack{{0, records - 1, slices.Repeat([]int8{Reject, Renew}, int(records/2))}}, 0); err != nil {
+					b.Fatal(err)
+				}
+				w.Changes()
+				var written []Range
+				for _, d := range w.Dead() {
+					written = append(written, d.Range)
+				}
+				if err := w.Acknowledge("a", []Ack{{0, records / 2, []int8{Reject}}}, 0); err != nil {
+					b.Fatal(err)
+				}
+				w.Changes()
+				w.tidy()
+				w.Archive(written)
+			}
+		})
+	}
+}
+
 // BenchmarkMixedAcknowledgements acknowledges the second half of a batch first, so that each cut in the first half has many spans behind it.
 func BenchmarkMixedAcknowledgements(b *testing.B) {
 	for _, records := range []int64{10_000, 100_000} {

@@ -82,7 +82,7 @@ func (m *model) each(f func(*entry)) {
 
 func (m *model) store() int64 {
 	for _, d := range m.w.Dead() {
-		m.w.Archive(d.First, d.Last)
+		m.w.Archive([]Range{d.Range})
 		for o := d.First; o <= d.Last; o++ {
 			m.records[o].letters++
 		}
