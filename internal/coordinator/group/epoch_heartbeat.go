@@ -199,6 +199,7 @@ func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile r
 func (m *Machine) advance(g *epochGroup, mb *epochMember, b *beat, changed bool) bool {
 	m.updateEpoch(g, changed)
 	m.updateTarget(g, mb)
+	m.leaveJoinEpoch(g)
 	moved := m.reconcile(g, mb, b.owned, changed)
 	m.renewSession(g, mb)
 	return moved

@@ -68,6 +68,15 @@ func (m *Machine) updateTarget(g *epochGroup, asking *epochMember) {
 	m.start(cost, compute)
 }
 
+// leaveJoinEpoch raises a target epoch of 0, which a classic group has if it is upgraded before its first generation. A member that is
+// told that epoch while it waits for an assignment would send it back, and that means a join.
+func (m *Machine) leaveJoinEpoch(g *epochGroup) {
+	if g.targetEpoch == joinEpoch {
+		m.updateEpoch(g, true) // it stays above the target epoch, so an assignment follows
+		m.write(g.targetEpochRecord(firstEpoch, 0))
+	}
+}
+
 // nextTarget is the result of an assignor.
 //
 // The group goes on while a job runs, and its epoch may rise. The target is stored all the same, with the epoch of the snapshot: if it

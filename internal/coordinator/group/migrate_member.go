@@ -94,7 +94,11 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 	}
 	m.renewSession(g, mb)
 	m.updateEpoch(g, false) // no leader watches the topics
-	if mb.epoch >= g.epoch && (mb.state == settled || g.waitsForOthers(mb)) {
+	epoch := g.epoch
+	if g.soft.assigning {
+		epoch = g.targetEpoch // a join would bring nothing newer, and an eager consumer gives up all its partitions for it
+	}
+	if mb.epoch >= epoch && (mb.state == settled || g.waitsForOthers(mb)) {
 		return nil
 	}
 	if !mb.deadline.set() {
