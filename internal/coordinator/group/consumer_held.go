@@ -20,7 +20,8 @@ const maxHeldHeartbeats = 10_000
 
 // regexWork is what a machine has to do for regular expressions.
 type regexWork struct {
-	held map[string][]*heldHeartbeat // by group, which may not exist yet; a job is on its way for the first of each
+	held   map[string][]*heldHeartbeat // by group, which may not exist yet; a job is on its way for the first of each
+	heldOf map[memberName]int          // counts them
 
 	// A shard has at most two long jobs for all expressions, so any number of costly ones delays other jobs only a little.
 	heartbeats jobLine // for held heartbeats
@@ -28,6 +29,8 @@ type regexWork struct {
 
 	sweeper sweeper
 }
+
+type memberName struct{ group, member string }
 
 type heldHeartbeat struct {
 	token   coordinator.Token
@@ -46,21 +49,27 @@ func (m *Machine) holdHeartbeat(h heldHeartbeat) bool {
 		m.out.ReplyNow(h.token, withWork{Response: Response(h.request, kerr.CoordinatorLoadInProgress)})
 		return true
 	}
-	g, _ := m.find(id, Consumer)
-	if g != nil && h.request.MemberEpoch > joinEpoch {
-		mb := g.members[h.request.MemberID]
-		if mb != nil && mb.epoch == h.request.MemberEpoch {
-			m.renewSession(g, mb) // the wait is not the member's fault
-		}
-	}
 	if m.regexWork.held == nil {
 		m.regexWork.held = map[string][]*heldHeartbeat{}
+		m.regexWork.heldOf = map[memberName]int{}
 	}
+	m.regexWork.countHeld(&h, 1)
 	m.regexWork.held[id] = append(queue, new(h))
 	if len(queue) == 0 {
 		m.resolveFirst(id)
 	}
 	return true
+}
+
+func (w *regexWork) countHeld(h *heldHeartbeat, by int) {
+	name := memberName{group: h.request.Group, member: h.request.MemberID}
+	n := w.heldOf[name] + by
+	put(w.heldOf, name, n, n == 0)
+}
+
+// isHeld reports whether a heartbeat of a member waits.
+func (m *Machine) isHeld(g *epochGroup, mb *epochMember) bool {
+	return m.regexWork.heldOf[memberName{group: g.id, member: mb.id}] > 0
 }
 
 // resolveFirst starts the job of a group's first held heartbeat. One that needs no job gets an empty one, so that each heartbeat is a
@@ -130,12 +139,13 @@ func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	return &resolution{heartbeat: *h, cluster: *m.cluster, isNew: !x.accepted, advances: advances, matching: x, view: view}
 }
 
-// viewOf returns a member's view if the permissions in it still hold, and otherwise an empty one. mb may be nil.
+// viewOf returns a member's view if the permissions in it still hold, and otherwise an empty one. mb may be nil. A member that
+// returns to an expression starts anew: the group may have dropped the topics that only this member may describe.
 //
 // The authorizer gets a change of the ACLs before the Cluster does. So a job never finds older ACLs than the version of its view.
 func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	now := access{principal: c.Principal, host: c.ClientHost, version: m.cluster.AccessVersion}
-	if mb != nil && mb.view != nil {
+	if mb != nil && mb.regex == regex && mb.view != nil {
 		v := mb.view
 		if v.regex == regex && v.access == now && m.now-v.checkedMs < m.cluster.RegexRefreshMs {
 			return v
@@ -203,6 +213,7 @@ func (r *resolution) apply(m *Machine) {
 	if r.long {
 		work.heartbeats.finished()
 	}
+	work.countHeld(&r.heartbeat, -1)
 	m.answerConsumer(r.heartbeat, r)
 
 	queue := work.held[group]

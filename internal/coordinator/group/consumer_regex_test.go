@@ -284,18 +284,29 @@ func TestLeaveDoesNotOvertakeAHeldJoin(t *testing.T) {
 	}
 }
 
-func TestHeldHeartbeatRenewsTheSession(t *testing.T) {
+// The member waits longer than its session and its rebalance timeout, with a heartbeat that gives up a partition in time.
+func TestMemberIsNotRemovedWhileItsHeartbeatIsHeld(t *testing.T) {
 	w := newWorld()
 	c := &regexMember{w: w, group: "g", id: "a", regex: "t.*"}
 	c.beat()
-	w.pass(44_000)
+	(&regexMember{w: w, group: "g", id: "b", regex: "t.*"}).beat()
+	c.beat()
 	w.addTopics("t2")
 	w.holdJobs = true
 	c.send()
-	w.pass(2000)
+	w.pass(100_000)
+	g := w.m.epochGroups["g"]
+	if len(g.members) != 1 || g.members["a"] == nil {
+		t.Fatalf("the group is %s, want only the member that waits", w.summary(g))
+	}
 	w.releaseJobs()
 	c.receive()
 	c.expect(t, "t", "t2")
+
+	w.pass(45_000)
+	if len(g.members) > 0 || len(w.m.regexWork.heldOf) > 0 {
+		t.Errorf("a session timeout after the answer the group is %s", w.summary(g))
+	}
 }
 
 func TestHeldHeartbeatsAreLimited(t *testing.T) {
@@ -358,6 +369,21 @@ func TestMembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) {
 	w.pass(10_000)
 	settle(limited)
 	limited.expect(t, "secret", "secret2", "t")
+}
+
+func TestMemberThatReturnsToAnExpressionGetsWhatOnlyItMayDescribe(t *testing.T) {
+	w := newWorld()
+	w.addTopics("secret")
+	all := &regexMember{w: w, group: "g", id: "a", regex: "s.*"}
+	limited := &regexMember{w: w, group: "g", id: "b", regex: "s.*", denied: []string{"secret"}}
+	for _, regex := range []string{"s.*", "", "s.*"} {
+		all.regex = regex
+		for range 3 {
+			all.beat()
+			limited.beat()
+		}
+	}
+	all.expect(t, "secret")
 }
 
 func TestTopicsThatDoNotFitLeaveTheStoredOnes(t *testing.T) {

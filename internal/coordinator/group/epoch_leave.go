@@ -11,7 +11,7 @@ func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
 		timeoutMs = mb.classic.SessionTimeoutMs
 	}
 	if mb.session.fire == nil {
-		mb.session.fire = func() { m.remove(g, "it sent no heartbeat within its session timeout", mb) }
+		mb.session.fire = func() { m.timeOut(g, mb, &mb.session, "it sent no heartbeat within its session timeout") }
 	}
 	m.timers.schedule(&mb.session, m.now+int64(timeoutMs), nil)
 }
@@ -25,7 +25,19 @@ func (m *Machine) expectRevocation(g *epochGroup, mb *epochMember) {
 }
 
 func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
-	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.remove(g, reason, mb) })
+	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.timeOut(g, mb, &mb.deadline, reason) })
+}
+
+// heldGraceMs is how much longer a member gets, again and again, while a heartbeat of it waits for a job.
+const heldGraceMs = 1000
+
+// timeOut removes a member whose timer has fired, unless the heartbeat that it owes may be among those that the coordinator holds.
+func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason string) {
+	if m.isHeld(g, mb) {
+		m.timers.schedule(t, m.now+heldGraceMs, nil)
+		return
+	}
+	m.remove(g, reason, mb)
 }
 
 // depart handles a heartbeat with a negative epoch.
