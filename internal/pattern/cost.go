@@ -113,11 +113,21 @@ func measureSequence(parts []*syntax.Regexp) width {
 	return w
 }
 
+// measureAlternatives uses that of the alternatives that begin with a literal, only those with the same first character get beyond it.
 func measureAlternatives(parts []*syntax.Regexp) width {
 	var w width
+	literals := 0
+	byFirst := map[rune]int{}
+	widestByFirst := 0
 	for i, sub := range parts {
 		part := measure(sub)
-		w.once += part.once
+		if first, ok := firstCharacter(sub); ok {
+			literals++
+			byFirst[first] += part.once
+			widestByFirst = max(widestByFirst, byFirst[first])
+		} else {
+			w.once += part.once
+		}
 		w.often += part.often
 		if i == 0 {
 			w.length = part.length
@@ -125,7 +135,19 @@ func measureAlternatives(parts []*syntax.Regexp) width {
 			w.length = 0
 		}
 	}
+	w.once += max(literals, widestByFirst)
 	return w
+}
+
+// firstCharacter returns the character that a part begins with, the same for all its cases. ok is false unless that is a literal.
+func firstCharacter(re *syntax.Regexp) (first rune, ok bool) {
+	if re.Op == syntax.OpConcat {
+		re = re.Sub[0]
+	}
+	if re.Op != syntax.OpLiteral {
+		return 0, false
+	}
+	return unicode.ToLower(unicode.ToUpper(re.Rune[0])), true
 }
 
 func measureRepetition(part width, copies, optional int) width {

@@ -13,7 +13,7 @@ const (
 	// MaxCost limits the time for one character of a name. See [Expression.Cost].
 	MaxCost = 5000
 	// MaxRepeated limits memory: how many elements counted repetitions such as {1,249} may add when they are written out.
-	MaxRepeated = 20_000
+	MaxRepeated = 100_000
 	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for each group around it.
 	MaxDepth = 64
 	// MaxOperators limits the classes and operators in one of several alternatives. The parser takes out what alternatives begin
@@ -90,7 +90,7 @@ func (e *Expression) CompileSteps() int { return 20 * e.size }
 
 // Cost returns at how many places in the expression a match can be at the same time, at most. Each character of a name is compared
 // with all of them. A name in a list of alternatives costs 1, and .* costs 2. A counted repetition multiplies the cost of its part,
-// unless that part and all before it have a fixed length.
+// unless that part and all before it have a fixed length. Alternatives that begin with different characters do not add up beyond 1 each.
 func (e *Expression) Cost() int { return e.cost }
 
 // checkText refuses what would take long to parse.
