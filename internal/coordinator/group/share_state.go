@@ -77,7 +77,7 @@ func (m *Machine) checkState(g *epochGroup) Work {
 		return Work{}
 	}
 	g.soft.checkMs = m.now + stateCheckIntervalMs
-	w := Work{Group: g.id, StateEpoch: g.epoch}
+	w := Work{Group: g.id, StateEpoch: g.epoch, checker: g}
 	for _, name := range g.consumed() {
 		if topic := m.cluster.Topics.Topic(name); topic != nil {
 			w.Check = append(w.Check, sharePartitions(topic, partitionsOf(topic), noStartOffset)...)
@@ -91,7 +91,8 @@ func (m *Machine) stateChecked(g *epochGroup, w *Work) {
 	if len(w.Missing) == 0 {
 		return
 	}
-	if w.StateEpoch != g.epoch { // the members may have left, and the offsets been deleted on purpose
+	// The members may have left, and the state been deleted on purpose. A group that is then created again has the same epochs.
+	if w.checker != g || w.StateEpoch != g.epoch {
 		g.soft.checkMs = 0
 		return
 	}

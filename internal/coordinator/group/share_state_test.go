@@ -277,3 +277,25 @@ func TestHeartbeatLeavesTheLedgerAloneUnlessSomethingIsToDo(t *testing.T) {
 		}
 	}
 }
+
+// A group that is deleted and created again goes through the same epochs. What a check of the earlier group has missed was deleted on
+// purpose, and must not make the new group start at offset 0.
+func TestCheckOfADeletedGroupIsIgnored(t *testing.T) {
+	w := sharingWorld(2, "a")
+	w.elect()
+	late := wantWork(t, w.shareBeat("a"), "check t/0 t/1")
+	late.Missing = late.Check
+	w.shareLeave("a")
+	deletion := &kmsg.DeleteGroupsRequest{Groups: []string{"g"}}
+	w.finishWork(w.workFor(deletion))
+	w.token++
+	w.decide(Event{Request: deletion})
+
+	w.finishWork(wantWork(t, w.shareBeat("a"), "initialize t/0 t/1"))
+	wantShared(t, w, "a", "[t/0 t/1]")
+	if got := w.m.epochGroups["g"].epoch; got != late.StateEpoch {
+		t.Fatalf("the new group has the epoch %d, want that of the check, %d", got, late.StateEpoch)
+	}
+	w.finishWork(late)
+	wantWork(t, w.shareBeat("a"), "check t/0 t/1")
+}

@@ -17,6 +17,7 @@ type Work struct {
 	Initialize []SharePartition
 	Reset      bool             // Initialize replaces positions; otherwise a partition that has one keeps it
 	Check      []SharePartition // should have state; such work has nothing else to do
+	checker    *epochGroup      // the group that asked for Check; only its identity is used
 
 	// For the controller: internal topics of a streams group.
 	Create []records.InternalTopic
