@@ -168,6 +168,13 @@ func checkStreamsLimits(req *kmsg.StreamsGroupHeartbeatRequest) *failure {
 	if most := max(owned, len(req.TaskOffsets), len(req.TaskEndOffsets)); most > topology.MaxTasks {
 		return fail(kerr.InvalidRequest, "The heartbeat lists %d tasks. A topology has at most %d.", most, topology.MaxTasks)
 	}
+	for _, list := range [][]kmsg.TaskOffset{req.TaskOffsets, req.TaskEndOffsets} {
+		for _, o := range list {
+			if f := checkSubtopologyID(o.SubtopologyID); f != nil {
+				return f
+			}
+		}
+	}
 	return nil
 }
 

@@ -115,6 +115,8 @@ func TestStreamsHeartbeatsAboveTheLimitsAreRefused(t *testing.T) {
 		"lists 100002 tasks": func(r *request) { r.ActiveTasks = []kmsg.TaskIDs{{Partitions: make([]int32, topology.MaxTasks+2)}} },
 		"has 256 bytes":      func(r *request) { r.Topology.Subtopologies[0].SubtopologyID = long },
 		"has 257 bytes":      func(r *request) { r.WarmupTasks = []kmsg.TaskIDs{{SubtopologyID: long + "x"}} },
+		"has 258 bytes":      func(r *request) { r.TaskOffsets = []kmsg.TaskOffset{{SubtopologyID: long + "xx"}} },
+		"has 259 bytes":      func(r *request) { r.TaskEndOffsets = []kmsg.TaskOffset{{SubtopologyID: long + "xxx"}} },
 	} {
 		a := newStreamsApp(t, 2)
 		req := a.request(&streamThread{id: "a"})
