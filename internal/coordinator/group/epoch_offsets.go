@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/group/assign"
-	"gregor/internal/coordinator/group/topology"
 )
 
 // epochCommit is who commits offsets in an epoch group.
@@ -37,9 +36,8 @@ func (m *Machine) mayCommitIn(g *epochGroup, c epochCommit) *kerr.Error {
 	case c.epoch > mb.epoch:
 		return mb.stale()
 	}
-	setOfTopic := m.setsOfTopics(g)
 	for topic, partition := range c.partitions {
-		since, has := mb.since[assign.Task{Set: setOfTopic(topic), Partition: partition}]
+		since, has := mb.since[assign.Task{Set: m.setOfTopic(g, topic), Partition: partition}]
 		if !has || c.epoch < since {
 			return mb.stale()
 		}
@@ -54,25 +52,15 @@ func (mb *epochMember) stale() *kerr.Error {
 	return kerr.StaleMemberEpoch
 }
 
-// setsOfTopics returns a function that gives the set of the tasks that read a topic, or "". It walks a topology once, however many
-// partitions a commit has.
-func (m *Machine) setsOfTopics(g *epochGroup) func(topic string) string {
-	if g.topology == nil {
-		return func(topic string) string {
-			if t := m.cluster.Topics.Topic(topic); t != nil {
-				return setOf(t.ID)
-			}
-			return ""
-		}
+// setOfTopic returns the set of the tasks that read a topic, or "".
+func (m *Machine) setOfTopic(g *epochGroup, topic string) string {
+	if g.topology != nil {
+		return g.topologyIndex().Reader[topic]
 	}
-	sets := map[string]string{}
-	for i := range slices.Backward(g.topology.Subtopologies) { // the first one that reads a topic counts
-		subtopology := &g.topology.Subtopologies[i]
-		for _, topic := range topology.Inputs(subtopology) {
-			sets[topic] = subtopology.ID
-		}
+	if t := m.cluster.Topics.Topic(topic); t != nil {
+		return setOf(t.ID)
 	}
-	return func(topic string) string { return sets[topic] }
+	return ""
 }
 
 func commitOf(c Caller, req *kmsg.OffsetCommitRequest) epochCommit {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
 )
 
@@ -129,13 +128,6 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 	}
 	m.write(r)
 	return true
-}
-
-func tasksOf(list []records.NamedPartitions) (ts assign.Tasks) {
-	for _, t := range list {
-		ts = ts.Add(setOf(t.TopicID), assign.Active, t.Partitions)
-	}
-	return ts.Sorted()
 }
 
 // validPartitions returns a sorted copy without negative numbers, or nil if that is empty.
