@@ -13,6 +13,11 @@ import (
 // ListOffsets returns the offsets for a timestamp of all partitions of some topics, with -1 where no leader has told it. It sends one
 // request to each other leader, and blocks.
 func (m *Manager) ListOffsets(ctx context.Context, topics []string, timestamp int64) map[string][]int64 {
+	return m.ListOffsetsWith(ctx, m.o.Send, topics, timestamp)
+}
+
+// ListOffsetsWith is ListOffsets over other connections, where its requests delay no acknowledgements.
+func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []string, timestamp int64) map[string][]int64 {
 	image := m.o.Image()
 	offsets := make(map[string][]int64, len(topics))
 	requests := map[int32]*kmsg.ListOffsetsRequest{}
@@ -37,7 +42,7 @@ func (m *Manager) ListOffsets(ctx context.Context, topics []string, timestamp in
 	var wg sync.WaitGroup
 	for leader, req := range requests {
 		wg.Go(func() {
-			resp, _ := m.send(ctx, leader, req)
+			resp, _ := send.await(ctx, leader, req)
 			if answer, ok := resp.(*kmsg.ListOffsetsResponse); ok {
 				mu.Lock()
 				defer mu.Unlock()

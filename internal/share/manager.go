@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/sharestate"
@@ -42,7 +40,7 @@ type Options struct {
 	Replicas    *replica.Manager
 	Coordinator *sharestate.Service
 	// Send sends a request to another broker. done must not block.
-	Send func(broker int32, req kmsg.Request, done func(kmsg.Response, error))
+	Send SendFunc
 	// Create creates a topic with the broker's defaults and these settings. A topic that exists is no error.
 	Create func(ctx context.Context, topic string, configs map[string]string) error
 	// TopicConfig returns the settings of a topic.

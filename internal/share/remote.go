@@ -47,11 +47,18 @@ func await[T any](ctx context.Context, start func(done func(T, error))) (none T,
 	}
 }
 
-func (m *Manager) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+// SendFunc sends a request to another broker, and calls done with the answer.
+type SendFunc func(broker int32, req kmsg.Request, done func(kmsg.Response, error))
+
+func (send SendFunc) await(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	if broker == metadata.NoLeader {
 		return nil, kerr.LeaderNotAvailable
 	}
-	return await(ctx, func(done func(kmsg.Response, error)) { m.o.Send(broker, req, done) })
+	return await(ctx, func(done func(kmsg.Response, error)) { send(broker, req, done) })
+}
+
+func (m *Manager) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+	return m.o.Send.await(ctx, broker, req)
 }
 
 // State sends an event to its share coordinator. It tries again until there is one, or ctx ends.

@@ -16,8 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/audit"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
@@ -52,7 +50,7 @@ type Broker struct {
 	Groups    *group.Service
 	Shares    *share.Manager
 	Telemetry *telemetry.Receiver
-	Send      func(broker int32, req kmsg.Request, done func(kmsg.Response, error))
+	Send      share.SendFunc
 }
 
 // Collector reads the metrics of a node. Calls of Collect must not overlap.

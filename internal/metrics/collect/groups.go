@@ -12,7 +12,6 @@ import (
 
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/metadata"
 	"gregor/internal/metrics"
 	"gregor/internal/replica"
 	"gregor/internal/share"
@@ -131,42 +130,20 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 	return all
 }
 
-// endOffsets returns the high watermarks, -1 where they are unknown. It sends one request to each other leader.
+// endOffsets returns the high watermarks, -1 where they are unknown.
 func (s *scrape) endOffsets(ctx context.Context, all []position) map[share.TopicPartition]int64 {
-	ends, requests := map[share.TopicPartition]int64{}, map[int32]*kmsg.ListOffsetsRequest{}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	topics := make([]string, len(all))
+	for i, p := range all {
+		topics[i] = p.topic
+	}
+	byTopic := s.Broker.Shares.ListOffsetsWith(ctx, s.Broker.Send, topics, replica.LatestTimestamp)
+	ends := map[share.TopicPartition]int64{}
 	for _, p := range all {
-		if _, seen := ends[p.TopicPartition]; seen {
-			continue
-		}
 		ends[p.TopicPartition] = -1
-		switch at := s.image.Partition(p.topic, p.Partition); {
-		case at == nil || at.Leader == metadata.NoLeader:
-		case at.Leader == s.NodeID:
-			ends[p.TopicPartition], _ = s.Broker.Shares.EndOffset(ctx, p.topic, p.Partition)
-		default:
-			req := cmp.Or(requests[at.Leader], &kmsg.ListOffsetsRequest{ReplicaID: -1})
-			requests[at.Leader], req.Topics = req, append(req.Topics, kmsg.ListOffsetsRequestTopic{
-				Topic: p.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: p.Partition, CurrentLeaderEpoch: -1, Timestamp: replica.LatestTimestamp}},
-			})
-		}
-	}
-	answers, late := make(chan kmsg.Response, len(requests)), time.After(patience)
-	for id, req := range requests {
-		s.Broker.Send(id, req, func(resp kmsg.Response, _ error) { answers <- resp })
-	}
-	for range requests {
-		select {
-		case <-late:
-			return ends
-		case answer := <-answers:
-			resp, _ := answer.(*kmsg.ListOffsetsResponse)
-			for _, t := range cmp.Or(resp, &kmsg.ListOffsetsResponse{}).Topics {
-				for _, p := range t.Partitions {
-					if topic := s.image.Topic(t.Topic); topic != nil && p.ErrorCode == 0 {
-						ends[share.TopicPartition{TopicID: topic.ID, Partition: p.Partition}] = p.Offset
-					}
-				}
-			}
+		if offsets := byTopic[p.topic]; p.Partition >= 0 && int(p.Partition) < len(offsets) {
+			ends[p.TopicPartition] = offsets[p.Partition]
 		}
 	}
 	return ends
