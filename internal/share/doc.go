@@ -17,5 +17,6 @@
 //	deadletter.go  the dead-letter queue (KIP-1191): when to try again, and when to give records up
 //	               deadletter_queue.go: its settings and errors; deadletter_read.go: the records; deadletter_write.go: their letters
 //	remote.go      requests to share coordinators and partition leaders, here or on other brokers
-//	               list_offsets.go: the offsets of whole topics, which streams groups need for their changelogs
+//	               list_offsets.go: the offsets of whole topics, for metrics and the changelogs of streams groups
+//	               missing_state.go: which partitions of a group have lost their state
 package share

@@ -5,8 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/logging"
 	"gregor/internal/metadata"
@@ -45,7 +43,7 @@ func (m *Manager) StateChanged(ctx context.Context, group string, partitions []T
 	var sending sync.WaitGroup
 	for leader, led := range byLeader {
 		sending.Go(func() {
-			_, err := m.send(ctx, leader, notice(group, led))
+			_, err := m.send(ctx, leader, summaryRequest(group, led, noticeEpoch))
 			if err != nil && m.logLimit.Spend(logging.Source{}, "lost notice", 1) {
 				m.o.Logger.Warn("cannot tell a leader that the offsets of a share group have changed; it finds out within a minute",
 					"group", group, "broker", leader, "error", err.Error())
@@ -53,18 +51,6 @@ func (m *Manager) StateChanged(ctx context.Context, group string, partitions []T
 		})
 	}
 	sending.Wait()
-}
-
-func notice(group string, partitions []TopicPartition) kmsg.Request {
-	req := &kmsg.ReadShareGroupStateSummaryRequest{GroupID: group}
-	for i, tp := range partitions {
-		if i == 0 || partitions[i-1].TopicID != tp.TopicID {
-			req.Topics = append(req.Topics, kmsg.ReadShareGroupStateSummaryRequestTopic{TopicID: tp.TopicID})
-		}
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ReadShareGroupStateSummaryRequestTopicPartition{Partition: tp.Partition, LeaderEpoch: noticeEpoch})
-	}
-	return req
 }
 
 func isNotice(e sharestate.Event) bool {

@@ -47,7 +47,7 @@ func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
 func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	for from, tell := range map[string]func(*fixture){
 		"this broker":    func(f *fixture) { f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0}) },
-		"another broker": func(f *fixture) { f.manager.Coordinate(notice(group, []TopicPartition{t1, t0})) },
+		"another broker": func(f *fixture) { f.manager.Coordinate(summaryRequest(group, []TopicPartition{t1, t0}, noticeEpoch)) },
 	} {
 		for name, c := range replacements {
 			t.Run(name+" from "+from, func(t *testing.T) {
@@ -148,7 +148,7 @@ func TestNoticesGoToTheLeaders(t *testing.T) {
 		wantEqual(f, "the wait", time.Since(began), noticeTimeout)
 		synctest.Wait()
 		wantEqual(f, "the requests", len(requests), 1)
-		want := notice(group, []TopicPartition{{u, 0}, {u, 2}})
+		want := summaryRequest(group, []TopicPartition{{u, 0}, {u, 2}}, noticeEpoch)
 		wantEqual(f, "the request", string((<-requests).AppendTo(nil)), string(want.AppendTo(nil)))
 	})
 }

@@ -1,0 +1,57 @@
+package share
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/sharestate"
+)
+
+func TestMissingStateAsksForManyPartitionsAtOnce(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		const size = 2*summariesPerRequest + 1
+		f.createTopic("wide", slices.Repeat([]int32{elsewhere}, size)...)
+		var all []TopicPartition
+		for i := range int32(size) {
+			all = append(all, TopicPartition{topicID("wide"), i})
+		}
+		for _, tp := range all[:size-1] {
+			f.coordinator.decide(sharestate.Event{Op: sharestate.Initialize, Key: keyOf(tp), State: sharestate.State{StateEpoch: 1, StartOffset: sharestate.Unknown}})
+		}
+		requests := 0
+		f.send = func(req kmsg.Request) (kmsg.Response, error) {
+			requests++
+			return f.coordinator.answer(req)
+		}
+		got := f.manager.MissingState(f.t.Context(), group, all)
+		wantEqual(f, "without state", fmt.Sprint(got), fmt.Sprint(map[TopicPartition]bool{all[size-1]: true}))
+		wantEqual(f, "requests", requests, 3)
+	})
+}
+
+// An error does not show that state is missing, and does not keep the other partitions from being checked.
+func TestMissingStateWaitsForCoordinators(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.coordinator.do(sharestate.Delete, t0, sharestate.State{})
+		f.coordinator.do(sharestate.Delete, t1, sharestate.State{})
+		loaded := time.Now().Add(3 * time.Second)
+		f.send = func(req kmsg.Request) (kmsg.Response, error) {
+			return sharestate.Answer(req, func(e sharestate.Event) sharestate.Result {
+				if e.Key == keyOf(t0) || time.Now().Before(loaded) {
+					return sharestate.Result{Err: kerr.CoordinatorLoadInProgress, State: sharestate.State{StartOffset: sharestate.Unknown}}
+				}
+				return f.coordinator.decide(e)
+			}), nil
+		}
+		ctx, cancel := context.WithTimeout(f.t.Context(), 10*time.Second)
+		defer cancel()
+		got := f.manager.MissingState(ctx, group, []TopicPartition{t0, t1})
+		wantEqual(f, "without state", fmt.Sprint(got), fmt.Sprint(map[TopicPartition]bool{t1: true}))
+	})
+}
