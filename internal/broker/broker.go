@@ -69,6 +69,7 @@ type Broker struct {
 
 	sessions    *sessionCache
 	producerIDs producerIDs
+	shareWork   groupLocks // see changeShareState
 	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
 	togethers   sync.Pool         // of *together

@@ -21,5 +21,6 @@
 //
 // Changes of a broker's settings also use listener_check.go and config_references.go.
 //
-// Groups also use groups.go, group_work.go and group_changelogs.go (what they need from other nodes), large_answers.go and share_session.go.
+// Groups also use groups.go, group_work.go, group_locks.go and group_changelogs.go (what they need from other nodes),
+// large_answers.go and share_session.go.
 package broker

@@ -21,6 +21,8 @@ import (
 // stateTimeout is how long a request waits for share coordinators.
 const stateTimeout = 10 * time.Second
 
+const lateText = "The share coordinators have not answered in time."
+
 // inParallel calls f for 0 to n-1, some at a time, with a context that ends after stateTimeout.
 func (b *Broker) inParallel(n int, f func(ctx context.Context, i int)) {
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
@@ -39,6 +41,9 @@ func (b *Broker) inParallel(n int, f func(ctx context.Context, i int)) {
 
 // changeShareState does the work of a share group at the share coordinators, and tells the group what has succeeded. It blocks, and
 // returns the first failure.
+//
+// The changes of one group take turns. Otherwise a deletion could overtake an initialization or a reset that waits for a share
+// coordinator, and the next group of that name would start at the position which that leaves behind.
 func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	if len(w.Check) > 0 {
 		b.checkShareState(w)
@@ -47,6 +52,18 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	if w.IsEmpty() {
 		return failed
 	}
+	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
+	defer cancel()
+	unlock := b.shareWork.lock(ctx, w.Group)
+	if unlock == nil {
+		b.finish(group.Work{Group: w.Group, Error: lateText})
+		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: lateText}
+	}
+	defer unlock()
+	return b.carryOutShareWork(w)
+}
+
+func (b *Broker) carryOutShareWork(w group.Work) (failed sharestate.Result) {
 	succeeded := func(all []group.SharePartition, results []sharestate.Result) (done []group.SharePartition) {
 		for i, r := range results {
 			w.FoundEpoch = max(w.FoundEpoch, r.StateEpoch)
@@ -69,13 +86,17 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	}
 	w.Delete = succeeded(w.Delete, b.askShareCoordinators(&w, sharestate.Delete, w.Delete, b.shares.State))
 	w.Initialize = succeeded(w.Initialize, b.askShareCoordinators(&w, sharestate.Initialize, w.Initialize, initialize))
-	b.shares.StateChanged(b.server.Context(), w.Group, protocol.AnswerAll(replaced, func(p *group.SharePartition) share.TopicPartition {
-		return share.TopicPartition{TopicID: p.TopicID, Partition: p.Partition}
-	}))
+	b.shares.StateChanged(b.server.Context(), w.Group, topicPartitionsOf(replaced))
 	if err := b.finish(w); err != nil {
 		failed = sharestate.Result{Err: err, Text: err.Description}
 	}
 	return failed
+}
+
+func topicPartitionsOf(list []group.SharePartition) []share.TopicPartition {
+	return protocol.AnswerAll(list, func(p *group.SharePartition) share.TopicPartition {
+		return share.TopicPartition{TopicID: p.TopicID, Partition: p.Partition}
+	})
 }
 
 // askShareCoordinators calls ask with an event for each partition, and returns the results in their order.
@@ -100,6 +121,9 @@ func (b *Broker) askShareCoordinators(w *group.Work, op sharestate.Op, partition
 // overwrites whatever it has, so this asks first. KeepPosition covers the time between the two requests, in which another attempt may
 // succeed and consumers begin.
 func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
+	if ctx.Err() != nil { // nobody would wait for the summary
+		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: lateText}
+	}
 	found := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: e.Key})
 	if found.Err != nil || found.StartOffset >= 0 {
 		return found
@@ -125,9 +149,12 @@ func (b *Broker) resetShareState(ctx context.Context, e sharestate.Event) shares
 
 // checkShareState tells a group which of its partitions have no state. Those whose coordinator does not answer wait for the next check.
 func (b *Broker) checkShareState(w group.Work) {
-	for i, r := range b.askShareCoordinators(&w, sharestate.Summarize, w.Check, b.shares.State) {
-		if r.Err == nil && !r.ProvesState() {
-			w.Missing = append(w.Missing, w.Check[i])
+	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
+	defer cancel()
+	missing := b.shares.MissingState(ctx, w.Group, topicPartitionsOf(w.Check))
+	for _, p := range w.Check {
+		if missing[share.TopicPartition{TopicID: p.TopicID, Partition: p.Partition}] {
+			w.Missing = append(w.Missing, p)
 		}
 	}
 	if len(w.Missing) > 0 {

@@ -1,0 +1,33 @@
+package groups
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/sharestate"
+	"gregor/test/kit"
+)
+
+// A reset and a deletion of its group both wait for the share coordinator. A later group of that name must not find the reset's position.
+func TestDeletionDoesNotOvertakeAReset(t *testing.T) {
+	playOurs(t, []string{"share.coordinator.state.topic.replication.factor=2"}, func(s *script, _ *kit.Server) {
+		s.ownTopic(1)
+		topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: s.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 7}}}
+		reset := s.as("reset").send(0, &kmsg.AlterShareGroupOffsetsRequest{GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}})
+		s.until("the group", func() bool { return listGroups(s)[s.group] != "" })
+		for range 5 { // the pauses between the attempts of the reset grow meanwhile
+			s.settle()
+		}
+		deletion := s.as("deletion").send(2, s.deleteGroups(s.group))
+		kit.CreateTopic(t, s.addr, sharestate.Topic, 1)
+		reset.reply()
+		if code := deletion.reply().(*kmsg.DeleteGroupsResponse).Groups[0].ErrorCode; code != 0 {
+			s.deleteGroup() // on a slow machine the first attempt may time out
+		}
+		s.joinShare("a")
+		if r := s.askState(sharestate.Summarize, sharestate.State{}); r.StartOffset != sharestate.Unknown {
+			t.Errorf("the new group starts at offset %d, want where share.auto.offset.reset says", r.StartOffset)
+		}
+	})
+}
