@@ -142,6 +142,13 @@ func TestResultOfAJobNeverReachesAnotherMachine(t *testing.T) {
 		s.do(func(_ *scripted, out *Effects[int]) { out.Append(number(1)) })
 		time.Sleep(time.Minute)
 		s.want(ErrAppend.Error())
+
+		// A worker saw that the old machine was there, and was then held up until now.
+		dropped, drop := context.WithCancel(context.Background())
+		drop()
+		late := func(*scripted, Token, *Effects[int]) { s.note("late") }
+		s.shards[0].accept(submission[step, int]{event: late, startedIn: dropped, done: func(int, error) {}})
+
 		s.start("of the new machine", MaxShortJobCost+1, atOnce)
 		s.want("of the new machine")
 		s.start("ended by Close", 1, untilDropped)
