@@ -299,3 +299,16 @@ func TestCheckOfADeletedGroupIsIgnored(t *testing.T) {
 	w.finishWork(late)
 	wantWork(t, w.shareBeat("a"), "check t/0 t/1")
 }
+
+// If the group forgot the topic, its next subscription would go on from the position that was not deleted.
+func TestDeletionThatFailsInPartIsRepeated(t *testing.T) {
+	w := sharingWorld(2, "a")
+	w.shareLeave("a")
+	work := wantWork(t, w.workFor(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}}), "delete t/0 t/1")
+	work.Delete = work.Delete[:1]
+	work.Error = "down"
+	w.finishWork(work)
+	w.pass(retryAfterMs)
+	w.finishWork(wantWork(t, w.shareBeat("a"), "delete t/0 t/1"))
+	wantWork(t, w.shareBeat("a"), "initialize t/0 t/1")
+}
