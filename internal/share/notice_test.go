@@ -65,6 +65,26 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	}
 }
 
+// TestNoticeDuringAFetch checks that a partition which a fetch has already found ready delivers nothing of the old state.
+func TestNoticeDuringAFetch(t *testing.T) {
+	withOldState(t, func(f *fixture, a *consumer) {
+		a.Update([]TopicPartition{t1}, nil)
+		a.turn = 1 // the next fetch looks at t0 first
+		f.coordinator.initialize(t0, 5)
+		a.request.Check = func(tp TopicPartition) error {
+			if tp == t1 {
+				f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+			}
+			return nil
+		}
+		summaries := f.coordinator.hold(sharestate.Summarize)
+		poll := a.poll()
+		poll.wantWaiting("during the comparison")
+		close(summaries)
+		wantEqual(f, "the fetch", poll.now("after the comparison"), "5-5#1")
+	})
+}
+
 // TestOldStateIsNotStoredWithoutANotice checks that a late acknowledgement is neither confirmed nor stored.
 func TestOldStateIsNotStoredWithoutANotice(t *testing.T) {
 	for name, c := range replacements {
