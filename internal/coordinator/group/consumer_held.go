@@ -13,7 +13,8 @@ import (
 // new topics, and an expression is refused before anything has changed. A heartbeat waits for one short job. If that is not enough for
 // a new expression or for the permissions, it waits for one long job too. The rest of the matching goes on without it.
 //
-// Later heartbeats of the same group wait behind it, so that a member's leave does not overtake its join.
+// Later heartbeats of the same member wait behind it, and so do all joins and leaves of the group, which must keep their order when a
+// static member is replaced. The jobs of a group run one after the other. Other heartbeats that need no job are answered at once.
 
 // maxHeldHeartbeats limits the heartbeats of one group that wait. Clients send a further one again.
 const maxHeldHeartbeats = 10_000
@@ -42,7 +43,8 @@ type heldHeartbeat struct {
 func (m *Machine) holdHeartbeat(h heldHeartbeat) bool {
 	id := h.request.Group
 	queue := m.regexWork.held[id]
-	if len(queue) == 0 && m.resolutionFor(&h) == nil {
+	mayOvertake := h.request.MemberEpoch > joinEpoch && !m.isHeld(id, h.request.MemberID)
+	if (len(queue) == 0 || mayOvertake) && m.resolutionFor(&h) == nil {
 		return false
 	}
 	if len(queue) >= maxHeldHeartbeats {
@@ -68,8 +70,8 @@ func (w *regexWork) countHeld(h *heldHeartbeat, by int) {
 }
 
 // isHeld reports whether a heartbeat of a member waits.
-func (m *Machine) isHeld(g *epochGroup, mb *epochMember) bool {
-	return m.regexWork.heldOf[memberName{group: g.id, member: mb.id}] > 0
+func (m *Machine) isHeld(group, member string) bool {
+	return m.regexWork.heldOf[memberName{group: group, member: member}] > 0
 }
 
 // resolveFirst starts the job of a group's first held heartbeat. One that needs no job gets an empty one, so that each heartbeat is a

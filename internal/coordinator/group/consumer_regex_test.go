@@ -309,6 +309,36 @@ func TestMemberIsNotRemovedWhileItsHeartbeatIsHeld(t *testing.T) {
 	}
 }
 
+func TestMemberDoesNotWaitForTheExpressionOfAnother(t *testing.T) {
+	w := newWorld()
+	c := &regexMember{w: w, group: "g", id: "a", regex: "t"}
+	c.beat()
+	w.holdJobs = true
+	w.ask(Caller{}, regexHeartbeat("g", "b", joinEpoch, slowRegex))
+	c.send()
+	if _, ok := c.receive(); !ok {
+		t.Error("a heartbeat that needs no job waits for the join of another member")
+	}
+}
+
+func TestHeartbeatThatWaitsForItsTurnSeesNewPermissions(t *testing.T) {
+	w := newWorld()
+	c := &regexMember{w: w, group: "g", id: "a", regex: "t.*"}
+	c.beat()
+	w.addTopics("t2")
+	w.holdJobs = true
+	c.send()
+	c.send()
+	for w.answered[c.pending-1] == nil {
+		w.runJob(0)
+	}
+	c.denied = []string{"t2"}
+	w.config.Cluster.AccessVersion++
+	w.releaseJobs()
+	c.receive()
+	c.expect(t, "t")
+}
+
 func TestHeldHeartbeatsAreLimited(t *testing.T) {
 	w := newWorld()
 	w.holdJobs = true

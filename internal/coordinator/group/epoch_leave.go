@@ -33,7 +33,7 @@ const heldGraceMs = 1000
 
 // timeOut removes a member whose timer has fired, unless the heartbeat that it owes may be among those that the coordinator holds.
 func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason string) {
-	if m.isHeld(g, mb) {
+	if m.isHeld(g.id, mb.id) {
 		m.timers.schedule(t, m.now+heldGraceMs, nil)
 		return
 	}
