@@ -61,16 +61,24 @@ func (l *countingLog) commit() {
 	synctest.Wait()
 }
 
+const pruneInterval = time.Minute
+
+// startService returns a coordinator that leads an empty log. It must be called in a bubble.
+func startService(t *testing.T) (*Service, *countingLog) {
+	config := Config{UpdatesPerSnapshot: 100, WriteTimeoutMs: 5000, PruneInterval: pruneInterval, MaxBatchBytes: 1 << 20,
+		Exists: func([16]byte, int32) bool { return true }}
+	s := NewService(func() Config { return config }, slog.New(slog.DiscardHandler))
+	t.Cleanup(s.Close)
+	l := new(countingLog)
+	s.Elected(0, 1, l, l.deleteBefore)
+	synctest.Wait()
+	return s, l
+}
+
 // An update is written while a round of snapshots waits for its commit. Later rounds prune it too, and then write nothing more.
 func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		config := Config{UpdatesPerSnapshot: 100, WriteTimeoutMs: 5000, PruneInterval: time.Minute, MaxBatchBytes: 1 << 20,
-			Exists: func([16]byte, int32) bool { return true }}
-		s := NewService(func() Config { return config }, slog.New(slog.DiscardHandler))
-		defer s.Close()
-		l := new(countingLog)
-		s.Elected(0, 1, l, l.deleteBefore)
-		synctest.Wait()
+		s, l := startService(t)
 		write := func(op Op, start int64) {
 			t.Helper()
 			done := s.Submit(0, Event{Op: op, Key: Key{Group: "g"}, State: State{StartOffset: start}})
@@ -80,11 +88,11 @@ func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 			}
 		}
 		write(Initialize, 0) // offset 0
-		time.Sleep(config.PruneInterval)
+		time.Sleep(pruneInterval)
 		synctest.Wait() // the snapshot is at offset 1, and not committed
 		write(Read, 0)  // the first read stores the leader epoch, at offset 2
 		for range 5 {
-			time.Sleep(config.PruneInterval)
+			time.Sleep(pruneInterval)
 			l.commit()
 		}
 		if start, end := l.StartOffset(), l.EndOffset(); start != 3 || end != 4 {
@@ -95,19 +103,13 @@ func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 
 func TestPruningWritesManySnapshotsInSteps(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		config := Config{UpdatesPerSnapshot: 100, WriteTimeoutMs: 5000, PruneInterval: time.Minute, MaxBatchBytes: 1 << 20,
-			Exists: func([16]byte, int32) bool { return true }}
-		s := NewService(func() Config { return config }, slog.New(slog.DiscardHandler))
-		defer s.Close()
-		l := new(countingLog)
-		s.Elected(0, 1, l, l.deleteBefore)
-		synctest.Wait()
+		s, l := startService(t)
 		const n = 2*snapshotsPerStep + 2
 		for p := range int32(n) {
 			s.Submit(0, Event{Op: Initialize, Key: Key{Group: "g", Partition: p}})
 		}
 		l.commit()
-		time.Sleep(config.PruneInterval)
+		time.Sleep(pruneInterval)
 		synctest.Wait()
 		if got := l.EndOffset() - n; got != snapshotsPerStep {
 			t.Fatalf("the first step wrote %d snapshots, want %d", got, snapshotsPerStep)
@@ -119,7 +121,7 @@ func TestPruningWritesManySnapshotsInSteps(t *testing.T) {
 		if got := l.EndOffset() - n; got != n {
 			t.Errorf("the round has %d records, want a tombstone and %d snapshots", got, n-1)
 		}
-		time.Sleep(config.PruneInterval)
+		time.Sleep(pruneInterval)
 		synctest.Wait()
 		if got := l.StartOffset(); got != n {
 			t.Errorf("the log starts at %d, want %d", got, n)
