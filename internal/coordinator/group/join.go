@@ -93,14 +93,16 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		return
 	}
 	g, emptied := m.groups[req.Group], m.epochGroups[req.Group]
-	if g == nil || emptied != nil {
-		// The checks come first, so that a refused request neither creates a group nor ends one of another type.
-		if err := m.mayFound(j); err != nil {
-			m.refuseJoin(t, req.MemberID, err)
-			return
-		}
-	}
-	if emptied != nil {
+	// These checks come first, so that a refused request does not end a group of another type. If there is no group at all, one
+	// without a protocol leaves an empty group behind, as in Kafka.
+	switch {
+	case req.MemberID != "" && (g == nil || emptied != nil):
+		m.refuseJoin(t, req.MemberID, kerr.UnknownMemberID)
+		return
+	case emptied != nil && !newLive(m.wallMs).supports(req.ProtocolType, j.protocols):
+		m.refuseJoin(t, req.MemberID, kerr.InconsistentGroupProtocol)
+		return
+	case emptied != nil:
 		m.eraseGroup(emptied) // it goes on as a classic group, with its offsets
 	}
 	isNew := g == nil
@@ -125,17 +127,6 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		// listed.
 		m.out.Append(groupRecord(g.id, newLive(m.wallMs)))
 	}
-}
-
-// mayFound checks the first JoinGroup of a classic group.
-func (m *Machine) mayFound(j *joining) *kerr.Error {
-	switch {
-	case j.req.MemberID != "":
-		return kerr.UnknownMemberID
-	case !newLive(m.wallMs).supports(j.req.ProtocolType, j.protocols):
-		return kerr.InconsistentGroupProtocol
-	}
-	return nil
 }
 
 // accepts reports whether there is room for another member (group.max.size). During a join phase, only members that

@@ -101,6 +101,9 @@ func TestRefusedRequestChangesNothing(t *testing.T) {
 	refusals := map[string]int{}
 	for group, prepare := range groupsToRefuseIn() {
 		for request := range doubtfulRequests(tooLong) {
+			if group == "none" && request == "join without a protocol" {
+				continue // it creates an empty group, as in Kafka: see testdata/state_none
+			}
 			w := newWorld()
 			w.config.OffsetsTopicMaxBatchSize = 4000
 			w.setTopic("wide", 1000)
