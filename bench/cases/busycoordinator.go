@@ -14,8 +14,8 @@ import (
 
 // Figures of a busy coordinator.
 const (
-	NewTopicCPU = "CPU ms/new topic" // with its creation, and one heartbeat of each member
-	RoundCPU    = "CPU ms/round"     // one heartbeat of each member, when nothing has changed
+	RoundCPU    = "CPU ms/round"     // one heartbeat of each member when nothing has changed, and the pause before it
+	NewTopicCPU = "CPU ms/new topic" // what a round costs more if a topic is created before it
 	CommitP99   = "commit p99 ms"    // of another group, while topics are created and the streams group rebalances
 	CommitMost  = "commit at most ms"
 )
@@ -77,7 +77,7 @@ func measureBusyCoordinator(ctx context.Context, t *harness.Target, groups int) 
 		return nil, err
 	}
 	usage := stop()
-	figures[NewTopicCPU] = harness.Ms(usage.Server) / newTopics
+	figures[NewTopicCPU] = harness.Ms(usage.Server)/newTopics - figures[RoundCPU]
 
 	commits, err := b.commitsDuringChanges(ctx)
 	if err != nil {
