@@ -18,13 +18,19 @@ type refusal struct {
 	request func(*group) kmsg.Request
 }
 
+// noGroup is what describeGroup says of a group that does not exist.
+const noGroup = "no group"
+
+// withoutProtocols is the one refusal that leaves an empty group where there was none, as in Kafka.
+const withoutProtocols = "a classic member without protocols"
+
 var refusals = []refusal{
 	{"a classic member with too short a session", func(g *group) kmsg.Request {
 		req := classicJoin(g.id, topicNames)
 		req.SessionTimeoutMillis = 1
 		return req
 	}},
-	{"a classic member without protocols", func(g *group) kmsg.Request {
+	{withoutProtocols, func(g *group) kmsg.Request {
 		req := classicJoin(g.id, topicNames)
 		req.Protocols = nil
 		return req
@@ -130,6 +136,9 @@ func (w *groupWorld) checkRefusals(g *group) {
 		return nil
 	})
 	for _, r := range shuffled(w.world, refusals) {
+		if r.name == withoutProtocols && before == noGroup {
+			continue
+		}
 		w.await("a request gets no answer", func() error { return w.send(g, r) })
 		if after := w.describeGroup(g); after != before {
 			w.fail("a refused request changes its group: %s: %s was %s, and is %s", r.name, g.id, before, after)
@@ -151,7 +160,7 @@ func (w *groupWorld) describeGroup(g *group) (text string) {
 	w.await("a group cannot be described", func() error {
 		entry, err := w.listGroup(g)
 		if err != nil || entry.Group == "" {
-			text = "no group"
+			text = noGroup
 			return err
 		}
 		details, err := w.describeMembers(g, groupKind(strings.ToLower(entry.GroupType)))
