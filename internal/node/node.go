@@ -8,6 +8,7 @@ import (
 	"gregor/internal/audit"
 	"gregor/internal/config"
 	"gregor/internal/controlplane"
+	"gregor/internal/health"
 	"gregor/internal/listeners"
 	"gregor/internal/log/vfs"
 	"gregor/internal/logging"
@@ -38,6 +39,8 @@ type Node struct {
 	now   func() time.Time
 	logs  *logging.Logs
 	log   *slog.Logger
+
+	problems health.Board
 
 	live          *config.Live
 	dynamicConfig *settings.Dynamic
@@ -83,3 +86,6 @@ func (n *Node) WebURL() string { return n.monitoring.URL() }
 
 // Config returns the current configuration.
 func (n *Node) Config() *config.Values { return n.live.Load() }
+
+// Problems returns what is wrong with this node now.
+func (n *Node) Problems() []health.Problem { return n.problems.Problems() }

@@ -109,6 +109,8 @@ var rules = []rule{
 	{"internal/share/flight", []string{"internal/coordinator/sharestate"}, "a state machine: it knows the state that it stores, and no log"},
 	{"internal/telemetry", []string{"internal/clock", "internal/config", "internal/metadata", "internal/pattern", "internal/record"}, "what clients push, whoever receives or shows it"},
 	{"internal/fault", []string{"internal/freeport", "internal/log/vfs", "internal/wire"}, "it wraps the sockets and files of a node from outside, and knows none of its parts"},
+	{"internal/health", nil, "a leaf: any part may say what is wrong with it, without knowing who asks"},
+	{"internal/balance/plan", nil, "a leaf: where replicas should be is a function of where they are"},
 	{"internal/clock", nil, "a leaf: the time by two clocks, whoever needs it"},
 	{"internal/timing", nil, "a leaf: any part may count durations, without knowing who reads them"},
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},
@@ -198,6 +200,8 @@ var pure = []struct {
 		"time comes in with the request, and one goroutine owns the tree: what the log says is all that it becomes"},
 	{"internal/recovery/rebuild", []string{"os", "net", "io/fs", "sync", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
 		"a dry run must decide what the real one decides, and every kind of evidence can be tested without a disk"},
+	{"internal/balance/plan", []string{"time", "os", "net", "io/fs", "sync", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
+		"the preview, the run, and a run that goes on after a crash must all come to the same plan"},
 	{"internal/share/flight", []string{"time", "os", "net", "io/fs", "sync", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
 		"locks expire at times that the caller passes, so every order of events can be tested"},
 	{"internal/quota", []string{"os", "net", "io/fs", "context", "log/slog", "math/rand", "math/rand/v2", "crypto/rand"},
@@ -280,6 +284,9 @@ func find(pkg string) (found rule, ok bool) {
 
 func allowed(r rule, from, to string) bool {
 	if r.pkg != "" && below(to, r.pkg) {
+		return true
+	}
+	if to == "internal/health" && len(r.may) > 0 { // every part that is no leaf may say what is wrong with it
 		return true
 	}
 	return slices.ContainsFunc(r.may, func(may string) bool {
