@@ -111,6 +111,7 @@ var rules = []rule{
 	{"internal/fault", []string{"internal/freeport", "internal/log/vfs", "internal/wire"}, "it wraps the sockets and files of a node from outside, and knows none of its parts"},
 	{"internal/health", nil, "a leaf: any part may say what is wrong with it, without knowing who asks"},
 	{"internal/balance/plan", nil, "a leaf: where replicas should be is a function of where they are"},
+	{"internal/balance/run", []string{"internal/balance/plan"}, "it knows a cluster only through Kafka's APIs, so tools, console and automatic mode can all use it"},
 	{"internal/clock", nil, "a leaf: the time by two clocks, whoever needs it"},
 	{"internal/timing", nil, "a leaf: any part may count durations, without knowing who reads them"},
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},

@@ -1,0 +1,107 @@
+package run
+
+import (
+	"errors"
+	"time"
+
+	"gregor/internal/balance/plan"
+)
+
+// The defaults of all callers.
+const (
+	DefaultThrottle = 50 << 20 // bytes per second
+	DefaultParallel = 10
+	DefaultInterval = time.Second
+	DefaultPatience = 2 * time.Minute
+)
+
+// Options say how a goal is carried out. Execute calls the functions from one goroutine; each may be nil.
+type Options struct {
+	// Throttle is the bytes per second that each broker may send, and receive, for the moves. 0 means no limit.
+	Throttle int64
+	// RaiseThrottle lets the run raise Throttle while producers write faster than that. Set it if the user has not chosen a throttle.
+	RaiseThrottle bool
+	// Parallel is the number of partitions that are copied at a time. 0 means DefaultParallel.
+	Parallel int
+	// Interval is the longest time between two looks at the running moves. 0 means DefaultInterval.
+	Interval time.Duration
+	// Patience is how long the run waits for a broker that is down, or for moves that come no nearer to their end. 0 means
+	// DefaultPatience.
+	Patience time.Duration
+
+	// Planned gets the first plan before anything is changed, and each later one that has moves.
+	Planned func(*plan.Cluster, *plan.Plan)
+	// Progress is called after each look.
+	Progress func(Progress)
+	// Say gets sentences for the operator.
+	Say func(string)
+	// Allow is asked before new moves are started. The cluster has the brokers as they are now, and the topics as they were at the
+	// last plan. An error ends the run as the end of its context does, and is the error of Execute.
+	Allow func(*plan.Cluster) error
+}
+
+// Defaults returns the options for a user who has chosen nothing.
+func Defaults() Options {
+	return Options{
+		Throttle:      DefaultThrottle,
+		RaiseThrottle: true,
+		Parallel:      DefaultParallel,
+		Interval:      DefaultInterval,
+		Patience:      DefaultPatience,
+	}
+}
+
+// Progress is the state of a run. The totals change when it plans again.
+type Progress struct {
+	Moves, MovesDone int           // partitions
+	Bytes, BytesDone int64         // to copy
+	Rate             int64         // bytes per second, lately, of all moves together
+	Left             time.Duration // negative if it is not known
+	Throttle         int64         // as it is now
+	Running          []Move
+	Waiting          string // what the run waits for, such as "broker 3, which is down"; "" while it only copies
+}
+
+// Move is a move that is running.
+type Move struct {
+	Topic     string
+	Partition int32
+	From, To  []int32 // the replicas before and after; the same for a move between the directories of a broker
+	Bytes     int64   // to copy, for all new replicas together
+	Copied    int64
+	Ours      bool // Execute has started it, in any process
+}
+
+// Result is what Execute or Cancel has done. It is also valid beside an error.
+type Result struct {
+	Moves     int   // partitions that have got their new replicas, order or directories
+	Copies    int   // replicas that were copied
+	Bytes     int64 // of those
+	Elections int   // partitions that have got their preferred leader
+	Cancelled int   // moves that were taken back
+	// Notes are sentences about what stays as it is, and why.
+	Notes []string
+	// Cluster is the last complete look; nil if there was none. When Execute succeeds, it is from after the last move.
+	Cluster *plan.Cluster
+}
+
+// The errors of Execute wrap these, a *plan.Refusal, a *Denied, the error of the context or that of Options.Allow.
+var (
+	// ErrCancelled says that somebody else has cancelled or changed a move of the run.
+	ErrCancelled = errors.New("somebody else has cancelled the moves")
+	// ErrStalled says that moves came no nearer to their end, and were taken back.
+	ErrStalled = errors.New("the moves make no progress")
+)
+
+// Denied is the error of a user who lacks a permission.
+type Denied struct {
+	Operation string // as kafka-acls names it, such as "AlterConfigs"
+	Topic     string // "" for the cluster, "*" for all topics
+}
+
+func (d *Denied) Error() string {
+	if d.Topic == "" {
+		return "This user lacks the permission " + d.Operation + " on the cluster."
+	}
+	return "This user lacks the permission " + d.Operation + " on the topic " + d.Topic + "."
+}
