@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/health"
 	"gregor/internal/server"
 	"gregor/internal/wire"
 
@@ -40,8 +41,19 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool waits for its change
 		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
+	if health.IsAsked(&req.UnknownTags) {
+		b.describeProblems(r).Put(&resp.UnknownTags)
+	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
 	}
 	r.Reply(resp)
+}
+
+// describeProblems answers gregor doctor. Problems name files and addresses, as the settings of a broker do, so they need the same permission.
+func (b *Broker) describeProblems(r *server.Request) health.Answer {
+	if !b.caller(r).MayCluster(kmsg.ACLOperationDescribeConfigs) {
+		return health.Answer{Denied: true}
+	}
+	return health.Answer{Problems: b.problems.Found()}
 }

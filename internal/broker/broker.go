@@ -14,6 +14,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
@@ -54,6 +55,7 @@ type Options struct {
 	Authorizer *acl.Authorizer
 	Denials    *slog.Logger
 	Audit      *audit.Log // nil: off
+	Problems   *health.Board
 	Logger     *slog.Logger
 	Now        func() time.Time
 }
@@ -66,6 +68,7 @@ type Broker struct {
 	groups   *group.Service
 	txns     *txn.Service
 	shares   *share.Manager
+	problems *health.Board
 
 	sessions    *sessionCache
 	producerIDs producerIDs
@@ -86,7 +89,7 @@ func New(o Options) *Broker {
 			nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, controller: o.Controller, loggers: o.Loggers,
 			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 		},
-		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares,
+		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares, problems: o.Problems,
 	}
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())

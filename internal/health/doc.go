@@ -7,5 +7,6 @@
 // uses [Board.Set] and [Board.Clear].
 //
 //	board.go    the problems of one node
+//	summary.go  what others see of them; message.go: how gregor doctor asks for it
 //	kind.go     what is said about a kind of problem; kinds_*.go: the kinds
 package health

@@ -25,8 +25,10 @@ type Description struct {
 	// Patience is how long the state may last in a sound cluster, for example during a restart or an election. The metric and the
 	// doctor show a problem only when it is older.
 	Patience time.Duration
-	Summary  string // one sentence: what is wrong
-	Advice   string // sentences: what to do
+	// AlertAfter is how long the metric shows the problem before the alert fires. It is for what needs no hurry.
+	AlertAfter time.Duration
+	Summary    string // one sentence: what is wrong
+	Advice     string // sentences: what to do
 }
 
 // Kinds returns all kinds.

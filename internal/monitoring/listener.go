@@ -12,6 +12,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/controlplane"
+	"gregor/internal/health"
 	"gregor/internal/interbroker"
 	"gregor/internal/listeners"
 	"gregor/internal/logging"
@@ -24,7 +25,8 @@ type Options struct {
 	Live      *config.Live
 	Listeners *listeners.Set
 	Health    func() error // why the node has failed, or nil
-	Audit     *audit.Log   // nil: off
+	Problems  *health.Board
+	Audit     *audit.Log // nil: off
 	Logs      *logging.Logs
 	Logger    *slog.Logger
 }

@@ -58,6 +58,7 @@ func (n *Node) newBroker() {
 		Authorizer:    n.plane.Authorizer(),
 		Denials:       n.logs.Denials(),
 		Audit:         n.audit,
+		Problems:      &n.problems,
 		Logger:        n.logs.Part("broker"),
 	})
 }

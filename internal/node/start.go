@@ -88,7 +88,7 @@ func (n *Node) configure(o Options) error {
 		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,
 		Audit: n.audit, Publishers: n.settingsPublishers,
 	})
-	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Audit: n.audit, Logs: n.logs, Logger: n.log})
+	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Problems: &n.problems, Audit: n.audit, Logs: n.logs, Logger: n.log})
 	return nil
 }
 

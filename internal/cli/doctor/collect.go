@@ -94,7 +94,10 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		return nil, ctx.Err()
 	case <-time.After(c.interval):
 	}
-	together(visits, func(v *visit) { v.sample(ctx, &v.broker.Samples[1]) })
+	together(visits, func(v *visit) {
+		v.failed(v.problems(ctx), checkProblems)
+		v.sample(ctx, &v.broker.Samples[1])
+	})
 	c.missed("", c.describeQuorum(ctx, first), checkQuorum)
 	return &c.facts, nil
 }
@@ -137,7 +140,7 @@ func (v *visit) probe(ctx context.Context) {
 	}
 	if err != nil {
 		v.broker.Unreachable = explain(err)
-		v.failed(errors.New("unreachable"), checkHealth, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
+		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
 	}
 }
 

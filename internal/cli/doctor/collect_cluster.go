@@ -28,7 +28,7 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 		c.addBroker(b.NodeID, b.Host, b.Port, b.Rack)
 	}
 	if len(resp.Brokers) == 0 {
-		c.missed("", errors.New("the metadata lists no broker"), checkListeners, checkHealth, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles)
+		c.missed("", errors.New("the metadata lists no broker"), checkListeners, checkHealth, checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles)
 	}
 	for _, t := range resp.Topics {
 		if t.Topic == nil || c.missed(named("topic", *t.Topic), kerr.ErrorForCode(t.ErrorCode), checksOfTopics()...) {

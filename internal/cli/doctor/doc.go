@@ -13,9 +13,11 @@
 //	collect_disks.go         log directories
 //	collect_groups.go        groups, their offsets, the ends of partitions
 //	collect_transactions.go  transactions, as partitions and coordinators know them
+//	collect_problems.go      what the nodes know to be wrong
 //	collect_web.go           the HTTP listener
 //	judge.go                 the table of checks; findings
 //	judge_cluster.go         listeners, fenced brokers, the quorum
+//	judge_problems.go        what the nodes report
 //	judge_partitions.go      offline partitions, lagging replicas, min.insync.replicas
 //	judge_settings.go        contradictory settings
 //	judge_security.go        listeners where everybody is a super user

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/tooltest"
+	"gregor/internal/health"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,6 +28,7 @@ func startBroker(t *testing.T, web string, change func(kmsg.Response)) string {
 		switch r := resp.(type) {
 		case *kmsg.DescribeClusterResponse:
 			r.ClusterAuthorizedOperations = 1 << kmsg.ACLOperationDescribe
+			health.Answer{}.Put(&r.UnknownTags)
 		case *kmsg.DescribeConfigsResponse:
 			r.Resources = []kmsg.DescribeConfigsResponseResource{{Configs: []kmsg.DescribeConfigsResponseResourceConfig{
 				{Name: "web.listener", Value: &web},
@@ -79,6 +81,7 @@ func TestNoPermission(t *testing.T) {
 		switch r := resp.(type) {
 		case *kmsg.DescribeClusterResponse:
 			r.ClusterAuthorizedOperations = 0
+			health.Answer{Denied: true}.Put(&r.UnknownTags)
 		case *kmsg.DescribeConfigsResponse:
 			r.Resources[0].ErrorCode = denied
 		case *kmsg.DescribeLogDirsResponse:
@@ -87,7 +90,7 @@ func TestNoPermission(t *testing.T) {
 			r.ErrorCode, r.Topics = denied, nil
 		}
 	})
-	checks := strings.Fields("quorum health offline-partitions replicas min-insync-replicas disks groups transactions settings clocks file-limits")
+	checks := strings.Fields("quorum health problems offline-partitions replicas min-insync-replicas disks groups transactions settings clocks file-limits")
 	expect(t, 0, strings.Join(checks, " not checked, ")+" not checked", addr)
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/client"
+	"gregor/internal/health"
 )
 
 // facts are all that the checks know. The exported fields are metadata.json in a bundle.
@@ -27,14 +28,15 @@ type gap struct {
 }
 
 type broker struct {
-	ID           int32         `json:"id"`
-	Host         string        `json:"host"`
-	Address      string        `json:"address"`
-	Rack         *string       `json:"rack"`
-	Fenced       bool          `json:"fenced"`
-	Unreachable  string        `json:"unreachable,omitempty"` // why
-	Samples      [2]sample     `json:"samples"`
-	Transactions []transaction `json:"transactions"` // that it coordinated between the samples; nil: not known
+	ID           int32          `json:"id"`
+	Host         string         `json:"host"`
+	Address      string         `json:"address"`
+	Rack         *string        `json:"rack"`
+	Fenced       bool           `json:"fenced"`
+	Unreachable  string         `json:"unreachable,omitempty"` // why
+	Samples      [2]sample      `json:"samples"`
+	Transactions []transaction  `json:"transactions"` // that it coordinated between the samples; nil: not known
+	Problems     []health.Tally `json:"problems,omitempty"`
 
 	settings settings
 	ends     map[client.TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample

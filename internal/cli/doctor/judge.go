@@ -14,6 +14,7 @@ const (
 	checkFenced       = "fenced-brokers"
 	checkQuorum       = "quorum"
 	checkHealth       = "health"
+	checkProblems     = "problems"
 	checkOffline      = "offline-partitions"
 	checkReplicas     = "replicas"
 	checkMinISR       = "min-insync-replicas"
@@ -86,6 +87,7 @@ func judge(f *facts) report {
 		{checkFenced, judgeFenced},
 		{checkQuorum, judgeQuorum},
 		{checkHealth, judgeHealth},
+		{checkProblems, judgeProblems},
 		{checkOffline, judgeOffline},
 		{checkReplicas, judgeReplicas},
 		{checkMinISR, judgeMinISR},

@@ -19,8 +19,8 @@ func (r report) text() string {
 		line("%-20s %s", c.Name, c.Status)
 		for _, f := range c.Findings {
 			line("    %s: %s", f.Severity, f.Problem)
-			if len(f.Affected) > 0 {
-				line("        Affected: %s", some(f.Affected))
+			for _, affected := range affectedLines(c.Name, f.Affected) {
+				line("        Affected: %s", affected)
 			}
 			line("        What to do: %s", f.Advice)
 		}
@@ -40,6 +40,19 @@ func (r report) text() string {
 	}
 	line("%s", summary)
 	return out.String()
+}
+
+// affectedLines puts names on one line. Each problem of a node has a line of its own, because it comes with its cause.
+func affectedLines(check string, affected []string) []string {
+	switch {
+	case len(affected) == 0:
+		return nil
+	case check != checkProblems:
+		return []string{some(affected)}
+	case len(affected) > maxListed:
+		return append(affected[:maxListed:maxListed], "and more, which --output json lists")
+	}
+	return affected
 }
 
 func some(names []string) string {

@@ -6,6 +6,7 @@
 //	partitions.go  topics, partitions and disks
 //	groups.go      groups and their lag; history.go: lag in seconds
 //	clients.go     what clients push
+//	problems.go    what is wrong with the node
 //	audit.go       the audit log
 //	recent.go      averages and quantiles of the last minute
 package collect

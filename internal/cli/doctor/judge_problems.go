@@ -1,0 +1,70 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/health"
+)
+
+// judgeProblems has one finding for each kind of problem that any node reports.
+func judgeProblems(f *facts) (found findings) {
+	var kinds []health.Tally
+	affected := map[health.Kind][]string{}
+	for _, b := range f.Brokers {
+		for _, t := range b.Problems {
+			if affected[t.Kind] == nil {
+				kinds = append(kinds, t)
+			}
+			affected[t.Kind] = append(affected[t.Kind], examplesOf(b.String(), t)...)
+		}
+	}
+	for _, t := range kinds {
+		d := describeKind(t)
+		found.addFor(affected[t.Kind], statusOf(d.Severity), d.Summary, d.Advice)
+	}
+	return found
+}
+
+// describeKind prefers what this program knows of a kind. Advice never comes from the cluster, because people paste it into a shell.
+func describeKind(t health.Tally) health.Description {
+	known := health.Kinds()
+	if i := slices.IndexFunc(known, func(d health.Description) bool { return d.Kind == t.Kind }); i >= 0 {
+		return known[i]
+	}
+	return health.Description{Severity: t.Severity, Summary: t.Summary, Advice: "The node is newer than this program. Run the doctor of its version."}
+}
+
+func statusOf(severity health.Severity) status {
+	switch severity {
+	case health.Note:
+		return statusNote
+	case health.Error:
+		return statusError
+	}
+	return statusWarning
+}
+
+// examplesOf has a line for each example, such as "broker 1, orders-0, for 3 hours: offsets 5 to 9". It has at least one line.
+func examplesOf(node string, t health.Tally) []string {
+	var lines []string
+	for _, e := range t.Examples {
+		parts := []string{node}
+		if e.Subject != "" {
+			parts = append(parts, e.Subject)
+		}
+		if e.AgeSeconds > 0 {
+			parts = append(parts, "for "+roughly(float64(e.AgeSeconds)))
+		}
+		line := strings.Join(parts, ", ")
+		if e.Detail != "" {
+			line += ": " + e.Detail
+		}
+		lines = append(lines, line)
+	}
+	if len(lines) == 0 || t.Count > len(lines) {
+		lines = append(lines, fmt.Sprintf("%s: %d in all", node, t.Count))
+	}
+	return lines
+}

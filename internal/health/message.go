@@ -1,0 +1,58 @@
+package health
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// problemsTag is a private tagged field of DescribeCluster. In a request it asks for the problems of the node that answers, and in
+// a response it has an Answer as JSON. So gregor doctor needs no HTTP listener. Apache Kafka ignores unknown tags.
+const problemsTag = 26492
+
+// Answer is what a node says about its problems.
+type Answer struct {
+	Denied   bool    `json:"denied,omitempty"` // the client lacks DescribeConfigs on the cluster
+	Problems []Tally `json:"problems"`
+}
+
+// Ask makes a request ask for the problems.
+func Ask(request *kmsg.Tags) {
+	request.Set(problemsTag, nil)
+}
+
+// IsAsked reports whether a request asks for the problems.
+func IsAsked(request *kmsg.Tags) bool {
+	_, asked := tagOf(request)
+	return asked
+}
+
+// Put adds the answer to a response.
+func (a Answer) Put(response *kmsg.Tags) {
+	text, _ := json.Marshal(a) // texts and numbers cannot fail
+	response.Set(problemsTag, text)
+}
+
+// AnswerIn returns the answer in a response. It is nil if the node does not know the question.
+func AnswerIn(response *kmsg.Tags) (*Answer, error) {
+	text, found := tagOf(response)
+	if !found {
+		return nil, nil
+	}
+	var a Answer
+	if err := json.Unmarshal(text, &a); err != nil {
+		return nil, fmt.Errorf("its list of problems cannot be read: %w", err)
+	}
+	return &a, nil
+}
+
+func tagOf(tags *kmsg.Tags) (value []byte, found bool) {
+	tags.Each(func(tag uint32, b []byte) {
+		if tag == problemsTag {
+			value = b
+			found = true
+		}
+	})
+	return value, found
+}
