@@ -338,6 +338,7 @@ func (p *produceState) drop() {
 	for _, t := range p.resp.Topics {
 		for _, part := range t.Partitions {
 			if part.ErrorCode != 0 {
+				p.request.CountProduceErrors(&p.resp)
 				p.request.DropConn(fmt.Sprintf("error %s on partition %d of a Produce request with acks=0", kerr.ErrorForCode(part.ErrorCode), part.Partition))
 				return
 			}

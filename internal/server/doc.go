@@ -17,5 +17,5 @@
 //	admission*.go                       how many connections are accepted, by listener and address
 //	wrong_protocol.go, loglimit.go      clients that speak another protocol, and how often the log says so
 //
-// stats.go has the counters that metrics read.
+// stats.go has the counters that metrics read, and stats_errors.go those of error codes.
 package server

@@ -57,6 +57,7 @@ func (r *Request) observe(resp kmsg.Response) {
 
 // replyAs sends the response in the version that resp already has.
 func (r *Request) replyAs(resp kmsg.Response) {
+	r.Conn.server.stats.codes.count(resp, r.errorCounts())
 	buf := r.Conn.server.pool.Get(1 << 10)[:0]
 	buf = wire.AppendResponse(buf, r.CorrelationID, resp)
 	if buf == nil {
@@ -70,6 +71,7 @@ func (r *Request) replyAs(resp kmsg.Response) {
 
 // ReplyProduce does the same as Reply, but allocates less than kmsg's encoder.
 func (r *Request) ReplyProduce(resp *kmsg.ProduceResponse) {
+	r.errorCounts().addProduce(resp)
 	resp.Version = r.Version
 	resp.ThrottleMillis = r.throttled(resp.ThrottleMillis)
 	buf := wire.AppendProduceResponse(r.Conn.server.pool.Get(1 << 10)[:0], r.CorrelationID, resp)
@@ -82,6 +84,7 @@ const inlineRecords = 8 << 10
 
 // ReplyFetch sends a response whose records are ranges of files.
 func (r *Request) ReplyFetch(resp *wire.FetchResponse) {
+	r.errorCounts().addFetch(resp)
 	pool := &r.Conn.server.pool
 	resp.ThrottleMs = r.throttled(resp.ThrottleMs)
 	all, head, parts := resp.Append(pool.Get(1 << 10)[:0], r.CorrelationID)

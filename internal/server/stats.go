@@ -17,12 +17,15 @@ type Stats struct {
 
 	Throttled, ThrottledMs atomic.Int64 // responses that told a client to wait
 	FailedLogins           atomic.Int64
+
+	codes codeFinder
 }
 
 // APIStats is what a server has done for one API. All times begin when the request has been read.
 type APIStats struct {
 	Requests                   atomic.Int64
 	Decoded, Handled, Answered timing.Histogram
+	Errors                     ErrorCounts
 }
 
 const maxCountedKey = 100
