@@ -29,6 +29,7 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))
 		g.soft.movedMs = m.now
+		m.countRebalance(g.kind.String())
 	}
 }
 

@@ -16,4 +16,6 @@ type Event struct {
 	Finished *Work
 	// Result is the result of a job. Request is nil then.
 	Result outcome
+	// Summarize asks for a Summary of each group. Request is nil then.
+	Summarize bool
 }

@@ -17,6 +17,8 @@ import (
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
+	// countRebalance is told of each rebalance, as the logger is. No decision depends on it.
+	countRebalance func(groupType string)
 
 	groups       map[string]*group
 	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
@@ -51,7 +53,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 		logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	}
 	return &Machine{
-		config: config, logger: logger,
+		config: config, logger: logger, countRebalance: func(string) {},
 		groups: map[string]*group{}, offsets: map[string]offsets{}, epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
 		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]int64{},
 	}
@@ -207,6 +209,10 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coor
 	case *kmsg.DeleteGroupsRequest:
 		m.deleteGroups(t, req)
 	case nil:
+		if e.Summarize {
+			m.summarize(t)
+			break
+		}
 		switch {
 		case e.Result != nil:
 			e.Result.apply(m)

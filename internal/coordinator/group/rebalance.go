@@ -108,6 +108,7 @@ func (m *Machine) completeJoin(g *group) {
 		return
 	}
 	l.generation++
+	m.countRebalance(typeName)
 	clear(l.unsynced)
 	l.newMemberAdded = false
 	if len(l.members) == 0 {

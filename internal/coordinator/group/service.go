@@ -76,17 +76,20 @@ type Service struct {
 	config     func() Config
 	partitions atomic.Int32
 	runtime    *coordinator.Runtime[Event, kmsg.Response]
+	rebalances rebalanceCounts
 }
 
 // NewService starts a coordinator without partitions. The caller must call Close.
 func NewService(o Options) *Service {
-	s := &Service{config: o.Config}
+	s := &Service{config: o.Config, rebalances: newRebalanceCounts()}
 	if s.config == nil {
 		s.config = DefaultConfig
 	}
 	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, kmsg.Response]{
 		New: func(partition int32) coordinator.Machine[Event, kmsg.Response] {
-			return NewMachine(s.config, o.Logger)
+			m := NewMachine(s.config, o.Logger)
+			m.countRebalance = s.rebalances.add
+			return m
 		},
 		MaxBatchBytes:  func() int { return s.config().OffsetsTopicMaxBatchSize },
 		WriteTimeoutMs: func() int64 { return s.config().CommitTimeoutMs },

@@ -67,3 +67,11 @@ func (m *Machine) list(to coordinator.Token, e *list) {
 	})
 	m.out.ReplyNow(to, found)
 }
+
+func (m *Machine) countOpen(to coordinator.Token) {
+	r := openReply{count: len(m.ongoing)}
+	for _, t := range m.ongoing {
+		r.oldestMs = max(r.oldestMs, m.now.MonotonicMs-t.startedMs)
+	}
+	m.out.ReplyNow(to, r)
+}

@@ -11,6 +11,18 @@ import (
 // epochBump is the transaction version in which each end of a transaction raises the epoch (KIP-890).
 const epochBump = 2
 
+// outcome says how a transaction has ended.
+type outcome int
+
+const (
+	outcomeCommitted outcome = iota
+	outcomeAborted           // by its producer
+	outcomeTimedOut
+	outcomeFenced // another producer has taken its transactional id
+)
+
+var outcomeNames = [...]string{"committed", "aborted", "timed_out", "fenced"}
+
 // endTxn commits or aborts a transaction. The client gets its answer when the decision is committed. Then the markers
 // are sent.
 func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
@@ -127,6 +139,11 @@ func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) P
 			s.nextID = newID
 			next = Producer{newID, 0}
 		}
+	}
+	if commit {
+		m.countEnd(outcomeCommitted)
+	} else {
+		m.countEnd(outcomeAborted)
 	}
 	m.prepare(t, &s)
 	return next

@@ -63,6 +63,14 @@ type describe struct{ id string }
 // list is a ListTransactions. The reply is a []kmsg.ListTransactionsResponseTransactionState.
 type list struct{ filter filter }
 
+// countOpen asks about the open transactions. The reply is an openReply.
+type countOpen struct{}
+
+type openReply struct {
+	count    int
+	oldestMs int64 // how long the oldest has been open
+}
+
 // markersWritten says that each partition of a transaction has its marker or is deleted. The reply is nil.
 type markersWritten struct {
 	markers *Markers // the same pointer as was sent, because markers of an earlier transaction may be equal
@@ -73,6 +81,7 @@ func (*addPartitions) event()  {}
 func (*endTxn) event()         {}
 func (*describe) event()       {}
 func (*list) event()           {}
+func (*countOpen) event()      {}
 func (*markersWritten) event() {}
 
 // Markers are the markers to write at the end of one transaction.

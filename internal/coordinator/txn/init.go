@@ -21,6 +21,7 @@ func (m *Machine) initProducer(to coordinator.Token, e *initProducer) {
 	case t.state.preparing():
 		refuse(kerr.ConcurrentTransactions)
 	case t.state == Ongoing:
+		m.countEnd(outcomeFenced)
 		m.fence(t)
 		m.out.Reply(to, initReply{err: kerr.ConcurrentTransactions})
 	case t.repeats(e.expected):

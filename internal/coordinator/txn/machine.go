@@ -21,6 +21,8 @@ import (
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
+	// countEnd is told of each decision to end a transaction, as the logger is. No decision depends on it.
+	countEnd func(outcome)
 
 	txns     map[string]*transaction
 	ongoing  map[string]*transaction // transactions in state Ongoing
@@ -38,7 +40,10 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	if logger == nil {
 		logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	}
-	return &Machine{config: config, logger: logger, txns: map[string]*transaction{}, ongoing: map[string]*transaction{}}
+	return &Machine{
+		config: config, logger: logger, countEnd: func(outcome) {},
+		txns: map[string]*transaction{}, ongoing: map[string]*transaction{},
+	}
 }
 
 // Apply applies a record of the log. It skips unreadable records: refusing to load the partition would make all its
@@ -124,6 +129,8 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coor
 		m.describe(t, e)
 	case *list:
 		m.list(t, e)
+	case *countOpen:
+		m.countOpen(t)
 	default:
 		panic("txn: unexpected event")
 	}

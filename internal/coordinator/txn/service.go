@@ -58,6 +58,7 @@ type Service struct {
 	partitions atomic.Int32
 	runtime    *coordinator.Runtime[Event, Reply]
 	sender     *sender
+	ended      [len(outcomeNames)]atomic.Int64
 
 	matchingTurn chan struct{} // full while ListMatching runs
 }
@@ -74,7 +75,9 @@ func NewService(o Options) *Service {
 	s.sender = newSender(o.Cluster, o.Clock, o.Logger, s.written)
 	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, Reply]{
 		New: func(int32) coordinator.Machine[Event, Reply] {
-			return NewMachine(s.config, o.Logger)
+			m := NewMachine(s.config, o.Logger)
+			m.countEnd = func(how outcome) { s.ended[how].Add(1) }
+			return m
 		},
 		MaxBatchBytes:  func() int { return s.config().MaxBatchBytes },
 		WriteTimeoutMs: func() int64 { return s.config().WriteTimeoutMs },

@@ -61,6 +61,7 @@ func (m *Machine) abortTimedOut() {
 	abort := func(t *transaction) {
 		m.logger.Info("aborting a transaction that has timed out", "transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch,
 			"timeoutMs", t.timeoutMs, "partitions", len(t.partitions))
+		m.countEnd(outcomeTimedOut)
 		m.fence(t)
 	}
 	if m.aborting.step(m.ongoing, timedOut, abort) {

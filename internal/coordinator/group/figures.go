@@ -1,0 +1,41 @@
+package group
+
+import (
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Summaries describes the groups that this broker coordinates, in any order. Unlike ListGroups it only leaves out a partition that is
+// being loaded, so that the other groups keep their metrics.
+func (s *Service) Summaries(done func([]Summary)) {
+	var parts []part
+	for _, p := range s.runtime.Partitions() {
+		parts = append(parts, part{partition: p})
+	}
+	var all []Summary
+	take := func(_ part, reply kmsg.Response, err error) {
+		if err == nil {
+			all = append(all, reply.(summaries).groups...)
+		}
+	}
+	s.spread(parts, func(part) Event { return Event{Summarize: true} }, take, func() { done(all) })
+}
+
+// Rebalances returns how many rebalances this broker has coordinated since its start, by the type of the group.
+func (s *Service) Rebalances() map[string]int64 {
+	counts := map[string]int64{}
+	for groupType, n := range s.rebalances {
+		counts[groupType] = n.Load()
+	}
+	return counts
+}
+
+// rebalanceCounts has a counter for each type of group. The map does not change.
+type rebalanceCounts map[string]*atomic.Int64
+
+func newRebalanceCounts() rebalanceCounts {
+	return rebalanceCounts{typeName: {}, Consumer.String(): {}, Share.String(): {}, Streams.String(): {}}
+}
+
+func (c rebalanceCounts) add(groupType string) { c[groupType].Add(1) }

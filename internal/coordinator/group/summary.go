@@ -1,0 +1,35 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator"
+)
+
+// Summary is what metrics tell about a group.
+type Summary struct {
+	ID      string
+	Type    string // as in ListGroups
+	State   string
+	Members int
+	Epoch   int32 // the generation of a classic group; each rebalance raises it
+}
+
+// summaries is the reply to Event.Summarize. No client gets it.
+type summaries struct {
+	kmsg.Response
+	groups []Summary
+}
+
+func (m *Machine) summarize(t coordinator.Token) {
+	var all []Summary
+	visit := func(id string) (work int) {
+		if g := m.epochGroups[id]; g != nil {
+			all = append(all, Summary{ID: id, Type: g.kind.String(), State: m.state(g), Members: len(g.members), Epoch: g.epoch})
+		} else if g := m.groups[id]; g != nil {
+			all = append(all, Summary{ID: id, Type: typeName, State: g.live.state.String(), Members: len(g.live.members), Epoch: g.live.generation})
+		}
+		return 0
+	}
+	m.forEachGroup(visit, func() { m.out.ReplyNow(t, summaries{groups: all}) })
+}

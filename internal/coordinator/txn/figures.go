@@ -1,0 +1,52 @@
+package txn
+
+import (
+	"sync"
+	"time"
+)
+
+// Figures are what metrics tell about the transactions that a broker coordinates.
+type Figures struct {
+	Open       int
+	OldestOpen time.Duration
+	Ending     int // decided, but not all markers are written
+}
+
+// Figures looks at the partitions that are loaded.
+func (s *Service) Figures(done func(*Figures)) {
+	s.sender.mu.Lock()
+	all := &Figures{Ending: len(s.sender.pending)}
+	s.sender.mu.Unlock()
+	partitions := s.runtime.Partitions()
+	if len(partitions) == 0 {
+		done(all)
+		return
+	}
+	var mu sync.Mutex
+	left := len(partitions)
+	for _, p := range partitions {
+		s.runtime.Submit(p, &countOpen{}, func(reply Reply, err error) {
+			mu.Lock()
+			if err == nil {
+				open := reply.(openReply)
+				all.Open += open.count
+				all.OldestOpen = max(all.OldestOpen, time.Duration(open.oldestMs)*time.Millisecond)
+			}
+			left--
+			last := left == 0
+			mu.Unlock()
+			if last {
+				done(all)
+			}
+		})
+	}
+}
+
+// Ended returns how many transactions this broker has ended since its start, by outcome.
+func (s *Service) Ended() map[string]int64 {
+	counts := map[string]int64{}
+	for o, name := range outcomeNames {
+		counts[name] = s.ended[o].Load()
+	}
+	return counts
+}
