@@ -8,5 +8,6 @@
 //
 //	board.go    the problems of one node
 //	summary.go  what others see of them; message.go: how gregor doctor asks for it
+//	recent.go   failures that count for as long as they recur
 //	kind.go     what is said about a kind of problem; kinds_*.go: the kinds
 package health

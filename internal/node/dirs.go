@@ -24,9 +24,11 @@ type storage struct {
 	opened        chan struct{}
 	reportFailure atomic.Pointer[func()] // see watchDirs
 	syncs         timing.Histogram       // of the files in the log directories
+	setAside      diskSearch
 }
 
 func (s *storage) close() error {
+	s.setAside.close()
 	var errs []error
 	if s.locked != nil {
 		errs = append(errs, s.locked.Close())
@@ -106,15 +108,9 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 	return nil
 }
 
-// setAside counts what was set aside in the directories of a running node. It leaves failed disks alone, which may hang.
+// setAside counts what was set aside in the directories of a running node.
 func (n *Node) setAside() (directories int, bytes int64) {
-	paths := slices.Clone(n.live.Load().Directories())
-	if n.storage.dirs != nil {
-		for _, d := range n.storage.dirs.Dirs() {
-			paths = slices.DeleteFunc(paths, func(path string) bool { return d.Err != nil && path == d.Path })
-		}
-	}
-	for _, path := range paths {
+	for _, path := range n.workingDirs() {
 		count, size, _ := log.SetAsideSize(n.disk, path) // a write will report an error
 		directories += count
 		bytes += size

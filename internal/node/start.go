@@ -147,6 +147,7 @@ func (n *Node) start(ctx context.Context) error {
 			return err
 		}
 	}
+	n.watchStorage()
 	return n.monitoring.Start(ctx, n.monitoredParts())
 }
 
