@@ -21,6 +21,7 @@
 //	gregor version, gregor links                                               install
 //	gregor up                                                                  up
 //	gregor doctor                                                              doctor
+//	gregor balance, gregor decommission                                        balance
 //	gregor recover                                                             recover
 //	gregor tutorial                                                            tutorial
 //	zookeeper-security-migration                                               zkadmin

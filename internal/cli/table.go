@@ -2,6 +2,7 @@ package cli
 
 import (
 	"gregor/internal/cli/acls"
+	"gregor/internal/cli/balance"
 	"gregor/internal/cli/cluster"
 	"gregor/internal/cli/configs"
 	"gregor/internal/cli/console"
@@ -59,6 +60,7 @@ func Commands() []tool.Command {
 		storage.Command(),
 		storage.CheckCommand(),
 		doctor.Command(),
+		balance.Command(),
 		recover.Command(),
 		install.VersionCommand(),
 		install.LinksCommand(Scripts),

@@ -66,6 +66,30 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 	}, nil
 }
 
+// maxResponseBytes leaves room for the metadata of a million partitions. It is below the size that the first bytes of TLS or HTTP
+// would stand for, so a wrong port is still recognized.
+const maxResponseBytes = 256 << 20
+
+// DialForLong is Dial for a tool that may run for hours: only each request has a time limit.
+func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, func(), error) {
+	props, err := c.Properties()
+	if err != nil {
+		return nil, nil, err
+	}
+	changed := new(changes)
+	warned := &warnings{to: io.Err}
+	io.Err = warned
+	client, err := New(io, c.Bootstrap.Value(), props, kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes))
+	if err != nil {
+		return nil, nil, err
+	}
+	return client, func() {
+		warned.ended.Store(true)
+		changed.await(ctx, client)
+		client.Close()
+	}, nil
+}
+
 // defaultUnreachable is how long a tool tries to reach any broker before it gives up, unless default.api.timeout.ms is
 // set. Kafka's tools try for 60 s; a broker that has just been started answers within this time.
 const defaultUnreachable = 10 * time.Second

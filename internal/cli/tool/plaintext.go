@@ -54,5 +54,8 @@ func AsIs(w io.Writer) io.Writer {
 	return w
 }
 
+// Plain is text with its control characters escaped, for a writer from AsIs.
+func Plain(text string) string { return string(escape([]byte(text), isControl)) }
+
 // Cell is text that stays in its row and column of a table.
 func Cell(text string) string { return string(escape([]byte(text), unicode.IsControl)) }

@@ -1,0 +1,60 @@
+package balance
+
+import (
+	"strconv"
+
+	"gregor/internal/balance/report"
+	"gregor/internal/balance/run"
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+)
+
+// options are those that both commands have.
+type options struct {
+	flags      *tool.Flags
+	connection *client.Connection
+	execute    *tool.Flag
+	cancel     *tool.Flag
+	throttle   *tool.Flag
+	parallel   *tool.Flag
+	verbose    *tool.Flag
+}
+
+func newOptions(f *tool.Flags, cancelHelp string) *options {
+	o := &options{flags: f, connection: client.NewConnection(f)}
+	o.connection.Bootstrap.Required()
+	o.execute = f.Switch("execute", "Carry the plan out, and return when it is done. After Ctrl-C or a crash, the same command goes on.")
+	o.cancel = f.Switch("cancel", cancelHelp)
+	o.throttle = f.String("throttle", "rate", "The bytes per second that each broker may send and receive for the moves: 50000000, 50MB, 50MiB, or "+
+		report.NoThrottle+". Without this option the throttle is "+report.Rate(run.DefaultThrottle)+", and is raised if producers write faster.")
+	o.parallel = f.Int("parallel", "partitions", "How many partitions are copied at a time.").Default(strconv.Itoa(run.DefaultParallel))
+	o.verbose = f.Switch("verbose", "List every move, and every broker of a large cluster.")
+	f.Output().Help = "With json, standard output has only the plan, as a file for kafka-reassign-partitions. All else goes to standard error."
+	f.TakesWords()
+	return o
+}
+
+// runOptions checks the command line, and returns how the moves are to run.
+func (o *options) runOptions() (run.Options, error) {
+	settings := run.Defaults()
+	// Other tools ignore such words. Here "--id 3 4" would do only half of what the user means.
+	if len(o.flags.Rest) > 0 {
+		return settings, tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
+	}
+	err := tool.Exclude(o.cancel, o.execute)
+	if err != nil {
+		return settings, err
+	}
+	settings.Parallel = o.parallel.Int()
+	if settings.Parallel < 1 {
+		return settings, tool.Usagef("Option parallel is %d, but must be at least 1", settings.Parallel)
+	}
+	if o.throttle.Seen() {
+		settings.RaiseThrottle = false
+		settings.Throttle, err = report.ParseThrottle(o.throttle.Value())
+		if err != nil {
+			return settings, tool.Usagef("Option throttle: %v", err)
+		}
+	}
+	return settings, nil
+}

@@ -1,0 +1,130 @@
+package balance
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"gregor/internal/balance/connect"
+	"gregor/internal/balance/plan"
+	"gregor/internal/balance/report"
+	"gregor/internal/balance/run"
+	"gregor/internal/cli/screen"
+	"gregor/internal/cli/tool"
+)
+
+const (
+	exitCodes      = "The exit code is 0 when it is done, 1 if it refuses or fails, and 130 after Ctrl-C."
+	nothingChanged = "Interrupted. Nothing was changed."
+)
+
+// session is one call of a command: the way to its cluster, and its output.
+type session struct {
+	cluster  run.Client
+	settings run.Options
+	verbose  bool
+	close    func()
+
+	screen   *screen.Screen // all text but errors
+	progress progressBar
+	began    time.Time
+	planned  bool            // a plan has been shown
+	noted    map[string]bool // the notes that have been shown
+	json     io.Writer       // nil without --output json
+	jsonErr  error           // of the plan that was written during a run
+}
+
+func (o *options) open(ctx context.Context, streams tool.IO, settings run.Options) (*session, error) {
+	s := &session{settings: settings, verbose: o.verbose.Seen(), began: time.Now(), noted: map[string]bool{}}
+	text := streams.Out
+	if streams.JSONOnly {
+		text = streams.Err
+		s.json = streams.Out
+	}
+	// The screen needs control characters to draw the bar, so say escapes those of the text.
+	text = tool.AsIs(text)
+	s.screen = &screen.Screen{Out: text, Terminal: tool.IsTerminal(text), Width: func() int { return tool.Columns(text) }}
+	s.progress.screen = s.screen
+	if s.screen.Terminal && tool.IsTerminal(tool.AsIs(streams.Err)) {
+		streams.Err = &screen.LineWriter{Line: s.say} // the client's warnings go above the bar
+	}
+	kafka, hangUp, err := o.connection.DialForLong(ctx, streams)
+	if err != nil {
+		return nil, err
+	}
+	s.cluster = connect.Through(kafka)
+	// A reader that leaves, such as head, must not end a run between setting a throttle and removing it.
+	restorePipe := tool.SurvivePipe()
+	s.close = func() {
+		s.screen.SetStatus("")
+		hangUp()
+		restorePipe()
+	}
+	return s, nil
+}
+
+// say prints text, which may have several lines.
+func (s *session) say(text string) { s.screen.Line(tool.Plain(text)) }
+
+// watched returns the options of a run that shows its plan and its progress.
+func (s *session) watched(goal plan.Goal) run.Options {
+	settings := s.settings
+	settings.Say = s.say
+	settings.Progress = func(p run.Progress) { s.progress.show(p, time.Now()) }
+	settings.Planned = func(cluster *plan.Cluster, p *plan.Plan) {
+		if s.planned {
+			s.say("Planned again. " + report.Summary(p, 0)[0])
+			return
+		}
+		s.showPlan(cluster, p, goal)
+		s.say("")
+		s.jsonErr = s.printJSON(p)
+	}
+	return settings
+}
+
+// endRun says what a run has done, and returns the error of the command.
+func (s *session) endRun(ctx context.Context, result run.Result, err error) error {
+	s.screen.SetStatus("")
+	done := report.Done(result)
+	if err != nil {
+		if done != "" {
+			s.say(done)
+		}
+		return interruptedOr(ctx, err, "Interrupted. Moves that have begun go on, throttled. Run the same command again to finish, "+
+			"or with --cancel in place of --execute to stop them. Both remove the throttles.")
+	}
+	s.sayNotes(result.Notes)
+	if done == "" {
+		s.say("Done. Nothing had to be moved.")
+	} else {
+		s.say("Done in " + report.Time(time.Since(s.began)) + ". " + done)
+	}
+	return s.jsonErr
+}
+
+// endCancel is endRun for --cancel.
+func (s *session) endCancel(ctx context.Context, result run.Result, err error) error {
+	if err != nil {
+		return interruptedOr(ctx, err, "Interrupted. Run the same command again to stop the other moves, and to remove the throttles.")
+	}
+	s.sayNotes(result.Notes)
+	if result.Cancelled == 0 {
+		s.say("No move of gregor was running.")
+	} else {
+		s.say("Cancelled " + report.Count(result.Cancelled, "move") + ". Moves that were complete stay.")
+	}
+	if s.json == nil {
+		return nil
+	}
+	return tool.PrintJSON(s.json, map[string]int{"cancelled": result.Cancelled})
+}
+
+// interruptedOr returns err, or after Ctrl-C that exit code with the advice.
+func interruptedOr(ctx context.Context, err error, advice string) error {
+	if ctx.Err() == nil {
+		return err
+	}
+	return &tool.ExitError{Code: tool.Interrupted, Err: errors.New(advice)}
+}
