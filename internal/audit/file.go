@@ -3,16 +3,15 @@ package audit
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
-	"strconv"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"gregor/internal/logging"
 )
 
 // file is a file as a [Destination]. Only a regular file is rotated.
@@ -159,36 +158,10 @@ func (f *file) rotate() {
 		_ = handle.Sync() // as far as the disk allows; the rotation must go on
 	}
 	_ = f.Close() // Windows cannot rename an open file
-	if err := renameAll(f.settings.File, f.settings.OldFiles); err != nil {
+	if err := logging.Rotate(f.settings.File, f.settings.OldFiles); err != nil {
 		f.log.Warn("cannot rotate the audit log, so its file grows beyond audit.log.file.max.bytes", "error", err.Error())
 		f.rotateAt = time.Now().Add(warnEvery)
 	}
-}
-
-func renameAll(path string, oldFiles int) error {
-	path, err := filepath.EvalSymlinks(path) // a link stays where it is
-	if err != nil {
-		return err
-	}
-	numbered := func(n int) string {
-		if n == 0 {
-			return path
-		}
-		return path + "." + strconv.Itoa(n)
-	}
-	// Renaming ends at the first free number. So a rotation that fails again and again does not push the old files out.
-	free := 1
-	for ; free < oldFiles; free++ {
-		if _, err := os.Lstat(numbered(free)); errors.Is(err, fs.ErrNotExist) {
-			break
-		}
-	}
-	for n := free; n > 0; n-- {
-		if err := os.Rename(numbered(n-1), numbered(n)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Close implements [Destination].

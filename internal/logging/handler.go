@@ -11,6 +11,9 @@ import (
 	"unicode"
 )
 
+// timeFormat is that of values, and of the time of a JSON line.
+const timeFormat = "2006-01-02T15:04:05.000Z07:00"
+
 // handler is a part's slog.Handler.
 type handler struct {
 	logs  *Logs
@@ -62,9 +65,7 @@ func (h *handler) Handle(_ context.Context, r slog.Record) error {
 		return true
 	})
 	b = append(b, '\n')
-	h.logs.mu.Lock()
-	defer h.logs.mu.Unlock()
-	_, err := h.logs.out.Write(b)
+	_, err := h.logs.write(b)
 	return err
 }
 
@@ -89,7 +90,7 @@ func appendAttr(b []byte, group string, a slog.Attr) []byte {
 	var text string
 	switch v.Kind() {
 	case slog.KindTime:
-		text = v.Time().Format("2006-01-02T15:04:05.000Z07:00")
+		text = v.Time().Format(timeFormat)
 	default:
 		text = v.String()
 	}

@@ -49,8 +49,9 @@ func levelName(level slog.Level) string {
 //
 // Each part has its own logger, see [Logs.Part]. Its level can be changed while the process runs.
 type Logs struct {
-	mu  sync.Mutex // serializes lines
-	out io.Writer
+	mu   sync.Mutex // serializes lines
+	out  io.Writer
+	json bool
 
 	root   *atomic.Int64
 	partMu sync.Mutex
@@ -68,6 +69,20 @@ func New(out io.Writer, level slog.Level) *Logs {
 	l := &Logs{out: out, root: &atomic.Int64{}, parts: map[string]*partLevel{}}
 	l.root.Store(int64(level))
 	return l
+}
+
+// NewJSON is New with a JSON object on each line.
+func NewJSON(out io.Writer, level slog.Level) *Logs {
+	l := New(out, level)
+	l.json = true
+	return l
+}
+
+// write takes one whole line.
+func (l *Logs) write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.out.Write(line)
 }
 
 // Discard returns Logs that write nothing.
@@ -107,6 +122,9 @@ func (l *Logs) Part(name string) *slog.Logger {
 	if p == nil {
 		p = &partLevel{}
 		l.parts[name] = p
+	}
+	if l.json {
+		return slog.New(newJSONHandler(l, name, p))
 	}
 	return slog.New(&handler{logs: l, part: name, level: p})
 }

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,7 +17,7 @@ import (
 )
 
 // TestDaemon: a broker in the background serves when the script returns, a second one is refused with the first one's
-// process id, and kafka-server-stop ends the one whose node id it is given.
+// process id, and kafka-server-stop ends the one whose node id it is given. Each has a log of its own, which is rotated.
 func TestDaemon(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")
@@ -33,7 +35,7 @@ func TestDaemon(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	if out, err := script("kafka-server-start.sh", "-daemon", "server.properties"); err != nil {
+	if out, err := script("kafka-server-start.sh", "-daemon", "server.properties", "--log-format=json", "--log-file-max-bytes=1"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	stopped := false
@@ -46,7 +48,8 @@ func TestDaemon(t *testing.T) {
 	if _, err := admin.ListBrokers(kit.Context(t)); err != nil {
 		t.Error(err)
 	}
-	out, err := script("kafka-server-start.sh", "-daemon", "server.properties")
+	out, err := script("kafka-server-start.sh", "-daemon", "server.properties", "--override", fmt.Sprint("node.id=", id+2),
+		"--override", "log.dirs="+filepath.Join(dir, "other"))
 	if err == nil || !strings.Contains(out, fmt.Sprintf("PLAINTEXT://localhost:%d is held by ", port)) || runtime.GOOS == "linux" && !strings.Contains(out, "held by process ") {
 		t.Errorf("the second start: %v\n%s", err, out)
 	}
@@ -57,7 +60,17 @@ func TestDaemon(t *testing.T) {
 		t.Errorf("stop: %v\n%s", err, out)
 	}
 	stopped = true
-	kit.AwaitText(t, textOf(t, filepath.Join(dir, "logs", "kafkaServer.out")), "[node] stopped")
+	own := filepath.Join(dir, "logs", fmt.Sprintf("kafkaServer-%d.out", id))
+	kit.Eventually(t, func() error {
+		if text, err := os.ReadFile(own); !json.Valid(text) || !bytes.Contains(text, []byte(`"message":"stopped`)) {
+			return fmt.Errorf("the newest file has not only the last line (%v): %s", err, text)
+		}
+		return nil
+	})
+	if older := textOf(t, own+".1")(); !json.Valid([]byte(older)) {
+		t.Errorf("the older file has not one line of JSON: %s", older)
+	}
+	kit.AwaitText(t, textOf(t, filepath.Join(dir, "logs", "kafkaServer.out")), "is held by") // of the node that was started last
 }
 
 // textOf returns a function that reads a file, such as the log of a process in the background.

@@ -21,12 +21,12 @@ import (
 const patience = 10 * time.Second
 
 // StartDaemon starts this program's command again in the background, in a session of its own. It returns when the new
-// process is ready, has ended, or still waits for other nodes after 10 s. What it prints goes to $LOG_DIR/NAME.out.
-func StartDaemon(ctx context.Context, command, name string, args []string, io tool.IO) int {
+// process is ready, has ended, or still waits for other nodes after 10 s. What it prints goes to its file in $LOG_DIR.
+func StartDaemon(ctx context.Context, command string, name LogName, args []string, io tool.IO) int {
 	return startDaemon(ctx, command, name, args, io, patience)
 }
 
-func startDaemon(ctx context.Context, command, name string, args []string, io tool.IO, patience time.Duration) int {
+func startDaemon(ctx context.Context, command string, name LogName, args []string, io tool.IO, patience time.Duration) int {
 	fail := func(err error) int {
 		fmt.Fprintf(io.Err, "%s: %v\n", command, err)
 		return 1
@@ -35,16 +35,19 @@ func startDaemon(ctx context.Context, command, name string, args []string, io to
 	if dir == "" {
 		dir = "logs"
 	}
-	path := filepath.Join(dir, name+".out")
+	path := filepath.Join(dir, name.file())
 	var out *os.File
 	err := os.MkdirAll(dir, 0o755)
 	if err == nil {
-		out, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+		out, err = openLog(path)
 	}
 	if err != nil {
 		return fail(fmt.Errorf("%w; the server's output goes there: set LOG_DIR to a directory that this user may write to", err))
 	}
 	defer out.Close()
+	if err := linkNewest(dir, name); err != nil {
+		fmt.Fprintf(io.Err, "%s: the log is in %s, and %s.out does not lead there: %v\n", command, path, name.Program, err)
+	}
 	from, _ := out.Seek(0, 2)
 	self, err := tool.ThisProgram()
 	if err != nil {
@@ -60,7 +63,7 @@ func startDaemon(ctx context.Context, command, name string, args []string, io to
 	cmd.Args[0] = filepath.Join(filepath.Dir(self), "gregor") // the file may have the name of a script, which would select the command
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = []*os.File{told}
-	cmd.Env = append(os.Environ(), readyEnv+"=3")
+	cmd.Env = append(os.Environ(), readyEnv+"=3", logFileEnv+"="+path)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		_ = told.Close()
@@ -81,7 +84,10 @@ func startDaemon(ctx context.Context, command, name string, args []string, io to
 	}
 	_ = cmd.Wait()
 	fmt.Fprintf(io.Err, "%s: the server has ended. The end of %s:\n", command, path)
-	if text, err := os.ReadFile(path); err == nil && int(from) <= len(text) {
+	if text, err := os.ReadFile(path); err == nil {
+		if int(from) > len(text) { // it was rotated
+			from = 0
+		}
 		_, _ = io.Err.Write(text[from:])
 	}
 	return 1

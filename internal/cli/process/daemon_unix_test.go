@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 func TestDaemonThatWaitsForOthers(t *testing.T) {
 	t.Setenv("LOG_DIR", t.TempDir())
 	var errs bytes.Buffer
-	if code := startDaemon(t.Context(), "server-start", "kafkaServer", nil, tool.IO{Err: &errs}, time.Millisecond); code != 0 {
+	if code := startDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"}, nil, tool.IO{Err: &errs}, time.Millisecond); code != 0 {
 		t.Fatal(code, errs.String())
 	}
 	var pid int
@@ -53,7 +53,7 @@ func TestDaemonWhoseOutputHasNoPlace(t *testing.T) {
 	}
 	t.Setenv("LOG_DIR", filepath.Join(file, "logs"))
 	var errs bytes.Buffer
-	if code := StartDaemon(t.Context(), "server-start", "kafkaServer", nil, tool.IO{Err: &errs}); code != 1 || !strings.Contains(errs.String(), "set LOG_DIR to a directory") {
+	if code := StartDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"}, nil, tool.IO{Err: &errs}); code != 1 || !strings.Contains(errs.String(), "set LOG_DIR to a directory") {
 		t.Error(code, errs.String())
 	}
 }

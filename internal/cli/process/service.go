@@ -76,10 +76,20 @@ type statusWriter struct {
 
 func (w statusWriter) Write(line []byte) (int, error) {
 	if w.service.starting.Load() {
-		if _, warning, ok := bytes.Cut(line, []byte("] WARN ")); ok {
+		if warning, ok := warningIn(line); ok {
 			warning, _, _ = bytes.Cut(warning, []byte("\n"))
 			w.service.notify("STATUS=starting: " + string(warning))
 		}
 	}
 	return w.out.Write(line)
+}
+
+// warningIn returns what follows the level of a line, if that is WARN.
+func warningIn(line []byte) (warning []byte, ok bool) {
+	level := "] WARN "
+	if bytes.HasPrefix(line, []byte("{")) {
+		level = `"level":"WARN",`
+	}
+	_, warning, ok = bytes.Cut(line, []byte(level))
+	return warning, ok
 }

@@ -41,8 +41,11 @@ func containerBroker(ctx context.Context, io tool.IO) (*broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &broker{command: "gregor container", started: containerStarted}
-	if b.level, err = logging.ParseLevel(s.LogLevel); err != nil {
+	b := &broker{command: "gregor container", started: containerStarted, log: defaultLogOptions()}
+	if err := b.log.readEnvironment(); err != nil {
+		return nil, err
+	}
+	if b.log.level, err = logging.ParseLevel(s.LogLevel); err != nil {
 		return nil, fmt.Errorf("KAFKA_LOG4J_ROOT_LOGLEVEL: %w", err)
 	}
 	if err := container.LinkMounted("/"); err != nil {

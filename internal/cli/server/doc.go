@@ -2,6 +2,7 @@
 //
 //	start_options.go  the options of kafka-server-start
 //	start.go          kafka-server-start
+//	log.go            the format and the file of a server's log
 //	container.go      gregor container
 //	stop.go           kafka-server-stop, and what zookeeper-server-stop shares with it
 //	running.go        which processes of this machine are servers

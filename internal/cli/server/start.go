@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -24,6 +23,9 @@ const shutdownTimeout = 5 * time.Second
 
 func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	f, err := parseServerStart(args)
+	if err == nil {
+		err = f.log.readEnvironment()
+	}
 	if err != nil {
 		return notStarted(err, serverStartUsage, io)
 	}
@@ -38,9 +40,9 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 		return 1
 	}
 	if f.daemon {
-		return process.StartDaemon(ctx, "server-start", "kafkaServer", args, io)
+		return process.StartDaemon(ctx, "server-start", nodeLogName(values, f.file), args, io)
 	}
-	b := broker{command: "server-start", values: values, level: f.level, warnings: warnings, warning: leftBehind(f, values)}
+	b := broker{command: "server-start", values: values, log: f.log, warnings: warnings, warning: leftBehind(f, values)}
 	return b.run(ctx, io, serve)
 }
 
@@ -48,7 +50,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 type broker struct {
 	command  string // begins its errors
 	values   *config.Values
-	level    slog.Level
+	log      logOptions
 	warnings []config.Warning
 	warning  string // one more, or ""
 	started  string // logged at every level when it serves, or ""
@@ -60,7 +62,7 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	logs := logging.New(service.Log(io.Out), b.level)
+	logs := b.log.open(service, &io)
 	warn(logs, b.warnings)
 	if b.warning != "" {
 		logs.Part("config").Warn(b.warning)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/logging"
 )
 
 // StartCommand is kafka-server-start. It calls serve before the broker starts.
@@ -26,7 +24,7 @@ func StartCommand(serve func()) tool.Command {
 type serverFlags struct {
 	file      string
 	overrides []string
-	level     slog.Level
+	log       logOptions
 	daemon    bool
 }
 
@@ -34,12 +32,12 @@ const serverStartUsage = `USAGE: kafka-server-start [-daemon] server.properties 
 
 Starts a broker with the settings of a properties file. It ends on SIGTERM or Ctrl-C.
 
-  -daemon                    Start in the background; its log goes to $LOG_DIR/kafkaServer.out
-                             (LOG_DIR is ./logs unless it is set). Returns when the broker is ready.
+  -daemon                    Start in the background, and return when the broker is ready. Its log goes to
+                             $LOG_DIR/kafkaServer-NODE.out (LOG_DIR is ./logs unless it is set).
   --override property=value  Set a property. It wins over the file. May be repeated.
   --log-level LEVEL          TRACE, DEBUG, INFO (the default), WARN, ERROR. While the broker runs:
                              kafka-configs.sh --entity-type broker-loggers.
-  --version                  Print the version and end.
+` + logUsage + `  --version                  Print the version and end.
 
 Examples
   kafka-server-start.sh config/server.properties
@@ -49,7 +47,7 @@ Examples
 
 // parseServerStart reads the command line. Options of kafka-run-class that only concern a JVM are ignored.
 func parseServerStart(args []string) (serverFlags, error) {
-	f := serverFlags{level: slog.LevelInfo}
+	f := serverFlags{log: defaultLogOptions()}
 	for len(args) > 0 {
 		word := args[0]
 		args = args[1:]
@@ -74,12 +72,12 @@ func parseServerStart(args []string) (serverFlags, error) {
 				return f, err
 			}
 			f.overrides = append(f.overrides, v)
-		case name == "--log-level":
+		case isLogOption(name):
 			v, err := take()
 			if err != nil {
 				return f, err
 			}
-			if f.level, err = logging.ParseLevel(v); err != nil {
+			if err := f.log.set(name, v); err != nil {
 				return f, err
 			}
 		case word == "--help" || word == "-h":

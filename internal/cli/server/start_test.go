@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 )
@@ -19,9 +20,13 @@ func TestServerStartFlags(t *testing.T) {
 		want serverFlags
 		err  string
 	}{
-		{"server.properties", serverFlags{file: "server.properties"}, ""},
-		{"-daemon s.p --override a=b --override=c=d", serverFlags{file: "s.p", daemon: true, overrides: []string{"a=b", "c=d"}}, ""},
-		{"-name kafka -loggc s.p --log-level debug", serverFlags{file: "s.p", level: slog.LevelDebug}, ""},
+		{"server.properties", serverFlags{file: "server.properties", log: defaultLogOptions()}, ""},
+		{"-daemon s.p --override a=b --override=c=d", serverFlags{file: "s.p", daemon: true, log: defaultLogOptions(), overrides: []string{"a=b", "c=d"}}, ""},
+		{"-name kafka -loggc s.p --log-level debug --log-format=JSON --log-file-max-bytes 0 --log-old-files 2",
+			serverFlags{file: "s.p", log: logOptions{slog.LevelDebug, "json", process.Rotation{OldFiles: 2}}}, ""},
+		{"a --log-format xml", serverFlags{}, "must be text or json"},
+		{"a --log-file-max-bytes 1MB", serverFlags{}, "must be a number of bytes"},
+		{"a --log-old-files 0", serverFlags{}, "from 1 to 1000"},
 		{"", serverFlags{}, "properties file is missing"},
 		{"a b", serverFlags{}, "non argument parameter: b"},
 		{"a --nothing", serverFlags{}, "nothing is not a recognized option"},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config/jvm"
-	"gregor/internal/logging"
 	"gregor/internal/zookeeper"
 )
 
@@ -23,10 +21,10 @@ const zookeeperStartUsage = `USAGE: zookeeper-server-start [-daemon] zookeeper.p
 Starts a ZooKeeper server with the settings of a properties file: Kafka's zookeeper.properties, or a zoo.cfg. It ends on
 SIGTERM or Ctrl-C. It serves alone; for an ensemble use Apache ZooKeeper.
 
-  -daemon                    Start in the background; its log goes to $LOG_DIR/zookeeper.out
-                             (LOG_DIR is ./logs unless it is set). Returns when the server is ready.
+  -daemon                    Start in the background, and return when the server is ready. Its log goes to
+                             $LOG_DIR/zookeeper-PORT.out (LOG_DIR is ./logs unless it is set).
   --log-level LEVEL          TRACE, DEBUG, INFO (the default), WARN, ERROR.
-  --version                  Print the version and end.
+` + logUsage + `  --version                  Print the version and end.
 
 Exit code 2: the file is missing or wrong. Exit code 1: any other error.
 
@@ -79,28 +77,27 @@ func ZookeeperStopCommand() tool.Command {
 // zookeeperFlags are the options of zookeeper-server-start.
 type zookeeperFlags struct {
 	file   string
-	level  slog.Level
+	log    logOptions
 	daemon bool
 }
 
 // parseZookeeperStart reads the command line. Options of kafka-run-class that only concern a JVM are ignored.
 func parseZookeeperStart(args []string) (zookeeperFlags, error) {
-	f := zookeeperFlags{level: slog.LevelInfo}
+	f := zookeeperFlags{log: defaultLogOptions()}
 	for len(args) > 0 {
 		name, value, hasValue := strings.Cut(args[0], "=")
 		args = args[1:]
-		if !hasValue && (name == "--log-level" || name == "-name") {
+		if !hasValue && (isLogOption(name) || name == "-name") {
 			if len(args) == 0 {
 				return f, fmt.Errorf("option %s requires an argument", strings.TrimLeft(name, "-"))
 			}
 			value, args = args[0], args[1:]
 		}
-		var err error
 		switch {
 		case name == "-daemon" || name == "--daemon":
 			f.daemon = true
-		case name == "--log-level":
-			if f.level, err = logging.ParseLevel(value); err != nil {
+		case isLogOption(name):
+			if err := f.log.set(name, value); err != nil {
 				return f, err
 			}
 		case name == "--help" || name == "-h":
@@ -127,6 +124,9 @@ func parseZookeeperStart(args []string) (zookeeperFlags, error) {
 
 func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	f, err := parseZookeeperStart(args)
+	if err == nil {
+		err = f.log.readEnvironment()
+	}
 	if err != nil {
 		return notStarted(err, zookeeperStartUsage, io)
 	}
@@ -148,13 +148,13 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 		return fail(zookeeperBadConfig, err)
 	}
 	if f.daemon {
-		return process.StartDaemon(ctx, "zookeeper-server-start", "zookeeper", args, io)
+		return process.StartDaemon(ctx, "zookeeper-server-start", zookeeperLogName(c, f.file), args, io)
 	}
 	service := process.StartService(ctx, serve)
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	log := logging.New(service.Log(io.Out), f.level).Part("zookeeper")
+	log := f.log.open(service, &io).Part("zookeeper")
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}

@@ -1,0 +1,113 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/cli/process"
+	"gregor/internal/cli/tool"
+	"gregor/internal/config"
+	"gregor/internal/logging"
+	"gregor/internal/zookeeper"
+)
+
+const logUsage = `  --log-format FORMAT        text (the default), or json for an object on each line. Also: GREGOR_LOG_FORMAT.
+  --log-file-max-bytes N     With -daemon, begin a new file at this size (default: 104857600; 0: never).
+  --log-old-files N          How many older files to keep, as NAME.1, NAME.2 and so on (default: 9).
+`
+
+// formatEnv is for servers whose command line belongs to an image or a package.
+const formatEnv = "GREGOR_LOG_FORMAT"
+
+// logOptions are the options that all servers have for their log.
+type logOptions struct {
+	level    slog.Level
+	format   string // "": not given
+	rotation process.Rotation
+}
+
+func defaultLogOptions() logOptions {
+	return logOptions{level: slog.LevelInfo, rotation: process.Rotation{MaxBytes: 100 << 20, OldFiles: 9}}
+}
+
+func isLogOption(name string) bool {
+	return slices.Contains([]string{"--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files"}, name)
+}
+
+// set takes the value of an option, or of the variable for the format.
+func (o *logOptions) set(name, value string) (err error) {
+	switch name {
+	case "--log-level":
+		o.level, err = logging.ParseLevel(value)
+		return err
+	case "--log-file-max-bytes":
+		o.rotation.MaxBytes, err = strconv.ParseInt(value, 10, 64)
+		if err != nil || o.rotation.MaxBytes < 0 {
+			return fmt.Errorf("%s %q: must be a number of bytes, or 0", name, value)
+		}
+	case "--log-old-files":
+		o.rotation.OldFiles, err = strconv.Atoi(value)
+		if err != nil || o.rotation.OldFiles < 1 || o.rotation.OldFiles > 1000 {
+			return fmt.Errorf("%s %q: must be a number from 1 to 1000", name, value)
+		}
+	default:
+		o.format = strings.ToLower(value)
+		if o.format != "text" && o.format != "json" {
+			return fmt.Errorf("%s %q: must be text or json", name, value)
+		}
+	}
+	return nil
+}
+
+// readEnvironment takes the format from the environment, unless an option has set it.
+func (o *logOptions) readEnvironment() error {
+	if value := os.Getenv(formatEnv); value != "" && o.format == "" {
+		return o.set(formatEnv, value)
+	}
+	return nil
+}
+
+// open returns the log of a server. With JSON it also changes io, so that the error with which the server ends is such a line too.
+func (o *logOptions) open(service *process.Service, io *tool.IO) *logging.Logs {
+	newLogs := logging.New
+	if o.format == "json" {
+		newLogs = logging.NewJSON
+	}
+	// This log has a lock of its own, so it can be written in the middle of a write to the other.
+	failures := newLogs(io.Err, slog.LevelWarn).Part("process")
+	if o.format == "json" {
+		io.Err = logging.ErrorWriter{Log: failures}
+	}
+	out := o.rotation.Apply(io.Out, func(err error) {
+		failures.Warn("cannot begin a new file for this log, so the present one goes on growing", "error", err)
+	})
+	return newLogs(service.Log(out), o.level)
+}
+
+// nodeLogName names the log by the node's id. A node whose properties have none goes by its port.
+func nodeLogName(v *config.Values, file string) process.LogName {
+	name := process.LogName{Program: "kafkaServer", Node: stemOf(file)}
+	if id, ok := v.NodeID(); ok {
+		name.Node = strconv.Itoa(int(id))
+	} else if ls, err := v.Listeners(); err == nil && len(ls.Broker) > 0 && ls.Broker[0].Port != 0 {
+		name.Node = fmt.Sprint("port-", ls.Broker[0].Port)
+	}
+	return name
+}
+
+func zookeeperLogName(c *zookeeper.Config, file string) process.LogName {
+	name := process.LogName{Program: "zookeeper", Node: stemOf(file)}
+	if c.ClientPort != 0 {
+		name.Node = strconv.Itoa(c.ClientPort)
+	}
+	return name
+}
+
+func stemOf(file string) string {
+	return strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
+}
