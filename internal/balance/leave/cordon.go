@@ -1,0 +1,222 @@
+package leave
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	cordonKey   = "cordoned.log.dirs"
+	allDirs     = "*"
+	cordonLevel = 30 // of metadata.version: 4.3-IV0 (KIP-1066)
+
+	// markPrefix begins the name of a dynamic setting which says that this package has cordoned a directory, and not the operator. It
+	// is set and deleted in one request with the cordon. The directory is in the name, because brokers hide the values of settings
+	// that they do not know.
+	markPrefix = "decommission.cordon."
+)
+
+// ErrNoCordon says that the cluster is too old for a cordon.
+var ErrNoCordon = errors.New(cordonKey + " needs metadata.version 4.3 or later")
+
+type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// settings are those of one broker, by name.
+type settings map[string]kmsg.DescribeConfigsResponseResourceConfig
+
+func readSettings(ctx context.Context, broker kmsg.Requestor, id int32) (settings, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.IncludeSynonyms = true
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}}
+	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, broker, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Resources) != 1 {
+		return nil, errIncomplete
+	}
+	s := settings{}
+	for _, c := range resp.Resources[0].Configs {
+		s[c.Name] = c
+	}
+	return s, answer("DescribeConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+func (s settings) value(name string) string {
+	if v := s[name].Value; v != nil {
+		return *v
+	}
+	return ""
+}
+
+func (s settings) logDirs() []string {
+	return splitList(cmp.Or(s.value("log.dirs"), s.value("log.dir")))
+}
+
+// dirsIn returns the directories in a value of cordoned.log.dirs.
+func (s settings) dirsIn(value string) []string {
+	dirs := splitList(value)
+	if slices.Contains(dirs, allDirs) {
+		return s.logDirs()
+	}
+	return dirs
+}
+
+func (s settings) cordoned() []string { return s.dirsIn(s.value(cordonKey)) }
+
+// cordonedInFile returns what the broker's properties file cordons.
+func (s settings) cordonedInFile() []string {
+	for _, synonym := range s[cordonKey].ConfigSynonyms {
+		if synonym.Source == kmsg.ConfigSourceStaticBrokerConfig && synonym.Value != nil {
+			return s.dirsIn(*synonym.Value)
+		}
+	}
+	return nil
+}
+
+func (s settings) isMarked(dir string) bool {
+	_, ok := s[markOf(dir)]
+	return ok
+}
+
+func markOf(dir string) string {
+	return fmt.Sprintf("%s%08x", markPrefix, crc32.ChecksumIEEE([]byte(dir)))
+}
+
+func splitList(value string) (items []string) {
+	for item := range strings.SplitSeq(value, ",") {
+		item = strings.TrimSpace(item)
+		if item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// cordoning returns the changes that cordon dirs; none if they are cordoned.
+func (s settings) cordoning(dirs []string) (changes []change) {
+	next := s.cordoned()
+	for _, dir := range dirs {
+		if !slices.Contains(next, dir) {
+			next = append(next, dir)
+			changes = append(changes, change{Name: markOf(dir), Op: kmsg.IncrementalAlterConfigOpSet, Value: new("true")})
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return append(changes, s.cordonOf(next))
+}
+
+// uncordoning returns the changes that uncordon dirs; none if they are neither cordoned nor marked.
+func (s settings) uncordoning(dirs []string) (changes []change) {
+	for _, dir := range dirs {
+		if s.isMarked(dir) {
+			changes = append(changes, change{Name: markOf(dir), Op: kmsg.IncrementalAlterConfigOpDelete})
+		}
+	}
+	next := slices.DeleteFunc(s.cordoned(), func(dir string) bool { return slices.Contains(dirs, dir) })
+	if len(next) == len(s.cordoned()) {
+		return changes
+	}
+	return append(changes, s.cordonOf(next))
+}
+
+// cordonOf returns the change after which exactly dirs are cordoned. It leaves out those that are no longer in log.dirs, because a
+// broker refuses them.
+func (s settings) cordonOf(dirs []string) change {
+	among := func(some []string) []string {
+		return slices.DeleteFunc(s.logDirs(), func(dir string) bool { return !slices.Contains(some, dir) })
+	}
+	dirs = among(dirs)
+	switch {
+	case slices.Equal(dirs, among(s.cordonedInFile())):
+		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}
+	case slices.Equal(dirs, s.logDirs()):
+		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(allDirs)}
+	}
+	return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(strings.Join(dirs, ","))}
+}
+
+// marked returns those of dirs that this package has cordoned.
+func (s settings) marked(dirs []string) []string {
+	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return !s.isMarked(dir) })
+}
+
+// alter changes the dynamic settings of a broker.
+func alter(ctx context.Context, broker kmsg.Requestor, id int32, changes []change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		ResourceName: strconv.Itoa(int(id)),
+		Configs:      changes,
+	}}
+	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, broker, req)
+	if err != nil {
+		return err
+	}
+	if len(resp.Resources) != 1 {
+		return errIncomplete
+	}
+	return answer("AlterConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+// Cordon keeps new replicas away from a running broker. broker is the way to that broker itself.
+func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
+	_, err := cordon(ctx, broker, id, "")
+	return err
+}
+
+// cordon cordons one entry of a broker's log.dirs, or all of them for "". It reports whether that has changed anything.
+func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) (changed bool, err error) {
+	m := &members{offered: map[kmsg.Key]int16{}, features: map[string]int16{}}
+	err = m.readVersions(ctx, broker)
+	if err != nil {
+		return false, err
+	}
+	if !m.hasCordons() {
+		return false, ErrNoCordon
+	}
+	s, err := readSettings(ctx, broker, id)
+	if err != nil {
+		return false, err
+	}
+	dirs := s.logDirs()
+	if entry != "" {
+		dirs = []string{entry}
+	}
+	changes := s.cordoning(dirs)
+	return len(changes) > 0, alter(ctx, broker, id, changes)
+}
+
+func (m *members) hasCordons() bool { return m.features["metadata.version"] >= cordonLevel }
+
+// Uncordon lets a running broker take replicas again if all its directories are cordoned by a dynamic setting, whoever has set that.
+// Single directories that the operator has cordoned stay so.
+func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
+	s, err := readSettings(ctx, broker, id)
+	if err != nil || s.value(cordonKey) != allDirs || s[cordonKey].Source != kmsg.ConfigSourceDynamicBrokerConfig {
+		return err
+	}
+	changes := s.uncordoning(s.marked(s.logDirs()))
+	if len(changes) == 0 {
+		changes = []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}}
+	}
+	return alter(ctx, broker, id, changes)
+}
+
+// UncordonCommand returns the command that uncordons a running broker.
+func UncordonCommand(id int32) string {
+	return fmt.Sprintf("kafka-configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", id, cordonKey)
+}

@@ -1,0 +1,107 @@
+package leave
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"gregor/internal/balance/plan"
+	"gregor/internal/balance/run"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// directory is a log directory that leaves.
+type directory struct {
+	broker      int32
+	path        string   // as the broker describes it
+	entry       string   // as log.dirs has it
+	others      []string // the other entries of log.dirs
+	offline     bool
+	hasMetadata bool // the node's metadata log is in it
+}
+
+// isSameDir compares two paths on a broker's machine. log.dirs may have relative ones, which a broker describes as absolute.
+func isSameDir(entry, dir string) bool {
+	entry = path.Clean(strings.ReplaceAll(entry, `\`, "/"))
+	dir = path.Clean(strings.ReplaceAll(dir, `\`, "/"))
+	return entry == dir || !path.IsAbs(entry) && strings.HasSuffix(dir, "/"+entry)
+}
+
+// entriesFor returns the entries of a list of directories that name dir.
+func entriesFor(entries []string, dir string) []string {
+	return slices.DeleteFunc(slices.Clone(entries), func(entry string) bool { return !isSameDir(entry, dir) })
+}
+
+// findDirectory returns the directory of a task; nil if it has left log.dirs.
+func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, error) {
+	entries := entriesFor(s.logDirs(), t.LogDir)
+	if len(entries) == 0 {
+		if t.IfPresent || len(entriesFor(s.cordoned(), t.LogDir)) > 0 {
+			return nil, nil
+		}
+		return nil, refuse("Broker %d has no log directory %s: it has been removed already, or the path is wrong. Its log.dirs is %s.",
+			b.ID, t.LogDir, strings.Join(s.logDirs(), ","))
+	}
+	d := &directory{broker: b.ID, entry: entries[0]}
+	d.others = slices.DeleteFunc(s.logDirs(), func(entry string) bool { return entry == d.entry })
+	if len(d.others) == 0 {
+		return nil, refuse("%s is the only log directory of broker %d. Add another one to its log.dirs, or decommission the whole broker.", d.entry, b.ID)
+	}
+	i := slices.IndexFunc(b.Dirs, func(dir plan.Dir) bool { return isSameDir(d.entry, dir.Path) })
+	if i < 0 {
+		return nil, refuse("Broker %d does not describe its log directory %s. Try again when it has started.", b.ID, d.entry)
+	}
+	d.path = b.Dirs[i].Path
+	d.offline = b.Dirs[i].Offline
+	d.hasMetadata = m.hasQuorum() && isSameDir(cmp.Or(s.value("metadata.log.dir"), s.logDirs()[0]), d.path)
+	return d, nil
+}
+
+// advice says how the empty directory is taken out of its broker.
+func (d *directory) advice() string {
+	logDirs := "log.dirs=" + strings.Join(d.others, ",")
+	if d.hasMetadata {
+		// A copy keeps the directory's id, by which the quorum knows a voter.
+		return fmt.Sprintf("The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
+			"set metadata.log.dir to the copy and %s, and start the node. Then run the same command again, to remove the cordon.", d.broker, logDirs)
+	}
+	return fmt.Sprintf("Set %s on broker %d, and restart it. Then run the same command again, to remove the cordon.", logDirs, d.broker)
+}
+
+// countLogs returns the number of logs in a directory that is online, with the copies that are being made.
+func (d *directory) countLogs(ctx context.Context, client run.Client) (n int, err error) {
+	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, client(d.broker), kmsg.NewPtrDescribeLogDirsRequest())
+	if err != nil {
+		return 0, err
+	}
+	for _, dir := range resp.Dirs {
+		if dir.Dir != d.path {
+			continue
+		}
+		for _, t := range dir.Topics {
+			n += len(t.Partitions)
+		}
+		return n, answer("Describe", dir.ErrorCode, nil)
+	}
+	return 0, cmp.Or(answer("Describe", resp.ErrorCode, nil), errIncomplete)
+}
+
+// forgetDirectory removes the cordon of a directory that has left log.dirs. A later disk at the same path would get no replicas.
+func (d *decommission) forgetDirectory(ctx context.Context) error {
+	id := d.task.Nodes[0]
+	err := d.timing.retry(ctx, "remove the cordon", func() error {
+		s, err := readSettings(ctx, d.client(id), id)
+		if err != nil {
+			return err
+		}
+		return alter(ctx, d.client(id), id, s.uncordoning(entriesFor(s.cordoned(), d.task.LogDir)))
+	})
+	if err == nil {
+		d.conclude("Broker %d no longer has the log directory %s.", id, d.task.LogDir)
+	}
+	return err
+}

@@ -1,0 +1,201 @@
+package leave
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/balance/run"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// observerDelay is how long a voter that was removed may take to fetch the metadata log as an observer.
+const observerDelay = 10 * time.Second
+
+// unregisterStopped unregisters the nodes that have stopped, and concludes. It reports false if the nodes have replicas again.
+func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done bool, err error) {
+	m, running, err := d.findRunning(ctx)
+	if err != nil {
+		return false, err
+	}
+	if d.task.AwaitStop && len(running) > 0 {
+		d.say("No replica and no vote is left. You may stop %s now; waiting for that.", named("node", running))
+	}
+	for d.task.AwaitStop && len(running) > 0 {
+		err = d.timing.pause(ctx)
+		if err != nil {
+			return false, err
+		}
+		m, running, err = d.findRunning(ctx)
+		if err != nil {
+			return false, err
+		}
+	}
+	left, err := d.replicasLeft(ctx)
+	if err != nil || left > 0 {
+		return false, err
+	}
+	for _, id := range d.task.Nodes {
+		if !slices.Contains(running, id) && !slices.Contains(d.outcome.Removed, id) {
+			err = d.unregister(ctx, m, id, p)
+			if err != nil {
+				return false, err
+			}
+		}
+	}
+	if len(running) < len(d.task.Nodes) {
+		empty, err := d.staysEmpty(ctx)
+		if err != nil || !empty {
+			return false, err
+		}
+	}
+	for _, id := range running {
+		d.conclude("Node %d has no replicas and does not vote. It may be stopped now. Then run the same command again, to unregister it.", id)
+	}
+	d.outcome.MayStop = running
+	d.outcome.Removed = slices.DeleteFunc(d.outcome.Removed, func(id int32) bool { return slices.Contains(running, id) })
+	return true, nil
+}
+
+// findRunning returns the nodes of the task whose process runs, and the members from which it has seen that.
+//
+// The registration does not tell. A broker is fenced while it starts, and Apache Kafka leaves one that was killed unfenced until its
+// session ends. So a node runs if it answers as a broker, or if it fetches the metadata log again. It has stopped if it is not
+// unfenced and has not fetched for a while. One that stays in doubt counts as running.
+//
+// A node that is only cut off from the cluster counts as stopped. That loses nothing, because it has no replica and no vote.
+func (d *decommission) findRunning(ctx context.Context) (m *members, running []int32, err error) {
+	began := time.Now()
+	var first *members
+	for {
+		m, err = awaitMembers(ctx, d.client, d.timing)
+		if err != nil {
+			return nil, nil, err
+		}
+		if first == nil {
+			first = m
+		}
+		var doubtful []int32
+		running = nil
+		for _, id := range d.task.Nodes {
+			n := m.nodes[id]
+			switch {
+			case n.serves && d.answers(ctx, id), m.fetches(id) && n.lastFetchMs > first.nodes[id].lastFetchMs:
+				running = append(running, id)
+			case n.serves, m.fetches(id), !n.registered && !n.observes && time.Since(d.votedUntil[id]) < observerDelay:
+				doubtful = append(doubtful, id)
+			}
+		}
+		if len(doubtful) == 0 || time.Since(began) > d.timing.patience {
+			return m, slices.Sorted(slices.Values(append(running, doubtful...))), nil
+		}
+		err = d.timing.pause(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+func (d *decommission) answers(ctx context.Context, id int32) bool {
+	_, err := ask[*kmsg.DescribeClusterResponse](ctx, d.client(id), kmsg.NewPtrDescribeClusterRequest())
+	return err == nil
+}
+
+// unregister removes a node that has stopped. p is from before the first step.
+func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
+	to := d.client(run.AnyBroker)
+	removed := false
+	var settingsErr error
+	if m.offers(kmsg.UnregisterBroker) && (m.nodes[id].registered || !m.listsFenced()) {
+		err := d.timing.retry(ctx, fmt.Sprintf("unregister broker %d", id), func() (err error) {
+			settingsErr = d.deleteSettings(ctx, m, id)
+			if settingsErr != nil && !IsFinal(settingsErr) {
+				return settingsErr
+			}
+			removed, err = Unregister(ctx, to, id)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if m.offers(kmsg.UnregisterController) {
+		err := d.timing.retry(ctx, fmt.Sprintf("unregister controller %d", id), func() error {
+			was, err := unregisterController(ctx, to, id)
+			removed = removed || was
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	before, wasMember := p.members.nodes[id]
+	hadWork := slices.Contains(p.goal.Empty, id) || before.votes
+	switch {
+	case removed || hadWork:
+		d.conclude("Node %d has been removed from the cluster. Keep it from starting: it would join again as a new node.", id)
+	case wasMember || d.task.IfPresent:
+		d.conclude("Node %d is not part of the cluster, so there is nothing to do.", id)
+	default:
+		return m.unknown(id)
+	}
+	if removed && settingsErr != nil && m.hasCordons() {
+		d.conclude("Its dynamic settings stay, because this cluster does not let a client of the brokers delete them. "+
+			"If a later broker %d starts cordoned, run: %s", id, UncordonCommand(id))
+	}
+	d.outcome.Removed = append(d.outcome.Removed, id)
+	return nil
+}
+
+// deleteSettings asks a running broker to delete the settings of a stopped one. That works only while it is registered.
+func (d *decommission) deleteSettings(ctx context.Context, m *members, id int32) error {
+	var errs []error
+	for _, other := range m.ids(func(n member) bool { return n.serves }) {
+		err := DeleteSettings(ctx, d.client(other), id)
+		if err == nil || IsFinal(err) {
+			return err
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// DeleteSettings deletes all dynamic settings of a broker that has stopped and is still registered, so that a later broker with its id
+// is neither cordoned nor throttled. A controller accepts that, and a broker of gregor, but no broker of Apache Kafka.
+func DeleteSettings(ctx context.Context, to kmsg.Requestor, id int32) error {
+	// Nobody else can describe the settings, so their names are unknown. The old AlterConfigs deletes all that it does not name.
+	req := kmsg.NewPtrAlterConfigsRequest()
+	req.Resources = []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}}
+	resp, err := ask[*kmsg.AlterConfigsResponse](ctx, to, req)
+	if err != nil {
+		return err
+	}
+	if len(resp.Resources) != 1 {
+		return errIncomplete
+	}
+	return answer("AlterConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+// Unregister removes the registration of a broker, and reports whether there was one. The caller has seen that it has no replicas.
+func Unregister(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
+	resp, err := ask[*kmsg.UnregisterBrokerResponse](ctx, to, &kmsg.UnregisterBrokerRequest{BrokerID: id})
+	if err != nil || resp.ErrorCode == kerr.BrokerIDNotRegistered.Code {
+		return false, err
+	}
+	return resp.ErrorCode == 0, answer("Alter", resp.ErrorCode, resp.ErrorMessage)
+}
+
+// unregisterController removes the registration of a controller (KIP-1312), which would limit upgrades of features. An older
+// metadata.version cannot.
+func unregisterController(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
+	resp, err := ask[*kmsg.UnregisterControllerResponse](ctx, to, &kmsg.UnregisterControllerRequest{ControllerID: id})
+	if err != nil || resp.ErrorCode == kerr.ControllerIDNotRegistered.Code || resp.ErrorCode == kerr.UnsupportedVersion.Code {
+		return false, err
+	}
+	return resp.ErrorCode == 0, answer("Alter", resp.ErrorCode, resp.ErrorMessage)
+}
