@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"context"
+	"time"
 
 	"gregor/internal/metrics"
 	"gregor/internal/metrics/collect"
@@ -19,8 +20,12 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 		ControllerServer: h.parts.Probes.ControllerServer,
 		Broker:           h.parts.Broker,
 		SetAside:         h.parts.SetAside,
+		MetadataDisk:     h.parts.MetadataDisk,
 		Audit:            h.o.Audit,
 		MaxSeries:        func() int { return h.o.Live.Load().Int("metrics.max.series") },
+		MaxTransactionTime: func() time.Duration {
+			return time.Duration(h.o.Live.Load().Int32("transaction.max.timeout.ms")) * time.Millisecond
+		},
 	})
 	return h.parts.Controller.AddPublisher(ctx, h.collector)
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/monitoring"
 	"gregor/internal/replica"
 	"gregor/internal/settings"
+	"path/filepath"
 )
 
 // brokerParts are the parts of a node that serve clients.
@@ -66,11 +67,32 @@ func (n *Node) newBroker() {
 // monitoredParts returns the parts that the HTTP listener reports on.
 func (n *Node) monitoredParts() monitoring.Parts {
 	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer(), SetAside: n.setAside}
+	parts.MetadataDisk = n.metadataDisk
 	if b := &n.broker; b.server != nil {
 		parts.Broker = &collect.Broker{
 			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
-			Groups: b.groups, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
+			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
 		}
 	}
 	return parts
+}
+
+// metadataDisk returns the space in the directory of the metadata log. separate is false if the node has no such directory, or if
+// it is one of a broker's log directories, which report themselves.
+func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
+	settings := n.live.Load()
+	if settings.OnZooKeeper() {
+		return disk, false
+	}
+	disk.Dir = settings.MetadataDir()
+	if n.broker.server != nil {
+		for _, path := range settings.LogDirs() {
+			if filepath.Clean(path) == filepath.Clean(disk.Dir) {
+				return disk, false
+			}
+		}
+	}
+	var err error
+	disk.Free, disk.Total, err = n.disk.FreeBytes(disk.Dir)
+	return disk, err == nil
 }

@@ -45,11 +45,16 @@ func (s *scrape) cluster() {
 			sizes.Int(metrics.Label("topic", t.Name), int64(len(t.Partitions)))
 		}
 		for _, p := range t.Partitions {
-			partitions, offline, imbalanced = partitions+1, offline+one(p.Leader == metadata.NoLeader), imbalanced+one(!p.HasPreferredLeader())
+			partitions++
+			offline += one(p.Leader == metadata.NoLeader)
+			imbalanced += one(!p.HasPreferredLeader())
 		}
 	}
 	for b := range image.Brokers() {
 		alive, fenced = alive+one(!b.Fenced), fenced+one(b.Fenced)
+	}
+	if active {
+		s.Gauge("kafka_brokers", "Brokers that clients are told about.").Int("", alive)
 	}
 	const prefix = "kafka_controller_kafkacontroller_"
 	s.Gauge(prefix+"activecontrollercount", "1 at the active controller.").Int("", one(active))

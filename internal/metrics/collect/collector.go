@@ -1,18 +1,21 @@
 // Package collect reads the metrics of a node from its parts. They have the names that Strimzi's rules for the JMX exporter give to Kafka's,
 // and those of kafka_exporter. What neither has begins with gregor_.
 //
-//	requests.go    requests and connections
-//	cluster.go     the controller and the metadata log
-//	partitions.go  topics, partitions and disks
-//	groups.go      groups and their lag; history.go: lag in seconds
-//	clients.go     what clients push
-//	problems.go    what is wrong with the node
-//	audit.go       the audit log
-//	recent.go      averages and quantiles of the last minute
+//	requests.go      requests and connections
+//	cluster.go       the controller and the metadata log
+//	partitions.go    topics, partitions and disks
+//	groups.go        groups and their lag; history.go: lag in seconds
+//	transactions.go  transactions, and partitions in which one hangs
+//	clients.go       what clients push
+//	problems.go      what is wrong with the node
+//	audit.go         the audit log
+//	recent.go        averages and quantiles of the last minute
 package collect
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -20,6 +23,7 @@ import (
 	"gregor/internal/audit"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/txn"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/metrics"
@@ -32,26 +36,35 @@ import (
 
 // Parts are the parts of a node.
 type Parts struct {
-	NodeID           int32
-	MaxSeries        func() int
-	SetAside         func() (directories int, bytes int64)
-	Controller       *controller.Controller
-	ControllerServer *server.Server // nil without a controller listener
-	Audit            *audit.Log     // nil: off
-	Broker           *Broker        // nil if the node is no broker
+	NodeID             int32
+	MaxSeries          func() int
+	MaxTransactionTime func() time.Duration // transaction.max.timeout.ms
+	MetadataDisk       func() (Disk, bool)  // false if the metadata log is in a log directory of a broker, or in ZooKeeper
+	SetAside           func() (directories int, bytes int64)
+	Controller         *controller.Controller
+	ControllerServer   *server.Server // nil without a controller listener
+	Audit              *audit.Log     // nil: off
+	Broker             *Broker        // nil if the node is no broker
+}
+
+// Disk is the space of the file system that has a directory.
+type Disk struct {
+	Dir         string
+	Free, Total int64
 }
 
 // Broker has the parts that only brokers have.
 type Broker struct {
-	Address   func() string
-	Server    *server.Server
-	Replicas  *replica.Manager
-	Dirs      *log.Dirs
-	Syncs     *timing.Histogram
-	Groups    *group.Service
-	Shares    *share.Manager
-	Telemetry *telemetry.Receiver
-	Send      share.SendFunc
+	Address      func() string
+	Server       *server.Server
+	Replicas     *replica.Manager
+	Dirs         *log.Dirs
+	Syncs        *timing.Histogram
+	Groups       *group.Service
+	Transactions *txn.Service
+	Shares       *share.Manager
+	Telemetry    *telemetry.Receiver
+	Send         share.SendFunc
 }
 
 // Collector reads the metrics of a node. Calls of Collect must not overlap.
@@ -61,6 +74,7 @@ type Collector struct {
 
 	recent recent
 	ends   map[share.TopicPartition]history
+	open   openSince
 }
 
 // New returns a collector. It must get the changes of the metadata.
@@ -73,6 +87,7 @@ type scrape struct {
 	image         *metadata.Image
 	now           time.Time
 	room, dropped int
+	exported      exportedPartitions
 }
 
 // admit reports whether there is room for more series whose labels come from users. Totals of the node do not ask.
@@ -89,19 +104,30 @@ func (s *scrape) admit(series int) bool {
 func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 	s := &scrape{Collector: c, Page: page, image: c.Controller.Image(), now: time.Now(), room: c.MaxSeries()}
 	c.recent.begin(s.now)
+	s.exported = newExportedPartitions(page)
 	s.requests()
 	s.cluster()
 	s.quorum()
+	s.diskSpace()
 	s.setAside()
 	s.audit()
 	if c.Broker != nil {
 		s.disks()
 		s.topics()
 		s.groups(ctx)
+		s.transactions(ctx)
 		s.partitions()
 		s.clients()
 	}
+	s.leaderlessPartitions()
 	s.Gauge("gregor_metrics_dropped_series", "Series that this page lacks because of metrics.max.series.").Int("", int64(s.dropped))
+}
+
+// addSorted adds a series for each key, with the key as a label.
+func addSorted(f *metrics.Family, label string, values map[string]int64) {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		f.Int(metrics.Label(label, key), values[key])
+	}
 }
 
 func number(n int32) string { return strconv.Itoa(int(n)) }

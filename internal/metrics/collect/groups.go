@@ -1,7 +1,6 @@
 package collect
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -42,23 +41,44 @@ func ask[R any](ctx context.Context, start func(done func(*R))) *R {
 
 // groups has the groups that this broker coordinates.
 func (s *scrape) groups(ctx context.Context) {
-	all := s.positions(ctx)
-	ends := s.endOffsets(ctx, all)
+	rebalances := s.Counter("gregor_group_rebalances_total", "New generations of classic groups, and new epochs of other groups.")
+	addSorted(rebalances, "type", s.Broker.Groups.Rebalances())
+	all := s.askCoordinators(ctx)
+	s.lags(all, s.endOffsets(ctx, all))
+}
+
+// lags has the offsets and the lag of each position. Those of one group in one topic must follow each other.
+func (s *scrape) lags(all []position, ends map[share.TopicPartition]int64) {
 	offset := s.Gauge("kafka_consumergroup_current_offset", "The committed offset, or the start offset of a share group.")
+	offsetSum := s.Gauge("kafka_consumergroup_current_offset_sum", "The sum of a group's offsets in a topic.")
 	lag := s.Gauge("kafka_consumergroup_lag", "Offsets that a group has not finished.")
+	lagSum := s.Gauge("kafka_consumergroup_lag_sum", "The lag of a group in all partitions of a topic that have a leader.")
 	seconds := s.Gauge("kafka_consumergroup_lag_seconds", "How long the oldest unfinished record has waited.")
 	histories := make(map[share.TopicPartition]history, len(ends))
 	for tp, end := range ends {
-		if histories[tp] = s.ends[tp]; end >= 0 {
+		histories[tp] = s.ends[tp]
+		if end >= 0 {
 			histories[tp] = s.ends[tp].with(point{s.now.UnixMilli(), end})
 		}
 	}
 	s.ends = histories
-	for _, p := range all {
-		l := metrics.Label("consumergroup", p.group).With("topic", p.topic).With("partition", number(p.Partition))
-		if offset.Int(l, p.offset); ends[p.TopicPartition] >= 0 {
-			lag.Int(l, max(ends[p.TopicPartition]-p.offset-p.done, 0))
+	var offsetsInTopic, lagInTopic int64
+	for i, p := range all {
+		topic := metrics.Label("consumergroup", p.group).With("topic", p.topic)
+		l := topic.With("partition", number(p.Partition))
+		offset.Int(l, p.offset)
+		offsetsInTopic += p.offset
+		if end := ends[p.TopicPartition]; end >= 0 {
+			behind := max(end-p.offset-p.done, 0)
+			lagInTopic += behind
+			lag.Int(l, behind)
 			seconds.Float(l, histories[p.TopicPartition].age(p.offset))
+		}
+		if i+1 == len(all) || all[i+1].group != p.group || all[i+1].topic != p.topic {
+			offsetSum.Int(topic, offsetsInTopic)
+			lagSum.Int(topic, lagInTopic)
+			offsetsInTopic = 0
+			lagInTopic = 0
 		}
 	}
 }
@@ -66,41 +86,77 @@ func (s *scrape) groups(ctx context.Context) {
 // weight is what a series counts for metrics.max.series. One with very long labels counts as several, so that the page has a limit too.
 func weight(labelBytes int) int { return 1 + labelBytes/256 }
 
-func (s *scrape) positions(ctx context.Context) (all []position) {
+// admitPositions asks for room for all series of a group in a topic. The sums over a part of the partitions would be wrong.
+func (s *scrape) admitPositions(id string, partitions int) bool {
+	const ofTopic, ofPartition = 2, 3
+	return partitions > 0 && s.admit((ofTopic+ofPartition*partitions)*weight(len(id)))
+}
+
+// askCoordinators adds the states of the groups, and returns their positions.
+func (s *scrape) askCoordinators(ctx context.Context) []position {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	list := ask(ctx, func(done func(*kmsg.ListGroupsResponse)) {
-		s.Broker.Groups.ListGroups(group.Caller{}, &kmsg.ListGroupsRequest{}, done)
+	answer := ask(ctx, func(done func(*[]group.Summary)) {
+		s.Broker.Groups.Summaries(func(all []group.Summary) { done(&all) })
 	})
-	if list == nil {
+	if answer == nil {
 		return nil
 	}
-	slices.SortFunc(list.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
-	states, req := map[metrics.Labels]int64{}, &kmsg.OffsetFetchRequest{}
-	var shared []string
-	for _, g := range list.Groups {
-		if states[metrics.Label("type", g.GroupType).With("state", g.GroupState)]++; g.GroupType == group.Share.String() {
-			shared = append(shared, g.Group)
-		} else {
-			req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: g.Group, MemberEpoch: -1})
+	groups := *answer
+	slices.SortFunc(groups, func(a, b group.Summary) int { return strings.Compare(a.ID, b.ID) })
+	all := s.committedPositions(ctx, groups)
+	for _, g := range groups {
+		if g.Type == group.Share.String() {
+			all = append(all, s.sharePositions(ctx, g.ID)...)
+		}
+	}
+	s.groupStates(groups)
+	return all
+}
+
+func (s *scrape) groupStates(groups []group.Summary) {
+	members := s.Gauge("kafka_consumergroup_members", "Members of a group.")
+	state := s.Gauge("gregor_group_info", "The type and the state of a group.")
+	epoch := s.Gauge("gregor_group_epoch", "The generation or the epoch of a group. Each rebalance raises it.")
+	counts := map[metrics.Labels]int64{}
+	for _, g := range groups {
+		counts[metrics.Label("type", g.Type).With("state", g.State)]++
+		if s.admit(3 * weight(len(g.ID))) {
+			l := metrics.Label("consumergroup", g.ID)
+			members.Int(l, int64(g.Members))
+			state.Int(l.With("type", g.Type).With("state", g.State), 1)
+			epoch.Int(l, int64(g.Epoch))
 		}
 	}
 	count := s.Gauge("gregor_groups", "Groups that this broker coordinates.")
-	for l, n := range states {
+	for l, n := range counts {
 		count.Int(l, n)
 	}
-	resp := ask(ctx, func(done func(*kmsg.OffsetFetchResponse)) { s.Broker.Groups.OffsetFetch(group.Caller{}, req, done) })
-	for _, g := range cmp.Or(resp, &kmsg.OffsetFetchResponse{}).Groups {
-		for _, t := range g.Topics {
-			for _, p := range t.Partitions {
-				if topic := s.image.Topic(t.Topic); topic != nil && p.Offset >= 0 && s.admit(3*weight(len(g.Group))) {
-					all = append(all, position{g.Group, t.Topic, share.TopicPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0})
-				}
-			}
+}
+
+// committedPositions returns the offsets of all groups but share groups.
+func (s *scrape) committedPositions(ctx context.Context, groups []group.Summary) (all []position) {
+	req := &kmsg.OffsetFetchRequest{}
+	for _, g := range groups {
+		if g.Type != group.Share.String() {
+			req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: g.ID, MemberEpoch: -1})
 		}
 	}
-	for _, id := range shared {
-		all = append(all, s.sharePositions(ctx, id)...)
+	resp := ask(ctx, func(done func(*kmsg.OffsetFetchResponse)) { s.Broker.Groups.OffsetFetch(group.Caller{}, req, done) })
+	if resp == nil {
+		return nil
+	}
+	for _, g := range resp.Groups {
+		for _, t := range g.Topics {
+			topic := s.image.Topic(t.Topic)
+			committed := slices.DeleteFunc(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) bool { return p.Offset < 0 })
+			if topic == nil || !s.admitPositions(g.Group, len(committed)) {
+				continue
+			}
+			for _, p := range committed {
+				all = append(all, position{g.Group, t.Topic, share.TopicPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0})
+			}
+		}
 	}
 	return all
 }
@@ -117,9 +173,12 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 		return nil
 	}
 	for _, t := range resp.Groups[0].Topics {
+		if !s.admitPositions(id, len(t.Partitions)) {
+			continue
+		}
 		for _, p := range t.Partitions {
-			if ctx.Err() != nil || !s.admit(3*weight(len(id))) {
-				continue
+			if ctx.Err() != nil {
+				return all
 			}
 			r := s.Broker.Shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: sharestate.Key{Group: id, TopicID: t.TopicID, Partition: p.Partition}})
 			if r.Err == nil && r.StartOffset >= 0 {

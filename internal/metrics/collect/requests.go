@@ -2,10 +2,13 @@ package collect
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/metrics"
@@ -43,6 +46,7 @@ func (s *scrape) requests() {
 	type stats = *server.Stats
 	count := s.Counter("kafka_network_requestmetrics_requests_total", "Requests.")
 	total := s.Gauge("kafka_network_requestmetrics_totaltimems", "Recent time until a request is answered.")
+	failed := s.Counter("kafka_network_requestmetrics_errors_total", "Error codes in responses: of a whole request, and of each topic, partition or group in it.")
 	stages := s.Histogram("gregor_request_seconds", "Time until a request has reached a stage. Produce and Fetch are sampled.")
 	for key := range len(server.Stats{}.APIs) {
 		n, name := s.sum(func(x stats) *atomic.Int64 { return &x.APIs[key].Requests }), kmsg.NameForKey(int16(key))
@@ -52,6 +56,7 @@ func (s *scrape) requests() {
 		l := metrics.Label("request", strings.Replace(name, "Unknown", "Internal", 1))
 		answered := s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Answered })
 		count.Int(l, n)
+		s.errorCodes(failed, l, key)
 		stages.Times(l.With("stage", "decoded"), s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Decoded }))
 		stages.Times(l.With("stage", "handled"), s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Handled }))
 		stages.Times(l.With("stage", "answered"), answered)
@@ -70,6 +75,27 @@ func (s *scrape) requests() {
 	idle := max(0, 1-s.recent.rate("cpu", metrics.CPUSeconds())/float64(runtime.GOMAXPROCS(0)))
 	s.Gauge("kafka_network_socketserver_networkprocessoravgidle_percent", help).Float("", idle)
 	s.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help).Float("", idle)
+}
+
+// errorCodes adds the errors of one API on all listeners.
+func (s *scrape) errorCodes(f *metrics.Family, request metrics.Labels, key int) {
+	counts := map[string]int64{}
+	for _, srv := range s.servers() {
+		for code, n := range srv.Stats().APIs[key].Errors.All() {
+			counts[errorName(code)] += n
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		f.Int(request.With("error", name), counts[name])
+	}
+}
+
+// errorName returns Kafka's name of an error code.
+func errorName(code int16) string {
+	if code == kerr.NotLeaderForPartition.Code {
+		return "NOT_LEADER_OR_FOLLOWER" // kerr has its former name
+	}
+	return kerr.TypedErrorForCode(code).Message
 }
 
 func (s *scrape) connections() {
