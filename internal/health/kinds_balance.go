@@ -1,6 +1,27 @@
 package health
 
-// balanceKinds are the problems of the spread of replicas, and of their moves.
+import "time"
+
+// The problems of the spread of replicas, and of their moves.
+const (
+	Imbalance   Kind = "imbalance"
+	MoveStalled Kind = "move_stalled"
+)
+
 func balanceKinds() []Description {
-	return []Description{}
+	return []Description{{
+		Kind:       Imbalance,
+		Severity:   Warning,
+		AlertAfter: time.Hour,
+		Summary:    "The brokers have very different shares of the work.",
+		Advice:     "gregor balance --bootstrap-server HOST:PORT shows how to even that out, and does it with --execute.",
+	}, {
+		Kind:       MoveStalled,
+		Severity:   Warning,
+		Patience:   time.Minute,
+		AlertAfter: 10 * time.Minute,
+		Summary:    "A reassignment makes no progress: its new replicas do not get closer to their leaders.",
+		Advice: "Start the brokers of the new replicas. If they run, raise the throttle above the rate of the producers. " +
+			"gregor balance --cancel stops the moves that it has started, and kafka-reassign-partitions --cancel any others.",
+	}}
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"log/slog"
 
+	"gregor/internal/balance/watch"
 	"gregor/internal/broker"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/internal/settings"
 	"gregor/internal/telemetry"
@@ -39,6 +41,8 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		}
 	}
 	n.watchDirs()
+	n.problems.Watch(n.broker.replicas.ReportMoves)
+	n.problems.Watch(func(report health.Report) { watch.Imbalance(n.Image(), n.NodeID(), report) })
 	return nil
 }
 

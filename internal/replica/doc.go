@@ -26,6 +26,7 @@
 //	follower.go, fetcher.go, fetchers.go, remote.go  the follower
 //	follower_hole.go                                 a log from which segments were removed by hand
 //	quota.go, throttle.go, read_nearest.go           limits of replication; reads from the nearest replica
+//	stalls.go                                        reassignments that make no progress
 //	movedir.go, assigndirs.go, offline.go            log directories: moves, reports, failures
 //	repair.go, repair_closed.go, retry.go            damaged logs, and logs that could not be opened
 //	verify.go                                        transactions: asks the coordinator before the first batch

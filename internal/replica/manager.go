@@ -129,6 +129,7 @@ type Manager struct {
 	losses     losses
 	followers  fetchers
 	watched    watched
+	stalls     stalls
 	ticker     ticker
 }
 

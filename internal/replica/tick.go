@@ -98,6 +98,7 @@ func (m *Manager) Tick() time.Duration {
 		})
 	}
 	m.reviewWatched()
+	m.sampleCopies(now)
 	m.proposals.release() // sends the proposals
 	m.placements.send()
 	m.sendReports()

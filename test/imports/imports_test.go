@@ -112,6 +112,7 @@ var rules = []rule{
 	{"internal/telemetry", []string{"internal/clock", "internal/config", "internal/metadata", "internal/pattern", "internal/record"}, "what clients push, whoever receives or shows it"},
 	{"internal/fault", []string{"internal/freeport", "internal/log/vfs", "internal/wire"}, "it wraps the sockets and files of a node from outside, and knows none of its parts"},
 	{"internal/health", nil, "a leaf: any part may say what is wrong with it, without knowing who asks"},
+	{"internal/balance/watch", []string{"internal/metadata"}, "it counts what the metadata says, and neither plans nor moves"},
 	{"internal/balance/plan", nil, "a leaf: where replicas should be is a function of where they are"},
 	{"internal/balance/run", []string{"internal/balance/plan"}, "it knows a cluster only through Kafka's APIs, so tools, console and automatic mode can all use it"},
 	{"internal/balance/leave", []string{"internal/balance/plan", "internal/balance/run"}, "a run with the steps around it, also only through Kafka's APIs"},
