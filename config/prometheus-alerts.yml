@@ -42,3 +42,167 @@ groups:
         for: 5m
         annotations:
           summary: "Records wait for {{ $labels.consumergroup }} for over ten minutes. Check its consumers."
+  # One alert for each kind of problem. go test ./test/monitoring -run Problems -update-problems writes the rest of this file.
+  - name: gregor-problems
+    rules:
+      - alert: DamagedRecords
+        expr: gregor_problems{kind="damaged_records"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Records are damaged on disk, and have not been repaired."
+          description: "The broker repairs them as soon as another replica is in sync, so start the other replicas. If there is none, stop the broker and put the file back from a backup, or give the records up with kafka-delete-records. Check the disk."
+      - alert: LogDirOffline
+        expr: gregor_problems{kind="log_dir_offline"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A log directory has failed, and its replicas are offline."
+          description: "Repair or replace the disk, and restart the broker."
+      - alert: DiskFull
+        expr: gregor_problems{kind="disk_full"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A disk is full, and records are refused."
+          description: "Delete topics, lower their retention, enlarge the disk, or move replicas with gregor balance."
+      - alert: FileOperationFailed
+        expr: gregor_problems{kind="file_operation_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Files in a log directory cannot be written or removed."
+          description: "Look at the error. If there are too many open files, raise the limit (ulimit -n, LimitNOFILE). Otherwise check the owner and the permissions of the files."
+      - alert: SetAsideData
+        expr: gregor_problems{kind="set_aside_data"} > 0
+        for: 0m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: Stray or set-aside data takes disk space, and is not served."
+          description: "On that node, gregor recover --config FILE --remove-set-aside lists it with the reasons. Add --execute to remove it."
+      - alert: CompactionFailed
+        expr: gregor_problems{kind="compaction_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A log cannot be compacted, so it grows."
+          description: "Remove the cause that the error names. The broker tries again when the log is repaired, when its start moves, or when a setting of the cleaner changes."
+      - alert: RetentionFailed
+        expr: gregor_problems{kind="retention_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Old segments of a log cannot be deleted, so it grows."
+          description: "Remove the cause that the error names. The broker tries again every log.retention.check.interval.ms."
+      - alert: FutureTimestamp
+        expr: gregor_problems{kind="future_timestamp"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A record with a timestamp in the future blocks retention or compaction, so the log grows."
+          description: "Correct the clock or the timestamps of the producer, and set message.timestamp.after.max.ms for the topic. To free the space, set retention.bytes, or delete the records up to the end of that segment with kafka-delete-records."
+      - alert: ScrubOverdue
+        expr: gregor_problems{kind="scrub_overdue"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The scrub has not read all records for twice its interval, so damage may go unnoticed."
+          description: "Raise log.scrub.io.max.bytes.per.second, or log.scrub.interval.ms."
+      - alert: MetadataFilesFailed
+        expr: gregor_problems{kind="metadata_files_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A snapshot of the metadata cannot be written, or other nodes cannot get the metadata log from this one."
+          description: "Look at the error, and check the space and the state of the disk of metadata.log.dir, or of ZooKeeper."
+      - alert: ReplicaOffline
+        expr: gregor_problems{kind="replica_offline"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A replica is offline although its disk works."
+          description: "Remove the cause that the error names. After a full disk or too many open files the broker opens the log again by itself."
+      - alert: ReplicaLost
+        expr: gregor_problems{kind="replica_lost"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The log of a replica, or a part of it, is gone, and no other replica has filled it again."
+          description: "Start the other replicas. Or mount the disk, put the files back, and restart the broker. If the records are gone for good, see gregor recover --bootstrap-server HOST:PORT."
+      - alert: ReplicationFailed
+        expr: gregor_problems{kind="replication_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A follower cannot fetch from its leader."
+          description: "Look at the error. Check that this broker reaches the leader's listener between brokers and may log in there, and that its own disk has room."
+      - alert: ReplicaChangeRejected
+        expr: gregor_problems{kind="replica_change_rejected"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The controller does not accept this broker's changes of ISRs or log directories, so acks=all may wait."
+          description: "Look at the error and at the log of the active controller. The broker's user needs the permission ClusterAction."
+      - alert: LogMoveFailed
+        expr: gregor_problems{kind="log_move_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A replica cannot be moved to another log directory."
+          description: "Make room in the new directory, or remove the cause that the error names. To cancel the move, move the replica to the directory that has it now."
+      - alert: InvalidTopicConfig
+        expr: gregor_problems{kind="invalid_topic_config"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The settings of a topic are invalid on this broker, so nothing is deleted from its logs."
+          description: "Correct the topic's settings, or the broker's defaults, with kafka-configs."
+      - alert: CoordinatorFailed
+        expr: gregor_problems{kind="coordinator_failed"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A coordinator cannot load or write its partition, so its groups or transactions stand still."
+          description: "Look at the error. Start the missing replicas of that partition, make room on the disk, or repair the log."
+      - alert: InternalTopicMissing
+        expr: gregor_problems{kind="internal_topic_missing"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The topic of a coordinator cannot be created, so clients cannot use groups or transactions."
+          description: "Start as many brokers as its replication factor needs, or correct its settings."
+      - alert: GroupBlocked
+        expr: gregor_problems{kind="group_blocked"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The members of a group do not get all their partitions or records."
+          description: "Remove the cause that the error names. If something does not fit into a record, raise max.message.bytes of __consumer_offsets."
+      - alert: TransactionUnfinished
+        expr: gregor_problems{kind="transaction_unfinished"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The markers that end transactions cannot be written to a partition, so its read_committed consumers stand still."
+          description: "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader."
+      - alert: DeadLettersLost
+        expr: gregor_problems{kind="dead_letters_lost"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A share group has given records up without a dead letter."
+          description: "Create the dead-letter topic, or correct its ACLs or its max.message.bytes. The broker's log has the offsets of the records."
+      - alert: Imbalance
+        expr: gregor_problems{kind="imbalance"} > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The brokers have very different shares of the work."
+          description: "gregor balance --bootstrap-server HOST:PORT shows how to even that out, and does it with --execute."
+      - alert: MoveStalled
+        expr: gregor_problems{kind="move_stalled"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A reassignment makes no progress: its new replicas do not get closer to their leaders."
+          description: "Start the brokers of the new replicas. If they run, raise the throttle above the rate of the producers. gregor balance --cancel stops the moves that it has started, and kafka-reassign-partitions --cancel any others."
