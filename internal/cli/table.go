@@ -61,6 +61,7 @@ func Commands() []tool.Command {
 		storage.CheckCommand(),
 		doctor.Command(),
 		balance.Command(),
+		balance.DecommissionCommand(),
 		recover.Command(),
 		install.VersionCommand(),
 		install.LinksCommand(Scripts),

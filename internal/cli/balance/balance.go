@@ -49,8 +49,11 @@ func buildBalance(f *tool.Flags) tool.Action {
 			result, err := run.Cancel(ctx, s.cluster, s.say)
 			return s.endCancel(ctx, result, err)
 		case o.execute.Seen():
-			result, err := run.Execute(ctx, s.cluster, goal, s.watched(goal))
-			return s.endRun(ctx, result, err)
+			result, err := run.Execute(ctx, s.cluster, goal, s.watched(func(cluster *plan.Cluster, p *plan.Plan) {
+				s.showPlan(cluster, p, goal)
+				s.say("")
+			}))
+			return s.endRun(ctx, result, nil, err)
 		}
 		return previewBalance(ctx, s, goal)
 	}

@@ -3,6 +3,7 @@
 //
 //	options.go       the options of both
 //	balance.go       gregor balance
+//	decommission.go  gregor decommission
 //	session.go       the connection, the output, and how a run ends
 //	preview.go       the cluster before and after
 //	progress.go      the progress bar

@@ -20,7 +20,6 @@ const (
 
 // showPlan prints the cluster before and after a plan, and what the plan costs.
 func (s *session) showPlan(cluster *plan.Cluster, p *plan.Plan, goal plan.Goal) {
-	s.planned = true
 	s.say(brokerTable(cluster, p, s.verbose))
 	if s.verbose && len(p.Moves) > 0 {
 		s.say(moveTable(p))

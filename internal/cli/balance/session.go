@@ -29,7 +29,7 @@ type session struct {
 	screen   *screen.Screen // all text but errors
 	progress progressBar
 	began    time.Time
-	planned  bool            // a plan has been shown
+	planned  bool            // the run has made its first plan
 	noted    map[string]bool // the notes that have been shown
 	json     io.Writer       // nil without --output json
 	jsonErr  error           // of the plan that was written during a run
@@ -67,25 +67,28 @@ func (o *options) open(ctx context.Context, streams tool.IO, settings run.Option
 // say prints text, which may have several lines.
 func (s *session) say(text string) { s.screen.Line(tool.Plain(text)) }
 
-// watched returns the options of a run that shows its plan and its progress.
-func (s *session) watched(goal plan.Goal) run.Options {
+// watched returns the options of a run that shows its progress. showFirst gets its first plan, and may be nil.
+func (s *session) watched(showFirst func(*plan.Cluster, *plan.Plan)) run.Options {
 	settings := s.settings
 	settings.Say = s.say
 	settings.Progress = func(p run.Progress) { s.progress.show(p, time.Now()) }
 	settings.Planned = func(cluster *plan.Cluster, p *plan.Plan) {
-		if s.planned {
+		switch {
+		case !s.planned:
+			s.planned = true
+			if showFirst != nil {
+				showFirst(cluster, p)
+			}
+			s.jsonErr = s.printJSON(p)
+		case len(p.Moves) > 0:
 			s.say("Planned again. " + report.Summary(p, 0)[0])
-			return
 		}
-		s.showPlan(cluster, p, goal)
-		s.say("")
-		s.jsonErr = s.printJSON(p)
 	}
 	return settings
 }
 
-// endRun says what a run has done, and returns the error of the command.
-func (s *session) endRun(ctx context.Context, result run.Result, err error) error {
+// endRun says what a run has done, then the conclusions, and returns the error of the command.
+func (s *session) endRun(ctx context.Context, result run.Result, conclusions []string, err error) error {
 	s.screen.SetStatus("")
 	done := report.Done(result)
 	if err != nil {
@@ -100,6 +103,12 @@ func (s *session) endRun(ctx context.Context, result run.Result, err error) erro
 		s.say("Done. Nothing had to be moved.")
 	} else {
 		s.say("Done in " + report.Time(time.Since(s.began)) + ". " + done)
+	}
+	for _, sentence := range conclusions {
+		s.say(sentence)
+	}
+	if !s.planned {
+		return s.printJSON(&plan.Plan{})
 	}
 	return s.jsonErr
 }
