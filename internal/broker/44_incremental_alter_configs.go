@@ -159,7 +159,9 @@ func (n *node) checkBrokerProps(name string, props map[string]string, named map[
 		if err := n.isThisBroker(name, "Node", "Unexpected broker id, expected %d, but received %s"); err != nil {
 			return err
 		}
-		if err := n.config.Load().CheckCordoned(props); err != nil {
+		// A stored cordon may name a directory that has left log.dirs since. That must not block its deletion, or other changes.
+		const cordon = "cordoned.log.dirs"
+		if err := n.config.Load().CheckCordoned(props); err != nil && named[cordon] && props[cordon] != "" {
 			return invalidBrokerConfig(err)
 		}
 	}
