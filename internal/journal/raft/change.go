@@ -116,7 +116,7 @@ func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
 	if change.Update != nil && e.voters.version == 0 {
 		return 0, nil // Apache Kafka's voters report to every leader, but the configuration names the voters
 	}
-	current, err := e.inLog()
+	current, err := e.inLog(change.Remove)
 	if err != nil {
 		return 0, err
 	}
@@ -184,8 +184,8 @@ func (e *Engine) write(next voterSet) (uint64, error) {
 }
 
 // inLog returns the voters as the log names them, with directory ids and endpoints. The configuration does not have all of
-// these.
-func (e *Engine) inLog() (voterSet, error) {
+// these. A voter that is being removed needs neither, because it is not written: it may have died before this node was elected.
+func (e *Engine) inLog(removed *journal.VoterKey) (voterSet, error) {
 	if e.voters.version > 0 {
 		return e.voters, nil
 	}
@@ -194,8 +194,12 @@ func (e *Engine) inLog() (voterSet, error) {
 	defer e.mu.Unlock()
 	for i := range set.voters {
 		v := &set.voters[i]
-		if v.DirectoryID = e.directory[v.ID]; v.ID == e.o.NodeID {
+		v.DirectoryID = e.directory[v.ID]
+		if v.ID == e.o.NodeID {
 			v.DirectoryID = e.o.DirectoryID
+		}
+		if removed != nil && removed.ID == v.ID {
+			continue
 		}
 		if v.DirectoryID == (journal.DirectoryID{}) {
 			return set, fmt.Errorf("%w: the directory id of voter %d is not known yet: is it running?", journal.ErrInvalidVoter, v.ID)
