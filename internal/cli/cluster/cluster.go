@@ -153,6 +153,7 @@ func printEndpoints(io tool.IO, found []endpoint, withState bool) {
 }
 
 func unregister(ctx context.Context, c *client.Cluster, id int32) error {
+	warning := replicasWarning(ctx, c, id) // first, because the broker may be the one that answers
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = id
 	resp, err := req.RequestWith(ctx, c)
@@ -162,6 +163,7 @@ func unregister(ctx context.Context, c *client.Cluster, id int32) error {
 	switch {
 	case err == nil:
 		fmt.Fprintf(c.IO.Out, "Broker %d is no longer registered.\n", id)
+		fmt.Fprint(c.IO.Err, warning)
 	case tool.TooOld(err):
 		fmt.Fprintln(c.IO.Out, "The target cluster does not support the broker unregistration API.")
 	case errors.Is(err, kerr.BrokerIDNotRegistered):
@@ -170,6 +172,39 @@ func unregister(ctx context.Context, c *client.Cluster, id int32) error {
 		return err
 	}
 	return nil
+}
+
+// replicasWarning returns a line about the replicas that stay assigned to a broker; "" if the user sees none.
+func replicasWarning(ctx context.Context, c *client.Cluster, id int32) string {
+	advice := fmt.Sprintf("gregor decommission --bootstrap-server HOST:PORT --id %d --execute", id)
+	if c.Direct { // controllers do not describe topics
+		return fmt.Sprintf("WARN Any replicas of broker %d stay assigned to it. To move them to other brokers, run: %s\n", id, advice)
+	}
+	topics, err := client.AllTopics(ctx, c)
+	if err != nil {
+		return "" // the next request reports that
+	}
+	replicas := 0
+	alone := 0
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if !slices.Contains(p.Replicas, id) {
+				continue
+			}
+			replicas++
+			if !slices.ContainsFunc(p.ISR, func(other int32) bool { return other != id }) {
+				alone++
+			}
+		}
+	}
+	if replicas == 0 {
+		return ""
+	}
+	offline := ""
+	if alone > 0 {
+		offline = fmt.Sprintf(" Partitions that are offline until it is back, because no other replica is in sync: %d.", alone)
+	}
+	return fmt.Sprintf("WARN Broker %d still has replicas (%d), which stay assigned to it.%s To move them to other brokers, run: %s\n", id, replicas, offline, advice)
 }
 
 func unregisterController(ctx context.Context, c *client.Cluster, id int32) error {
