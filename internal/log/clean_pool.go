@@ -29,14 +29,14 @@ func DefaultCleanerConfig() CleanerConfig {
 type cleanerPool struct {
 	d        *Dirs
 	throttle *cleaner.Throttle
+	stats    cleanerCounters
 }
 
 // cleanState is what the cleaner knows of a log.
 type cleanState struct {
-	upTo        atomic.Int64 // below this offset the log is compacted; -1 if it never was
-	running     atomic.Bool
-	uncleanable atomic.Bool  // a segment could not be read: not tried again before the next start
-	retryAtMs   atomic.Int64 // no attempt before this time
+	upTo    atomic.Int64 // below this offset the log is compacted; -1 if it never was
+	running atomic.Bool
+	failure atomic.Pointer[cleanFailure] // nil unless the last attempt has failed
 }
 
 func (d *Dirs) cleanerConfig() CleanerConfig {
@@ -48,6 +48,7 @@ func (d *Dirs) cleanerConfig() CleanerConfig {
 
 func (p *cleanerPool) begin(d *Dirs) {
 	p.d = d
+	p.stats.looked(d.o.Clock(), 0)
 	p.throttle = cleaner.NewThrottle(func() float64 { return d.cleanerConfig().BytesPerSecond })
 	b := &d.background
 	if d.o.Stepped {
@@ -99,34 +100,55 @@ func (p *cleanerPool) run() {
 // cleans it.
 func (p *cleanerPool) dirtiest() (*Log, dirtiness) {
 	d := p.d
-	if d.cleanerConfig().Disabled {
+	config := d.cleanerConfig()
+	if config.Disabled {
 		return nil, dirtiness{}
 	}
 	now := d.o.Clock()
 	var best *Log
 	var most dirtiness
+	largestRatio := 0.0
 	for _, placed := range d.current() {
 		l := placed.l
-		cfg, state := l.Config(), &l.compaction
-		if cfg.provisional || !cfg.CleanupCompact || l.Segments() == 1 || l.Err() != nil ||
-			state.running.Load() || state.uncleanable.Load() || state.retryAtMs.Load() > now.UnixMilli() {
-			continue
-		}
-		dirt, err := l.dirtiness(cfg, now)
-		if err != nil {
-			if !errors.Is(err, errGone) {
-				p.failed(l, err)
-			}
-			continue
-		}
-		if dirt.due(cfg) && (best == nil || dirt.ratio() > most.ratio()) {
+		dirt, due := p.measure(l, config, now)
+		largestRatio = max(largestRatio, dirt.ratio())
+		if due && (best == nil || dirt.ratio() > most.ratio()) {
 			best, most = l, dirt
 		}
 	}
+	p.stats.looked(now, largestRatio)
 	if best != nil {
 		best.compaction.running.Store(true)
 	}
 	return best, most
+}
+
+// measure returns the dirty part of a log that may be cleaned now, and whether it should be.
+func (p *cleanerPool) measure(l *Log, config CleanerConfig, now time.Time) (dirt dirtiness, due bool) {
+	cfg, state := l.Config(), &l.compaction
+	if cfg.provisional || l.Err() != nil || state.running.Load() {
+		return dirtiness{}, false
+	}
+	if !cfg.CleanupCompact || l.Segments() == 1 {
+		state.failure.Store(nil)
+		return dirtiness{}, false
+	}
+	conditions := l.cleanConditions(config)
+	if f := state.failure.Load(); f != nil && !f.mayRetry(conditions, now.UnixMilli()) {
+		return dirtiness{}, false
+	}
+	dirt, err := l.dirtiness(cfg, now)
+	if err != nil {
+		if !errors.Is(err, errGone) {
+			p.failed(l, conditions, err)
+		}
+		return dirtiness{}, false
+	}
+	if !dirt.due(cfg) {
+		state.failure.Store(nil)
+		return dirt, false
+	}
+	return dirt, true
 }
 
 // clean cleans one log and saves how far.
@@ -138,12 +160,15 @@ func (p *cleanerPool) clean(l *Log, dirt dirtiness, cfg CleanerConfig) {
 		ctx = context.Background()
 	}
 	began := time.Now()
+	conditions := l.cleanConditions(cfg)
 	threads := max(cfg.Threads, 1)
 	done, err := l.clean(ctx, dirt, cleanOptions{mapBytes: cfg.DedupeBytes / int64(threads), loadFactor: cfg.LoadFactor, chunk: min(cfg.IOBytes/threads, 16<<20), throttle: p.throttle})
 	if err != nil {
-		p.failed(l, err)
+		p.failed(l, conditions, err)
 		return
 	}
+	l.compaction.failure.Store(nil)
+	p.stats.compacted(done, time.Since(began))
 	d.slog.Info("log compacted", "topic", l.Topic(), "partition", l.Partition(), "from", done.from, "to", done.to,
 		"bytes_before", done.bytesBefore, "bytes_after", done.bytesAfter, "records_read", done.ReadRecords, "records_kept", done.KeptRecords,
 		"map_bytes", done.mapBytes, "ms", time.Since(began).Milliseconds())
@@ -153,22 +178,9 @@ func (p *cleanerPool) clean(l *Log, dirt dirtiness, cfg CleanerConfig) {
 	if dir := d.logDirOf(l); dir != nil {
 		if err := d.checkpointCleaner(dir); err != nil && !errors.Is(err, ErrDirOffline) {
 			d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
+			d.noteFailure(dir.path, err)
 		}
 	}
-}
-
-// failed logs why a log was not cleaned. A log that cannot be read is not tried again before the next start.
-func (p *cleanerPool) failed(l *Log, err error) {
-	switch {
-	case errors.Is(err, errCleanStopped), errors.Is(err, context.Canceled), errors.Is(err, ErrClosed), errors.Is(err, ErrDirOffline):
-		return
-	case retriable(err) != nil:
-		p.d.slog.Warn("compaction failed; trying again", "topic", l.Topic(), "partition", l.Partition(), "error", err)
-		l.compaction.retryAtMs.Store(p.d.o.Clock().Add(p.d.cleanerConfig().Backoff).UnixMilli())
-		return
-	}
-	p.d.slog.Error("compaction failed; the log is not compacted before the next start", "topic", l.Topic(), "partition", l.Partition(), "dir", l.Dir(), "error", err)
-	l.compaction.uncleanable.Store(true)
 }
 
 func (d *Dirs) logDirOf(l *Log) *logDir {

@@ -207,7 +207,10 @@ func (l *Log) damagedAt(s *segment, f vfs.File, size, top int64, truncations int
 	}
 	s.trust.damaged = append(s.trust.damaged, d)
 	slices.SortFunc(s.trust.damaged, func(a, b *Damage) int { return int(min(max(a.Position-b.Position, -1), 1)) })
+	l.damage.found.Store(true)
+	s.trust.publish()
 	s.mu.Unlock()
+	l.rememberDamage()
 	l.slog.Error("damaged records found; they are not served until they are repaired from another replica", "file", d.File,
 		"position", d.Position, "bytes", d.End-d.Position, "offset", d.Offset, "end_offset", d.EndOffset, "cause", d.Cause)
 	if l.o.Damaged != nil {
@@ -273,14 +276,17 @@ func (l *Log) rebuildIndexes(s *segment) error {
 	return errReadAgain
 }
 
-// Damages returns the known damage, by offset.
+// Damages returns the known damage, by offset. It takes no lock.
 func (l *Log) Damages() (all []Damage) {
+	if !l.damage.found.Load() {
+		return nil
+	}
 	for _, s := range *l.segments.Load() {
-		s.mu.Lock()
-		for _, d := range s.trust.damaged {
-			all = append(all, *d)
+		if list := s.trust.published.Load(); list != nil {
+			for _, d := range *list {
+				all = append(all, *d)
+			}
 		}
-		s.mu.Unlock()
 	}
 	return all
 }

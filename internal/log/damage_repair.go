@@ -60,6 +60,10 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 		return false, l.writeFailed(err)
 	}
 	l.repaired(s, d.Position, d.Position+fill)
+	l.damage.repairs.Add(1)
+	if l.o.repaired != nil {
+		l.o.repaired.Add(1)
+	}
 	l.slog.Warn("damaged records repaired", "file", d.File, "position", d.Position, "bytes", fill, "offset", d.Offset, "cause", d.Cause)
 	return false, nil
 }
@@ -113,6 +117,7 @@ func (l *Log) repaired(s *segment, from, to int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.trust.damaged = slices.DeleteFunc(s.trust.damaged, func(d *Damage) bool { return d.Position >= from && d.Position < to })
+	s.trust.publish()
 	if s.trust.holes && len(s.trust.damaged) == 0 && s.loaded {
 		s.loaded = false
 		if s.rebuild() == nil {

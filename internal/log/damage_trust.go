@@ -18,6 +18,17 @@ type trust struct {
 	spans         []span    // checked ranges below from; ascending, not adjacent; guarded by the segment's mu
 	damaged       []*Damage // damaged ranges, ascending; guarded by the segment's mu
 	holes         bool      // the indexes were built without the damaged batches; guarded by the segment's mu
+
+	published atomic.Pointer[[]*Damage] // a copy of damaged for those who must not wait for mu, which is held to read an index
+}
+
+// publish is called after each change of damaged. mu is held.
+func (t *trust) publish() {
+	if len(t.damaged) == 0 {
+		t.published.Store(nil)
+		return
+	}
+	t.published.Store(new(slices.Clone(t.damaged)))
 }
 
 // span is a range of positions.
@@ -81,6 +92,7 @@ func (s *segment) forgetChecked() {
 func (t *trust) cut(position int64) {
 	t.from.Store(min(t.from.Load(), position))
 	t.damaged = slices.DeleteFunc(t.damaged, func(d *Damage) bool { return d.Position >= position })
+	t.publish()
 	t.spans = slices.DeleteFunc(t.spans, func(p span) bool { return p.from >= position })
 	for i := range t.spans {
 		t.spans[i].to = min(t.spans[i].to, position)

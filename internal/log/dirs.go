@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 )
 
@@ -95,10 +96,15 @@ type Dirs struct {
 	making  map[partitionKey]*logDir // logs that Create is about to make
 	notOpen notOpen
 
-	damaged map[*Log]struct{} // guarded by mu; see Damaged
+	damaged        map[*Log]struct{} // guarded by mu; see Damaged
+	repairedRanges atomic.Int64
+
+	refusals health.Recent // writes that a full disk has refused
+	failures health.Recent // of other work with files
 
 	background background
 	cleaner    cleanerPool
+	scrubbing  scrubState
 }
 
 // notOpen is what the directories have, or should have, besides open and broken logs. Dirs.mu guards the maps.
@@ -408,13 +414,14 @@ func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, 
 	return Options{
 		Dir: path, Topic: key.topic, Partition: key.partition, TopicID: id, Config: c,
 		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs,
-		Later:   d.background.later,
-		files:   &d.files,
-		Flusher: func(l *Log, offset int64) { d.background.flushSoon(dir, l, offset) },
-		Lowered: func(*Log) error { return d.checkpointLowered(dir) },
-		Full:    func(_ *Log, err error) { d.full(dir, err) },
-		Damaged: func(l *Log) { d.noteDamaged(l) },
-		Room:    d.room(dir, key.topic),
+		Later:    d.background.later,
+		files:    &d.files,
+		repaired: &d.repairedRanges,
+		Flusher:  func(l *Log, offset int64) { d.background.flushSoon(dir, l, offset) },
+		Lowered:  func(*Log) error { return d.checkpointLowered(dir) },
+		Full:     func(_ *Log, err error) { d.full(dir, err) },
+		Damaged:  func(l *Log) { d.noteDamaged(l) },
+		Room:     d.room(dir, key.topic),
 		Failed: func(l *Log, err error) {
 			if d.failsDir(dir, err) {
 				d.fail(dir, err)

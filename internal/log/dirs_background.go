@@ -3,7 +3,9 @@ package log
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -97,12 +99,16 @@ func (b *background) begin() {
 			}
 			if err := l.SaveIndexes(); err != nil && !errors.Is(err, ErrDirOffline) {
 				b.d.slog.Warn("cannot write indexes", "dir", l.Dir(), "error", err)
+				b.d.noteFailure(p.dir.path, err)
 			}
 		}
 		b.checkpoint(b.d.checkpointRecovery)
 	})
 	b.every(o.StartCheckpointInterval, func() { b.checkpoint(b.d.checkpointStarts) })
 	b.every(o.RetentionCheckInterval, b.retention)
+	if o.RetentionCheckInterval > firstFutureReview && !o.Stepped {
+		b.run(b.reviewTimestampsEarly)
+	}
 	b.every(max(o.RetentionCheckInterval, minIdle), b.releaseIdle)
 	b.d.cleaner.begin(b.d)
 	if o.Scrub != nil && !o.Stepped {
@@ -181,6 +187,7 @@ func (b *background) checkpoint(write func(*logDir) error) {
 		}
 		if err := write(dir); err != nil && !errors.Is(err, ErrDirOffline) {
 			b.d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
+			b.d.noteFailure(dir.path, err)
 		}
 	}
 }
@@ -195,14 +202,25 @@ func (b *background) retention() {
 		if l.Config().provisional {
 			provisional++
 		}
-		if _, err := l.DeleteOldSegments(); err != nil && !errors.Is(err, ErrDirOffline) && !errors.Is(err, ErrClosed) {
-			b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
+		b.deleteOldSegments(l)
+		if !strings.HasSuffix(l.Dir(), futureDirSuffix) {
+			l.reviewTimestamps()
 		}
 	}
 	if provisional > 0 && provisional != b.provisional {
 		b.d.slog.Info("retention and compaction wait for the settings of topics", "logs", provisional)
 	}
 	b.provisional = provisional
+}
+
+func (b *background) deleteOldSegments(l *Log) {
+	_, err := l.DeleteOldSegments()
+	if err == nil || errors.Is(err, ErrDirOffline) || errors.Is(err, ErrClosed) {
+		l.retention.failure.Store(nil)
+		return
+	}
+	b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
+	l.retention.failure.Store(new(err))
 }
 
 // minIdle is the shortest time after which a segment counts as idle. An idle one is synced and closed, and its next reader verifies it
@@ -378,5 +396,6 @@ func (b *background) flushDue(dir *logDir) {
 func (b *background) flushed(l *Log, err error) {
 	if err != nil && !errors.Is(err, ErrClosed) && !errors.Is(err, ErrDirOffline) {
 		b.d.slog.Warn("flush failed", "dir", l.Dir(), "error", err)
+		b.d.noteFailure(filepath.Dir(l.Dir()), err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 )
 
@@ -41,6 +42,7 @@ const fullInterval = time.Minute
 
 // full logs that a directory's disk is full, at most once per fullInterval.
 func (d *Dirs) full(dir *logDir, cause error) {
+	d.refusals.Note(health.DiskFull, dir.path, cause.Error())
 	now := d.o.Clock().UnixMilli()
 	if said := dir.fullLoggedMs.Load(); (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now) {
 		d.slog.Error("disk full: appends are refused until there is space", "dir", dir.path, "error", cause)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"gregor/internal/log/vfs"
@@ -54,6 +55,7 @@ func (l *LockedDirs) Open(o OpenOptions) (*Dirs, error) {
 	}
 	d.judgeLastRun(o.Unclean || o.DirMissing)
 	d.background.begin()
+	d.recheckDamage(slices.Collect(d.All())...)
 	return d, nil
 }
 
@@ -64,6 +66,7 @@ func newDirs(o DirsOptions) *Dirs {
 	d.notOpen.missing = map[partitionKey]brokenLog{}
 	d.notOpen.strays = map[strayKey][]strayLog{}
 	d.brokerEpoch.Store(-1)
+	d.refusals.Lasts = refusalLasts
 	d.files.limit = o.MaxOpenFiles
 	return d
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"gregor/internal/health"
 )
 
 // Name names a log.
@@ -199,13 +201,19 @@ func (d *Dirs) discardUnfinished(dir *logDir, key partitionKey, path string) {
 }
 
 // removeDir deletes a directory that is not used any more. If a power failure restores it, the next start deletes it again.
-func (d *Dirs) removeDir(path string) {
+func (d *Dirs) removeDir(path string) { d.removeUntilGone(path, false) }
+
+// removeUntilGone tries once a minute. logged says that a failure has been logged.
+func (d *Dirs) removeUntilGone(path string, logged bool) {
 	err := d.fs.RemoveAll(path)
-	if retriable(err) != nil {
-		d.background.later(time.Minute, func() { d.removeDir(path) })
+	if err == nil {
+		d.failures.Clear(health.FileOperationFailed, path)
 		return
 	}
-	if err != nil {
+	d.failures.Note(health.FileOperationFailed, path, "cannot remove the directory of a deleted partition: "+err.Error())
+	if retriable(err) == nil && !logged {
 		d.slog.Warn("cannot remove the directory of a deleted partition", "dir", path, "error", err)
+		logged = true
 	}
+	d.background.later(time.Minute, func() { d.removeUntilGone(path, logged) })
 }

@@ -29,6 +29,7 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage Damage, record
 		d.fail(b.dir, err)
 		return false, b.dir.offline()
 	case err == nil && !more:
+		d.repairedRanges.Add(1)
 		d.slog.Warn("damaged records repaired", "topic", topic, "partition", partition, "file", damage.File, "position", damage.Position, "offset", damage.Offset,
 			"cut", damage.Tail(), "cause", damage.Cause)
 	}
@@ -41,7 +42,9 @@ func (d *Dirs) Reopen(topic string, partition int32) (*Log, error) {
 	d.moving.RLock()
 	defer d.moving.RUnlock()
 	d.closeFailed(partitionKey{topic, partition})
-	return d.reopen(partitionKey{topic, partition})
+	l, err := d.reopen(partitionKey{topic, partition})
+	d.recheckDamage(l)
+	return l, err
 }
 
 // reopen opens a broken log. moving is held.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 )
 
@@ -92,6 +93,7 @@ func (d *Dirs) watchSpace(dir *logDir) {
 		}
 	case was != nil && free >= reserve+reserve/4:
 		dir.noSpace.Store(nil)
+		d.refusals.Clear(health.DiskFull, dir.path)
 		d.slog.Info("log directory has space again: records are accepted", "dir", dir.path, "free", free, "reserved", reserve)
 	default:
 		d.keepBallast(dir, free-reserve)

@@ -192,7 +192,8 @@ func (d *Dirs) Restore(name Name, topicID [16]byte) error {
 		return d.explain(s.dir, err)
 	}
 	d.slog.Warn("stray log is served again: the metadata places it on this broker", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.end)
-	_, err = d.reopen(name.key())
+	l, err := d.reopen(name.key())
+	d.recheckDamage(l)
 	return err
 }
 

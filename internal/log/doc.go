@@ -37,10 +37,11 @@
 //	producer_*   idempotence and transactions; epochs.go: leader epochs
 //	flush_*      fsync, shared by the appends that wait for it
 //	recover_*    what a start does after a crash; truncate*: what a follower does after a change of the leader, and what it keeps
-//	retention    deletion of old records
+//	retention*   deletion of old records, and timestamps in the future that block it
 //	clean_*      compaction, with package cleaner
-//	damage_*     flipped bits: found, never served, repaired from another replica
+//	damage_*     flipped bits: found, never served, remembered, repaired from another replica
 //	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice
+//	             dirs_scrub.go: the scrub; dirs_problems.go: what is wrong, for package health
 //	setaside     directories that are kept but not served; summary.go: what one holds
 //	inspect      what the directory of a partition says, for a recovery
 //	vfs          the file system as an interface

@@ -25,7 +25,7 @@ func (l *Log) AbortedTxns(from, to int64) ([]AbortedTxn, error) {
 func (d *Dirs) Uncleanable() []Name {
 	var list []Name
 	for l := range d.All() {
-		if l.compaction.uncleanable.Load() {
+		if f := l.compaction.failure.Load(); f != nil && f.retryAtMs == 0 {
 			list = append(list, Name{l.Topic(), l.Partition()})
 		}
 	}

@@ -58,6 +58,8 @@ type Log struct {
 	gap        atomic.Pointer[gap]  // at the end of the log, after a truncation
 	flush      flusher
 	compaction cleanState
+	retention  retentionState
+	damage     damageState
 }
 
 // Open opens a log, or creates it if the directory is missing or empty, and recovers it after a crash. Errors: ErrCorrupt if

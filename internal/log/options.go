@@ -2,6 +2,7 @@ package log
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/log/vfs"
@@ -75,7 +76,8 @@ type Options struct {
 
 	atStop segmentList // the segments at the last stop, if they are known
 
-	files *openFiles // of all logs of a node; nil: not counted
+	files    *openFiles    // of all logs of a node; nil: not counted
+	repaired *atomic.Int64 // the same, for damaged ranges
 }
 
 // sound reports whether damage cannot come from a crash.

@@ -32,6 +32,9 @@ func (l *Log) load() error {
 	if err := l.takeNote(names); err != nil {
 		return err
 	}
+	if err := l.loadSuspects(names); err != nil {
+		return err
+	}
 	if err := l.loadTopicID(); err != nil {
 		return err
 	}

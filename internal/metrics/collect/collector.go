@@ -4,6 +4,7 @@
 //	requests.go      requests and connections
 //	cluster.go       the controller and the metadata log
 //	partitions.go    topics, partitions and disks
+//	upkeep.go      compaction, the scrub and damage
 //	groups.go        groups and their lag; history.go: lag in seconds
 //	transactions.go  transactions, and partitions in which one hangs
 //	clients.go       what clients push
@@ -113,6 +114,8 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 	s.audit()
 	if c.Broker != nil {
 		s.disks()
+		s.compaction()
+		s.scrubbing()
 		s.topics()
 		s.groups(ctx)
 		s.transactions(ctx)

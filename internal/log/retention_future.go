@@ -1,0 +1,133 @@
+package log
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+// Retention by time deletes a segment when its largest timestamp is old enough, and only from the start of the log. So one record
+// from next year keeps its segment, and all after it, for a year. min.compaction.lag.ms keeps them from compaction in the same way.
+
+const (
+	// A timestamp is no problem if it only makes the wait a little longer. It is one if it is further ahead than the wait itself,
+	// or than Kafka's default of message.timestamp.after.max.ms. A minute is left for clocks that differ.
+	minFuture = time.Minute
+	maxFuture = time.Hour
+
+	// firstFutureReview is how soon after a start the timestamps are looked at, unless retention runs before that.
+	firstFutureReview = 30 * time.Second
+)
+
+// retentionState is what the last check of a log's retention has found.
+type retentionState struct {
+	failure atomic.Pointer[error]
+	future  atomic.Pointer[futureSegment]
+}
+
+// futureSegment is a segment whose largest timestamp blocks retention or compaction.
+type futureSegment struct {
+	base, end   int64 // offsets
+	timestampMs int64
+	compaction  bool // it blocks compaction, not retention
+}
+
+func (f *futureSegment) blocked() string {
+	if f.compaction {
+		return "compaction"
+	}
+	return "retention"
+}
+
+func (f *futureSegment) timestamp() string {
+	return time.UnixMilli(f.timestampMs).UTC().Format(time.RFC3339)
+}
+
+func (f *futureSegment) String() string {
+	return fmt.Sprintf("%s waits for the segment with the offsets %d to %d, which has the timestamp %s", f.blocked(), f.base, f.end-1, f.timestamp())
+}
+
+// waitMs returns how old a segment must be before it is deleted, or compacted; false if its age does not matter.
+func waitMs(cfg *Config, compaction bool) (int64, bool) {
+	if compaction {
+		return cfg.MinCompactionLagMs, cfg.CleanupCompact && cfg.MinCompactionLagMs > 0
+	}
+	return cfg.RetentionMs, cfg.CleanupDelete && cfg.RetentionMs >= 0
+}
+
+// stillBlocks reports whether the segment is in the log, and far enough in the future for the current settings.
+func (f *futureSegment) stillBlocks(l *Log, now time.Time) bool {
+	wait, waits := waitMs(l.Config(), f.compaction)
+	tolerated := min(max(wait, minFuture.Milliseconds()), maxFuture.Milliseconds())
+	return waits && f.timestampMs-now.UnixMilli() > tolerated && l.StartOffset() < f.end && f.base < l.EndOffset()
+}
+
+// reviewTimestamps looks for a segment that blocks the log, and warns once for each.
+func (l *Log) reviewTimestamps() {
+	f := l.findFutureSegment()
+	before := l.retention.future.Swap(f)
+	if f != nil && (before == nil || before.base != f.base) {
+		l.slog.Warn("a timestamp in the future keeps a segment and all later ones, so the log grows; correct the producer, "+
+			"and set retention.bytes or delete the records up to end_offset with kafka-delete-records",
+			"blocks", f.blocked(), "timestamp", f.timestamp(), "base_offset", f.base, "end_offset", f.end)
+	}
+}
+
+// findFutureSegment looks at the segments at which retention and compaction stop. It returns nil if neither is in the future.
+func (l *Log) findFutureSegment() *futureSegment {
+	cfg := l.Config()
+	if cfg.provisional || l.Err() != nil {
+		return nil
+	}
+	if _, waits := waitMs(cfg, false); waits {
+		if f := l.futureAt(l.StartOffset(), false); f != nil {
+			return f
+		}
+	}
+	if _, waits := waitMs(cfg, true); waits {
+		if dirt, err := l.dirtiness(cfg, l.now()); err == nil {
+			return l.futureAt(dirt.to, true)
+		}
+	}
+	return nil
+}
+
+// futureAt returns the segment with an offset, if it blocks.
+func (l *Log) futureAt(offset int64, compaction bool) *futureSegment {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	list := *l.segments.Load()
+	i := max(floor(list, offset), 0)
+	if l.usable() != nil || list[i].size.Load() == 0 {
+		return nil
+	}
+	timestampMs, err := l.ageTimestamp(list[i])
+	if err != nil {
+		return nil // retention and compaction report it
+	}
+	f := &futureSegment{base: list[i].base, end: l.next, timestampMs: timestampMs, compaction: compaction}
+	if i+1 < len(list) {
+		f.end = list[i+1].base
+	}
+	if !f.stillBlocks(l, l.now()) {
+		return nil
+	}
+	return f
+}
+
+// reviewTimestampsEarly finds blocked logs soon after a start, because the first check of the retention takes minutes.
+func (b *background) reviewTimestampsEarly() {
+	timer := time.NewTimer(firstFutureReview)
+	defer timer.Stop()
+	select {
+	case <-b.ctx.Done():
+		return
+	case <-timer.C:
+	}
+	for l := range b.d.All() {
+		if b.ctx.Err() != nil {
+			return
+		}
+		l.reviewTimestamps()
+	}
+}
