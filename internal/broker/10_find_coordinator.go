@@ -8,6 +8,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
@@ -32,6 +33,7 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 	}
 	b.autoCreate(ctx, b.caller(r), b.itself(r), []string{topic.name}, func(failed map[string]int16) {
 		if err := kerr.ErrorForCode(failed[topic.name]); err != nil && err != kerr.LeaderNotAvailable {
+			b.failures.Note(health.InternalTopicMissing, topic.name, err.Error()+" Its settings: "+topic.settings)
 			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok { // clients ask again and again
 				b.log.Error("cannot create the coordinator's topic: check its settings", "topic", topic.name, "error", err.Error(), "settings", topic.settings, "times", times)
 			}

@@ -72,7 +72,8 @@ type Broker struct {
 
 	sessions    *sessionCache
 	producerIDs producerIDs
-	shareWork   groupLocks // see changeShareState
+	failures    health.Recent // see ReportProblems
+	shareWork   groupLocks    // see changeShareState
 	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
 	togethers   sync.Pool         // of *together

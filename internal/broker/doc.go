@@ -22,5 +22,5 @@
 // Changes of a broker's settings also use listener_check.go and config_references.go.
 //
 // Groups also use groups.go, group_work.go, group_locks.go and group_changelogs.go (what they need from other nodes),
-// large_answers.go and share_session.go.
+// large_answers.go and share_session.go. problems.go reports what keeps failing for them.
 package broker

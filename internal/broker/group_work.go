@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/share"
 )
@@ -185,7 +186,10 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 
 // finish tells a group the outcome of its work.
 func (b *Broker) finish(w group.Work) *kerr.Error {
-	if w.Error != "" && !b.server.IsClosing() {
+	if w.Error == "" {
+		b.failures.Clear(health.GroupBlocked, w.Group)
+	} else if !b.server.IsClosing() {
+		b.failures.Note(health.GroupBlocked, w.Group, "cannot prepare its topics: "+w.Error)
 		if times, ok := b.server.MayLog(logging.Source{}, "work of groups", w.Group); ok {
 			b.log.Warn("cannot prepare the topics of a group, so its members wait", "group", w.Group, "error", w.Error, "times", times)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
 )
@@ -23,12 +24,13 @@ type saver struct {
 	now     func() time.Time
 	stepped bool // write before maybeSave returns
 
-	bytes  int64     // committed since the last snapshot started
-	last   time.Time // when that was
-	busy   atomic.Bool
-	cancel context.CancelFunc
-	ctx    context.Context
-	writes sync.WaitGroup
+	bytes   int64     // committed since the last snapshot started
+	last    time.Time // when that was
+	busy    atomic.Bool
+	failure atomic.Pointer[error] // of the last snapshot
+	cancel  context.CancelFunc
+	ctx     context.Context
+	writes  sync.WaitGroup
 }
 
 func (s *saver) grow(bytes int) { s.bytes += int64(bytes) }
@@ -61,12 +63,22 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 	began := s.now()
 	err := s.journal.Save(s.ctx, snapshotOf(image, timestampMs))
 	if errors.Is(err, journal.ErrNotLeader) {
+		s.failure.Store(nil)
 		return // there is one snapshot for all nodes, written by the leader
 	}
 	if err != nil && s.ctx.Err() == nil {
+		s.failure.Store(&err)
 		s.log.Error("cannot write a metadata snapshot; the metadata log grows until one succeeds", "offset", image.Offset(), "error", err)
 	} else if err == nil {
+		s.failure.Store(nil)
 		s.log.Info("wrote a metadata snapshot", "offset", image.Offset(), "took", s.now().Sub(began))
+	}
+}
+
+// ReportProblems reports that the last snapshot of the metadata could not be written.
+func (c *Controller) ReportProblems(report health.Report) {
+	if err := c.loader.saver.failure.Load(); err != nil {
+		report(health.Problem{Kind: health.MetadataFilesFailed, Subject: "snapshot", Detail: "cannot write a snapshot, so the metadata log grows: " + (*err).Error()})
 	}
 }
 

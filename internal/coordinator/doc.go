@@ -19,5 +19,6 @@
 //	load.go                         loading a state machine from the log
 //	transactions.go                 batches and markers of transactions
 //	partition.go                    the partition of a group or transactional id
+//	problems.go                     shards that fail, for package health
 //	errors.go                       Kafka's codes for the errors of this package
 package coordinator

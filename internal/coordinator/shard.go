@@ -33,6 +33,7 @@ type Shard[E, R any] struct {
 	after   <-chan struct{} // closed when the partition's previous shard has ended; nil if there is none
 
 	watermark atomic.Int64 // the last known high watermark of the log
+	problems  shardProblems
 
 	machine Machine[E, R]
 	replies replies[R]
@@ -158,8 +159,10 @@ func (s *Shard[E, R]) run() {
 	backoff := minBackoff
 	for {
 		started := s.options.Clock.Now()
+		failed := loadStep
 		err := s.load()
 		if err == nil {
+			s.noteSuccess(loadStep)
 			err = s.awaitCommitted()
 		}
 		if err == nil && s.setState(serving) {
@@ -174,12 +177,14 @@ func (s *Shard[E, R]) run() {
 				close(s.loaded)
 			}
 			backoff = minBackoff
+			failed = appendStep
 			err = s.serve()
 		}
 		if !s.setState(loading) {
 			s.dropAll(ErrNotCoordinator)
 			return
 		}
+		s.noteFailure(failed, err)
 		s.dropAll(ErrAppend)
 		s.logger.Warn("coordinator failed and is unavailable until it has loaded its partition again", "error", err, "retry_in", backoff)
 		if !s.pause(backoff) {
@@ -263,6 +268,7 @@ func (s *Shard[E, R]) serve() error {
 		}
 		s.replies.expire(now.MonotonicMs)
 		s.setAlarm()
+		s.publishProblems()
 		select {
 		case <-s.wake:
 		case <-s.stopped:
@@ -402,6 +408,7 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 			return err
 		}
 		s.batch.appended(last + 1)
+		s.noteSuccess(appendStep)
 	}
 	// The timeout is for the followers, so it begins when they can fetch the records.
 	s.replies.setDeadline(s.clock.MonotonicMs() + s.options.WriteTimeoutMs())

@@ -12,6 +12,7 @@
 //	replicas.go      wiring of the replica manager
 //	coordinators.go  wiring of the coordinators of groups, transactions and share groups
 //	broker.go        wiring of the broker's server, its registration and its monitoring
+//	problems_storage.go  wiring of the problems of directories, replicas and coordinators
 //	audit.go         wiring of the audit log
 //	publishers.go    which parts follow the metadata, and in which order
 //	hooks.go, embedded.go  for a cluster inside a Go program

@@ -14,11 +14,18 @@ import (
 // been started.
 func (n *Node) watchStorage() {
 	n.problems.Watch(func(report health.Report) { n.storage.setAside.report(n.findSetAside, report) })
+	n.problems.Watch(n.plane.Controller().ReportProblems)
 	b := &n.broker
 	if b.server == nil {
 		return
 	}
 	n.problems.Watch(n.storage.dirs.ReportProblems)
+	n.problems.Watch(b.replicas.ReportProblems)
+	n.problems.Watch(b.groups.ReportProblems)
+	n.problems.Watch(b.transactions.Service.ReportProblems)
+	n.problems.Watch(b.shares.coordinator.ReportProblems)
+	n.problems.Watch(b.shares.manager.ReportProblems)
+	n.problems.Watch(b.server.ReportProblems)
 }
 
 // workingDirs returns the directories of a running node, without those on failed disks, which may hang.

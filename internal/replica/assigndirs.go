@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -160,6 +161,9 @@ func placementRequest(broker int32, epoch int64, asked map[partitionKey]metadata
 	return req
 }
 
+// dirsSubject is the subject of the problem that the log directories of replicas are rejected.
+const dirsSubject = "log directories"
+
 // answered handles the controller's answer. Replicas that the controller no longer knows are dropped, because the metadata will
 // tell this broker too. The rest is sent again.
 func (ps *placements) answered(asked map[partitionKey]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
@@ -193,9 +197,11 @@ func (ps *placements) answered(asked map[partitionKey]metadata.UUID, resp *kmsg.
 	if err == nil {
 		ps.pause, ps.until = 0, time.Time{}
 		ps.mu.Unlock()
+		ps.manager.failures.Clear(health.ReplicaChangeRejected, dirsSubject)
 		ps.send()
 		return
 	}
+	ps.manager.failures.Note(health.ReplicaChangeRejected, dirsSubject, err.Error())
 	ps.pause = min(max(2*ps.pause, minPlacePause), maxPlacePause)
 	ps.until = ps.manager.now().Add(ps.pause)
 	told := ps.pause == maxPlacePause

@@ -25,7 +25,7 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 				"If it does not, put the newer metadata back, or see `gregor recover --config FILE`",
 				"topic", p.topic, "partition", p.index, "log_epoch", p.log.Load().LatestEpoch(), "leader_epoch", mp.LeaderEpoch)
 		}
-		p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch})
+		p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, ahead: true})
 	case mp.Leader == m.o.NodeID && old.leader != nil && old.leaderEpoch == mp.LeaderEpoch:
 		old.leader.update(mp)
 		old.leader.advance()
@@ -55,6 +55,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	}
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+		p.noteOffline(err)
 		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
 		if goesOn {
 			p.announceEnd(m, previous)

@@ -39,6 +39,9 @@ func (m *Manager) setConfig(t *topic, image *metadata.Image) {
 			"topic", t.name, "error", err.Error())
 		c = m.fallbackConfig(t)
 		c.Log = c.Log.Provisional()
+		t.invalid.Store(new(err))
+	} else {
+		t.invalid.Store(nil)
 	}
 	t.config = &c
 	for _, p := range t.partitions {

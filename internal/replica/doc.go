@@ -29,6 +29,7 @@
 //	stalls.go                                        reassignments that make no progress
 //	movedir.go, assigndirs.go, offline.go            log directories: moves, reports, failures
 //	repair.go, repair_closed.go, retry.go            damaged logs, and logs that could not be opened
+//	problems.go                                      what is wrong with replicas, for package health
 //	verify.go                                        transactions: asks the coordinator before the first batch
 //	coordlog.go                                      an internal topic as its coordinator sees it
 package replica

@@ -3,9 +3,11 @@ package replica
 import (
 	"container/heap"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 
@@ -107,6 +109,7 @@ func (m *fetcher) remove(f *follower) {
 
 // take removes a partition from the fetches.
 func (m *fetcher) take(d *followed) {
+	m.forgetFailures(d)
 	m.leave(d)
 	d.state = fetchStopped
 }
@@ -161,9 +164,18 @@ func (m *fetcher) fail(d *followed, err error, now time.Time) {
 		pause = min(pause, minFetchPause<<d.failures)
 	}
 	d.failures++
+	m.manager.failures.Note(health.ReplicationFailed, d.f.p.subject(), fmt.Sprintf("from broker %d at offset %d: %v", m.broker, d.offset, err))
 	m.rest(d, now.Add(pause))
 	if d.failures > quietFailures || !transient(err) {
 		m.logFailure(d, err, now, pause)
+	}
+}
+
+// forgetFailures is called when a partition was fetched, or is no longer fetched.
+func (m *fetcher) forgetFailures(d *followed) {
+	if d.failures > 0 {
+		d.failures = 0
+		m.manager.failures.Clear(health.ReplicationFailed, d.f.p.subject())
 	}
 }
 
@@ -202,6 +214,7 @@ func transient(err error) bool {
 
 // stop ends the fetches of a partition in this leader epoch.
 func (m *fetcher) stop(d *followed) {
+	m.forgetFailures(d)
 	m.leave(d)
 	d.state = fetchStopped
 }

@@ -166,7 +166,7 @@ func (m *fetcher) appended(d *followed, p *kmsg.FetchResponseTopicPartition, err
 		m.fail(d, err, now)
 		return
 	}
-	d.failures = 0
+	m.forgetFailures(d)
 	d.leaderHW = p.HighWatermark
 	d.f.countFetched(len(p.RecordBatches))
 	if len(p.RecordBatches) > 0 || p.LogStartOffset > d.start {

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -137,6 +139,7 @@ type fetchLoop struct {
 	generation int       // of the connection
 	connectAt  time.Time // not before
 	failures   int
+	reported   bool      // the failures are among the manager's
 	next       time.Time // when the goroutine continues without an event; zero: never
 	broke      error     // why the connection must be closed
 }
@@ -274,8 +277,10 @@ func (l *fetchLoop) handle(r fetchReply) {
 		if err == nil {
 			err = l.machine.received(r.resp, l.manager.now())
 		}
-		if l.broke = err; err == nil {
+		l.broke = err
+		if err == nil {
 			l.failures = 0
+			l.withdrawFailure()
 		}
 	}
 	if r.release != nil {
@@ -300,6 +305,7 @@ const connectTimeout = 5 * time.Second
 // for never.
 func (l *fetchLoop) drive() time.Time {
 	if !l.machine.wanted() {
+		l.withdrawFailure()
 		if l.remote != nil {
 			l.disconnect(nil)
 		}
@@ -344,9 +350,22 @@ func (l *fetchLoop) pause(cause error) {
 		pause = min(pause, minConnectPause<<l.failures)
 	}
 	l.failures++
+	l.reported = true
+	l.manager.failures.Note(health.ReplicationFailed, l.subject(), cause.Error())
 	l.connectAt = l.manager.now().Add(pause)
 	if l.failures == 3 && l.ctx.Err() == nil { // if the leader has just failed, there is soon another one
 		l.manager.logger.Warn("cannot fetch from the leader; trying again", "leader", l.machine.broker, "error", cause.Error(), "retry_in", pause)
+	}
+}
+
+// subject names the leader in a problem.
+func (l *fetchLoop) subject() string { return fmt.Sprint("from broker ", l.machine.broker) }
+
+// withdrawFailure ends the problem of a connection that works again, or is no longer needed.
+func (l *fetchLoop) withdrawFailure() {
+	if l.reported {
+		l.reported = false
+		l.manager.failures.Clear(health.ReplicationFailed, l.subject())
 	}
 }
 

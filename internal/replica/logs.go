@@ -24,6 +24,7 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	if errors.Is(err, ErrLogLost) {
 		return // until the partition changes
 	}
+	p.noteOffline(err)
 	m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 	switch {
 	case errors.Is(err, log.ErrCorrupt):

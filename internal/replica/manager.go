@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
@@ -131,6 +132,7 @@ type Manager struct {
 	watched    watched
 	stalls     stalls
 	ticker     ticker
+	failures   health.Recent // of fetches, moves and requests to the controller
 }
 
 // topic is a topic of which this broker has at least one replica.
@@ -139,6 +141,7 @@ type topic struct {
 	id         metadata.UUID
 	partitions []*Partition // by index; nil where there is no replica here
 	config     *TopicConfig
+	invalid    atomic.Pointer[error] // why config is not the one in the metadata; nil if it is
 	traffic    Traffic
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 )
@@ -37,6 +38,7 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 			return nil
 		}
 		delete(m.moves.under, p.key())
+		m.failures.Clear(health.LogMoveFailed, p.subject())
 		if err := m.o.Dirs.DeleteFuture(topic, partition); err != nil && f.Err() == nil {
 			return err
 		}
@@ -170,11 +172,16 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 			continue
 		}
 		done, progress, err := ms.manager.moveOn(mv)
+		if err == nil && mv.failed != "" {
+			mv.failed = ""
+			ms.manager.failures.Clear(health.LogMoveFailed, mv.p.subject())
+		}
 		switch {
 		case done || errors.Is(err, context.Canceled):
 			ms.end(mv)
 		case err != nil:
 			mv.until = now.Add(time.Second)
+			ms.manager.failures.Note(health.LogMoveFailed, mv.p.subject(), err.Error())
 			if mv.failed != err.Error() {
 				mv.failed = err.Error()
 				ms.manager.logger.Warn("cannot move a replica to another log directory; trying again", "topic", mv.p.topic, "partition", mv.p.index, "error", mv.failed)
@@ -322,6 +329,7 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (bool, error) {
 		p.roleMu.Unlock()
 		m.logger.Error("replica offline: its move to another log directory failed; restart the broker to finish it",
 			"topic", p.topic, "partition", p.index, "error", err.Error())
+		p.noteOffline(err)
 		m.offline(p)
 		return true, nil
 	}

@@ -15,6 +15,7 @@ func (m *Manager) DirsFailed() {
 		if l == nil || l.Err() == nil {
 			return
 		}
+		p.noteOffline(l.Err())
 		m.offline(p)
 		if m.o.Dirs.Broken(p.topic, p.index) != nil {
 			m.openLater(p)

@@ -29,11 +29,12 @@ type Partition struct {
 	// never meets the moment without a leader between two epochs of one leadership.
 	epochMu sync.RWMutex
 
-	roleMu  sync.RWMutex // held for reading by an append, for writing by a change of role
-	role    atomic.Pointer[role]
-	log     atomic.Pointer[log.Log] // nil while its directory is offline
-	leaving atomic.Bool             // it must be copied again: see giveUp
-	lost    atomic.Bool             // see LogLost
+	roleMu       sync.RWMutex // held for reading by an append, for writing by a change of role
+	role         atomic.Pointer[role]
+	log          atomic.Pointer[log.Log] // nil while its directory is offline
+	leaving      atomic.Bool             // it must be copied again: see giveUp
+	lost         atomic.Bool             // see LogLost
+	offlineCause atomic.Pointer[error]   // why it went offline last
 	// refill says how far a log has come that replaces a lost one, and refilled is that log: see report_filling.go.
 	refill   atomic.Int32
 	refilled *log.Log
@@ -49,6 +50,7 @@ type role struct {
 	leaderEpoch int32
 	gone        bool // deleted or moved away
 	offline     bool // its log could not be opened
+	ahead       bool // its log is newer than the metadata
 
 	continues    *leader // of the epoch before, for the moment in which a leader begins its next epoch
 	otherLeaders int     // how many roles so far have named another broker as the leader

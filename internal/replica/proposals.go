@@ -3,11 +3,14 @@ package replica
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -117,6 +120,11 @@ func (ps *proposals) send() {
 	ps.manager.o.Alter(ps.ctx, req, ps.answered)
 }
 
+// isrSubject is the subject of the problem that changes of ISRs are rejected.
+const isrSubject = "ISR"
+
+var errPartitionsRejected = errors.New("the answer has an error for them, or leaves them out")
+
 // answered handles the controller's answer.
 func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 	ps.mu.Lock()
@@ -148,6 +156,11 @@ func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 	}
 	pause := ps.pause
 	ps.mu.Unlock()
+	if len(again) == 0 {
+		ps.manager.failures.Clear(health.ReplicaChangeRejected, isrSubject)
+	} else {
+		ps.manager.failures.Note(health.ReplicaChangeRejected, isrSubject, fmt.Sprintf("partitions: %d; %v", len(again), cmp.Or(err, errPartitionsRejected)))
+	}
 	if err != nil && ps.ctx.Err() == nil {
 		ps.manager.logger.Warn("the controller rejects changes of ISRs; trying again", "partitions", len(again), "error", err.Error(), "retry_in", pause)
 	}

@@ -335,12 +335,14 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 		err = m.o.Dirs.Delete(p.name())
 	}
 	if err != nil {
+		p.noteOffline(err)
 		m.logger.Error("cannot delete a damaged log; the replica is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		m.openLater(p)
 		return
 	}
 	fresh, err := m.o.Dirs.Create(p.topic, p.id, p.index, metadata.DirUnassigned, p.config.Load().Log)
 	if err != nil {
+		p.noteOffline(err)
 		m.logger.Error("cannot create a damaged replica again; it is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		m.openLater(p)
 		return

@@ -96,6 +96,7 @@ func (m *Manager) takeBack(p *Partition) error {
 
 // stillOffline makes another replica the leader, if one has all acknowledged records.
 func (m *Manager) stillOffline(p *Partition, r *repairing, cause error) {
+	p.noteOffline(cause)
 	if text := cause.Error(); text != r.lastLogged {
 		r.lastLogged = text
 		m.logger.Warn("partition still offline; trying again every second", "topic", p.topic, "partition", p.index, "error", text)

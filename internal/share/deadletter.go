@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/share/flight"
 )
@@ -30,6 +31,7 @@ type delivery struct {
 	dead       []flight.Dead // not archived yet; in the order of their offsets
 	next       int64         // the records of dead before this offset have a letter, or are given up
 	tooLarge   []flight.Dead // given up, and not logged yet
+	lostSome   bool          // records were given up
 	archivedAt time.Time
 	rest       time.Duration // see deadReader.rest
 }
@@ -41,6 +43,10 @@ type delivery struct {
 func (p *partition) sendDeadLetters(dead []flight.Dead) {
 	d := &delivery{p: p, dead: dead, next: dead[0].First, archivedAt: time.Now()}
 	d.run()
+	p.clearBlocked()
+	if len(d.dead) == 0 && !d.lostSome {
+		p.m.lostLetters.Clear(health.DeadLettersLost, p.subject())
+	}
 	if d.rest >= time.Millisecond {
 		sleep(p.ctx, d.rest)
 	}
@@ -80,6 +86,7 @@ func (d *delivery) run() {
 			d.archive()
 			return
 		}
+		d.p.noteBlocked(fmt.Sprint("cannot write to the dead-letter queue: ", err))
 		if pause > time.Second && d.p.mayLog("dead letters wait") {
 			d.p.logger().Warn("cannot write to the dead-letter queue; trying again. The partition stops when its window is full. "+
 				"To go on without letters, delete errors.deadletterqueue.topic.name of the group",
@@ -176,6 +183,10 @@ func (d *delivery) archive() {
 }
 
 func (d *delivery) logGivenUp(dead []flight.Dead, why error) {
+	if len(dead) > 0 {
+		d.lostSome = true
+		d.p.m.lostLetters.Note(health.DeadLettersLost, d.p.subject(), why.Error())
+	}
 	for part := range slices.Chunk(dead, rangesPerLine) {
 		if !d.p.mayLog("records without a dead letter") {
 			continue

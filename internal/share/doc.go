@@ -16,6 +16,7 @@
 //	read.go        from the log to the consumer
 //	deadletter.go  the dead-letter queue (KIP-1191): when to try again, and when to give records up
 //	               deadletter_queue.go: its settings and errors; deadletter_read.go: the records; deadletter_write.go: their letters
+//	problems.go    groups that wait or lose dead letters, for package health
 //	remote.go      requests to share coordinators and partition leaders, here or on other brokers
 //	               list_offsets.go: the offsets of whole topics, for metrics and the changelogs of streams groups
 //	               missing_state.go: which partitions of a group have lost their state

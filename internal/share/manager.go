@@ -9,6 +9,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
@@ -56,7 +57,9 @@ type Manager struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	logLimit *logging.Limiter
+	logLimit    *logging.Limiter
+	blocked     health.Recent
+	lostLetters health.Recent
 
 	mu         sync.Mutex
 	sessions   map[[2]string]*Session                   // by group and member
@@ -73,6 +76,7 @@ type TopicPartition struct {
 func NewManager(o Options) *Manager {
 	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
 	m.logLimit = logging.NewLogLimiter(o.Logger)
+	m.lostLetters.Lasts = lossLasts
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m
 }

@@ -40,6 +40,7 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition: // the group has not got the partition, or no longer has it
 		return s, flight.Refusal{Err: kerr.UnknownTopicOrPartition, Text: r.Text}
 	}
+	p.noteBlocked("the share coordinator refuses its state: " + r.Err.Message + ": " + r.Text)
 	if p.mayLog("refused state") {
 		p.logger().Error("the share coordinator refuses the state of a partition, so its records are not delivered", "error", r.Err.Message, "reason", r.Text)
 	}
@@ -63,6 +64,7 @@ func (p *partition) load() error {
 			return err
 		}
 	}
+	p.clearBlocked()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.window = flight.New(s.StartOffset, s.Batches)

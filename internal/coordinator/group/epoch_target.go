@@ -170,8 +170,11 @@ func (m *Machine) storable(g *epochGroup, mb *epochMember, ts assign.Tasks) assi
 		if room < 0 {
 			m.logger.Error("the assignment of a member does not fit into a record, so nobody reads some partitions; add members or raise the limit",
 				"group", g.id, "member", mb.id, "unassigned", len(ts)-i, "setting", "max.message.bytes of "+Topic)
+			m.noteOversized(oversizedKey{g.id, "member " + mb.id}, "the assignment of a member does not fit into a record, so nobody reads some partitions",
+				func() bool { return m.hasMembers(g) && g.members[mb.id] != nil })
 			return ts[:i]
 		}
 	}
+	m.noteFits(g.id, "member ", mb.id)
 	return ts
 }

@@ -38,6 +38,7 @@ type Machine struct {
 	deletedTopics map[string]int64
 
 	regexWork regexWork
+	oversized map[oversizedKey]oversized
 
 	// Only set during a decision.
 	now     int64 // for timers and ages: by the monotonic clock, without the time lost in stalls

@@ -124,8 +124,13 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit",
 			"group", g.id, "setting", "max.message.bytes of "+Topic)
 		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
+		// While the partitions are wanted, a heartbeat tries again after retryMs.
+		untilMs := g.soft.retryMs + m.cluster.InitializeRetryMs
+		m.noteOversized(oversizedKey{g.id, "ledger"}, "its partitions do not fit into a record, so it gets no more",
+			func() bool { return m.hasMembers(g) && m.now <= untilMs })
 		return false
 	}
+	m.noteFits(g.id, "ledger", "")
 	m.write(r)
 	return true
 }

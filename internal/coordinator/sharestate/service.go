@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/health"
 )
 
 // Topic is the internal topic that stores the state.
@@ -134,3 +135,6 @@ func (s *Service) snapshotAll(partition int32) (written int, ok bool) {
 	}
 	return written, true
 }
+
+// ReportProblems reports the partitions that cannot be loaded or written.
+func (s *Service) ReportProblems(report health.Report) { s.runtime.ReportProblems(Topic, report) }

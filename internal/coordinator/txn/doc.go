@@ -20,6 +20,6 @@
 //	transaction.go, state.go                                  a transaction, and its valid states
 //	init.go, partitions.go, end.go, timeouts.go, describe.go  requests and timeouts
 //	sender.go                                                 sends markers to partition leaders
-//	figures.go                                                what metrics read
+//	figures.go, problems.go                                   what metrics read
 //	records.go                                                stored records
 package txn

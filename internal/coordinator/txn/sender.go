@@ -2,6 +2,7 @@ package txn
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -63,6 +64,9 @@ type sending struct {
 	markers   *Markers
 	remaining map[TopicPartition]struct{}
 	dropped   bool
+
+	failures     map[TopicPartition]string // why markers that remain have failed last; nil before the first failure
+	failingSince time.Time
 }
 
 // marker is the marker for one partition. Without a partition, it is the notice that all markers are written.
@@ -162,7 +166,7 @@ func (s *sender) route(p marker) {
 		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.of.key.id)
 		s.delivered(p)
 	case broker < 0:
-		s.retry(p)
+		s.retryBecause(p, "the partition has no leader")
 	default:
 		q := s.queues[broker]
 		if q == nil {
@@ -238,8 +242,9 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMarkersResponse, err error) {
 	if err != nil {
 		s.logger.Info("cannot send transaction markers, retrying", "broker", q.broker, "markers", len(batch), "error", err)
+		cause := fmt.Sprintf("cannot reach broker %d: %v", q.broker, err)
 		for _, p := range batch {
-			s.retry(p)
+			s.retryBecause(p, cause)
 		}
 		return
 	}
@@ -282,7 +287,7 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 			s.delivered(p)
 		default:
 			log.Debug("transaction marker not written, retrying")
-			s.retry(p)
+			s.retryBecause(p, fmt.Sprintf("broker %d refuses the marker: %v", q.broker, kerr.ErrorForCode(code)))
 		}
 	}
 	if progress {
@@ -293,6 +298,7 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 // delivered removes a partition from the list of missing markers. The caller must hold mu.
 func (s *sender) delivered(p marker) {
 	delete(p.of.remaining, p.to)
+	delete(p.of.failures, p.to)
 	if len(p.of.remaining) == 0 {
 		s.report(p.of)
 	}

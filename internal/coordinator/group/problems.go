@@ -1,0 +1,58 @@
+package group
+
+import (
+	"gregor/internal/health"
+)
+
+// maxOversized limits the problems of a shard, because clients choose the names of groups.
+const maxOversized = 10
+
+// oversizedKey names a part of a group that does not fit into a record.
+type oversizedKey struct {
+	group string
+	part  string // "member ID", "regex EXPRESSION", "ledger" or "metadata"
+}
+
+type oversized struct {
+	detail  string
+	matters func() bool // false once the group, or that part, is gone
+}
+
+// noteOversized notes that a part of a group was not stored whole. It is soft state: the next coordinator finds it again when it
+// has to store that part.
+func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() bool) {
+	if _, known := m.oversized[key]; !known && len(m.oversized) >= maxOversized {
+		return
+	}
+	if m.oversized == nil {
+		m.oversized = map[oversizedKey]oversized{}
+	}
+	m.oversized[key] = oversized{detail, matters}
+}
+
+// noteFits ends the problem of a part, if it has one. The name of the part comes in two pieces, which are rarely joined.
+func (m *Machine) noteFits(group, kind, name string) {
+	if len(m.oversized) > 0 {
+		delete(m.oversized, oversizedKey{group, kind + name})
+	}
+}
+
+// hasMembers reports whether a group is still the one of its name, and has members.
+func (m *Machine) hasMembers(g *epochGroup) bool {
+	return m.epochGroups[g.id] == g && len(g.members) > 0
+}
+
+// Problems implements [coordinator.ProblemFinder].
+func (m *Machine) Problems() (found []health.Problem) {
+	for key, o := range m.oversized {
+		if o.matters() {
+			found = append(found, health.Problem{Kind: health.GroupBlocked, Subject: key.group, Detail: o.detail})
+		} else {
+			delete(m.oversized, key)
+		}
+	}
+	return found
+}
+
+// ReportProblems reports the partitions that cannot be loaded or written, and the groups that do not fit into their records.
+func (s *Service) ReportProblems(report health.Report) { s.runtime.ReportProblems(Topic, report) }

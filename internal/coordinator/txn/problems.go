@@ -1,0 +1,58 @@
+package txn
+
+import (
+	"fmt"
+	"time"
+
+	"gregor/internal/health"
+)
+
+// ReportProblems reports the partitions of the coordinator that cannot be loaded or written, and those of other topics that wait
+// for a marker.
+func (s *Service) ReportProblems(report health.Report) {
+	s.runtime.ReportProblems(Topic, report)
+	for to, w := range s.sender.waitingPartitions() {
+		report(health.Problem{
+			Kind:    health.TransactionUnfinished,
+			Subject: fmt.Sprintf("%s-%d", to.Topic, to.Partition),
+			Detail:  fmt.Sprintf("%s; transactions that wait: %d", w.cause, w.transactions),
+			Since:   w.since,
+		})
+	}
+}
+
+// markerWait describes the transactions that wait for their markers in one partition.
+type markerWait struct {
+	transactions int
+	since        time.Time // of the oldest
+	cause        string
+}
+
+// retryBecause sends a marker again later, and notes why. The caller must hold mu.
+func (s *sender) retryBecause(p marker, cause string) {
+	if p.of.failures == nil {
+		p.of.failingSince = s.clock.Now()
+		p.of.failures = map[TopicPartition]string{}
+	}
+	p.of.failures[p.to] = cause
+	s.retry(p)
+}
+
+// waitingPartitions returns the partitions in which a marker has failed, and is not written yet.
+func (s *sender) waitingPartitions() map[TopicPartition]markerWait {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waits := map[TopicPartition]markerWait{}
+	for _, x := range s.pending {
+		for to, cause := range x.failures {
+			w := waits[to]
+			if w.transactions == 0 || x.failingSince.Before(w.since) {
+				w.since = x.failingSince
+				w.cause = cause
+			}
+			w.transactions++
+			waits[to] = w
+		}
+	}
+	return waits
+}
