@@ -1,47 +1,97 @@
-# Alerts for a cluster that Prometheus scrapes as the job "gregor". See docs/monitoring.md.
+# Alerts for clusters that Prometheus scrapes as one job each, whose name begins with "gregor". See docs/monitoring.md.
 groups:
   - name: gregor
     rules:
       - alert: NodeDown
-        expr: up{job="gregor"} == 0
+        expr: up{job=~"gregor.*"} == 0
         for: 1m
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer. Read its log, and start it again."
       - alert: NoActiveController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
+        labels: {severity: critical}
         annotations:
           summary: "No leader can be elected. Start the controllers, or ZooKeeper."
       - alert: OfflinePartitions
         expr: kafka_controller_kafkacontroller_offlinepartitionscount > 0
         for: 30s
+        labels: {severity: critical}
         annotations:
           summary: "Partitions have no leader. gregor doctor names them."
       - alert: UnderMinIsrPartitions
         expr: kafka_server_replicamanager_underminisrpartitioncount > 0
         for: 30s
+        labels: {severity: critical}
         annotations:
           summary: "Partitions refuse acks=all. gregor doctor names them."
       - alert: UnderReplicatedPartitions
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0
         for: 5m
+        labels: {severity: warning}
         annotations:
           summary: "Replicas are behind. Restart no broker until they have caught up."
       - alert: OfflineLogDirectory
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 0s
+        labels: {severity: critical}
         annotations:
           summary: "A disk of {{ $labels.instance }} has failed. Replace it."
       - alert: DiskAlmostFull
         expr: gregor_log_dir_free_bytes / gregor_log_dir_total_bytes < 0.1
         for: 5m
+        labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.dir }} on {{ $labels.instance }} is almost full. Lower the retention, or move partitions."
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} is almost full. Lower the retention, or run gregor balance."
       - alert: GroupFallsBehind
         expr: max by (job, consumergroup) (kafka_consumergroup_lag_seconds) > 600
         for: 5m
+        labels: {severity: warning}
         annotations:
           summary: "Records wait for {{ $labels.consumergroup }} for over ten minutes. Check its consumers."
+      - alert: BrokerFenced
+        expr: kafka_controller_kafkacontroller_fencedbrokercount > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A broker of {{ $labels.job }} is down or cut off. Start it, or remove it with gregor decommission."
+      - alert: UncleanLeaderElection
+        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica that was not in sync has become a leader, so records may be lost. The log of {{ $labels.instance }} names the partition."
+      - alert: RequestsFail
+        expr: rate(kafka_network_requestmetrics_errors_total{error=~"UNKNOWN_SERVER_ERROR|KAFKA_STORAGE_ERROR"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps answering {{ $labels.request }} with {{ $labels.error }}. Read its log."
+      - alert: HangingTransaction
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction that never ends stops read_committed consumers at {{ $labels.instance }}. kafka-transactions find-hanging names it."
+      - alert: GroupKeepsRebalancing
+        expr: max by (job, consumergroup) (changes(gregor_group_epoch[5m])) >= 3
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.consumergroup }} has been rebalancing again and again for half an hour. The log of its coordinator has the reasons."
+      - alert: FileDescriptorsRunOut
+        expr: process_open_fds{job=~"gregor.*"} / (process_max_fds > 0) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has almost no file descriptors left. Raise the limit (ulimit -n, LimitNOFILE)."
+      - alert: MetricsAreDropped
+        expr: gregor_metrics_dropped_series > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} leaves out metrics of topics, groups or partitions. Raise metrics.max.series."
   # One alert for each kind of problem. go test ./test/monitoring -run Problems -update-problems writes the rest of this file.
   - name: gregor-problems
     rules:

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"regexp"
 	"runtime"
 	"slices"
@@ -64,7 +63,8 @@ func await(path string, nodes []node, patterns ...string) {
 
 const hostile = "a\"} 1\nkafka_fake{b=\"\\"
 
-// busyCluster has the topic orders with five records in each of three partitions, and a group with a hostile name that has read two of each.
+// busyCluster has the topic orders with five records in each of three partitions, and two groups that have read two of each: billing, and
+// one with a hostile name.
 func busyCluster(t *testing.T) (nodes []node) {
 	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort, "min.insync.replicas=2", "share.coordinator.state.topic.num.partitions=3"}})
 	for _, s := range c.Nodes {
@@ -79,24 +79,30 @@ func busyCluster(t *testing.T) (nodes []node) {
 		kit.Produce(t, cl, &kgo.Record{Topic: "orders", Partition: i % 3})
 		offsets.AddOffset("orders", i%3, 2, -1)
 	}
-	kit.Retry(t, func() error { return admin.CommitAllOffsets(kit.Context(t), hostile, offsets) })
+	for _, group := range []string{"billing", hostile} {
+		kit.Retry(t, func() error { return admin.CommitAllOffsets(kit.Context(t), group, offsets) })
+	}
 	return nodes
+}
+
+// strimziMetrics returns for each metric of Strimzi's dashboards its name, and the labels that they use.
+func strimziMetrics(t *testing.T) (all [][]string) {
+	for line := range strings.Lines(readFile(t, "testdata/dashboards.txt")) {
+		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" && (runtime.GOOS == "linux" || !strings.Contains(line, "Linux")) {
+			all = append(all, slices.DeleteFunc(words, func(w string) bool { return w == "(Linux)" }))
+		}
+	}
+	return all
 }
 
 func TestMetricsOfACluster(t *testing.T) {
 	t.Parallel()
 	nodes := busyCluster(t)
-	text, err := os.ReadFile("testdata/dashboards.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var used []string
-	for line := range strings.Lines(string(text)) {
-		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" && (runtime.GOOS == "linux" || !strings.Contains(line, "Linux")) {
-			used = append(used, "^"+words[0]+"[{ ]")
-			for _, label := range slices.DeleteFunc(words[1:], func(w string) bool { return w == "(Linux)" }) {
-				used = append(used, "^"+words[0]+`\{(.*,)?`+label+`="`)
-			}
+	for _, words := range strimziMetrics(t) {
+		used = append(used, "^"+words[0]+"[{ ]")
+		for _, label := range words[1:] {
+			used = append(used, "^"+words[0]+`\{(.*,)?`+label+`="`)
 		}
 	}
 	await("/metrics", nodes, used...)
@@ -110,8 +116,14 @@ func TestMetricsOfACluster(t *testing.T) {
 	await("/metrics", nodes, `messagesin_total\{topic="orders"\} 5$`, `_bytesout_total\{topic="orders"\} [1-9]`, `replicationbytesout_total\{topic="orders"\} [1-9]`,
 		`^gregor_fsync_seconds_count [1-9]`, `_count\{request="Produce",stage="answered"\} [1-9]`, `commit_latency_avg [0.]*[1-9]`, `activecontrollercount 1$`)
 
+	await("/metrics", nodes, `^kafka_brokers 3$`, `^kafka_topic_partition_leader\{topic="orders",partition="0"\} [123]$`,
+		`^kafka_consumergroup_lag_sum\{consumergroup="billing",topic="orders"\} 9$`, `_lag_sum\{consumergroup="queue",topic="orders"\} 15$`,
+		`^kafka_consumergroup_current_offset_sum\{consumergroup="billing",topic="orders"\} 6$`, `^kafka_consumergroup_members\{consumergroup="billing"\} 0$`)
+
+	kit.MustTool(t, "topics", "--bootstrap-server", nodes[0].Addr, "--create", "--topic", "single", "--replica-assignment", "3")
 	await("/ready?restart", nodes[:1], "^200")
 	nodes[2].Kill()
+	await("/metrics", nodes[:2], `^kafka_brokers 2$`, `^kafka_topic_partition_leader\{topic="single",partition="0"\} -1$`)
 	await("/metrics", nodes[:2], `underreplicatedpartitions [1-9]`, `isrshrinks_total [1-9]`, `fencedbrokercount 1$`, `atminisr\{topic="orders".* 1$`)
 	await("/ready?restart", nodes[:1], "^503 .* on broker 3 is not in sync")
 	await("/ready", nodes[:1], "^200")

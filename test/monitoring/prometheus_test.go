@@ -1,7 +1,7 @@
 package monitoring
 
 import (
-	"errors"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -16,41 +17,156 @@ import (
 	"gregor/test/kit"
 )
 
-// TestPrometheus lets Prometheus scrape a cluster with the alerts of config/prometheus-alerts.yml, without their waiting times.
-func TestPrometheus(t *testing.T) {
+func needPrometheus(t *testing.T) {
 	if os.Getenv("GREGOR_PROMETHEUS") == "" {
 		t.Skip("needs Prometheus: run make web")
 	}
-	nodes, dir := busyCluster(t), t.TempDir()
-	var targets []string
-	for _, n := range nodes {
-		targets = append(targets, strconv.Quote(strings.TrimPrefix(n.url(), "http://")))
+}
+
+// prometheus is a running Prometheus.
+type prometheus struct {
+	t   *testing.T
+	url string
+}
+
+type series struct{ Metric map[string]string }
+
+func (p prometheus) query(query string) ([]series, error) {
+	answer := get(http.DefaultClient, p.url+"/api/v1/query?query="+url.QueryEscape(query))
+	body, ok := strings.CutPrefix(answer, "200 ")
+	if !ok {
+		return nil, fmt.Errorf("%s: %s", query, answer)
 	}
-	alerts, err := os.ReadFile("../../config/prometheus-alerts.yml")
-	config := "global: {scrape_interval: 2s, evaluation_interval: 500ms}\nrule_files: [alerts.yml]\n" +
-		"scrape_configs: [{job_name: gregor, static_configs: [{targets: [" + strings.Join(targets, ", ") + "]}]}]\n"
-	addr := fmt.Sprint("localhost:", kit.FreePort(t))
-	prometheus := exec.Command("prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+addr, "--log.level=warn")
-	prometheus.Dir, prometheus.Stderr = dir, os.Stderr
-	if err := errors.Join(err,
-		os.WriteFile(filepath.Join(dir, "alerts.yml"), regexp.MustCompile(`for: \w+`).ReplaceAll(alerts, []byte("for: 0s")), 0o644),
-		os.WriteFile(filepath.Join(dir, "config.yml"), []byte(config), 0o644)); err != nil {
+	var decoded struct{ Data struct{ Result []series } }
+	err := json.Unmarshal([]byte(body), &decoded)
+	return decoded.Data.Result, err
+}
+
+// holds waits until a query returns data.
+func (p prometheus) holds(query string) {
+	p.t.Helper()
+	kit.Eventually(p.t, func() error {
+		found, err := p.query(query)
+		if err == nil && len(found) == 0 {
+			up, _ := p.query("up == 1 or ALERTS")
+			return fmt.Errorf("no data for %s; targets that are up, and alerts: %v", query, up)
+		}
+		return err
+	})
+}
+
+// mustReplace replaces all matches of a pattern. There must be one.
+func mustReplace(t *testing.T, text, pattern, replacement string) string {
+	t.Helper()
+	re := regexp.MustCompile(pattern)
+	if !re.MatchString(text) {
+		t.Fatalf("%s is not in:\n%s", pattern, text)
+	}
+	return re.ReplaceAllLiteralString(text, replacement)
+}
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	kit.StartProcess(t, prometheus)
-	holds := func(query string) {
-		t.Helper()
-		kit.Eventually(t, func() error {
-			if got := get(http.DefaultClient, "http://"+addr+"/api/v1/query?query="+url.QueryEscape(query)); !strings.Contains(got, `"value"`) {
-				return fmt.Errorf("%s: %s\n%s", query, got, get(http.DefaultClient, "http://"+addr+"/api/v1/targets"))
-			}
-			return nil
-		})
+}
+
+// kubernetesJob is the job that prometheus-kubernetes.yml makes of the pods of [discovered].
+const kubernetesJob = "gregor/shop/events"
+
+// discovered returns the targets that Prometheus finds in Kubernetes for a pod of the chart: one for each port.
+func discovered(address string, ordinal int) (targets string) {
+	const target = `      - targets: [%q]
+        labels:
+          __meta_kubernetes_namespace: shop
+          __meta_kubernetes_pod_controller_name: events
+          __meta_kubernetes_pod_name: events-%d
+          __meta_kubernetes_pod_label_app_kubernetes_io_name: gregor
+          __meta_kubernetes_pod_container_port_name: %s
+          port: %[3]s
+`
+	for _, port := range []string{"kafka", "controller", "web"} {
+		targets += fmt.Sprintf(target, address, ordinal, port)
 	}
-	holds(`sum(up) == 3`)
-	holds(fmt.Sprintf(`sum(kafka_consumergroup_lag{consumergroup=%q}) == 9 and absent(kafka_fake)`, hostile))
-	holds(`sum(kafka_server_brokertopicmetrics_messagesin_total{topic="orders"}) == 15`)
-	holds(`absent(ALERTS{alertname!="DiskAlmostFull"})`) // that depends on the machine
+	return targets
+}
+
+// startPrometheus scrapes the nodes twice, with the jobs of both shipped configurations. It changes only their targets and intervals,
+// and removes the waiting times of the alerts.
+func startPrometheus(t *testing.T, nodes []node) prometheus {
+	var targets []string
+	pods := "static_configs:\n"
+	for i, n := range nodes {
+		address := strings.TrimPrefix(n.url(), "http://")
+		targets = append(targets, strconv.Quote(address))
+		pods += discovered(address, i)
+	}
+	config := readFile(t, configDir+"prometheus.yml")
+	config = mustReplace(t, config, `targets: \[.*\]`, "targets: ["+strings.Join(targets, ", ")+"]")
+	config = mustReplace(t, config, `scrape_interval: \w+`, "scrape_interval: 2s")
+	config = mustReplace(t, config, `evaluation_interval: \w+`, "evaluation_interval: 500ms")
+	_, job, _ := strings.Cut(readFile(t, configDir+"prometheus-kubernetes.yml"), "\nscrape_configs:\n")
+	config += mustReplace(t, job, `kubernetes_sd_configs:\n.*role: pod\n`, pods)
+	if strings.Contains(config, "_sd_configs") {
+		t.Fatalf("Prometheus must not look for other targets:\n%s", config)
+	}
+
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "config.yml"), config)
+	writeFile(t, filepath.Join(dir, "prometheus-alerts.yml"), mustReplace(t, readFile(t, configDir+"prometheus-alerts.yml"), `for: \w+`, "for: 0s"))
+	writeFile(t, filepath.Join(dir, "prometheus-strimzi.yml"), readFile(t, configDir+"prometheus-strimzi.yml"))
+	address := fmt.Sprint("localhost:", kit.FreePort(t))
+	cmd := exec.Command("prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+address, "--log.level=warn")
+	cmd.Dir = dir
+	cmd.Stderr = os.Stderr
+	kit.StartProcess(t, cmd)
+	return prometheus{t, "http://" + address}
+}
+
+// TestPrometheus lets Prometheus scrape a cluster with the files of config/, and asks it what the dashboards and the alerts ask.
+func TestPrometheus(t *testing.T) {
+	needPrometheus(t)
+	t.Parallel()
+	nodes := busyCluster(t)
+	p := startPrometheus(t, nodes)
+	for _, job := range []string{"gregor", kubernetesJob} {
+		p.holds(fmt.Sprintf(`sum(up{job=%q}) == 3 and count(up) == 6`, job))
+		p.holds(fmt.Sprintf(`sum(kafka_consumergroup_lag{job=%q, consumergroup=%q}) == 9 and absent(kafka_fake)`, job, hostile))
+		p.holds(fmt.Sprintf(`sum(kafka_server_brokertopicmetrics_messagesin_total{job=%q, topic="orders"}) == 15`, job))
+		for _, path := range shippedDashboards {
+			p.fills(path, chosen{"job": job})
+			p.fills(path, chosen{"job": job, "topic": "orders"})
+		}
+	}
+	p.hasWhatStrimziSelects("gregor", "gregor")
+	p.hasWhatStrimziSelects("shop", "events")
+	p.holds(`absent(ALERTS{alertname!="DiskAlmostFull"})`) // that depends on the machine
+
 	nodes[1].Kill()
-	holds(`count(count by (alertname) (ALERTS{alertstate="firing", alertname=~"NodeDown|UnderReplicatedPartitions"})) == 2`)
+	p.holds(`count(count by (job, alertname) (ALERTS{alertstate="firing", alertname=~"NodeDown|UnderReplicatedPartitions"})) == 4`)
+}
+
+// hasWhatStrimziSelects asks for each metric of Strimzi's dashboards with all labels that any of their panels selects by. Those
+// dashboards are not in this repository. GREGOR_STRIMZI_DASHBOARDS names a directory that has them, and then each panel is asked.
+func (p prometheus) hasWhatStrimziSelects(namespace, cluster string) {
+	p.t.Helper()
+	labels := fmt.Sprintf(`namespace=%q, strimzi_io_cluster="%[2]s", strimzi_io_name="%[2]s-kafka", kubernetes_pod_name=~"%[2]s-.+", container="kafka"`, namespace, cluster)
+	for _, words := range strimziMetrics(p.t) {
+		p.holds(words[0] + "{" + labels + "}")
+	}
+	p.holds(fmt.Sprintf(`count(kubelet_volume_stats_available_bytes{namespace=%q, persistentvolumeclaim=~"data-%s-.+"} > 0) == 3`, namespace, cluster))
+	if runtime.GOOS == "linux" {
+		container := fmt.Sprintf(`{namespace=%q, pod=~"%s-.+", container="kafka"}`, namespace, cluster)
+		p.holds(`count(sum by (pod) (container_memory_usage_bytes` + container + `) > 1e6) == 3`)
+		p.holds(`count(sum by (pod) (rate(container_cpu_usage_seconds_total` + container + `[5m]))) == 3`)
+	}
+	dir := os.Getenv("GREGOR_STRIMZI_DASHBOARDS")
+	if dir == "" {
+		return
+	}
+	for _, name := range []string{"strimzi-kafka.json", "strimzi-kraft.json", "strimzi-kafka-exporter.json"} {
+		panels := p.fills(filepath.Join(dir, name), chosen{"kubernetes_namespace": namespace, "strimzi_cluster_name": cluster, "consumergroup": "billing"})
+		p.t.Logf("%s: all %d panels have data in %s", name, panels, namespace)
+	}
 }
