@@ -1,10 +1,133 @@
 package run
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // Client returns the way to a broker. The requestor chooses the version of a request, and ends it when its context ends.
 // Several goroutines use a Client and its requestors at once.
 type Client func(broker int32) kmsg.Requestor
 
-// AnyBroker asks a Client for any broker that answers. That broker forwards to the controller what belongs there.
+// AnyBroker asks a Client for any broker that answers. That broker forwards to the controller what belongs there. The Client should
+// stay with one broker while it answers, because brokers learn of a change at different times.
 const AnyBroker int32 = -1
+
+const (
+	// anyBrokerTimeout leaves a Client the time to give up on a silent broker, and to ask another.
+	anyBrokerTimeout = 2 * time.Minute
+	oneBrokerTimeout = 20 * time.Second
+	// controllerTimeoutMs is how long a broker may wait for the controller.
+	controllerTimeoutMs = 15_000
+	// brokersAtOnce is the number of brokers that are asked at the same time.
+	brokersAtOnce = 32
+	// batchSize is the number of topics or partitions in one request. The controller makes at most 10,000 records for one.
+	batchSize = 1000
+)
+
+// passing is an error that may be gone at the next attempt. The request may have had its effect.
+type passing struct{ error }
+
+func (p passing) Unwrap() error { return p.error }
+
+func isPassing(err error) bool { return errors.As(err, new(passing)) }
+
+// send sends a request to a broker, and returns its response.
+func send[Response kmsg.Response](ctx context.Context, client Client, broker int32, req kmsg.Request) (Response, error) {
+	timeout := oneBrokerTimeout
+	if broker == AnyBroker {
+		timeout = anyBrokerTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	resp, err := client(broker).Request(ctx, req)
+	typed, ok := resp.(Response)
+	if err != nil {
+		return typed, passing{err}
+	}
+	if !ok {
+		return typed, passing{fmt.Errorf("no answer to %s", kmsg.NameForKey(req.Key()))}
+	}
+	return typed, nil
+}
+
+// answer turns an error code into an error. needs is the permission that the request needs.
+func answer(code int16, message *string, needs Denied) error {
+	err := kerr.ErrorForCode(code)
+	if err == nil {
+		return nil
+	}
+	if code == kerr.ClusterAuthorizationFailed.Code || code == kerr.TopicAuthorizationFailed.Code {
+		return &needs
+	}
+	if message != nil && *message != "" {
+		err = &explained{code: err, message: *message}
+	}
+	// Apache Kafka answers UNKNOWN_SERVER_ERROR if the controller changes while a broker forwards to it.
+	if kerr.IsRetriable(err) || code == kerr.UnknownServerError.Code {
+		return passing{err}
+	}
+	return err
+}
+
+// explained is an error code with the broker's own words.
+type explained struct {
+	code    error
+	message string
+}
+
+func (e *explained) Error() string { return e.message }
+func (e *explained) Unwrap() error { return e.code }
+
+// askEach calls ask for several brokers at once, and then use with each result, one at a time.
+func askEach[T any](brokers []int32, ask func(broker int32) (T, error), use func(broker int32, result T, err error)) {
+	var (
+		asking sync.WaitGroup
+		using  sync.Mutex
+	)
+	slots := make(chan struct{}, brokersAtOnce)
+	for _, broker := range brokers {
+		slots <- struct{}{}
+		asking.Go(func() {
+			result, err := ask(broker)
+			using.Lock()
+			use(broker, result, err)
+			using.Unlock()
+			<-slots
+		})
+	}
+	asking.Wait()
+}
+
+// sleep waits, and returns the error of ctx if that ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// retry calls attempt until its error is not a passing one, or the time is up.
+func retry(ctx context.Context, limit time.Duration, attempt func() error) error {
+	deadline := time.Now().Add(limit)
+	for pause := shortestPause; ; pause = min(2*pause, time.Second) {
+		err := attempt()
+		if !isPassing(err) || !time.Now().Before(deadline) {
+			return err
+		}
+		err = sleep(ctx, pause)
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -28,6 +28,8 @@ type Options struct {
 	// Patience is how long the run waits for a broker that is down, or for moves that come no nearer to their end. 0 means
 	// DefaultPatience.
 	Patience time.Duration
+	// Yield lets any run without it take over at once. This one then ends with ErrBusy.
+	Yield bool
 
 	// Planned gets the first plan before anything is changed, and each later one that has moves.
 	Planned func(*plan.Cluster, *plan.Plan)
@@ -36,7 +38,7 @@ type Options struct {
 	// Say gets sentences for the operator.
 	Say func(string)
 	// Allow is asked before new moves are started. The cluster has the brokers as they are now, and the topics as they were at the
-	// last plan. An error ends the run as the end of its context does, and is the error of Execute.
+	// last plan. After an error nothing more is started; Execute returns it when the running moves have ended.
 	Allow func(*plan.Cluster) error
 }
 
@@ -51,6 +53,20 @@ func Defaults() Options {
 	}
 }
 
+func (o Options) withDefaults() Options {
+	o.Throttle = max(o.Throttle, 0)
+	if o.Parallel <= 0 {
+		o.Parallel = DefaultParallel
+	}
+	if o.Interval <= 0 {
+		o.Interval = DefaultInterval
+	}
+	if o.Patience <= 0 {
+		o.Patience = DefaultPatience
+	}
+	return o
+}
+
 // Progress is the state of a run. The totals change when it plans again.
 type Progress struct {
 	Moves, MovesDone int           // partitions
@@ -59,7 +75,7 @@ type Progress struct {
 	Left             time.Duration // negative if it is not known
 	Throttle         int64         // as it is now
 	Running          []Move
-	Waiting          string // what the run waits for, such as "broker 3, which is down"; "" while it only copies
+	Waiting          string // what the run waits for, such as "orders-3: broker 4 is down"; "" while it only copies
 }
 
 // Move is a move that is running.
@@ -89,19 +105,8 @@ type Result struct {
 var (
 	// ErrCancelled says that somebody else has cancelled or changed a move of the run.
 	ErrCancelled = errors.New("somebody else has cancelled the moves")
+	// ErrBusy says that another run is alive, or has taken over. That run looks after the moves and the throttles.
+	ErrBusy = errors.New("another run is moving replicas in this cluster; wait for its end, or stop it with --cancel")
 	// ErrStalled says that moves came no nearer to their end, and were taken back.
 	ErrStalled = errors.New("the moves make no progress")
 )
-
-// Denied is the error of a user who lacks a permission.
-type Denied struct {
-	Operation string // as kafka-acls names it, such as "AlterConfigs"
-	Topic     string // "" for the cluster, "*" for all topics
-}
-
-func (d *Denied) Error() string {
-	if d.Topic == "" {
-		return "This user lacks the permission " + d.Operation + " on the cluster."
-	}
-	return "This user lacks the permission " + d.Operation + " on the topic " + d.Topic + "."
-}

@@ -1,0 +1,99 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// facts are what one look has shown about the partitions of some moves.
+type facts struct {
+	up            map[int32]bool
+	reassignments map[partition]reassignment // all of the cluster
+	partitions    map[partition]partitionState
+	disks         map[int32]*disks // of the brokers that were asked and have answered
+	// current says that partitions is no older than reassignments. Otherwise it may be, because a broker follows the controller.
+	current bool
+}
+
+// partitionState is the metadata of a partition.
+type partitionState struct {
+	topicID       [16]byte
+	leader        int32
+	replicas, isr []int32
+}
+
+func newFacts(moves []*move, reassignments map[partition]reassignment, metadata *kmsg.MetadataResponse) *facts {
+	f := &facts{
+		up:            brokersUp(metadata),
+		reassignments: reassignments,
+		partitions:    map[partition]partitionState{},
+		disks:         map[int32]*disks{},
+	}
+	wanted := map[partition]bool{}
+	for _, m := range moves {
+		wanted[m.partition] = true
+	}
+	for _, t := range metadata.Topics {
+		for _, p := range t.Partitions {
+			name := partition{*t.Topic, p.Partition}
+			if wanted[name] {
+				f.partitions[name] = partitionState{topicID: t.TopicID, leader: p.Leader, replicas: p.Replicas, isr: p.ISR}
+			}
+		}
+	}
+	return f
+}
+
+// logsOfInterest returns for each broker that is up the partitions of which it sends or receives a copy.
+func (f *facts) logsOfInterest(moves []*move) map[int32][]partition {
+	wanted := map[int32][]partition{}
+	for _, m := range moves {
+		state, exists := f.partitions[m.partition]
+		brokers := m.receivers()
+		if !exists || len(brokers) == 0 {
+			continue
+		}
+		if !slices.Contains(brokers, state.leader) {
+			brokers = append(brokers, state.leader)
+		}
+		for _, broker := range brokers {
+			if f.up[broker] {
+				wanted[broker] = append(wanted[broker], m.partition)
+			}
+		}
+	}
+	return wanted
+}
+
+// size returns the bytes of a replica, or 0 if they are not known.
+func (f *facts) size(broker int32, p partition) int64 {
+	if f.disks[broker] == nil {
+		return 0
+	}
+	return f.disks[broker].logs[p].bytes
+}
+
+// silence says why a broker has not described its logs.
+func (f *facts) silence(broker int32) string {
+	if f.up[broker] {
+		return fmt.Sprintf("broker %d does not answer", broker)
+	}
+	return fmt.Sprintf("broker %d is down", broker)
+}
+
+// isMoving reports whether the partition of a move is still on its way, to whatever place.
+func (f *facts) isMoving(m *move) bool {
+	_, reassigning := f.reassignments[m.partition]
+	return reassigning || slices.ContainsFunc(m.betweenDirs, func(broker int32) bool { return f.hasFuture(broker, m.partition) })
+}
+
+// hasFuture reports whether a broker copies its replica to another directory.
+func (f *facts) hasFuture(broker int32, p partition) bool {
+	if f.disks[broker] == nil {
+		return false
+	}
+	_, copying := f.disks[broker].futures[p]
+	return copying
+}

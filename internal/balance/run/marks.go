@@ -1,0 +1,181 @@
+package run
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A mark is a dynamic setting of all brokers that no broker uses. Its name holds all that it says, because brokers show the names of
+// unknown settings, but not their values. One request reads all marks, and one changes any of them together.
+//
+//	gregor.balance.run.GENERATION.ID.ROLE               a run claims the cluster
+//	gregor.balance.stamp.ID.COUNT                       the last write of a run; a broker that shows it knows all that came before
+//	gregor.balance.rate.BROKER.KIND.EARLIER.SET         a run has replaced a rate
+//	gregor.balance.move.TOPIC.PARTITION.from-1-2.to-1-3.dirs.leader-1-2.follower-3
+//	                                                    a run has started this move or is about to, with these throttle entries
+//
+// A mark is written before the change that it describes, and removed after that change is undone. So after a crash at any point the
+// marks cover all that is left.
+const markPrefix = "gregor.balance."
+
+// IsMark reports whether a dynamic setting of all brokers is one that a run keeps while it lasts. If no run is alive, Execute with
+// the zero Goal finishes what it has left.
+func IsMark(name string) bool { return strings.HasPrefix(name, markPrefix) }
+
+// marks are the marks of a cluster.
+type marks struct {
+	claims []claim // the first holds the cluster
+	stamps []stamp
+	rates  []rateMark
+	moves  []*move
+}
+
+func (m *marks) isEmpty() bool { return len(m.claims)+len(m.stamps)+len(m.rates)+len(m.moves) == 0 }
+
+// role says how a claim treats others.
+type role string
+
+const (
+	ordinary   role = "ordinary"   // it refuses later runs
+	yielding   role = "yielding"   // any run that does not yield removes it
+	cancelling role = "cancelling" // it removes all others
+)
+
+// claim says that a run wants the cluster for itself.
+type claim struct {
+	generation int64 // higher than that of all claims that the run has seen
+	id         string
+	role       role
+}
+
+func (c claim) name() string {
+	return fmt.Sprintf("%srun.%d.%s.%s", markPrefix, c.generation, c.id, c.role)
+}
+
+func (c claim) displaces(other claim) bool {
+	return c.role == cancelling || c.role == ordinary && other.role == yielding
+}
+
+// stamp counts the writes of a run.
+type stamp struct {
+	id    string
+	count int64
+}
+
+func (s stamp) name() string { return fmt.Sprintf("%sstamp.%s.%d", markPrefix, s.id, s.count) }
+
+// rateMark says that a run has set a rate, and what it was before.
+type rateMark struct {
+	broker       int32 // or allBrokers
+	kind         rateKind
+	earlier, set int64 // earlier may be noRate
+}
+
+func (r rateMark) name() string {
+	return fmt.Sprintf("%srate.%d.%s.%d.%d", markPrefix, r.broker, r.kind, r.earlier, r.set)
+}
+
+// markName is the name of the mark of a move.
+func (m *move) markName() string {
+	return strings.Join([]string{
+		markPrefix + "move",
+		m.topic,
+		strconv.Itoa(int(m.number)),
+		formatBrokers("from", m.from),
+		formatBrokers("to", m.to),
+		formatBrokers("dirs", m.betweenDirs),
+		formatBrokers("leader", m.leaderEntries),
+		formatBrokers("follower", m.followerEntries),
+	}, ".")
+}
+
+func formatBrokers(label string, brokers []int32) string {
+	var text strings.Builder
+	text.WriteString(label)
+	for _, id := range brokers {
+		fmt.Fprintf(&text, "-%d", id)
+	}
+	return text.String()
+}
+
+// parseMarks finds the marks among the settings of all brokers. It takes a name only if it would write the same one, so it ignores
+// the marks of later versions, and whatever it takes it can remove.
+func parseMarks(shared settings) *marks {
+	m := &marks{}
+	for _, name := range sortedKeys(shared) {
+		if IsMark(name) {
+			m.add(name)
+		}
+	}
+	slices.SortFunc(m.claims, func(a, b claim) int {
+		return cmp.Or(cmp.Compare(a.generation, b.generation), cmp.Compare(a.id, b.id))
+	})
+	return m
+}
+
+func (m *marks) add(name string) {
+	kind, rest, _ := strings.Cut(strings.TrimPrefix(name, markPrefix), ".")
+	fields := strings.Split(rest, ".")
+	switch {
+	case kind == "run" && len(fields) == 3:
+		c := claim{generation: number(fields[0]), id: fields[1], role: role(fields[2])}
+		if c.name() == name {
+			m.claims = append(m.claims, c)
+		}
+	case kind == "stamp" && len(fields) == 2:
+		s := stamp{id: fields[0], count: number(fields[1])}
+		if s.name() == name {
+			m.stamps = append(m.stamps, s)
+		}
+	case kind == "rate" && len(fields) == 4:
+		r := rateMark{broker: int32(number(fields[0])), kind: rateKind(fields[1]), earlier: number(fields[2]), set: number(fields[3])}
+		if r.name() == name && slices.Contains(rateKinds(), r.kind) {
+			m.rates = append(m.rates, r)
+		}
+	case kind == "move" && len(fields) >= 7:
+		marked := parseMove(fields)
+		if marked.markName() == name && len(marked.to) > 0 {
+			m.moves = append(m.moves, marked)
+		}
+	}
+}
+
+// parseMove counts from the end, because the name of a topic may have dots.
+func parseMove(fields []string) *move {
+	topic := strings.Join(fields[:len(fields)-6], ".")
+	fields = fields[len(fields)-6:]
+	m := &move{
+		partition:       partition{topic, int32(number(fields[0]))},
+		from:            parseBrokers(fields[1]),
+		to:              parseBrokers(fields[2]),
+		betweenDirs:     parseBrokers(fields[3]),
+		leaderEntries:   parseBrokers(fields[4]),
+		followerEntries: parseBrokers(fields[5]),
+		adopted:         true,
+		marked:          true,
+	}
+	m.inSyncBefore = len(m.from) // it is not known, and the most is the safest
+	return m
+}
+
+func parseBrokers(field string) []int32 {
+	var brokers []int32
+	for _, id := range strings.Split(field, "-")[1:] {
+		brokers = append(brokers, int32(number(id)))
+	}
+	return brokers
+}
+
+// number returns 0 for what is no number.
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+// belongToOther reports whether another run holds the cluster, and will look after the moves.
+func (m *marks) belongToOther(own claim) bool {
+	return len(m.claims) > 0 && m.claims[0] != own && m.claims[0].role != cancelling
+}

@@ -1,0 +1,47 @@
+package run
+
+import (
+	"context"
+	"slices"
+)
+
+// Running returns the moves that run now, by topic and partition. It changes nothing. It leaves out what a broker that does not
+// answer is doing, and takes no move for ours if the user may not read the marks.
+func Running(ctx context.Context, client Client) ([]Move, error) {
+	reassignments, err := client.reassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	shared, _, err := client.brokerSettings(ctx, allBrokers)
+	if err != nil && !isDenied(err) {
+		return nil, err
+	}
+	brokers, err := client.someTopics(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	all, _ := client.allDisks(ctx, brokers)
+	moves := movesUnderWay(reassignments, all)
+	metadata, err := client.someTopics(ctx, topicsOf(moves))
+	if err != nil {
+		return nil, err
+	}
+	f := newFacts(moves, reassignments, metadata)
+	f.disks = all
+
+	marked := parseMarks(shared).moves
+	var running []Move
+	for _, m := range moves {
+		_, reassigning := reassignments[m.partition]
+		if !reassigning {
+			m.from = f.partitions[m.partition].replicas
+			m.to = m.from
+		}
+		m.total, m.copied = m.measure(f)
+		ours := slices.ContainsFunc(marked, func(mark *move) bool {
+			return mark.partition == m.partition && sameBrokers(mark.to, m.to) && (reassigning || overlap(mark.betweenDirs, m.betweenDirs))
+		})
+		running = append(running, m.public(ours))
+	}
+	return running, nil
+}

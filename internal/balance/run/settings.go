@@ -1,0 +1,182 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// allBrokers stands for the dynamic settings that all brokers share.
+const allBrokers int32 = -1
+
+// settings are values by their names. A value that the broker hides is empty.
+type settings map[string]string
+
+// edit is a change of one setting.
+type edit struct {
+	op    kmsg.IncrementalAlterConfigOp
+	name  string
+	value string
+}
+
+func set(name, value string) edit {
+	return edit{op: kmsg.IncrementalAlterConfigOpSet, name: name, value: value}
+}
+
+func remove(name string) edit { return edit{op: kmsg.IncrementalAlterConfigOpDelete, name: name} }
+
+func resourceName(broker int32) string {
+	if broker == allBrokers {
+		return ""
+	}
+	return strconv.Itoa(int(broker))
+}
+
+// topicSettings returns some settings of those topics that exist.
+func (c Client) topicSettings(ctx context.Context, topics []string, names ...string) (map[string]settings, error) {
+	all := make(map[string]settings, len(topics))
+	for batch := range slices.Chunk(topics, batchSize) {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		for _, topic := range batch {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic,
+				ResourceName: topic,
+				ConfigNames:  names,
+			})
+		}
+		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, AnyBroker, req)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range resp.Resources {
+			if r.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+				continue
+			}
+			err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs, Topic: r.ResourceName})
+			if err != nil {
+				return nil, err
+			}
+			all[r.ResourceName] = settings{}
+			for _, setting := range r.Configs {
+				all[r.ResourceName][setting.Name] = valueOf(setting)
+			}
+		}
+	}
+	return all, nil
+}
+
+// brokerSettings returns the dynamic settings of all brokers, and the rates that are set for this one alone. For allBrokers the two
+// are the same.
+func (c Client) brokerSettings(ctx context.Context, broker int32) (shared, own settings, err error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}}
+	target := AnyBroker
+	if broker != allBrokers {
+		target = broker
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeBroker,
+			ResourceName: resourceName(broker),
+			ConfigNames:  []string{leaderRate.setting(), followerRate.setting(), dirsRate.setting()},
+		})
+	}
+	resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, target, req)
+	if err != nil {
+		return nil, nil, err
+	}
+	shared = settings{}
+	own = settings{}
+	for _, r := range resp.Resources {
+		err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs})
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, setting := range r.Configs {
+			if r.ResourceName == "" {
+				shared[setting.Name] = valueOf(setting)
+			} else if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig {
+				own[setting.Name] = valueOf(setting)
+			}
+		}
+	}
+	if broker == allBrokers {
+		own = shared
+	}
+	return shared, own, nil
+}
+
+func valueOf(setting kmsg.DescribeConfigsResponseResourceConfig) string {
+	if setting.Value == nil {
+		return ""
+	}
+	return *setting.Value
+}
+
+// editTopics changes the settings of those topics that exist. With onlyCheck it changes nothing, but fails as it would.
+func (c Client) editTopics(ctx context.Context, edits map[string][]edit, onlyCheck bool) error {
+	for batch := range slices.Chunk(sortedKeys(edits), batchSize) {
+		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		req.ValidateOnly = onlyCheck
+		for _, topic := range batch {
+			req.Resources = append(req.Resources, resourceOf(kmsg.ConfigResourceTypeTopic, topic, edits[topic]))
+		}
+		resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, AnyBroker, req)
+		if err != nil {
+			return err
+		}
+		for _, r := range resp.Resources {
+			err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toAlterConfigs, Topic: r.ResourceName})
+			if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+				return fmt.Errorf("cannot change the throttle of topic %s: %w", r.ResourceName, err)
+			}
+		}
+	}
+	return nil
+}
+
+// editBroker changes the settings of a broker, or of allBrokers, all at once. A broker takes its own only from itself.
+func (c Client) editBroker(ctx context.Context, broker int32, edits []edit) error {
+	if len(edits) == 0 {
+		return nil
+	}
+	target := broker
+	if broker == allBrokers {
+		target = AnyBroker
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = append(req.Resources, resourceOf(kmsg.ConfigResourceTypeBroker, resourceName(broker), edits))
+	resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, target, req)
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Resources {
+		err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toAlterConfigs})
+		if err != nil {
+			return fmt.Errorf("cannot change the settings of %s: %w", brokerName(broker), err)
+		}
+	}
+	return nil
+}
+
+func resourceOf(kind kmsg.ConfigResourceType, name string, edits []edit) kmsg.IncrementalAlterConfigsRequestResource {
+	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
+	for _, e := range edits {
+		config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: e.name, Op: e.op}
+		if e.op != kmsg.IncrementalAlterConfigOpDelete {
+			config.Value = &e.value
+		}
+		r.Configs = append(r.Configs, config)
+	}
+	return r
+}
+
+func brokerName(broker int32) string {
+	if broker == allBrokers {
+		return "all brokers"
+	}
+	return fmt.Sprintf("broker %d", broker)
+}

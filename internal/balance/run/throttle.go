@@ -1,0 +1,201 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A throttle has two parts (KIP-73): two lists of each topic say which replicas it is for, and settings of the brokers say how fast.
+// This file decides how both change. Other people use the same settings, and what they have set must survive.
+
+const (
+	leaderList   = "leader.replication.throttled.replicas"
+	followerList = "follower.replication.throttled.replicas"
+	everyReplica = "*"
+)
+
+func entry(number, broker int32) string { return fmt.Sprintf("%d:%d", number, broker) }
+
+func splitList(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+// entriesOf returns the entries that the moves of a topic own in one of its lists.
+func entriesOf(moves []*move, topic, list string) []string {
+	var entries []string
+	for _, m := range moves {
+		if m.topic != topic {
+			continue
+		}
+		brokers := m.leaderEntries
+		if list == followerList {
+			brokers = m.followerEntries
+		}
+		for _, broker := range brokers {
+			entries = append(entries, entry(m.number, broker))
+		}
+	}
+	return entries
+}
+
+func withoutEntries(entries, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(entries), func(e string) bool { return slices.Contains(others, e) })
+}
+
+// chooseEntries decides which entries a move owns: those that it needs, and that nobody else has put there. marked are the moves
+// whose entries may still be in the lists. Any old replica may lead while the move lasts, and so may a new one that is in sync first.
+func (m *move) chooseEntries(lists settings, marked []*move) {
+	if len(m.adding()) == 0 {
+		return
+	}
+	missing := func(list string, brokers []int32) []int32 {
+		theirs := withoutEntries(splitList(lists[list]), entriesOf(marked, m.topic, list))
+		return slices.DeleteFunc(brokers, func(broker int32) bool { return slices.Contains(theirs, entry(m.number, broker)) })
+	}
+	m.leaderEntries = missing(leaderList, slices.Concat(m.from, m.adding()))
+	m.followerEntries = missing(followerList, m.adding())
+}
+
+// addEntries returns the edits that put the entries of moves into the lists of their topics.
+func addEntries(moves []*move, topics map[string]settings) map[string][]edit {
+	edits := map[string][]edit{}
+	for topic, lists := range topics {
+		for _, list := range []string{leaderList, followerList} {
+			present := splitList(lists[list])
+			missing := withoutEntries(entriesOf(moves, topic, list), present)
+			if len(missing) > 0 && !slices.Contains(present, everyReplica) {
+				edits[topic] = append(edits[topic], edit{kmsg.IncrementalAlterConfigOpAppend, list, strings.Join(missing, ",")})
+			}
+		}
+	}
+	return edits
+}
+
+// removeEntries returns the edits that take the entries of ended moves out of the lists. topics must be from after the last edit.
+// A list that becomes empty is deleted, so that the topic has no such setting any more.
+func removeEntries(ended, running []*move, topics map[string]settings, reassignments map[partition]reassignment) map[string][]edit {
+	edits := map[string][]edit{}
+	for topic, lists := range topics {
+		shared := sharedEntries(ended, topic, lists, reassignments)
+		for _, list := range []string{leaderList, followerList} {
+			present := splitList(lists[list])
+			needed := slices.Concat(entriesOf(running, topic, list), shared[list])
+			obsolete := withoutEntries(entriesOf(ended, topic, list), needed)
+			rest := withoutEntries(present, obsolete)
+			switch {
+			case len(rest) == len(present):
+			case len(rest) == 0:
+				edits[topic] = append(edits[topic], remove(list))
+			default:
+				found := withoutEntries(present, rest)
+				edits[topic] = append(edits[topic], edit{kmsg.IncrementalAlterConfigOpSubtract, list, strings.Join(found, ",")})
+			}
+		}
+	}
+	return edits
+}
+
+// sharedEntries returns, for each list, the entries that somebody else needs who has replaced one of our moves with a throttled
+// reassignment. An entry for a new replica that is not ours shows that it is throttled. That person's tool removes them.
+func sharedEntries(ended []*move, topic string, lists settings, reassignments map[partition]reassignment) map[string][]string {
+	var theirs []*move
+	foreign := withoutEntries(splitList(lists[followerList]), entriesOf(ended, topic, followerList))
+	for _, m := range ended {
+		r, reassigning := reassignments[m.partition]
+		adding := without(r.to, r.from)
+		throttled := slices.ContainsFunc(adding, func(broker int32) bool { return slices.Contains(foreign, entry(m.number, broker)) })
+		if reassigning && throttled && !sameBrokers(r.to, m.to) {
+			theirs = append(theirs, &move{partition: m.partition, leaderEntries: r.from, followerEntries: adding})
+		}
+	}
+	return map[string][]string{
+		leaderList:   entriesOf(theirs, topic, leaderList),
+		followerList: entriesOf(theirs, topic, followerList),
+	}
+}
+
+// rateKind is one of the three rates of a broker.
+type rateKind string
+
+const (
+	leaderRate   rateKind = "send"
+	followerRate rateKind = "receive"
+	dirsRate     rateKind = "dirs"
+)
+
+func rateKinds() []rateKind { return []rateKind{leaderRate, followerRate, dirsRate} }
+
+func (k rateKind) setting() string {
+	switch k {
+	case leaderRate:
+		return "leader.replication.throttled.rate"
+	case followerRate:
+		return "follower.replication.throttled.rate"
+	}
+	return "replica.alter.log.dirs.io.max.bytes.per.second"
+}
+
+// noRate stands for a rate that is not set.
+const noRate int64 = -1
+
+// rateChange is the way from a rate to the wanted one. Its edits are made in the order of the fields, or all at once.
+type rateChange struct {
+	newMarks []edit
+	rates    []edit
+	oldMarks []edit
+	// lower is the operator's own rate if that is below the wanted one, else noRate.
+	lower int64
+}
+
+// changeRate decides how one rate of a broker, or of allBrokers, becomes at most limit. With noRate it becomes what the operator had.
+// inherits says that the broker follows the rate of all brokers unless it has its own.
+//
+// The present value is ours only if a mark says that we have set this very value. Otherwise somebody has changed or deleted it since,
+// and that is the operator's wish now. So an operator's rate is never raised, and one that was deleted does not come back.
+func changeRate(broker int32, kind rateKind, own settings, marked []rateMark, limit int64, inherits bool) rateChange {
+	present := noRate
+	if n, err := strconv.ParseInt(strings.TrimSpace(own[kind.setting()]), 10, 64); err == nil {
+		present = n
+	}
+	marked = slices.DeleteFunc(slices.Clone(marked), func(r rateMark) bool { return r.broker != broker || r.kind != kind })
+	operators := present
+	for _, r := range marked {
+		if r.set == present {
+			operators = r.earlier
+		}
+	}
+
+	c := rateChange{lower: noRate}
+	wanted := operators
+	switch {
+	case limit == noRate:
+	case operators == noRate && inherits:
+	case operators == noRate || operators > limit:
+		wanted = limit
+	case operators < limit:
+		c.lower = operators
+	}
+	mark := rateMark{broker: broker, kind: kind, earlier: operators, set: wanted}
+	if wanted != operators && !slices.Contains(marked, mark) {
+		c.newMarks = []edit{setMark(mark.name())}
+	}
+	switch wanted {
+	case present:
+	case noRate:
+		c.rates = []edit{remove(kind.setting())}
+	default:
+		c.rates = []edit{set(kind.setting(), strconv.FormatInt(wanted, 10))}
+	}
+	for _, r := range marked {
+		if wanted == operators || r != mark {
+			c.oldMarks = append(c.oldMarks, remove(r.name()))
+		}
+	}
+	return c
+}
+
+func setMark(name string) edit { return set(name, "true") }
