@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -187,31 +186,18 @@ func TestRepairRefusesOthers(t *testing.T) {
 	}
 }
 
-// TestDamagedDoesNotHoldUpOthers: who looks for a log does not wait for a damaged one that is busy.
-func TestDamagedDoesNotHoldUpOthers(t *testing.T) {
+// TestDamagedDoesNotWaitForABusySegment: a segment is locked while its index is read, and the disk may hang.
+func TestDamagedDoesNotWaitForABusySegment(t *testing.T) {
 	f := newDirsFixture(t)
 	d := f.open()
 	defer f.close(d)
 	l := f.create(d, "t", 0)
 	put(t, l, "x")
+	l.damage.found.Store(true)
 	d.noteDamaged(l)
 	s := l.active()
 	s.mu.Lock()
-	asked := make(chan struct{})
-	go func() { d.Damaged(); close(asked) }()
-	for range 1000 {
-		runtime.Gosched()
-		if d.Get("t", 0) != l {
-			t.Error("the log is gone")
-		}
-	}
-	select {
-	case <-asked:
-		t.Error("the busy segment was not asked")
-	default:
-	}
-	s.mu.Unlock()
-	<-asked
+	defer s.mu.Unlock()
 	if len(d.Damaged()) > 0 || len(d.damaged) > 0 {
 		t.Error("a log without damage is listed")
 	}
