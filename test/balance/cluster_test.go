@@ -55,12 +55,12 @@ func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	s := kit.Start(t, kit.Options{Ours: true, Extra: slices.Concat(settings, c.options.Extra, extra)})
 	c.Nodes = append(c.Nodes, s)
 	kit.Eventually(t, func() error {
-		m, err := c.admin.BrokerMetadata(kit.Context(t))
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(kit.Context(t), c.kafka) // kadm answers from its cache
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(m.Brokers.NodeIDs(), id) {
-			return fmt.Errorf("broker %d is not among %v", id, m.Brokers.NodeIDs())
+		if !slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id }) {
+			return fmt.Errorf("broker %d is not among %v", id, m.Brokers)
 		}
 		return nil
 	})
