@@ -23,6 +23,11 @@ type Dir struct {
 	Offline  bool
 }
 
+// NearlyFull reports whether the file system is so full that Relieve and Even move replicas away from it.
+func (d Dir) NearlyFull() bool {
+	return d.Total > 0 && d.Free >= 0 && float64(d.Total-d.Free) > nearlyFull*float64(d.Total)
+}
+
 // Unknown stands for a size, a directory or a leader that is not known.
 const Unknown = -1
 

@@ -1,7 +1,7 @@
 package plan
 
-// Goal says what a plan is to achieve. Whatever it is, no move makes the spread over racks worse, or goes to a broker or directory
-// that is down, cordoned or short of space.
+// Goal says what a plan is to achieve. Whatever it is, no replica goes to a broker or directory that is down, cordoned or short of
+// space, and no partition is moved to fewer racks unless Successors or FewerRacks asks for that.
 type Goal struct {
 	// Even makes the cluster even. Without it a plan has only the moves that the other fields demand, to the most even places.
 	Even bool
@@ -11,8 +11,10 @@ type Goal struct {
 	ReplicationFactor int
 	// Empty are the brokers that must keep no replica. They may be down.
 	Empty []int32
-	// Successors names the broker that takes the replicas of a broker in Empty, wherever it can.
+	// Successors names the broker that takes the replicas of a broker in Empty, wherever it can, and whatever its rack is.
 	Successors map[int32]int32
+	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it such a goal is refused.
+	FewerRacks bool
 	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker are the first choice.
 	EmptyDirs []DirName
 	// Fill are brokers that get their share of the replicas and leaders. No other broker gets a replica for that.

@@ -30,6 +30,9 @@ func (l *Load) add(dir int16, bytes int64, leads bool) {
 	if leads {
 		l.Leaders++
 	}
+	if len(l.Dirs) == 1 {
+		dir = 0 // it cannot be anywhere else
+	}
 	if dir >= 0 && int(dir) < len(l.Dirs) {
 		l.Dirs[dir].Replicas++
 		l.Dirs[dir].Bytes += bytes

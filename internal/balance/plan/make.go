@@ -1,143 +1,123 @@
 package plan
 
-import (
-	"fmt"
-	"slices"
+const (
+	// maxRounds limits the rounds of a search. Nearly every search ends after one or two.
+	maxRounds = 8
+	// maxRepairs limits how often a round repairs and refines in turn.
+	maxRepairs = 4
+	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
+	maxWork = 24_000_000
 )
 
 // Make returns the moves that take a cluster to a goal. The same input gives the same plan. The error is a *Refusal.
 func Make(c *Cluster, g Goal) (*Plan, error) {
-	after := &Cluster{Brokers: c.Brokers, Topics: slices.Clone(c.Topics)}
-	brokers := map[int32]Broker{}
-	var targets []int32
-	usable := func(b Broker, d int) bool {
-		return !b.Dirs[d].Cordoned && !b.Dirs[d].Offline && !slices.Contains(g.EmptyDirs, DirName{b.ID, b.Dirs[d].Path})
+	m, err := newModel(c, g)
+	if err != nil {
+		return nil, err
 	}
-	dirOf := func(id int32) int16 {
-		for d := range brokers[id].Dirs {
-			if usable(brokers[id], d) {
-				return int16(d)
-			}
-		}
-		return Unknown
+	err = m.meetDemands()
+	if err != nil {
+		return nil, err
 	}
-	for _, b := range c.Brokers {
-		brokers[b.ID] = b
-		if !b.Down && !slices.Contains(g.Empty, b.ID) && (len(b.Dirs) == 0 || dirOf(b.ID) != Unknown) {
-			targets = append(targets, b.ID)
-		}
+	if g.Even || g.Relieve || len(g.Fill) > 0 {
+		m.search()
+	} else {
+		m.refine()
 	}
-	count, leads := map[int32]int{}, map[int32]int{}
-	for _, l := range Loads(c) {
-		count[l.Broker] = l.Replicas
-	}
-	each := func(f func(t *Topic, p *Partition)) {
-		for t := range after.Topics {
-			topic := &after.Topics[t]
-			for p := range topic.Partitions {
-				if !topic.Partitions[p].Moving && (len(g.Topics) == 0 || slices.Contains(g.Topics, topic.Name)) {
-					f(topic, &topic.Partitions[p])
-				}
-			}
-		}
-	}
-	for t := range after.Topics {
-		after.Topics[t].Partitions = slices.Clone(after.Topics[t].Partitions)
-	}
-	least := func(p *Partition) int32 {
-		best := int32(Unknown)
-		for _, id := range targets {
-			has := slices.ContainsFunc(p.Replicas, func(r Replica) bool { return r.Broker == id })
-			if !has && (best == Unknown || count[id] < count[best]) {
-				best = id
-			}
-		}
-		return best
-	}
-	put := func(r *Replica, to int32) {
-		count[r.Broker]--
-		count[to]++
-		*r = Replica{Broker: to, Dir: dirOf(to)}
-	}
-	var refusal error
-	each(func(t *Topic, p *Partition) {
-		p.Replicas = slices.Clone(p.Replicas)
-		for g.ReplicationFactor > 0 && len(p.Replicas) != g.ReplicationFactor {
-			if len(p.Replicas) > g.ReplicationFactor {
-				p.Replicas = p.Replicas[:g.ReplicationFactor]
-			} else {
-				p.Replicas = append(p.Replicas, Replica{Broker: Unknown})
-			}
-		}
-		for i, r := range p.Replicas {
-			b := brokers[r.Broker]
-			leaves := r.Broker == Unknown || slices.Contains(g.Empty, r.Broker)
-			if !leaves && r.Dir != Unknown && slices.Contains(g.EmptyDirs, DirName{b.ID, b.Dirs[r.Dir].Path}) {
-				p.Replicas[i].Dir = dirOf(b.ID)
-				leaves = dirOf(b.ID) == Unknown
-			}
-			if !leaves {
-				continue
-			}
-			if least(p) == Unknown || p.Leader == Unknown {
-				refusal = &Refusal{fmt.Sprintf("The topic %s needs more brokers than remain, or has a partition without a leader.", t.Name)}
-				return
-			}
-			put(&p.Replicas[i], least(p))
-		}
-	})
-	if refusal != nil {
-		return nil, refusal
-	}
-	if g.Even || len(g.Fill) > 0 {
-		each(func(_ *Topic, p *Partition) {
-			for i, r := range p.Replicas {
-				to := least(p)
-				if to != Unknown && p.Leader != Unknown && slices.Contains(targets, r.Broker) && count[r.Broker] > count[to]+1 {
-					put(&p.Replicas[i], to)
-				}
-			}
-		})
-		for _, l := range Loads(after) {
-			leads[l.Broker] = l.Leaders
-		}
-		for range 3 {
-			each(func(_ *Topic, p *Partition) {
-				for i, r := range p.Replicas {
-					if slices.Contains(targets, r.Broker) && leads[p.Replicas[0].Broker] > leads[r.Broker]+1 {
-						leads[p.Replicas[0].Broker]--
-						leads[r.Broker]++
-						p.Replicas[0], p.Replicas[i] = r, p.Replicas[0]
-					}
-				}
-			})
-		}
-	}
-	plan := &Plan{Before: Loads(c), After: Loads(after)}
-	places := func(p Partition) (list []Place) {
-		for _, r := range p.Replicas {
-			place := Place{Broker: r.Broker}
-			if r.Dir != Unknown {
-				place.Dir = brokers[r.Broker].Dirs[r.Dir].Path
-			}
-			list = append(list, place)
-		}
-		return list
-	}
-	for t, topic := range c.Topics {
-		for n, p := range topic.Partitions {
-			move := Move{topic.Name, int32(n), places(p), places(after.Topics[t].Partitions[n]), p.Bytes}
-			if slices.Equal(move.From, move.To) {
-				continue
-			}
-			plan.Moves = append(plan.Moves, move)
-			for _, place := range move.To {
-				if !slices.Contains(move.From, place) {
-					plan.Copies++
-					plan.Bytes += p.Bytes
-				}
-			}
-		}
-	}
-	return plan, nil
+	m.restoreOrder()
+	m.evenLeaders()
+	return m.plan(), nil
 }
+
+// search improves the model in rounds, until a round finds nothing that is worth its copies.
+//
+// Each round begins as a new call of Make would begin if the moves so far had been carried out. The round that finds nothing is
+// therefore the same as the first round of the next plan, and that is why the next plan is empty.
+func (m *model) search() {
+	for range maxRounds {
+		before := m.imbalance()
+		m.improve()
+		if !m.wasWorthwhile(before) {
+			m.undoRound()
+			return
+		}
+		m.beginRound()
+	}
+}
+
+// improve is one round of the search.
+func (m *model) improve() {
+	if m.goal.Even {
+		m.spreadOverRacks()
+	}
+	m.relieveDisks()
+	if !m.goal.Even && len(m.goal.Fill) == 0 {
+		m.refine()
+		return
+	}
+	m.fillWithTopics()
+	m.evenCounts()
+	m.refine()
+	for range maxRepairs {
+		if !m.repair() {
+			break
+		}
+		m.refine()
+	}
+	m.searchExactly()
+}
+
+// wasWorthwhile reports whether the round has achieved enough. Sizes change all the time, so a small gain in bytes is not enough:
+// otherwise a cluster whose bytes cannot be made even would get a new plan every minute.
+func (m *model) wasWorthwhile(before score) bool {
+	if m.hasDemandedMoves {
+		return true
+	}
+	now := m.imbalance()
+	for rule := range now.broken {
+		if rule == ruleBytes || rule == ruleDiskBytes {
+			continue
+		}
+		if now.broken[rule] < before.broken[rule] {
+			return true
+		}
+	}
+	for _, b := range m.open {
+		if b.bytes.gainedMuch() {
+			return true
+		}
+		for _, d := range b.disks {
+			if d.bytes.gainedMuch() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// beginRound makes the place of each replica its home.
+func (m *model) beginRound() {
+	for p := range m.partitions {
+		replicas := m.replicasOf(int32(p))
+		for i := range replicas {
+			replicas[i].home = replicas[i].disk
+		}
+		sortByDisk(replicas)
+	}
+	m.hasDemandedMoves = false
+	m.draws = 0
+	m.listReplicas()
+	m.setShares()
+}
+
+// undoRound takes each replica back to its home.
+func (m *model) undoRound() {
+	for r := range m.replicas {
+		if m.replicas[r].disk != m.replicas[r].home {
+			m.shift(int32(r), m.diskAt(m.replicas[r].home))
+		}
+	}
+}
+
+// hasTime reports whether the search may go on.
+func (m *model) hasTime() bool { return m.work < maxWork }

@@ -1,0 +1,243 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+)
+
+// meetDemands makes the moves that the goal demands whatever they cost: it changes replication factors, and empties brokers and disks.
+func (m *model) meetDemands() error {
+	var incomplete []int32
+	for i := range m.partitions {
+		p := int32(i)
+		if m.partitions[p].frozen {
+			err := m.checkFrozen(p)
+			if err != nil {
+				return err
+			}
+			continue
+		}
+		if !m.mustChange(m.given(p)) {
+			continue
+		}
+		err := m.checkFactor(p)
+		if err != nil {
+			return err
+		}
+		m.hasDemandedMoves = true
+		m.vacate(p)
+		incomplete = append(incomplete, p)
+	}
+	m.setShares()
+	m.sortLargestFirst(incomplete)
+	targets := newRanking(binsOf(m.open), countOf)
+	for _, p := range incomplete {
+		err := m.complete(p, targets)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mustChange reports whether the goal demands a change of a partition of a selected topic.
+func (m *model) mustChange(p *Partition) bool {
+	if m.goal.ReplicationFactor > 0 && m.goal.ReplicationFactor != len(p.Replicas) {
+		return true
+	}
+	if len(m.goal.Empty) == 0 && len(m.goal.EmptyDirs) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(p.Replicas, func(r Replica) bool { return m.givenDisk(r).leaving })
+}
+
+// sortLargestFirst sorts partitions for placing them: the small ones can then fill the gaps that the large ones leave.
+func (m *model) sortLargestFirst(partitions []int32) {
+	slices.SortFunc(partitions, func(a, b int32) int {
+		return cmp.Or(cmp.Compare(m.partitions[b].bytes, m.partitions[a].bytes), cmp.Compare(a, b))
+	})
+}
+
+// vacate drops the replicas of a partition that are too many, and takes the others off the disks that must be emptied.
+func (m *model) vacate(p int32) {
+	first := m.partitions[p].first
+	for range m.partitions[p].slots - m.partitions[p].factor {
+		r := m.mostDispensable(p)
+		m.take(step{r, nil})
+		m.replicas[r].tie = tiedToDisk // so that complete does not give it a new place
+	}
+	for i, r := range m.replicasOf(p) {
+		if r.disk != none && m.disks[r.disk].leaving {
+			m.take(step{first + int32(i), nil})
+		}
+	}
+}
+
+// mostDispensable returns the replica that a lower replication factor drops next. One that is out of sync goes first, whatever its
+// rack: as long as one is left, dropping another would cost an in-sync replica that need not be lost.
+func (m *model) mostDispensable(p int32) int32 {
+	best := int32(none)
+	var bestReasons [5]float64
+	for i, replica := range m.replicasOf(p) {
+		r := m.partitions[p].first + int32(i)
+		d := m.diskAt(replica.disk)
+		if d == nil {
+			continue
+		}
+		reasons := [5]float64{
+			oneIf(m.isOutOfSync(p, d.broker)),
+			oneIf(d.leaving),
+			float64(m.othersInRack(r, d.broker.rack)),
+			d.broker.count.value,
+			d.broker.bytes.value,
+		}
+		if best == none || slices.Compare(reasons[:], bestReasons[:]) > 0 {
+			best = r
+			bestReasons = reasons
+		}
+	}
+	return best
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// complete finds a place for each replica of a partition that has none.
+func (m *model) complete(p int32, targets *ranking) error {
+	var homeless []int32
+	hasSuccessor := false
+	for i, replica := range m.replicasOf(p) {
+		r := m.partitions[p].first + int32(i)
+		if replica.disk != none || replica.tie == tiedToDisk {
+			continue
+		}
+		switch {
+		case m.placeOnOwnBroker(r, targets):
+		case m.placeOnSuccessor(r, targets):
+			hasSuccessor = true
+		default:
+			homeless = append(homeless, r)
+		}
+	}
+	for _, r := range homeless {
+		best := m.bestPlace(r, targets, true)
+		if !best.found {
+			return m.refuseWithoutPlace(r)
+		}
+		m.takeAndRank(best.step, targets)
+	}
+	if m.partitions[p].factor < m.partitions[p].slots {
+		m.regainRacks(p, targets)
+	}
+	if len(homeless) == 0 || hasSuccessor || m.goal.FewerRacks {
+		return nil
+	}
+	return m.checkRacks(p, homeless[len(homeless)-1])
+}
+
+// placeOnOwnBroker keeps a replica of a directory that is emptied on its broker, unless only another broker has enough space.
+func (m *model) placeOnOwnBroker(r int32, targets *ranking) bool {
+	home := m.diskAt(m.replicas[r].home)
+	if home == nil || !home.broker.open {
+		return false
+	}
+	s, allowed := m.stepTo(r, &home.broker.bin, true)
+	if !allowed {
+		return false
+	}
+	own := m.effect(s)
+	if own.broken[ruleSpace] > 0 {
+		other := m.bestPlace(r, targets, true).score
+		if other.broken[ruleRacks] <= own.broken[ruleRacks] && other.broken[ruleSpace] < own.broken[ruleSpace] {
+			return false
+		}
+	}
+	m.takeAndRank(s, targets)
+	if !m.goal.Even {
+		m.replicas[r].tie = tiedToBroker
+	}
+	return true
+}
+
+func (m *model) placeOnSuccessor(r int32, targets *ranking) bool {
+	home := m.diskAt(m.replicas[r].home)
+	if home == nil || !home.broker.leaving {
+		return false
+	}
+	id, named := m.goal.Successors[home.broker.id]
+	if !named || m.byID[id] == nil {
+		return false
+	}
+	s, allowed := m.stepTo(r, &m.byID[id].bin, true)
+	if allowed {
+		m.takeAndRank(s, targets)
+		m.replicas[r].tie = tiedToBroker
+	}
+	return allowed
+}
+
+// regainRacks copies replicas to other racks if dropping those that were out of sync has cost a partition a rack.
+func (m *model) regainRacks(p int32, targets *ranking) {
+	for m.hasLostRacks(p) {
+		var best choice
+		for i, replica := range m.replicasOf(p) {
+			r := m.partitions[p].first + int32(i)
+			if replica.tie != untied || !m.isBadlySpread(r) {
+				continue
+			}
+			// A replica without a place may be copied whatever the goal is.
+			from := m.diskOf(r)
+			crowding := float64(m.othersInRack(r, from.broker.rack))
+			m.shift(r, nil)
+			place := m.bestPlace(r, targets, true)
+			m.shift(r, from)
+			if place.score.broken[ruleRacks] < crowding {
+				best.consider(place)
+			}
+		}
+		if !best.found {
+			return
+		}
+		m.takeAndRank(best.step, targets)
+	}
+}
+
+// bestPlace returns the best step of a replica to any broker. It compares only the first few brokers of the ranking that are as good
+// for the racks as any can be.
+func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
+	bestRackChange := m.bestRackChange(r)
+	var best choice
+	compared := 0
+	for _, target := range targets.entries {
+		rackChange := m.rackChange(r, target.bin.broker)
+		if best.found && float64(rackChange) > best.score.broken[ruleRacks] {
+			continue
+		}
+		s, allowed := m.stepTo(r, target.bin, demanded)
+		if !allowed {
+			continue
+		}
+		best.consider(choice{s, m.effect(s), true})
+		if rackChange <= bestRackChange {
+			compared++
+		}
+		if compared == m.sampleSize() {
+			break
+		}
+	}
+	return best
+}
+
+// takeAndRank takes a step, and keeps a ranking of brokers sorted.
+func (m *model) takeAndRank(s step, brokers *ranking) {
+	from := m.diskOf(s.replica)
+	m.take(s)
+	brokers.update(&s.to.broker.bin)
+	if from != nil {
+		brokers.update(&from.broker.bin)
+	}
+}

@@ -1,0 +1,96 @@
+package plan
+
+import (
+	"iter"
+	"math"
+)
+
+// sampleSize returns how many candidates are compared for one step. A large cluster needs many steps, and can afford few for each.
+func (m *model) sampleSize() int { return min(max(12_000_000/max(len(m.replicas), 1), 6), 32) }
+
+// draw returns a number from 0 to n-1. The numbers look random, but each round of each plan gets the same sequence.
+func (m *model) draw(n int) int {
+	m.draws++
+	x := m.draws * 0x9e3779b97f4a7c15 // SplitMix64
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return int((x >> 32) * uint64(n) >> 32)
+}
+
+// scattered yields the numbers from 0 to n-1 in an order in which the first few are a fair sample.
+func (m *model) scattered(n int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		stride := max(int(float64(n)/math.Phi), 1)
+		for n > 1 && !areCoprime(stride, n) {
+			stride++
+		}
+		i := m.draw(n)
+		for range n {
+			if !yield(i) {
+				return
+			}
+			i = (i + stride) % n
+		}
+	}
+}
+
+func areCoprime(a, b int) bool {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a == 1
+}
+
+func (b *bin) movableCount() int {
+	n := 0
+	for _, d := range b.disks {
+		n += len(d.movable)
+	}
+	return n
+}
+
+// movableAt returns one of the movable replicas of a bin, counting through its disks.
+func (b *bin) movableAt(i int) int32 {
+	for _, d := range b.disks {
+		if i < len(d.movable) {
+			return d.movable[i].replica
+		}
+		i -= len(d.movable)
+	}
+	return none
+}
+
+// sample returns up to n allowed steps from one bin to another.
+func (m *model) sample(from, to *bin, n int) []step {
+	steps := make([]step, 0, n+3)
+	for i := range m.scattered(from.movableCount()) {
+		s, allowed := m.stepTo(from.movableAt(i), to, false)
+		if allowed {
+			steps = append(steps, s)
+		}
+		if len(steps) == n {
+			break
+		}
+	}
+	return steps
+}
+
+// closest returns the allowed step from one bin to another whose bytes are closest to the wanted ones, and between least and most.
+func (m *model) closest(from, to *bin, wanted, least, most float64) (step, bool) {
+	var best step
+	distance := math.Inf(1)
+	for _, d := range from.disks {
+		m.work += len(d.movable) / 64
+		for _, r := range d.movable {
+			if math.Abs(r.bytes-wanted) >= distance || r.bytes < least || r.bytes > most {
+				continue
+			}
+			s, allowed := m.stepTo(r.replica, to, false)
+			if allowed {
+				best = s
+				distance = math.Abs(r.bytes - wanted)
+			}
+		}
+	}
+	return best, best.to != nil
+}

@@ -1,0 +1,150 @@
+package plan
+
+import "math"
+
+// findRacks numbers the racks. As in Kafka, the running brokers without a rack are one rack together.
+func (m *model) findRacks() {
+	hasRacks := false
+	for _, b := range m.cluster.Brokers {
+		hasRacks = hasRacks || b.Rack != ""
+	}
+	numbers := map[string]int32{}
+	for _, b := range m.brokers {
+		name := m.rackName(b)
+		if name == "" && b.down && hasRacks {
+			continue
+		}
+		number, known := numbers[name]
+		if !known {
+			number = int32(len(m.racks))
+			numbers[name] = number
+			m.racks = append(m.racks, nil)
+		}
+		b.rack = number
+		if b.open {
+			m.racks[number] = append(m.racks[number], b)
+		}
+	}
+}
+
+func (m *model) rackName(b *broker) string {
+	if int(b.index) >= len(m.cluster.Brokers) {
+		return ""
+	}
+	return m.cluster.Brokers[b.index].Rack
+}
+
+// othersInRack counts the other replicas of a replica's partition in a rack.
+func (m *model) othersInRack(r int32, rack int32) int {
+	first := m.partitionOf(r).first
+	n := 0
+	for i, other := range m.siblings(r) {
+		if first+int32(i) != r && other.broker != none && m.brokers[other.broker].rack == rack {
+			n++
+		}
+	}
+	return n
+}
+
+// rackChange returns how many more pairs of replicas share a rack if a replica goes to a broker. A replica whose rack is not known
+// is assumed to be in the rack that the move goes to, so that no move makes the spread worse unknowingly.
+func (m *model) rackChange(r int32, to *broker) int {
+	from := m.replicas[r].broker
+	if from == none {
+		return m.othersInRack(r, to.rack)
+	}
+	rack := m.brokers[from].rack
+	if rack == to.rack {
+		return 0
+	}
+	return m.othersInRack(r, to.rack) + m.othersInRack(r, none) - m.othersInRack(r, rack)
+}
+
+// pairsInRacks counts the pairs of a partition's replicas that share a rack. The fewer there are, the better it is spread.
+func (m *model) pairsInRacks(p int32) int {
+	replicas := m.replicasOf(p)
+	pairs := 0
+	for i, a := range replicas {
+		if a.broker == none || m.brokers[a.broker].rack == none {
+			continue
+		}
+		for _, b := range replicas[:i] {
+			if b.broker != none && m.brokers[b.broker].rack == m.brokers[a.broker].rack {
+				pairs++
+			}
+		}
+	}
+	return pairs
+}
+
+// hasUnknownRack reports whether a partition has a replica whose rack is not known.
+func (m *model) hasUnknownRack(p int32) bool {
+	for _, r := range m.replicasOf(p) {
+		if r.broker != none && m.brokers[r.broker].rack == none {
+			return true
+		}
+	}
+	return false
+}
+
+// bestRackChange returns the lowest rackChange of all open brokers that lack the partition, whether or not they have room.
+func (m *model) bestRackChange(r int32) int {
+	best := math.MaxInt
+	for _, rack := range m.racks {
+		for _, b := range rack {
+			if m.hasReplica(m.replicas[r].partition, b) {
+				continue
+			}
+			best = min(best, m.rackChange(r, b))
+			if m.othersInRack(r, b.rack) == 0 && m.diskOf(r) == nil {
+				return best
+			}
+			break
+		}
+	}
+	return best
+}
+
+// isBadlySpread reports whether a replica shares its rack with more of its partition than it would elsewhere.
+func (m *model) isBadlySpread(r int32) bool {
+	from := m.diskOf(r)
+	if len(m.racks) < 2 || from == nil || from.broker.rack == none {
+		return false
+	}
+	return m.othersInRack(r, from.broker.rack) > 0 && m.bestRackChange(r) < 0
+}
+
+// spreadOverRacks moves replicas out of racks that have too many of a partition.
+func (m *model) spreadOverRacks() {
+	if len(m.racks) < 2 {
+		return
+	}
+	var crowded []int32
+	for p := range m.partitions {
+		if !m.partitions[p].frozen && m.pairsInRacks(int32(p)) > 0 {
+			crowded = append(crowded, int32(p))
+		}
+	}
+	m.sortLargestFirst(crowded)
+	targets := newRanking(binsOf(m.open), countOf)
+	for _, p := range crowded {
+		m.spreadPartition(p, targets)
+	}
+}
+
+func (m *model) spreadPartition(p int32, targets *ranking) {
+	first := m.partitions[p].first
+	for {
+		var best choice
+		for i := range m.replicasOf(p) {
+			r := first + int32(i)
+			if m.replicas[r].tie == untied && m.isBadlySpread(r) {
+				best.consider(m.bestPlace(r, targets, false))
+			}
+		}
+		if !best.found || best.score.broken[ruleRacks] >= 0 {
+			return
+		}
+		m.takeAndRank(best.step, targets)
+	}
+}

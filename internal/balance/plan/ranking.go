@@ -1,0 +1,133 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+)
+
+// measure returns the gauge of a bin that is being evened out.
+type measure func(*bin) gauge
+
+func countOf(b *bin) gauge { return b.count }
+func bytesOf(b *bin) gauge { return b.bytes }
+
+// ranking keeps bins sorted, from the one that is furthest below its band to the one that is furthest above.
+type ranking struct {
+	measure measure
+	entries []rank
+}
+
+type rank struct {
+	bin     *bin
+	outside float64
+	surplus float64
+}
+
+func compareRanks(a, b rank) int {
+	if a.outside != b.outside {
+		return cmp.Compare(a.outside, b.outside)
+	}
+	return cmp.Compare(a.surplus, b.surplus)
+}
+
+func newRanking(bins []*bin, measure measure) *ranking {
+	r := &ranking{measure: measure, entries: make([]rank, len(bins))}
+	for i, b := range bins {
+		r.entries[i] = r.rankOf(b)
+	}
+	slices.SortStableFunc(r.entries, compareRanks)
+	return r
+}
+
+func (r *ranking) rankOf(b *bin) rank {
+	g := r.measure(b)
+	return rank{b, g.outside(0), g.surplus()}
+}
+
+// update moves a bin whose gauge has changed to its new rank. It searches from both ends, where the bins that change usually are.
+func (r *ranking) update(b *bin) {
+	last := len(r.entries) - 1
+	for i := 0; i <= last-i; i++ {
+		if r.entries[i].bin == b {
+			r.reinsert(i)
+			return
+		}
+		if r.entries[last-i].bin == b {
+			r.reinsert(last - i)
+			return
+		}
+	}
+}
+
+func (r *ranking) reinsert(i int) {
+	entry := r.rankOf(r.entries[i].bin)
+	r.entries = slices.Delete(r.entries, i, i+1)
+	position, _ := slices.BinarySearchFunc(r.entries, entry, compareRanks)
+	r.entries = slices.Insert(r.entries, position, entry)
+}
+
+// partners says with which bins a bin that is outside its band may be evened out.
+type partners bool
+
+const (
+	oppositeOnly partners = false // those that are outside on the other side, so that each copy serves two bins
+	anyPartner   partners = true
+)
+
+// evenOut takes the bin that is furthest from its band, and calls transfer for it and one partner after the other, beginning at the
+// other end of the ranking, until that succeeds. A bin for which it never does is given up. It reports whether anything has changed.
+func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer func(from, to *bin) bool) bool {
+	r := newRanking(bins, measure)
+	m.work += len(bins)
+	changed := false
+	for len(r.entries) > 1 && m.hasTime() {
+		last := len(r.entries) - 1
+		lack := -r.entries[0].outside
+		excess := r.entries[last].outside
+		if max(lack, excess) <= 0 || with == oppositeOnly && min(lack, excess) <= 0 {
+			break
+		}
+		switch {
+		case m.transferOnce(r, excess > lack, with, transfer):
+			changed = true
+		case excess > lack:
+			r.entries = r.entries[:last]
+		default:
+			r.entries = r.entries[1:]
+		}
+	}
+	return changed
+}
+
+// transferOnce finds a partner for the last bin of a ranking, or for the first.
+func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer func(from, to *bin) bool) bool {
+	last := len(r.entries) - 1
+	for i := 0; i < last && m.hasTime(); i++ {
+		from := r.entries[last-i]
+		to := r.entries[0]
+		if forLast {
+			from = r.entries[last]
+			to = r.entries[i]
+		}
+		if with == oppositeOnly && (from.outside <= 0 || to.outside >= 0) {
+			return false
+		}
+		if m.receives(to.bin.broker) && transfer(from.bin, to.bin) {
+			r.update(from.bin)
+			r.update(to.bin)
+			return true
+		}
+	}
+	return false
+}
+
+// evenOutBrokers evens out the open brokers. It begins within each rack, where the rule of racks never forbids a step.
+func (m *model) evenOutBrokers(measure measure, with partners, transfer func(from, to *bin) bool) bool {
+	changed := false
+	if len(m.racks) > 1 {
+		for _, rack := range m.racks {
+			changed = m.evenOut(binsOf(rack), measure, oppositeOnly, transfer) || changed
+		}
+	}
+	return m.evenOut(binsOf(m.open), measure, with, transfer) || changed
+}

@@ -1,0 +1,243 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// repair takes steps for each rule that is still broken, also if they add copies. It reports whether it has taken any.
+func (m *model) repair() bool {
+	changed := m.evenCounts()
+	changed = m.evenOutBrokers(bytesOf, anyPartner, m.transferBytes) || changed
+	for _, b := range m.open {
+		disks := b.openDiskBins()
+		changed = m.evenOut(disks, countOf, anyPartner, m.transferReplica) || changed
+		changed = m.evenOut(disks, bytesOf, anyPartner, m.transferBytes) || changed
+	}
+	for t := range m.topics {
+		changed = m.spreadTopic(&m.topics[t], anyPartner, m.exchangeForTopic) || changed
+	}
+	return changed
+}
+
+// evenCounts gives each broker its share of the replicas.
+func (m *model) evenCounts() bool {
+	changed := m.evenOutBrokers(countOf, anyPartner, m.transferReplica)
+	return m.evenOut(binsOf(m.open), countOf, anyPartner, m.transferThroughThird) || changed
+}
+
+// evensCounts reports whether a replica that goes from one gauge to another brings them nearer to their bands.
+func evensCounts(from, to gauge) bool { return from.penaltyChange(-1)+to.penaltyChange(+1) < 0 }
+
+// transferReplica moves one replica from a bin with too many to one with too few.
+func (m *model) transferReplica(from, to *bin) bool {
+	return evensCounts(from.count, to.count) && m.takeBestSized(from, to, m.sample(from, to, m.sampleSize()))
+}
+
+// takeBestSized takes the step that suits the disks and topics best, and among those the one that is nearest to the wanted size.
+func (m *model) takeBestSized(from, to *bin, steps []step) bool {
+	wanted := wantedSize(from, to)
+	var best choice
+	for _, s := range steps {
+		// Judged by the rules of bytes the largest replica would win each time, and the bins would overshoot.
+		change := m.effect(s)
+		change.broken[ruleBytes] = 0
+		change.broken[ruleDiskBytes] = 0
+		bytes := m.partitionOf(s.replica).bytes
+		change.price += math.Abs(bytes-wanted) - bytes
+		best.consider(choice{s, change, true})
+	}
+	return best.found && m.takeIfBetter(best.step)
+}
+
+// wantedSize returns the smallest size of replica with which both bins reach their bands of bytes when they reach their counts.
+func wantedSize(from, to *bin) float64 {
+	toShed := (from.bytes.value - from.bytes.high) / max(from.count.outside(0), 1)
+	toGain := (to.bytes.low - to.bytes.value) / max(-to.count.outside(0), 1)
+	return max(toShed, toGain, 0)
+}
+
+// transferThroughThird moves a replica from one broker to a third, and another from there to the second. That is needed if racks
+// allow none of the first broker's replicas on the second.
+func (m *model) transferThroughThird(from, to *bin) bool {
+	if !m.goal.Even || !evensCounts(from.count, to.count) || from.movableCount() == 0 {
+		return false
+	}
+	tried := 0
+	for i := range m.scattered(len(m.open)) {
+		third := &m.open[i].bin
+		if third == from || third == to {
+			continue
+		}
+		first, found := m.smallest(third, to)
+		if found {
+			second, found := m.smallest(from, third)
+			if found && m.takeIfBetter(first, second) {
+				return true
+			}
+		}
+		tried++
+		if tried == m.sampleSize() {
+			break
+		}
+	}
+	return false
+}
+
+func (m *model) smallest(from, to *bin) (step, bool) { return m.closest(from, to, 0, 0, math.Inf(1)) }
+
+// offer is one half of an exchange. Without a step it is the offer of nothing.
+type offer struct {
+	step  step
+	bytes float64
+	price float64
+}
+
+func (m *model) offers(steps []step) []offer {
+	offers := make([]offer, len(steps))
+	for i, s := range steps {
+		change := m.effect(s)
+		offers[i] = offer{s, m.partitionOf(s.replica).bytes, change.price}
+		if change.broken[ruleTopics] > 0 {
+			offers[i].price += offers[i].bytes + copyOverhead // it takes another copy to make up for that
+		}
+	}
+	return offers
+}
+
+// transferBytes moves a large replica from a bin with too many bytes to one with too few, and a small one back unless the counts
+// allow for the difference. It chooses the pair that achieves most for each byte that is copied.
+func (m *model) transferBytes(from, to *bin) bool {
+	gap := from.bytes.surplus() - to.bytes.surplus()
+	need := max(from.bytes.outside(0), -to.bytes.outside(0))
+	if need <= 0 || gap <= byteMargin(min(from.bytes.share, to.bytes.share)) {
+		return false
+	}
+	large := m.sample(from, to, 2*m.sampleSize())
+	if len(large) == 0 {
+		return false
+	}
+	small := m.sample(to, from, 2*m.sampleSize())
+	// A sample misses the few replicas that matter most if sizes are skewed.
+	fitting, found := m.closest(from, to, min(need, gap/2), 0, gap)
+	if found {
+		large = append(large, fitting)
+	}
+	smallest, found := m.smallest(to, from)
+	if found {
+		small = append(small, smallest)
+	}
+	returns := m.offers(small)
+	if from.count.penaltyChange(-1)+to.count.penaltyChange(+1) <= 0 {
+		returns = append(returns, offer{})
+	}
+
+	var bestGiven, bestReturned offer
+	bestYield := 1.0 / maxPricePerByte
+	for _, given := range m.offers(large) {
+		for _, returned := range returns {
+			net := given.bytes - returned.bytes
+			yield := min(net, need, gap-net) / max(given.price+returned.price, copyOverhead)
+			if yield > bestYield && from.bytes.penaltyChange(-net)+to.bytes.penaltyChange(net) < 0 {
+				bestGiven = given
+				bestReturned = returned
+				bestYield = yield
+			}
+		}
+	}
+	switch {
+	case bestGiven.step.to == nil:
+		return false
+	case bestReturned.step.to == nil:
+		return m.takeIfBetter(bestGiven.step)
+	}
+	return m.takeIfBetter(m.exchange(bestGiven.step, bestReturned.step))
+}
+
+// exchange returns two opposite steps between bins so that each replica takes the disk of the other where it can, which keeps the
+// counts of the disks.
+func (m *model) exchange(a, b step) (step, step) {
+	return m.preferDisk(a, m.diskOf(b.replica)), m.preferDisk(b, m.diskOf(a.replica))
+}
+
+func (m *model) preferDisk(s step, d *disk) step {
+	if d != s.to && m.needsCopy(m.replicas[s.replica].partition, s.to) && m.mayGoToDisk(s.replica, d, false) {
+		s.to = d
+	}
+	return s
+}
+
+// fillWithTopics spreads the lopsided topics with moves that the counts need anyway. Most of a new broker's replicas come this way.
+func (m *model) fillWithTopics() {
+	transfer := func(from, to *bin, steps []step) bool {
+		return from.count.outside(0) > 0 && to.count.outside(0) < 0 && m.takeBestSized(from, to, steps)
+	}
+	for t := range m.topics {
+		m.spreadTopic(&m.topics[t], oppositeOnly, transfer)
+	}
+}
+
+// spreadTopic evens out the brokers' replicas of a topic. transfer gets some allowed steps of the topic to choose from.
+func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin, steps []step) bool) bool {
+	if !m.hasTime() || m.topicPenalty(t) == 0 {
+		return false
+	}
+	replicas := map[int32][]int32{}
+	for r := t.firstReplica; r < t.endReplica; r++ {
+		replicas[m.replicas[r].broker] = append(replicas[m.replicas[r].broker], r)
+	}
+	measure := func(b *bin) gauge { return m.topicGauge(t, b.broker) }
+	var steps []step
+	return m.evenOutBrokers(measure, with, func(from, to *bin) bool {
+		m.work++
+		if !evensCounts(measure(from), measure(to)) {
+			return false
+		}
+		candidates := replicas[from.broker.index]
+		steps = steps[:0]
+		for i := range m.scattered(len(candidates)) {
+			if m.replicas[candidates[i]].broker != from.broker.index {
+				continue // it has been moved
+			}
+			s, allowed := m.stepTo(candidates[i], to, false)
+			if allowed {
+				steps = append(steps, s)
+			}
+			if len(steps) == m.sampleSize() {
+				break
+			}
+		}
+		return len(steps) > 0 && transfer(from, to, steps)
+	})
+}
+
+// exchangeForTopic takes the cheapest of some steps that spread a topic. If that would break a more important rule, a replica of
+// another topic goes the other way.
+func (m *model) exchangeForTopic(from, to *bin, steps []step) bool {
+	offers := m.offers(steps)
+	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Compare(a.price, b.price) })
+	returns := m.sample(to, from, m.sampleSize())
+
+	var best []step
+	bestPrice := math.Inf(1)
+	consider := func(steps ...step) {
+		change, allowed := m.effectOf(steps...)
+		gain := -change.broken[ruleTopics]
+		if allowed && gain > 0 && change.isGain() && change.price/gain < bestPrice {
+			best = append(best[:0], steps...)
+			bestPrice = change.price / gain
+		}
+	}
+	for i, given := range offers {
+		if best != nil && i >= m.sampleSize()/4 {
+			break
+		}
+		consider(given.step)
+		for _, returned := range returns {
+			consider(m.exchange(given.step, returned))
+		}
+	}
+	m.take(best...)
+	return best != nil
+}

@@ -1,0 +1,140 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// The rules of a balanced cluster, the most important first. The package's comment explains them.
+const (
+	ruleRacks = iota
+	ruleSpace
+	ruleCount
+	ruleBytes
+	ruleDiskCount
+	ruleDiskBytes
+	ruleTopics
+	rules // their number
+)
+
+const (
+	// copyOverhead is added to the bytes of each copy, so that an empty partition is not moved without a reason.
+	copyOverhead = 4 << 10
+	// maxPricePerByte is the most bytes that are copied to bring a broker or disk one byte nearer to its share.
+	maxPricePerByte = 10
+)
+
+// score says how far a model is from the rules, or how a step changes that. Lower is better.
+type score struct {
+	broken     [rules]float64 // how badly each rule is broken
+	price      float64        // the bytes to copy, and a little for each topic that is not perfectly even
+	copies     int
+	extraBytes float64 // the distance of brokers and disks from their bands of bytes
+}
+
+func (s *score) add(other *score) {
+	for rule := range s.broken {
+		s.broken[rule] += other.broken[rule]
+	}
+	s.price += other.price
+	s.copies += other.copies
+	s.extraBytes += other.extraBytes
+}
+
+// compare orders scores by the first rule in which they differ, and then by price.
+func (s *score) compare(other *score) int {
+	return cmp.Or(slices.Compare(s.broken[:], other.broken[:]), cmp.Compare(s.price, other.price))
+}
+
+// decidingRule returns the most important rule that a step changes, or rules if it changes none.
+func (s *score) decidingRule() int {
+	for rule, change := range s.broken {
+		if change != 0 {
+			return rule
+		}
+	}
+	return rules
+}
+
+// isGain reports whether a step brings the model nearer to the rules.
+func (s *score) isGain() bool {
+	rule := s.decidingRule()
+	return rule < rules && s.broken[rule] < 0
+}
+
+// gauge is a number of replicas or bytes, with the band that it should be in.
+type gauge struct {
+	value     float64
+	start     float64 // the value at the beginning of the round
+	share     float64
+	low, high float64
+}
+
+// outside returns how far the gauge would be above its band (positive) or below it (negative) after a change.
+func (g *gauge) outside(change float64) float64 {
+	value := g.value + change
+	switch {
+	case value > g.high:
+		return value - g.high
+	case value < g.low:
+		return value - g.low
+	}
+	return 0
+}
+
+// penalty is the square of the distance from the band. With squares two small distances are better than a large one, so the search
+// evens out what it can even if the bands cannot be reached.
+func (g *gauge) penalty(change float64) float64 {
+	distance := g.outside(change)
+	return float64(distance * distance) // the conversion forbids a fused multiply-add, which not every processor would use
+}
+
+func (g *gauge) penaltyChange(change float64) float64 { return g.penalty(change) - g.penalty(0) }
+
+func (g *gauge) distanceChange(change float64) float64 {
+	return math.Abs(g.outside(change)) - math.Abs(g.outside(0))
+}
+
+func (g *gauge) surplus() float64 { return g.value - g.share }
+
+// gainedMuch reports whether a gauge of bytes has come nearer to its band in this round by more than sizes usually change.
+func (g *gauge) gainedMuch() bool { return g.distanceChange(g.start-g.value) >= byteMargin(g.share) }
+
+// imbalance returns how badly the model breaks each rule.
+func (m *model) imbalance() score {
+	var s score
+	if len(m.racks) > 1 {
+		for p := range m.partitions {
+			s.broken[ruleRacks] += float64(m.pairsInRacks(int32(p)))
+		}
+	}
+	for _, f := range m.fileSystems {
+		s.broken[ruleSpace] += f.excess(0)
+	}
+	for _, b := range m.open {
+		s.broken[ruleCount] += b.count.penalty(0)
+		s.broken[ruleBytes] += b.bytes.penalty(0)
+	}
+	for _, d := range m.openDisks {
+		s.broken[ruleDiskCount] += d.count.penalty(0)
+		s.broken[ruleDiskBytes] += d.bytes.penalty(0)
+	}
+	for t := range m.topics {
+		s.broken[ruleTopics] += m.topicPenalty(&m.topics[t])
+	}
+	return s
+}
+
+// choice is the best step so far.
+type choice struct {
+	step  step
+	score score
+	found bool
+}
+
+func (c *choice) consider(other choice) {
+	if other.found && (!c.found || other.score.compare(&c.score) < 0) {
+		*c = other
+	}
+}

@@ -1,0 +1,189 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// How full a file system may get, as parts of its size.
+const (
+	relieved     = 0.80 // what relief aims at; no move that only serves evenness goes beyond it
+	nearlyFull   = 0.85 // above this Relieve and Even move replicas away
+	demandedFull = 0.90 // for the moves that a goal demands
+	brieflyFull  = 0.95 // while old and new copies both exist
+)
+
+// fileSystem is the space of one or more disks.
+type fileSystem struct {
+	total    float64 // 0 if it is not known
+	free     float64 // before the plan
+	used     float64 // after the plan
+	incoming float64 // the bytes that the plan copies to it
+	limit    float64 // what is used beyond this breaks the rule of space
+	disks    []*disk
+}
+
+// findFileSystems gives each disk of known size its file system.
+//
+// Kafka does not say which directories share one, as they do when several brokers run on one machine. Those that do report the same
+// size and about the same free space. So do separate disks of the same type in a balanced cluster, but there the used space of one
+// is too small to hold the replicas of all.
+func (m *model) findFileSystems() {
+	var known []*disk
+	for _, d := range m.disks {
+		d.fileSystem = &fileSystem{}
+		if d.dir == Unknown || d.offline {
+			continue
+		}
+		dir := m.cluster.Brokers[d.broker.index].Dirs[d.dir]
+		if dir.Total <= 0 || dir.Free < 0 {
+			continue
+		}
+		free := min(dir.Free, dir.Total)
+		d.fileSystem = &fileSystem{total: float64(dir.Total), free: float64(free), used: float64(dir.Total - free), disks: []*disk{d}}
+		known = append(known, d)
+	}
+	slices.SortStableFunc(known, func(a, b *disk) int {
+		return cmp.Or(cmp.Compare(a.fileSystem.total, b.fileSystem.total), cmp.Compare(a.fileSystem.free, b.fileSystem.free))
+	})
+	for len(known) > 0 {
+		first := known[0].fileSystem
+		n := 1
+		for n < len(known) && first.resembles(known[n].fileSystem) {
+			n++
+		}
+		m.addFileSystems(known[:n])
+		known = known[n:]
+	}
+}
+
+// resembles allows for some writes between the answers of two brokers.
+func (f *fileSystem) resembles(other *fileSystem) bool {
+	return f.total == other.total && math.Abs(f.free-other.free) <= f.total/100
+}
+
+// addFileSystems adds one file system for disks that resemble each other, or one for each.
+func (m *model) addFileSystems(disks []*disk) {
+	first := disks[0].fileSystem
+	bytes := 0.0
+	for _, d := range disks {
+		bytes += d.bytes.value
+	}
+	looksNew := bytes == 0 && first.used < first.total/10
+	if looksNew || bytes > 1.1*first.used {
+		for _, d := range disks {
+			m.fileSystems = append(m.fileSystems, d.fileSystem)
+		}
+		return
+	}
+	first.disks = disks
+	for _, d := range disks {
+		d.fileSystem = first
+	}
+	m.fileSystems = append(m.fileSystems, first)
+}
+
+func (f *fileSystem) setLimit(relieve bool) {
+	f.limit = relieved * f.total
+	if !relieve || !f.isNearlyFull() {
+		f.limit = max(f.limit, f.used)
+	}
+}
+
+func (f *fileSystem) isNearlyFull() bool { return f.total > 0 && f.used > nearlyFull*f.total }
+
+// excess returns the bytes beyond the limit, if some more were used.
+func (f *fileSystem) excess(more float64) float64 {
+	if f.total == 0 {
+		return 0
+	}
+	return max(f.used+more-f.limit, 0)
+}
+
+// canReceive reports whether there is room for a copy even if nothing has been deleted yet, so that the moves of a plan are safe in
+// any order.
+func (f *fileSystem) canReceive(bytes float64) bool {
+	if f.total == 0 {
+		return true
+	}
+	room := max(f.free-(1-brieflyFull)*f.total, f.free/2)
+	return f.free > 0 && f.incoming+bytes <= room
+}
+
+// hasRoom reports whether a replica may come from a disk, which is nil for a new replica.
+func (f *fileSystem) hasRoom(bytes float64, from *disk, demanded bool) bool {
+	switch {
+	case f.total == 0:
+		return true
+	case !f.canReceive(bytes):
+		return false
+	case from != nil && from.fileSystem == f:
+		return true
+	case demanded:
+		// A file system that is full of other things still takes what is little compared with its free space.
+		return f.incoming+bytes <= max(f.free-(1-demandedFull)*f.total, f.free/10)
+	}
+	return f.used+bytes <= relieved*f.total
+}
+
+// capacity returns the most bytes that balancing can leave in a bin.
+func (b *bin) capacity() float64 {
+	bytes := b.bytes.value
+	var counted []*fileSystem
+	for _, d := range b.disks {
+		f := d.fileSystem
+		if !d.open || slices.Contains(counted, f) {
+			continue
+		}
+		isShared := slices.ContainsFunc(f.disks, func(other *disk) bool { return !slices.Contains(b.disks, other) })
+		if f.total == 0 || isShared {
+			return math.Inf(1)
+		}
+		counted = append(counted, f)
+		bytes += f.limit - f.used
+	}
+	return max(bytes, 0)
+}
+
+// relieveDisks moves replicas off the file systems that are beyond their limit.
+func (m *model) relieveDisks() {
+	for _, f := range m.fileSystems {
+		for _, d := range f.disks {
+			for f.excess(0) > 0 && m.hasTime() {
+				if !m.relieve(d) {
+					break
+				}
+			}
+		}
+	}
+}
+
+// relieve moves one replica off a disk: to another disk of its broker, or else to the broker with the fewest bytes for its share.
+func (m *model) relieve(from *disk) bool {
+	if m.relieveTo(from, from.broker) {
+		return true
+	}
+	m.work += len(m.open)
+	for _, e := range newRanking(binsOf(m.open), bytesOf).entries {
+		if m.relieveTo(from, e.bin.broker) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *model) relieveTo(from *disk, b *broker) bool {
+	for _, to := range b.disks {
+		// A disk of unknown size may be just as full.
+		f := to.fileSystem
+		if !to.open || f == from.fileSystem || f.total == 0 || f.used >= relieved*f.total {
+			continue
+		}
+		s, found := m.closest(&from.bin, &to.bin, from.fileSystem.excess(0), 1, relieved*f.total-f.used)
+		if found && m.takeIfBetter(s) {
+			return true
+		}
+	}
+	return false
+}

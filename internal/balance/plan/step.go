@@ -1,0 +1,261 @@
+package plan
+
+// step takes one replica to another disk.
+type step struct {
+	replica int32
+	to      *disk
+}
+
+func (m *model) hasReplica(p int32, b *broker) bool {
+	for _, r := range m.replicasOf(p) {
+		if r.broker == b.index {
+			return true
+		}
+	}
+	return false
+}
+
+// mayGoToBroker reports whether a replica may be on a broker, whatever the disk.
+func (m *model) mayGoToBroker(r int32, to *broker) bool {
+	m.work++
+	replica := &m.replicas[r]
+	switch {
+	case replica.tie == tiedToDisk:
+		return false
+	case replica.broker == to.index:
+		return true
+	case replica.tie == tiedToBroker || m.hasReplica(replica.partition, to):
+		return false
+	case replica.disk != none && m.rackChange(r, to) > 0:
+		return false
+	}
+	return !m.wasDroppedOutOfSync(replica.partition, to)
+}
+
+// wasDroppedOutOfSync reports whether a lower replication factor has cost a broker a replica that is out of sync. It must not get it
+// back in place of one that is in sync.
+func (m *model) wasDroppedOutOfSync(p int32, b *broker) bool {
+	return m.partitions[p].factor < m.partitions[p].slots && m.isOutOfSync(p, b)
+}
+
+// isOutOfSync reports whether a broker had a replica of a partition before the plan that was not in sync.
+func (m *model) isOutOfSync(p int32, b *broker) bool {
+	for _, r := range m.given(p).Replicas {
+		if r.Broker == b.id {
+			return !r.InSync || m.givenDisk(r).offline
+		}
+	}
+	return false
+}
+
+// mayGoToDisk reports whether a replica may go to a disk of a broker that it may be on.
+func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
+	p := m.replicas[r].partition
+	from := m.diskOf(r)
+	switch {
+	case to == from || to.leaving || to.offline:
+		return false
+	case !m.needsCopy(p, to):
+		return from == nil || m.mayLeave(r, to)
+	case !to.open || !m.canCopyWithin(p, to.broker):
+		return false
+	case from == nil:
+		return to.fileSystem.hasRoom(m.partitions[p].bytes, m.diskAt(m.replicas[r].home), demanded)
+	case !m.mayCopy(r, to):
+		return false
+	}
+	return to.fileSystem.hasRoom(m.partitions[p].bytes, from, demanded)
+}
+
+// mayCopy reports whether the goal allows a copy that takes a replica to a disk.
+func (m *model) mayCopy(r int32, to *disk) bool {
+	from := m.diskOf(r)
+	if m.isCopy(r) {
+		// The copy only gets another destination. One that is made to fill a broker must still do that.
+		return m.receives(to.broker) || !from.broker.fill
+	}
+	if from.fileSystem.excess(0) > 0 && from.fileSystem != to.fileSystem && (m.goal.Even || m.goal.Relieve) {
+		return true
+	}
+	return m.receives(to.broker) && m.mayLeave(r, to)
+}
+
+// mayLeave reports whether a replica may leave its disk. A cordoned disk keeps its replicas unless racks are the reason.
+func (m *model) mayLeave(r int32, to *disk) bool {
+	return !m.diskOf(r).cordoned || m.rackChange(r, to.broker) < 0
+}
+
+// receives reports whether the goal allows copies to a broker for the sake of evenness.
+func (m *model) receives(b *broker) bool { return m.goal.Even || b.fill }
+
+// canCopyWithin is false if a broker has a partition in a directory that it cannot copy from.
+func (m *model) canCopyWithin(p int32, b *broker) bool {
+	if len(b.disks) <= 2 {
+		return true // it has only one directory
+	}
+	for _, r := range m.given(p).Replicas {
+		if r.Broker == b.id {
+			d := m.givenDisk(r)
+			return d.dir != Unknown && !d.offline
+		}
+	}
+	return true
+}
+
+func (m *model) isAllowed(s step) bool {
+	return m.mayGoToBroker(s.replica, s.to.broker) && m.mayGoToDisk(s.replica, s.to, false)
+}
+
+// stepTo returns the step that takes a replica to the best disk of a bin: its home, or else the one with the least for its share.
+func (m *model) stepTo(r int32, to *bin, demanded bool) (step, bool) {
+	if !m.mayGoToBroker(r, to.broker) {
+		return step{}, false
+	}
+	var best *disk
+	for _, d := range to.disks {
+		needsCopy := m.needsCopy(m.replicas[r].partition, d)
+		if needsCopy && (!d.open || best != nil && !d.isBetterFor(m.partitionOf(r).bytes, best)) {
+			continue
+		}
+		if !m.mayGoToDisk(r, d, demanded) {
+			continue
+		}
+		best = d
+		if !needsCopy {
+			break
+		}
+	}
+	return step{r, best}, best != nil
+}
+
+// isBetterFor reports whether a disk is a better place for some bytes than another disk of its broker.
+func (d *disk) isBetterFor(bytes float64, other *disk) bool {
+	excess := d.fileSystem.excess(bytes) - d.fileSystem.excess(0)
+	otherExcess := other.fileSystem.excess(bytes) - other.fileSystem.excess(0)
+	switch {
+	case excess != otherExcess:
+		return excess < otherExcess
+	case d.count.surplus() != other.count.surplus():
+		return d.count.surplus() < other.count.surplus()
+	}
+	return d.bytes.surplus() < other.bytes.surplus()
+}
+
+// effect returns how a step would change the score.
+func (m *model) effect(s step) score {
+	p := m.replicas[s.replica].partition
+	from := m.diskOf(s.replica)
+	var change score
+	change.broken[ruleRacks] = float64(m.rackChange(s.replica, s.to.broker))
+	m.addDiskChange(&change, p, s.to, from, +1)
+	if from != nil {
+		m.addDiskChange(&change, p, from, s.to, -1)
+	}
+	return change
+}
+
+// addDiskChange adds to a score what it means that a disk gets (+1) a replica from another, or loses (-1) one to it.
+func (m *model) addDiskChange(s *score, p int32, d, other *disk, sign float64) {
+	bytes := sign * m.partitions[p].bytes
+	if other == nil || other.fileSystem != d.fileSystem {
+		s.broken[ruleSpace] += d.fileSystem.excess(bytes) - d.fileSystem.excess(0)
+	}
+	if other == nil || other.broker != d.broker {
+		s.broken[ruleCount] += d.broker.count.penaltyChange(sign)
+		s.broken[ruleBytes] += d.broker.bytes.penaltyChange(bytes)
+		s.extraBytes += d.broker.bytes.distanceChange(bytes)
+		m.addTopicChange(s, &m.topics[m.partitions[p].topic], d.broker, sign)
+	}
+	s.broken[ruleDiskCount] += d.count.penaltyChange(sign)
+	s.broken[ruleDiskBytes] += d.bytes.penaltyChange(bytes)
+	s.extraBytes += d.bytes.distanceChange(bytes)
+	if m.needsCopy(p, d) {
+		s.copies += int(sign)
+		s.price += bytes + sign*copyOverhead
+	}
+}
+
+// effectOf returns how one or two steps would change the score, or false if they are not allowed.
+func (m *model) effectOf(steps ...step) (score, bool) {
+	first := steps[0]
+	if !m.isAllowed(first) {
+		return score{}, false
+	}
+	change := m.effect(first)
+	from := m.diskOf(first.replica)
+	if len(steps) == 1 {
+		return change, from.broker == first.to.broker || !m.wouldOverfill(first.to.broker)
+	}
+	second := steps[1]
+	secondFrom := m.diskOf(second.replica)
+	if m.replicas[first.replica].partition == m.replicas[second.replica].partition {
+		return score{}, false
+	}
+	if m.wouldOverfill(first.to.broker) && first.to.broker != secondFrom.broker && first.to.broker != from.broker {
+		return score{}, false
+	}
+	m.shift(first.replica, first.to)
+	allowed := m.isAllowed(second) && (secondFrom.broker == second.to.broker || !m.wouldOverfill(second.to.broker))
+	if allowed {
+		more := m.effect(second)
+		change.add(&more)
+	}
+	m.shift(first.replica, from)
+	return change, allowed
+}
+
+// wouldOverfill reports whether one more replica is more than Fill asks for. Without this limit a broker that is filled would take
+// the surplus of all others, since it is the only one that may.
+func (m *model) wouldOverfill(b *broker) bool {
+	return b.fill && !m.goal.Even && b.count.outside(1) > 0
+}
+
+// takeIfBetter takes one or two steps if they are allowed and bring the model nearer to the rules.
+func (m *model) takeIfBetter(steps ...step) bool {
+	change, allowed := m.effectOf(steps...)
+	if !allowed || !change.isGain() {
+		return false
+	}
+	m.take(steps...)
+	return true
+}
+
+// take changes the model. A step to no disk drops its replica.
+func (m *model) take(steps ...step) {
+	for _, s := range steps {
+		m.unlist(s.replica)
+		m.shift(s.replica, s.to)
+		m.list(s.replica)
+	}
+}
+
+// shift moves a replica in all sums, but not in the lists of the disks. It is for trying a step out, and must be undone.
+func (m *model) shift(r int32, to *disk) {
+	replica := &m.replicas[r]
+	if replica.disk != none {
+		m.account(replica.partition, m.disks[replica.disk], -1)
+	}
+	replica.disk = none
+	replica.broker = none
+	if to != nil {
+		replica.disk = to.index
+		replica.broker = to.broker.index
+		m.account(replica.partition, to, +1)
+	}
+}
+
+func (m *model) account(p int32, d *disk, sign float64) {
+	bytes := sign * m.partitions[p].bytes
+	d.count.value += sign
+	d.bytes.value += bytes
+	d.broker.count.value += sign
+	d.broker.bytes.value += bytes
+	d.fileSystem.used += bytes
+	if m.needsCopy(p, d) {
+		d.fileSystem.incoming += bytes
+	}
+	counts := m.topics[m.partitions[p].topic].counts
+	if counts != nil {
+		counts[d.broker.index] += int32(sign)
+	}
+}
