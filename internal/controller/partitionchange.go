@@ -162,13 +162,20 @@ func (c *partitionChange) forgetLostDir(leader int32) {
 	}
 }
 
-// completeReassignment ends a reassignment when all remaining replicas are in the ISR.
+// completeReassignment ends a reassignment when its new replicas are in the ISR. A replica that stays may be out of sync: each one
+// that leaves has a successor, so the ISR does not become smaller than it was without them. That does not hold if the partition
+// gets fewer replicas. Then all that remain must be in the ISR.
 func (c *partitionChange) completeReassignment() {
 	if len(c.adding)+len(c.removing) == 0 {
 		return
 	}
-	isr, replicas := difference(c.isr, c.removing), difference(c.replicas, c.removing)
-	if len(isr) == 0 || len(replicas) == 0 || !containsAll(isr, replicas) {
+	isr := difference(c.isr, c.removing)
+	replicas := difference(c.replicas, c.removing)
+	needed := difference(c.adding, c.removing)
+	if len(c.adding) < len(c.removing) {
+		needed = replicas
+	}
+	if len(isr) == 0 || len(replicas) == 0 || !containsAll(isr, needed) {
 		return
 	}
 	c.isr, c.replicas, c.adding, c.removing = isr, replicas, nil, nil

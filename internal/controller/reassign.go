@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A reassignment (KIP-455) first gives a partition the old and the new replicas. When all remaining ones are in the
+// A reassignment (KIP-455) first gives a partition the old and the new replicas. When the new ones are in the
 // ISR, partitionChange removes the others. Usually an AlterPartition of the leader triggers that. The list of
 // replicas has the wanted ones in their order, followed by those to remove.
 
