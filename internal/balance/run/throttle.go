@@ -100,15 +100,21 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 }
 
 // sharedEntries returns, for each list, the entries that somebody else needs who has replaced one of our moves with a throttled
-// reassignment. An entry for a new replica that is not ours shows that it is throttled. That person's tool removes them.
+// reassignment. It is throttled if its new replicas have entries, and those of the partition are not just ours. That person's tool
+// removes them.
 func sharedEntries(ended []*move, topic string, lists settings, reassignments map[partition]reassignment) map[string][]string {
 	var theirs []*move
-	foreign := withoutEntries(splitList(lists[followerList]), entriesOf(ended, topic, followerList))
+	present := splitList(lists[followerList])
 	for _, m := range ended {
 		r, reassigning := reassignments[m.partition]
+		if !reassigning || sameBrokers(r.to, m.to) {
+			continue
+		}
 		adding := without(r.to, r.from)
-		throttled := slices.ContainsFunc(adding, func(broker int32) bool { return slices.Contains(foreign, entry(m.number, broker)) })
-		if reassigning && throttled && !sameBrokers(r.to, m.to) {
+		listed := slices.DeleteFunc(slices.Concat(adding, without(m.followerEntries, adding)), func(broker int32) bool {
+			return !slices.Contains(present, entry(m.number, broker))
+		})
+		if overlap(listed, adding) && !sameBrokers(listed, m.followerEntries) {
 			theirs = append(theirs, &move{partition: m.partition, leaderEntries: r.from, followerEntries: adding})
 		}
 	}
