@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -196,4 +197,27 @@ func (p prometheus) fills(path string, wanted chosen) int {
 		}
 	}
 	return len(panels)
+}
+
+// The series of an error begins with its first burst, so it has no rate yet. A node that Prometheus scrapes for the first time has
+// old errors, which are no burst.
+func TestPrometheusShowsTheFirstErrorsOfAKind(t *testing.T) {
+	needPrometheus(t)
+	t.Parallel()
+	panels := readDashboard(t, shippedDashboards[0]).Panels
+	errors := panels[slices.IndexFunc(panels, func(p panel) bool { return p.Title == "Errors" })]
+	query := chosen{"job": "j", "node": ".*", "__rate_interval": "1m"}.expand(errors.Targets[0].Expr)
+	file := filepath.Join(t.TempDir(), "cases.yml")
+	writeFile(t, file, fmt.Sprintf(`tests:
+  - interval: 15s
+    input_series:
+      - {series: 'up{job="j", instance="old"}', values: "1x40"}
+      - {series: 'up{job="j", instance="new"}', values: "_x20 1x20"}
+      - {series: 'kafka_network_requestmetrics_errors_total{job="j", instance="old", request="R", error="E"}', values: "_x20 240x20"}
+      - {series: 'kafka_network_requestmetrics_errors_total{job="j", instance="new", request="R", error="F"}', values: "_x20 999x20"}
+    promql_expr_test:
+      - {expr: &errors %q, eval_time: 6m, exp_samples: [{labels: '{request="R", error="E"}', value: 2}]}
+      - {expr: *errors, eval_time: 9m, exp_samples: [{labels: '{error="none"}', value: 0}]}
+`, query))
+	promtool(t, "test", "rules", file)
 }
