@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/logging"
 )
 
@@ -18,6 +19,7 @@ import (
 type file struct {
 	settings Settings
 	log      *slog.Logger
+	faults   *health.Board
 	// handle is nil after a failed attempt to open the file again. It is atomic because Close may interrupt a Write to a pipe.
 	handle   atomic.Pointer[os.File]
 	stream   bool      // the standard output or error, which is neither opened nor closed
@@ -158,7 +160,9 @@ func (f *file) rotate() {
 		_ = handle.Sync() // as far as the disk allows; the rotation must go on
 	}
 	_ = f.Close() // Windows cannot rename an open file
-	if err := logging.Rotate(f.settings.File, f.settings.OldFiles); err != nil {
+	err := logging.Rotate(f.settings.File, f.settings.OldFiles)
+	f.faults.Track(health.AuditLogFailing, "rotation", err)
+	if err != nil {
 		f.log.Warn("cannot rotate the audit log, so its file grows beyond audit.log.file.max.bytes", "error", err.Error())
 		f.rotateAt = time.Now().Add(warnEvery)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/logging"
 )
 
@@ -61,6 +62,16 @@ func (l *Log) Topic() string {
 	return l.settings.Topic
 }
 
+// Problems reports the destinations that fail. It is for [health.Board.Watch], and does nothing for nil.
+func (l *Log) Problems(report health.Report) {
+	if l == nil {
+		return
+	}
+	for _, o := range l.outputs {
+		o.faults.ReportTo(report)
+	}
+}
+
 // Open opens the file and records the start of a node. Events for the topic wait until OpenTopic. A second call does nothing.
 func (l *Log) Open(node int32) error {
 	if l == nil || l.opened {
@@ -71,6 +82,7 @@ func (l *Log) Open(node int32) error {
 		if err != nil {
 			return fmt.Errorf("audit.log.file cannot be written: %w", err)
 		}
+		f.faults = &l.file.faults
 		l.file.start(node, f)
 	}
 	l.mu.Lock()

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/health"
 )
 
 // Destination stores lines. One goroutine calls Write.
@@ -41,6 +43,7 @@ type output struct {
 	queue   *queue
 	log     *slog.Logger
 	written atomic.Int64
+	faults  health.Board
 
 	// Set by start.
 	node        int32
@@ -78,7 +81,11 @@ func (o *output) drain(ctx context.Context) {
 		if len(batch) == 0 {
 			return
 		}
+		if pause == firstPause { // a write that never returns is a problem too
+			o.faults.Set(health.AuditLogFailing, o.name, "the destination does not answer")
+		}
 		err := o.write(ctx, batch)
+		o.faults.Track(health.AuditLogFailing, o.name, err)
 		if err == nil {
 			if warned {
 				o.log.Info("the audit log is written again", "destination", o.name)

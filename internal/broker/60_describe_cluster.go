@@ -14,6 +14,9 @@ import (
 // DescribeCluster: versions 0-2 (KIP-700, KIP-919 endpoint type, KIP-1073 fenced brokers).
 func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeClusterRequest)
+	if b.describeNodes(r) {
+		return
+	}
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	if req.EndpointType != 1 {
 		resp.ErrorCode = kerr.UnsupportedEndpointType.Code
@@ -56,4 +59,31 @@ func (b *Broker) describeProblems(r *server.Request) health.Answer {
 		return health.Answer{Denied: true}
 	}
 	return health.Answer{Problems: b.problems.Found()}
+}
+
+// AskNodes calls done with the problems of this node, and of those that clients cannot ask themselves. It does not block. With nil the
+// server ignores the question.
+type AskNodes func(done func([]health.Node))
+
+func asksForNodes(req kmsg.Request) bool {
+	return health.IsAskedForNodes(&req.(*kmsg.DescribeClusterRequest).UnknownTags)
+}
+
+// describeNodes answers a request that asks for the problems of other nodes, and reports whether it is one. Such a request also comes to
+// controllers, and to brokers that are not ready.
+func (n *node) describeNodes(r *server.Request) bool {
+	if n.askNodes == nil || !asksForNodes(r.Body) {
+		return false
+	}
+	resp := kmsg.NewPtrDescribeClusterResponse()
+	if !n.caller(r).MayCluster(kmsg.ACLOperationDescribeConfigs) {
+		health.Answer{Denied: true}.Put(&resp.UnknownTags)
+		r.Reply(resp)
+		return true
+	}
+	n.askNodes(func(nodes []health.Node) {
+		health.Answer{Nodes: nodes}.Put(&resp.UnknownTags)
+		r.Reply(resp)
+	})
+	return true
 }

@@ -19,6 +19,9 @@ const (
 // bootstrap.controllers.
 func (l *ControllerListener) describeControllers(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeClusterRequest)
+	if l.describeNodes(r) {
+		return
+	}
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.EndpointType = endpointController
 	if req.EndpointType != endpointController {

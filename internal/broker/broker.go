@@ -56,6 +56,7 @@ type Options struct {
 	Denials    *slog.Logger
 	Audit      *audit.Log // nil: off
 	Problems   *health.Board
+	AskNodes   AskNodes
 	Logger     *slog.Logger
 	Now        func() time.Time
 }
@@ -92,6 +93,7 @@ func New(o Options) *Broker {
 		},
 		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares, problems: o.Problems,
 	}
+	b.askNodes = o.AskNodes
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)

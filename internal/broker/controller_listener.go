@@ -28,10 +28,11 @@ type ControllerOptions struct {
 		LocalController
 		KRaftVersion() int16
 	}
-	Quorum  Quorum
-	Private []PrivateAPI
-	Loggers Loggers
-	Dial    peer.Dialer // connects to brokers to check whether they are alive; nil: TCP
+	Quorum   Quorum
+	Private  []PrivateAPI
+	AskNodes AskNodes
+	Loggers  Loggers
+	Dial     peer.Dialer // connects to brokers to check whether they are alive; nil: TCP
 	// Logins is shared with the other servers of the node; nil: each listener reads its keys when a login needs them.
 	Logins *login.Shared
 	// Authorizer decides what clients may do; nil: everything. Denials logs what it denies; nil: Logger.
@@ -61,6 +62,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 		nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, loggers: o.Loggers,
 		kraftVersion: o.Controller.KRaftVersion, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 	}
+	n.askNodes = o.AskNodes
 	n.fillIn()
 	n.quotas = newQuotas(o.Config.Load())
 	l := &ControllerListener{controlPlane: newControlPlane(n, o.Controller, o.Dial), quorum: o.Quorum}

@@ -47,7 +47,7 @@ func (b *Broker) apis() []api {
 		{server.API{Key: kmsg.DescribeLogDirs, Min: 1, Max: 5, Serve: b.describeLogDirs}, authorize.OnCluster(toDescribe), change.None},
 		{server.API{Key: kmsg.DeleteGroups, Min: 0, Max: 3, Serve: b.deleteGroups}, authorize.OnGroups(toDelete), change.DeletedGroups},
 		{server.API{Key: kmsg.OffsetDelete, Min: 0, Max: 0, Serve: b.offsetDelete}, authorize.Both(authorize.OnGroup(toDelete), authorize.OnTopics(toRead)), change.DeletedOffsets},
-		{server.API{Key: kmsg.DescribeCluster, Min: 0, Max: 2, Serve: b.describeCluster}, authorize.Everybody, change.None},
+		{server.API{Key: kmsg.DescribeCluster, Min: 0, Max: 2, Serve: b.describeCluster, BeforeReady: asksForNodes}, authorize.Everybody, change.None},
 		{server.API{Key: kmsg.DescribeProducers, Min: 0, Max: 0, Serve: b.describeProducers}, authorize.OnTopics(toRead), change.None},
 		{server.API{Key: kmsg.DescribeTransactions, Min: 0, Max: 0, Serve: b.describeTransactions}, authorize.OnTransactions, change.None},
 		{server.API{Key: kmsg.ListTransactions, Min: 0, Max: 2, Serve: b.listTransactions}, authorize.OnListedTransactions, change.None},

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"sync"
@@ -38,6 +39,7 @@ func (l *logins) read(v *config.Values) {
 		l.n.log.Warn("the settings of the listeners are wrong, and those before stay in force", "error", err.Error())
 		return
 	}
+	var wrong error
 	next := map[string]server.Login{}
 	maps.Copy(next, l.byListener) // a listener that is being closed asks for a login until its end
 	for _, listener := range append(ls.Broker, ls.Controller...) {
@@ -55,8 +57,10 @@ func (l *logins) read(v *config.Values) {
 			next[listener.Name] = old
 		}
 		if err != nil {
+			wrong = fmt.Errorf("those before stay in force: %w", err)
 			l.n.log.Warn("the SASL settings of a listener are wrong, and those before stay in force", "listener", listener.Name, "error", err.Error())
 		}
 	}
 	l.byListener = next
+	l.shared.NoteSettings(wrong)
 }

@@ -43,6 +43,8 @@ type node struct {
 
 	table  *server.Table
 	server *server.Server
+
+	askNodes AskNodes
 }
 
 // Caller is the client on whose behalf a request goes to the controller.

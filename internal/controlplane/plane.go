@@ -11,6 +11,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/forward"
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/listeners"
 	"gregor/internal/log"
@@ -82,6 +83,7 @@ type Options struct {
 	Fail      func(error)      // called if the controller cannot continue
 	Logs      *logging.Logs
 	Audit     *audit.Log // nil: off
+	Problems  *health.Board
 	// Publishers get each image before all publishers that are added after Open.
 	Publishers func() []metadata.Publisher
 }
@@ -180,10 +182,13 @@ func (p *parts) helloAPI() broker.PrivateAPI {
 	return broker.PrivateAPI{
 		New: func() kmsg.Request { return &peer.HelloRequest{} },
 		Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {
-			reply(&peer.HelloResponse{Version: req.GetVersion(), Identity: p.o.Member.Hello()})
+			reply(&peer.HelloResponse{Version: req.GetVersion(), Identity: p.o.Member.Answer(req.(*peer.HelloRequest).From)})
 		},
 	}
 }
+
+// askNodes collects the problems of this node and of others, for gregor doctor.
+func (p *parts) askNodes(done func([]health.Node)) { p.o.Member.AskNodes(p.controller.Image(), done) }
 
 // resign hands the leadership of the metadata log to another node, so that the cluster need not wait for an election.
 func (p *parts) resign(ctx context.Context) {

@@ -94,6 +94,7 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 			RetentionBytes:  v.Int64("metadata.max.retention.bytes"),
 			RetentionMs:     v.Int64("metadata.max.retention.ms"),
 			Logger:          q.o.Logs.Part("journal"),
+			Problems:        q.o.Problems,
 			ClusterID:       q.o.Member.ID().ClusterID,
 			DirectoryID:     q.o.Member.DirectoryID(),
 			Dial:            q.o.Listeners.DialControllers,
@@ -161,6 +162,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 				reply(member.Handle(req.(*raft.MessageRequest)))
 			},
 		}},
+		AskNodes:   q.askNodes,
 		Loggers:    q.o.Logs,
 		Dial:       q.o.Dial,
 		Authorizer: q.authorizer,
@@ -168,6 +170,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Audit:      q.o.Audit,
 		Logger:     q.o.Logs.Part("broker"),
 	})
+	q.o.Problems.Watch(q.server.Server().Problems)
 	q.probeBrokersWith(q.server)
 	q.o.Member.StopGreeting()
 	q.o.Listeners.ServeController(q.server)
@@ -175,6 +178,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 
 func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
 	o.Private = append(o.Private, q.helloAPI())
+	o.AskNodes = q.askNodes
 	q.broker = broker.New(o)
 	return q.broker
 }
@@ -182,7 +186,10 @@ func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
 // AdmitBroker has nothing to do: the registration itself finds another process with the same id.
 func (q *quorum) AdmitBroker(context.Context) error { return nil }
 
-func (q *quorum) BrokerReady(context.Context) { q.o.Listeners.ServeBroker(q.broker) }
+func (q *quorum) BrokerReady(context.Context) {
+	q.o.Member.LeaveBrokerListeners()
+	q.o.Listeners.ServeBroker(q.broker)
+}
 
 // BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may need it until it has stopped.
 func (q *quorum) BrokerStopping(context.Context) {}

@@ -3,10 +3,12 @@ package controlplane
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"gregor/internal/broker"
 	"gregor/internal/controller"
 	"gregor/internal/forward"
+	"gregor/internal/health"
 	"gregor/internal/journal/zk"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -27,11 +29,17 @@ type zooKeeper struct {
 
 // Join starts the session. It waits for ZooKeeper, which may be started after the brokers.
 func (z *zooKeeper) Join(ctx context.Context) error {
-	o, err := zooKeeperOptions(z.o.Live.Load(), z.o.Dial, z.o.Logs.Part("zookeeper"))
+	o, dialer, err := zooKeeperOptions(z.o.Live.Load(), z.o.Dial, z.o.Logs.Part("zookeeper"))
 	if err != nil {
 		return err
 	}
 	o.Now = z.o.Now
+	o.Problems = z.o.Problems
+	if dialer.TLS != nil {
+		z.o.Listeners.Security.Certificates.Add("connections to ZooKeeper", dialer.TLS)
+	} else if len(dialer.Warnings) > 0 {
+		z.o.Problems.Set(health.DoubtfulSetting, "connections to ZooKeeper", strings.Join(dialer.Warnings, "; "))
+	}
 	if z.client, err = z.o.Member.JoinZooKeeper(ctx, o); err != nil {
 		return err
 	}
@@ -50,9 +58,11 @@ func (z *zooKeeper) warnAboutACLs(ctx context.Context, o zk.Options) error {
 	case err != nil:
 		return fmt.Errorf("cannot read the ACLs in ZooKeeper: %w", err)
 	case protected && o.Identified:
+		o.Problems.Set(health.DoubtfulSetting, "zookeeper.set.acl", "it is false, but the znodes are protected by ACLs and stay so")
 		o.Logger.Warn("the znodes are protected by ACLs and stay so, although this broker has zookeeper.set.acl=false; " +
 			"set it to true, or open them with zookeeper-security-migration --zookeeper.acl unsecure")
 	case !protected && hasAuthorizer:
+		o.Problems.Set(health.ZooKeeperUnprotected, "zookeeper.set.acl", "it is false, and the znodes were open when this broker with an authorizer started")
 		o.Logger.Warn("this broker has an authorizer, but the znodes are open: every client of ZooKeeper can read the users' SCRAM keys and tokens, " +
 			"add users, change ACLs and delete topics; give all brokers the same login or certificate name for ZooKeeper, and set zookeeper.set.acl=true")
 	}
@@ -124,6 +134,7 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 	o.ControlPlane = &broker.ControlPlane{
 		Listener: z.o.Listeners.Configured.ControlPlane, Controller: z.zkController(), Leader: z.controller.Leader, Dial: z.o.Dial,
 	}
+	o.AskNodes = z.askNodes
 	z.broker = broker.New(o)
 	z.probeBrokersWith(z.broker)
 	return z.broker
@@ -131,6 +142,7 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 
 // AdmitBroker serves the listeners early: the other brokers may need this one as the active controller before it can serve clients.
 func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
+	z.o.Member.LeaveBrokerListeners()
 	z.o.Listeners.ServeBroker(z.broker)
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }

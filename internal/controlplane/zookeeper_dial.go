@@ -12,18 +12,21 @@ import (
 
 // ZooKeeperOptions returns how a broker with these settings connects to ZooKeeper. dial is nil for TCP.
 func ZooKeeperOptions(v *config.Values, dial peer.Dialer) (zk.Options, error) {
-	return zooKeeperOptions(v, dial, slog.New(slog.DiscardHandler))
+	o, _, err := zooKeeperOptions(v, dial, slog.New(slog.DiscardHandler))
+	return o, err
 }
 
-func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.Options, error) {
+func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.Options, *zksecure.Dialer, error) {
 	dialer, err := zooKeeperDialer(v, log)
 	if err != nil {
-		return zk.Options{}, err
+		return zk.Options{}, nil, err
 	}
 	dialer.TCP = dial
 	if dial == nil {
 		dialer.TCP = peer.DialTCP
 	}
+	anonymous := *dialer
+	anonymous.Login = nil
 	z := v.ZooKeeper()
 	return zk.Options{
 		Connect:           z.Connect,
@@ -34,7 +37,8 @@ func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.
 		Logger:            log,
 		Identified:        dialer.Authenticates(),
 		Dial:              dialer.Dial,
-	}, nil
+		DialWithoutLogin:  anonymous.Dial,
+	}, dialer, nil
 }
 
 // zooKeeperDialer reads how this node connects to ZooKeeper: TLS and a login.

@@ -260,3 +260,16 @@ func (f *Forwarder) leaderIsElsewhere(conn *peer.Conn) bool {
 	addr, ok := f.o.Endpoint(leader)
 	return ok && addr != conn.Addr()
 }
+
+// Obstacle says why there is no connection to the active controller. It returns "" if there is one, or if the cause is not known.
+func (f *Forwarder) Obstacle() string {
+	if f.o.Leader() < 0 {
+		return "no active controller is known"
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.link != nil {
+		return ""
+	}
+	return f.logged
+}

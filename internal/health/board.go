@@ -114,3 +114,11 @@ func (b *Board) Problems() []Problem {
 	})
 	return slices.CompactFunc(all, func(p, q Problem) bool { return p.Kind == q.Kind && p.Subject == q.Subject })
 }
+
+// ReportTo passes on all problems. With it a part can keep a Board of its own, whose problems end together when the Board of the node
+// stops watching it.
+func (b *Board) ReportTo(report Report) {
+	for _, p := range b.Problems() {
+		report(p)
+	}
+}

@@ -8,6 +8,7 @@
 //
 //	board.go    the problems of one node
 //	summary.go  what others see of them; message.go: how gregor doctor asks for it
+//	nodes.go    the problems of nodes that the doctor cannot ask itself
 //	recent.go   failures that count for as long as they recur
 //	kind.go     what is said about a kind of problem; kinds_*.go: the kinds
 package health

@@ -8,7 +8,6 @@ import (
 // The problems of a node's place in its cluster.
 const (
 	NodeWaiting           Kind = "node_waiting"
-	StandingBy            Kind = "standing_by"
 	BrokerFenced          Kind = "broker_fenced"
 	ControllerUnreachable Kind = "controller_unreachable"
 	NoMetadataLeader      Kind = "no_metadata_leader"
@@ -59,10 +58,6 @@ func membershipKinds() []Description {
 		Kind: NodeWaiting, Severity: Error, Patience: 5 * time.Second,
 		Summary: "A node waits for other nodes, and serves no clients until then.",
 		Advice:  "Start a majority of the controllers, or ZooKeeper. If they run, check the addresses, certificates and logins with which this node connects to them.",
-	}, {
-		Kind: StandingBy, Severity: Note,
-		Summary: "A broker waits to take over from Apache Kafka, and serves no clients until then.",
-		Advice:  "Finish the migration with gregor migrate zookeeper, or roll it back.",
 	}, {
 		Kind: BrokerFenced, Severity: Error, Patience: electionPatience,
 		Summary: "A broker runs, but the controller has fenced it, so it leads no partitions.",
@@ -138,8 +133,8 @@ func securityKinds() []Description {
 		Advice:  "Replace the list, or repair the way to the server that has the lists or answers OCSP.",
 	}, {
 		Kind: LoginKeysStale, Severity: Warning, Patience: 30 * time.Second,
-		Summary: "The keys that check logins cannot be read again, or not all can be used. Logins with new keys are refused.",
-		Advice:  "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url, or the keytab.",
+		Summary: "The keys of an identity provider cannot be read again. Logins with new keys are refused.",
+		Advice:  "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url.",
 	}, {
 		Kind: LoginUnavailable, Severity: Error, Patience: 5 * time.Second,
 		Summary: "A listener has no keys to check logins with, so it refuses all logins of a mechanism.",

@@ -15,6 +15,7 @@ const problemsTag = 26492
 type Answer struct {
 	Denied   bool    `json:"denied,omitempty"` // the client lacks DescribeConfigs on the cluster
 	Problems []Tally `json:"problems"`
+	Nodes    []Node  `json:"nodes,omitempty"` // in place of Problems after AskForNodes; the first is the one that answers
 }
 
 // Ask makes a request ask for the problems.
@@ -26,6 +27,20 @@ func Ask(request *kmsg.Tags) {
 func IsAsked(request *kmsg.Tags) bool {
 	_, asked := tagOf(request)
 	return asked
+}
+
+// AskForNodes makes a request ask for the problems of all nodes that the one which answers can tell of.
+func AskForNodes(request *kmsg.Tags) {
+	request.Set(problemsTag, []byte{forNodes})
+}
+
+// forNodes is the value of the tag after AskForNodes.
+const forNodes = 1
+
+// IsAskedForNodes reports whether a request was made by AskForNodes.
+func IsAskedForNodes(request *kmsg.Tags) bool {
+	value, _ := tagOf(request)
+	return len(value) > 0 && value[0] == forNodes
 }
 
 // Put adds the answer to a response.

@@ -9,4 +9,5 @@
 //	security.go  TLS of the listeners, and of connections to other nodes
 //	nodes.go     TLS of the listeners at which nodes connect to each other
 //	login.go     how clients log in here, and how this node logs in at others
+//	problems.go  what is wrong with all that
 package listeners

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 )
 
 // Listeners can be opened and closed while the broker runs. listeners and listener.security.protocol.map are changed
@@ -62,6 +63,7 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 	want, err := values.Listeners()
 	if err != nil {
 		s.o.Logger.Error("listeners not changed: the new configuration is invalid", "error", err.Error())
+		s.lastChange.Store(&[]health.Problem{{Kind: health.SettingNotApplied, Subject: "listeners", Detail: err.Error()}})
 		return
 	}
 	open := s.Broker()
@@ -76,11 +78,13 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 			continue
 		}
 		closed = append(closed, b.String())
+		s.Security.Certificates.Remove(subjectOf(b.Name))
 		closing, cancel := context.WithTimeout(ctx, listenerDrain)
 		broker.StopListener(closing, b.Name)
 		cancel()
 	}
 	var opened []string
+	var undone []health.Problem
 	for _, l := range want.Broker {
 		if slices.ContainsFunc(open, func(b *Bound) bool { return b.Name == l.Name }) {
 			continue
@@ -88,11 +92,14 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		more, err := s.listen(ctx, []config.Listener{l})
 		if err != nil {
 			s.o.Logger.Error("cannot open a listener; correct the cause and set listeners again", "listener", l.String(), "error", err.Error())
+			s.Security.Certificates.Remove(subjectOf(l.Name))
+			undone = append(undone, health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(l.Name), Detail: err.Error() + "; correct that, and set listeners again"})
 			continue
 		}
 		stay = append(stay, more...)
 		opened = append(opened, l.String())
 	}
+	s.lastChange.Store(&undone)
 	if len(closed)+len(opened) == 0 {
 		return
 	}
@@ -108,6 +115,9 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		}
 	}
 	s.o.Logger.Info("listeners changed", "opened", fmt.Sprint(opened), "closed", fmt.Sprint(closed), "advertised", fmt.Sprint(s.Advertised()))
+	unreported := health.Problem{Kind: health.ListenerUnavailable, Subject: "changed listeners", Detail: "the controller does not know them yet", Since: time.Now()}
+	s.lastChange.Store(new(append(slices.Clone(undone), unreported)))
+	defer s.lastChange.Store(&undone)
 	for ctx.Err() == nil {
 		err := report(ctx)
 		if err == nil {

@@ -45,6 +45,7 @@ func (s *Security) nodeServer(l config.Listener) *tls.Server {
 // watch follows the stores of the listeners between nodes until stopWatching. Other listeners look at theirs when a client connects.
 // But connections between nodes last long, and each change is checked against the one before, so no step may be missed.
 func (s *Security) watch() {
+	s.Certificates.Start()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.endWatch != nil || len(s.betweenNodes) == 0 {
@@ -73,6 +74,7 @@ func (s *Security) watch() {
 }
 
 func (s *Security) stopWatching() {
+	s.Certificates.Stop()
 	s.mu.Lock()
 	cancel := s.endWatch
 	s.mu.Unlock()

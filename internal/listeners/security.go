@@ -16,6 +16,8 @@ import (
 
 // Security has the TLS settings of this node's listeners, and of its connections to other nodes.
 type Security struct {
+	Certificates *tls.Monitor // has all listeners; other clients of the node add themselves
+
 	live func() *config.Values
 	log  *slog.Logger
 
@@ -48,6 +50,7 @@ func UsesTLS(l config.Listener) bool { return l.Protocol == "SSL" || l.Protocol 
 
 func newSecurity(live *config.Live, log *slog.Logger) *Security {
 	s := &Security{live: live.Load, log: log, servers: map[string]*tls.Server{}, betweenNodes: map[string]bool{}, others: map[string]config.Listener{}}
+	s.Certificates = tls.NewMonitor(log)
 	live.Subscribe(func(_, _ *config.Values) { s.reload() })
 	return s
 }
@@ -78,6 +81,7 @@ func (s *Security) Prepare(l config.Listener) error {
 // add notes the server of a listener. The caller holds mu.
 func (s *Security) add(l config.Listener, server *tls.Server) {
 	s.servers[l.Name] = server
+	s.Certificates.Add(subjectOf(l.Name), server)
 	ls, err := s.live().Listeners()
 	if err == nil && !slices.ContainsFunc(ls.Broker, func(b config.Listener) bool { return b.Name == l.Name }) {
 		s.others[l.Name] = l
@@ -156,7 +160,11 @@ func (s *Security) client(l config.Listener) (*tls.Client, error) {
 	if s.Server(l) != nil { // it has logged the warnings of these settings
 		return tls.NewClient(TLSSettings(s.live, l))
 	}
-	return tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+	client, err := tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+	if err == nil {
+		s.Certificates.Add("connections to "+subjectOf(l.Name), client)
+	}
+	return client, err
 }
 
 // Dialer makes connections to a listener of other nodes, which has the same name and settings as the one here.

@@ -8,9 +8,11 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"gregor/internal/auth/login"
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
@@ -48,6 +50,7 @@ type Set struct {
 	serving         sync.WaitGroup
 	following       sync.WaitGroup
 	stopFollowing   context.CancelFunc
+	lastChange      atomic.Pointer[[]health.Problem] // what the last change of the listeners has left undone
 
 	mu          sync.Mutex        // guards the fields below, which change with the setting listeners
 	broker      []*Bound          // for clients and other brokers

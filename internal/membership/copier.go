@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal/raft"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -84,6 +85,7 @@ func (c *copier) write() {
 	c.failing = false
 	for _, d := range c.k.onlineLogDirs() {
 		err := c.writeIn(d.Path, image)
+		o.Problems.Track(health.NodeStateNotStored, filepath.Join(d.Path, MetadataCopyFile), err)
 		if err != nil && !warned {
 			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it", "dir", d.Path, "error", err.Error())
 		}

@@ -22,6 +22,7 @@
 //	hello.go, peers.go               what other nodes answer
 //	greeter.go, unauthenticated.go   answers to other nodes until the controller's server runs
 //	greeter_logins.go                the logins of that time, in the log and the audit log
+//	greeter_doctor.go                what the greeter tells gregor doctor
 //	history.go                       whether the metadata log has the batch that the directories have seen
 //
 // What a node stores for its next start:
@@ -36,4 +37,6 @@
 //	selfcheck.go            does the advertised address lead to this broker?
 //	register.go             what a broker and a controller register
 //	registration.go         registration and heartbeats of the broker
+//	problems.go             what the node waits for, and how its heartbeats go
+//	problems_relay.go       the problems of other nodes, for gregor doctor
 package membership

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal/raft"
 	"gregor/internal/listeners"
 	"gregor/internal/peer"
@@ -27,12 +28,14 @@ const (
 )
 
 // greeter answers Hello on the controller listeners while the node does not know its cluster yet. It closes the
-// connection at any other request. The client reconnects, and finds the controller's own server later.
+// connection at any other request. The client reconnects, and finds the controller's own server later. It also tells gregor
+// doctor what the node waits for.
 type greeter struct {
-	who    func() peer.Identity
-	called func(Caller) // gets what each request shows about its sender
-	shapes func() *wire.Shapes
-	logins *greeterLogins
+	who       func() peer.Identity
+	called    func(Caller) // gets what each request shows about its sender
+	shapes    func() *wire.Shapes
+	logins    *greeterLogins
+	diagnosis diagnosis
 
 	accepting sync.WaitGroup
 	talking   sync.WaitGroup
@@ -43,8 +46,8 @@ type greeter struct {
 	closed bool
 }
 
-func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller), logins *greeterLogins) *greeter {
-	g := &greeter{who: who, called: called, logins: logins, shapes: sync.OnceValue(wire.NewShapes)}
+func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller), logins *greeterLogins, d diagnosis) *greeter {
+	g := &greeter{who: who, called: called, logins: logins, diagnosis: d, shapes: sync.OnceValue(wire.NewShapes)}
 	for _, b := range ports {
 		g.listeners = append(g.listeners, b.Socket)
 		g.accepting.Go(func() { g.accept(b) })
@@ -116,8 +119,7 @@ func (g *greeter) talk(c net.Conn, b *listeners.Bound) {
 		g.mu.Unlock()
 		_ = c.Close()
 	}()
-	g.logins.handshake(c, b.Name)
-	from := &unauthenticatedConn{rules: b.Login}
+	from := &unauthenticatedConn{rules: b.Login, certified: g.logins.handshake(c, b.Name)}
 	from.report = func(mechanism, user string, err error) { g.logins.report(c, b.Name, mechanism, user, err) }
 	var pool wire.Pool
 	frames := wire.NewFrameReader(c, &pool, nil)
@@ -130,6 +132,9 @@ func (g *greeter) talk(c net.Conn, b *listeners.Bound) {
 		answer := g.answer(f.Bytes, from)
 		f.Release()
 		if answer == nil {
+			if g.diagnosis.onlyDoctor && !from.isDoctor {
+				keepWaiting(c)
+			}
 			return
 		}
 		if _, err := c.Write(answer); err != nil {
@@ -144,7 +149,20 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 	if err != nil {
 		return nil
 	}
-	defer g.noteCaller(h, body, from) // after a login that this request completes
+	software := ""
+	if h.Key == wire.ApiVersionsKey && h.Version >= 0 && h.Version <= greeterAPIVersion {
+		software = g.softwareOf(h.Version, body)
+		from.isDoctor = software == health.DoctorSoftware
+	}
+	if g.diagnosis.onlyDoctor {
+		// A client that is newer than the greeter tells its name only in its second ApiVersions.
+		asksAgain := h.Key == wire.ApiVersionsKey && h.Version > greeterAPIVersion
+		if !from.isDoctor && !asksAgain || h.Key == peer.HelloKey || isSCRAMHandshake(h, body) {
+			return nil
+		}
+	} else {
+		defer g.noteCaller(h, body, from) // after a login that this request completes
+	}
 	var resp kmsg.Response
 	switch {
 	case h.Key == peer.HelloKey && h.Version == 0 && from.mayAsk():
@@ -157,13 +175,21 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		} else {
 			g.called(Caller{NodeID: req.From.NodeID, New: true})
 		}
-		resp = &peer.HelloResponse{Identity: g.who()}
+		who := g.who()
+		if g.diagnosis.allows(from) {
+			who = g.diagnosis.answer(req.From)
+		}
+		resp = &peer.HelloResponse{Identity: who}
+	case h.Key == int16(kmsg.DescribeCluster) && h.Version == 0 && from.isDoctor && from.mayAsk():
+		if resp = g.describeProblems(body, from); resp == nil {
+			return nil
+		}
 	case h.Key == wire.ApiVersionsKey:
 		r := kmsg.NewPtrApiVersionsResponse()
 		if h.Version < 0 || h.Version > greeterAPIVersion {
 			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
 		} else {
-			if g.softwareOf(h.Version, body) == "apache-kafka-java" {
+			if software == "apache-kafka-java" {
 				return nil // Apache Kafka's nodes would conclude that this controller supports nothing
 			}
 			r.SetVersion(h.Version)
@@ -171,6 +197,9 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		key := kmsg.NewApiVersionsResponseApiKey()
 		key.ApiKey, key.MaxVersion = wire.ApiVersionsKey, greeterAPIVersion
 		r.ApiKeys = append(r.ApiKeys, key)
+		if from.isDoctor {
+			r.ApiKeys = append(r.ApiKeys, doctorAPIs()...)
+		}
 		resp = r
 	default:
 		if resp = from.logIn(h, body); resp == nil {

@@ -41,13 +41,13 @@ func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err
 }
 
 // handshake does the TLS handshake of a connection that has one, to report a certificate that was accepted or refused. After an error
-// the next read fails too.
-func (l *greeterLogins) handshake(c net.Conn, listener string) {
+// the next read fails too. It returns the principal of a certificate that was accepted, or "".
+func (l *greeterLogins) handshake(c net.Conn, listener string) (principal string) {
 	secured, ok := c.(interface {
 		Authenticate(context.Context) (principal string, err error)
 	})
 	if !ok {
-		return
+		return ""
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), greeterTimeout)
 	defer cancel()
@@ -56,7 +56,9 @@ func (l *greeterLogins) handshake(c net.Conn, listener string) {
 	switch {
 	case err == nil && principal != "":
 		l.report(c, listener, "SSL", principal, nil)
+		return principal
 	case errors.As(err, &refused) && refused.Subject() != "":
 		l.report(c, listener, "SSL", refused.Subject(), err)
 	}
+	return ""
 }

@@ -22,7 +22,7 @@ func greeted(t *testing.T, who func() peer.Identity) (*greeter, int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := greet([]*listeners.Bound{{Socket: l}}, who, func(Caller) {}, newGreeterLogins(nil, slog.New(slog.DiscardHandler)))
+	g := greet([]*listeners.Bound{{Socket: l}}, who, func(Caller) {}, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	t.Cleanup(func() { g.stop(); l.Close() })
 	return g, l.Addr().(*net.TCPAddr).Port
 }
@@ -34,7 +34,7 @@ func TestGreeterGivesTheListenerBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	g := greet([]*listeners.Bound{{Socket: l}}, func() peer.Identity { return peer.Identity{} }, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)))
+	g := greet([]*listeners.Bound{{Socket: l}}, func() peer.Identity { return peer.Identity{} }, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	idle, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestIdleConnectionsDoNotKeepNodesFromTheGreeter(t *testing.T) {
 }
 
 func TestGreeterDoesNotAnswerApacheNodes(t *testing.T) {
-	g := greet(nil, nil, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)))
+	g := greet(nil, nil, nil, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	for software, want := range map[string]bool{"apache-kafka-java": false, peer.SoftwareName: true} {
 		req := &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: software, ClientSoftwareVersion: "apache-kafka-java"}
 		frame := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)
@@ -114,7 +114,7 @@ func TestGreeterNotesCallers(t *testing.T) {
 		{"raft-client-3", &raft.MessageRequest{ClusterID: "c"}, Caller{NodeID: 3, ClusterID: "c", Voter: true}},
 	} {
 		var got Caller
-		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(c Caller) { got = c }, newGreeterLogins(nil, slog.New(slog.DiscardHandler)))
+		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(c Caller) { got = c }, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 		frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, c.req, 1)
 		g.answer(frame[4:], new(unauthenticatedConn))
 		if got != c.want {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
@@ -233,6 +234,7 @@ func (k *keeper) write() (failed []string) {
 
 // report warns of the first of a series of failed writes.
 func (k *keeper) report(dir string, err error) {
+	k.m.o.Problems.Track(health.NodeStateNotStored, filepath.Join(dir, MemoryFile), err)
 	if err == nil {
 		delete(k.failing, dir)
 		return

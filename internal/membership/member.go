@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/audit"
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/listeners"
 	"gregor/internal/log/vfs"
@@ -16,7 +17,7 @@ import (
 	"gregor/internal/peer"
 )
 
-// Options are the arguments of New. Only Dial may be nil.
+// Options are the arguments of New. Only Dial and Problems may be nil.
 type Options struct {
 	Live      *config.Live
 	Disk      vfs.FS
@@ -25,6 +26,7 @@ type Options struct {
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the node cannot stay in the cluster
 	Audit     *audit.Log       // gets the logins before the controller's server runs; nil: off
+	Problems  *health.Board
 	Logger    *slog.Logger
 	// NoOlderCluster says that no cluster has had this node's address before, so a first start need not listen for one.
 	NoOlderCluster bool
@@ -33,8 +35,9 @@ type Options struct {
 // Member is this process as a member of its cluster. A node calls Greet, then JoinQuorum or JoinZooKeeper, locks its directories, and
 // calls DirsLocked, Watch and AwaitMetadata. A broker then opens its logs, and calls LogsOpened. The caller must Close it.
 type Member struct {
-	o  Options
-	id Identity
+	o    Options
+	id   Identity
+	role string // see health.Node
 
 	// Only the goroutine of the start changes these.
 	facts  Facts
@@ -47,6 +50,8 @@ type Member struct {
 	peers   *peers
 	history *history
 	keeper  *keeper
+	waits   *waits
+	relay   relay
 
 	news          chan struct{} // another node has answered or called; has room for one signal
 	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
@@ -63,6 +68,11 @@ func New(id Identity, o Options) *Member {
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.facts.Process = metadata.NewUUID()
 	m.facts.Listened = o.NoOlderCluster
+	m.role = health.Controller
+	if m.facts.Settings.Roles.Broker {
+		m.role = health.Broker
+	}
+	m.waits = &waits{problems: o.Problems, greet: m.greetDoctor}
 	m.peers = newPeers(m)
 	m.history = newHistory()
 	m.who.Store(&peer.Identity{
@@ -131,7 +141,7 @@ func (m *Member) reportDisks() {
 // Greet answers Hello on the controller listeners until StopGreeting. The listeners must be open.
 func (m *Member) Greet() {
 	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
-	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.peers.called, newGreeterLogins(m.o.Audit, m.o.Logger))
+	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.peers.called, newGreeterLogins(m.o.Audit, m.o.Logger), m.diagnosis())
 }
 
 // StopGreeting leaves the controller listeners to the controller's own server.
@@ -160,12 +170,15 @@ func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
 	return m.history.watch(h, m.Seen())
 }
 
-// StopAsking ends the requests that this node sends in the background, except for heartbeats.
-func (m *Member) StopAsking() { m.cancel() }
+// StopAsking ends the requests that this node sends in the background, except for heartbeats. It leaves the broker's listeners.
+func (m *Member) StopAsking() {
+	m.cancel()
+	m.LeaveBrokerListeners()
+}
 
 // Close stops answering and asking other nodes.
 func (m *Member) Close() {
-	m.cancel()
+	m.StopAsking()
 	m.StopGreeting()
 	m.background.Wait()
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/peer"
 )
 
@@ -80,23 +81,34 @@ func (p *peers) keepOnly(controllers []Peer) {
 	p.started = true
 }
 
+func (p *peers) hasStarted() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.started
+}
+
 func (p *peers) keepAsking(ctx context.Context, other Peer) {
-	a := asker{dial: p.m.o.Listeners.DialControllers, self: p.m.Hello}
+	a := asker{dial: p.m.o.Listeners.DialControllers, self: p.m.helloWhileStarting}
 	if other.Broker {
 		a.dial = p.m.o.Listeners.DialBrokers
 	}
-	warnedOfClock := false
+	defer p.m.o.Problems.Clear(health.ClockSkew, other.String())
+	skewed := false
 	for wait := helloRetry; ; wait = min(2*wait, helloSlow) {
 		asked := p.m.o.Now()
 		who, err := a.hello(ctx, other.Addr)
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil && !warnedOfClock {
-			warnedOfClock = p.warnOfClock(other, who, asked)
+		if err == nil {
+			skewed = p.compareClocks(other, who, asked, skewed)
 		}
 		started := p.store(other.Addr, Answer{who, err})
-		if started && who.ClusterID != "" {
+		switch {
+		case !started || who.ClusterID == "":
+		case skewed || !p.isExpected(other, who): // the problem must end when its cause has
+			p.m.awaitRecheck(ctx)
+		default:
 			p.m.history.awaitNoLeader(ctx)
 		}
 		if !pause(ctx, wait) {
@@ -114,17 +126,27 @@ func (p *peers) store(addr string, a Answer) (started bool) {
 	return p.started
 }
 
-// warnOfClock warns if the clock of another node differs from ours. It reports whether it did.
-func (p *peers) warnOfClock(other Peer, who peer.Identity, asked time.Time) bool {
+// isExpected reports whether the controller that has answered is the one that the settings name.
+func (p *peers) isExpected(other Peer, who peer.Identity) bool {
+	sameID := other.ID == noNodeID || who.NodeID == noNodeID || who.NodeID == other.ID
+	return sameID && who.Controller && who.ClusterID == p.m.who.Load().ClusterID
+}
+
+// compareClocks reports whether the clock of another node differs from ours. It warns of that, unless it differed before.
+func (p *peers) compareClocks(other Peer, who peer.Identity, asked time.Time, differed bool) bool {
 	skew := clockSkew(who, asked, p.m.o.Now())
 	if skew == 0 {
+		p.m.o.Problems.Clear(health.ClockSkew, other.String())
 		return false
 	}
-	how := "ahead of"
+	how := skew.Round(time.Second).String() + " ahead of"
 	if skew < 0 {
-		how, skew = "behind", -skew
+		how = (-skew).Round(time.Second).String() + " behind"
 	}
-	p.m.o.Logger.Warn("clocks differ: the clock of another node is "+skew.Round(time.Second).String()+" "+how+" the clock of this machine; "+
-		"records get wrong timestamps, and are kept too long or deleted too early; synchronize both with NTP", "node", other.String())
+	p.m.o.Problems.Set(health.ClockSkew, other.String(), "its clock is "+how+" the clock of this node")
+	if !differed {
+		p.m.o.Logger.Warn("clocks differ: the clock of another node is "+how+" the clock of this machine; "+
+			"records get wrong timestamps, and are kept too long or deleted too early; synchronize both with NTP", "node", other.String())
+	}
 	return true
 }

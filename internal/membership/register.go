@@ -23,6 +23,8 @@ type RegistrationOptions struct {
 	BrokerAddr func(id int32) (string, error)
 	// LostZooKeeper reports whether the broker no longer receives metadata, and so must be fenced.
 	LostZooKeeper func() bool
+	// Obstacle says why there is no connection to the active controller, or returns "".
+	Obstacle func() string
 }
 
 // NewRegistration prepares the registration of this broker, without sending anything yet.
@@ -35,6 +37,9 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		fail:          m.o.Fail,
 		lostZooKeeper: o.LostZooKeeper,
 		soon:          m.heartbeatSoon,
+		obstacle:      o.Obstacle,
+		waits:         m.waits,
+		problems:      m.o.Problems,
 	}
 	g.onEpoch = func(r KnownRegistration) {
 		o.Dirs.SetBrokerEpoch(r.BrokerEpoch)
@@ -42,6 +47,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 	}
 	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs, g.last.Load() == nil) }
 	g.epoch.Store(-1)
+	m.o.Problems.Watch(g.reportContact)
 	return g
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/forward"
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +44,11 @@ type Registration struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
+	obstacle func() string // see RegistrationOptions
+	contact  contact
+	waits    *waits
+	problems *health.Board
+
 	warnedOfOlder time.Time // used by the one goroutine that sends heartbeats
 }
 
@@ -62,6 +68,8 @@ func (g *Registration) Register(ctx context.Context) error {
 	duplicateUntil := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
 	g.onAttempt(req.IncarnationID)
+	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
+	defer g.waits.end()
 	for {
 		resp, err := forward.Ask[*kmsg.BrokerRegistrationResponse](ctx, g.to, req)
 		if err == nil {
@@ -91,6 +99,7 @@ func (g *Registration) Register(ctx context.Context) error {
 		case !kerr.IsRetriable(err) && resp != nil:
 			return fmt.Errorf("the controller refused to register broker %d: %w", g.id, err)
 		}
+		g.waits.begin(forRegistration, "this broker is not registered with the controller yet: "+err.Error())
 		if time.Since(warned) > helloRepeat && time.Since(began) > helloPatience {
 			g.log.Warn("this broker is not registered with the controller yet, so it serves no clients; retrying", "error", err.Error())
 			warned = time.Now()
@@ -137,6 +146,8 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 // CaughtUp waits until this broker has read its own registration from the metadata log, and so all earlier changes.
 func (g *Registration) CaughtUp(ctx context.Context) error {
+	g.waits.begin(forMetadata, "this broker has not read its own registration from the metadata log yet")
+	defer g.waits.end()
 	for g.image().Offset() < g.epoch.Load() {
 		if !pause(ctx, time.Millisecond) {
 			return fmt.Errorf("timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w", g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
@@ -240,17 +251,28 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 		defer cancel()
 		ctx = short
 	}
+	g.contact.beginHeartbeat()
 	resp, err := forward.Ask[*kmsg.BrokerHeartbeatResponse](ctx, g.to, req)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
-	return resp, kerr.ErrorForCode(resp.ErrorCode)
+	g.contact.endHeartbeat(err)
+	if err == nil {
+		g.noteFencing(resp.IsFenced && !shutdown)
+	}
+	return resp, err
 }
 
 // Start waits until the broker is unfenced, and then sends heartbeats in the background until Close. First it calls report, which tells
 // the controller what it must know before this broker may lead. It does so again if the registration has ended meanwhile.
 func (g *Registration) Start(ctx context.Context, report func(context.Context) error) error {
-	for err := report(ctx); err != nil; err = report(ctx) {
+	defer g.waits.end()
+	for {
+		g.waits.begin(forUnfencing, "the active controller has not taken the report of this broker's logs yet")
+		err := report(ctx)
+		if err == nil {
+			break
+		}
 		if !isUnknown(err) {
 			return err
 		}
@@ -261,9 +283,11 @@ func (g *Registration) Start(ctx context.Context, report func(context.Context) e
 			return err
 		}
 	}
+	g.waits.begin(forUnfencing, "the active controller has not unfenced this broker yet")
 	if err := g.unfence(ctx); err != nil {
 		return err
 	}
+	g.contact.setServing()
 	g.heartbeats()
 	return nil
 }

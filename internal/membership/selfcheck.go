@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/auth/revocation"
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/listeners"
 	"gregor/internal/peer"
 )
@@ -45,8 +46,33 @@ func (m *Member) CheckAdvertised() {
 				return
 			}
 			m.judgeAnswer(l, who, err)
+			for m.noteAnswer(l, err) && pause(ctx, recheckAdvertised) {
+				_, err = d.hello(ctx, addr)
+			}
 		})
 	}
+}
+
+// recheckAdvertised is how often an advertised address is tried again that has failed.
+const recheckAdvertised = time.Minute
+
+// noteAnswer keeps the problem of an advertised address, and reports whether there is one.
+func (m *Member) noteAnswer(l config.Listener, err error) bool {
+	var revoked, unreachable error
+	switch {
+	case failsRevocation(err):
+		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", rootOf(err))
+	case err != nil:
+		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is right only if just other machines can use the address: %w", rootOf(err))
+	}
+	subject := "advertised address " + l.String()
+	m.o.Problems.Track(health.RevocationCheckFailing, subject, revoked)
+	m.o.Problems.Track(health.DoubtfulSetting, subject, unreachable)
+	return err != nil
+}
+
+func failsRevocation(err error) bool {
+	return errors.As(err, new(*revocation.RevokedError)) || errors.As(err, new(*revocation.UnknownError))
 }
 
 // judgeAnswer warns or stops the node, depending on which process answers at an advertised address.
@@ -57,7 +83,7 @@ func (m *Member) judgeAnswer(l config.Listener, who peer.Identity, err error) {
 	}
 	self := m.Hello()
 	switch {
-	case errors.As(err, new(*revocation.RevokedError)), errors.As(err, new(*revocation.UnknownError)):
+	case failsRevocation(err):
 		m.o.Logger.Warn("the certificate of this broker does not pass its own check for revocation; nodes and tools with these settings refuse it",
 			"address", l.String(), "error", rootOf(err).Error())
 	case err != nil:

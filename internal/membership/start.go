@@ -27,12 +27,14 @@ const (
 // decide returns when the node may take its next step, or with the reason why it may not. refresh updates the facts.
 func (m *Member) decide(ctx context.Context, refresh func()) error {
 	nextWarning, lastCase := time.Now().Add(helloPatience), ""
+	defer m.waits.end()
 	for look := firstLook; ; look = min(2*look, slowestLook) {
 		refresh()
 		m.facts.Answers, m.facts.Callers = m.peers.known()
 		m.facts.NowMs = m.o.Now().UnixMilli()
 		d := Decide(m.facts)
 		m.warnOnce(d.Warnings)
+		m.noteWarnings(cases, d.Warnings)
 		switch d.Verdict {
 		case Serve:
 			m.plan = d.Plan
@@ -40,6 +42,7 @@ func (m *Member) decide(ctx context.Context, refresh func()) error {
 		case Refuse:
 			return d.Err()
 		}
+		m.waits.begin(awaited(m.facts), d.Finding.String())
 		m.peers.ask(d.Ask)
 		if d.Case != lastCase && time.Until(nextWarning) > helloPatience {
 			nextWarning = time.Now().Add(helloPatience)
@@ -241,6 +244,7 @@ func (m *Member) watchControllers() {
 			facts.HadLeader = facts.HadLeader || (*m.journal.Load()).Status().LeaderCommitted >= 0
 			d := decideBy(casesAfterStart, facts)
 			m.warnOnce(d.Warnings)
+			m.noteWarnings(casesAfterStart, d.Warnings)
 			if err := d.Err(); err != nil {
 				m.o.Fail(err)
 				return

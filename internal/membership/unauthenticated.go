@@ -18,10 +18,20 @@ type unauthenticatedConn struct {
 	exchange  sasl.Server
 	user      string // "": not logged in
 	refused   bool
+	certified string // the principal of its certificate, or ""
+	isDoctor  bool
 	report    func(mechanism, user string, err error) // see greeterLogins.report
 }
 
 func (c *unauthenticatedConn) mayAsk() bool { return c.rules == nil || c.user != "" }
+
+// principal returns who the client is. It must have logged in, if its listener asks for that.
+func (c *unauthenticatedConn) principal() string {
+	if c.user != "" {
+		return "User:" + c.user
+	}
+	return cmp.Or(c.certified, "User:ANONYMOUS")
+}
 
 // logIn answers SaslHandshake and SaslAuthenticate. It returns nil for other requests, and for all that follow a login that failed.
 func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Response {

@@ -19,7 +19,9 @@ func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, e
 		m.facts.ZooKeeper = &found
 		return m.decide(ctx, func() {})
 	}
+	m.waits.begin(forZooKeeper, "waiting for ZooKeeper at "+o.Connect)
 	zoo, err := zk.Connect(ctx, o)
+	m.waits.end()
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +54,8 @@ func (m *Member) RegisterInZooKeeper(ctx context.Context, zoo *zk.Client, direct
 	for _, a := range m.o.Listeners.Advertised() {
 		info.Endpoints = append(info.Endpoints, metadata.Endpoint{Name: a.Name, Host: a.Host, Port: uint16(a.Port), SecurityProtocol: listeners.SecurityProtocol(a)})
 	}
+	m.waits.begin(forZooKeeper, "waiting until ZooKeeper answers, and has ended the session of an earlier process with this broker.id")
+	defer m.waits.end()
 	err := zoo.Register(ctx, info)
 	if errors.Is(err, zk.ErrInUse) {
 		return fmt.Errorf("%w: %w", ErrNodeInUse, err)

@@ -54,6 +54,7 @@ func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (ser
 		}
 	}
 	o.Logger = h.o.Logger
+	o.Problems = h.o.Problems
 	address = u.Scheme + "://" + net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), strconv.Itoa(bound.Port))
 	return web.Serve(port, o), address, nil
 }

@@ -33,6 +33,7 @@ func (n *Node) brokerDialer() interbroker.Dialer {
 func (n *Node) newRegistration() {
 	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
+		Obstacle: n.plane.Forwarder().Obstacle,
 	})
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 
 	"gregor/internal/balance/watch"
@@ -16,6 +17,7 @@ import (
 // settingsPublishers returns the publishers that apply changed settings. They come first, so all parts see the settings of an image.
 func (n *Node) settingsPublishers() []metadata.Publisher {
 	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
+	n.problems.Watch(n.dynamicConfig.Problems)
 	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }
 
@@ -33,7 +35,7 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		&groupPublisher{groups: n.broker.groups},
 		n.broker.transactions.MarkersPublisher(),
 		broker.QuotaPublisher{Server: n.broker.server},
-		telemetryPublisher{n.broker.server.Telemetry(), n.log},
+		telemetryPublisher{n.broker.server.Telemetry(), n.log, &n.problems},
 		n.broker.registration,
 	} {
 		if err := n.plane.Controller().AddPublisher(ctx, p); err != nil {
@@ -50,6 +52,7 @@ func (n *Node) openReplicas(ctx context.Context) error {
 type telemetryPublisher struct {
 	receiver *telemetry.Receiver
 	log      *slog.Logger
+	problems *health.Board
 }
 
 func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
@@ -57,16 +60,19 @@ func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image
 		return
 	}
 	var all []telemetry.Subscription
+	var invalid error
 	for resource, props := range image.Configs() {
 		if resource.Kind != metadata.ClientMetricsConfig {
 			continue
 		}
 		if s, err := telemetry.ParseSubscription(props); err != nil {
+			invalid = fmt.Errorf("%q is ignored: %w", resource.Name, err)
 			p.log.Error("ignoring an invalid subscription to client metrics; correct it with kafka-client-metrics", "name", resource.Name, "error", err.Error())
 		} else {
 			all = append(all, s)
 		}
 	}
+	p.problems.Track(health.SettingNotApplied, "subscriptions to client metrics", invalid)
 	p.receiver.Subscribe(all)
 }
 

@@ -82,12 +82,14 @@ func (n *Node) configure(o Options) error {
 		return err
 	}
 	n.member = membership.New(id, membership.Options{
-		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Audit: n.audit, Logger: n.log, NoOlderCluster: o.NoOlderCluster,
+		Live: n.live, Disk: n.disk, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Audit: n.audit, Logger: n.log,
+		Problems: &n.problems, NoOlderCluster: o.NoOlderCluster,
 	})
 	n.plane = controlplane.New(controlplane.Options{
 		Live: n.live, Disk: n.disk, Member: n.member, Listeners: n.listeners, Dial: n.dial, Now: n.now, Fail: n.fail, Logs: n.logs,
-		Audit: n.audit, Publishers: n.settingsPublishers,
+		Audit: n.audit, Publishers: n.settingsPublishers, Problems: &n.problems,
 	})
+	n.watchParts()
 	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Problems: &n.problems, Audit: n.audit, Logs: n.logs, Logger: n.log})
 	return nil
 }
@@ -167,6 +169,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	n.newReplicas()
 	n.openShares()
 	n.newBroker()
+	n.watchBroker()
 	if err := n.plane.AdmitBroker(ctx); err != nil {
 		return err
 	}

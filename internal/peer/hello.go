@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 
@@ -16,6 +17,9 @@ const maxHelloVoters = 255
 
 // maxHelloText is the maximum length of a string in Hello.
 const maxHelloText = 1 << 10
+
+// MaxHelloProblems is the maximum length of Identity.Problems.
+const MaxHelloProblems = 32 << 10
 
 // HelloRequest asks a process for its identity. It also has the identity of the sender.
 type HelloRequest struct {
@@ -51,6 +55,9 @@ type Identity struct {
 	SeenTimestampMs int64
 
 	Quorum []int32 // the voters that its metadata log follows
+
+	WantsProblems bool   // of a request: the answer should have Problems
+	Problems      []byte // what is wrong with it, and in an answer also with the nodes that call it; package health has the form
 }
 
 var (
@@ -84,14 +91,19 @@ func (i *Identity) appendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(i.NodeID))
 	b = append(b, i.DirectoryID[:]...)
 	b = append(b, i.Process[:]...)
-	b = append(b, flag(i.HasLog)|flag(i.Controller)<<1|flag(i.HasPast)<<2)
+	b = append(b, flag(i.HasLog)|flag(i.Controller)<<1|flag(i.HasPast)<<2|flag(i.WantsProblems)<<3)
 	b = binary.BigEndian.AppendUint64(b, uint64(i.ClockMs))
 	b = appendIDs(b, i.Voters)
 	b = appendIDs(b, i.Newcomers)
 	b = binary.BigEndian.AppendUint64(b, uint64(i.SeenOffset))
 	b = binary.BigEndian.AppendUint32(b, uint32(i.SeenEpoch))
 	b = binary.BigEndian.AppendUint64(b, uint64(i.SeenTimestampMs))
-	return appendIDs(b, i.Quorum)
+	b = appendIDs(b, i.Quorum)
+	if len(i.Problems) == 0 || len(i.Problems) > MaxHelloProblems {
+		return b
+	}
+	b = binary.BigEndian.AppendUint16(b, uint16(len(i.Problems)))
+	return append(b, i.Problems...)
 }
 
 func appendIDs(b []byte, ids []int32) []byte {
@@ -139,6 +151,7 @@ func (i *Identity) readFrom(b []byte) error {
 	b = b[copy(i.DirectoryID[:], b):]
 	b = b[copy(i.Process[:], b):]
 	i.HasLog, i.Controller, i.HasPast = b[0]&1 != 0, b[0]&2 != 0, b[0]&4 != 0
+	i.WantsProblems = b[0]&8 != 0
 	i.ClockMs, b = int64(binary.BigEndian.Uint64(b[1:])), b[9:]
 	if len(b) == 0 {
 		return nil // an older version
@@ -160,6 +173,18 @@ func (i *Identity) readPast(b []byte) (err error) {
 	i.SeenOffset = int64(binary.BigEndian.Uint64(b))
 	i.SeenEpoch = int32(binary.BigEndian.Uint32(b[8:]))
 	i.SeenTimestampMs = int64(binary.BigEndian.Uint64(b[12:]))
-	i.Quorum, _, err = readIDs(b[20:])
+	i.Quorum, b, err = readIDs(b[20:])
+	i.readProblems(b)
 	return err
+}
+
+// readProblems reads the last field, if it is there. A node can do without it, so an invalid one is no error.
+func (i *Identity) readProblems(b []byte) {
+	if len(b) < 2 {
+		return
+	}
+	n := int(binary.BigEndian.Uint16(b))
+	if n > 0 && n <= MaxHelloProblems && n <= len(b)-2 {
+		i.Problems = bytes.Clone(b[2 : 2+n])
+	}
 }

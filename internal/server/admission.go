@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 )
 
@@ -35,6 +36,7 @@ func (s *Server) admit(c *Conn) bool {
 			})
 		}
 		s.mu.Unlock()
+		s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, c.host+" was refused: "+refused)
 		if times, ok := s.MayLog(logging.SourceOf("", c.host), "refused connections", c.host); ok {
 			s.log.Warn("connection refused", "address", c.net.RemoteAddr().String(), "listener", c.listener, "reason", refused, "occurrences", times)
 		}
@@ -81,6 +83,10 @@ func (s *Server) await(c *Conn, now time.Time) (refused string) {
 		s.mu.Unlock()
 		if full != "" && !logged {
 			logged = true
+			// One long wait is a problem, and so are many short ones.
+			s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
+			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
+			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)
 			if times, ok := s.MayLog(logging.Source{}, "full listeners", c.listener); ok {
 				s.log.Warn("connection limit reached: new connections wait until others close", "listener", c.listener, "limit", full, "occurrences", times)
 			}

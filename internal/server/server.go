@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/wire"
 )
@@ -50,6 +51,8 @@ type Server struct {
 	quota          TimeQuota
 	began          time.Time // the clock of Conn.mutedUntil
 	log            *slog.Logger
+	problems       health.Board
+	refusals       health.Recent // of connections, because of a limit
 
 	pool        wire.Pool
 	copies      copyBuffers
@@ -154,6 +157,8 @@ func (s *Server) Serve(name string, l net.Listener) error {
 	s.quotas.open(name)
 	s.mu.Unlock()
 	defer s.forgetListener(l)
+	subject := "listener " + name
+	defer s.problems.Clear(health.ListenerUnavailable, subject)
 	var backoff time.Duration
 	for {
 		nc, err := l.Accept()
@@ -167,6 +172,7 @@ func (s *Server) Serve(name string, l net.Listener) error {
 				return err
 			}
 			backoff = min(max(2*backoff, 5*time.Millisecond), time.Second)
+			s.problems.Set(health.ListenerUnavailable, subject, err.Error())
 			s.log.Warn("cannot accept a connection", "listener", name, "error", err.Error(), "retry_in", backoff.String())
 			select {
 			case <-time.After(backoff):
@@ -174,9 +180,18 @@ func (s *Server) Serve(name string, l net.Listener) error {
 			}
 			continue
 		}
+		if backoff > 0 {
+			s.problems.Clear(health.ListenerUnavailable, subject)
+		}
 		backoff = 0
 		s.accept(name, nc)
 	}
+}
+
+// Problems reports the listeners that take no connections. It is for [health.Board.Watch].
+func (s *Server) Problems(report health.Report) {
+	s.problems.ReportTo(report)
+	s.refusals.Report(report)
 }
 
 func (s *Server) accept(name string, nc net.Conn) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 )
@@ -22,6 +23,7 @@ type Dynamic struct {
 
 	applied      map[string]string // cleanupSettings of the last image whose settings were valid
 	cleanupStale atomic.Bool       // the metadata has other cleanupSettings than those in force
+	invalid      health.Board      // has a problem while the last image is not applied
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
 	cluster, own map[string]string // of the last image whose settings were valid
@@ -50,13 +52,30 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 		if p.cleanupStale.Load() {
 			p.log.Error("retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
 		}
+		p.invalid.Set(health.SettingNotApplied, "broker", err.Error())
 		return
 	}
+	p.invalid.Clear(health.SettingNotApplied, "broker")
 	p.applied = wanted
 	p.cluster, p.own = cluster, own
 	p.cleanupStale.Store(p.cleanupUnresolved())
 	p.watchReferences()
 	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
+}
+
+// Problems reports the stored settings that are not in force. It is for [health.Board.Watch].
+func (p *Dynamic) Problems(report health.Report) {
+	p.invalid.ReportTo(report)
+	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {
+		report(health.Problem{Kind: health.DoubtfulSetting, Subject: "replica.selector.class", Detail: class + " is unknown, so consumers read from leaders only"})
+	}
+	for _, u := range p.live.Load().Unresolved() {
+		report(health.Problem{Kind: health.SettingNotApplied, Subject: u.Key, Detail: "cannot be resolved: " + u.Cause.Error()})
+	}
+	if p.cleanupStale.Load() {
+		const detail = "suspended, because a setting of theirs was not in force; they go on with the next valid change of the broker's settings"
+		report(health.Problem{Kind: health.SettingNotApplied, Subject: "retention and compaction", Detail: detail})
+	}
 }
 
 // TopicConfig returns the settings of a topic with the broker's defaults that are in force.

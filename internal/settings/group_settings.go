@@ -15,6 +15,7 @@ import (
 type ofGroup struct {
 	coordinator *group.Settings
 	share       *share.Settings
+	notApplied  string // a stored setting that is not in force, and why; "" if there is none
 }
 
 func newOfGroup(broker, v *config.Values, image *metadata.Image) ofGroup {

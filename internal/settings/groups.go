@@ -1,17 +1,19 @@
 package settings
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
 
-	iradix "github.com/hashicorp/go-immutable-radix/v2"
-
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/internal/share"
+
+	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
 // Groups has the topics, features and settings that consumer, share and streams groups depend on. It follows the metadata, and gets
@@ -154,8 +156,20 @@ func (c *Groups) readGroup(view *groupView, id string) {
 		return
 	}
 	own, warnings := config.EffectiveGroup(view.broker, overrides)
+	read := newOfGroup(view.broker, own, view.image)
 	for _, w := range warnings {
+		read.notApplied = w.String()
 		c.log.Warn("a setting of a group does not apply as it is stored; correct it with kafka-configs", "group", id, "setting", w.Key, "reason", w.Message)
 	}
-	view.own, _, _ = view.own.Insert([]byte(id), newOfGroup(view.broker, own, view.image))
+	view.own, _, _ = view.own.Insert([]byte(id), read)
+}
+
+// Problems reports the groups whose settings do not apply as they are stored. It is for [health.Board.Watch].
+func (c *Groups) Problems(report health.Report) {
+	c.now.Load().own.Root().Walk(func(id []byte, own any) (stop bool) {
+		if detail := own.(ofGroup).notApplied; detail != "" {
+			report(health.Problem{Kind: health.SettingNotApplied, Subject: fmt.Sprintf("group %.200q", id), Detail: detail})
+		}
+		return false
+	})
 }

@@ -14,12 +14,14 @@ const (
 	rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 )
 
+func isKnownSelector(class string) bool {
+	return class == "" || class == leaderSelector || class == rackAwareSelector
+}
+
 // Nearest returns a function that reports whether consumers are sent to a replica in their rack.
 func Nearest(v *config.Values, logger *slog.Logger) func() bool {
 	class := v.String("replica.selector.class")
-	switch class {
-	case "", leaderSelector, rackAwareSelector:
-	default:
+	if !isKnownSelector(class) {
 		logger.Warn("unknown replica.selector.class: consumers read from leaders only; use "+rackAwareSelector+" or "+leaderSelector, "class", class)
 	}
 	return func() bool { return class == rackAwareSelector }

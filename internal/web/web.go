@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/metrics"
 )
 
@@ -45,6 +46,8 @@ type Options struct {
 	Blocked func() bool
 	// Hosts are the names that requests may use, besides localhost and addresses. nil: all names.
 	Hosts []string
+	// Problems learns if the listener fails; it may be nil.
+	Problems *health.Board
 }
 
 // Limits, so that HTTP clients cannot take the broker's file descriptors and memory.
@@ -87,6 +90,7 @@ func Serve(l net.Listener, o Options) *Server {
 	go func() {
 		defer close(s.served)
 		if err := s.http.Serve(l); err != http.ErrServerClosed {
+			o.Problems.Set(health.ListenerUnavailable, "HTTP listener "+l.Addr().String(), err.Error()+"; restart the node")
 			o.Logger.Error("the HTTP listener has failed; restart the node to get metrics and health checks again", "error", err.Error())
 		}
 	}()

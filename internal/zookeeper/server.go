@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/auth/tls"
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 	"gregor/internal/zookeeper/storage"
 	"gregor/internal/zookeeper/tree"
@@ -29,20 +31,23 @@ const (
 
 // Server is a running ZooKeeper server.
 type Server struct {
-	config   Config
-	log      *slog.Logger
-	ports    []*port
-	users    *users // nil: nobody can log in with SASL
-	refused  refusals
-	gate     *gate
-	inbox    chan event
-	durable  atomic.Int64  // last transaction on disk
-	synced   chan struct{} // has room for one signal: durable has grown
-	quit     chan struct{} // closed to stop the server
-	done     chan struct{} // closed when the server has stopped
-	counters counters
-	started  time.Time
-	goes     sync.WaitGroup // all goroutines except the one that stops the server
+	config       Config
+	log          *slog.Logger
+	ports        []*port
+	users        *users // nil: nobody can log in with SASL
+	refused      refusals
+	gate         *gate
+	inbox        chan event
+	durable      atomic.Int64  // last transaction on disk
+	synced       chan struct{} // has room for one signal: durable has grown
+	quit         chan struct{} // closed to stop the server
+	done         chan struct{} // closed when the server has stopped
+	counters     counters
+	problems     health.Board
+	overLimit    health.Recent // connections that were refused
+	certificates *tls.Monitor
+	started      time.Time
+	goes         sync.WaitGroup // all goroutines except the one that stops the server
 
 	mu      sync.Mutex
 	err     error              // why the server stops; nil after Close
@@ -70,6 +75,9 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	if s.config.DataDir == "" {
 		return nil, fmt.Errorf("%w: dataDir is not set", ErrConfig)
 	}
+	s.certificates = tls.NewMonitor(log)
+	s.problems.Watch(s.certificates.Problems)
+	s.problems.Watch(s.overLimit.Report)
 	s.gate = newGate(s.config.OutstandingLimit, waitingBytes)
 	for _, w := range c.Warnings {
 		log.Warn(w)
@@ -101,14 +109,24 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	}
 	accepting := &sync.WaitGroup{}
 	for _, p := range s.ports {
+		if p.tls != nil {
+			s.certificates.Add("the port for clients", p.tls)
+		}
 		accepting.Go(func() { s.accept(p) })
 	}
+	s.certificates.Start()
 	if s.config.PurgeInterval > 0 {
 		s.goes.Go(func() { s.purge(store) })
 	}
 	go s.serve(l, accepting)
 	return s, nil
 }
+
+// Problems returns the board of what is wrong with the server.
+func (s *Server) Problems() *health.Board { return &s.problems }
+
+// Certificates returns the certificates that the server depends on.
+func (s *Server) Certificates() []tls.Used { return s.certificates.Certificates() }
 
 // newLoop reads the data directory.
 func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, error) {
@@ -128,6 +146,9 @@ func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, erro
 	}
 	s.durable.Store(l.durable)
 	s.counters.digestMismatches.Store(loaded.mismatches)
+	if loaded.mismatches > 0 {
+		s.problems.Set(health.ZooKeeperStorageFaulty, "digests", "the loaded data differs from the data that was written")
+	}
 	l.expiry = newExpiry(max(s.config.TickTime.Milliseconds(), 1), l.nowMs())
 	for id, timeoutMs := range l.tree.Sessions {
 		l.expiry.touch(id, l.nowMs(), int64(timeoutMs))
@@ -144,6 +165,7 @@ func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, erro
 // serve runs the event loop, and then stops the server.
 func (s *Server) serve(l *loop, accepting *sync.WaitGroup) {
 	l.run()
+	s.certificates.Stop()
 	closing := s.closePorts()
 	accepting.Wait()
 	for _, c := range s.connections() {
@@ -175,8 +197,10 @@ func (s *Server) connections() []*conn {
 
 // accept accepts connections at a port.
 func (s *Server) accept(p *port) {
+	subject := p.Addr().String()
 	for {
 		nc, err := p.Accept()
+		s.problems.Track(health.ListenerUnavailable, subject, err)
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) {
 				return
@@ -202,6 +226,7 @@ func (s *Server) welcome(nc net.Conn) {
 	if most := s.config.MaxCnxns; most > 0 && len(s.open) >= most {
 		s.mu.Unlock()
 		s.counters.rejected.Add(1)
+		s.overLimit.Note(health.ConnectionsLimited, "maxCnxns", c.remote.Addr().String()+" was refused")
 		if s.refused.shouldLog(c.remote.Addr(), "maxCnxns", time.Now()) {
 			s.log.Warn("refusing a connection: the server has too many; raise maxCnxns if they are needed", "address", c.remote.Addr().String(), "limit", most)
 		}
@@ -212,6 +237,7 @@ func (s *Server) welcome(nc net.Conn) {
 	if limit > 0 && n >= limit {
 		s.mu.Unlock()
 		s.counters.rejected.Add(1)
+		s.overLimit.Note(health.ConnectionsLimited, "maxClientCnxns", c.remote.Addr().String()+" was refused")
 		s.log.Warn("refusing a connection: its address has too many; raise maxClientCnxns if they are needed", "address", c.remote.Addr().String(), "limit", limit)
 		_ = nc.Close()
 		return
@@ -280,6 +306,7 @@ func (s *Server) purge(store *storage.Store) {
 	defer t.Stop()
 	for {
 		removed, err := store.Purge(s.config.SnapRetainCount)
+		s.problems.Track(health.ZooKeeperStorageFaulty, "removal of old files", err)
 		if err != nil {
 			s.log.Error("cannot remove old files", "error", err.Error())
 		}

@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/zookeeper/storage"
 	"gregor/internal/zookeeper/tree"
 )
@@ -32,6 +33,7 @@ func (l *loop) startSnapshot() {
 	snap := l.tree.Snapshot()
 	w, err := l.store.BeginSnapshot(snap.Zxid)
 	if err != nil {
+		l.s.problems.Set(health.ZooKeeperStorageFaulty, "snapshots", err.Error())
 		l.s.log.Error("cannot write a snapshot; the log grows until one succeeds", "error", err.Error())
 		return
 	}
@@ -42,6 +44,7 @@ func (l *loop) startSnapshot() {
 	l.s.goes.Go(func() {
 		began := time.Now()
 		err := sn.run(w, l.s.quit)
+		l.s.problems.Track(health.ZooKeeperStorageFaulty, "snapshots", err)
 		if err != nil {
 			l.s.log.Error("cannot write a snapshot; the log grows until one succeeds", "error", err.Error())
 		} else {

@@ -52,6 +52,9 @@ func (a *Acceptor) Keep(old *Acceptor) {
 // Share has a new acceptor remember its logins together with others, so that a login at one cannot be played again at another.
 func (a *Acceptor) Share(replays *Replays) { a.replays = replays }
 
+// OnKeytab has a new acceptor tell how each attempt to read its keytab for a login has ended.
+func (a *Acceptor) OnKeytab(read func(error)) { a.id.keytabRead = read }
+
 // Begin begins a login.
 func (a *Acceptor) Begin() sasl.Server {
 	s := &serverLogin{Acceptor: a}

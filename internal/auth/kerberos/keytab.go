@@ -62,6 +62,9 @@ func (id identity) ownKeys(all *keytab.Keytab, same func(a, b string) bool) *key
 // has the version, the newest is tried, as in Java: keytabs made for Active Directory often have another number than the KDC.
 func (id identity) keyFor(t *messages.Ticket) (*keytab.Keytab, error) {
 	keys, err := id.keys()
+	if id.keytabRead != nil {
+		id.keytabRead(err)
+	}
 	if err != nil {
 		return nil, err
 	}

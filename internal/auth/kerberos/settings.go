@@ -26,6 +26,8 @@ type identity struct {
 	principal string // as it is written; name and realm are its parts
 	name      types.PrincipalName
 	realm     string
+
+	keytabRead func(error) // see Acceptor.OnKeytab; may be nil
 }
 
 func readIdentity(s Settings, modules []sasl.LoginModule) (id identity, err error) {

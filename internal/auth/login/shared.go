@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
+	"gregor/internal/health"
 )
 
 // Shared is what all servers of a node have in common for logins. Each listener has one checker of tokens, which follows the settings and
@@ -21,6 +23,10 @@ type Shared struct {
 	live    *config.Live
 	log     *slog.Logger
 	replays kerberos.Replays
+
+	// These are for Problems, which must not wait for mu: that is held while files are read.
+	faults  health.Board
+	inForce atomic.Pointer[map[string]*oauth.Checker]
 
 	mu          sync.Mutex
 	values      *config.Values // those that byListener was read from
@@ -91,6 +97,9 @@ func (s *Shared) Attach(name string, l *Listener) {
 	}
 	if l.kerberos != nil {
 		l.kerberos.Share(&s.replays)
+		subject := "GSSAPI at listener " + name
+		s.faults.Clear(health.LoginUnavailable, subject) // the listener has just read its keytab
+		l.kerberos.OnKeytab(func(err error) { s.faults.Track(health.LoginUnavailable, subject, err) })
 	}
 	l.checkToken = func(token string) (string, int64, error) {
 		checker := s.current()[name]
@@ -108,6 +117,7 @@ func (s *Shared) current() map[string]*oauth.Checker {
 	if v := s.live.Load(); v != s.values {
 		s.values = v
 		checkers, err := s.read(v, s.log)
+		s.faults.Track(health.SettingNotApplied, sasl.OAuthBearer, err)
 		if err != nil {
 			s.log.Warn("changed settings of OAUTHBEARER are wrong, and those before stay in force", "error", err.Error())
 		}
@@ -175,4 +185,23 @@ func (s *Shared) use(checkers map[string]*oauth.Checker) {
 		old.Close(checkers[name])
 	}
 	s.byListener = checkers
+	s.inForce.Store(&checkers)
+}
+
+// NoteSettings takes the result of reading the SASL settings of all listeners again. s may be nil.
+func (s *Shared) NoteSettings(err error) {
+	if s != nil {
+		s.faults.Track(health.SettingNotApplied, "SASL settings", err)
+	}
+}
+
+// Problems is for [health.Board.Watch].
+func (s *Shared) Problems(report health.Report) {
+	s.faults.ReportTo(report)
+	for name, checker := range *s.inForce.Load() {
+		if p, found := checker.Problem(); found {
+			p.Subject = sasl.OAuthBearer + " at listener " + name
+			report(p)
+		}
+	}
 }

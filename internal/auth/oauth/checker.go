@@ -3,7 +3,10 @@ package oauth
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
+
+	"gregor/internal/health"
 )
 
 // Checker checks the tokens of clients. To make one only reads the settings. One that serves a listener is opened, started and closed.
@@ -95,6 +98,19 @@ func (c *Checker) Ready() error {
 		return k.missing()
 	}
 	return nil
+}
+
+// Problem says what is wrong with the checks. It has no subject, and waits for no provider.
+func (c *Checker) Problem() (p health.Problem, found bool) {
+	k := c.keys()
+	if k == nil {
+		return health.Problem{Kind: health.DoubtfulSetting, Detail: "clients can log in as anybody, because tokens need no signature; set " + keysURL}, true
+	}
+	p, found = k.problem()
+	if !found && len(k.warnings) > 0 {
+		return health.Problem{Kind: health.DoubtfulSetting, Detail: "TLS to the identity provider: " + strings.Join(k.warnings, "; ")}, true
+	}
+	return p, found
 }
 
 // Check is a sasl.TokenCheck.

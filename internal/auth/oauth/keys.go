@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/health"
 )
 
 const (
@@ -54,6 +56,7 @@ type keys struct {
 
 	mu          sync.Mutex    // guards the fields below, and is never held during a request
 	failed      error         // why the last read gave no usable key
+	failedSince time.Time     // zero unless reads fail
 	file        os.FileInfo   // as it was before the last read
 	demanded    chan struct{} // closed when the read that a login has begun is over; nil: there is none
 	nextDemand  time.Time     // no login begins a read before it
@@ -268,6 +271,11 @@ func (k *keys) replace(text string) error {
 // report logs the result of a read if it is of another kind than the last one. The caller holds k.mu.
 func (k *keys) report(err error) {
 	wasFailing := k.failed != nil && !errors.Is(k.failed, errNotAnswered)
+	if err == nil {
+		k.failedSince = time.Time{}
+	} else if !wasFailing {
+		k.failedSince = time.Now()
+	}
 	empty := errors.Is(err, errNoUsableKey)
 	switch {
 	case err == nil && wasFailing:
@@ -285,4 +293,27 @@ func (k *keys) missing() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return fmt.Errorf("there are no keys to check tokens with (%s): %w", keysURL, cmp.Or(k.failed, errNoUsableKey))
+}
+
+// problem says why tokens are refused that should be accepted.
+func (k *keys) problem() (p health.Problem, found bool) {
+	set := k.current.Load()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.failed != nil && !k.failedSince.IsZero() {
+		p = health.Problem{Kind: health.LoginKeysStale, Detail: k.failed.Error(), Since: k.failedSince}
+		if set == nil || len(set.usable) == 0 {
+			p.Kind = health.LoginUnavailable
+		}
+		return p, true
+	}
+	if set == nil {
+		return p, false
+	}
+	for _, reason := range set.skipped {
+		if !errors.Is(reason, errNotForSignatures) {
+			return health.Problem{Kind: health.DoubtfulSetting, Detail: "a key of the identity provider is skipped: " + reason.Error()}, true
+		}
+	}
+	return p, false
 }

@@ -19,6 +19,9 @@ import (
 // warnEvery is how often a Checker repeats a warning.
 const warnEvery = time.Minute
 
+// faultLasts is how long a server counts as failing after the last warning. It is asked only when a certificate is checked.
+const faultLasts = 5 * warnEvery
+
 // Options are what a Checker needs from the TLS settings around it.
 type Options struct {
 	Log *slog.Logger
@@ -42,7 +45,13 @@ type Checker struct {
 	responders  *responders
 
 	mu     sync.Mutex
-	warned map[string]time.Time // by message
+	warned map[string]warning // by message
+}
+
+// warning is the last time that a warning was written.
+type warning struct {
+	at    time.Time
+	cause string
 }
 
 // New reads the settings and the files that they name. It returns nil if they ask for no checks.
@@ -58,7 +67,7 @@ func New(settings func(key string) (value string, ok bool), o Options) (*Checker
 	previous := o.Previous
 	o.Previous = nil
 	c := &Checker{
-		policy: p, options: o, warned: map[string]time.Time{},
+		policy: p, options: o, warned: map[string]warning{},
 		listFetcher: newFetcher(routes, p.listTimeouts, maxListBytes, o.Trusted),
 		downloads:   newCache(maxDownloadsBytes, download.sizeBytes),
 		responders: &responders{
@@ -226,15 +235,41 @@ func (c *Checker) find(ctx context.Context, q *question) finding {
 	return f
 }
 
-// warn writes a warning, unless it has written the same message in the last minute.
+// warn writes a warning, unless it has written the same message in the last minute. The last argument is the cause.
 func (c *Checker) warn(message string, args ...any) {
 	c.mu.Lock()
-	due := time.Since(c.warned[message]) >= warnEvery
+	due := time.Since(c.warned[message].at) >= warnEvery
 	if due {
-		c.warned[message] = time.Now()
+		c.warned[message] = warning{time.Now(), fmt.Sprint(args[len(args)-1])}
 	}
 	c.mu.Unlock()
 	if due {
 		c.options.Log.Warn(message, args...)
 	}
+}
+
+// Reload reads the files of lists that have changed. A check does that too.
+func (c *Checker) Reload() {
+	if c != nil && c.files != nil {
+		c.files.refresh()
+	}
+}
+
+// Faults says which lists are outdated or unreadable, and which servers have failed lately. It waits for no file and no server.
+func (c *Checker) Faults() (faults []string) {
+	if c == nil {
+		return nil
+	}
+	if c.files != nil {
+		faults = slices.Clone(*c.files.faults.Load())
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for message, w := range c.warned {
+		if time.Since(w.at) < faultLasts {
+			faults = append(faults, message+": "+w.cause)
+		}
+	}
+	slices.Sort(faults)
+	return faults
 }

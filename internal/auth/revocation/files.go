@@ -25,6 +25,7 @@ type files struct {
 	locations []string
 	log       *slog.Logger
 	byIssuer  atomic.Pointer[map[string][]*list]
+	faults    atomic.Pointer[[]string] // what the last look has found wrong
 
 	mu       sync.Mutex // held while files are read; guards what follows
 	looked   time.Time
@@ -53,13 +54,19 @@ func openFiles(locations []string, log *slog.Logger) (*files, error) {
 
 // of returns the lists of an issuer. While one caller reads changed files, the others get the lists from before.
 func (f *files) of(issuer string) []*list {
-	if f.mu.TryLock() {
-		if time.Since(f.looked) >= lookEvery {
-			f.report(f.look())
-		}
-		f.mu.Unlock()
-	}
+	f.refresh()
 	return (*f.byIssuer.Load())[issuer]
+}
+
+// refresh looks at the files if that is due, and nobody else does.
+func (f *files) refresh() {
+	if !f.mu.TryLock() {
+		return
+	}
+	defer f.mu.Unlock()
+	if time.Since(f.looked) >= lookEvery {
+		f.report(f.look())
+	}
 }
 
 // look reads the files that have changed. What cannot be read keeps its lists from before, which still expire.
@@ -138,6 +145,7 @@ func (f *files) report(faults []error) {
 		}
 	}
 	f.reported = reported
+	f.faults.Store(new(slices.Sorted(maps.Keys(reported))))
 }
 
 // filesAt returns a file, or the files of a directory. Hidden ones are left out: editors and Kubernetes keep their own there.

@@ -9,6 +9,9 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
+
+	"gregor/internal/health"
 )
 
 // Client is the settings of connections that this process makes. New connections use the settings and stores as they are now.
@@ -20,7 +23,8 @@ type Client struct {
 	role     role
 	mu       sync.Mutex
 	tried    state // of the last attempt to read them
-	current  *clientConfig
+	current  atomic.Pointer[clientConfig]
+	refused  atomic.Pointer[health.Problem] // see condition
 }
 
 // clientConfig is what was read at one time.
@@ -49,12 +53,14 @@ func NewHTTPSClient(s Settings) (*Client, error) {
 	return newClient(s, asHTTPSClient, slog.New(slog.DiscardHandler))
 }
 
-func newClient(s Settings, r role, log *slog.Logger) (c *Client, err error) {
-	c = &Client{settings: s, role: r, log: log, tried: s.state()}
-	if c.current, err = readClient(s, r, revocationHistory{log: log}); err != nil {
+func newClient(s Settings, r role, log *slog.Logger) (*Client, error) {
+	c := &Client{settings: s, role: r, log: log, tried: s.state()}
+	read, err := readClient(s, r, revocationHistory{log: log})
+	if err != nil {
 		return nil, err
 	}
-	c.current.warnings.log(log, warnings{})
+	read.warnings.log(log, warnings{})
+	c.current.Store(read)
 	return c, nil
 }
 
@@ -69,18 +75,20 @@ func (c *Client) latest() *clientConfig {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	current := c.current.Load()
 	now := c.settings.state()
 	if now == c.tried {
-		return c.current
+		return current
 	}
 	c.tried = now
-	read, err := readClient(c.settings, c.role, revocationHistory{c.log, c.current.verifier.revocation})
+	read, err := readClient(c.settings, c.role, revocationHistory{c.log, current.verifier.revocation})
+	c.refused.Store(refusalOf(err, c.refused.Load()))
 	if err != nil {
 		c.log.Warn(keptOldSettings, "error", err.Error())
-		return c.current
+		return current
 	}
-	read.warnings.log(c.log, c.current.warnings)
-	c.current = read
+	read.warnings.log(c.log, current.warnings)
+	c.current.Store(read)
 	return read
 }
 
@@ -95,6 +103,7 @@ func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, er
 	if err := read.readKeys(s); err != nil {
 		return nil, err
 	}
+	read.verifier.expiries = newExpiries(read.keys, read.verifier.trusted, true)
 	algorithm, set := s("ssl.endpoint.identification.algorithm")
 	algorithm = strings.TrimSpace(algorithm)
 	if set && algorithm != "" && !strings.EqualFold(algorithm, "https") {

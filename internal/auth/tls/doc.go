@@ -19,5 +19,6 @@
 //	path.go         chains that Java accepts and Go does not, and why a chain is refused
 //	usage.go        what a certificate is for; constraints.go: which names an authority may vouch for
 //	explain.go      why a handshake has failed, in plain words; warnings.go: what is wrong, but usable
+//	expiry.go       the certificates whose expiry matters; monitor.go: the problems of all servers and clients of a process
 //	dn.go           distinguished names; principal.go: the user of a certificate
 package tls

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/health"
 )
 
 // checkEvery is how often a server looks whether its settings or stores have changed. It looks when a client connects.
@@ -28,6 +30,7 @@ type Server struct {
 	betweenNodes bool
 	outer        *tls.Config
 	current      atomic.Pointer[serverConfig]
+	refused      atomic.Pointer[health.Problem] // see condition
 	log          *slog.Logger
 
 	mu      sync.Mutex                // held while stores are read
@@ -40,6 +43,7 @@ type Server struct {
 type serverConfig struct {
 	*policy
 	values   [len(keys)]string // of the settings
+	pairs    []tls.Certificate
 	leaves   []*x509.Certificate
 	rules    *PrincipalRules
 	verifier *verifier
@@ -118,6 +122,7 @@ func readServer(s Settings, h revocationHistory) (read *serverConfig, err error)
 	default:
 		return nil, fmt.Errorf("ssl.client.auth is %q, but must be none, requested or required", auth)
 	}
+	read.verifier.expiries = newExpiries(read.pairs, read.verifier.trusted, c.ClientAuth != tls.NoClientCert)
 	c.DynamicRecordSizingDisabled = true // small first records are for browsers
 	if err := read.readResumption(s); err != nil {
 		return nil, err
@@ -131,6 +136,7 @@ func (c *serverConfig) readKeys(s Settings) error {
 	if len(pairs) == 0 {
 		return errors.Join(err, forbidden)
 	}
+	c.pairs = pairs
 	for _, pair := range pairs {
 		c.leaves = append(c.leaves, pair.Leaf)
 	}
@@ -175,6 +181,7 @@ func (s *Server) Reload() {
 	}
 	s.tried, s.retry = now, time.Time{}
 	read, err := s.read(s.settings)
+	s.refused.Store(refusalOf(err, s.refused.Load()))
 	if errors.Is(err, errDates) { // the clock of the authority may be ahead
 		s.retry = time.Now().Add(retryEvery)
 	}

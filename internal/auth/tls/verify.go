@@ -26,6 +26,7 @@ type verifier struct {
 	roots      *x509.CertPool                 // nil: those of the system
 	trusted    []*x509.Certificate            // those of roots
 	anchors    map[string][]*x509.Certificate // the same by nameKey
+	expiries   *expiries
 
 	policy           *policy
 	disabled         disabled.List // of TLS and of chains
@@ -129,6 +130,9 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	}
 	if p.ownCertificates {
 		return accepted[0], v.checkOwn(accepted)
+	}
+	if len(accepted) == 1 { // otherwise the peer depends on none of them alone
+		v.expiries.noteChain(accepted[0])
 	}
 	// This comes last, because it fetches the addresses in the certificates.
 	return v.revocation.Check(ctx, revocation.Peer{Chains: accepted, Staple: p.staple})

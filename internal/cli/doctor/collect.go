@@ -21,6 +21,8 @@ type collector struct {
 	forBundle         bool
 	progress          io.Writer
 
+	failedSeeds []string
+
 	facts facts
 	mu    sync.Mutex // guards facts.gaps; every other fact has one writer
 }
@@ -89,15 +91,19 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	together(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
 
 	fmt.Fprintf(c.progress, "Watching the cluster for %s.\n", c.interval)
+	watched := time.After(c.interval)
+	nodes := c.askSilent(ctx)
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-time.After(c.interval):
+	case <-watched:
 	}
 	together(visits, func(v *visit) {
 		v.failed(v.problems(ctx), checkProblems)
 		v.sample(ctx, &v.broker.Samples[1])
 	})
+	c.certificates(ctx, visits)
+	c.addNodes(append(nodes, c.askThroughBroker(ctx, visits)...))
 	c.missed("", c.describeQuorum(ctx, first), checkQuorum)
 	return &c.facts, nil
 }
@@ -114,20 +120,28 @@ func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *conne
 		attempts = append(attempts, &attempt{conn: c.connect(seed)})
 	}
 	together(attempts, func(a *attempt) { a.resp, a.err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, a.conn) })
-	text := "No broker answered, so nothing was checked. Start the brokers, or correct --bootstrap-server and --command-config."
 	for i, a := range attempts {
 		if a.err != nil {
-			text += fmt.Sprintf("\n  %s: %s", seeds[i], tool.Cell(explain(a.err)))
+			c.failedSeeds = append(c.failedSeeds, seeds[i])
 		} else if first == nil {
 			first, metadata = a.conn, a.resp
 			continue
 		}
 		a.conn.close()
 	}
-	if first == nil {
-		return nil, nil, errors.New(text)
+	if first != nil {
+		return first, metadata, nil
 	}
-	return first, metadata, nil
+	text := "No broker answered, so nothing was checked. Start the brokers, or correct --bootstrap-server and --command-config."
+	answers := c.askAddresses(ctx, seeds)
+	for i, a := range attempts {
+		why := tool.Cell(explain(a.err))
+		if nodes := answers[seeds[i]]; len(nodes) > 0 {
+			why = whyNoBroker(nodes[0])
+		}
+		text += fmt.Sprintf("\n  %s: %s", seeds[i], why)
+	}
+	return nil, nil, errors.New(text)
 }
 
 // probe finds out whether the advertised address leads to this cluster.
@@ -136,6 +150,7 @@ func (v *visit) probe(ctx context.Context) {
 	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all
 	resp, err := req.RequestWith(ctx, v.conn)
 	if err == nil && resp.ClusterID != nil && *resp.ClusterID != v.facts.ClusterID {
+		v.broker.foreign = true
 		err = fmt.Errorf("a broker of another cluster, %q, answers there", *resp.ClusterID)
 	}
 	if err != nil {

@@ -28,5 +28,6 @@ func (v *visit) problems(ctx context.Context) error {
 		return kerr.ClusterAuthorizationFailed
 	}
 	v.broker.Problems = answer.Problems
+	v.broker.toldProblems = true
 	return nil
 }

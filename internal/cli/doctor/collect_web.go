@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/tls"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )
@@ -103,14 +104,18 @@ func metric(page []byte, name string) (float64, error) {
 }
 
 // dialTLS connects with the ssl.* settings of --command-config.
-func (v *visit) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+func (v *visit) dialTLS(ctx context.Context, _, address string) (net.Conn, error) {
 	config, err := client.TLS(v.props)
 	if err != nil {
 		return nil, err
 	}
+	return v.connectTLS(ctx, config, address)
+}
+
+func (v *visit) connectTLS(ctx context.Context, config *tls.Client, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, v.timeout) // a dial outlives its request
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/health"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,7 +32,7 @@ type connection struct {
 // connect connects with the first request, which also reports invalid client settings.
 func (c *collector) connect(address string) *connection {
 	overhead := min(c.timeout+time.Second, 15*time.Minute) // later than our deadline, up to the limit of kgo
-	cl, err := client.NewProbe(address, c.props, kgo.RequestTimeoutOverhead(overhead))
+	cl, err := client.NewProbe(address, c.props, kgo.RequestTimeoutOverhead(overhead), kgo.SoftwareNameAndVersion(health.DoctorSoftware, "1"))
 	return &connection{client: cl, timeout: c.timeout, failed: err}
 }
 

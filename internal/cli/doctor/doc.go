@@ -15,6 +15,8 @@
 //	collect_transactions.go  transactions, as partitions and coordinators know them
 //	collect_problems.go      what the nodes know to be wrong
 //	collect_web.go           the HTTP listener
+//	collect_nodes.go         the problems of controllers, and of nodes that wait
+//	collect_certificates.go  the certificates as a client sees them
 //	judge.go                 the table of checks; findings
 //	judge_cluster.go         listeners, fenced brokers, the quorum
 //	judge_problems.go        what the nodes report

@@ -15,6 +15,10 @@ type facts struct {
 	Brokers   []*broker `json:"brokers"`
 	Topics    []*topic  `json:"topics"`
 	Quorum    *quorum   `json:"quorum"` // nil: not known
+	// Nodes have not told their problems as brokers: they are controllers, or wait at their start.
+	Nodes []health.Node `json:"otherNodes,omitempty"`
+	// OwnProblems are those of the certificates in --command-config.
+	OwnProblems []health.Tally `json:"clientProblems,omitempty"`
 
 	interval time.Duration // between the samples
 	gaps     []gap
@@ -38,12 +42,14 @@ type broker struct {
 	Transactions []transaction  `json:"transactions"` // that it coordinated between the samples; nil: not known
 	Problems     []health.Tally `json:"problems,omitempty"`
 
-	settings settings
-	ends     map[client.TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample
-	refusals map[string]string               // what /health and /ready said with status 503
-	clock    *clock                          // nil: not known
-	files    *fileUse                        // nil: not known
-	pages    map[string][]byte               // by their names in a bundle
+	toldProblems bool
+	foreign      bool // a broker of another cluster answers at its address
+	settings     settings
+	ends         map[client.TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample
+	refusals     map[string]string               // what /health and /ready said with status 503
+	clock        *clock                          // nil: not known
+	files        *fileUse                        // nil: not known
+	pages        map[string][]byte               // by their names in a bundle
 }
 
 func (b *broker) String() string { return "broker " + strconv.Itoa(int(b.ID)) }

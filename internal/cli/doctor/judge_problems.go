@@ -12,14 +12,21 @@ import (
 func judgeProblems(f *facts) (found findings) {
 	var kinds []health.Tally
 	affected := map[health.Kind][]string{}
-	for _, b := range f.Brokers {
-		for _, t := range b.Problems {
+	add := func(node string, problems []health.Tally) {
+		for _, t := range problems {
 			if affected[t.Kind] == nil {
 				kinds = append(kinds, t)
 			}
-			affected[t.Kind] = append(affected[t.Kind], examplesOf(b.String(), t)...)
+			affected[t.Kind] = append(affected[t.Kind], examplesOf(node, t)...)
 		}
 	}
+	for _, b := range f.Brokers {
+		add(b.String(), b.Problems)
+	}
+	for _, n := range f.Nodes {
+		add(n.String(), n.Problems)
+	}
+	add("--command-config", f.OwnProblems)
 	for _, t := range kinds {
 		d := describeKind(t)
 		found.addFor(affected[t.Kind], statusOf(d.Severity), d.Summary, d.Advice)

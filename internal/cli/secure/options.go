@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/internal/cli/tool"
 )
@@ -110,7 +111,7 @@ Then try it:
 
 Keep ca.key safe: who has it can make certificates. Delete format.args when all nodes are formatted.
 `, tool.ScriptPath("kafka-topics.sh"), c.Nodes[0].at(c.Nodes[0].Clients, c.Nodes[0].Host), tool.FromHere(c.Admin()))
-	return nil
+	return c.sayExpiry(c.Nodes, io)
 }
 
 func (o *options) start(c *Cluster, n Node, io tool.IO) {
@@ -132,6 +133,7 @@ func (o *options) change(dir string, io tool.IO) error {
 			return err
 		}
 		fmt.Fprintf(io.Out, "Renewed the certificates of %d node%s in %s for %d days. Nodes that run use them within seconds.\n", len(c.Nodes), tool.Plural(len(c.Nodes)), tool.FromHere(dir), c.Days)
+		return c.sayExpiry(c.Nodes, io)
 	case o.addNode.Seen():
 		if err := checkHost(o.addNode.Value()); err != nil {
 			return err
@@ -142,6 +144,7 @@ func (o *options) change(dir string, io tool.IO) error {
 		}
 		fmt.Fprintf(io.Out, "Made the certificate and settings of node %d. Start it on %s:\n\n", n.ID, n.Host)
 		o.start(c, n, io)
+		return c.sayExpiry([]Node{n}, io)
 	default:
 		user := o.addClient.Value()
 		if err := c.AddClient(user); err != nil {
@@ -154,6 +157,25 @@ func (o *options) change(dir string, io tool.IO) error {
   %[6]s %[3]s --add --allow-principal User:%[4]s --producer --topic TOPIC
 `, tool.FromHere(c.Client(user)), tool.ScriptPath("kafka-configs.sh"), configs, user, tool.FromHere(c.UserFile(user)), tool.ScriptPath("kafka-acls.sh"))
 	}
+	return nil
+}
+
+// sayExpiry says when the certificates expire that were just made for these nodes.
+func (c *Cluster) sayExpiry(nodes []Node, io tool.IO) error {
+	ca, err := readCertificate(filepath.Join(c.Dir, "ca.pem"))
+	if err != nil {
+		return err
+	}
+	node, err := readCertificate(filepath.Join(c.Dir, nodes[0].name()+".pem"))
+	if err != nil {
+		return err
+	}
+	which := "The certificates of the nodes expire"
+	if len(nodes) == 1 {
+		which = fmt.Sprintf("The certificate of node %d expires", nodes[0].ID)
+	}
+	fmt.Fprintf(io.Out, "\n%s on %s, and the authority on %s. Before that, run: %s\nFrom 30 days before, the nodes and gregor doctor warn.\n",
+		which, node.NotAfter.Format(time.DateOnly), ca.NotAfter.Format(time.DateOnly), "gregor secure --renew --dir "+tool.FromHere(c.Dir))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"gregor/internal/metrics"
+	"gregor/internal/metrics/collect"
 	"gregor/internal/web"
 	"gregor/internal/zookeeper"
 )
@@ -19,6 +20,8 @@ func serveZookeeperMetrics(addr string, s *zookeeper.Server, log *slog.Logger) (
 		return nil, fmt.Errorf("cannot serve metrics: %w; choose another metricsProvider.httpPort", err)
 	}
 	return web.Serve(l, web.Options{Health: s.Err, Ready: func(bool) error { return s.Err() }, Logger: log, Metrics: func(_ context.Context, page *metrics.Page) {
+		collect.Problems(page, s.Problems())
+		collect.Certificates(page, s.Certificates())
 		all := s.Metrics()
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			page.Gauge(name, "As in the answer to mntr.").Float("", all[name])

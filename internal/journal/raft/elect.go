@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 
 	etcd "go.etcd.io/raft/v3"
@@ -137,6 +138,10 @@ func (e *Engine) removed(by int32) {
 		return
 	}
 	e.wasRemoved = true
+	if e.join != nil {
+		e.o.Problems.Set(health.QuorumDegraded, leftOut, "the other voters do not count it as a voter since its disk was replaced or the quorum was recovered, "+
+			"so it follows as an observer; if it is not added by itself, remove the old voter and add this one")
+	}
 	if e.join != nil && e.voters.version == 0 {
 		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer", "by", by, "directory_id", directoryText(e.o.DirectoryID),
 			"action", "after gregor recover it is added again by itself; if its disk was replaced, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)")
@@ -165,6 +170,7 @@ func (e *Engine) tick() error {
 	e.tickApache()
 	e.tickGuard()
 	e.tickLeaderless()
+	e.tickProblems()
 	if e.join != nil {
 		return e.tickJoining()
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
 
@@ -68,6 +69,7 @@ func (s *links) keepEndpoints(ctx context.Context) {
 		view, set := e.view(), e.known
 		e.mu.Unlock()
 		err := s.updateEndpoints(ctx, view, set)
+		e.problems.Track(health.QuorumDegraded, "the endpoints of this voter are not stored", err)
 		switch {
 		case errors.Is(err, ErrVoterRuns):
 			e.enqueue(func() error { return err })

@@ -29,7 +29,8 @@ type guard struct {
 	refused map[int32]*refusedLeader
 	reports map[int32]voterReport
 
-	outsiderTerm uint64 // of the last leader of another quorum that a warning has named
+	outsiderTerm  uint64 // of the last leader of another quorum that a warning has named
+	outsiderUntil int    // the tick until which that leader counts as running
 }
 
 // followedLeader is what is known about the leader of one epoch.
@@ -155,6 +156,9 @@ func (e *Engine) isOutsider(m *pb.Message) bool {
 	}
 	if !e.alone() || !e.isLeader {
 		return false
+	}
+	if m.GetType() == pb.MsgHeartbeat {
+		e.guard.outsiderUntil = e.guard.ticks + refusalTicks
 	}
 	if m.GetType() == pb.MsgHeartbeat && m.GetTerm() != e.guard.outsiderTerm {
 		e.guard.outsiderTerm = m.GetTerm()

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
 
@@ -242,6 +243,7 @@ func (l *link) run(ctx context.Context) {
 		e.peerUp(l.id)
 		l.serve(ctx, conn)
 		conn.Close()
+		e.problems.Clear(health.QuorumDegraded, l.rejection())
 		e.unreachable(l.id)
 	}
 }
@@ -324,14 +326,24 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	repeated := r.Text == l.text
 	l.text = r.Text
 	l.mu.Unlock()
+	if r.ErrorCode == 0 || r.ErrorCode == kerr.BrokerNotAvailable.Code {
+		if !repeated {
+			l.s.e.problems.Clear(health.QuorumDegraded, l.rejection())
+		}
+		return
+	}
+	l.s.e.problems.Set(health.QuorumDegraded, l.rejection(), r.Text)
 	switch {
-	case r.ErrorCode == 0 || r.ErrorCode == kerr.BrokerNotAvailable.Code || repeated:
+	case repeated:
 	case strings.HasSuffix(r.Text, doesNotVote): // usual just before a node is added to the voters
 		l.s.e.o.Logger.Info("a node follows as an observer, and does not vote yet", "node", l.id)
 	default:
 		l.s.e.o.Logger.Error("a voter rejects the messages of this node", "voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
 	}
 }
+
+// rejection is the subject of the problem that the voter rejects messages.
+func (l *link) rejection() string { return fmt.Sprintf("voter %d rejects messages", l.id) }
 
 // fetch fetches a snapshot from the leader on a connection of its own.
 func (s *links) fetch(f *fetching) {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
@@ -39,6 +40,8 @@ type Observer struct {
 	ctx  context.Context
 	stop context.CancelFunc
 	wg   sync.WaitGroup // dials
+
+	problems health.Board // Options.Problems shows them while the goroutine runs
 
 	mu      sync.Mutex // guards what follows
 	queue   []task
@@ -124,6 +127,8 @@ func (e *Observer) Start(h journal.Handler) error {
 }
 
 func (e *Observer) run() {
+	unwatch := e.o.Problems.Watch(e.problems.ReportTo)
+	defer unwatch()
 	err := e.begin()
 	for err == nil {
 		select {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
 	"gregor/internal/record"
@@ -164,7 +165,7 @@ func (e *Observer) pass(highWatermark int64) error {
 	}
 	withheld := c.withheld
 	*c = leaderCheck{seen: c.seen, told: c.told, passed: true, round: c.round + 1}
-	e.route.tried, e.route.logged = 0, nil
+	e.reachedLeader()
 	if withheld {
 		if err := e.load(); err != nil {
 			return err
@@ -195,6 +196,7 @@ func (e *Observer) otherLog(to target, how string) error {
 		e.warnOfOtherLog(how)
 	}
 	e.check.differs, e.check.differsIn = how, e.epoch
+	e.noteCheck()
 	e.distrust(to)
 	return nil
 }
@@ -280,6 +282,9 @@ func (e *Observer) startOver(to target, how string) error {
 func (e *Observer) startReminding() {
 	if !e.check.reminding && !e.check.passed {
 		e.check.reminding = true
+		if len(e.route.logged) == 0 { // otherwise the problem has a cause already
+			e.problems.Set(health.NoMetadataLeader, "", "no controller has shown that it leads, and has the metadata log of this node")
+		}
 		e.remind(e.check.round, 0)
 	}
 }
@@ -309,6 +314,7 @@ func (e *Observer) remind(round, times int) {
 		case c.answered && times > 0:
 			e.o.Logger.Warn("waiting for a leader of the metadata log; the controllers that answer have none", "action", leaderlessAction)
 		}
+		e.noteCheck()
 		c.behind = 0
 		e.remind(round, times+1)
 	})

@@ -169,7 +169,7 @@ func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
 	}
 	e.route.slow = ""
 	if e.check.passed {
-		e.route.tried, e.route.logged = 0, nil
+		e.reachedLeader()
 	}
 	if leader >= 0 {
 		e.follow(max(epoch, e.epoch), leader)

@@ -3,11 +3,13 @@ package raft
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
 
@@ -214,12 +216,14 @@ func (e *Observer) redirect(epoch, leader int32) {
 	e.lost(from)
 }
 
-// logOnce logs a failure to get anywhere, once.
+// logOnce logs a failure to get anywhere, once. It is the cause of a problem until a leader answers.
 func (e *Observer) logOnce(what string, to target, err error) {
-	text := what + to.addr
+	text, detail := what+to.addr, what
 	if err != nil {
 		text += err.Error()
+		detail = fmt.Sprintf("%s (%s): %v", what, to.addr, err)
 	}
+	e.problems.Set(health.NoMetadataLeader, "", detail)
 	if e.ctx.Err() != nil || e.route.logged[text] || len(e.route.logged) >= maxLogged {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
 	"gregor/internal/peer"
@@ -28,6 +29,7 @@ type Options struct {
 	RetentionMs    int64 // metadata.max.retention.ms; -1 is no limit
 	FS             vfs.FS
 	Logger         *slog.Logger
+	Problems       *health.Board
 	Now            func() time.Time
 
 	// For a quorum of several voters, see quorum.go. The only voter of a quorum needs none of these.
@@ -91,6 +93,9 @@ type Engine struct {
 	dir  string
 	wake chan struct{} // has room for one signal
 	done chan struct{} // closed when the goroutine has ended
+
+	problems health.Board // Options.Problems shows them from Start to Close
+	unwatch  func()       // Start sets it
 
 	mu          sync.Mutex     // guards what follows; the goroutine takes it for moments only
 	queue       []func() error // work for the goroutine, in order; an error stops it
@@ -255,6 +260,7 @@ func (e *Engine) Start(h journal.Handler) error {
 		return journal.ErrClosed
 	}
 	e.handler = h
+	e.unwatch = e.o.Problems.Watch(e.problems.ReportTo)
 	e.done = make(chan struct{})
 	if !e.o.Stepped {
 		e.links = newLinks(e)
@@ -375,6 +381,7 @@ func (e *Engine) Close() error {
 		e.log.close()
 		return nil
 	}
+	e.unwatch()
 	if e.o.Stepped {
 		e.Step()
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +19,7 @@ func (s *links) takeBack(ctx context.Context) {
 	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
 	left, err := ReadFormerVoters(e.o.FS, e.dir)
 	if err != nil {
+		e.problems.Set(health.QuorumDegraded, formerVotersFile, err.Error())
 		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
 	}
 	problems := map[int32]*repeatedProblem{}
@@ -30,7 +32,13 @@ func (s *links) takeBack(ctx context.Context) {
 		}
 		rest := slices.DeleteFunc(slices.Clone(left), func(v journal.Voter) bool { return set.find(v.ID) != nil })
 		if len(rest) < len(left) {
+			for _, v := range left {
+				if set.find(v.ID) != nil {
+					e.problems.Clear(health.QuorumDegraded, formerVoter(v))
+				}
+			}
 			if err := WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
+				e.problems.Set(health.QuorumDegraded, formerVotersFile, err.Error())
 				e.o.Logger.Warn("cannot write the list of former voters; the rest of them are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
 				return
 			}
@@ -38,6 +46,7 @@ func (s *links) takeBack(ctx context.Context) {
 		}
 		for _, v := range left {
 			err := s.addFormerVoter(ctx, status.Leader, v)
+			e.problems.Track(health.QuorumDegraded, formerVoter(v), err)
 			if err == nil {
 				e.o.Logger.Info("a former voter has caught up and votes again", "voter", v.ID)
 				break
@@ -51,6 +60,11 @@ func (s *links) takeBack(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// formerVoter is the subject of the problem that a voter has not come back.
+func formerVoter(v journal.Voter) string {
+	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
 }
 
 // addFormerVoter looks for a former voter, and asks the leader to add it.

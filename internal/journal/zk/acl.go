@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/health"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -212,6 +214,7 @@ func (s *session) checkEnforcement(ctx context.Context) error {
 	case errors.Is(err, gozk.ErrNoAuth):
 		return nil
 	case errors.Is(err, gozk.ErrBadVersion):
+		s.c.o.Problems.Set(health.DoubtfulSetting, protectTask, "ZooKeeper does not apply ACLs to this broker: it has skipACL=yes, or the broker is a super user there")
 		s.c.log.Warn("ZooKeeper does not apply ACLs to this broker; if it has skipACL=yes, zookeeper.set.acl=true protects nothing until that is removed; " +
 			"if this broker is a super user of ZooKeeper, nothing is wrong")
 		return nil

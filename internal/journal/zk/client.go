@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -25,7 +27,9 @@ type Options struct {
 	OwnZnodes         bool                                                     // zookeeper.set.acl: a new cluster is protected, and an open one becomes so
 	Identified        bool                                                     // Dial logs in or shows a certificate
 	Dial              func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
+	DialWithoutLogin  func(ctx context.Context, addr string) (net.Conn, error) // for four-letter words; nil: Dial
 	Logger            *slog.Logger
+	Problems          *health.Board
 	Now               func() time.Time // for timestamps in znodes
 	// Check may refuse what the path holds. Connect calls it before it creates a znode.
 	Check func(Cluster) error
@@ -43,6 +47,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.Dial == nil {
 		o.Dial = dialTCP
+	}
+	if o.DialWithoutLogin == nil {
+		o.DialWithoutLogin = o.Dial
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -90,6 +90,7 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 	if err != nil {
 		return err
 	}
+	var stuck error
 	for _, p := range waiting.paths {
 		m.written = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
@@ -101,11 +102,13 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 			err = m.e.deleteAll(m.ctx, f, []string{p})
 		}
 		if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty) {
+			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
 			return err
 		}
 	}
+	m.e.c.noteResult(changesPath, stuck)
 	m.changes, m.changesUnder = watch, f
 	m.noteChangesApplied()
 	return nil

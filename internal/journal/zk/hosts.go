@@ -100,12 +100,13 @@ type dialer struct {
 	dial  func(ctx context.Context, addr string) (net.Conn, error)
 	limit time.Duration // of a read; the library would wait ten times as long for the answer to its first request
 
-	mu     sync.Mutex
-	conn   net.Conn
-	closed bool
-	err    error // of the last attempt, nil if the server answered
-	ctx    context.Context
-	cancel context.CancelFunc
+	mu      sync.Mutex
+	conn    net.Conn
+	closed  bool
+	err     error // of the last attempt, nil if the server answered
+	refused bool  // a server has closed a connection without an answer, since one has last answered
+	ctx     context.Context
+	cancel  context.CancelFunc
 }
 
 var errSessionOver = errors.New("the session with ZooKeeper has ended")
@@ -142,6 +143,13 @@ func (d *dialer) heard(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.err = err
+	d.refused = err != nil && (d.refused || refusesSession(err))
+}
+
+func (d *dialer) wasRefused() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.refused
 }
 
 // failed returns the error of the last attempt to connect.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -41,6 +42,7 @@ func (e *Engine) run() {
 			e.fail(err)
 			return
 		default:
+			e.c.o.Problems.Set(health.NoMetadataLeader, "", "cannot read the metadata log in ZooKeeper: "+err.Error())
 			e.log.Error("cannot read the metadata log in ZooKeeper, retrying; this broker receives no metadata until then", "error", err)
 			select {
 			case <-time.After(retryAfter):
@@ -108,6 +110,7 @@ func (e *Engine) serve(s *session) error {
 		} else if err != nil {
 			return err
 		}
+		e.c.o.Problems.Clear(health.NoMetadataLeader, "")
 		select {
 		case <-e.wake:
 			if e.wantsElection() {

@@ -124,6 +124,9 @@ func (m *Mirror) run() {
 			return
 		}
 		err := m.step()
+		if !errors.Is(err, errChangesWaiting) {
+			m.e.c.noteResult("Kafka's znodes", err)
+		}
 		switch {
 		case err == nil:
 			pause = time.Second
@@ -152,6 +155,7 @@ func (m *Mirror) step() error {
 	f := m.e.leading()
 	if f == nil {
 		m.written = nil
+		m.e.c.noteResult(changesPath, nil) // the next leader reports what is left
 		return nil
 	}
 	m.mu.Lock()

@@ -54,6 +54,9 @@ type orderList struct {
 	Partitions []ordered `json:"partitions"`
 }
 
+// ordersTask is the subject of the problem that orders cannot be carried out.
+const ordersTask = "/admin"
+
 // RunOrders starts to carry out the orders below /admin. It stops when the mirror is closed.
 func (m *Mirror) RunOrders(ask Ask) {
 	led := m.e.signalLead()
@@ -68,6 +71,7 @@ func (m *Mirror) RunOrders(ask Ask) {
 			for f := m.e.leading(); f != nil && m.ctx.Err() == nil; f = m.e.leading() {
 				o := &orders{m: m, ask: ask, f: f, started: map[partitionID]struct{}{}, trusted: !m.e.c.o.OwnZnodes}
 				err := o.serve()
+				m.e.c.noteResult(ordersTask, err)
 				if ended(err) || errors.Is(err, errLost) {
 					break
 				}
@@ -79,6 +83,7 @@ func (m *Mirror) RunOrders(ask Ask) {
 				}
 				wait.Stop()
 			}
+			m.e.c.noteResult(ordersTask, nil)
 		}
 	})
 }
@@ -116,6 +121,7 @@ func (o *orders) serve() error {
 		if err != nil {
 			return err
 		}
+		o.m.e.c.noteResult(ordersTask, nil)
 		select {
 		case <-deletions:
 			deletions = nil

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/health"
+
 	gozk "github.com/go-zookeeper/zk"
 )
 
@@ -70,6 +72,9 @@ func (p *protector) run(led <-chan struct{}) {
 		if err != nil && !ended(err) {
 			p.warn("cannot protect the znodes with ACLs, retrying", err.Error())
 		}
+		if done {
+			p.m.e.c.o.Problems.Clear(health.ZooKeeperUnprotected, protectTask)
+		}
 		p.release()
 		var again <-chan time.Time
 		if !done {
@@ -87,6 +92,9 @@ func (p *protector) run(led <-chan struct{}) {
 		}
 	}
 }
+
+// protectTask is the subject of the problem that the znodes are not protected as they should be.
+const protectTask = "zookeeper.set.acl"
 
 const stillOpen = "the znodes are still open despite zookeeper.set.acl=true: everybody who reaches ZooKeeper can read the users' keys and change the metadata"
 
@@ -133,10 +141,14 @@ func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 	others := slices.DeleteFunc(slices.Clone(owners), func(a gozk.ACL) bool {
 		return slices.Contains(own, a) || a.Scheme == "x509" && hasUser && len(own) > 1
 	})
-	if len(others) > 0 && own != nil {
-		p.warn("others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure",
-			"the ACL of "+p.m.e.c.path(ownPath)+" names "+idsText(others))
+	const subject = "owners of the znodes"
+	if len(others) == 0 || own == nil {
+		p.m.e.c.o.Problems.Clear(health.DoubtfulSetting, subject)
+		return
 	}
+	why := "the ACL of " + p.m.e.c.path(ownPath) + " names " + idsText(others)
+	p.m.e.c.o.Problems.Set(health.DoubtfulSetting, subject, "others than the brokers have permissions: "+why)
+	p.log("others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure", why)
 }
 
 // obstacle says why protecting an open cluster could lock a broker out, or returns "". A broker that does not run may be in the
@@ -171,7 +183,13 @@ func (p *protector) awaitController() {
 	}
 }
 
+// warn says why the znodes are not protected.
 func (p *protector) warn(message, why string) {
+	p.m.e.c.o.Problems.Set(health.ZooKeeperUnprotected, protectTask, why)
+	p.log(message, why)
+}
+
+func (p *protector) log(message, why string) {
 	now := p.m.e.o.Now()
 	if why == p.warning && now.Sub(p.warnedAt) < warnAgain {
 		return
@@ -234,6 +252,7 @@ func (p *protector) report(c *aclChange) {
 		p.m.rewrite() // strangers may have written into the copy, which Apache Kafka's kafka-configs builds on
 	}
 	if len(c.Neighbors) > 0 {
+		p.m.e.c.o.Problems.Set(health.DoubtfulSetting, "root of ZooKeeper", "it was left open for other applications, so everybody can delete /controller")
 		p.m.log.Warn("the root of ZooKeeper stays open, because other applications use it: everybody can delete /controller and so disturb elections; "+
 			"take the permission to delete from world:anyone with setAcl on /", "others", Examples(c.Neighbors))
 	}

@@ -97,6 +97,7 @@ func (c *Client) reregister(r *registration, s *session) {
 			// If another process has taken over the id, it keeps it. This broker registers again when that process
 			// has ended.
 			err := c.register(c.ctx, s, r, 0)
+			c.noteResult(brokerPath(r.info.ID), err)
 			if err == nil {
 				c.log.Info("registered again in ZooKeeper", "broker", r.info.ID)
 			}

@@ -25,12 +25,15 @@ type session struct {
 	fresh     bool      // see refresh
 	since     time.Time // last change of connected
 	isOver    bool
+	outdated  string // see examine; "" while connected
 
 	lastZxid atomic.Int64 // see zxidHider
 }
 
 // run creates one session after the other.
 func (c *Client) run() {
+	unwatch := c.o.Problems.Watch(c.reportOutage)
+	defer unwatch()
 	for c.ctx.Err() == nil {
 		s, ended, err := c.open()
 		if err != nil { // ParseConnect has already refused what the library refuses
@@ -113,6 +116,7 @@ func (s *session) setConnected(connected bool, server string) {
 	}
 	s.connected, s.since = connected, time.Now()
 	s.began = s.began || connected
+	s.outdated = ""
 	c.notify()
 }
 
@@ -153,29 +157,52 @@ const (
 	nextReminders = time.Minute
 )
 
-// watch returns when a session has ended. It warns from time to time while ZooKeeper is unreachable.
+// watch returns when a session has ended. While ZooKeeper is unreachable it looks for the cause, and warns from time to time.
 func (c *Client) watch(s *session) {
-	ticks := time.NewTicker(firstReminder)
-	defer ticks.Stop()
-	reminded := time.Time{}
-	for {
-		select {
-		case <-s.over:
-			return
-		case <-c.ctx.Done():
-			return
-		case <-ticks.C:
-		}
+	var reminded, warnedOfAge time.Time
+	for c.awaitOutage(s) {
+		outdated := c.examine(s)
 		c.mu.Lock()
-		away, began := time.Since(s.since), s.began
-		if s.connected {
-			away = 0
+		away, began, connected := time.Since(s.since), s.began, s.connected
+		if !connected {
+			s.outdated = outdated
 		}
 		c.mu.Unlock()
-		if began && away >= firstReminder && time.Since(reminded) >= nextReminders {
+		switch {
+		case connected || !began:
+		case outdated != "":
+			if time.Since(warnedOfAge) >= nextReminders {
+				warnedOfAge = time.Now()
+				c.log.Warn("ZooKeeper has lost its data, or is older than what this broker has seen; this broker continues with its current metadata, which cannot change",
+					"connect", c.o.Connect, "cause", outdated,
+					"action", "start ZooKeeper with its newest dataDir and dataLogDir; if those are lost for good, stop the brokers and run gregor recover --config FILE")
+			}
+		case away >= firstReminder && time.Since(reminded) >= nextReminders:
 			reminded = time.Now()
 			c.log.Warn("ZooKeeper does not answer, retrying; this broker continues with its current metadata, which cannot change until then",
-				"connect", c.o.Connect, "away", away.Round(time.Second), "error", s.dialer.failed())
+				"connect", c.o.Connect, "away", away.Round(time.Second), "error", s.whyAway())
+		}
+	}
+}
+
+// awaitOutage waits until a session has no connection, and then for examineEvery. It returns false when the session has ended.
+func (c *Client) awaitOutage(s *session) bool {
+	for {
+		c.mu.Lock()
+		connected, changed := s.connected, c.changed
+		c.mu.Unlock()
+		var due <-chan time.Time
+		if !connected {
+			due = time.After(examineEvery)
+		}
+		select {
+		case <-due:
+			return true
+		case <-changed:
+		case <-s.over:
+			return false
+		case <-c.ctx.Done():
+			return false
 		}
 	}
 }

@@ -8,7 +8,7 @@
 //	groups.go        groups and their lag; history.go: lag in seconds
 //	transactions.go  transactions, and partitions in which one hangs
 //	clients.go       what clients push
-//	problems.go      what is wrong with the node
+//	problems.go      what is wrong with the node; certificates.go: when its certificates expire
 //	audit.go         the audit log
 //	recent.go        averages and quantiles of the last minute
 package collect

@@ -1,0 +1,80 @@
+package membership
+
+import (
+	"io"
+	"net"
+	"slices"
+	"strings"
+
+	"gregor/internal/health"
+	"gregor/internal/peer"
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// diagnosis is how a greeter tells the problems of its node. With the zero value it tells none.
+type diagnosis struct {
+	// mayKnow reports whether a client may learn the problems.
+	mayKnow func(principal string) bool
+	nodes   func() []health.Node
+	answer  func(from peer.Identity) peer.Identity // see Member.Answer
+	// onlyDoctor is for the listeners of a broker. Other nodes must not take an answer there for a broker that runs.
+	onlyDoctor bool
+}
+
+func (m *Member) diagnosis() diagnosis {
+	return diagnosis{mayKnow: m.mayKnowProblems, nodes: m.ownAndCallers, answer: m.Answer}
+}
+
+// mayKnowProblems decides without the ACLs, which are in the metadata. Only super users are allowed whatever those say.
+func (m *Member) mayKnowProblems(principal string) bool {
+	v := m.o.Live.Load()
+	return !v.HasAuthorizer() || slices.Contains(v.SuperUsers(), principal)
+}
+
+func (d diagnosis) allows(from *unauthenticatedConn) bool {
+	return d.mayKnow != nil && from.mayAsk() && d.mayKnow(from.principal())
+}
+
+// doctorAPIs are what the greeter offers to gregor doctor. To others it offers only ApiVersions, by which they know that it starts.
+func doctorAPIs() []kmsg.ApiVersionsResponseApiKey {
+	return []kmsg.ApiVersionsResponseApiKey{
+		{ApiKey: int16(kmsg.SASLHandshake), MinVersion: 1, MaxVersion: 1},
+		{ApiKey: int16(kmsg.SASLAuthenticate), MaxVersion: 2},
+		{ApiKey: int16(kmsg.DescribeCluster)},
+	}
+}
+
+// describeProblems answers a DescribeCluster of version 0. It returns nil if that is invalid.
+func (g *greeter) describeProblems(body []byte, from *unauthenticatedConn) kmsg.Response {
+	body, err := wire.SkipTags(body)
+	if err == nil {
+		_, err = g.shapes().Check(int16(kmsg.DescribeCluster), 0, body)
+	}
+	if err != nil {
+		return nil
+	}
+	resp := kmsg.NewPtrDescribeClusterResponse()
+	resp.ErrorCode = kerr.BrokerNotAvailable.Code
+	answer := health.Answer{Denied: true}
+	if g.diagnosis.allows(from) {
+		answer = health.Answer{Nodes: g.diagnosis.nodes()}
+	}
+	answer.Put(&resp.UnknownTags)
+	return resp
+}
+
+// isSCRAMHandshake reports whether a client wants to log in as a user of the metadata. A broker that waits does not know those, and must
+// not say that the password is wrong.
+func isSCRAMHandshake(h wire.RequestHeader, body []byte) bool {
+	req := kmsg.SASLHandshakeRequest{Version: h.Version}
+	return h.Key == int16(kmsg.SASLHandshake) && req.ReadFrom(body) == nil && strings.HasPrefix(req.Mechanism, "SCRAM-")
+}
+
+// keepWaiting leaves a client without an answer, as it would be in the backlog of the listener, until the greeter stops or the
+// deadline of the connection. A connection that is closed at once would look like a wrong security.protocol.
+func keepWaiting(c net.Conn) {
+	_, _ = io.CopyN(io.Discard, c, greeterFrame)
+}
