@@ -15,5 +15,6 @@
 //	problems_storage.go  wiring of the problems of directories, replicas and coordinators
 //	audit.go         wiring of the audit log
 //	publishers.go    which parts follow the metadata, and in which order
+//	problems.go      which parts say what is wrong with them
 //	hooks.go, embedded.go  for a cluster inside a Go program
 package node

@@ -25,4 +25,5 @@
 //	storage.go, control.go, quorumstate.go                        what Raft needs of it, in Kafka's format
 //	snapshot.go, checkpoint.go, snapshot_fetch.go                 snapshots, also from the leader
 //	rebuild.go, rebuild_read.go                                   the log of a stopped node, for gregor recover
+//	problems.go                                                   what is wrong, for the metrics and gregor doctor
 package raft

@@ -34,7 +34,7 @@ func (s *links) takeBack(ctx context.Context) {
 		if len(rest) < len(left) {
 			for _, v := range left {
 				if set.find(v.ID) != nil {
-					e.problems.Clear(health.QuorumDegraded, formerVoter(v))
+					e.problems.Clear(health.QuorumDegraded, missingVoter(v))
 				}
 			}
 			if err := WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
@@ -46,7 +46,7 @@ func (s *links) takeBack(ctx context.Context) {
 		}
 		for _, v := range left {
 			err := s.addFormerVoter(ctx, status.Leader, v)
-			e.problems.Track(health.QuorumDegraded, formerVoter(v), err)
+			e.problems.Track(health.QuorumDegraded, missingVoter(v), err)
 			if err == nil {
 				e.o.Logger.Info("a former voter has caught up and votes again", "voter", v.ID)
 				break
@@ -62,8 +62,8 @@ func (s *links) takeBack(ctx context.Context) {
 	}
 }
 
-// formerVoter is the subject of the problem that a voter has not come back.
-func formerVoter(v journal.Voter) string {
+// missingVoter is the subject of the problem that a voter has not come back.
+func missingVoter(v journal.Voter) string {
 	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
 }
 

@@ -32,4 +32,5 @@
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka
 //	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it
 //	rebuild.go                                     reading and replacing the log, for gregor recover
+//	outage.go                                      why there is no connection to ZooKeeper
 package zk
