@@ -257,3 +257,19 @@ func FuzzLine(f *testing.F) {
 		}
 	})
 }
+
+func TestDestinationThatFailsIsAProblem(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		l, _ := openLog(t)
+		defer l.Close()
+		to := &memory{broken: true}
+		l.OpenTopic(to)
+		<-time.After(time.Minute)
+		kit.ExpectProblems(t, l.Problems, "audit_log_failing topic")
+		to.mu.Lock()
+		to.broken = false
+		to.mu.Unlock()
+		<-time.After(time.Minute)
+		kit.ExpectProblems(t, l.Problems)
+	})
+}

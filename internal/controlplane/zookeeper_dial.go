@@ -25,8 +25,6 @@ func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.
 	if dial == nil {
 		dialer.TCP = peer.DialTCP
 	}
-	anonymous := *dialer
-	anonymous.Login = nil
 	z := v.ZooKeeper()
 	return zk.Options{
 		Connect:           z.Connect,
@@ -37,7 +35,7 @@ func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.
 		Logger:            log,
 		Identified:        dialer.Authenticates(),
 		Dial:              dialer.Dial,
-		DialWithoutLogin:  anonymous.Dial,
+		DialWithoutLogin:  dialer.Connect,
 	}, dialer, nil
 }
 

@@ -50,7 +50,7 @@ type Member struct {
 	peers   *peers
 	history *history
 	keeper  *keeper
-	waits   *waits
+	waits   *waiting
 	relay   relay
 
 	news          chan struct{} // another node has answered or called; has room for one signal
@@ -72,7 +72,7 @@ func New(id Identity, o Options) *Member {
 	if m.facts.Settings.Roles.Broker {
 		m.role = health.Broker
 	}
-	m.waits = &waits{problems: o.Problems, greet: m.greetDoctor}
+	m.waits = &waiting{problems: o.Problems, greet: m.greetDoctor}
 	m.peers = newPeers(m)
 	m.history = newHistory()
 	m.who.Store(&peer.Identity{

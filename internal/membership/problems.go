@@ -24,8 +24,8 @@ const (
 // connections of early clients stay in the backlog until the broker serves them.
 const doctorAfter = 5 * time.Second
 
-// waits is what the start of a node is waiting for. A nil *waits notes nothing.
-type waits struct {
+// waiting is what the start of a node is waiting for. A nil *waiting notes nothing.
+type waiting struct {
 	problems *health.Board
 	greet    func() *greeter // begins to answer on the broker's listeners
 
@@ -37,7 +37,7 @@ type waits struct {
 }
 
 // begin notes what the node waits for now.
-func (w *waits) begin(subject, detail string) {
+func (w *waiting) begin(subject, detail string) {
 	if w == nil {
 		return
 	}
@@ -54,7 +54,7 @@ func (w *waits) begin(subject, detail string) {
 }
 
 // end notes that the node has what it has waited for.
-func (w *waits) end() {
+func (w *waiting) end() {
 	if w == nil {
 		return
 	}
@@ -68,7 +68,7 @@ func (w *waits) end() {
 	}
 }
 
-func (w *waits) answerDoctor() {
+func (w *waiting) answerDoctor() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.greeter == nil && !w.over {
@@ -77,7 +77,7 @@ func (w *waits) answerDoctor() {
 }
 
 // leaveListeners returns when nothing accepts connections on the broker's listeners any more.
-func (w *waits) leaveListeners() {
+func (w *waiting) leaveListeners() {
 	w.mu.Lock()
 	w.over = true
 	g := w.greeter

@@ -46,7 +46,7 @@ type Registration struct {
 
 	obstacle func() string // see RegistrationOptions
 	contact  contact
-	waits    *waits
+	waits    *waiting
 	problems *health.Board
 
 	warnedOfOlder time.Time // used by the one goroutine that sends heartbeats

@@ -48,6 +48,7 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 			request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
 			inUse: func(context.Context) error { return nil }, fail: func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
 		}
+		g.obstacle = func() string { return "" }
 		g.epoch.Store(lastRun.BrokerEpoch)
 		g.heartbeats()
 		defer g.Close(t.Context())
@@ -56,8 +57,10 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 			t.Fatalf("the broker has registered %d times, although its metadata has its registration", n)
 		}
 		kit.AwaitText(t, out.String, "may have older metadata", recoverAdvice)
+		kit.ExpectProblems(t, g.reportContact, "controller_unreachable")
 		image.Store(imageOf(101))
-		pause(t.Context(), time.Minute)
+		pause(t.Context(), time.Minute+time.Millisecond) // ends between two heartbeats
+		kit.ExpectProblems(t, g.reportContact)
 		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
 			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
 		}

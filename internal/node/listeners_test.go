@@ -59,6 +59,22 @@ func TestListenersAtRunTime(t *testing.T) {
 		}
 	}
 
+	// A port that is in use is a problem until the listener is taken out again.
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	both := "PLAINTEXT://" + first + ",EXTRA://" + second
+	if err := alter("listener.security.protocol.map", protocols+",BUSY:PLAINTEXT", "listeners", both+",BUSY://"+busy.Addr().String()); err != nil {
+		t.Fatal(err)
+	}
+	kit.AwaitProblems(t, n.problems.ReportTo, "listener_unavailable listener BUSY")
+	if err := alter("listeners", both); err != nil {
+		t.Fatal(err)
+	}
+	kit.AwaitProblems(t, n.problems.ReportTo)
+
 	// It is open again after a restart.
 	stop(t, n)
 	n = run(t, dir, "node.id=1", "listeners=PLAINTEXT://"+first)

@@ -37,8 +37,10 @@ func TestMaxConnections(t *testing.T) {
 	if ts.connections() != 2 {
 		t.Errorf("%d connections", ts.connections())
 	}
+	kit.ExpectProblems(t, ts.problems.ReportTo, "connections_limited listener PLAINTEXT")
 	first.Net.Close()
 	third.Receive(kmsg.NewPtrApiVersionsRequest(), third.Corr)
+	kit.ExpectProblems(t, ts.problems.ReportTo)
 	fourth := ts.dial()
 	fourth.Send(kmsg.NewPtrApiVersionsRequest())
 	if err := ts.live.Update(map[string]string{"max.connections": "3"}, nil); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 )
 
 // withClusterDefaults returns the next image, in which the cluster has these settings: name, value, name, value, ...
@@ -32,14 +33,16 @@ func TestRetentionWaitsForDefaultsThatCannotBeApplied(t *testing.T) {
 	for _, step := range []struct {
 		name, value string
 		provisional bool
+		problems    []string
 	}{
-		{"num.io.threads", "not a number", false},
-		{"log.retention.ms", "-1", true},
-		{"num.io.threads", "8", false},
+		{"num.io.threads", "not a number", false, []string{"setting_not_applied broker"}},
+		{"log.retention.ms", "-1", true, []string{"setting_not_applied broker", "setting_not_applied retention and compaction"}},
+		{"num.io.threads", "8", false, nil},
 	} {
 		var delta *metadata.Delta
 		delta, image = withClusterDefaults(t, image, step.name, step.value)
 		p.Publish(delta, image)
+		kit.ExpectProblems(t, p.Problems, step.problems...)
 		c, err := p.TopicConfig("t", nil)
 		if err != nil {
 			t.Fatal(err)

@@ -68,7 +68,7 @@ var rules = []rule{
 		"a client of the cluster, which also knows what a node of this program would refuse"},
 	{"internal/cli/balance", []string{"internal/balance", "internal/cli/client", "internal/cli/screen", "internal/cli/tool"},
 		"only options and output: the console and the automatic mode do the same work without them"},
-	{"internal/cli/doctor", []string{"internal/cli", "internal/config", "internal/metadata"},
+	{"internal/cli/doctor", []string{"internal/auth/tls", "internal/cli", "internal/config", "internal/metadata"},
 		"a client of the cluster, which judges the settings of brokers as they do themselves"},
 	{"internal/cli/secure", []string{"internal/auth/tls/issue", "internal/cli/tool", "internal/config", "internal/metadata"},
 		"files for servers and clients: it starts no node and asks no cluster"},

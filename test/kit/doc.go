@@ -10,6 +10,7 @@
 //	certificates.go         an authority and its certificates
 //	secured.go              the files that `gregor secure` writes
 //	wait.go                 waiting for a condition
+//	problems.go             comparing the problems of a part
 //	bubble.go               goroutines on a simulated clock
 //	soak.go                 what differs between the gate and the soak: seeds, sizes and limits on times
 //	race.go                 whether the race detector watches

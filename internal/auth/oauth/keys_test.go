@@ -17,6 +17,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"gregor/internal/health"
 	"gregor/test/kit"
 )
 
@@ -288,4 +289,22 @@ func TestASecretKeyOfAServerVerifiesNothing(t *testing.T) {
 	if _, _, err := c.Check(sign(t, "HS256", secret, nil)); !strings.Contains(fmt.Sprint(err), "must be in a file") {
 		t.Errorf("got %v, want that the key is skipped", err)
 	}
+}
+
+func TestProviderThatFailsIsAProblem(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		p, server := newProvider(t, "one"), &falseServer{}
+		c := server.started(t, nil, nil)
+		defer c.Close(nil)
+		for _, step := range []struct {
+			answer string
+			want   health.Kind
+		}{{"", health.LoginUnavailable}, {p.keys(), ""}, {"no JSON", health.LoginKeysStale}, {setOf(), health.LoginUnavailable}, {p.keys(), ""}} {
+			server.set(step.answer, false)
+			pass(2 * time.Hour)
+			if got, _ := c.Problem(); got.Kind != step.want {
+				t.Errorf("after the answer %.10q: got %+v, want %q", step.answer, got, step.want)
+			}
+		}
+	})
 }

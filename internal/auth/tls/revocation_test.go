@@ -19,6 +19,7 @@ import (
 
 	"gregor/internal/auth/tls"
 	"gregor/internal/auth/tls/issue"
+	"gregor/internal/health"
 	"gregor/test/kit"
 )
 
@@ -204,4 +205,34 @@ func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
 	if _, err := server.Client().Connect(t.Context(), near, "localhost"); err == nil || !strings.Contains(err.Error(), "was revoked") {
 		t.Errorf("with the stored settings: got %v, want a revocation", err)
 	}
+}
+
+// No client has to connect for a list to be found outdated, or renewed.
+func TestOutdatedListIsAProblem(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		a := newRevokingAuthority(t)
+		settings, _ := a.member("server")
+		quiet := slog.New(slog.DiscardHandler)
+		server, err := tls.NewServer(settings, quiet)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := tls.NewMonitor(quiet)
+		m.Add("listener A", server)
+		m.Start()
+		defer m.Stop()
+		ofLists := func(report health.Report) {
+			m.Problems(func(p health.Problem) {
+				if p.Kind == health.RevocationCheckFailing {
+					report(p)
+				}
+			})
+		}
+		kit.ExpectProblems(t, ofLists)
+		<-time.After(58 * time.Minute)
+		kit.ExpectProblems(t, ofLists, "revocation_check_failing listener A")
+		a.revoke(a.pair.Cert) // changes the size of the file, whose time may not change
+		<-time.After(time.Minute)
+		kit.ExpectProblems(t, ofLists)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
 	"gregor/test/kit"
@@ -56,6 +57,7 @@ func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
 func (v *sceneVoter) open() (*Engine, error) {
 	v.said = new(kit.Buffer)
 	v.o.Logger = loggerOf(v.said)
+	v.o.Problems = new(health.Board)
 	v.o.FS = &vfs.Fault{FS: v.disk, Hook: func(op vfs.Op, name string) error {
 		if v.full && op == vfs.OpWrite && strings.Contains(name, "-delete") {
 			return syscall.ENOSPC
@@ -325,11 +327,14 @@ func TestVoterKeepsItsHistory(t *testing.T) {
 				}
 				a.expectSaid("the leader has an older or another metadata log", "gregor recover --config FILE")
 				a.expectCopies(0)
+				kit.ExpectProblems(t, a.o.Problems.ReportTo, "metadata_log_differs", "no_metadata_leader")
 
 				restoreNewest()
 				s.start(b, c)
 				s.write("fourth")
 				s.awaitState(a, "first", "second", "third", "fourth")
+				s.run(refusalTicks + 1)
+				kit.ExpectProblems(t, a.o.Problems.ReportTo)
 			})
 		}
 	}
@@ -465,6 +470,10 @@ func TestMostVotersAreJoining(t *testing.T) {
 	for _, v := range s.voters {
 		v.expectSaid("no leader can be elected", `joining="[1 2]" with_log=[0]`, "gregor recover --config FILE")
 	}
+	kit.ExpectProblems(t, a.o.Problems.ReportTo, "no_metadata_leader")
+	kit.ExpectProblems(t, b.o.Problems.ReportTo, "no_metadata_leader", "quorum_degraded this controller")
+	s.stop(b)
+	kit.ExpectProblems(t, b.o.Problems.ReportTo)
 }
 
 // Empty voters that have heard of a log elect none of themselves, also if the voter with the log stops again.

@@ -29,6 +29,15 @@ func (d *Dialer) Authenticates() bool { return d.Login != nil || d.certificate }
 
 // Dial connects to a server. The login follows when the client has sent its connect request and reads the answer.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := d.Connect(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return &conn{Conn: c, login: d.Login}, nil
+}
+
+// Connect is Dial without the login, for a four-letter word.
+func (d *Dialer) Connect(ctx context.Context, addr string) (net.Conn, error) {
 	dial := d.TCP
 	if dial == nil {
 		dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -37,7 +46,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	raw, err := dial(ctx, addr)
 	if err != nil || d.TLS == nil {
-		return d.conn(raw), err
+		return raw, err
 	}
 	host, _, _ := net.SplitHostPort(addr)
 	secured, err := d.TLS.Connect(ctx, raw, host)
@@ -49,12 +58,5 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		}
 		return nil, fmt.Errorf("TLS to ZooKeeper at %s: %w", addr, err)
 	}
-	return d.conn(secured), nil
-}
-
-func (d *Dialer) conn(c net.Conn) net.Conn {
-	if c == nil {
-		return nil
-	}
-	return &conn{Conn: c, login: d.Login}
+	return secured, nil
 }

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/test/kit"
+)
+
+// A broker tells a ZooKeeper that is down from one that has lost its data, and writes nothing into that one.
+func TestZooKeeperDownAndWithoutItsData(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t)
+	n := run(t, t.TempDir(), z.connect(), "broker.id=1", "zookeeper.session.timeout.ms=60000")
+	kit.AwaitProblems(t, n.problems.ReportTo)
+	address := fmt.Sprintf("127.0.0.1:%d", z.port)
+	z.end()
+	kit.AwaitProblems(t, ofZooKeeper(n), "zookeeper_unreachable "+address)
+
+	newest := z.dir
+	z.dir = t.TempDir()
+	z.start()
+	kit.AwaitProblems(t, ofZooKeeper(n), "zookeeper_outdated "+address)
+	if sessions := z.Metrics()["global_sessions"]; sessions != 0 {
+		t.Errorf("the empty ZooKeeper has %v sessions, want none", sessions)
+	}
+
+	z.end()
+	z.dir = newest
+	z.start()
+	kit.AwaitProblems(t, n.problems.ReportTo)
+}
+
+func ofZooKeeper(n *Node) func(health.Report) {
+	return func(report health.Report) {
+		for _, p := range n.Problems() {
+			if p.Kind == health.ZooKeeperUnreachable || p.Kind == health.ZooKeeperOutdated {
+				report(p)
+			}
+		}
+	}
+}
+
+func TestCertificatesForZooKeeperAreWatched(t *testing.T) {
+	t.Parallel()
+	z := startSecureZooKeeper(t)
+	n := run(t, t.TempDir(), append(z.tls("kafka"), "broker.id=1")...)
+	for name, problems := range map[string][]health.Problem{"the broker": n.Problems(), "ZooKeeper": z.Problems().Problems()} {
+		if len(problems) != 2 || problems[0].Kind != health.CertificateExpired || problems[1].Kind != health.CertificateExpired {
+			t.Errorf("%s has %+v, want that its certificate and the authority expire within the hour", name, problems)
+		}
+	}
+}
+
+// The last node of a quorum has no leader and no answer to its heartbeats, until the others are back.
+func TestNodeWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, "broker.heartbeat.interval.ms=50", "controller.quorum.election.timeout.ms=200")
+	c.run()
+	last := c.nodes[0]
+	kit.AwaitProblems(t, last.problems.ReportTo)
+	c.stop(2)
+	kit.AwaitProblems(t, last.problems.ReportTo, "controller_unreachable", "no_metadata_leader")
+	c.run()
+	kit.AwaitProblems(t, last.problems.ReportTo)
+}
+
+func TestClockOfAControllerDiffers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.run()
+	controller := fmt.Sprintf("1@127.0.0.1:%d", c.ports[0])
+	n, err := Start(kit.Context(t), Options{Now: func() time.Time { return time.Now().Add(time.Hour) }, Config: values(t, map[string]string{
+		"process.roles": "broker", "node.id": "2", "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir(),
+		"controller.listener.names": "CONTROLLER", "controller.quorum.voters": controller,
+	})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop(t, n)
+	kit.AwaitProblems(t, n.problems.ReportTo, "clock_skew "+controller)
+}
