@@ -95,9 +95,13 @@ func TestMonitorFollowsTheStores(t *testing.T) {
 		m.Add("client", mustClient(t, settings))
 		m.Start()
 		defer m.Stop()
-		<-time.After(25 * time.Hour)
+		<-time.After(time.Minute)
+		m.Stop() // a day of looks at the files would take seconds
+		<-time.After(remindEvery)
+		m.Start()
+		<-time.After(time.Minute)
 		if n := strings.Count(out.String(), "used by client, listener A"); n != 2 {
-			t.Errorf("got %d warnings in 25 hours, want 2:\n%s", n, &out)
+			t.Errorf("got %d warnings in a day and two minutes, want 2:\n%s", n, &out)
 		}
 		const expiring = "certificate_expiring certificate CN=own"
 		replace("half a file")

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/config"
@@ -99,7 +100,7 @@ func TestLater(t *testing.T) {
 		}
 		return out + errs
 	}
-	run(0, "--brokers", "2")
+	made := run(0, "--brokers", "2")
 	file := filepath.Join(dir, "node-1.pem")
 	before, err := readCertificate(file)
 	if err != nil {
@@ -112,7 +113,9 @@ func TestLater(t *testing.T) {
 	if text := run(1, "--add-client", "alice"); !strings.Contains(text, "exists already") {
 		t.Errorf("added twice: %s", text)
 	}
-	run(0, "--add-node", "kafka9")
+	if text := run(0, "--add-node", "kafka9"); !strings.Contains(text, "The certificate of node 3 expires on ") {
+		t.Errorf("a new node does not say when its certificate expires: %s", text)
+	}
 	c, err := Open(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -124,10 +127,15 @@ func TestLater(t *testing.T) {
 	if err != nil || !same.Equal(before) {
 		t.Errorf("the certificate has changed: %v", err)
 	}
-	run(0, "--renew", "--days", "7")
+	renewed := run(0, "--renew", "--days", "7")
 	after, err := readCertificate(file)
 	if err != nil || after.Equal(before) || !slices.Equal(namesOf(after), namesOf(before)) || after.Subject.String() != before.Subject.String() {
 		t.Errorf("renewed for %v, before for %v: %v", namesOf(after), namesOf(before), err)
+	}
+	for text, end := range map[string]time.Time{made: before.NotAfter, renewed: after.NotAfter} {
+		if want := "expire on " + end.Format(time.DateOnly); !strings.Contains(text, want) {
+			t.Errorf("want %q in:\n%s", want, text)
+		}
 	}
 }
 
