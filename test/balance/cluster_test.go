@@ -164,7 +164,7 @@ func (c *cluster) reassignments(t *testing.T) int {
 	return count
 }
 
-// throttles returns the dynamic settings of topics and running brokers that have "throttle" in their names, as sorted lines such as
+// throttles returns the dynamic settings of topics and running brokers that are throttles or marks of a run, as sorted lines such as
 // "1 leader.replication.throttled.rate=1000".
 func (c *cluster) throttles(t *testing.T) []string {
 	t.Helper()
@@ -178,8 +178,9 @@ func (c *cluster) throttles(t *testing.T) []string {
 	var found []string
 	for _, resource := range slices.Concat(ofBrokers, ofTopics) {
 		for _, setting := range resource.Configs {
-			dynamic := setting.Source == kmsg.ConfigSourceDynamicBrokerConfig || setting.Source == kmsg.ConfigSourceDynamicTopicConfig
-			if dynamic && (strings.Contains(setting.Key, "throttle") || strings.Contains(setting.Key, "io.max.bytes")) {
+			dynamic := setting.Source != kmsg.ConfigSourceDefaultConfig && setting.Source != kmsg.ConfigSourceStaticBrokerConfig
+			isThrottle := strings.Contains(setting.Key, "throttle") || strings.Contains(setting.Key, "io.max.bytes")
+			if dynamic && (isThrottle || strings.HasPrefix(setting.Key, "gregor.balance.")) {
 				found = append(found, fmt.Sprintf("%s %s=%s", resource.Name, setting.Key, setting.MaybeValue()))
 			}
 		}
