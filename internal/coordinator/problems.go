@@ -17,18 +17,18 @@ type ProblemFinder interface {
 
 // shardProblems is what is wrong with a shard.
 type shardProblems struct {
-	failed    step // only for the shard's goroutine
+	failed    shardWork // only for the shard's goroutine
 	failures  health.Recent
 	ofMachine atomic.Pointer[[]health.Problem]
 }
 
-// step is the work of a shard that can fail.
-type step int8
+// shardWork is the work of a shard that can fail.
+type shardWork int8
 
 const (
-	noStep step = iota
-	loadStep
-	appendStep
+	noWork shardWork = iota
+	loadWork
+	appendWork
 )
 
 // ReportProblems reports the shards that fail again and again, and the problems of their machines. topic is the one that they store
@@ -51,16 +51,16 @@ func (r *Runtime[E, R]) ReportProblems(topic string, report health.Report) {
 }
 
 // noteFailure notes that loading or appending has failed.
-func (s *Shard[E, R]) noteFailure(step step, err error) {
-	s.problems.failed = step
+func (s *Shard[E, R]) noteFailure(w shardWork, err error) {
+	s.problems.failed = w
 	s.problems.failures.Note(health.CoordinatorFailed, "", fmt.Sprint(err))
 	s.problems.ofMachine.Store(nil)
 }
 
-// noteSuccess ends the failure of a step. A shard loads again after each failed append, so that load proves nothing.
-func (s *Shard[E, R]) noteSuccess(step step) {
-	if s.problems.failed == step {
-		s.problems.failed = noStep
+// noteSuccess ends the failure of some work. A shard loads again after each failed append, so that load proves nothing.
+func (s *Shard[E, R]) noteSuccess(w shardWork) {
+	if s.problems.failed == w {
+		s.problems.failed = noWork
 		s.problems.failures.Clear(health.CoordinatorFailed, "")
 	}
 }

@@ -159,10 +159,10 @@ func (s *Shard[E, R]) run() {
 	backoff := minBackoff
 	for {
 		started := s.options.Clock.Now()
-		failed := loadStep
+		failed := loadWork
 		err := s.load()
 		if err == nil {
-			s.noteSuccess(loadStep)
+			s.noteSuccess(loadWork)
 			err = s.awaitCommitted()
 		}
 		if err == nil && s.setState(serving) {
@@ -177,7 +177,7 @@ func (s *Shard[E, R]) run() {
 				close(s.loaded)
 			}
 			backoff = minBackoff
-			failed = appendStep
+			failed = appendWork
 			err = s.serve()
 		}
 		if !s.setState(loading) {
@@ -408,7 +408,7 @@ func (s *Shard[E, R]) flush(now clock.Time) error {
 			return err
 		}
 		s.batch.appended(last + 1)
-		s.noteSuccess(appendStep)
+		s.noteSuccess(appendWork)
 	}
 	// The timeout is for the followers, so it begins when they can fetch the records.
 	s.replies.setDeadline(s.clock.MonotonicMs() + s.options.WriteTimeoutMs())

@@ -11,7 +11,11 @@ import (
 // for a marker.
 func (s *Service) ReportProblems(report health.Report) {
 	s.runtime.ReportProblems(Topic, report)
-	for to, w := range s.sender.waitingPartitions() {
+	s.sender.reportProblems(report)
+}
+
+func (s *sender) reportProblems(report health.Report) {
+	for to, w := range s.waitingPartitions() {
 		report(health.Problem{
 			Kind:    health.TransactionUnfinished,
 			Subject: fmt.Sprintf("%s-%d", to.Topic, to.Partition),
