@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/server"
 
@@ -120,6 +121,7 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 	read, err := l.quorum.ReadLog(from, int(limit))
 	if err != nil {
 		if p.ErrorCode = metadataReadError(err); p.ErrorCode == kerr.UnknownServerError.Code {
+			l.failures.Note(health.MetadataFilesFailed, "reading the log", err.Error())
 			l.log.Error("cannot read the metadata log for an observer", "offset", from.Offset, "error", err.Error())
 		}
 		return resp, false

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/server"
 
@@ -59,6 +60,7 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 	data, size, err := l.quorum.ReadSnapshot(id, requested.Position, int(min(max(req.MaxBytes, 1), maxSnapshotChunk)))
 	if err != nil {
 		if p.ErrorCode = metadataReadError(err); p.ErrorCode == kerr.UnknownServerError.Code {
+			l.failures.Note(health.MetadataFilesFailed, "reading a snapshot", err.Error())
 			l.log.Error("cannot read a metadata snapshot", "end_offset", id.End, "epoch", id.Epoch, "error", err.Error())
 		}
 		return p

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/login"
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -53,7 +54,8 @@ type Quorum interface {
 // ControllerListener serves controller listeners: brokers, other controllers, and tools with --bootstrap-controller.
 type ControllerListener struct {
 	controlPlane
-	quorum Quorum
+	quorum   Quorum
+	failures health.Recent // see ReportProblems
 }
 
 // NewController returns a ControllerListener without listeners.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/health"
 )
 
 // producerIDs assigns producer ids from blocks that the controller allocates to this broker. It requests the next block
@@ -116,10 +118,12 @@ func (b *Broker) allocateProducerIDs(ctx context.Context, done func(start int64,
 			done(0, 0, fmt.Errorf("controller answered AllocateProducerIds with %T", r))
 		case resp.ErrorCode != 0:
 			b.log.Warn("controller refused to allocate producer ids", "error", kerr.ErrorForCode(resp.ErrorCode).Error())
+			b.failures.Note(health.ControllerRefuses, "producer ids", kerr.ErrorForCode(resp.ErrorCode).Error())
 			done(0, 0, kerr.ErrorForCode(resp.ErrorCode))
 		case resp.ProducerIDLen <= 0 || resp.ProducerIDStart < 0:
 			done(0, 0, fmt.Errorf("controller allocated an invalid block of producer ids: %d from %d", resp.ProducerIDLen, resp.ProducerIDStart))
 		default:
+			b.failures.Clear(health.ControllerRefuses, "producer ids")
 			done(resp.ProducerIDStart, resp.ProducerIDLen, nil)
 		}
 	})

@@ -18,12 +18,12 @@ const (
 	ScrubOverdue        Kind = "scrub_overdue"
 	MetadataFilesFailed Kind = "metadata_files_failed"
 
-	ReplicaOffline        Kind = "replica_offline"
-	ReplicaLost           Kind = "replica_lost"
-	ReplicationFailed     Kind = "replication_failed"
-	ReplicaChangeRejected Kind = "replica_change_rejected"
-	LogMoveFailed         Kind = "log_move_failed"
-	InvalidTopicConfig    Kind = "invalid_topic_config"
+	ReplicaOffline     Kind = "replica_offline"
+	ReplicaLost        Kind = "replica_lost"
+	ReplicationFailed  Kind = "replication_failed"
+	ControllerRefuses  Kind = "controller_refuses"
+	LogMoveFailed      Kind = "log_move_failed"
+	InvalidTopicConfig Kind = "invalid_topic_config"
 
 	CoordinatorFailed     Kind = "coordinator_failed"
 	InternalTopicMissing  Kind = "internal_topic_missing"
@@ -112,10 +112,10 @@ func replicaKinds() []Description {
 		Summary:  "A follower cannot fetch from its leader.",
 		Advice:   "Look at the error. Check that this broker reaches the leader's listener between brokers and may log in there, and that its own disk has room.",
 	}, {
-		Kind:     ReplicaChangeRejected,
+		Kind:     ControllerRefuses,
 		Severity: Warning,
 		Patience: time.Minute,
-		Summary:  "The controller does not accept this broker's changes of ISRs or log directories, so acks=all may wait.",
+		Summary:  "The controller keeps refusing this broker's requests for changes of ISRs, log directories or producer ids, so producers may wait.",
 		Advice:   "Look at the error and at the log of the active controller. The broker's user needs the permission ClusterAction.",
 	}, {
 		Kind:     LogMoveFailed,

@@ -110,9 +110,11 @@ func (d *Dirs) DamageStats() DamageStats {
 
 // noteFailure notes that background work with the files of a log directory has failed, and will be repeated.
 func (d *Dirs) noteFailure(dirPath string, err error) {
-	if isNoSpace(err) || errors.Is(err, ErrNoSpace) {
+	switch {
+	case errors.Is(err, ErrDirOffline): // the directory or the replica has a problem of its own
+	case isNoSpace(err), errors.Is(err, ErrNoSpace):
 		d.refusals.Note(health.DiskFull, dirPath, err.Error())
-		return
+	default:
+		d.failures.Note(health.FileOperationFailed, dirPath, err.Error())
 	}
-	d.failures.Note(health.FileOperationFailed, dirPath, err.Error())
 }

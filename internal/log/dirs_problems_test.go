@@ -385,7 +385,7 @@ func TestScrubIsOverdueWhileItIsTooSlow(t *testing.T) {
 			x.t.Errorf("a scrub that was turned off after %d bytes has the figures %+v", read, got)
 		}
 		rate.Store(1 << 20)
-		pass(5 * time.Minute)
+		pass(270 * time.Second)
 		x.want()
 		if got := x.d.ScrubStats(); got.Passes != 5 || got.Progress != 1 || got.Age > time.Minute {
 			x.t.Errorf("after five intervals the figures are %+v", got)
@@ -421,7 +421,7 @@ func TestScrubThatCannotReadALogIsOverdue(t *testing.T) {
 		pass(3 * time.Minute)
 		x.want("scrub_overdue")
 		heal()
-		pass(time.Minute)
+		pass(90 * time.Second)
 		x.want()
 	})
 }

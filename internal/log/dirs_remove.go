@@ -124,6 +124,7 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 		}
 		if err != nil {
 			errs = append(errs, err)
+			d.noteFailure(dir.path, err)
 			if retriable(err) != nil {
 				d.retireLater(dir, l)
 			}

@@ -61,6 +61,7 @@ func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	parallel(len(list), threads, func(i int) {
 		if err := list[i].l.syncRecovered(); err != nil {
 			d.slog.Warn("cannot sync a recovered log; a power failure may lose its last records", "dir", list[i].l.Dir(), "error", err)
+			d.noteFailure(dir.path, err)
 			dir.notSynced.Store(true)
 		}
 	})

@@ -197,11 +197,11 @@ func (ps *placements) answered(asked map[partitionKey]metadata.UUID, resp *kmsg.
 	if err == nil {
 		ps.pause, ps.until = 0, time.Time{}
 		ps.mu.Unlock()
-		ps.manager.failures.Clear(health.ReplicaChangeRejected, dirsSubject)
+		ps.manager.failures.Clear(health.ControllerRefuses, dirsSubject)
 		ps.send()
 		return
 	}
-	ps.manager.failures.Note(health.ReplicaChangeRejected, dirsSubject, err.Error())
+	ps.manager.failures.Note(health.ControllerRefuses, dirsSubject, err.Error())
 	ps.pause = min(max(2*ps.pause, minPlacePause), maxPlacePause)
 	ps.until = ps.manager.now().Add(ps.pause)
 	told := ps.pause == maxPlacePause

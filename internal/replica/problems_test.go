@@ -120,7 +120,7 @@ func TestRejectedDirectoriesAreAProblem(t *testing.T) {
 		refuse(kerr.ClusterAuthorizationFailed)
 		d.topic("t", 1)
 		d.wantProblemsAfter(30 * time.Second)
-		d.wantProblemsAfter(time.Minute, "replica_change_rejected log directories: CLUSTER_AUTHORIZATION_FAILED")
+		d.wantProblemsAfter(time.Minute, "controller_refuses log directories: CLUSTER_AUTHORIZATION_FAILED")
 		refuse(nil)
 		d.wantProblemsAfter(maxPlacePause)
 	})
@@ -143,7 +143,7 @@ func TestRejectedChangeOfAnISRIsAProblem(t *testing.T) {
 		leader := w.brokers[1].manager
 		w.alterFail = kerr.ClusterAuthorizationFailed
 		w.runFor(120, func() { leader.Tick() })
-		problems.Want(t, leader.ReportProblems, "replica_change_rejected ISR: CLUSTER_AUTHORIZATION_FAILED")
+		problems.Want(t, leader.ReportProblems, "controller_refuses ISR: CLUSTER_AUTHORIZATION_FAILED")
 		w.alterFail = nil
 		w.runFor(2, func() { leader.Tick() })
 		problems.Want(t, leader.ReportProblems)

@@ -157,9 +157,9 @@ func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 	pause := ps.pause
 	ps.mu.Unlock()
 	if len(again) == 0 {
-		ps.manager.failures.Clear(health.ReplicaChangeRejected, isrSubject)
+		ps.manager.failures.Clear(health.ControllerRefuses, isrSubject)
 	} else {
-		ps.manager.failures.Note(health.ReplicaChangeRejected, isrSubject, fmt.Sprintf("partitions: %d; %v", len(again), cmp.Or(err, errPartitionsRejected)))
+		ps.manager.failures.Note(health.ControllerRefuses, isrSubject, fmt.Sprintf("partitions: %d; %v", len(again), cmp.Or(err, errPartitionsRejected)))
 	}
 	if err != nil && ps.ctx.Err() == nil {
 		ps.manager.logger.Warn("the controller rejects changes of ISRs; trying again", "partitions", len(again), "error", err.Error(), "retry_in", pause)

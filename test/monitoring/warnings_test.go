@@ -123,8 +123,7 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 	files := token.NewFileSet()
 	err := filepath.WalkDir(serverSource, func(path string, _ fs.DirEntry, err error) error {
 		pkg := strings.TrimPrefix(filepath.ToSlash(filepath.Dir(path)), serverSource+"/")
-		isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server"
-		if err != nil || isTool || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+		if err != nil || !logsForAServer(pkg) || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
@@ -147,6 +146,12 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 		t.Fatal(err)
 	}
 	return warnings, literals
+}
+
+// logsForAServer leaves out the tools, and the reader of key stores, whose caller logs its remarks under one message.
+func logsForAServer(pkg string) bool {
+	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server" || pkg == "zookeeper/shell"
+	return !isTool && pkg != "auth/keystore"
 }
 
 // messageOf returns the message if a node logs at the level WARN or above, or may do so.

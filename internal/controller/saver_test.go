@@ -1,0 +1,34 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"gregor/internal/journal"
+	"gregor/internal/metadata"
+	"gregor/test/problems"
+)
+
+// savingJournal answers each snapshot with err.
+type savingJournal struct {
+	journal.Journal
+	err error
+}
+
+func (j *savingJournal) Save(context.Context, journal.Snapshot) error { return j.err }
+
+func TestFailedSnapshotIsAProblemUntilOneIsWrittenOrAnotherNodeWritesThem(t *testing.T) {
+	for _, next := range []error{nil, journal.ErrNotLeader} {
+		j := &savingJournal{err: errors.New("no space left")}
+		c := &Controller{loader: new(loader)}
+		c.loader.saver = saver{journal: j, log: slog.New(slog.DiscardHandler), now: time.Now, ctx: t.Context()}
+		c.loader.saver.save(metadata.NewImage("c"), 0)
+		problems.Want(t, c.ReportProblems, "metadata_files_failed snapshot: no space left")
+		j.err = next
+		c.loader.saver.save(metadata.NewImage("c"), 0)
+		problems.Want(t, c.ReportProblems)
+	}
+}
