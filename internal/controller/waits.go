@@ -149,6 +149,10 @@ func (m *machine) electionWarnings(records []metadata.Record) []warning {
 			continue
 		}
 		p := topic.Partitions[r.PartitionID]
+		// One record takes the new replica of a move into the ISR, ends the move, and elects it. The old leader has found it in sync.
+		if slices.Contains(p.Adding, r.Leader) && slices.Equal(r.Replicas, []int32{r.Leader}) {
+			continue
+		}
 		if len(p.Replicas) > 1 && (inRecovery(p) || !p.InISR(r.Leader) && !slices.Contains(p.ELR, r.Leader)) {
 			elected.add(partitionAt{topic: topic, id: r.PartitionID})
 		}
