@@ -101,12 +101,13 @@ func (p Pending) Sentences() []string {
 	return sentences
 }
 
-// NothingToMove is the sentence for an empty plan. It calls a cluster balanced only if the planner has nothing to remark.
+// NothingToMove is the sentence for an empty plan. It says that the goal is reached only if the planner has nothing to remark.
 func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	switch {
+	case len(p.Notes) > 0:
 	case g.ReplicationFactor > 0:
 		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", enumerate(g.Topics), Count(g.ReplicationFactor, "replica"))
-	case g.Even && len(g.Topics) == 0 && len(p.Notes) == 0:
+	case g.Even && len(g.Topics) == 0:
 		return "Nothing to move: the cluster is balanced."
 	}
 	return "Nothing to move."

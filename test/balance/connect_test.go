@@ -1,0 +1,32 @@
+package balance
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/balance/connect"
+	"gregor/internal/balance/run"
+	"gregor/test/kit"
+)
+
+// That is what happens when a user decommissions the broker that --bootstrap-server names.
+func TestAnotherBrokerAnswersWhenTheFirstHasDied(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, kit.ClusterOptions{Nodes: 1})
+	second := c.addBroker(t)
+	client := connect.Through(kit.Client(t, second.Addr))
+	ask := func(broker int32) error {
+		_, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(kit.Context(t), client(broker))
+		return err
+	}
+	must(t, ask(run.AnyBroker))
+	second.Kill()
+	must(t, ask(run.AnyBroker))
+	must(t, ask(1))
+	err := ask(2)
+	if err == nil || !strings.Contains(err.Error(), "broker 2 does not answer") {
+		t.Errorf("a request to the dead broker ends with %v, want an error that names it", err)
+	}
+}
