@@ -5,6 +5,7 @@
 //	tutorial_test.go  three brokers, of which one dies; -screenshots writes docs/console
 //	topics_test.go    settings and records
 //	groups_test.go    all types of groups, resets, transactions
+//	balance_test.go   plans and runs, and whose they are
 //	security_test.go  logins, users, ACLs, quotas
 //	hostile_test.go   markup in names and records; another site
 //	scale_test.go     size and time of pages, with -partitions

@@ -123,7 +123,7 @@ var rules = []rule{
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},
 	{"internal/metrics/collect", []string{anything}, "it reads the counters of all parts; none of them knows it"},
 	{"internal/web", []string{"internal/metrics"}, "the HTTP listener gets all that it serves as functions"},
-	{"internal/web/console", []string{"internal/audit", "internal/auth/acl", "internal/metadata", "internal/record"},
+	{"internal/web/console", []string{"internal/audit", "internal/auth/acl", "internal/balance", "internal/metadata", "internal/record"},
 		"the console is a client: it knows the forms of records and ACLs, and never reaches into its broker"},
 	{"internal/placement", nil, "a leaf: the controller places partitions with it, and a tool that proposes where they could go"},
 	{"internal/controller", []string{"internal/clock", "internal/journal", "internal/logreport", "internal/metadata", "internal/placement", "internal/quota", "internal/record", "internal/config", "internal/auth/acl", "internal/auth/token", "internal/timing"},

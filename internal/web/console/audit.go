@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/audit"
+	"gregor/internal/balance/run"
 )
 
 // The brokers see only the console's address, so the console records that of the browser itself.
@@ -51,6 +52,10 @@ func (c *Console) auditAction(r *http.Request, user string, err error) {
 	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		e.Result, e.Reason = audit.ResultOf(code.Code), code.Message
+	}
+	if denied, ok := errors.AsType[*run.Denied](err); ok {
+		e.Result = audit.Denied
+		e.Reason = denied.Error()
 	}
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 		e.Result = audit.Unknown

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/internal/audit"
+	"gregor/internal/web/console/background"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/pages"
 	"gregor/internal/web/console/view"
@@ -31,6 +32,7 @@ type Console struct {
 	origins  http.CrossOriginProtection
 	routes   []pages.Route
 	sessions sessions
+	runs     *background.Runner
 	open     *session // the one session of a console without login
 
 	admitted, streams   slots
@@ -60,6 +62,7 @@ func New(o Options) (*Console, error) {
 		c.mux.HandleFunc("POST /logout", c.logout)
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.runs = background.New(c.ctx, o.Logger)
 	c.mux.HandleFunc("GET /static/{file}", view.ServeStatic)
 	for _, route := range c.routes {
 		serve := func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, route) }
@@ -73,11 +76,12 @@ func New(o Options) (*Console, error) {
 	return c, nil
 }
 
-// Close ends all requests and sessions, and waits for them.
+// Close ends all requests, sessions and the run, and waits for them.
 func (c *Console) Close() {
 	c.cancel()
 	c.serving.Lock()
 	defer c.serving.Unlock()
+	c.runs.Stop()
 	c.sessions.close()
 	if c.open != nil {
 		c.open.kafka.Close()

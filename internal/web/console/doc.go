@@ -14,6 +14,7 @@
 //	audit.go      logins and actions in the audit log
 //	stream.go     live sections, as server-sent events
 //	pages/        what each page shows, and what each action does
+//	background/   the balancing or decommission that is running
 //	cluster/      the Kafka client
 //	view/         HTML, style and script
 package console

@@ -10,7 +10,7 @@ const (
 	maxRequests   = 64 // that run or wait, with the streams; fewer than the listener has connections
 	maxStreams    = 32
 	maxWork       = 3 // pages, updates and actions that run at one time
-	maxScans      = 1 // the same for those that read records
+	maxScans      = 1 // the same for those that read records or make a plan
 	maxLogins     = 2
 	maxQueryBytes = 4 << 10
 	maxFormBytes  = 256 << 10

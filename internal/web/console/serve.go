@@ -25,7 +25,10 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		}
 		return
 	}
-	req := &pages.Request{Kafka: s.kafka, Previews: &s.previews, Node: c.o.Node, Query: r.URL.Query(), Form: r.PostForm, Live: live}
+	req := &pages.Request{
+		Kafka: s.kafka, User: s.user, Previews: &s.previews, Runs: c.runs, Node: c.o.Node,
+		Query: r.URL.Query(), Form: r.PostForm, Live: live,
+	}
 	if live {
 		c.stream(w, r, route, req)
 		return

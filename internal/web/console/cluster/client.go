@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"gregor/internal/balance/connect"
+	"gregor/internal/balance/run"
 )
 
 // brokerPatience is how long one of many brokers may hold up a page.
@@ -22,8 +25,9 @@ type Dialer = func(ctx context.Context, addr string) (net.Conn, error)
 
 // Client is the connections of one user. It may be used by many goroutines.
 type Client struct {
-	kafka   *kgo.Client
-	options []kgo.Opt
+	kafka    *kgo.Client
+	options  []kgo.Opt
+	forMoves run.Client
 
 	stateMu sync.Mutex // held while the state is read, so that all who wait share one reading
 	state   *State
@@ -52,7 +56,7 @@ func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{kafka: kafka, options: options, trends: map[string]trend{}}, nil
+	return &Client{kafka: kafka, options: options, forMoves: connect.Through(kafka), trends: map[string]trend{}}, nil
 }
 
 // Close ends the connections.

@@ -10,4 +10,5 @@
 //	groups.go    groups of all types, and their members
 //	lag.go       the offsets of a group, and its lag over time
 //	records.go   reading records within a budget
+//	moves.go     the way to the cluster for plans and runs, which do go elsewhere when a broker fails
 package cluster

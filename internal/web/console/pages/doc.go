@@ -20,6 +20,10 @@
 //	reset.go          offset resets and their previews
 //	brokers.go        brokers and disks
 //	reassignments.go  moving replicas and leaders
+//	balance.go        a plan for an even cluster, or for a replication factor
+//	decommission.go   the steps that take a node or a disk out
+//	plans.go          what both show of a plan
+//	runs.go           starting, watching and cancelling either
 //	controllers.go    the quorum, or ZooKeeper
 //	transactions.go   transactions
 //	users.go          SCRAM users

@@ -13,7 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/balance/plan"
+	"gregor/internal/balance/run"
 	"gregor/internal/record"
+	"gregor/internal/web/console/background"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -34,7 +37,9 @@ type Node struct {
 // Request is a user's request for a page or an action. A stream uses one for all its updates.
 type Request struct {
 	Kafka       *cluster.Client
+	User        string // "" in a console without login
 	Previews    *Previews
+	Runs        *background.Runner
 	Node        Node
 	Query, Form url.Values
 	Live        bool   // it is for an update, not for a whole page
@@ -138,6 +143,12 @@ func Explain(err error) (int, string) {
 	if m, ok := errors.AsType[mistake](err); ok {
 		return m.status, err.Error()
 	}
+	if denied, ok := errors.AsType[*run.Denied](err); ok {
+		return http.StatusForbidden, denied.Error()
+	}
+	if isRefusedRun(err) {
+		return http.StatusConflict, err.Error()
+	}
 	if record.IsBadBatch(err) || errors.Is(err, record.ErrTooLarge) {
 		return http.StatusBadGateway, err.Error()
 	}
@@ -151,6 +162,12 @@ func Explain(err error) (int, string) {
 		return http.StatusForbidden, "The brokers no longer accept your password. Log out, and in again."
 	}
 	return http.StatusBadRequest, err.Error()
+}
+
+// isRefusedRun reports whether the state of the cluster does not allow a run. The error says what to do.
+func isRefusedRun(err error) bool {
+	_, refused := errors.AsType[*plan.Refusal](err)
+	return refused || errors.Is(err, background.ErrBusy) || errors.Is(err, run.ErrBusy) || errors.Is(err, run.ErrStalled)
 }
 
 // problem is the words for an error that spoils only one section.

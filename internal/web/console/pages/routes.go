@@ -10,7 +10,7 @@ import (
 // Route is a page with its actions.
 type Route struct {
 	Path  string
-	Scans bool // it reads records
+	Scans bool // it reads records, or makes a plan
 
 	menu    string // the first route of a menu entry is where that leads
 	tab     string // for routes of one menu entry that are about no single thing
@@ -26,6 +26,7 @@ type action struct {
 
 // Routes returns all pages.
 func Routes() []Route {
+	cancel := action{"cancel-run", cancelRun, "The moves are cancelled."}
 	return []Route{
 		{Path: "/", menu: "Overview", show: overview},
 		{Path: "/topics", menu: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
@@ -45,6 +46,16 @@ func Routes() []Route {
 			{"elect", electPreferred, "The preferred leaders are elected."},
 		}},
 		settingsRoute("Cluster", brokerSettings),
+		{Path: "/balance", menu: "Cluster", tab: "Balance", show: balance, Scans: true, actions: []action{
+			{"balance", startBalancing, "The balancing has begun."},
+			{"clean-up", cancelRun, "No throttle of gregor is left."},
+			cancel,
+		}},
+		{Path: "/decommission", menu: "Cluster", tab: "Decommission", show: decommission, Scans: true, actions: []action{
+			{"decommission", startDecommission, "The decommission has begun."},
+			{"keep-node", keepNode, "The decommission is taken back. A voter that was removed is not added again."},
+			cancel,
+		}},
 		{Path: "/reassignments", menu: "Cluster", tab: "Reassignments", show: reassignments, actions: []action{
 			{"reassign", reassign, "The reassignment has begun."},
 			{"cancel-reassignment", cancelReassignment, "The reassignment is cancelled."},

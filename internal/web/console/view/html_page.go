@@ -57,6 +57,7 @@ func (s Section) content() g.Group {
 		g.If(s.Note != "", h.P(h.Class("muted"), line(s.Note, 1000))),
 		g.If(s.Problem != "", h.P(h.Class("message problem warn"), line(s.Problem, 1000))),
 		g.If(len(s.Facts) > 0, h.Dl(g.Map(s.Facts, Fact.node))),
+		g.If(len(s.List) > 0, h.Ul(g.Map(s.List, func(sentence string) g.Node { return h.Li(line(sentence, 1000)) }))),
 		g.Iff(s.Picture != nil, s.Picture.node),
 		g.Iff(s.Table != nil, s.Table.node),
 		g.If(s.Code != "", h.Pre(g.Text(s.Code))),

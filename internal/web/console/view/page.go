@@ -60,6 +60,7 @@ type Section struct {
 	Note    string
 	Problem string
 	Facts   []Fact
+	List    []string // sentences
 	Picture *Picture
 	Table   *Table
 	Code    string
