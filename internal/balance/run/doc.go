@@ -12,6 +12,7 @@
 //	execute.go      Execute: the loop of a run
 //	end.go          Cancel, and how any run ends
 //	running.go      Running
+//	warnings.go     Warnings
 //	permissions.go  Check, and the topics that a user may not see
 //
 // The decisions, which ask nobody and get the time from their caller:

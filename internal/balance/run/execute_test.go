@@ -716,3 +716,16 @@ func TestOperatorsRateBelowTheProducersIsNamedAndNotRaised(t *testing.T) {
 		f.wantRemains(before...)
 	})
 }
+
+func TestRunWarnsIfAMoveInterruptsWritesWithAcksAll(t *testing.T) {
+	for minISR, warns := range map[string]bool{"3": false, "4": true} {
+		kit.Bubble(t, func(t *testing.T) {
+			f := newFake(t, 4, 1, mib)
+			f.prepare(func() { f.topics["t"].settings[minISRSetting] = minISR })
+			j := begin(f.client, emptyThird, slow()).end(t, nil)
+			if strings.Contains(fmt.Sprint(j.said), "set min.insync.replicas=3 for topic t") != warns {
+				t.Errorf("with min.insync.replicas=%s the run has said %q", minISR, j.said)
+			}
+		})
+	}
+}
