@@ -132,11 +132,12 @@ func (m *model) addTopics() {
 func (m *model) addPartition(t int32, given *Partition) {
 	index := int32(len(m.partitions))
 	p := partition{
-		bytes:  float64(max(given.Bytes, 0)),
-		topic:  t,
-		first:  int32(len(m.replicas)),
-		factor: int16(len(given.Replicas)),
-		frozen: !m.topics[t].selected || given.Moving || !m.hasLeader(given),
+		bytes:    float64(max(given.Bytes, 0)),
+		topic:    t,
+		first:    int32(len(m.replicas)),
+		factor:   int16(len(given.Replicas)),
+		isInSync: true,
+		frozen:   !m.topics[t].selected || given.Moving || !m.hasLeader(given),
 	}
 	if !p.frozen && m.goal.ReplicationFactor > 0 {
 		p.factor = int16(m.goal.ReplicationFactor)
@@ -152,6 +153,9 @@ func (m *model) addPartition(t int32, given *Partition) {
 		m.replicas[slot].home = d.index
 		if p.frozen || d.offline && !d.leaving {
 			m.replicas[slot].tie = tiedToDisk
+		}
+		if !r.InSync || d.offline {
+			m.partitions[index].isInSync = false
 		}
 		m.shift(slot, d)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // sampleSize returns how many candidates are compared for one step. A large cluster needs many steps, and can afford few for each.
-func (m *model) sampleSize() int { return min(max(12_000_000/max(len(m.replicas), 1), 6), 32) }
+func (m *model) sampleSize() int { return min(max(6_000_000/max(len(m.replicas), 1), 4), 32) }
 
 // draw returns a number from 0 to n-1. The numbers look random, but each round of each plan gets the same sequence.
 func (m *model) draw(n int) int {
@@ -60,15 +60,17 @@ func (b *bin) movableAt(i int) int32 {
 	return none
 }
 
-// sample returns up to n allowed steps from one bin to another.
+// sample returns up to n allowed steps from one bin to another. It gives up if hardly any are allowed.
 func (m *model) sample(from, to *bin, n int) []step {
 	steps := make([]step, 0, n+3)
+	tries := 32 * n
 	for i := range m.scattered(from.movableCount()) {
+		tries--
 		s, allowed := m.stepTo(from.movableAt(i), to, false)
 		if allowed {
 			steps = append(steps, s)
 		}
-		if len(steps) == n {
+		if len(steps) == n || tries == 0 {
 			break
 		}
 	}

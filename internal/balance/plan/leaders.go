@@ -12,16 +12,14 @@ import (
 // that leads two fewer, no order of the replicas is more even.
 type leaderSearch struct {
 	*model
-	counts   []int               // for each broker, the partitions whose preferred leader it is
-	inTopic  map[topicBroker]int // the same for each topic
-	led      [][]int32           // for each broker, those of its partitions that it may hand over
-	position []int32             // of each partition in led
-	settled  []bool              // the brokers from which no chain leads to a taker
-	reached  []handover          // for each broker, how the current search has reached it
+	counts   []int      // for each broker, the partitions whose preferred leader it is
+	inTopic  [][]int32  // the same for each topic, except the small ones
+	led      [][]int32  // for each broker, those of its partitions that it may hand over
+	position []int32    // of each partition in led
+	settled  []bool     // the brokers from which no chain leads to a taker
+	reached  []handover // for each broker, how the current search has reached it
 	visited  []bool
 }
-
-type topicBroker struct{ topic, broker int32 }
 
 // handover makes the replica in a slot of a partition its preferred leader.
 type handover struct {
@@ -37,10 +35,15 @@ func (m *model) evenLeaders() {
 	l := &leaderSearch{
 		model:    m,
 		counts:   make([]int, len(m.brokers)),
-		inTopic:  map[topicBroker]int{},
+		inTopic:  make([][]int32, len(m.topics)),
 		position: make([]int32, len(m.partitions)),
 		reached:  make([]handover, len(m.brokers)),
 		visited:  make([]bool, len(m.brokers)),
+	}
+	for t := range m.topics {
+		if m.topics[t].counts != nil {
+			l.inTopic[t] = make([]int32, len(m.brokers))
+		}
 	}
 	for p := range m.partitions {
 		if m.partitions[p].factor > 0 {
@@ -61,7 +64,10 @@ func (m *model) leaderOf(p int32) int32 { return m.replicasOf(p)[m.partitions[p]
 func (l *leaderSearch) count(p int32, change int) {
 	b := l.leaderOf(p)
 	l.counts[b] += change
-	l.inTopic[topicBroker{l.partitions[p].topic, b}] += change
+	inTopic := l.inTopic[l.partitions[p].topic]
+	if inTopic != nil {
+		inTopic[b] += int32(change)
+	}
 }
 
 // listPartitions lists the partitions that may get another leader. A broker that is down keeps its own for when it is back.
@@ -155,8 +161,11 @@ func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool, queue *[]int32)
 				continue
 			}
 			found++
-			t := l.partitions[p].topic
-			gain := l.inTopic[topicBroker{t, b}] - l.inTopic[topicBroker{t, r.broker}]
+			gain := 0
+			inTopic := l.inTopic[l.partitions[p].topic]
+			if inTopic != nil {
+				gain = int(inTopic[b] - inTopic[r.broker])
+			}
 			if gain > bestGain {
 				best = handover{p, int16(slot)}
 				bestGain = gain
@@ -171,6 +180,9 @@ func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool, queue *[]int32)
 
 // mayLead reports whether a broker with a replica of a partition may become its preferred leader.
 func (m *model) mayLead(p int32, b *broker) bool {
+	if b.open && m.partitions[p].isInSync {
+		return true
+	}
 	if b.id == m.given(p).Replicas[0].Broker {
 		return !b.down
 	}

@@ -6,7 +6,7 @@ const (
 	// maxRepairs limits how often a round repairs and refines in turn.
 	maxRepairs = 4
 	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
-	maxWork = 24_000_000
+	maxWork = 10_000_000
 )
 
 // Make returns the moves that take a cluster to a goal. The same input gives the same plan. The error is a *Refusal.
@@ -34,6 +34,7 @@ func Make(c *Cluster, g Goal) (*Plan, error) {
 // Each round begins as a new call of Make would begin if the moves so far had been carried out. The round that finds nothing is
 // therefore the same as the first round of the next plan, and that is why the next plan is empty.
 func (m *model) search() {
+	m.work = 0
 	for range maxRounds {
 		before := m.imbalance()
 		m.improve()

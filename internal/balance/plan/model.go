@@ -14,16 +14,17 @@ type model struct {
 	cluster *Cluster
 	goal    Goal
 
-	brokers     []*broker // the cluster's, in its order, and then those that only lists of replicas name
-	byID        map[int32]*broker
-	open        []*broker   // those that may get replicas
-	racks       [][]*broker // the open brokers of each rack; a rack may have none
-	disks       []*disk
-	openDisks   []*disk
-	fileSystems []*fileSystem
-	topics      []topic // in the cluster's order
-	partitions  []partition
-	replicas    []replica // those of a partition are next to each other, and so are those of a topic
+	brokers       []*broker // the cluster's, in its order, and then those that only lists of replicas name
+	byID          map[int32]*broker
+	open          []*broker   // those that may get replicas
+	racks         [][]*broker // the open brokers of each rack; a rack may have none
+	hasFixedTotal []bool      // for each rack: the rule of racks decides how many replicas of each partition it has
+	disks         []*disk
+	openDisks     []*disk
+	fileSystems   []*fileSystem
+	topics        []topic // in the cluster's order
+	partitions    []partition
+	replicas      []replica // those of a partition are next to each other, and so are those of a topic
 
 	hasDemandedMoves bool   // this round includes moves that the goal demands
 	draws            uint64 // the number of draws in this round
@@ -70,13 +71,14 @@ type sized struct {
 }
 
 type partition struct {
-	bytes  float64
-	topic  int32
-	first  int32 // the index of its first replica
-	slots  int16 // the number of its replicas, before or after the plan, whichever is greater
-	factor int16 // the number of its replicas after the plan
-	leader int16 // the slot of its preferred leader; only valid after restoreOrder
-	frozen bool  // the plan leaves it alone
+	bytes    float64
+	topic    int32
+	first    int32 // the index of its first replica
+	slots    int16 // the number of its replicas, before or after the plan, whichever is greater
+	factor   int16 // the number of its replicas after the plan
+	leader   int16 // the slot of its preferred leader; only valid after restoreOrder
+	frozen   bool  // the plan leaves it alone
+	isInSync bool  // all its replicas were in sync before the plan
 }
 
 // replica is a slot for one copy of a partition. The slots of a partition are interchangeable: a copy is only needed for a disk that

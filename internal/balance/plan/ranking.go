@@ -61,9 +61,14 @@ func (r *ranking) update(b *bin) {
 
 func (r *ranking) reinsert(i int) {
 	entry := r.rankOf(r.entries[i].bin)
-	r.entries = slices.Delete(r.entries, i, i+1)
 	position, _ := slices.BinarySearchFunc(r.entries, entry, compareRanks)
-	r.entries = slices.Insert(r.entries, position, entry)
+	if position > i {
+		position--
+		copy(r.entries[i:], r.entries[i+1:position+1])
+	} else {
+		copy(r.entries[position+1:], r.entries[position:i])
+	}
+	r.entries[position] = entry
 }
 
 // partners says with which bins a bin that is outside its band may be evened out.
@@ -112,13 +117,21 @@ func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer f
 		if with == oppositeOnly && (from.outside <= 0 || to.outside >= 0) {
 			return false
 		}
-		if m.receives(to.bin.broker) && transfer(from.bin, to.bin) {
+		if m.mayTransfer(from.bin.broker, to.bin.broker) && transfer(from.bin, to.bin) {
 			r.update(from.bin)
 			r.update(to.bin)
 			return true
 		}
 	}
 	return false
+}
+
+// mayTransfer is false for the pairs of brokers whose replicas need not be looked at, because none could be moved.
+func (m *model) mayTransfer(from, to *broker) bool {
+	if from.rack != to.rack && (m.hasFixedTotal[from.rack] || m.hasFixedTotal[to.rack]) {
+		return false
+	}
+	return m.receives(to)
 }
 
 // evenOutBrokers evens out the open brokers. It begins within each rack, where the rule of racks never forbids a step.

@@ -1,9 +1,10 @@
 package plan
 
-const (
-	triesPerPartition = 400 // for each partition that the round has changed
-	maxTries          = 500_000
-)
+// triesPerPartition is the number of variations that refine tries for each partition that the round has changed.
+const triesPerPartition = 400
+
+// maxTries is lower for a large cluster. There each try takes longer, and gains less: the first choice was one among many.
+func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
 // refine looks for better ways to use the copies that the round has decided on, and for copies that are not needed. It tries small
 // variations: a copy goes elsewhere or is not made, another replica is copied in its place, two copies exchange their destinations.
@@ -19,8 +20,9 @@ func (m *model) refine() {
 			isListed[p] = true
 		}
 	}
-	tries := min(triesPerPartition*len(changed), maxTries)
-	for ; tries > 0 && len(changed) > 0 && m.hasTime(); tries-- {
+	tries := min(triesPerPartition*len(changed), m.maxTries())
+	work := m.work // the tries have their own limit
+	for ; tries > 0 && len(changed) > 0; tries-- {
 		i := m.draw(len(changed))
 		p := changed[i]
 		if !m.hasChanged(p) {
@@ -43,6 +45,7 @@ func (m *model) refine() {
 			changed = append(changed, other)
 		}
 	}
+	m.work = work
 }
 
 // hasChanged reports whether a partition has other disks than at the beginning of the round.

@@ -107,7 +107,7 @@ func (m *model) offers(steps []step) []offer {
 }
 
 // transferBytes moves a large replica from a bin with too many bytes to one with too few, and a small one back unless the counts
-// allow for the difference. It chooses the pair that achieves most for each byte that is copied.
+// allow for the difference.
 func (m *model) transferBytes(from, to *bin) bool {
 	gap := from.bytes.surplus() - to.bytes.surplus()
 	need := max(from.bytes.outside(0), -to.bytes.outside(0))
@@ -133,26 +133,35 @@ func (m *model) transferBytes(from, to *bin) bool {
 		returns = append(returns, offer{})
 	}
 
-	var bestGiven, bestReturned offer
-	bestYield := 1.0 / maxPricePerByte
-	for _, given := range m.offers(large) {
+	given, returned := bestExchange(from.bytes, to.bytes, m.offers(large), returns)
+	switch {
+	case given.step.to == nil:
+		return false
+	case returned.step.to == nil:
+		return m.takeIfBetter(given.step)
+	}
+	return m.takeIfBetter(m.exchange(given.step, returned.step))
+}
+
+// bestExchange returns the two offers that achieve most for each byte that is copied, or none if no pair is worth its price.
+func bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestReturned offer) {
+	gap := from.surplus() - to.surplus()
+	need := max(from.outside(0), -to.outside(0))
+	bestYield := 0.0
+	for _, given := range offers {
 		for _, returned := range returns {
 			net := given.bytes - returned.bytes
-			yield := min(net, need, gap-net) / max(given.price+returned.price, copyOverhead)
-			if yield > bestYield && from.bytes.penaltyChange(-net)+to.bytes.penaltyChange(net) < 0 {
+			gain := min(net, need, gap-net)
+			price := max(given.price+returned.price, copyOverhead)
+			yield := gain / (price + need/4) // with the addition one large exchange is better than many small ones
+			if yield > bestYield && gain*maxPricePerByte > price && from.penaltyChange(-net)+to.penaltyChange(net) < 0 {
 				bestGiven = given
 				bestReturned = returned
 				bestYield = yield
 			}
 		}
 	}
-	switch {
-	case bestGiven.step.to == nil:
-		return false
-	case bestReturned.step.to == nil:
-		return m.takeIfBetter(bestGiven.step)
-	}
-	return m.takeIfBetter(m.exchange(bestGiven.step, bestReturned.step))
+	return bestGiven, bestReturned
 }
 
 // exchange returns two opposite steps between bins so that each replica takes the disk of the other where it can, which keeps the

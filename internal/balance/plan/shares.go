@@ -74,7 +74,9 @@ func (m *model) setShares() {
 	c := m.takeCensus()
 	rackCounts := make([]bounds, len(m.racks))
 	rackBytes := make([]bounds, len(m.racks))
+	m.hasFixedTotal = make([]bool, len(m.racks))
 	for rack := range m.racks {
+		m.hasFixedTotal[rack] = c.least[rack].count == c.most[rack].count
 		rackCounts[rack] = bounds{c.least[rack].count, c.most[rack].count}
 		rackBytes[rack] = bounds{c.least[rack].bytes, c.most[rack].bytes}
 	}

@@ -40,6 +40,9 @@ func (m *model) wasDroppedOutOfSync(p int32, b *broker) bool {
 
 // isOutOfSync reports whether a broker had a replica of a partition before the plan that was not in sync.
 func (m *model) isOutOfSync(p int32, b *broker) bool {
+	if m.partitions[p].isInSync {
+		return false
+	}
 	for _, r := range m.given(p).Replicas {
 		if r.Broker == b.id {
 			return !r.InSync || m.givenDisk(r).offline
