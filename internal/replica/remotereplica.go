@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 )
 
@@ -181,5 +182,10 @@ func (ld *leader) hasLog(b *metadata.Broker, r *remoteReplica) bool {
 		return true
 	}
 	dir := mp.Dir(b.ID)
+	// A broker of Apache Kafka with several directories does not name the one of a replica that a reassignment adds. Waiting for that
+	// would keep the reassignment from its end. Such a broker never marks a replica as lost with that id.
+	if dir.IsLostDir() && dir != metadata.DirLost && slices.Contains(mp.Adding, b.ID) && b.Features[logreport.Feature].Max < 1 {
+		return true
+	}
 	return b.IsOnlineDir(dir) && (dir.IsReserved() || r.dir.IsZero() || dir == r.dir)
 }
