@@ -172,22 +172,8 @@ func alter(ctx context.Context, broker kmsg.Requestor, id int32, changes []chang
 	return answer("AlterConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }
 
-// Cordon keeps new replicas away from a running broker. broker is the way to that broker itself.
-func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
-	_, err := cordon(ctx, broker, id, "")
-	return err
-}
-
 // cordon cordons one entry of a broker's log.dirs, or all of them for "". It reports whether that has changed anything.
 func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) (changed bool, err error) {
-	m := &members{offered: map[kmsg.Key]int16{}, features: map[string]int16{}}
-	err = m.readVersions(ctx, broker)
-	if err != nil {
-		return false, err
-	}
-	if !m.hasCordons() {
-		return false, ErrNoCordon
-	}
 	s, err := readSettings(ctx, broker, id)
 	if err != nil {
 		return false, err
@@ -200,7 +186,20 @@ func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) 
 	return len(changes) > 0, alter(ctx, broker, id, changes)
 }
 
-func (m *members) hasCordons() bool { return m.features["metadata.version"] >= cordonLevel }
+// CanCordon reports whether a cluster with these levels of its features has cordons.
+func CanCordon(features map[string]int16) bool { return features["metadata.version"] >= cordonLevel }
+
+// Cordon keeps new replicas away from a running broker. broker is the way to that broker itself. Unlike Execute it sets no marks, so
+// ForgetCordon can delete all of it later.
+func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
+	return alter(ctx, broker, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(allDirs)}})
+}
+
+// ForgetCordon deletes the cordon of a broker that has stopped, so that a later broker with its id is not cordoned. Only a controller
+// accepts that.
+func ForgetCordon(ctx context.Context, controller kmsg.Requestor, id int32) error {
+	return alter(ctx, controller, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}})
+}
 
 // Uncordon lets a running broker take replicas again if all its directories are cordoned by a dynamic setting, whoever has set that.
 // Single directories that the operator has cordoned stay so.

@@ -42,7 +42,10 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	if err != nil {
 		return Outcome{}, err
 	}
-	err = p.members.checkPermissions()
+	err = run.Check(ctx, client, p.Plan, o)
+	if err == nil {
+		err = p.members.checkPermissions()
+	}
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -111,9 +114,13 @@ func (d *decommission) empty(ctx context.Context) error {
 		}
 		result, err := run.Execute(ctx, d.client, d.goal, d.options)
 		d.add(result)
-		if isRefused(err) && d.outcome.Moves == 0 {
+		if (isRefused(err) || errors.Is(err, run.ErrBusy)) && d.outcome.Moves == 0 {
 			d.takeCordonsBack(ctx)
 		}
+		if err != nil {
+			return err
+		}
+		err = d.cordonRunning(ctx)
 		if err != nil {
 			return err
 		}
@@ -137,11 +144,12 @@ func (d *decommission) add(r run.Result) {
 	}
 }
 
-// cordonRunning cordons the brokers that run. It is called in each round, because one that was down may be back.
+// cordonRunning cordons the brokers that run. It is called again after the moves: a broker that was down may be back, or a second
+// run that was refused may have taken the cordon for its own.
 func (d *decommission) cordonRunning(ctx context.Context) error {
 	return d.timing.retry(ctx, "set the cordon", func() error {
 		m, err := readMembers(ctx, d.client)
-		if err != nil || !m.hasCordons() {
+		if err != nil || !CanCordon(m.features) {
 			return err
 		}
 		for _, id := range d.task.Nodes {
@@ -167,7 +175,7 @@ func (d *decommission) cordonRunning(ctx context.Context) error {
 	})
 }
 
-// takeCordonsBack follows a refusal that only the run could find, such as a missing permission on a topic.
+// takeCordonsBack follows a refusal that only the run could find, such as that another one holds the cluster.
 func (d *decommission) takeCordonsBack(ctx context.Context) {
 	for _, id := range d.cordoned {
 		said, err := takeCordonBack(ctx, d.client, id, d.task.LogDir)
@@ -237,8 +245,8 @@ func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (r
 	if err != nil {
 		return run.Result{}, err
 	}
-	result, err := run.Cancel(ctx, client, say)
-	errs := []error{err}
+	// The cordon goes first, because a move between directories cannot go back to a cordoned one.
+	var errs []error
 	for _, id := range t.Nodes {
 		said := fmt.Sprintf("Broker %d does not run. If it is cordoned, cancel again when it is back.", id)
 		switch {
@@ -252,7 +260,8 @@ func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (r
 			say(said)
 		}
 	}
-	return result, errors.Join(errs...)
+	result, err := run.Cancel(ctx, client, say)
+	return result, errors.Join(append(errs, err)...)
 }
 
 // takeCordonBack uncordons what Execute has cordoned on a broker, in one directory or in all for "". It returns a sentence about that.

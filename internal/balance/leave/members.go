@@ -13,7 +13,7 @@ import (
 )
 
 // silenceMs is how long a node has not fetched the metadata log before it counts as stopped. A running one fetches twice a second.
-const silenceMs = 3000
+const silenceMs = 2000
 
 // members are the nodes of a cluster at one moment.
 type members struct {

@@ -48,10 +48,10 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 		}
 	}
 	staying := p.staying(t.Nodes)
-	if len(staying) == 0 {
-		return refuse("Without %s the cluster would have no running broker. Start another one first.", named("node", t.Nodes))
+	if len(staying) == 0 && len(p.goal.Empty) > 0 {
+		return refuse("Without %s no running broker would take replicas. Start another one first.", named("node", t.Nodes))
 	}
-	err = checkCopies(p.Cluster, t.Nodes)
+	err = checkCopies(ctx, client, p.Cluster, t.Nodes)
 	if err != nil {
 		return err
 	}
@@ -86,10 +86,11 @@ func brokerOf(c *plan.Cluster, id int32) (plan.Broker, bool) {
 	return c.Brokers[i], true
 }
 
-// staying returns the running brokers that do not leave.
+// staying returns the running brokers that do not leave, and take new replicas.
 func (p *Preview) staying(nodes []int32) (ids []int32) {
 	for _, b := range p.Cluster.Brokers {
-		if !b.Down && !slices.Contains(nodes, b.ID) {
+		open := len(b.Dirs) == 0 || slices.ContainsFunc(b.Dirs, func(d plan.Dir) bool { return !d.Cordoned && !d.Offline })
+		if open && !b.Down && !slices.Contains(nodes, b.ID) {
 			ids = append(ids, b.ID)
 		}
 	}
@@ -98,31 +99,47 @@ func (p *Preview) staying(nodes []int32) (ids []int32) {
 
 // checkCopies refuses if a replica that leaves cannot be copied, because its partition has no leader. The disk of a broker that is down
 // may then have the only complete copy, and only the operator may give that up.
-func checkCopies(c *plan.Cluster, nodes []int32) error {
-	count := 0
-	example := ""
-	var broker int32
+func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
+	type name struct {
+		topic  string
+		number int32
+	}
+	var leaderless []name
+	replicas := map[name][]int32{}
+	moving := false
 	for _, t := range c.Topics {
 		for number, p := range t.Partitions {
 			if p.Leader != plan.Unknown {
 				continue
 			}
-			i := slices.IndexFunc(p.Replicas, func(r plan.Replica) bool { return slices.Contains(nodes, r.Broker) })
-			if i < 0 {
-				continue
-			}
-			count++
-			if count == 1 {
-				example = fmt.Sprintf("%s-%d", t.Name, number)
-				broker = p.Replicas[i].Broker
+			n := name{t.Name, int32(number)}
+			leaderless = append(leaderless, n)
+			moving = moving || p.Moving
+			for _, r := range p.Replicas {
+				replicas[n] = append(replicas[n], r.Broker)
 			}
 		}
 	}
-	if count == 0 {
+	if moving { // the cluster lacks the replicas that a running move takes away
+		moves, err := run.Running(ctx, client)
+		if err != nil {
+			return err
+		}
+		for _, m := range moves {
+			n := name{m.Topic, m.Partition}
+			replicas[n] = append(replicas[n], m.From...)
+		}
+	}
+	leaves := func(id int32) bool { return slices.Contains(nodes, id) }
+	leaderless = slices.DeleteFunc(leaderless, func(n name) bool { return !slices.ContainsFunc(replicas[n], leaves) })
+	if len(leaderless) == 0 {
 		return nil
 	}
-	return refuse("%s cannot be copied for lack of a leader, such as %s. Broker %d may have the only complete copy, so start it with its disks if you can. "+
-		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.", counted(count, "partition"), example, broker)
+	first := leaderless[0]
+	broker := replicas[first][slices.IndexFunc(replicas[first], leaves)]
+	return refuse("%s cannot be copied for lack of a leader, such as %s-%d. Broker %d may have the only complete copy, so start it with its disks if you can. "+
+		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
+		counted(len(leaderless), "partition"), first.topic, first.number, broker)
 }
 
 func (p *Preview) addStep(format string, args ...any) {
@@ -132,7 +149,7 @@ func (p *Preview) addStep(format string, args ...any) {
 func (p *Preview) addNodeSteps(nodes []int32) {
 	m := p.members
 	serving := slices.DeleteFunc(slices.Clone(nodes), func(id int32) bool { return !m.nodes[id].serves })
-	if len(serving) > 0 && m.hasCordons() {
+	if len(serving) > 0 && CanCordon(m.features) {
 		p.addStep("Cordon %s against new replicas.", named("broker", serving))
 	} else if len(serving) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("This cluster cannot cordon a broker: %v. Create no topics or partitions on %s; "+
@@ -140,7 +157,7 @@ func (p *Preview) addNodeSteps(nodes []int32) {
 	}
 	for _, load := range p.Plan.Before {
 		if load.Replicas > 0 && slices.Contains(nodes, load.Broker) {
-			p.addStep("Move the %s of broker %d to other brokers.", counted(load.Replicas, "replica"), load.Broker)
+			p.addStep("Move %s from broker %d to other brokers.", counted(load.Replicas, "replica"), load.Broker)
 		}
 	}
 	leaving, _ := m.splitVoters(nodes)
@@ -170,7 +187,7 @@ func defaultsNotes(c *plan.Cluster, s settings, brokers int) (notes []string) {
 		needed, err := strconv.Atoi(s.value(d.setting))
 		exists := slices.ContainsFunc(c.Topics, func(t plan.Topic) bool { return t.Name == d.topic })
 		if err == nil && needed > brokers && !exists {
-			notes = append(notes, fmt.Sprintf("%s is %d. With %s %s. Lower the setting, or add a broker.", d.setting, needed, counted(brokers, "broker"), d.effect))
+			notes = append(notes, fmt.Sprintf("%s is %d, more than the %s left: %s. Lower the setting, or add a broker.", d.setting, needed, counted(brokers, "broker"), d.effect))
 		}
 	}
 	return notes
@@ -221,13 +238,13 @@ func (p *Preview) addDirectorySteps(t Task, s settings) {
 		}
 		return
 	}
-	if p.members.hasCordons() {
+	if CanCordon(p.members.features) {
 		p.addStep("Cordon %s against new replicas.", p.dir.entry)
 	} else {
 		p.Notes = append(p.Notes, fmt.Sprintf("This cluster cannot cordon a directory: %v. Create no topics or partitions until it has left log.dirs.", ErrNoCordon))
 	}
 	if len(p.Plan.Moves) > 0 {
-		p.addStep("Move the %s out of %s.", counted(len(p.Plan.Moves), "replica"), p.dir.entry)
+		p.addStep("Move %s out of %s.", counted(len(p.Plan.Moves), "replica"), p.dir.entry)
 	}
 	p.addStep("You take it out of log.dirs, and restart broker %d.", p.dir.broker)
 	if p.dir.hasMetadata {

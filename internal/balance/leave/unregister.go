@@ -144,7 +144,7 @@ func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *
 	default:
 		return m.unknown(id)
 	}
-	if removed && settingsErr != nil && m.hasCordons() {
+	if removed && settingsErr != nil && CanCordon(m.features) {
 		d.conclude("Its dynamic settings stay, because this cluster does not let a client of the brokers delete them. "+
 			"If a later broker %d starts cordoned, run: %s", id, UncordonCommand(id))
 	}
@@ -156,7 +156,7 @@ func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *
 func (d *decommission) deleteSettings(ctx context.Context, m *members, id int32) error {
 	var errs []error
 	for _, other := range m.ids(func(n member) bool { return n.serves }) {
-		err := DeleteSettings(ctx, d.client(other), id)
+		err := askToDeleteSettings(ctx, d.client(other), id)
 		if err == nil || IsFinal(err) {
 			return err
 		}
@@ -165,9 +165,9 @@ func (d *decommission) deleteSettings(ctx context.Context, m *members, id int32)
 	return errors.Join(errs...)
 }
 
-// DeleteSettings deletes all dynamic settings of a broker that has stopped and is still registered, so that a later broker with its id
+// askToDeleteSettings deletes all dynamic settings of a broker that has stopped and is still registered, so that a later broker with its id
 // is neither cordoned nor throttled. A controller accepts that, and a broker of gregor, but no broker of Apache Kafka.
-func DeleteSettings(ctx context.Context, to kmsg.Requestor, id int32) error {
+func askToDeleteSettings(ctx context.Context, to kmsg.Requestor, id int32) error {
 	// Nobody else can describe the settings, so their names are unknown. The old AlterConfigs deletes all that it does not name.
 	req := kmsg.NewPtrAlterConfigsRequest()
 	req.Resources = []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}}

@@ -1,0 +1,84 @@
+package leave
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// describe returns the settings of a broker with three directories, from the cordon in its file and its dynamic settings.
+func describe(inFile string, dynamic map[string]string) settings {
+	synonyms := []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Value: &inFile, Source: kmsg.ConfigSourceStaticBrokerConfig}}
+	s := settings{"log.dirs": {Value: new("/a, /b,/c")}, cordonKey: {Value: &inFile, ConfigSynonyms: synonyms}}
+	for name, value := range dynamic {
+		s[name] = kmsg.DescribeConfigsResponseResourceConfig{Value: &value, ConfigSynonyms: synonyms}
+	}
+	return s
+}
+
+func apply(dynamic map[string]string, changes []change) {
+	for _, c := range changes {
+		if c.Op == kmsg.IncrementalAlterConfigOpDelete {
+			delete(dynamic, c.Name)
+		} else {
+			dynamic[c.Name] = *c.Value
+		}
+	}
+}
+
+func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
+	all := []string{"/a", "/b", "/c"}
+	for name, c := range map[string]struct {
+		inFile, operators string
+		dirs              []string
+		want              string
+	}{
+		"a broker":                        {"", "", all, "*"},
+		"a directory":                     {"", "", []string{"/b"}, "/b"},
+		"beside the operator's":           {"", "/c", []string{"/b"}, "/b,/c"},
+		"over the operator's":             {"", "/c", all, "*"},
+		"the operator has cordoned all":   {"", "*", all, "*"},
+		"beside one in the file":          {"/a", "", []string{"/b"}, "/a,/b"},
+		"the operator overrides the file": {"/a", "/c", all, "*"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before := map[string]string{}
+			if c.operators != "" {
+				before[cordonKey] = c.operators
+			}
+			dynamic := maps.Clone(before)
+			apply(dynamic, describe(c.inFile, dynamic).cordoning(c.dirs))
+			s := describe(c.inFile, dynamic)
+			if dynamic[cordonKey] != c.want {
+				t.Errorf("the cordon is %q, want %q", dynamic[cordonKey], c.want)
+			}
+			if again := s.cordoning(c.dirs); len(again) > 0 {
+				t.Errorf("a second run changes %v, want nothing", again)
+			}
+			apply(dynamic, s.uncordoning(s.marked(c.dirs)))
+			if !maps.Equal(dynamic, before) {
+				t.Errorf("the settings are %v in the end, want %v", dynamic, before)
+			}
+		})
+	}
+}
+
+func TestDirectoryIsFoundHoweverItIsWritten(t *testing.T) {
+	entries := []string{"/disk1/kafka/", "/disk10/kafka", "./data", `C:\logs`}
+	for dir, want := range map[string][]string{
+		"/disk1/kafka":     {"/disk1/kafka/"},
+		"/disk10//kafka/":  {"/disk10/kafka"},
+		"/opt/kafka/data":  {"./data"},
+		"data":             {"./data"},
+		`C:\logs\`:         {`C:\logs`},
+		"/disk1":           nil,
+		"/opt/metadata":    nil,
+		"/mnt/disk1/kafka": nil,
+	} {
+		if got := entriesFor(entries, dir); !slices.Equal(got, want) {
+			t.Errorf("%s is %q, want %q", dir, got, want)
+		}
+	}
+}
