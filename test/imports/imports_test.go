@@ -64,7 +64,7 @@ var rules = []rule{
 		"with --zookeeper it writes what the controller reads, and checks it as the controller will"},
 	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/log/vfs", "internal/metadata", "internal/controlplane", "internal/standby"},
 		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},
-	{"internal/cli/migrate", []string{"internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
+	{"internal/cli/migrate", []string{"internal/balance", "internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
 		"a client of the cluster, which also knows what a node of this program would refuse"},
 	{"internal/cli/balance", []string{"internal/balance", "internal/cli/client", "internal/cli/screen", "internal/cli/tool"},
 		"only options and output: the console and the automatic mode do the same work without them"},

@@ -45,6 +45,7 @@ type partition struct {
 	client.TopicPartition
 	replicas, isr []int32
 	moving        bool
+	adding        []int32
 	removing      []int32
 }
 

@@ -6,6 +6,7 @@
 //	check.go, settings.go    what will not work
 //	plan.go                  the next step: a function of that state
 //	run.go                   shows each step, does its part, and waits
+//	move.go                  has package run move the replicas of the brokers that leave
 //	cordon.go                keeps new partitions away from a broker that leaves
 //	znodes/                  clusters on ZooKeeper
 package migrate

@@ -222,7 +222,10 @@ func (c *cluster) readPartitions(ctx context.Context, a address) error {
 		for _, from := range t.Partitions {
 			p := partition{TopicPartition: client.TopicPartition{Topic: *t.Topic, Partition: from.Partition}, replicas: from.Replicas, isr: from.ISR}
 			if move, ok := moving[p.TopicPartition]; ok {
-				p.moving, p.replicas, p.removing = true, move.Replicas, move.RemovingReplicas
+				p.moving = true
+				p.replicas = move.Replicas
+				p.adding = move.AddingReplicas
+				p.removing = move.RemovingReplicas
 			}
 			for _, id := range p.replicas {
 				c.add(id)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"gregor/internal/cli/client"
 )
 
 // goal is what the user wants.
@@ -27,7 +25,7 @@ type action string
 const (
 	join       action = "join"       // the user starts a new broker
 	move       action = "move"       // this tool moves the partitions of a broker away
-	leave      action = "leave"      // the user stops that broker
+	stop       action = "leave"      // the user stops that broker
 	unregister action = "unregister" // this tool removes it
 	change     action = "switch"     // the user starts the other program on a node
 )
@@ -63,9 +61,9 @@ func (g goal) steps(c *cluster) (list []step) {
 	for _, r := range g.replace {
 		m := c.node(r.old)
 		if m.serves && m.Voter {
-			add(leave, m, "Stop %s, and start %s there with process.roles=controller and only the controller's listener.", m, g.to)
+			add(stop, m, "Stop %s, and start %s there with process.roles=controller and only the controller's listener.", m, g.to)
 		} else if m.serves {
-			add(leave, m, "Stop %s.", m)
+			add(stop, m, "Stop %s.", m)
 		}
 		if m.Registered {
 			add(unregister, m, "Broker %d is removed from the cluster.", m.ID)
@@ -76,7 +74,7 @@ func (g goal) steps(c *cluster) (list []step) {
 		return slices.Index([]bool{m.Program == "", !m.Voter, m.ID != c.leader, true}, true)
 	}
 	for _, m := range slices.SortedStableFunc(slices.Values(c.nodes), func(a, b *member) int { return cmp.Compare(rank(a), rank(b)) }) {
-		planned := slices.ContainsFunc(list, func(s step) bool { return s.Node == m.ID && (s.Action == join || s.Action == leave) })
+		planned := slices.ContainsFunc(list, func(s step) bool { return s.Node == m.ID && (s.Action == join || s.Action == stop) })
 		switch {
 		case m.Program == g.to || planned || !c.needs(m) || g.leaves(m.ID) && !m.Voter:
 		case m.Program == "":
@@ -98,7 +96,7 @@ func (s step) before(c *cluster) string {
 
 // isOvertaken reports whether a broker that was to stop has got replicas again. The step then ends, and they are moved first.
 func (s step) isOvertaken(c *cluster) bool {
-	return s.Action == leave && c.node(s.Node).serves && c.replicasOn(s.Node) > 0
+	return s.Action == stop && c.node(s.Node).serves && c.replicasOn(s.Node) > 0
 }
 
 // awaits says what a step that has begun waits for; "" if it is done.
@@ -114,52 +112,10 @@ func (g goal) awaits(s step, c *cluster) string {
 		return fmt.Sprintf("broker %d to be removed", m.ID)
 	case s.Action == join && !m.serves:
 		return fmt.Sprintf("broker %d to start", m.ID)
-	case s.Action == leave && m.serves:
+	case s.Action == stop && m.serves:
 		return fmt.Sprintf("broker %d to stop", m.ID)
-	case (s.Action == change || s.Action == leave && m.Voter) && m.Program != g.to:
+	case (s.Action == change || s.Action == stop && m.Voter) && m.Program != g.to:
 		return fmt.Sprintf("%s to answer on node %d", g.to, m.ID)
 	}
 	return ""
-}
-
-// moves returns new replicas for the next partitions of a broker that leaves. All of a partition's replicas that leave are replaced at once. A
-// running move to that broker is turned back.
-func (g goal) moves(c *cluster, from int32) (map[client.TopicPartition][]int32, error) {
-	room := g.parallel
-	for _, p := range c.partitions {
-		if p.moving {
-			room--
-		}
-	}
-	moves := map[client.TopicPartition][]int32{}
-	for _, p := range c.partitions {
-		target := p.target()
-		if !slices.Contains(target, from) || !p.moving && room <= 0 {
-			continue
-		}
-		for _, r := range g.replace {
-			if i := slices.Index(target, r.old); i >= 0 {
-				if target[i] = g.successor(c, r, target); target[i] < 0 {
-					return nil, fmt.Errorf("%s has %d replicas, and too few brokers stay for them; start another broker, or give it fewer replicas", p, len(target))
-				}
-			}
-		}
-		if moves[p.TopicPartition] = target; !p.moving {
-			room--
-		}
-	}
-	return moves, nil
-}
-
-// successor returns the broker for a replica, or -1. A topic that was created meanwhile may already be on the new broker.
-func (g goal) successor(c *cluster, r replacement, replicas []int32) int32 {
-	if !slices.Contains(replicas, r.new) {
-		return r.new
-	}
-	for _, m := range c.nodes {
-		if m.serves && !g.leaves(m.ID) && !slices.Contains(replicas, m.ID) {
-			return m.ID
-		}
-	}
-	return -1
 }

@@ -60,31 +60,24 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-func TestMoves(t *testing.T) {
+func TestMovesToBrokersThatLeaveAreFound(t *testing.T) {
 	c := example()
-	g := &guide{goal: goal{replace: []replacement{{1, 4}}, parallel: 2}, moved: map[client.TopicPartition][]int32{}}
-	expect := func(why string, from int32, want string) {
-		t.Helper()
-		if got := fmt.Sprint(g.moves(g.settled(c), from)); !strings.Contains(got, want) {
-			t.Errorf("%s: %s, want %s", why, got, want)
-		}
-	}
-	expect("two at a time, in their order", 1, "map[a-0:[4 2] a-1:[2 4]]")
 	p := &c.partitions[0]
-	p.moving, p.replicas, p.removing = true, []int32{4, 2, 1}, []int32{1}
-	expect("a running move counts", 1, "map[a-1:[2 4]]")
-	g.replace, g.parallel = []replacement{{4, 1}}, 1
-	expect("it is turned back", 4, "map[a-0:[1 2]]")
-	g.replace, g.parallel, p.moving, p.removing = []replacement{{1, 4}}, 5, false, nil
-	expect("a broker still shows both replicas; a-2 is on both brokers", 1, "map[a-1:[2 4] a-2:[2 4]]")
-	c.partitions[2].replicas = []int32{1, 2, 3, 4}
-	expect("no broker is free", 1, "a-2 has 4 replicas, and too few brokers")
+	p.moving = true
+	p.replicas = []int32{4, 2, 1}
+	p.adding = []int32{4}
+	p.removing = []int32{1}
+	if (goal{replace: []replacement{{1, 4}}}).hasMovesToTurnBack(c) {
+		t.Error("a move from broker 1 to its successor is to be turned back")
+	}
+	if !(goal{replace: []replacement{{4, 1}}}).hasMovesToTurnBack(c) {
+		t.Error("a move to broker 4, which leaves, is to go on")
+	}
 }
 
 func TestBrokerWithNewPartitionsIsNotToStop(t *testing.T) {
 	c, g := example(), goal{to: gregor, replace: []replacement{{4, 3}}}
-	stop := step{Action: leave, Node: 4}
-	if got := g.awaits(stop, c); got != "" || g.steps(c)[0].Action != move {
+	if got := g.awaits(step{Action: stop, Node: 4}, c); got != "" || g.steps(c)[0].Action != move {
 		t.Errorf("with a replica on the broker the tool waits for %q and goes on with %v, want a move", got, g.steps(c)[0])
 	}
 	c.node(4).stop()

@@ -5,14 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
+	"gregor/internal/balance/leave"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var errStopped = errors.New("Stopped. The cluster can stay as it is. The same command goes on; with the other --to it goes back.")
@@ -47,7 +44,7 @@ func runCommand() tool.Command {
 			if r.print(io.Failures()); len(r.Problems) > 0 && !force.Seen() {
 				return &tool.ExitError{Code: exitProblems, Err: errors.New("Nothing was changed. Solve the problems, and run this command again.")}
 			}
-			return (&guide{goal: g, nodes: n, io: io, moved: map[client.TopicPartition][]int32{}, handled: map[int32]bool{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)
+			return (&guide{goal: g, nodes: n, io: io, handled: map[int32]bool{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)
 		}
 	}}
 }
@@ -58,8 +55,8 @@ type guide struct {
 	nodes    *nodes
 	io       tool.IO
 	interval time.Duration
-	moved    map[client.TopicPartition][]int32 // the targets of the moves that were started or seen
-	handled  map[int32]bool                    // brokers that were cordoned or uncordoned, or have refused that
+	handled  map[int32]bool // brokers that were cordoned or uncordoned, or have refused that
+	moved    bool           // moves have been carried to their end
 	said     string
 }
 
@@ -82,6 +79,9 @@ func (g *guide) run(ctx context.Context) error {
 			return nil
 		}
 		s := left[0]
+		if (s.Action == stop || s.Action == unregister) && !g.moved {
+			g.finishMoves(ctx)
+		}
 		fmt.Fprintf(g.io.Failures(), "\nStep %d of %d: %s\n", number, number+len(left)-1, tool.Cell(s.Text))
 		if g.io.JSONOnly {
 			if err := json.NewEncoder(tool.AsIs(g.io.Out)).Encode(s); err != nil {
@@ -140,19 +140,11 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 	case what == "":
 	case s.Action == move:
 		g.cordon(ctx, c)
-		var moves map[client.TopicPartition][]int32
-		if moves, err = g.moves(g.settled(c), s.Node); err != nil {
-			return "", err
-		}
-		maps.Copy(g.moved, moves)
-		err = g.reassign(ctx, moves)
+		return what, g.moveReplicas(ctx, s, c)
 	case s.Action == unregister:
 		g.forgetCordon(ctx, c, s.Node)
-		var resp *kmsg.UnregisterBrokerResponse
-		if resp, err = (&kmsg.UnregisterBrokerRequest{BrokerID: s.Node}).RequestWith(ctx, g.nodes.broker()); err == nil && resp.ErrorCode != kerr.BrokerIDNotRegistered.Code {
-			err = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
-		}
-	case s.Action == change || s.Action == leave:
+		_, err = leave.Unregister(ctx, g.nodes.broker(), s.Node)
+	case s.Action == change || s.Action == stop:
 		// The user may do the step hours after it was shown.
 		if m := c.node(s.Node); m.Program != "" {
 			for _, other := range c.nodes {
@@ -162,49 +154,10 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 			}
 		}
 	}
-	if client.IsFatal(err) {
+	if client.IsFatal(err) || leave.IsFinal(err) {
 		return "", fmt.Errorf("the cluster refuses this step: %w", err)
 	} else if err != nil {
 		what = "the active controller to accept the step (" + err.Error() + ")"
 	}
 	return what, nil
-}
-
-// settled corrects the answer of a broker that has not heard of the end of a move. It shows the old and the new replicas, which
-// would look like a partition with more replicas.
-func (g *guide) settled(c *cluster) *cluster {
-	for i, p := range c.partitions {
-		if target := g.moved[p.TopicPartition]; p.moving {
-			g.moved[p.TopicPartition] = p.target()
-		} else if target != nil && len(p.replicas) > len(target) {
-			c.partitions[i].replicas = target
-		}
-	}
-	return c
-}
-
-func (g *guide) reassign(ctx context.Context, moves map[client.TopicPartition][]int32) error {
-	if len(moves) == 0 {
-		return nil
-	}
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	client.ByTopic(client.SortedPartitions(moves), func(topic string, partitions []int32) {
-		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
-		for _, p := range partitions {
-			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: p, Replicas: moves[client.TopicPartition{Topic: topic, Partition: p}]})
-		}
-		req.Topics = append(req.Topics, t)
-	})
-	resp, err := req.RequestWith(ctx, g.nodes.broker())
-	if err != nil {
-		return err
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
-				return fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
-			}
-		}
-	}
-	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
 }
