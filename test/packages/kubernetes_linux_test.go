@@ -14,11 +14,11 @@ func TestManifests(t *testing.T) {
 	begin(t)
 	host(t, kit.Root(), `helm template gregor packaging/helm/gregor | diff -B - packaging/kubernetes/gregor.yaml # make manifests writes it`)
 	chart := artifact(t, dist(), "-chart.tgz")
-	host(t, "", `helm lint --strict "$1"; helm template my "$1" -f testdata/values.yaml >"$4/all.yaml"
+	host(t, "", `helm lint --strict "$1"; helm template my "$1" -f testdata/values.yaml --set scaleDown.from=6,scaleDown.commandConfig=admin.properties,scaleDown.throttle=1000000000 >"$4/all.yaml"
 		"$3/kubernetes-validate" --strict -k 1.30 -k 1.37 "$2" "$4/all.yaml"
 		sed s/minReadySeconds/misspelled/ "$2" >"$4/bad.yaml"; ! "$3/kubernetes-validate" --strict "$4/bad.yaml"`,
 		chart, artifact(t, dist(), "-kubernetes.yaml"), kubernetesValidate(t), t.TempDir())
-	for _, value := range []string{"replicas=2", "controllers=2", "replica=5", `config.node\.id=1`, `config.controller\.quorum\.voters=0@a:1`} {
+	for _, value := range []string{"replicas=2", "controllers=2", "replica=5", "scaleDown.commandConfig=a", `config.node\.id=1`, `config.controller\.quorum\.voters=0@a:1`} {
 		host(t, "", `! helm template my "$1" --set "$2"`, chart, value)
 	}
 	// Kubernetes refuses another number of controllers in the StatefulSet, but takes the other objects. So they must not depend on it.

@@ -4,7 +4,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Every pod is a broker. Before you lower the number, move the partitions away from the last pods.
+# Every pod is a broker. If you lower the number, the upgrade first decommissions the last pods: see scaleDown.
 replicas: 3
 # The first pods are also controllers: 1, 3 or 5. This cannot be changed later.
 controllers: 3
@@ -15,6 +15,18 @@ config: {}
 env: []
 # A Secret with key stores and login files, mounted at /etc/kafka/secrets.
 secretName: ""
+
+# Two Jobs decommission the brokers that a lower value of replicas removes. Give helm upgrade a --timeout that is enough for the copies.
+scaleDown:
+  enabled: true
+  # The present number of replicas, for tools that render the chart without the cluster, such as helm template.
+  from: 0
+  # The port of the listener that the Jobs use.
+  port: 9092
+  # A file in the Secret of secretName, with the client's settings for TLS and the login.
+  commandConfig: ""
+  # Bytes per second and broker, such as 100MB. By default that of gregor decommission.
+  throttle: ""
 
 storage:
   size: 10Gi

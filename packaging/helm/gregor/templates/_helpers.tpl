@@ -8,6 +8,10 @@ app.kubernetes.io/name: gregor
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
+{{- define "gregor.image" -}}
+{{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | replace "+" "_") | quote }}
+{{- end }}
+
 {{/* The voters are not in the ConfigMap: it would change even if Kubernetes refuses the change of the StatefulSet. */}}
 {{- define "gregor.voters" -}}
 {{- $name := include "gregor.name" . }}

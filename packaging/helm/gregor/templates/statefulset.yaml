@@ -52,7 +52,7 @@ spec:
       {{- end }}
       containers:
         - name: gregor
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | replace "+" "_") | quote }}
+          image: {{ include "gregor.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - sh
