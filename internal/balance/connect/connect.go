@@ -80,8 +80,7 @@ func (a *anyBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Respons
 	return nil, err
 }
 
-// usualBroker begins with the first address that the client was given. It first asks for the other brokers, which it needs if that
-// one stops. A wrong address or password fails there, once.
+// usualBroker begins with the first to answer among the addresses that the client was given. A wrong address or password fails here.
 func (a *anyBroker) usualBroker(ctx context.Context) (*kgo.Broker, error) {
 	a.mu.Lock()
 	usual := a.usual
@@ -89,8 +88,46 @@ func (a *anyBroker) usualBroker(ctx context.Context) (*kgo.Broker, error) {
 	if usual != nil {
 		return usual, nil
 	}
-	_, err := a.kafka.Request(ctx, onlyBrokers())
-	return a.kafka.SeedBrokers()[0], err
+	seeds := a.kafka.SeedBrokers()
+	first, err := firstToAnswer(ctx, seeds)
+	if err != nil {
+		return nil, err
+	}
+	// The other brokers are needed if that one stops. For this the client asks its addresses in turn.
+	for range seeds {
+		if len(a.kafka.DiscoveredBrokers()) > 0 {
+			break
+		}
+		refreshAddresses(ctx, a.kafka)
+	}
+	return first, nil
+}
+
+// firstToAnswer asks all brokers at once, so that a silent one holds nothing up.
+func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, error) {
+	type answer struct {
+		broker *kgo.Broker
+		err    error
+	}
+	answers := make(chan answer, len(brokers))
+	for _, broker := range brokers {
+		go func() { // ends with the request, at the latest when the client is closed
+			_, err := broker.Request(ctx, onlyBrokers())
+			answers <- answer{broker, err}
+		}()
+	}
+	var err error
+	for range brokers {
+		got := <-answers
+		if got.err == nil {
+			return got.broker, nil
+		}
+		// A refused login says more than a refused connection.
+		if err == nil || errors.As(got.err, new(*kerr.Error)) {
+			err = got.err
+		}
+	}
+	return nil, err
 }
 
 // ask sends a request to a broker, and makes that the usual one if it answers.

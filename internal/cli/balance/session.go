@@ -99,10 +99,11 @@ func (s *session) endRun(ctx context.Context, result run.Result, conclusions []s
 			"or with --cancel in place of --execute to stop them. Both remove the throttles.")
 	}
 	s.sayNotes(result.Notes)
-	if done == "" {
-		s.say("Done. Nothing had to be moved.")
-	} else {
+	switch {
+	case done != "":
 		s.say("Done in " + report.Time(time.Since(s.began)) + ". " + done)
+	case len(conclusions) == 0:
+		s.say("Done. Nothing had to be moved.")
 	}
 	for _, sentence := range conclusions {
 		s.say(sentence)
