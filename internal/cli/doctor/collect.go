@@ -92,6 +92,9 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 
 	fmt.Fprintf(c.progress, "Watching the cluster for %s.\n", c.interval)
 	watched := time.After(c.interval)
+	var planning sync.WaitGroup
+	defer planning.Wait()
+	planning.Go(func() { c.missed("", c.balance(ctx, visits), checkBalance) })
 	nodes := c.askSilent(ctx)
 	select {
 	case <-ctx.Done():

@@ -21,6 +21,7 @@ type facts struct {
 	OwnProblems []health.Tally `json:"clientProblems,omitempty"`
 
 	interval time.Duration // between the samples
+	balance  *balance      // nil: not known
 	gaps     []gap
 }
 

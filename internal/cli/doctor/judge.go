@@ -19,6 +19,7 @@ const (
 	checkReplicas     = "replicas"
 	checkMinISR       = "min-insync-replicas"
 	checkDisks        = "disks"
+	checkBalance      = "balance"
 	checkGroups       = "groups"
 	checkTransactions = "transactions"
 	checkSettings     = "settings"
@@ -92,6 +93,7 @@ func judge(f *facts) report {
 		{checkReplicas, judgeReplicas},
 		{checkMinISR, judgeMinISR},
 		{checkDisks, judgeDisks},
+		{checkBalance, judgeBalance},
 		{checkGroups, judgeGroups},
 		{checkTransactions, judgeTransactions},
 		{checkSettings, judgeSettings},

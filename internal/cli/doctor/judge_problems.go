@@ -14,6 +14,9 @@ func judgeProblems(f *facts) (found findings) {
 	affected := map[health.Kind][]string{}
 	add := func(node string, problems []health.Tally) {
 		for _, t := range problems {
+			if t.Kind == health.Imbalance && f.balance != nil { // a broker only counts replicas; the plan also knows their sizes
+				continue
+			}
 			if affected[t.Kind] == nil {
 				kinds = append(kinds, t)
 			}

@@ -30,7 +30,8 @@ type options struct {
 }
 
 func build(flags *tool.Flags) tool.Action {
-	flags.About = "Checks brokers, controllers, partitions, disks, groups, transactions, settings, clocks and file limits. It changes nothing.\n" +
+	flags.About = "Checks brokers, controllers, the problems that they report, partitions, disks, balance, groups, transactions, settings, clocks and\n" +
+		"file limits. It changes nothing.\n" +
 		"Exit codes: 0 no warning or error; 1 the command failed, or no broker answered; 2 warnings; 3 errors; 4 see --strict."
 	flags.Examples = []string{
 		"gregor doctor --bootstrap-server localhost:9092",
