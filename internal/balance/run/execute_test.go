@@ -354,7 +354,7 @@ func TestCancelStopsALiveRunAndLeavesTheMovesOfOthers(t *testing.T) {
 		j.end(t, ErrCancelled)
 		f.wantRemains(before...)
 		for i, p := range f.topics["t"].partitions {
-			if p.replicas[0] != int32(i%3+1) || !sameBrokers(p.replicas, []int32{1, 2, 3}) {
+			if !slices.Equal(p.replicas, []int32{int32(i%3 + 1), int32((i+1)%3 + 1), int32((i+2)%3 + 1)}) {
 				t.Errorf("t-%d has the replicas %v, want the old ones in their order", i, p.replicas)
 			}
 		}
