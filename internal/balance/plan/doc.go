@@ -14,7 +14,7 @@
 //  7. The numbers of preferred leaders differ by one at most.
 //
 // Shares are equal, as far as racks, space and replicas that cannot move allow. A broker that is down or cordoned has no share: it
-// keeps what it has.
+// keeps what it has. Only racks or a disk that is nearly full take replicas from a cordoned directory.
 //
 // # How a plan is made
 //

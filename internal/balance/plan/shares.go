@@ -258,7 +258,10 @@ func (c *census) setDiskShares(b *broker) {
 	}
 	fewest := divideAmong(b.count.low-elsewhere.count, counts)
 	most := divideAmong(b.count.high-elsewhere.count, counts)
-	expectedBytes := bounds{b.bytes.low, b.bytes.high}.clamp(b.bytes.value)
+	expectedBytes := b.bytes.value
+	if b.bytes.outside(0) != 0 {
+		expectedBytes = b.bytes.share
+	}
 	byteShares := divideAmong(expectedBytes-elsewhere.bytes, bytes)
 	for i, d := range disks {
 		d.count.setCountShare((fewest[i] + most[i]) / 2)
