@@ -72,6 +72,32 @@ func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, er
 	}
 }
 
+// To returns a requestor that sends to one broker, and waits for its answers.
+func (l *Links) To(broker int32) kmsg.Requestor { return requestor{l, broker} }
+
+type requestor struct {
+	links  *Links
+	broker int32
+}
+
+func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	type result struct {
+		resp kmsg.Response
+		err  error
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	done := make(chan result, 1)
+	r.links.Send(r.broker, req, func(resp kmsg.Response, err error) { done <- result{resp, err} })
+	select {
+	case got := <-done:
+		return got.resp, got.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
 func (l *Links) dial(broker int32, k *link) {
 	ctx, cancel := context.WithTimeout(l.ctx, peer.DefaultTimeout)
 	conn, err := l.connect(ctx, broker)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"gregor/internal/balance/auto"
 	"gregor/internal/broker"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/interbroker"
@@ -21,6 +22,7 @@ type brokerParts struct {
 	transactions  *interbroker.Transactions
 	shares        *shares
 	server        *broker.Broker
+	balancer      *auto.Balancer
 	ready         chan struct{} // closed when server may serve clients
 }
 

@@ -14,6 +14,7 @@
 //	broker.go        wiring of the broker's server, its registration and its monitoring
 //	problems_storage.go  wiring of the problems of directories, replicas and coordinators
 //	audit.go         wiring of the audit log
+//	balancer.go      wiring of automatic balancing
 //	publishers.go    which parts follow the metadata, and in which order
 //	problems.go      which parts say what is wrong with them
 //	hooks.go, embedded.go  for a cluster inside a Go program

@@ -36,7 +36,7 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		n.broker.transactions.MarkersPublisher(),
 		broker.QuotaPublisher{Server: n.broker.server},
 		telemetryPublisher{n.broker.server.Telemetry(), n.log, &n.problems},
-		n.broker.registration,
+		inOrder{n.broker.registration, n.broker.balancer},
 	} {
 		if err := n.plane.Controller().AddPublisher(ctx, p); err != nil {
 			return err
@@ -46,6 +46,15 @@ func (n *Node) openReplicas(ctx context.Context) error {
 	n.problems.Watch(n.broker.replicas.ReportMoves)
 	n.problems.Watch(func(report health.Report) { watch.Imbalance(n.Image(), n.NodeID(), report) })
 	return nil
+}
+
+// inOrder are publishers that share their first delta, which takes time to make in a large cluster.
+type inOrder []metadata.Publisher
+
+func (list inOrder) Publish(delta *metadata.Delta, image *metadata.Image) {
+	for _, p := range list {
+		p.Publish(delta, image)
+	}
 }
 
 // telemetryPublisher passes on the subscriptions to the metrics of clients.

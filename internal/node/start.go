@@ -150,6 +150,7 @@ func (n *Node) start(ctx context.Context) error {
 		}
 	}
 	n.watchStorage()
+	n.warnOfBalancingWithoutBroker()
 	return n.monitoring.Start(ctx, n.monitoredParts())
 }
 
@@ -170,6 +171,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	n.openShares()
 	n.newBroker()
 	n.watchBroker()
+	n.newBalancer()
 	if err := n.plane.AdmitBroker(ctx); err != nil {
 		return err
 	}

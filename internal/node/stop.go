@@ -45,11 +45,12 @@ func (n *Node) close(ctx context.Context) error {
 // closeBroker stops the parts that serve clients, as far as they were started.
 func (n *Node) closeBroker(ctx context.Context) error {
 	b := &n.broker
-	if b.server == nil { // the parts are created together, and the server last
+	if b.server == nil { // the parts are created together
 		n.plane.BrokerStopping(ctx)
 		n.listeners.CloseBroker()
 		return nil
 	}
+	b.balancer.Close()
 	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
 	// clients first.
 	alone := n.member.Alone()

@@ -1,0 +1,214 @@
+package auto
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/audit"
+	"gregor/internal/balance/auto/policy"
+	"gregor/internal/balance/plan"
+	"gregor/internal/balance/run"
+	"gregor/internal/metadata"
+)
+
+// objection is the error of a run that must start no more moves.
+type objection string
+
+func (o objection) Error() string { return string(o) }
+
+const turnedOff = objection(EnableKey + " was turned off")
+
+// act carries a decision out, and tells the policy how that has ended.
+func (w *worker) act(d policy.Decision) {
+	result, err := w.execute(d)
+	if w.ctx.Err() != nil {
+		return
+	}
+	log := w.o.Logger.With("action", string(d.Action))
+	outcome := policy.Done
+	failure := ""
+	var stopped objection
+	switch {
+	case err == nil:
+		log.Info("automatic balancing has finished", "partitions", result.Moves, "copied_replicas", result.Copies, "copied_bytes", result.Bytes)
+	case errors.As(err, &stopped) || errors.Is(err, run.ErrBusy):
+		outcome = policy.Interrupted
+		failure = err.Error()
+		if failure != w.lastFailure[d.Action] {
+			log.Info("automatic balancing starts no more moves", "reason", failure)
+		}
+	case errors.Is(err, run.ErrCancelled):
+		outcome = policy.Cancelled
+		log.Info("automatic balancing has stopped", "reason", err.Error())
+	default:
+		outcome = policy.Failed
+		failure = d.Reason + ": " + err.Error()
+		if failure != w.lastFailure[d.Action] {
+			log.Warn("automatic balancing cannot do its work, and tries again later", "reason", d.Reason, "error", err.Error())
+		}
+	}
+	w.lastFailure[d.Action] = failure
+	if d.Action == policy.CleanUp && outcome == policy.Done {
+		w.cleanedUp = w.leftovers
+	}
+	settings := w.settings()
+	w.consult(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
+}
+
+// execute returns an error also if the run has succeeded, but the cause of the decision is still there.
+func (w *worker) execute(d policy.Decision) (run.Result, error) {
+	goal, left, err := w.prepare(d)
+	if err != nil {
+		return run.Result{}, err
+	}
+	o := runOptions(w.o.Live.Load())
+	o.Say = func(text string) { w.o.Logger.Info("automatic balancing reports", "note", text) }
+	o.Allow = func(c *plan.Cluster) error { return w.allow(d, c) }
+	announced := false
+	var notes []string
+	o.Planned = func(_ *plan.Cluster, p *plan.Plan) {
+		notes = p.Notes
+		if !announced && (len(p.Moves) > 0 || d.Action == policy.CleanUp) {
+			announced = true
+			if len(p.Moves) > 0 {
+				delete(w.lastFailure, d.Action) // the end of what has begun is always logged
+			}
+			w.announce(d, p)
+		}
+	}
+	result, err := run.Execute(w.ctx, w.client, goal, o)
+	switch {
+	case err != nil:
+	case left != nil:
+		err = left
+	case d.Action == policy.Relieve && result.Moves == 0:
+		err = withNotes("no other disk can take replicas from it; add disks or brokers, or lower the retention.", notes)
+	case d.Action == policy.Fill && result.Moves == 0 && hasEmptyBroker(result.Cluster, d.Brokers):
+		err = withNotes("no replica can move there; cordon the broker if it is to stay empty.", notes)
+	}
+	return result, err
+}
+
+func withNotes(text string, notes []string) error {
+	return errors.New(strings.Join(append([]string{text}, notes...), " "))
+}
+
+func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {
+	return slices.ContainsFunc(plan.Loads(c), func(l plan.Load) bool { return l.Replicas == 0 && slices.Contains(ids, l.Broker) })
+}
+
+// prepare returns the goal for a decision. left is the part of the work that the goal leaves out, or nil.
+func (w *worker) prepare(d policy.Decision) (goal plan.Goal, left, err error) {
+	if d.Action == policy.Replace {
+		var image *metadata.Image
+		w.consult(func(_ *policy.Policy, current *metadata.Image) { image = current })
+		if image == nil {
+			return goal, nil, turnedOff
+		}
+		goal.Empty = d.Brokers
+		movable, left := replaceableTopics(image, d.Brokers[0])
+		if left != nil && len(movable) == 0 {
+			return goal, nil, left
+		}
+		if left != nil {
+			goal.Topics = movable
+		}
+		return goal, left, nil
+	}
+	err = w.checkNothingMoves(w.ctx)
+	if err != nil {
+		return goal, nil, err
+	}
+	goal.Relieve = d.Action == policy.Relieve
+	goal.Fill = d.Brokers
+	for _, id := range goal.Fill {
+		err := w.storeState(id, policy.Filling)
+		if err != nil {
+			return goal, nil, err
+		}
+	}
+	return goal, nil, nil
+}
+
+// checkNothingMoves finds the moves between the disks of a broker, which the metadata does not show.
+func (w *worker) checkNothingMoves(ctx context.Context) error {
+	moves, err := run.Running(ctx, w.client)
+	if err == nil && len(moves) > 0 {
+		err = objection("partitions are being moved")
+	}
+	return err
+}
+
+// replaceableTopics returns the topics whose replicas on a dead broker can all be copied to another one. left says why others cannot.
+// A plan for all topics would be refused for one of those, and the rest would stay at risk.
+func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
+	running := 0
+	for b := range image.Brokers() {
+		if isUp(b) {
+			running++
+		}
+	}
+	for topic := range image.Topics() {
+		affected := false
+		var obstacle error
+		for index, p := range topic.Partitions {
+			if !staysOn(p, dead) {
+				continue
+			}
+			affected = true
+			factor := len(p.Replicas) - len(p.Removing)
+			switch {
+			case p.Leader == metadata.NoLeader:
+				obstacle = fmt.Errorf("partition %s-%d has no leader to copy from; start broker %d, or see gregor recover", topic.Name, index, dead)
+			case factor > running:
+				obstacle = fmt.Errorf("topic %s has the replication factor %d, which is more than the brokers that run; add a broker", topic.Name, factor)
+			}
+		}
+		if obstacle != nil && left == nil {
+			left = obstacle
+		}
+		if obstacle == nil && affected {
+			movable = append(movable, topic.Name)
+		}
+	}
+	return movable, left
+}
+
+// allow is asked before moves are started. Both this broker's metadata and the run's look at the cluster must agree.
+func (w *worker) allow(d policy.Decision, c *plan.Cluster) error {
+	reason := turnedOff
+	w.consult(func(p *policy.Policy, _ *metadata.Image) { reason = objection(p.Objection(d)) })
+	if reason != "" {
+		return reason
+	}
+	down := 0
+	for _, b := range c.Brokers {
+		if b.Down {
+			down++
+		}
+	}
+	if down > 1 {
+		return objection("more than one broker is down")
+	}
+	return nil
+}
+
+// announce writes a decision to the log and to the audit log. The brokers record the requests that follow from it.
+func (w *worker) announce(d policy.Decision, p *plan.Plan) {
+	w.o.Logger.Info("automatic balancing begins", "action", string(d.Action), "reason", d.Reason,
+		"partitions", len(p.Moves), "replicas_to_copy", p.Copies, "bytes_to_copy", p.Bytes)
+	if w.o.Audit == nil {
+		return
+	}
+	values := map[string]string{"action": string(d.Action), "partitions": strconv.Itoa(len(p.Moves))}
+	w.o.Audit.Change(audit.Event{
+		Request:   "AutomaticBalancing",
+		Automatic: true,
+		Reason:    d.Reason,
+		Resources: []audit.Resource{{Type: "cluster", Name: "kafka-cluster", Values: values, Result: audit.Success}},
+	}, false)
+}

@@ -1,0 +1,16 @@
+// Package auto balances a cluster without an operator, if balance.auto.enable is set: it fills new brokers, relieves disks that are
+// nearly full, and replaces the replicas of a dead broker. Package policy decides, and package run moves.
+//
+// Every broker follows the metadata, and one acts: the active controller, or the broker with the lowest id if the controllers are no
+// brokers. It is a client of all brokers on the listener between them, so its requests are authorized and audited as any others.
+// For a moment two brokers may both take themselves for responsible. That is as safe as two operators who run gregor balance at once.
+//
+// While the mode is off a Balancer has no goroutine and no connection. The caller must Close it.
+//
+//	balancer.go  start, stop and the loop
+//	settings.go  the settings balance.auto.*
+//	tally.go     the metadata as the policy sees it
+//	survey.go    what must be asked of the brokers, and the states that are kept in their settings
+//	act.go       one action from its plan to its end
+//	policy/      the decisions
+package auto

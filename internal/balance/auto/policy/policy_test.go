@@ -1,0 +1,332 @@
+package policy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+const (
+	interval = 30_000
+	deadTime = 600_000
+)
+
+var settings = Settings{IntervalMs: interval, DeadBrokerMs: deadTime}
+
+// story is a cluster as broker 1 sees it, which is the active controller.
+type story struct {
+	*testing.T
+	policy  *Policy
+	nowMs   int64
+	brokers []Broker
+	moving  bool
+	survey  Survey
+}
+
+// newStory begins with brokers 1, 2 and so on, which have so many replicas.
+func newStory(t *testing.T, replicas ...int) *story {
+	s := &story{T: t}
+	for i, count := range replicas {
+		s.brokers = append(s.brokers, Broker{ID: int32(i + 1), Replicas: count})
+	}
+	s.restartProcess()
+	return s
+}
+
+func (s *story) restartProcess() {
+	s.policy = New(1, s.nowMs)
+	s.policy.Follow(s.nowMs, Controller{ID: 1})
+	s.observe(false)
+}
+
+func (s *story) observe(reassigned bool) {
+	s.nowMs++
+	s.policy.Observe(s.nowMs, Observation{Brokers: s.brokers, Moving: s.moving, Reassigned: reassigned})
+}
+
+func (s *story) change(id int32, change func(*Broker)) {
+	change(&s.brokers[id-1])
+	s.observe(false)
+}
+
+func (s *story) add() {
+	s.brokers = append(s.brokers, Broker{ID: int32(len(s.brokers) + 1)})
+	s.observe(false)
+}
+
+func (s *story) stop(id int32) { s.change(id, func(b *Broker) { b.Down = true }) }
+
+func (s *story) start(id int32) {
+	s.change(id, func(b *Broker) { b.Epoch++ })
+	s.change(id, func(b *Broker) { b.Down = false })
+}
+
+func (s *story) move(count int, from, to int32) {
+	s.brokers[from-1].Replicas -= count
+	s.brokers[to-1].Replicas += count
+	s.brokers[from-1].Lost = true
+	s.observe(true)
+	s.brokers[from-1].Lost = false
+}
+
+func (s *story) storeStates() {
+	for _, outdated := range s.policy.States() {
+		s.change(outdated.ID, func(b *Broker) { b.State = outdated.State })
+	}
+}
+
+func (s *story) after(ms int64) Decision {
+	s.nowMs += ms
+	return s.policy.Decide(s.nowMs, settings, s.survey)
+}
+
+func (s *story) acts(ms int64, action Action, brokers ...int32) Decision {
+	s.Helper()
+	d := s.after(ms)
+	if d.Action != action || !slices.Equal(d.Brokers, brokers) || d.Reason == "" {
+		s.Fatalf("got %+v, want %s %v with a reason", d, action, brokers)
+	}
+	return d
+}
+
+// waits checks that there is no action. An empty reason means that there must be no work.
+func (s *story) waits(ms int64, reason string) Decision {
+	s.Helper()
+	d := s.after(ms)
+	if d.Action != None || !strings.Contains(d.Reason, reason) || reason == "" && d.Reason != "" {
+		s.Fatalf("got %+v, want no action and the reason %q", d, reason)
+	}
+	return d
+}
+
+func (s *story) finish(d Decision, outcome Outcome) {
+	s.policy.Finished(s.nowMs, settings, d, outcome, "no room")
+}
+
+func (s *story) objects(d Decision, want string) {
+	s.Helper()
+	got := s.policy.Objection(d)
+	if !strings.Contains(got, want) || want == "" && got != "" {
+		s.Fatalf("got the objection %q, want %q", got, want)
+	}
+}
+
+func TestNewBrokersAreFilledTogetherAndOnce(t *testing.T) {
+	s := newStory(t, 80, 80, 80)
+	s.waits(deadTime, "")
+	s.add()
+	s.waits(interval-1, "stay unchanged for 30 s")
+	s.add()
+	s.change(4, func(b *Broker) { b.Replicas = 3 }) // of a new topic
+	s.waits(interval-2, "stay unchanged")
+	d := s.acts(1, Fill, 4, 5)
+	s.move(40, 1, 4)
+	s.move(40, 2, 5)
+	s.objects(d, "")
+	s.finish(d, Done)
+	s.waits(deadTime, "")
+}
+
+func TestUnevenOrSmallClusterIsLeftAlone(t *testing.T) {
+	newStory(t, 100, 100, 1).waits(deadTime, "")
+	newStory(t, 1, 1, 0).waits(deadTime, "")
+	newStory(t, 0, 0, 0).waits(deadTime, "")
+}
+
+func TestRollingRestartMovesNothing(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	for range 3 {
+		for id := int32(2); id <= 4; id++ {
+			s.stop(id)
+			s.waits(deadTime-1, "replaced only after 10 min")
+			s.start(id)
+			s.waits(0, "")
+		}
+	}
+}
+
+func TestBrokerThatRegistersAgainIsNotDead(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	s.stop(4)
+	s.waits(deadTime-1, "is down")
+	s.change(4, func(b *Broker) { b.Epoch++ })
+	s.waits(deadTime-1, "is down")
+	s.acts(1, Replace, 4)
+}
+
+func TestNewProcessAndNewControllerWaitAnew(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	s.stop(4)
+	s.acts(deadTime, Replace, 4)
+	s.restartProcess()
+	s.waits(deadTime-1, "is down")
+	s.policy.Follow(s.nowMs, Controller{ID: 1, Epoch: 1})
+	s.waits(interval-1, "stay unchanged")
+	s.acts(1, Replace, 4)
+}
+
+func TestNothingIsDoneWhileTwoBrokersAreDown(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60, 60)
+	s.stop(4)
+	d := s.acts(deadTime, Replace, 4)
+	s.stop(5)
+	s.objects(d, "brokers 4, 5 are down")
+	s.finish(d, Interrupted)
+	s.add()
+	s.survey = Survey{FullDirs: []string{"/a of broker 1"}, Leftovers: true}
+	if got := s.waits(10*deadTime, "brokers 4, 5 are down"); got.Blocked["brokers"] == "" {
+		t.Errorf("it is no problem: %+v", got)
+	}
+	s.start(5)
+	if got := s.acts(interval, Replace, 4); len(got.Blocked) > 0 {
+		t.Errorf("the problem stays: %+v", got)
+	}
+}
+
+func TestFlappingBrokerWaitsLongerEachTime(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	for round := range 3 {
+		s.stop(4)
+		d := s.acts(deadTime, Replace, 4)
+		s.move(20, 4, 1)
+		s.move(20, 4, 2)
+		s.start(4)
+		s.objects(d, "broker 4 is back")
+		s.finish(d, Interrupted)
+		s.waits(deadTime<<round-1, "it must first stay up")
+		d = s.acts(1, Fill, 4)
+		s.move(20, 1, 4)
+		s.move(20, 2, 4)
+		s.finish(d, Done)
+	}
+}
+
+func TestFillWaitsForABrokerThatMayBeRestarting(t *testing.T) {
+	s := newStory(t, 80, 80, 80)
+	s.add()
+	d := s.acts(interval, Fill, 4)
+	s.stop(2)
+	s.objects(d, "broker 2 has gone down")
+	s.finish(d, Interrupted)
+	s.waits(deadTime-1, "broker 2 is down")
+	s.start(2)
+	s.acts(interval, Fill, 4)
+}
+
+func TestFillGoesOnInAnotherProcess(t *testing.T) {
+	s := newStory(t, 80, 80, 80, 0)
+	s.acts(interval+1, Fill, 4)
+	s.change(4, func(b *Broker) { b.State = Filling })
+	s.move(50, 1, 4)
+	s.restartProcess()
+	s.storeStates()
+	s.finish(s.acts(interval, Fill, 4), Done)
+	s.storeStates()
+	s.restartProcess()
+	s.waits(deadTime, "")
+}
+
+func TestBrokerThatWasEmptiedByHandStaysEmpty(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	s.move(60, 4, 1)
+	s.waits(deadTime, "")
+	s.storeStates()
+	s.stop(4)
+	s.start(4)
+	s.restartProcess()
+	s.storeStates()
+	s.waits(deadTime, "")
+	s.change(4, func(b *Broker) { b.State = Ordinary }) // the operator deletes the setting
+	s.acts(interval, Fill, 4)
+}
+
+func TestCordonedBrokerIsFilledOnlyAfterItsCordon(t *testing.T) {
+	s := newStory(t, 60, 60, 60, 60)
+	s.change(4, func(b *Broker) { b.Cordoned = true })
+	s.move(60, 4, 1)
+	s.storeStates()
+	s.waits(deadTime, "")
+	s.change(4, func(b *Broker) { b.Cordoned = false })
+	s.acts(interval, Fill, 4)
+}
+
+func TestOperatorComesFirst(t *testing.T) {
+	s := newStory(t, 80, 80, 80, 0)
+	s.moving = true
+	s.observe(true)
+	s.waits(deadTime, "being reassigned")
+	s.moving = false
+	s.observe(true)
+	s.waits(interval-1, "stay unchanged")
+	s.finish(s.acts(1, Fill, 4), Cancelled)
+	s.waits(100*deadTime, "")
+
+	s.moving = true // and never ends
+	s.stop(3)
+	s.finish(s.acts(deadTime, Replace, 3), Cancelled)
+	s.waits(pauseAfterCancel*interval-1, "somebody has cancelled")
+	s.acts(1, Replace, 3)
+}
+
+func TestFailureIsAProblemAndDoesNotHoldUpOtherWork(t *testing.T) {
+	s := newStory(t, 80, 80, 80)
+	s.stop(3)
+	d := s.acts(deadTime, Replace, 3)
+	for failures := 1; failures < 10; failures++ {
+		s.finish(d, Failed)
+		got := s.waits(interval<<min(failures, maxDoublings)-1, "has failed")
+		if got.Blocked["replace broker 3"] != "no room" {
+			t.Fatalf("got the problems %v", got.Blocked)
+		}
+		d = s.acts(1, Replace, 3)
+	}
+	s.finish(d, Failed)
+	s.add()
+	s.finish(s.acts(interval, Replace, 3), Failed) // the new broker ends the pause
+	s.finish(s.acts(interval, Fill, 4), Done)
+	s.start(3)
+	if got := s.after(0); len(got.Blocked) > 0 {
+		t.Errorf("the problem outlasts its cause: %v", got.Blocked)
+	}
+}
+
+func TestRelievedDiskGetsAPauseAndNothingBack(t *testing.T) {
+	s := newStory(t, 60, 60, 60)
+	full := Survey{FullDirs: []string{"/a of broker 3"}}
+	s.survey = full
+	d := s.acts(interval+1, Relieve)
+	s.move(60, 3, 1)
+	s.finish(d, Done)
+	s.survey = Survey{}
+	s.waits(interval, "")
+	s.survey = full
+	s.waits((pauseAfterDone-1)*interval-1, "the last run")
+	s.acts(1, Relieve)
+}
+
+func TestBrokerThatCannotTakePartBlocksEverything(t *testing.T) {
+	s := newStory(t, 80, 80, 80, 0)
+	s.survey.Obstacle = "broker 2 runs Apache Kafka"
+	if got := s.waits(deadTime, "Apache Kafka"); got.Blocked["brokers"] != s.survey.Obstacle {
+		t.Errorf("got the problems %v", got.Blocked)
+	}
+}
+
+func TestOneBrokerIsResponsible(t *testing.T) {
+	s := newStory(t, 80, 80, 80, 0)
+	d := s.acts(interval+1, Fill, 4)
+	for controller, want := range map[int32]int32{-1: -1, 2: 2, 100: 1} {
+		s.policy.Follow(s.nowMs, Controller{ID: controller})
+		if got := s.policy.Responsible(); got != want {
+			t.Errorf("with the controller %d broker %d is responsible, want %d", controller, got, want)
+		}
+	}
+	s.policy.Follow(s.nowMs, Controller{ID: 2})
+	s.objects(d, "no longer responsible")
+	s.waits(deadTime, "")
+	s.policy.Follow(s.nowMs, Controller{ID: 100})
+	s.stop(1)
+	if got := s.policy.Responsible(); got != 2 {
+		t.Errorf("broker %d is responsible, want 2", got)
+	}
+}

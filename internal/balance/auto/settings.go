@@ -1,0 +1,40 @@
+package auto
+
+import (
+	"time"
+
+	"gregor/internal/balance/auto/policy"
+	"gregor/internal/balance/run"
+	"gregor/internal/config"
+)
+
+const (
+	// EnableKey turns the mode on.
+	EnableKey = "balance.auto.enable"
+	// stateKey is the setting of a broker that has its [policy.State].
+	stateKey = "balance.auto.state"
+)
+
+func policySettings(v *config.Values) policy.Settings {
+	return policy.Settings{
+		IntervalMs:   v.Int64("balance.auto.interval.ms"),
+		DeadBrokerMs: v.Int64("balance.auto.dead.broker.ms"),
+	}
+}
+
+// tick is the time between two decisions. They cost next to nothing, and a wait ends at most this late.
+func tick(s policy.Settings) time.Duration {
+	return time.Duration(min(s.IntervalMs, s.DeadBrokerMs, 20_000)) * time.Millisecond / 4
+}
+
+func runOptions(v *config.Values) run.Options {
+	o := run.Defaults()
+	o.Yield = true // an operator's command comes first
+	if v.Has("balance.auto.throttle") {
+		o.Throttle = v.Int64("balance.auto.throttle")
+		o.RaiseThrottle = false
+	}
+	// A broker that counts as dead is not worth a longer wait.
+	o.Patience = min(o.Patience, max(v.Millis("balance.auto.dead.broker.ms"), 10*time.Second))
+	return o
+}

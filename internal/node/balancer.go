@@ -1,0 +1,50 @@
+package node
+
+import (
+	"gregor/internal/balance/auto"
+	"gregor/internal/balance/auto/policy"
+	"gregor/internal/balance/run"
+	"gregor/internal/config"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// newBalancer prepares automatic balancing. It does nothing until the metadata says that it is on.
+func (n *Node) newBalancer() {
+	n.broker.balancer = auto.New(auto.Options{
+		NodeID:     n.NodeID(),
+		Live:       n.live,
+		Controller: n.activeController,
+		Connect:    n.connectBalancer,
+		Ready:      n.broker.ready,
+		Problems:   &n.problems,
+		Audit:      n.audit,
+		Logger:     n.logs.Part("controller"),
+	})
+}
+
+func (n *Node) activeController() policy.Controller {
+	status := n.plane.Controller().Status()
+	return policy.Controller{ID: status.Leader, Epoch: status.Epoch}
+}
+
+// connectBalancer returns the way to all brokers. This one stands for any: it answers a change only when its own metadata has it.
+func (n *Node) connectBalancer() (run.Client, func()) {
+	links := n.brokerDialer().Links("balance", n.logs.Part("broker"))
+	client := func(id int32) kmsg.Requestor {
+		if id == run.AnyBroker {
+			id = n.NodeID()
+		}
+		return links.To(id)
+	}
+	return client, links.Close
+}
+
+// warnOfBalancingWithoutBroker is for an operator who has turned automatic balancing on in the file of a controller.
+func (n *Node) warnOfBalancingWithoutBroker() {
+	v := n.live.Load()
+	if !v.Roles().Broker && v.Bool(auto.EnableKey) && v.Source(auto.EnableKey) == config.SourceStatic {
+		n.log.Warn("balance.auto.enable has no effect on a node that is only a controller, because a broker balances for it; " +
+			"set it in the files of all brokers, or for the whole cluster with kafka-configs --entity-default")
+	}
+}
