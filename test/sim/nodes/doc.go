@@ -14,6 +14,17 @@
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seeds=2000 -nodes.processes=2 -nodes.mistakes=lost-voters
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seed=17 -nodes.exact -nodes.trace -nodes.debug -v
 //
+// # Moves
+//
+// Three of the mistakes move replicas: balance and decommission run the code of these commands, and automatic-balancing turns that
+// mode on. Meanwhile a command is killed, runs twice or is cancelled, a server fails, a topic is deleted, or somebody else reassigns
+// a partition. These things must hold too:
+//
+//   - A partition lacks an in-sync replica only for each broker that the operator has ended, and keeps its replication factor.
+//   - In the end no reassignment runs, and all settings of brokers and topics are as they were: no throttle is left.
+//   - A command fails only if it was disturbed, and then the same command completes its work.
+//   - Nothing moves in a settled cluster, during a rolling restart, or while two brokers are down.
+//
 // # Groups
 //
 // In the worlds of TestGroups the operator makes no mistakes. Members of classic, consumer, share and streams groups speak their
@@ -61,6 +72,10 @@
 //	operator.go           the operator's ordinary steps; voters.go: those for the quorum
 //	mistakes.go           the table of mistakes; mistakes_*.go: one function for each
 //	advice.go, tools.go   following what the nodes advise, with gregor recover
+//
+//	moves_world.go        a cluster in which replicas move, and what disturbs that
+//	moves_commands.go     gregor balance and gregor decommission; moves_automatic.go: the automatic mode
+//	moves_checks.go       what must hold while they move, and afterwards
 //
 //	groups_world.go       a run with groups: its settings and its rounds
 //	groups_cluster.go     changes and faults of the cluster; groups_topics.go: its topics and their producer

@@ -44,7 +44,15 @@ var mistakes = []mistake{
 	{"lost-voters", hasThreeVoters, lostVoters},
 	{"lost-metadata", hasSeparateMetadataServer, lostMetadata},
 	{"restored-metadata", hasSeparateMetadataServers, restoredMetadata},
+
+	{"balance", always, balanceByHand},
+	{"decommission", always, decommission},
+	{"automatic-balancing", always, automaticBalancing},
 }
+
+// movingMistakes are no mistakes, but move replicas while servers fail and people get in each other's way. They leave a cluster of
+// none of the layouts, so no other follows them.
+var movingMistakes = []string{"balance", "decommission", "automatic-balancing"}
 
 // MistakeNames returns the names for Options.Mistakes.
 func MistakeNames() (names []string) {

@@ -98,6 +98,19 @@ var mutations = []mutation{
 	{"a log that could not be created stays in the way", "few-descriptors", "", slices.Concat(
 		change("log/dirs.go", "d.clearLeftover(place, key, id); err", "error(nil); err"),
 		change("log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
+
+	{"a reassignment ends before its new replicas are in sync", "balance,decommission", "",
+		change("controller/partitionchange.go", "len(replicas) == 0 || !containsAll(isr, replicas) {", "len(replicas) == 0 {")},
+	{"a run leaves its marks", "balance,decommission", "",
+		change("balance/run/end.go", "r.marker.release(ctx, edits...)", "r.marker.release(ctx, edits[:0]...)")},
+	{"the automatic mode acts with two brokers down", "automatic-balancing", "", slices.Concat(
+		change("balance/auto/policy/decide.go", "len(down) > 1 {", "len(down) > 2 {"),
+		change("balance/auto/policy/outcome.go", "len(down) > 1 {", "len(down) > 2 {"),
+		change("balance/auto/act.go", "if down > 1 {", "if down > 2 {"))},
+	{"the automatic mode takes a restart for a death", "automatic-balancing", "",
+		change("balance/auto/policy/decide.go", "nowMs-b.sinceMs >= s.DeadBrokerMs", "nowMs-b.sinceMs >= 0")},
+	{"the automatic mode forgets that a broker was emptied by hand", "automatic-balancing", "",
+		change("balance/auto/policy/policy.go", "want = Emptied", "want = Ordinary")},
 }
 
 const moduleRoot = "../../.."

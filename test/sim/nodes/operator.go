@@ -268,10 +268,11 @@ func (w *world) createTopicAt(addr string, t *topic) (err error) {
 }
 
 // deleteTopic deletes a topic.
-func (w *world) deleteTopic(t *topic) {
+func (w *world) deleteTopic(t *topic) { w.deleteTopicVia(t, pick(w, w.brokers())) }
+
+func (w *world) deleteTopicVia(t *topic, via *machine) {
 	w.logf("delete topic %s", t.name)
 	w.ledger.removeTopic(t)
-	via := pick(w, w.brokers())
 	w.await("the cluster deletes no topic", func() error {
 		err := w.client.deleteTopic(via.brokerAddress(), t.name)
 		if errors.Is(err, kerr.UnknownTopicOrPartition) { // an earlier attempt has succeeded without an answer

@@ -25,11 +25,12 @@ type process struct {
 	disk      *processDisk
 	firstLine int // the position in the history at which it began
 
-	terminate context.CancelFunc // sends SIGTERM
-	started   atomic.Bool        // the server serves
-	exiting   atomic.Bool        // it has decided to exit, which may take a while
-	ended     atomic.Bool        // it has exited or was killed, and has no effect on the world any more
-	killed    context.Context    // ends together with ended
+	node      atomic.Pointer[node.Node] // nil until a node has started
+	terminate context.CancelFunc        // sends SIGTERM
+	started   atomic.Bool               // the server serves
+	exiting   atomic.Bool               // it has decided to exit, which may take a while
+	ended     atomic.Bool               // it has exited or was killed, and has no effect on the world any more
+	killed    context.Context           // ends together with ended
 	kill      context.CancelFunc
 }
 
@@ -88,6 +89,7 @@ func (p *process) runNode(ctx context.Context, propertiesFile []byte, before tre
 		}
 		return
 	}
+	p.node.Store(n)
 	p.started.Store(true)
 	p.world.checkClusterID(p, n.ClusterID())
 	select {

@@ -20,6 +20,7 @@ type producer struct {
 	client *client
 	name   string // makes its records unique
 	sent   int
+	key    []byte // of each record; it only takes space
 
 	id        int64 // -1: it needs a new one
 	epoch     int16
@@ -83,7 +84,7 @@ func (p *producer) begin(addr string) error {
 
 func (p *producer) produce(addr string, name partitionName, value string) (offset int64, err error) {
 	batch := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: p.sequences[name]}})
-	batch.Append(time.Now().UnixMilli(), nil, []byte(value))
+	batch.Append(time.Now().UnixMilli(), p.key, []byte(value))
 	req := kmsg.NewPtrProduceRequest()
 	req.Version = 9
 	req.Acks = -1

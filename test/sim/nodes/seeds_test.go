@@ -108,18 +108,19 @@ func checkSeeds(t *testing.T, count int, o Options) {
 // TestSeedsThatFailed replays worlds that have found a fault which few seeds find. A change of the operator's choices gives a seed
 // another world.
 func TestSeedsThatFailed(t *testing.T) {
+	withoutMoves := Options{Mistakes: slices.DeleteFunc(MistakeNames(), func(name string) bool { return slices.Contains(movingMistakes, name) })}
 	// A voter with a new disk could not be added to a quorum that was upgraded to kraft.version 1.
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
 	// The only controller took a metadata log from before a topic that was created less than a second before its end.
-	checkSeed(t, 9072, Options{})
+	checkSeed(t, 9072, withoutMoves)
 	// A former voter that had moved just before a recovery was not taken back.
-	checkSeed(t, 10029, Options{})
+	checkSeed(t, 10029, withoutMoves)
 	// A power failure took a recovered directory, which a killed run of gregor recover had created.
-	checkSeed(t, 13326, Options{})
+	checkSeed(t, 13326, withoutMoves)
 	// A voter that had been a broker for a while did not recognize the leader of an idle quorum.
-	checkSeed(t, 16539, Options{})
+	checkSeed(t, 16539, withoutMoves)
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {

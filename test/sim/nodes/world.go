@@ -111,7 +111,7 @@ func (w *world) playMistakes(seed uint64, result *Result) {
 	w.setUp()
 	w.goroutines.Go(func() { w.newProducer("b").keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
 	w.make(first, result)
-	if w.oneIn(4) {
+	if w.oneIn(4) && !slices.Contains(movingMistakes, first.name) {
 		possible := slices.DeleteFunc(w.allowedMistakes(), func(m mistake) bool { return !m.applies(w) })
 		if len(possible) > 0 {
 			w.make(pick(w, possible), result)

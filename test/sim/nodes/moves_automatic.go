@@ -1,0 +1,196 @@
+package nodes
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"gregor/internal/log/vfs"
+	"gregor/internal/metadata"
+)
+
+const (
+	// autoInterval is balance.auto.interval.ms.
+	autoInterval = time.Second
+	// deadAfter is balance.auto.dead.broker.ms. A broker is back from a restart, and from each fault of failServer, before that.
+	deadAfter = 5 * sessionTimeout
+)
+
+// automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing happen.
+func automaticBalancing(world *world) {
+	w := world.beginMoves()
+	w.setSettings(metadata.BrokerConfig, "", map[string]string{
+		"balance.auto.enable":         "true",
+		"balance.auto.interval.ms":    fmt.Sprint(autoInterval.Milliseconds()),
+		"balance.auto.dead.broker.ms": fmt.Sprint(deadAfter.Milliseconds()),
+		"balance.auto.throttle":       fmt.Sprint(moveThrottle),
+	})
+	w.withoutMoves("in a settled cluster", func() { w.pause(2 * autoInterval) })
+	added := w.addBrokerToFill()
+	pick(world, []func(*machine){w.rollingRestart, w.deadBroker, w.deadBroker, w.twoDeadBrokers, w.emptiedBroker, w.fullDisk})(added)
+	w.awaitRest()
+	w.withoutMoves("in a settled cluster", func() { w.pause(4 * autoInterval) })
+	w.setSettings(metadata.BrokerConfig, "", map[string]string{"balance.auto.enable": "false"})
+	w.endMoves()
+}
+
+func (w *moveWorld) addBrokerToFill() *machine {
+	before := w.watch.begun()
+	from := w.history.end()
+	m := w.addBroker()
+	w.awaitFirstMove(w.failed, before)
+	if w.oneIn(2) {
+		w.failServer()
+	}
+	w.awaitShare(m)
+	w.checkDecision(from, "fill", fmt.Sprintf("broker %d had no replicas", m.id))
+	return m
+}
+
+// awaitShare waits until a broker is filled, and the run has ended.
+func (w *moveWorld) awaitShare(m *machine) {
+	w.await("a broker is not filled", func() error {
+		counts := replicaCounts(w.image())
+		total := 0
+		for _, count := range counts {
+			total += count
+		}
+		if counts[m.id] < max(1, total/len(w.brokers())-1) {
+			return fmt.Errorf("%v has %d of %d replicas", m, counts[m.id], total)
+		}
+		if w.image().Config(metadata.BrokerConfig, fmt.Sprint(m.id))["balance.auto.state"] != "" {
+			return fmt.Errorf("%v still has a balance.auto.state", m)
+		}
+		return nil
+	})
+	w.awaitRest()
+}
+
+// checkDecision checks that a node has logged an action with its reason.
+func (w *moveWorld) checkDecision(from int, action, reason string) {
+	by, _ := w.history.find(from, regexp.MustCompile(`automatic balancing begins .*action=`+action+` reason=".*`+reason))
+	if by == nil {
+		w.fail("a decision is not logged: %s, because %s", action, reason)
+	}
+}
+
+// rollingRestart restarts some servers, one at a time.
+func (w *moveWorld) rollingRestart(*machine) {
+	w.withoutMoves("during a rolling restart", func() {
+		for _, m := range shuffled(w.world, w.machines)[:min(3, len(w.machines))] {
+			w.end(m)
+			w.pause(w.upTo(2 * sessionTimeout))
+			w.start(m)
+			w.awaitService()
+		}
+	})
+}
+
+// deadBroker ends a broker until its replicas are replaced. When it is back it must first prove that it stays.
+func (w *moveWorld) deadBroker(*machine) {
+	m := pick(w.world, w.machinesThat(func(m *machine) bool { return m.isBroker() && !w.isNeededByAll(m) }))
+	from := w.history.end()
+	had := replicaCounts(w.image())[m.id]
+	w.withoutMoves("before its broker counts as dead", func() {
+		began := time.Now()
+		w.end(m)
+		w.pause(deadAfter - time.Since(began) - 100*time.Millisecond)
+	})
+	w.await("the replicas of a dead broker are not replaced", func() error { return w.isReplaced(m) })
+	w.await("a run has left something behind", w.nothingIsLeft)
+	left := replicaCounts(w.image())[m.id]
+	if left < had {
+		w.checkDecision(from, "replace", fmt.Sprintf("broker %d has been down", m.id))
+	}
+	w.withoutMoves("back to a broker that has just returned", func() {
+		w.start(m)
+		w.pause(deadAfter - autoInterval)
+	})
+	if left == 0 {
+		w.awaitShare(m)
+	} else {
+		w.pause(4 * autoInterval) // it is filled if it has lost enough
+	}
+}
+
+// isReplaced returns an error if a dead broker has a replica of a topic that others have too.
+func (w *moveWorld) isReplaced(m *machine) error {
+	for _, name := range w.ledger.partitions() {
+		p := w.image().Partition(name.topic, name.index)
+		if p.IsReplica(m.id) && len(p.Replicas) > 1 {
+			return fmt.Errorf("%v has the replicas %v", name, p.Replicas)
+		}
+	}
+	return nil
+}
+
+// twoDeadBrokers ends two brokers for long, while others could take their replicas.
+func (w *moveWorld) twoDeadBrokers(first *machine) {
+	second := w.addBrokerToFill()
+	w.withoutMoves("while two brokers are down", func() {
+		w.end(first)
+		w.pause(w.upTo(2 * sessionTimeout))
+		w.end(second)
+		w.pause(deadAfter + 2*sessionTimeout)
+	})
+	w.start(first, second)
+	w.awaitService()
+	w.pause(2 * autoInterval)
+}
+
+// emptiedBroker moves all replicas off a broker by hand. It must stay empty, also when no process remembers why it is.
+func (w *moveWorld) emptiedBroker(m *machine) {
+	for _, name := range w.ledger.partitions() {
+		replicas := slices.Clone(w.image().Partition(name.topic, name.index).Replicas)
+		i := slices.Index(replicas, m.id)
+		if i < 0 {
+			continue
+		}
+		free := w.machinesThat(func(other *machine) bool { return other.isBroker() && !slices.Contains(replicas, other.id) })
+		replicas[i] = pick(w.world, free).id
+		w.await("the cluster reassigns no partition", func() error { return w.reassignTo(name, replicas) })
+	}
+	w.awaitRest()
+	w.withoutMoves("to a broker that was emptied by hand", func() {
+		w.pause(3 * autoInterval)
+		w.watch.excuse(m, true)
+		w.stop(w.brokers()...)
+		w.startInAnyOrder()
+		w.awaitService()
+		w.pause(2 * autoInterval)
+	})
+}
+
+// fullDisk lets another program fill most of a broker's disk, or of all disks.
+func (w *moveWorld) fullDisk(m *machine) {
+	const partitionBytes = diskBytes / 100
+	w.setSettings(metadata.BrokerConfig, "", map[string]string{"balance.auto.throttle": fmt.Sprint(partitionBytes)})
+	w.writeBulk("more", partitionBytes)
+	fill := func(m *machine) {
+		must(vfs.WriteFile(m.disk, "/other", make([]byte, diskBytes*88/100-m.disk.Used()), false))
+	}
+	from := w.history.end()
+	if w.oneIn(3) {
+		w.withoutMoves("between full disks", func() {
+			for _, m := range w.brokers() {
+				fill(m)
+			}
+			w.pause(4 * autoInterval)
+		})
+	} else {
+		had := replicaCounts(w.image())[m.id]
+		fill(m)
+		w.await("a full disk is not relieved", func() error {
+			if replicaCounts(w.image())[m.id] >= had {
+				return fmt.Errorf("%v still has its %d replicas", m, had)
+			}
+			return nil
+		})
+		w.checkDecision(from, "relieve", fmt.Sprintf("of broker %d", m.id))
+		w.awaitRest()
+	}
+	for _, m := range w.brokers() {
+		_ = m.disk.Remove("/other") // not all have it
+	}
+}
