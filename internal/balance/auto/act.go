@@ -126,7 +126,7 @@ func (w *worker) prepare(d policy.Decision) (goal plan.Goal, left, err error) {
 	goal.Relieve = d.Action == policy.Relieve
 	goal.Fill = d.Brokers
 	for _, id := range goal.Fill {
-		err := w.storeState(id, policy.Filling)
+		err := w.store(id, stateKey, string(policy.Filling))
 		if err != nil {
 			return goal, nil, err
 		}

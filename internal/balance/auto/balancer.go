@@ -168,12 +168,16 @@ func (w *worker) step() {
 	// An action needs a fresh survey: a broker that does not answer may be the second that is down.
 	if isDue || w.decide().Action != policy.None {
 		w.takeSurvey(image)
-		w.storeStates()
+		if w.survey.Obstacle == "" {
+			w.storeStates()
+			w.storeReplacements()
+		}
 	}
 	d := w.decide()
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
+		w.storeReplacements() // now, because the replaced broker may be back and responsible
 		w.surveyed = time.Time{}
 		return
 	}

@@ -10,7 +10,8 @@
 //	balancer.go  start, stop and the loop
 //	settings.go  the settings balance.auto.*
 //	tally.go     the metadata as the policy sees it
-//	survey.go    what must be asked of the brokers, and the states that are kept in their settings
+//	survey.go    what must be asked of the brokers
+//	store.go     what is kept in dynamic settings, so that it outlasts a process
 //	act.go       one action from its plan to its end
 //	policy/      the decisions
 package auto

@@ -13,6 +13,9 @@ const (
 	EnableKey = "balance.auto.enable"
 	// stateKey is the setting of a broker that has its [policy.State].
 	stateKey = "balance.auto.state"
+	// replacedKey is the setting of the cluster that has ID:COUNT for each broker whose replicas were replaced. It cannot be one of
+	// that broker, because those can be changed only while it runs.
+	replacedKey = "balance.auto.replaced.brokers"
 )
 
 func policySettings(v *config.Values) policy.Settings {

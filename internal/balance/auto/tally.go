@@ -87,6 +87,7 @@ func (t *tally) replace(old, now *metadata.Partition) {
 // observe returns the cluster, with what has happened since the last call.
 func (t *tally) observe(image *metadata.Image) policy.Observation {
 	o := policy.Observation{Moving: t.moving > 0, Reassigned: t.reassigned}
+	replaced := storedReplacements(image)
 	for b := range image.Brokers() {
 		settings := image.Config(metadata.BrokerConfig, strconv.Itoa(int(b.ID)))
 		o.Brokers = append(o.Brokers, policy.Broker{
@@ -97,11 +98,12 @@ func (t *tally) observe(image *metadata.Image) policy.Observation {
 			Replicas: t.replicas[b.ID],
 			Lost:     t.lost[b.ID],
 			State:    policy.State(settings[stateKey]),
+			Replaced: replaced[b.ID],
 		})
 	}
 	for id, count := range t.replicas {
 		if image.Broker(id) == nil {
-			o.Brokers = append(o.Brokers, policy.Broker{ID: id, Epoch: -1, Down: true, Replicas: count, Lost: t.lost[id]})
+			o.Brokers = append(o.Brokers, policy.Broker{ID: id, Epoch: -1, Down: true, Replicas: count, Lost: t.lost[id], Replaced: replaced[id]})
 		}
 	}
 	slices.SortFunc(o.Brokers, func(a, b policy.Broker) int { return cmp.Compare(a.ID, b.ID) })

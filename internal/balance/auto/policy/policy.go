@@ -17,6 +17,7 @@ type Broker struct {
 	Replicas int   // when the running reassignments are complete
 	Lost     bool  // since the last observation a reassignment has taken a replica from it
 	State    State
+	Replaced int // how often its replicas were replaced, as the metadata keeps it
 }
 
 // State is what the metadata keeps about a broker, so that it outlasts the process that has decided it.
@@ -109,6 +110,12 @@ func (b *broker) observe(now Broker, share int) {
 		b.needsFilling = now.State == Filling
 		b.leaveAlone = now.State == Emptied || b.leaveAlone && b.State != Emptied
 	}
+	if now.Replaced != b.Replaced {
+		// A broker that comes back may be the responsible one, and has not seen what happened while it was down.
+		isNews := now.Replaced > b.replacements
+		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
+		b.replacements = now.Replaced
+	}
 	b.Broker = now
 	switch {
 	case !b.Lost:
@@ -195,4 +202,17 @@ func (p *Policy) States() (outdated []Broker) {
 		}
 	}
 	return outdated
+}
+
+// Replacements returns how often the replicas of each broker were replaced, for the metadata to keep. It leaves out the
+// brokers that have since stayed up for longer than any wait.
+func (p *Policy) Replacements(nowMs int64, s Settings) map[int32]int {
+	counts := map[int32]int{}
+	for _, b := range p.brokers {
+		isProven := !b.Down && nowMs-b.sinceMs > doubled(s.DeadBrokerMs, maxDoublings)
+		if b.replacements > 0 && !isProven {
+			counts[b.ID] = b.replacements
+		}
+	}
+	return counts
 }

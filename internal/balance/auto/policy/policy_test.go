@@ -201,6 +201,20 @@ func TestFlappingBrokerWaitsLongerEachTime(t *testing.T) {
 	}
 }
 
+func TestBrokerThatIsBackWaitsAlsoIfItIsResponsibleItself(t *testing.T) {
+	s := newStory(t, 10, 80, 80, 70)
+	s.brokers[0].Replaced = 2
+	s.restartProcess()
+	s.waits(2*deadTime-1, "it must first stay up for 20 min")
+	s.finish(s.acts(1, Fill, 1), Done)
+	if got := s.policy.Replacements(s.nowMs, settings); got[1] != 2 {
+		t.Errorf("got the replacements %v, want 2 of broker 1", got)
+	}
+	if got := s.policy.Replacements(s.nowMs+deadTime<<maxDoublings, settings); len(got) > 0 {
+		t.Errorf("the replacements %v are never forgotten", got)
+	}
+}
+
 func TestFillWaitsForABrokerThatMayBeRestarting(t *testing.T) {
 	s := newStory(t, 80, 80, 80)
 	s.add()
