@@ -143,4 +143,3 @@ func (w *worker) checkResponsible(image *metadata.Image, id int32) {
 	w.checked[id] = image.Broker(id).Epoch
 	w.setBlocked(nil)
 }
-
