@@ -153,6 +153,15 @@ func TestPlansFactorsAndInterruptions(t *testing.T) {
 		}
 	})
 
+	t.Run("the preview warns if writes would fail", func(t *testing.T) {
+		set := func(minISR string) {
+			c.mustTool(t, "configs", "--alter", "--topic", "small", "--add-config", "min.insync.replicas="+minISR)
+		}
+		set("2")
+		defer set("1")
+		mustContain(t, c.mustTool(t, "decommission", "--id", "2"), "Warning: ", "Cordon broker 2", "Nothing was changed")
+	})
+
 	t.Run("the replication factor changes", func(t *testing.T) {
 		r := c.tool(t, "balance", "--topic", "small", "--replication-factor", "2", "--execute", "--output", "json")
 		if r.Code != 0 || len(parsePlan(t, r.Stdout).Partitions) != 4 {

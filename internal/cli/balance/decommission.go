@@ -61,6 +61,7 @@ func buildDecommission(f *tool.Flags) tool.Action {
 			outcome, err := leave.Execute(ctx, s.cluster, task, s.watched(nil))
 			return s.endRun(ctx, outcome.Result, outcome.Summary, err)
 		}
+		s.sayWarnings(preview.Cluster, preview.Plan)
 		if len(preview.Steps) == 0 {
 			s.say("No step is left to do.")
 		} else {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/report"
+	"gregor/internal/balance/run"
 	"gregor/internal/cli/tool"
 )
 
@@ -31,6 +32,13 @@ func (s *session) showPlan(cluster *plan.Cluster, p *plan.Plan, goal plan.Goal) 
 	}
 	s.say(strings.Join(append(sentences, pending.Sentences()...), "\n"))
 	s.sayNotes(p.Notes)
+}
+
+// sayWarnings is for a plan that is only shown. A run says them itself.
+func (s *session) sayWarnings(cluster *plan.Cluster, p *plan.Plan) {
+	for _, warning := range run.Warnings(cluster, p) {
+		s.say("Warning: " + warning)
+	}
 }
 
 // sayNotes prints the notes that are new.

@@ -70,10 +70,11 @@ func showPlan(r *Request, page *view.Page, c *plan.Cluster, p *plan.Plan, goal p
 		rows = append(rows, report.Rows(c, p, i)...)
 	}
 	page.Add(view.Section{
-		Title: "Plan",
-		Note:  strings.Join(sentences, " "),
-		List:  p.Notes,
-		Table: view.Paged(r.Query, "brokers", "Broker, State, Rack, Replicas, Leaders, Size, Disk in use", rows, planRow),
+		Title:   "Plan",
+		Note:    strings.Join(sentences, " "),
+		Problem: strings.Join(run.Warnings(c, p), " "),
+		List:    p.Notes,
+		Table:   view.Paged(r.Query, "brokers", "Broker, State, Rack, Replicas, Leaders, Size, Disk in use", rows, planRow),
 	})
 }
 
