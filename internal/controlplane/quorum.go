@@ -171,6 +171,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Logger:     q.o.Logs.Part("broker"),
 	})
 	q.o.Problems.Watch(q.server.Server().Problems)
+	q.o.Problems.Watch(q.server.ReportProblems)
 	q.probeBrokersWith(q.server)
 	q.o.Member.StopGreeting()
 	q.o.Listeners.ServeController(q.server)

@@ -1,0 +1,31 @@
+package broker
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/health"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+	"gregor/test/problems"
+)
+
+// Another broker may create the topic, and then no client asks this one again.
+func TestMissingTopicOfACoordinatorIsNoProblemOnceItExists(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		image := metadata.NewImage("c")
+		b := &Broker{node: node{image: func() *metadata.Image { return image }}}
+		for range 2 {
+			b.failures.Note(health.InternalTopicMissing, group.Topic, "too few brokers")
+			time.Sleep(20 * time.Second)
+		}
+		problems.Want(t, b.ReportProblems, "internal_topic_missing "+group.Topic)
+		delta := metadata.NewDelta(image)
+		if err := delta.Apply(&metadata.TopicRecord{Name: group.Topic, TopicID: topicID(group.Topic)}); err != nil {
+			t.Fatal(err)
+		}
+		image = delta.Image(1, 1)
+		problems.Want(t, b.ReportProblems)
+	})
+}
