@@ -8,6 +8,7 @@ import (
 // The problems of a node's place in its cluster.
 const (
 	NodeWaiting           Kind = "node_waiting"
+	StandingBy            Kind = "standing_by"
 	BrokerFenced          Kind = "broker_fenced"
 	ControllerUnreachable Kind = "controller_unreachable"
 	NoMetadataLeader      Kind = "no_metadata_leader"
@@ -55,9 +56,13 @@ func nodeKinds() []Description {
 
 func membershipKinds() []Description {
 	return []Description{{
-		Kind: NodeWaiting, Severity: Error, Patience: 5 * time.Second,
+		Kind: NodeWaiting, Severity: Error, Patience: 5 * time.Second, AlertAfter: time.Minute,
 		Summary: "A node waits for other nodes, and serves no clients until then.",
 		Advice:  "Start a majority of the controllers, or ZooKeeper. If they run, check the addresses, certificates and logins with which this node connects to them.",
+	}, {
+		Kind: StandingBy, Severity: Note, AlertAfter: time.Hour,
+		Summary: "A broker waits to take over from Apache Kafka, and serves no clients until then.",
+		Advice:  "Finish the migration with gregor migrate zookeeper, or roll it back.",
 	}, {
 		Kind: BrokerFenced, Severity: Error, Patience: electionPatience,
 		Summary: "A broker runs, but the controller has fenced it, so it leads no partitions.",
@@ -91,7 +96,7 @@ func membershipKinds() []Description {
 
 func zooKeeperKinds() []Description {
 	return []Description{{
-		Kind: ZooKeeperUnreachable, Severity: Error, Patience: 5 * time.Second,
+		Kind: ZooKeeperUnreachable, Severity: Error, Patience: 5 * time.Second, AlertAfter: 30 * time.Second,
 		Summary: "A broker has no connection to ZooKeeper. Without ZooKeeper no topic can change and no leader is elected.",
 		Advice:  "Start ZooKeeper. If it runs, check zookeeper.connect, the network, and the broker's certificate and login.",
 	}, {
@@ -160,7 +165,7 @@ func listenerKinds() []Description {
 		Summary: "A setting is stored, but is not in force as it is stored.",
 		Advice:  "Correct or delete it with gregor configs.",
 	}, {
-		Kind: DoubtfulSetting, Severity: Note,
+		Kind: DoubtfulSetting, Severity: Note, AlertAfter: time.Hour,
 		Summary: "A node has found something in its settings that is probably a mistake.",
 		Advice:  "Correct the setting, unless it is intended.",
 	}}

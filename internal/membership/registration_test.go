@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/controller"
+	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -63,6 +64,41 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 		kit.ExpectProblems(t, g.reportContact)
 		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
 			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
+		}
+	})
+}
+
+// fencingController says what it is told to.
+type fencingController struct{ fenced atomic.Bool }
+
+func (c *fencingController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	done(&kmsg.BrokerHeartbeatResponse{IsFenced: c.fenced.Load(), ShouldShutdown: req.(*kmsg.BrokerHeartbeatRequest).WantShutdown})
+}
+
+// A broker that is fenced at its start waits. Only one that has served counts as fenced.
+func TestFencedBrokerIsAProblem(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		to, board, image := &fencingController{}, &health.Board{}, clusterWith(nil).image()
+		none := func() [][16]byte { return nil }
+		g := &Registration{
+			to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler), dirs: none, cordoned: none,
+			image: func() *metadata.Image { return image }, lostZooKeeper: func() bool { return false },
+			problems: board, waits: &waiting{problems: board, over: true},
+		}
+		defer g.Close(t.Context())
+		started := make(chan error, 1)
+		to.fenced.Store(true)
+		go func() { started <- g.Start(t.Context(), func(context.Context) error { return nil }) }()
+		for _, step := range []struct {
+			fenced bool
+			want   []string
+		}{{true, []string{"node_waiting unfencing"}}, {false, nil}, {true, []string{"broker_fenced"}}, {false, nil}} {
+			to.fenced.Store(step.fenced)
+			pause(t.Context(), 5*time.Second)
+			kit.ExpectProblems(t, board.ReportTo, step.want...)
+		}
+		if err := <-started; err != nil {
+			t.Error(err)
 		}
 	})
 }

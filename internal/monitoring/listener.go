@@ -65,8 +65,11 @@ func New(o Options) *Listener { return &Listener{o: o} }
 func (h *Listener) isBroker() bool { return h.parts.Broker != nil }
 
 // Open opens the ports before the other parts start, so that /health answers during a long recovery. The caller must call Close, also
-// after an error.
+// after an error. A second call does nothing.
 func (h *Listener) Open(ctx context.Context) (err error) {
+	if len(h.servers()) > 0 {
+		return nil
+	}
 	v := h.o.Live.Load()
 	hasConsole := v.String("web.console") != "off"
 	if hasConsole && v.String(consoleAddressKey(v)) == "" {

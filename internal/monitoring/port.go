@@ -49,7 +49,7 @@ func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (ser
 	bound := port.Addr().(*net.TCPAddr)
 	if allowed := v.List("web.allowed.hosts"); len(allowed) > 0 || bound.IP.IsLoopback() {
 		o.Hosts = append(slices.Clone(allowed), u.Hostname())
-		for _, l := range h.o.Listeners.Advertised() { // the doctor asks under these names, which no other site has
+		for _, l := range slices.Concat(h.o.Listeners.Configured.Advertised, h.o.Listeners.Advertised()) { // the doctor asks under these names, which no other site has
 			o.Hosts = append(o.Hosts, l.Host)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/controlplane"
+	"gregor/internal/health"
 	"gregor/internal/listeners"
 	"gregor/internal/membership"
 	"gregor/internal/monitoring"
@@ -106,12 +107,25 @@ func (n *Node) listen(ctx context.Context) (started func(), err error) {
 		return nil, err
 	}
 	zooKeeper.Logger = n.logs.Part("zookeeper")
-	s, err := standby.Wait(ctx, standby.Options{Config: v, Disk: n.disk, ID: n.member.ID(), Listeners: n.listeners, ZooKeeper: zooKeeper, Logger: n.log})
+	zooKeeper.Problems = &n.problems
+	s, err := n.standBy(ctx, standby.Options{Config: v, Disk: n.disk, ID: n.member.ID(), Listeners: n.listeners, ZooKeeper: zooKeeper, Logger: n.log})
 	if err != nil {
+		n.monitoring.Close()
+		n.listeners.Wait()
 		return nil, err
 	}
 	n.member.Imported(s.Incarnation)
 	return s.Close, nil
+}
+
+// standBy waits for the migration. That may take days, so the metrics are served meanwhile: Apache Kafka does not use their port.
+func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby, error) {
+	if err := n.monitoring.Open(ctx); err != nil {
+		return nil, err
+	}
+	n.problems.Set(health.StandingBy, "", "")
+	defer n.problems.Clear(health.StandingBy, "")
+	return standby.Wait(ctx, o)
 }
 
 // start starts the parts, from the directories to the listeners. Join and AwaitMetadata are the two places where the node may wait or

@@ -1,12 +1,14 @@
 package raft
 
 import (
+	"fmt"
 	"slices"
 
-	etcd "go.etcd.io/raft/v3"
-	pb "go.etcd.io/raft/v3/raftpb"
+	"gregor/internal/health"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	etcd "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // During a migration some voters run Apache Kafka. They follow the same rules of Raft, with other messages (KIP-595, KIP-996). The
@@ -130,6 +132,9 @@ func (e *Engine) call(p *apacheVoter, req kmsg.Request, handle func(answer) erro
 	c := call{p.id, req, func(resp kmsg.Response, err error) {
 		e.enqueue(func() error {
 			a := answerOf(resp, err)
+			if a.isMistake() {
+				e.failures.Note(health.QuorumDegraded, fmt.Sprintf("voter %d refuses requests", p.id), a.err.Error())
+			}
 			if a.isMistake() && p.logged != a.err {
 				p.logged = a.err
 				e.o.Logger.Error("a voter that runs Apache Kafka refuses a request of this node; see its log", "voter", p.id, "request", kmsg.NameForKey(req.Key()), "error", a.err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
 
@@ -125,6 +126,7 @@ func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition,
 	}
 	batches, err := following(read.Records, from.Offset, from.LastEpoch)
 	if err != nil || len(batches) > 0 && batches[len(batches)-1].LeaderEpoch() > epoch {
+		e.failures.Note(health.QuorumDegraded, fmt.Sprintf("leader %d", p.id), "it runs Apache Kafka, and sends invalid metadata records")
 		if p.logged != errAnswer {
 			p.logged = errAnswer
 			e.o.Logger.Error("the leader, which runs Apache Kafka, sends invalid metadata records", "leader", p.id, "offset", from.Offset, "error", err)

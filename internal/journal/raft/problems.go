@@ -11,6 +11,11 @@ import (
 // notVoting is the subject of the problem that this controller does not vote.
 const notVoting = "this controller"
 
+func (e *Engine) reportProblems(report health.Report) {
+	e.problems.ReportTo(report)
+	e.failures.Report(report)
+}
+
 // tickProblems brings the problems up to date that follow from the state of the engine.
 func (e *Engine) tickProblems() {
 	if e.o.Problems == nil {
@@ -23,6 +28,9 @@ func (e *Engine) tickProblems() {
 			e.voters.ids(), e.votersWithLog(), e.joiningVoters())
 	}
 	e.noteProblem(health.NoMetadataLeader, "", noLeader)
+	if e.guard.aside.left > 0 {
+		e.failures.Note(health.QuorumDegraded, "cannot set the metadata log aside", "this voter follows no leader until there is room for a copy in "+e.o.Dir)
+	}
 	joining := ""
 	if e.join != nil {
 		joining = "it has lost metadata records, and does not vote until it has caught up with a leader"

@@ -94,8 +94,9 @@ type Engine struct {
 	wake chan struct{} // has room for one signal
 	done chan struct{} // closed when the goroutine has ended
 
-	problems health.Board // Options.Problems shows them from Start to Close
-	unwatch  func()       // Start sets it
+	problems health.Board  // Options.Problems shows them from Start to Close
+	failures health.Recent // the same for failures that last only if they recur
+	unwatch  func()        // Start sets it
 
 	mu          sync.Mutex     // guards what follows; the goroutine takes it for moments only
 	queue       []func() error // work for the goroutine, in order; an error stops it
@@ -260,7 +261,7 @@ func (e *Engine) Start(h journal.Handler) error {
 		return journal.ErrClosed
 	}
 	e.handler = h
-	e.unwatch = e.o.Problems.Watch(e.problems.ReportTo)
+	e.unwatch = e.o.Problems.Watch(e.reportProblems)
 	e.done = make(chan struct{})
 	if !e.o.Stepped {
 		e.links = newLinks(e)

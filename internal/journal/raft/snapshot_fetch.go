@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
 
@@ -151,6 +152,7 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 		err = checkCheckpoint(e.o.FS, f.path)
 	}
 	if err != nil {
+		e.failures.Note(health.QuorumDegraded, "cannot fetch a snapshot", err.Error())
 		e.o.Logger.Warn("cannot fetch a metadata snapshot", "leader", f.leader, "snapshot", f.c.name(), "error", err)
 		return e.o.FS.Remove(f.path)
 	}
