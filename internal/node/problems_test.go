@@ -1,7 +1,13 @@
 package node
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,4 +87,41 @@ func TestClockOfAControllerDiffers(t *testing.T) {
 	}
 	defer stop(t, n)
 	kit.AwaitProblems(t, n.problems.ReportTo, "clock_skew "+controller)
+}
+
+// A broker that waits for a migration has opened none of Kafka's listeners, but its metrics say why.
+func TestStandbyServesMetrics(t *testing.T) {
+	t.Parallel()
+	dir, web := t.TempDir(), fmt.Sprintf("http://127.0.0.1:%d", kit.FreePort(t))
+	if err := os.WriteFile(filepath.Join(dir, "meta.properties"), []byte("version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	v := values(t, map[string]string{
+		"broker.id": "1", "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": dir, "web.listener": web,
+		"zookeeper.connect": fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t)), "zookeeper.connection.timeout.ms": "600000",
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := Start(ctx, Options{Config: v})
+		ended <- err
+	}()
+	scrape := func() string {
+		resp, err := http.Get(web + "/metrics")
+		if err != nil {
+			return err.Error()
+		}
+		defer resp.Body.Close()
+		page, _ := io.ReadAll(resp.Body)
+		return string(page)
+	}
+	kit.AwaitText(t, scrape, `gregor_problems{kind="standing_by",severity="note"} 1`)
+	cancel()
+	if err := kit.Receive(t, "the end of the start", ended); err == nil {
+		t.Error("the start has succeeded without ZooKeeper")
+	}
+	if strings.Contains(scrape(), "gregor_problems") {
+		t.Error("the metrics are still served after the start has failed")
+	}
 }
