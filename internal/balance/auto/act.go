@@ -1,9 +1,7 @@
 package auto
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,7 +59,7 @@ func (w *worker) act(d policy.Decision) {
 
 // execute returns an error also if the run has succeeded, but the cause of the decision is still there.
 func (w *worker) execute(d policy.Decision) (run.Result, error) {
-	goal, left, err := w.prepare(d)
+	g, err := w.prepare(d)
 	if err != nil {
 		return run.Result{}, err
 	}
@@ -80,11 +78,11 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 			w.announce(d, p)
 		}
 	}
-	result, err := run.Execute(w.ctx, w.client, goal, o)
+	result, err := run.Execute(w.ctx, w.client, g.Goal, o)
 	switch {
 	case err != nil:
-	case left != nil:
-		err = left
+	case g.left != nil:
+		err = g.left
 	case d.Action == policy.Relieve && result.Moves == 0:
 		err = withNotes("no other disk can take replicas from it; add disks or brokers, or lower the retention.", notes)
 	case d.Action == policy.Fill && result.Moves == 0 && hasEmptyBroker(result.Cluster, d.Brokers):
@@ -99,83 +97,6 @@ func withNotes(text string, notes []string) error {
 
 func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {
 	return slices.ContainsFunc(plan.Loads(c), func(l plan.Load) bool { return l.Replicas == 0 && slices.Contains(ids, l.Broker) })
-}
-
-// prepare returns the goal for a decision. left is the part of the work that the goal leaves out, or nil.
-func (w *worker) prepare(d policy.Decision) (goal plan.Goal, left, err error) {
-	if d.Action == policy.Replace {
-		var image *metadata.Image
-		w.consult(func(_ *policy.Policy, current *metadata.Image) { image = current })
-		if image == nil {
-			return goal, nil, turnedOff
-		}
-		goal.Empty = d.Brokers
-		movable, left := replaceableTopics(image, d.Brokers[0])
-		if left != nil && len(movable) == 0 {
-			return goal, nil, left
-		}
-		if left != nil {
-			goal.Topics = movable
-		}
-		return goal, left, nil
-	}
-	err = w.checkNothingMoves(w.ctx)
-	if err != nil {
-		return goal, nil, err
-	}
-	goal.Relieve = d.Action == policy.Relieve
-	goal.Fill = d.Brokers
-	for _, id := range goal.Fill {
-		err := w.store(id, stateKey, string(policy.Filling))
-		if err != nil {
-			return goal, nil, err
-		}
-	}
-	return goal, nil, nil
-}
-
-// checkNothingMoves finds the moves between the disks of a broker, which the metadata does not show.
-func (w *worker) checkNothingMoves(ctx context.Context) error {
-	moves, err := run.Running(ctx, w.client)
-	if err == nil && len(moves) > 0 {
-		err = objection("partitions are being moved")
-	}
-	return err
-}
-
-// replaceableTopics returns the topics whose replicas on a dead broker can all be copied to another one. left says why others cannot.
-// A plan for all topics would be refused for one of those, and the rest would stay at risk.
-func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
-	running := 0
-	for b := range image.Brokers() {
-		if isUp(b) {
-			running++
-		}
-	}
-	for topic := range image.Topics() {
-		affected := false
-		var obstacle error
-		for index, p := range topic.Partitions {
-			if !staysOn(p, dead) {
-				continue
-			}
-			affected = true
-			factor := len(p.Replicas) - len(p.Removing)
-			switch {
-			case p.Leader == metadata.NoLeader:
-				obstacle = fmt.Errorf("partition %s-%d has no leader to copy from; start broker %d, or see gregor recover", topic.Name, index, dead)
-			case factor > running:
-				obstacle = fmt.Errorf("topic %s has the replication factor %d, which is more than the brokers that run; add a broker", topic.Name, factor)
-			}
-		}
-		if obstacle != nil && left == nil {
-			left = obstacle
-		}
-		if obstacle == nil && affected {
-			movable = append(movable, topic.Name)
-		}
-	}
-	return movable, left
 }
 
 // allow is asked before moves are started. Both this broker's metadata and the run's look at the cluster must agree.

@@ -199,6 +199,17 @@ func TestTopicThatCannotMoveDoesNotKeepOthersAtRisk(t *testing.T) {
 	}
 }
 
+func TestTopicThatWouldRefuseWritesDuringAMoveStays(t *testing.T) {
+	f := newFixture(t, 1, 2)
+	f.createTopic("lenient", 1, 1)
+	f.createTopic("replicated", 1, 1, 2)
+	f.createTopic("single", 1, 1)
+	f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "lenient", Name: "min.insync.replicas", Value: new("1")})
+	if got := topicsThatStayWritable(f.image, 2); !slices.Equal(got, []string{"lenient", "replicated"}) {
+		t.Errorf("got %q, want all but the topic single", got)
+	}
+}
+
 // The tally that follows random changes must equal one that is made from the last image.
 func TestTallyFollowsTheMetadata(t *testing.T) {
 	random := rand.New(rand.NewPCG(kit.Seed(), 0))

@@ -12,6 +12,7 @@
 //	tally.go     the metadata as the policy sees it
 //	survey.go    what must be asked of the brokers
 //	store.go     what is kept in dynamic settings, so that it outlasts a process
+//	goal.go      what the planner is asked for, and the topics that must not move
 //	act.go       one action from its plan to its end
 //	policy/      the decisions
 package auto
