@@ -20,6 +20,7 @@ const (
 // exactSearch goes through the placements of all partitions, and skips those that cannot be better than the best so far.
 type exactSearch struct {
 	*model
+	isPaid  func(p int32, d *disk) bool
 	choices []placements // the largest partition first
 	allowed score        // how badly a placement may break each rule
 	limit   float64      // the price that it must stay below
@@ -42,12 +43,12 @@ type placement struct {
 }
 
 // searchExactly replaces the result of the round with the cheapest placement that keeps all rules. If it finds none, it takes the
-// cheapest one that breaks no rule worse than the result does.
-func (m *model) searchExactly() {
+// cheapest one that breaks no rule worse than the result does. isPaid says which replicas count in the price.
+func (m *model) searchExactly(isPaid func(p int32, d *disk) bool) {
 	if !m.goal.Even || len(m.openDisks) > maxExactDisks || len(m.partitions) > 100*maxExactReplicas {
 		return
 	}
-	e := &exactSearch{model: m}
+	e := &exactSearch{model: m, isPaid: isPaid}
 	if !e.findChoices() {
 		return
 	}
@@ -163,7 +164,7 @@ func (e *exactSearch) isCandidate(p int32, d *disk, current []*disk) bool {
 func (e *exactSearch) priced(p int32, disks []*disk) placement {
 	result := placement{disks: disks}
 	for _, d := range disks {
-		if e.needsCopy(p, d) {
+		if e.isPaid(p, d) {
 			result.price += e.partitions[p].bytes + copyOverhead
 		}
 	}

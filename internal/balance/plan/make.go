@@ -35,12 +35,15 @@ func Make(c *Cluster, g Goal) (*Plan, error) {
 // therefore the same as the first round of the next plan, and that is why the next plan is empty.
 func (m *model) search() {
 	m.work = 0
-	for range maxRounds {
+	for round := range maxRounds {
 		before := m.imbalance()
 		m.improve()
 		if !m.wasWorthwhile(before) {
 			m.undoRound()
 			return
+		}
+		if round > 0 {
+			m.searchExactly(m.isNewToPlan) // the rounds together may have gone a long way to a place that is near the start
 		}
 		m.beginRound()
 	}
@@ -65,7 +68,7 @@ func (m *model) improve() {
 		}
 		m.refine()
 	}
-	m.searchExactly()
+	m.searchExactly(m.needsCopy)
 }
 
 // wasWorthwhile reports whether the round has achieved enough. Sizes change all the time, so a small gain in bytes is not enough:

@@ -48,7 +48,7 @@ type broker struct {
 	leaving bool // it must keep no replica
 	open    bool // it has a disk that is open
 	fill    bool // the goal names it in Fill
-	tally   int  // 0, except while topicPenalty counts
+	tally   int  // 0, except while sumTopicPenalties counts
 }
 
 // disk is a log directory. A broker has one more for the replicas whose directory is not known.

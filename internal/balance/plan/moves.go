@@ -124,14 +124,19 @@ func (m *model) givenOn(p int32, d *disk) (Replica, bool) {
 	return given[i], true
 }
 
+// isNewToPlan is needsCopy for the whole plan instead of one round.
+func (m *model) isNewToPlan(p int32, d *disk) bool {
+	_, wasThere := m.givenOn(p, d)
+	return !wasThere
+}
+
 func (m *model) copiesOf(p int32) int {
 	if m.partitions[p].frozen {
 		return 0
 	}
 	copies := 0
 	for _, r := range m.replicasOf(p)[:m.partitions[p].factor] {
-		_, stays := m.givenOn(p, m.disks[r.disk])
-		if !stays {
+		if m.isNewToPlan(p, m.disks[r.disk]) {
 			copies++
 		}
 	}

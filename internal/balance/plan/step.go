@@ -257,8 +257,9 @@ func (m *model) account(p int32, d *disk, sign float64) {
 	if m.needsCopy(p, d) {
 		d.fileSystem.incoming += bytes
 	}
-	counts := m.topics[m.partitions[p].topic].counts
-	if counts != nil {
-		counts[d.broker.index] += int32(sign)
+	t := &m.topics[m.partitions[p].topic]
+	t.keepsRule = false
+	if t.counts != nil {
+		t.counts[d.broker.index] += int32(sign)
 	}
 }

@@ -18,6 +18,8 @@ type topic struct {
 	parts       []float64 // each broker's part of them; nil if it is not selected
 	lopsided    bool      // a broker had much more or less than its share at the beginning of the round
 	unevenPrice float64   // the bytes that are worth copying to have one replica fewer beyond a rounded share
+
+	keepsRule bool // topicPenalty has found nothing, and neither the replicas nor the bands have changed since
 }
 
 func (m *model) setTopicShares() {
@@ -43,6 +45,7 @@ func (m *model) setTopicShares() {
 			}
 		}
 		t.unevenPrice = math.Round(bytes / float64(t.endPartition-t.firstPartition) / 8)
+		t.keepsRule = false
 		t.lopsided = false // so that topicPenalty measures by the wide band
 		t.lopsided = m.topicPenalty(t) > 0
 	}
@@ -80,7 +83,7 @@ func (t *topic) evenGauge(b *broker, count int) gauge {
 	g := gauge{value: float64(count)}
 	g.setCountShare(t.replicas * t.parts[b.index])
 	if t.counts == nil {
-		g.low = 0 // topicPenalty does not visit the brokers that have nothing of a small topic
+		g.low = 0 // sumTopicPenalties does not visit the brokers that have nothing of a small topic
 	}
 	return g
 }
@@ -114,9 +117,15 @@ func (m *model) addTopicChange(s *score, t *topic, b *broker, change float64) {
 }
 
 func (m *model) topicPenalty(t *topic) float64 {
-	if t.parts == nil {
+	if t.parts == nil || t.keepsRule {
 		return 0
 	}
+	penalty := m.sumTopicPenalties(t)
+	t.keepsRule = penalty == 0
+	return penalty
+}
+
+func (m *model) sumTopicPenalties(t *topic) float64 {
 	sum := 0.0
 	if t.counts != nil {
 		for _, b := range m.open {
