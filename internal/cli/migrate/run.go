@@ -140,7 +140,12 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 	case what == "":
 	case s.Action == move:
 		g.cordon(ctx, c)
-		return what, g.moveReplicas(ctx, s, c)
+		g.moved = false
+		err = g.moveReplicas(ctx, s, c)
+		if g.moved {
+			return "", nil // what is from before the moves
+		}
+		return what, err
 	case s.Action == unregister:
 		g.forgetCordon(ctx, c, s.Node)
 		_, err = leave.Unregister(ctx, g.nodes.broker(), s.Node)
