@@ -357,6 +357,7 @@ func TestTimestampInTheFuture(t *testing.T) {
 // scrubbing lets the scrub ask for a pass a minute, at a rate that the test can change.
 func scrubbing(rate *atomic.Int64) func(*troubledDirs) {
 	return func(x *troubledDirs) {
+		x.config.RetentionMs = -1 // so that only the scrub reads
 		x.o.Scrub = func() (int64, time.Duration) { return rate.Load(), time.Minute }
 	}
 }
