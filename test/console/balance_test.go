@@ -84,13 +84,17 @@ func TestARunIsThatOfItsUser(t *testing.T) {
 	kit.MustTool(t, "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:viewer",
 		"--operation", "Describe", "--operation", "DescribeConfigs", "--cluster", "--topic", "*")
 	b.base = consoleURL(t, s)
+	logOut := func() {
+		b.open("/quotas") // a live page goes to the login by itself, which may abort the browser's own way there
+		b.submit("logout")
+	}
 	b.open("/")
 	b.submit("login", "user=admin", "password=secret")
 	b.open("/brokers")
 	dir := b.eval(`() => document.querySelector("#disks .code").textContent`)
 	b.open("/decommission?node=1&dir=" + dir)
 	b.act("decommission", "confirm=node 1")
-	b.submit("logout")
+	logOut()
 	kit.AwaitMatch(t, s.Log, `console run ended.*user=admin result=done`)
 
 	b.submit("login", "user=viewer", "password=secret")
@@ -98,7 +102,7 @@ func TestARunIsThatOfItsUser(t *testing.T) {
 	b.see("#run", "done", "Only admin")
 	b.count("#run li", 0)
 	b.refused("permission", "keep-node")
-	b.submit("logout")
+	logOut()
 	b.submit("login", "user=nobody", "password=secret")
 	b.open("/balance")
 	b.see("[role=alert]", "permission")
