@@ -100,7 +100,7 @@ var mutations = []mutation{
 		change("log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
 
 	{"a reassignment ends before its new replicas are in sync", "balance,decommission", "",
-		change("controller/partitionchange.go", "len(replicas) == 0 || !containsAll(isr, needed) {", "len(replicas) == 0 {")},
+		change("controller/partitionchange.go", "!containsAll(isr, needed) {", "!containsAll(replicas, needed) {")},
 	{"a run leaves its marks", "balance,decommission", "",
 		change("balance/run/end.go", "r.marker.release(ctx, edits...)", "r.marker.release(ctx, edits[:0]...)")},
 	{"the automatic mode acts with two brokers down", "automatic-balancing", "", slices.Concat(
