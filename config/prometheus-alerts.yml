@@ -186,12 +186,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A follower cannot fetch from its leader."
           description: "Look at the error. Check that this broker reaches the leader's listener between brokers and may log in there, and that its own disk has room."
-      - alert: ReplicaChangeRejected
-        expr: gregor_problems{kind="replica_change_rejected"} > 0
+      - alert: ControllerRefuses
+        expr: gregor_problems{kind="controller_refuses"} > 0
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: The controller does not accept this broker's changes of ISRs or log directories, so acks=all may wait."
+          summary: "{{ $labels.instance }}: The controller keeps refusing this broker's requests for changes of ISRs, log directories or producer ids, so producers may wait."
           description: "Look at the error and at the log of the active controller. The broker's user needs the permission ClusterAction."
       - alert: LogMoveFailed
         expr: gregor_problems{kind="log_move_failed"} > 0
@@ -242,6 +242,174 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A share group has given records up without a dead letter."
           description: "Create the dead-letter topic, or correct its ACLs or its max.message.bytes. The broker's log has the offsets of the records."
+      - alert: NodeWaiting
+        expr: gregor_problems{kind="node_waiting"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A node waits for other nodes, and serves no clients until then."
+          description: "Start a majority of the controllers, or ZooKeeper. If they run, check the addresses, certificates and logins with which this node connects to them."
+      - alert: BrokerFenced
+        expr: gregor_problems{kind="broker_fenced"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A broker runs, but the controller has fenced it, so it leads no partitions."
+          description: "Check its connections to the controllers or to ZooKeeper. It comes back by itself when they work."
+      - alert: ControllerUnreachable
+        expr: gregor_problems{kind="controller_unreachable"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: No active controller accepts the heartbeats of a broker, so the broker is fenced or cannot change its partitions."
+          description: "Start a majority of the controllers. If they run, check the network, the certificates and the logins between the nodes."
+      - alert: NoMetadataLeader
+        expr: gregor_problems{kind="no_metadata_leader"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A node follows no leader of the metadata log, so it learns of no new topics and leaders."
+          description: "Start a majority of the controllers, and check that this node reaches them. Only if most have lost their disks for good, run gregor recover."
+      - alert: MetadataLogDiffers
+        expr: gregor_problems{kind="metadata_log_differs"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Two nodes have different metadata logs: one was restored from an old copy, or formatted again."
+          description: "Delete nothing. Put the newest directories of the controllers back. If they are lost for good, run gregor recover."
+      - alert: QuorumDegraded
+        expr: gregor_problems{kind="quorum_degraded"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A controller that should vote does not, so the quorum survives fewer failures."
+          description: "Stop no other controller. Correct the settings of that one, or add it again with gregor metadata-quorum add-controller."
+      - alert: NodeStateNotStored
+        expr: gregor_problems{kind="node_state_not_stored"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A node cannot store what it knows of the metadata, which protects it against the loss of the controllers or of ZooKeeper."
+          description: "Make room in the directory, or correct its permissions."
+      - alert: ClockSkew
+        expr: gregor_problems{kind="clock_skew"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The clocks of two nodes differ by more than a minute, so records get wrong timestamps and are deleted too early or too late."
+          description: "Synchronize the clocks with NTP."
+      - alert: ZookeeperUnreachable
+        expr: gregor_problems{kind="zookeeper_unreachable"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A broker has no connection to ZooKeeper. Without ZooKeeper no topic can change and no leader is elected."
+          description: "Start ZooKeeper. If it runs, check zookeeper.connect, the network, and the broker's certificate and login."
+      - alert: ZookeeperOutdated
+        expr: gregor_problems{kind="zookeeper_outdated"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: ZooKeeper has lost its data, or is older than what the brokers have seen. No topic can change and no leader is elected."
+          description: "Stop ZooKeeper, and start it with its newest dataDir and dataLogDir. If those are lost for good, stop the brokers and run gregor recover."
+      - alert: ZookeeperRequestsFail
+        expr: gregor_problems{kind="zookeeper_requests_fail"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: ZooKeeper refuses requests of a broker, so znodes are outdated or the changes of tools are not applied."
+          description: "Check the ACLs of the znode, and that no other process has the same broker.id."
+      - alert: ZookeeperUnprotected
+        expr: gregor_problems{kind="zookeeper_unprotected"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Others than the brokers can change the metadata in ZooKeeper, although the brokers check permissions or should protect it."
+          description: "Give all brokers the same login or certificate name for ZooKeeper, set zookeeper.set.acl=true, and start them all."
+      - alert: ZookeeperStorageFaulty
+        expr: gregor_problems{kind="zookeeper_storage_faulty"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A ZooKeeper server cannot write snapshots or remove old files, or has loaded other data than it wrote."
+          description: "Make room in dataDir and dataLogDir, or correct their permissions. If the digests differ, compare the data with a backup."
+      - alert: CertificateExpiring
+        expr: gregor_problems{kind="certificate_expiring"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A certificate or an authority expires within 30 days."
+          description: "Renew it, or remove it from the trust store if nobody needs it. Running nodes read changed key stores and trust stores by themselves. Those of gregor secure are renewed with gregor secure --renew."
+      - alert: CertificateExpired
+        expr: gregor_problems{kind="certificate_expired"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A certificate or an authority has expired, or expires within 7 days. From then on new connections fail."
+          description: "Renew it now. Running nodes read changed key stores and trust stores by themselves. Those of gregor secure are renewed with gregor secure --renew."
+      - alert: TlsNotReloaded
+        expr: gregor_problems{kind="tls_not_reloaded"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Changed TLS settings or stores cannot be used. The old ones stay in force, but the next start may fail."
+          description: "Correct the store or its password, or put the old file back."
+      - alert: RevocationCheckFailing
+        expr: gregor_problems{kind="revocation_check_failing"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A revocation list is outdated or cannot be read, so valid certificates may be refused, or revoked ones accepted."
+          description: "Replace the list, or repair the way to the server that has the lists or answers OCSP."
+      - alert: LoginKeysStale
+        expr: gregor_problems{kind="login_keys_stale"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The keys of an identity provider cannot be read again. Logins with new keys are refused."
+          description: "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url."
+      - alert: LoginUnavailable
+        expr: gregor_problems{kind="login_unavailable"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A listener has no keys to check logins with, so it refuses all logins of a mechanism."
+          description: "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url, or the keytab."
+      - alert: AuditLogFailing
+        expr: gregor_problems{kind="audit_log_failing"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The audit log cannot be written or rotated. Events wait in memory, and are dropped when the queue is full."
+          description: "Make room for audit.log.file and check its permissions, or bring the partitions of audit.log.topic back."
+      - alert: ListenerUnavailable
+        expr: gregor_problems{kind="listener_unavailable"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A listener accepts no connections, or clients cannot find it."
+          description: "Remove the cause: a port in use, the limit of open files, or a setting whose provider has no value."
+      - alert: ConnectionsLimited
+        expr: gregor_problems{kind="connections_limited"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A listener has reached its limit of connections, so new clients wait or are refused."
+          description: "Find the clients that hold many connections, or raise the limit."
+      - alert: SettingNotApplied
+        expr: gregor_problems{kind="setting_not_applied"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A setting is stored, but is not in force as it is stored."
+          description: "Correct or delete it with gregor configs."
+      - alert: DoubtfulSetting
+        expr: gregor_problems{kind="doubtful_setting"} > 0
+        for: 0m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: A node has found something in its settings that is probably a mistake."
+          description: "Correct the setting, unless it is intended."
       - alert: Imbalance
         expr: gregor_problems{kind="imbalance"} > 0
         for: 60m
@@ -256,3 +424,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A reassignment makes no progress: its new replicas do not get closer to their leaders."
           description: "Start the brokers of the new replicas. If they run, raise the throttle above the rate of the producers. gregor balance --cancel stops the moves that it has started, and kafka-reassign-partitions --cancel any others."
+      - alert: LogNotRotated
+        expr: gregor_problems{kind="log_not_rotated"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The file with the server's messages cannot be rotated, so it grows without a limit."
+          description: "Let the server's user create and rename files in LOG_DIR, and make room there. It tries again after a minute."

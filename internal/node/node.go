@@ -29,6 +29,8 @@ type Options struct {
 	Now func() time.Time
 	// NoOlderCluster says that no cluster has had this node's addresses before, so its first start need not listen for one.
 	NoOlderCluster bool
+	// ProcessProblems has what is wrong with the process around the node, which reports it as its own; nil: nothing.
+	ProcessProblems *health.Board
 }
 
 // Node is a running process of a cluster: a broker, a controller, or both. A single node is both.
@@ -67,6 +69,7 @@ func newNode(o Options) *Node {
 		n.now = time.Now
 	}
 	n.log = n.logs.Part("node")
+	n.problems.Include(o.ProcessProblems)
 	n.storage.opened = make(chan struct{})
 	n.failure.done = make(chan struct{})
 	return n

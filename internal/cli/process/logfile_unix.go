@@ -51,7 +51,7 @@ func linkNewest(dir string, name LogName) error {
 }
 
 // Apply returns the writer for the log. In the background it rotates the file that out is; otherwise it is out. Its calls must not
-// overlap. failed hears why the file cannot be rotated.
+// overlap. failed hears why the file cannot be rotated, and nil when that is over.
 func (r Rotation) Apply(out io.Writer, failed func(error)) io.Writer {
 	path := os.Getenv(logFileEnv)
 	if path == "" {
@@ -73,9 +73,13 @@ type logFile struct {
 
 func (f *logFile) Write(line []byte) (int, error) {
 	if time.Now().After(f.retryAt) {
-		if err := f.makeRoom(int64(len(line))); err != nil {
+		err := f.makeRoom(int64(len(line)))
+		if err != nil {
 			f.retryAt = time.Now().Add(retryRotation)
 			f.failed(err)
+		} else if !f.retryAt.IsZero() {
+			f.retryAt = time.Time{}
+			f.failed(nil)
 		}
 	}
 	return f.out.Write(line)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 func must(t *testing.T, err error) {
@@ -78,6 +79,15 @@ func TestFailedRotationLosesNoLine(t *testing.T) {
 	}
 	if got := filesIn(t, dir)["log"]; got != strings.Repeat("12345678\n", 5) || failures != 1 {
 		t.Errorf("%d reports, and the log has %q", failures, got)
+	}
+
+	must(t, os.RemoveAll(filepath.Join(dir, "log.1")))
+	f.retryAt = time.Now().Add(-time.Second)
+	over := false
+	f.failed = func(err error) { over = err == nil }
+	fmt.Fprint(f, "new\n")
+	if got := filesIn(t, dir)["log"]; got != "new\n" || !over {
+		t.Errorf("the end of the failure was reported: %v; the log has %q", over, got)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/zookeeper"
 )
@@ -73,7 +74,7 @@ func (o *logOptions) readEnvironment() error {
 }
 
 // open returns the log of a server. With JSON it also changes io, so that the error with which the server ends is such a line too.
-func (o *logOptions) open(service *process.Service, io *tool.IO) *logging.Logs {
+func (o *logOptions) open(service *process.Service, io *tool.IO, problems *health.Board) *logging.Logs {
 	newLogs := logging.New
 	if o.format == "json" {
 		newLogs = logging.NewJSON
@@ -84,7 +85,10 @@ func (o *logOptions) open(service *process.Service, io *tool.IO) *logging.Logs {
 		io.Err = logging.ErrorWriter{Log: failures}
 	}
 	out := o.rotation.Apply(io.Out, func(err error) {
-		failures.Warn("cannot begin a new file for this log, so the present one goes on growing", "error", err)
+		problems.Track(health.LogNotRotated, "", err)
+		if err != nil {
+			failures.Warn("cannot begin a new file for this log, so the present one goes on growing", "error", err)
+		}
 	})
 	return newLogs(service.Log(out), o.level)
 }

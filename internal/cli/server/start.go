@@ -14,6 +14,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
+	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/node"
 )
@@ -62,12 +63,13 @@ func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	logs := b.log.open(service, &io)
+	var problems health.Board
+	logs := b.log.open(service, &io, &problems)
 	warn(logs, b.warnings)
 	if b.warning != "" {
 		logs.Part("config").Warn(b.warning)
 	}
-	n, err := node.Start(ctx, node.Options{Config: b.values, Logs: logs})
+	n, err := node.Start(ctx, node.Options{Config: b.values, Logs: logs, ProcessProblems: &problems})
 	if ctx.Err() != nil && n == nil {
 		logs.Part("node").Info("stopped during startup")
 		return 0

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config/jvm"
+	"gregor/internal/health"
 	"gregor/internal/zookeeper"
 )
 
@@ -154,7 +155,8 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
-	log := f.log.open(service, &io).Part("zookeeper")
+	var problems health.Board
+	log := f.log.open(service, &io, &problems).Part("zookeeper")
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}
@@ -169,6 +171,7 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	if err != nil {
 		return fail(zookeeperUnexpected, err)
 	}
+	s.Problems().Include(&problems)
 	if c.MetricsAddress != "" {
 		listener, err := serveZookeeperMetrics(c.MetricsAddress, s, log)
 		if err != nil {

@@ -1,0 +1,14 @@
+package health
+
+// LogNotRotated is the problem of a server in the background whose log file grows beyond its limit.
+const LogNotRotated Kind = "log_not_rotated"
+
+// processKinds are the problems of the process around a node.
+func processKinds() []Description {
+	return []Description{{
+		Kind:     LogNotRotated,
+		Severity: Warning,
+		Summary:  "The file with the server's messages cannot be rotated, so it grows without a limit.",
+		Advice:   "Let the server's user create and rename files in LOG_DIR, and make room there. It tries again after a minute.",
+	}}
+}
