@@ -244,11 +244,18 @@ groups:
           description: "Create the dead-letter topic, or correct its ACLs or its max.message.bytes. The broker's log has the offsets of the records."
       - alert: NodeWaiting
         expr: gregor_problems{kind="node_waiting"} > 0
-        for: 0m
+        for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A node waits for other nodes, and serves no clients until then."
           description: "Start a majority of the controllers, or ZooKeeper. If they run, check the addresses, certificates and logins with which this node connects to them."
+      - alert: StandingBy
+        expr: gregor_problems{kind="standing_by"} > 0
+        for: 60m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: A broker waits to take over from Apache Kafka, and serves no clients until then."
+          description: "Finish the migration with gregor migrate zookeeper, or roll it back."
       - alert: BrokerFenced
         expr: gregor_problems{kind="broker_fenced"} > 0
         for: 0m
@@ -405,7 +412,7 @@ groups:
           description: "Correct or delete it with gregor configs."
       - alert: DoubtfulSetting
         expr: gregor_problems{kind="doubtful_setting"} > 0
-        for: 0m
+        for: 60m
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }}: A node has found something in its settings that is probably a mistake."
@@ -424,6 +431,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A reassignment makes no progress: its new replicas do not get closer to their leaders."
           description: "Start the brokers of the new replicas. If they run, raise the throttle above the rate of the producers. gregor balance --cancel stops the moves that it has started, and kafka-reassign-partitions --cancel any others."
+      - alert: AutomaticBalancingBlocked
+        expr: gregor_problems{kind="automatic_balancing_blocked"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Automatic balancing is on, but cannot do its work."
+          description: "Remove the cause that the detail names; the work is tried again by itself. gregor balance and gregor decommission show what they would do by hand. balance.auto.enable=false turns the mode off."
       - alert: LogNotRotated
         expr: gregor_problems{kind="log_not_rotated"} > 0
         for: 0m

@@ -18,11 +18,11 @@ func TestCompleteServers(t *testing.T) {
 	}{
 		{"up", "--", []string{"--help", "--version", "--data", "--port", "--brokers", "--secure", "--log-level"}},
 		{"up", "", nil},
-		{"server-start", "-", []string{"-daemon", "--override", "--log-level", "--version"}},
+		{"server-start", "-", []string{"-daemon", "--override", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
 		{"kafka-server-start.sh", "--o", []string{"--override"}},
 		{"server-start", "", nil},
 		{"server-stop", "--", []string{"--node-id", "--process-role", "--config", "--data", "--all"}},
-		{"zookeeper-server-start", "-", []string{"-daemon", "--log-level", "--version"}},
+		{"zookeeper-server-start", "-", []string{"-daemon", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
 		{"zookeeper-server-stop", "--p", []string{"--port"}},
 	} {
 		var out, errs bytes.Buffer
