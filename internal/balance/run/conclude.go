@@ -25,11 +25,11 @@ func (r *runner) makeFirstPlan(ctx context.Context) error {
 		r.noteWhatStays()
 		return nil
 	}
-	r.warn(next)
+	r.sayWarnings(next)
 	return retry(ctx, lookPatience, func() error { return Check(ctx, r.client, next, r.o) })
 }
 
-func (r *runner) warn(next *plan.Plan) {
+func (r *runner) sayWarnings(next *plan.Plan) {
 	for _, sentence := range Warnings(r.result.Cluster, next) {
 		r.sayOnce("%s", sentence)
 	}
@@ -92,7 +92,7 @@ func (r *runner) conclude(ctx context.Context) (done bool, err error) {
 		if r.o.Planned != nil {
 			r.o.Planned(r.result.Cluster, next)
 		}
-		r.warn(next)
+		r.sayWarnings(next)
 		return false, Check(ctx, r.client, next, r.o)
 	}
 	if len(r.queue)+len(r.awaited) > 0 {
