@@ -2,7 +2,7 @@
 //
 // The wall clock may step by hours at any moment, forwards or backwards, when an operator or NTP sets it. So it is only for
 // timestamps that are stored or shown. Sessions, locks and timers use the monotonic clock. A [time.Time] has both readings, but
-// UnixMilli drops the monotonic one; code that needs a number for a deadline takes it from here.
+// UnixMilli drops the monotonic one; code that needs a number for a deadline takes it from here. Shells wait with [Sleep].
 package clock
 
 import "time"

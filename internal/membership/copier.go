@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/journal/raft"
 	"gregor/internal/log"
@@ -63,7 +64,7 @@ func (c *copier) run() {
 		case <-ctx.Done():
 			return
 		}
-		if !pause(ctx, wait) {
+		if !clock.Sleep(ctx, wait) {
 			return
 		}
 		began := time.Now()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log"
@@ -111,7 +112,7 @@ func (k *keeper) start() {
 				return
 			}
 			k.write()
-			pause(ctx, urgentPause)
+			clock.Sleep(ctx, urgentPause)
 		}
 	})
 }

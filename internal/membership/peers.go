@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/peer"
 )
@@ -111,7 +112,7 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 		default:
 			p.m.history.awaitNoLeader(ctx)
 		}
-		if !pause(ctx, wait) {
+		if !clock.Sleep(ctx, wait) {
 			return
 		}
 	}

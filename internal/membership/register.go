@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 
+	"gregor/internal/clock"
 	"gregor/internal/controller"
 	"gregor/internal/forward"
 	"gregor/internal/listeners"
@@ -138,7 +139,7 @@ func (m *Member) RegisterController(to forward.Controller) {
 				return
 			}
 			m.o.Logger.Debug("controller registration failed, retrying", "error", err.Error())
-			if !pause(ctx, registerRetry) {
+			if !clock.Sleep(ctx, registerRetry) {
 				return
 			}
 		}

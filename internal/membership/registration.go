@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/forward"
 	"gregor/internal/health"
@@ -104,7 +105,7 @@ func (g *Registration) Register(ctx context.Context) error {
 			g.log.Warn("this broker is not registered with the controller yet, so it serves no clients; retrying", "error", err.Error())
 			warned = time.Now()
 		}
-		if !pause(ctx, registerRetry) {
+		if !clock.Sleep(ctx, registerRetry) {
 			return fmt.Errorf("timed out while registering with the controller: %w", ctx.Err())
 		}
 	}
@@ -132,24 +133,12 @@ func (g *Registration) Update(ctx context.Context) error {
 	return nil
 }
 
-// pause waits for d. It returns false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // CaughtUp waits until this broker has read its own registration from the metadata log, and so all earlier changes.
 func (g *Registration) CaughtUp(ctx context.Context) error {
 	g.waits.begin(forMetadata, "this broker has not read its own registration from the metadata log yet")
 	defer g.waits.end()
 	for g.image().Offset() < g.epoch.Load() {
-		if !pause(ctx, time.Millisecond) {
+		if !clock.Sleep(ctx, time.Millisecond) {
 			return fmt.Errorf("timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w", g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
 		}
 	}
@@ -178,7 +167,7 @@ func (g *Registration) unfence(ctx context.Context) error {
 		case err != nil && !kerr.IsRetriable(err):
 			return fmt.Errorf("heartbeat to the controller: %w", err)
 		}
-		if !pause(ctx, fencedRetry) {
+		if !clock.Sleep(ctx, fencedRetry) {
 			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
 		}
 	}
@@ -195,7 +184,7 @@ func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 			g.warnOfOlderController(refusal)
 			return nil
 		}
-		if !pause(ctx, shutdownRetry) {
+		if !clock.Sleep(ctx, shutdownRetry) {
 			return ctx.Err()
 		}
 	}
@@ -348,7 +337,7 @@ func (g *Registration) waitForNext(ctx context.Context) bool {
 	case <-g.soon:
 	}
 	for g.image().Offset() < g.awaited.Load() { // the publishers are still working
-		if !pause(ctx, time.Millisecond) {
+		if !clock.Sleep(ctx, time.Millisecond) {
 			return false
 		}
 	}
@@ -394,7 +383,7 @@ func (g *Registration) Close(ctx context.Context) {
 			}
 			return
 		}
-		if !pause(ctx, shutdownRetry) {
+		if !clock.Sleep(ctx, shutdownRetry) {
 			g.log.Warn("stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
 			return
 		}

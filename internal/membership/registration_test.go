@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/health"
@@ -53,14 +54,14 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 		g.epoch.Store(lastRun.BrokerEpoch)
 		g.heartbeats()
 		defer g.Close(t.Context())
-		pause(t.Context(), time.Minute)
+		clock.Sleep(t.Context(), time.Minute)
 		if n := to.registrations.Load(); n != 0 {
 			t.Fatalf("the broker has registered %d times, although its metadata has its registration", n)
 		}
 		kit.AwaitText(t, out.String, "may have older metadata", recoverAdvice)
 		kit.ExpectProblems(t, g.reportContact, "controller_unreachable")
 		image.Store(imageOf(101))
-		pause(t.Context(), time.Minute+time.Millisecond) // ends between two heartbeats
+		clock.Sleep(t.Context(), time.Minute+time.Millisecond) // ends between two heartbeats
 		kit.ExpectProblems(t, g.reportContact)
 		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
 			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
@@ -94,7 +95,7 @@ func TestFencedBrokerIsAProblem(t *testing.T) {
 			want   []string
 		}{{true, []string{"node_waiting unfencing"}}, {false, nil}, {true, []string{"broker_fenced"}}, {false, nil}} {
 			to.fenced.Store(step.fenced)
-			pause(t.Context(), 5*time.Second)
+			clock.Sleep(t.Context(), 5*time.Second)
 			kit.ExpectProblems(t, board.ReportTo, step.want...)
 		}
 		if err := <-started; err != nil {

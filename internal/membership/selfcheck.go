@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/revocation"
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/health"
 	"gregor/internal/listeners"
@@ -39,14 +40,14 @@ func (m *Member) CheckAdvertised() {
 				return
 			}
 			// On a busy machine the first attempt may have timed out. Try once more.
-			if err != nil && pause(ctx, time.Second) {
+			if err != nil && clock.Sleep(ctx, time.Second) {
 				who, err = d.hello(ctx, addr)
 			}
 			if ctx.Err() != nil {
 				return
 			}
 			m.judgeAnswer(l, who, err)
-			for m.noteAnswer(l, err) && pause(ctx, recheckAdvertised) {
+			for m.noteAnswer(l, err) && clock.Sleep(ctx, recheckAdvertised) {
 				_, err = d.hello(ctx, addr)
 			}
 		})

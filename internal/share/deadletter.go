@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/share/flight"
@@ -48,7 +49,7 @@ func (p *partition) sendDeadLetters(dead []flight.Dead) {
 		p.m.lostLetters.Clear(health.DeadLettersLost, p.subject())
 	}
 	if d.rest >= time.Millisecond {
-		sleep(p.ctx, d.rest)
+		clock.Sleep(p.ctx, d.rest)
 	}
 	p.change(func(*flight.Window) bool {
 		p.archiving = false
@@ -92,7 +93,7 @@ func (d *delivery) run() {
 				"To go on without letters, delete errors.deadletterqueue.topic.name of the group",
 				"queue", d.p.settings().DeadLetterTopic, "error", err.Error())
 		}
-		sleep(d.p.ctx, pause)
+		clock.Sleep(d.p.ctx, pause)
 	}
 }
 
@@ -102,7 +103,7 @@ func (p *partition) waitsForACL(refusal error) bool {
 	if p.deniedSince.IsZero() {
 		p.deniedSince = time.Now()
 		if p.mayLog("dead letters wait") {
-			p.logger().Warn("cannot write to the dead-letter queue; waiting for an ACL. After that, records are given up without a letter",
+			p.logger().Warn("cannot write to the dead-letter queue; waiting for an ACL. If none comes in time, records are given up without a letter",
 				"queue", p.settings().DeadLetterTopic, "wait", aclPatience.String(), "error", refusal.Error())
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
 )
@@ -33,7 +34,7 @@ func (m *Manager) MissingState(ctx context.Context, group string, partitions []T
 		if len(unanswered) == 0 {
 			return missing
 		}
-		sleep(ctx, time.Second)
+		clock.Sleep(ctx, time.Second)
 		if ctx.Err() != nil {
 			return missing
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/log"
@@ -21,13 +22,6 @@ const (
 	// patience is how long one request may take. Then it goes to whoever leads by now.
 	patience = 6 * time.Second
 )
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}
 
 // await starts something, and waits for its callback.
 func await[T any](ctx context.Context, start func(done func(T, error))) (none T, err error) {
@@ -72,7 +66,7 @@ func (m *Manager) State(ctx context.Context, e sharestate.Event) sharestate.Resu
 		if !lags && r.Err != kerr.CoordinatorNotAvailable && r.Err != kerr.NotCoordinator && r.Err != kerr.CoordinatorLoadInProgress {
 			return r
 		}
-		if sleep(ctx, pause); ctx.Err() != nil {
+		if clock.Sleep(ctx, pause); ctx.Err() != nil {
 			return r
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/journal/zk"
 	"gregor/internal/listeners"
@@ -110,7 +111,7 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 		if st.Phase == zk.PhaseFrozen {
 			interval = frozenStandbyInterval
 		}
-		if !pause(ctx, interval) {
+		if !clock.Sleep(ctx, interval) {
 			return ctx.Err()
 		}
 	}
@@ -143,16 +144,4 @@ func (s *Standby) takePlace(ctx context.Context, v *config.Values, m *zk.Migrati
 		self.Endpoints = append(self.Endpoints, metadata.RecordEndpoint{Name: a.Name, Host: a.Host, Port: uint16(a.Port), SecurityProtocol: int16(listeners.SecurityProtocol(a))})
 	}
 	return nil
-}
-
-// pause waits for d. It returns false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

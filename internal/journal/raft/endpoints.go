@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/peer"
@@ -79,7 +80,7 @@ func (s *links) keepEndpoints(ctx context.Context) {
 				e.o.Logger.Warn("the metadata log does not have the endpoints of this voter yet", "endpoints", endpointsText(e.ownEndpoints(set)), "error", err.Error(),
 					"action", "make sure that a majority of the controllers runs, and that they can connect to the controller listener in advertised.listeners")
 			}
-			if !pause(ctx, updatePause) {
+			if !clock.Sleep(ctx, updatePause) {
 				return
 			}
 		default:
@@ -153,7 +154,7 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 		return own, true, nil
 	}
 	who, err := e.identify(ctx, at.Addr())
-	if err != nil && !peer.IsRefused(err) && pause(ctx, updatePause) {
+	if err != nil && !peer.IsRefused(err) && clock.Sleep(ctx, updatePause) {
 		// A node closes its connections once during its start, and this one is starting.
 		who, err = e.identify(ctx, at.Addr())
 	}
@@ -227,16 +228,4 @@ func endpointsText(endpoints []journal.Endpoint) (list []string) {
 		list = append(list, e.Name+"://"+e.Addr())
 	}
 	return list
-}
-
-// pause waits for a time, and reports whether ctx has not ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/journal"
 
@@ -23,7 +24,7 @@ func (s *links) takeBack(ctx context.Context) {
 		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
 	}
 	problems := map[int32]*repeatedProblem{}
-	for len(left) > 0 && pause(ctx, updatePause) {
+	for len(left) > 0 && clock.Sleep(ctx, updatePause) {
 		e.mu.Lock()
 		status, set := e.status, e.known
 		e.mu.Unlock()
