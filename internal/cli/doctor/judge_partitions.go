@@ -67,7 +67,7 @@ func judgeMinISR(f *facts) (found findings) {
 			single = append(single, t.Name)
 		}
 	}
-	const addOrLower = "Add replicas with kafka-reassign-partitions.sh, or lower min.insync.replicas with kafka-configs.sh."
+	const addOrLower = "Add replicas with gregor balance --replication-factor, or lower min.insync.replicas with kafka-configs.sh."
 	found.addFor(under, statusError, fmt.Sprintf("%s below min.insync.replicas: writes with acks=all are refused.", count(len(under), "partition")),
 		"Bring back the replicas that are out of sync. Lowering min.insync.replicas allows writes at once, with fewer copies.")
 	found.addFor(above, statusWarning, "min.insync.replicas is above the replication factor: records cannot get that many copies.", addOrLower)
@@ -75,6 +75,6 @@ func judgeMinISR(f *facts) (found findings) {
 	found.addFor(weak, statusNote, "min.insync.replicas is 1 with three or more replicas: acks=all may acknowledge a single copy.",
 		"Set min.insync.replicas=2 with kafka-configs.sh, unless availability matters more than durability.")
 	found.addFor(single, statusNote, "Topics with one replica are offline when their broker stops.",
-		"Add replicas with kafka-reassign-partitions.sh if the records matter.")
+		"Add replicas with gregor balance --replication-factor if the records matter.")
 	return found
 }
