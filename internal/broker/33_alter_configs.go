@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"strconv"
 	"strings"
 
 	"gregor/internal/server"
@@ -13,9 +12,6 @@ import (
 
 // AlterConfigs: versions 0-2 (KIP-133). It replaces the whole configuration of a resource. IncrementalAlterConfigs
 // (KIP-339) is its successor.
-//
-// Kafka's brokers refuse every change for another broker. Here a request without settings is accepted for a fenced one. So the
-// settings of a broker that has left can be deleted without access to the controllers' listener.
 func (n *node) alterConfigs(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AlterConfigsRequest)
 	answers := make([]alterAnswer, len(req.Resources))
@@ -87,22 +83,9 @@ func (n *node) checkAlter(res *kmsg.AlterConfigsRequestResource) error {
 	}
 	switch res.ResourceType {
 	case kmsg.ConfigResourceTypeBroker:
-		if len(props) == 0 && n.isFencedBroker(res.ResourceName) {
-			return nil
-		}
 		return n.checkBrokerProps(res.ResourceName, props, seen)
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		return invalidRequest("Unknown resource type %d", res.ResourceType) // only IncrementalAlterConfigs supports loggers
 	}
 	return knownResource(res.ResourceType)
-}
-
-// isFencedBroker reports whether a resource names a broker that is registered and fenced.
-func (n *node) isFencedBroker(name string) bool {
-	id, err := strconv.ParseInt(name, 10, 32)
-	if err != nil {
-		return false
-	}
-	b := n.image().Broker(int32(id))
-	return b != nil && b.Fenced
 }

@@ -31,9 +31,12 @@ func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 	for i := range req.Resources {
 		res := &req.Resources[i]
 		answers[i] = alterAnswer{configResource: configResource{res.ResourceType, res.ResourceName}}
+		removal, removesCordon := asCordonRemoval(n.image(), *res)
 		switch {
 		case times[answers[i].configResource] > 1:
 			answers[i].fail(errResourceTwice)
+		case removesCordon:
+			forward.Resources = append(forward.Resources, removal)
 		case res.ResourceType == kmsg.ConfigResourceTypeBrokerLogger:
 			err := checkIncremental(res)
 			if err == nil {
@@ -160,8 +163,7 @@ func (n *node) checkBrokerProps(name string, props map[string]string, named map[
 			return err
 		}
 		// A stored cordon may name a directory that has left log.dirs since. That must not block its deletion, or other changes.
-		const cordon = "cordoned.log.dirs"
-		if err := n.config.Load().CheckCordoned(props); err != nil && named[cordon] && props[cordon] != "" {
+		if err := n.config.Load().CheckCordoned(props); err != nil && named[cordonKey] && props[cordonKey] != "" {
 			return invalidBrokerConfig(err)
 		}
 	}

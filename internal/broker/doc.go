@@ -19,7 +19,7 @@
 // What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce
 // and Fetch. audit.go records logins and changes in the audit log.
 //
-// Changes of a broker's settings also use listener_check.go and config_references.go.
+// Changes of a broker's settings also use listener_check.go, config_references.go and config_cordon.go.
 //
 // Groups also use groups.go, group_work.go, group_locks.go and group_changelogs.go (what they need from other nodes),
 // large_answers.go and share_session.go. problems.go reports what keeps failing for them.

@@ -41,19 +41,25 @@ func setDynamic(n *node, setting string) {
 	kit.MustTool(n.t, "configs", "--bootstrap-server", n.addr, "--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id), "--add-config", setting)
 }
 
-// A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes back without settings, and takes replicas.
+// A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes back with its own settings but
+// without the cordon, and takes replicas.
 func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 2)
 	stays, leaves := nodes[0], nodes[1]
 	orders := createTopic(t, stays, "orders", "2,1")
-	setDynamic(leaves, "log.cleaner.threads=2")
+	setDynamic(leaves, "log.retention.ms=-1")
 	decommission(stays, leaves, "--execute", 0, "may be stopped")
+	stop(leaves)
+	decommission(stays, leaves, "--cancel", 0, "gets new replicas again when it is back")
+	up(leaves)
+	awaitDynamicSettings(leaves, `^  log.retention.ms=-1$`)
+	decommission(stays, leaves, "--execute", 0, "Broker 2 is cordoned", "may be stopped")
 	stop(leaves)
 	decommission(stays, leaves, "--execute", 0, "Node 2 has been removed")
 	orders.expectWorking(stays)
 	up(leaves)
-	awaitDynamicSettings(leaves, `^$`)
+	awaitDynamicSettings(leaves, `^  log.retention.ms=-1$`)
 	createTopic(t, stays, "fresh", "2")
 }
 

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/balance/run"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -20,7 +22,7 @@ const (
 
 	// markPrefix begins the name of a dynamic setting which says that this package has cordoned a directory, and not the operator. It
 	// is set and deleted in one request with the cordon. The directory is in the name, because brokers hide the values of settings
-	// that they do not know.
+	// that they do not know. gregor's brokers know this prefix too, see ForgetCordon.
 	markPrefix = "decommission.cordon."
 )
 
@@ -104,6 +106,7 @@ func splitList(value string) (items []string) {
 // cordoning returns the changes that cordon dirs; none if they are cordoned.
 func (s settings) cordoning(dirs []string) (changes []change) {
 	next := s.cordoned()
+	onlyOurs := len(s.marked(next)) == len(next)
 	for _, dir := range dirs {
 		if !slices.Contains(next, dir) {
 			next = append(next, dir)
@@ -112,6 +115,10 @@ func (s settings) cordoning(dirs []string) (changes []change) {
 	}
 	if len(changes) == 0 {
 		return nil
+	}
+	if onlyOurs && slices.Equal(s.inLogDirs(next), s.logDirs()) {
+		// A broker deletes only this value for one that has stopped, so a cordon of the operator must not be hidden in it.
+		return append(changes, setCordon(allDirs))
 	}
 	return append(changes, s.cordonOf(next))
 }
@@ -133,17 +140,20 @@ func (s settings) uncordoning(dirs []string) (changes []change) {
 // cordonOf returns the change after which exactly dirs are cordoned. It leaves out those that are no longer in log.dirs, because a
 // broker refuses them.
 func (s settings) cordonOf(dirs []string) change {
-	among := func(some []string) []string {
-		return slices.DeleteFunc(s.logDirs(), func(dir string) bool { return !slices.Contains(some, dir) })
-	}
-	dirs = among(dirs)
-	switch {
-	case slices.Equal(dirs, among(s.cordonedInFile())):
+	dirs = s.inLogDirs(dirs)
+	if slices.Equal(dirs, s.inLogDirs(s.cordonedInFile())) {
 		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}
-	case slices.Equal(dirs, s.logDirs()):
-		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(allDirs)}
 	}
-	return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(strings.Join(dirs, ","))}
+	return setCordon(strings.Join(dirs, ","))
+}
+
+func setCordon(value string) change {
+	return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}
+}
+
+// inLogDirs returns those of dirs that are in log.dirs, in its order.
+func (s settings) inLogDirs(dirs []string) []string {
+	return slices.DeleteFunc(s.logDirs(), func(dir string) bool { return !slices.Contains(dirs, dir) })
 }
 
 // marked returns those of dirs that this package has cordoned.
@@ -192,13 +202,26 @@ func CanCordon(features map[string]int16) bool { return features["metadata.versi
 // Cordon keeps new replicas away from a running broker. broker is the way to that broker itself. Unlike Execute it sets no marks, so
 // ForgetCordon can delete all of it later.
 func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
-	return alter(ctx, broker, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(allDirs)}})
+	return alter(ctx, broker, id, []change{setCordon(allDirs)})
 }
 
-// ForgetCordon deletes the cordon of a broker that has stopped, so that a later broker with its id is not cordoned. Only a controller
-// accepts that.
-func ForgetCordon(ctx context.Context, controller kmsg.Requestor, id int32) error {
-	return alter(ctx, controller, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}})
+// ForgetCordon deletes the cordon of a broker that has stopped, so that a later broker with its id is not cordoned. A controller
+// accepts that. A broker of gregor does if Execute has set the whole cordon, and then also deletes the marks.
+func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
+	return alter(ctx, to, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}})
+}
+
+// forgetCordon is ForgetCordon through the first running broker that answers.
+func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32) error {
+	var errs []error
+	for _, other := range m.ids(func(n member) bool { return n.serves }) {
+		err := ForgetCordon(ctx, client(other), id)
+		if err == nil || IsFinal(err) {
+			return err
+		}
+		errs = append(errs, err)
+	}
+	return cmp.Or(errors.Join(errs...), errIncomplete)
 }
 
 // Uncordon lets a running broker take replicas again if all its directories are cordoned by a dynamic setting, whoever has set that.

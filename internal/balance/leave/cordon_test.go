@@ -38,10 +38,10 @@ func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
 		"a broker":                        {"", "", all, "*"},
 		"a directory":                     {"", "", []string{"/b"}, "/b"},
 		"beside the operator's":           {"", "/c", []string{"/b"}, "/b,/c"},
-		"over the operator's":             {"", "/c", all, "*"},
+		"over the operator's":             {"", "/c", all, "/a,/b,/c"},
 		"the operator has cordoned all":   {"", "*", all, "*"},
 		"beside one in the file":          {"/a", "", []string{"/b"}, "/a,/b"},
-		"the operator overrides the file": {"/a", "/c", all, "*"},
+		"the operator overrides the file": {"/a", "/c", all, "/a,/b,/c"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := map[string]string{}

@@ -255,6 +255,8 @@ func Cancel(ctx context.Context, client run.Client, t Task, say func(string)) (r
 			errs = append(errs, err)
 		case !m.nodes[id].registered:
 			said = fmt.Sprintf("Node %d is not a registered broker, so it has no cordon.", id)
+		case t.LogDir == "" && m.forgetCordon(ctx, client, id) == nil:
+			said = fmt.Sprintf("Broker %d does not run. It gets new replicas again when it is back.", id)
 		}
 		if say != nil && said != "" {
 			say(said)

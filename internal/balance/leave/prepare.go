@@ -170,7 +170,7 @@ func (p *Preview) addNodeSteps(nodes []int32) {
 		case n.serves || m.fetches(id) && !n.registered:
 			p.addStep("You stop node %d. The same command then unregisters it.", id)
 		case n.registered || n.votes:
-			p.addStep("Unregister node %d, which is down, and delete its dynamic settings.", id)
+			p.addStep("Unregister node %d, which is down.", id)
 		}
 	}
 }

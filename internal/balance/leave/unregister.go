@@ -2,10 +2,8 @@ package leave
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"gregor/internal/balance/run"
@@ -107,16 +105,23 @@ func (d *decommission) answers(ctx context.Context, id int32) bool {
 }
 
 // unregister removes a node that has stopped. p is from before the first step.
+//
+// Of its dynamic settings only the cordon of a decommission is deleted. The node may be alive after all, or be started again, and
+// must not come back without its key stores, its logins or its retention.
 func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
 	to := d.client(run.AnyBroker)
+	wasBroker := slices.Contains(p.goal.Empty, id)
+	cordonStays := false
+	if CanCordon(m.features) && (wasBroker || m.nodes[id].registered) {
+		err := d.timing.retry(ctx, fmt.Sprintf("remove the cordon of broker %d", id), func() error { return m.forgetCordon(ctx, d.client, id) })
+		cordonStays = IsFinal(err)
+		if err != nil && !cordonStays {
+			return err
+		}
+	}
 	removed := false
-	var settingsErr error
 	if m.offers(kmsg.UnregisterBroker) && (m.nodes[id].registered || !m.listsFenced()) {
 		err := d.timing.retry(ctx, fmt.Sprintf("unregister broker %d", id), func() (err error) {
-			settingsErr = d.deleteSettings(ctx, m, id)
-			if settingsErr != nil && !IsFinal(settingsErr) {
-				return settingsErr
-			}
 			removed, err = Unregister(ctx, to, id)
 			return err
 		})
@@ -135,50 +140,19 @@ func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *
 		}
 	}
 	before, wasMember := p.members.nodes[id]
-	hadWork := slices.Contains(p.goal.Empty, id) || before.votes
 	switch {
-	case removed || hadWork:
+	case removed || wasBroker || before.votes:
 		d.conclude("Node %d has been removed from the cluster. Keep it from starting: it would join again as a new node.", id)
 	case wasMember || d.task.IfPresent:
 		d.conclude("Node %d is not part of the cluster, so there is nothing to do.", id)
 	default:
 		return m.unknown(id)
 	}
-	if removed && settingsErr != nil && CanCordon(m.features) {
-		d.conclude("Its dynamic settings stay, because this cluster does not let a client of the brokers delete them. "+
-			"If a later broker %d starts cordoned, run: %s", id, UncordonCommand(id))
+	if cordonStays {
+		d.conclude("Its cordon stays, if it has one. If a later broker %d starts cordoned, run: %s", id, UncordonCommand(id))
 	}
 	d.outcome.Removed = append(d.outcome.Removed, id)
 	return nil
-}
-
-// deleteSettings asks a running broker to delete the settings of a stopped one. That works only while it is registered.
-func (d *decommission) deleteSettings(ctx context.Context, m *members, id int32) error {
-	var errs []error
-	for _, other := range m.ids(func(n member) bool { return n.serves }) {
-		err := askToDeleteSettings(ctx, d.client(other), id)
-		if err == nil || IsFinal(err) {
-			return err
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
-// askToDeleteSettings deletes all dynamic settings of a broker that has stopped and is still registered, so that a later broker with its id
-// is neither cordoned nor throttled. A controller accepts that, and a broker of gregor, but no broker of Apache Kafka.
-func askToDeleteSettings(ctx context.Context, to kmsg.Requestor, id int32) error {
-	// Nobody else can describe the settings, so their names are unknown. The old AlterConfigs deletes all that it does not name.
-	req := kmsg.NewPtrAlterConfigsRequest()
-	req.Resources = []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}}
-	resp, err := ask[*kmsg.AlterConfigsResponse](ctx, to, req)
-	if err != nil {
-		return err
-	}
-	if len(resp.Resources) != 1 {
-		return errIncomplete
-	}
-	return answer("AlterConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }
 
 // Unregister removes the registration of a broker, and reports whether there was one. The caller has seen that it has no replicas.

@@ -1,0 +1,54 @@
+package broker
+
+import (
+	"slices"
+	"testing"
+
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestOnlyTheCordonOfADecommissionIsDeletedForAnotherBroker(t *testing.T) {
+	const (
+		mark       = cordonMarkPrefix + "0badf00d"
+		protection = "listener.name.ssl.ssl.client.auth"
+	)
+	ours := map[string]string{cordonKey: "*", mark: "true", protection: "required"}
+	for name, c := range map[string]struct {
+		broker  string // see worldOf
+		stored  map[string]string
+		deleted []string
+		want    []string // nil: the request is checked as in Kafka
+	}{
+		"fenced":                {"3", ours, []string{cordonKey}, []string{cordonKey, mark}},
+		"unregistered":          {"9", ours, []string{cordonKey}, []string{cordonKey, mark}},
+		"without a cordon":      {"3", nil, []string{cordonKey}, []string{cordonKey}},
+		"running":               {"2", ours, []string{cordonKey}, nil},
+		"all brokers":           {"", nil, []string{cordonKey}, nil},
+		"another setting":       {"3", ours, []string{protection}, nil},
+		"also another setting":  {"3", ours, []string{cordonKey, protection}, nil},
+		"the operator's cordon": {"3", map[string]string{cordonKey: "*"}, []string{cordonKey}, nil},
+		"partly the operator's": {"3", map[string]string{cordonKey: "/a,/b", mark: "true"}, []string{cordonKey}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tb := worldOf(t)
+			for key, value := range c.stored {
+				tb.publish(&metadata.ConfigRecord{ResourceType: int8(kmsg.ConfigResourceTypeBroker), ResourceName: c.broker, Name: key, Value: &value})
+			}
+			res := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: c.broker}
+			for _, key := range c.deleted {
+				res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+			}
+			var got []string
+			if removal, ok := asCordonRemoval(tb.image, res); ok {
+				for _, change := range removal.Configs {
+					got = append(got, change.Name)
+				}
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("it deletes %q, want %q", got, c.want)
+			}
+		})
+	}
+}
