@@ -72,16 +72,28 @@ func (s settings) dirsIn(value string) []string {
 	return dirs
 }
 
-func (s settings) cordoned() []string { return s.dirsIn(s.value(cordonKey)) }
+// cordoned prefers the stored setting to the one in force. Apache Kafka does not apply one with a directory that has left log.dirs.
+func (s settings) cordoned() []string {
+	stored, ok := s.cordonFrom(kmsg.ConfigSourceDynamicBrokerConfig)
+	if !ok {
+		stored = s.value(cordonKey)
+	}
+	return s.dirsIn(stored)
+}
 
 // cordonedInFile returns what the broker's properties file cordons.
 func (s settings) cordonedInFile() []string {
+	value, _ := s.cordonFrom(kmsg.ConfigSourceStaticBrokerConfig)
+	return s.dirsIn(value)
+}
+
+func (s settings) cordonFrom(source kmsg.ConfigSource) (value string, ok bool) {
 	for _, synonym := range s[cordonKey].ConfigSynonyms {
-		if synonym.Source == kmsg.ConfigSourceStaticBrokerConfig && synonym.Value != nil {
-			return s.dirsIn(*synonym.Value)
+		if synonym.Source == source && synonym.Value != nil {
+			return *synonym.Value, true
 		}
 	}
-	return nil
+	return "", false
 }
 
 func (s settings) isMarked(dir string) bool {
@@ -135,6 +147,17 @@ func (s settings) uncordoning(dirs []string) (changes []change) {
 		return changes
 	}
 	return append(changes, s.cordonOf(next))
+}
+
+// forgetting returns the changes that remove the cordon and the mark of a directory that has left log.dirs; none if it has neither.
+func (s settings) forgetting(dir string) []change {
+	entries := entriesFor(s.cordoned(), dir)
+	if len(entries) == 0 {
+		return s.uncordoning([]string{dir})
+	}
+	// Apache Kafka shows no mark while it does not apply the settings.
+	unmark := change{Name: markOf(entries[0]), Op: kmsg.IncrementalAlterConfigOpDelete}
+	return []change{unmark, s.cordonOf(s.cordoned())}
 }
 
 // cordonOf returns the change after which exactly dirs are cordoned. It leaves out those that are no longer in log.dirs, because a
@@ -239,6 +262,8 @@ func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 }
 
 // UncordonCommand returns the command that uncordons a running broker.
-func UncordonCommand(id int32) string {
-	return fmt.Sprintf("kafka-configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", id, cordonKey)
+func UncordonCommand(id int32) string { return uncordonCommand("--bootstrap-server", id) }
+
+func uncordonCommand(bootstrap string, id int32) string {
+	return fmt.Sprintf("kafka-configs %s HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", bootstrap, id, cordonKey)
 }

@@ -65,12 +65,28 @@ func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
 	}
 }
 
+// Apache Kafka shows such a cordon only as a synonym, and applies no other dynamic setting of the broker until it is gone.
+func TestCordonThatIsNotInForceIsRemoved(t *testing.T) {
+	dynamic := map[string]string{cordonKey: "/b,/gone", markOf("/gone"): "true"}
+	stored := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Value: new("/b,/gone"), Source: kmsg.ConfigSourceDynamicBrokerConfig}
+	s := describe("", nil)
+	s[cordonKey] = kmsg.DescribeConfigsResponseResourceConfig{
+		Value:          new(""),
+		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{stored},
+	}
+	apply(dynamic, s.forgetting("/gone/"))
+	if want := map[string]string{cordonKey: "/b"}; !maps.Equal(dynamic, want) {
+		t.Errorf("the settings are %v, want %v", dynamic, want)
+	}
+}
+
 func TestDirectoryIsFoundHoweverItIsWritten(t *testing.T) {
-	entries := []string{"/disk1/kafka/", "/disk10/kafka", "./data", `C:\logs`}
+	entries := []string{"/disk1/kafka/", "/disk10/kafka", "./data", "disk2/data", `C:\logs`}
 	for dir, want := range map[string][]string{
 		"/disk1/kafka":     {"/disk1/kafka/"},
 		"/disk10//kafka/":  {"/disk10/kafka"},
 		"/opt/kafka/data":  {"./data"},
+		"/opt/disk2/data":  {"disk2/data"},
 		"data":             {"./data"},
 		`C:\logs\`:         {`C:\logs`},
 		"/disk1":           nil,

@@ -22,6 +22,7 @@ type directory struct {
 	others      []string // the other entries of log.dirs
 	offline     bool
 	hasMetadata bool // the node's metadata log is in it
+	canCordon   bool
 }
 
 // isSameDir compares two paths on a broker's machine. log.dirs may have relative ones, which a broker describes as absolute.
@@ -31,16 +32,22 @@ func isSameDir(entry, dir string) bool {
 	return entry == dir || !path.IsAbs(entry) && strings.HasSuffix(dir, "/"+entry)
 }
 
-// entriesFor returns the entries of a list of directories that name dir.
+// entriesFor returns the entry of a list of directories that names dir, if there is one. Of the relative entries logs and disk2/logs
+// both fit /kafka/disk2/logs, so the longest is taken.
 func entriesFor(entries []string, dir string) []string {
-	return slices.DeleteFunc(slices.Clone(entries), func(entry string) bool { return !isSameDir(entry, dir) })
+	fitting := slices.DeleteFunc(slices.Clone(entries), func(entry string) bool { return !isSameDir(entry, dir) })
+	if len(fitting) == 0 {
+		return nil
+	}
+	byLength := func(a, b string) int { return cmp.Compare(len(path.Clean(a)), len(path.Clean(b))) }
+	return []string{slices.MaxFunc(fitting, byLength)}
 }
 
 // findDirectory returns the directory of a task; nil if it has left log.dirs.
 func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, error) {
 	entries := entriesFor(s.logDirs(), t.LogDir)
 	if len(entries) == 0 {
-		if t.IfPresent || len(entriesFor(s.cordoned(), t.LogDir)) > 0 {
+		if t.IfPresent || len(s.forgetting(t.LogDir)) > 0 {
 			return nil, nil
 		}
 		return nil, refuse("Broker %d has no log directory %s: it has been removed already, or the path is wrong. Its log.dirs is %s.",
@@ -51,25 +58,35 @@ func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, e
 	if len(d.others) == 0 {
 		return nil, refuse("%s is the only log directory of broker %d. Add another one to its log.dirs, or decommission the whole broker.", d.entry, b.ID)
 	}
-	i := slices.IndexFunc(b.Dirs, func(dir plan.Dir) bool { return isSameDir(d.entry, dir.Path) })
+	i := slices.IndexFunc(b.Dirs, func(dir plan.Dir) bool { return slices.Contains(entriesFor(s.logDirs(), dir.Path), d.entry) })
 	if i < 0 {
 		return nil, refuse("Broker %d does not describe its log directory %s. Try again when it has started.", b.ID, d.entry)
 	}
 	d.path = b.Dirs[i].Path
 	d.offline = b.Dirs[i].Offline
-	d.hasMetadata = m.hasQuorum() && isSameDir(cmp.Or(s.value("metadata.log.dir"), s.logDirs()[0]), d.path)
+	metadataDir := cmp.Or(s.value("metadata.log.dir"), s.logDirs()[0])
+	d.hasMetadata = m.hasQuorum() && isSameDir(metadataDir, d.path) && !slices.Contains(d.others, metadataDir)
+	d.canCordon = CanCordon(m.features)
 	return d, nil
 }
 
 // advice says how the empty directory is taken out of its broker.
-func (d *directory) advice() string {
+func (d *directory) advice() []string {
 	logDirs := "log.dirs=" + strings.Join(d.others, ",")
+	restart := fmt.Sprintf("Set %s on broker %d, and restart it.", logDirs, d.broker)
 	if d.hasMetadata {
 		// A copy keeps the directory's id, by which the quorum knows a voter.
-		return fmt.Sprintf("The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
-			"set metadata.log.dir to the copy and %s, and start the node. Then run the same command again, to remove the cordon.", d.broker, logDirs)
+		restart = fmt.Sprintf("The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
+			"set metadata.log.dir to the copy and %s, and start the node.", d.broker, logDirs)
 	}
-	return fmt.Sprintf("Set %s on broker %d, and restart it. Then run the same command again, to remove the cordon.", logDirs, d.broker)
+	if !d.canCordon {
+		return []string{restart}
+	}
+	return []string{
+		restart + " Then run the same command again, to remove the cordon.",
+		"Apache Kafka ignores all dynamic settings of a broker whose cordon names a directory outside log.dirs. So if the broker is Apache Kafka, " +
+			"remove the cordon while it is stopped: " + uncordonCommand("--bootstrap-controller", d.broker),
+	}
 }
 
 // countLogs returns the number of logs in a directory that is online, with the copies that are being made.
@@ -98,7 +115,7 @@ func (d *decommission) forgetDirectory(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return alter(ctx, d.client(id), id, s.uncordoning(entriesFor(s.cordoned(), d.task.LogDir)))
+		return alter(ctx, d.client(id), id, s.forgetting(d.task.LogDir))
 	})
 	if err == nil {
 		d.conclude("Broker %d no longer has the log directory %s.", id, d.task.LogDir)

@@ -77,7 +77,7 @@ func (d *decommission) emptyDirectory(ctx context.Context) error {
 		return err
 	}
 	d.conclude("The log directory %s of broker %d has no replicas.", d.dir.entry, d.dir.broker)
-	d.conclude("%s", d.dir.advice())
+	d.outcome.Summary = append(d.outcome.Summary, d.dir.advice()...)
 	return nil
 }
 

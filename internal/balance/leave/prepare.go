@@ -233,7 +233,7 @@ func (p *Preview) prepareDirectory(ctx context.Context, client run.Client, t Tas
 
 func (p *Preview) addDirectorySteps(t Task, s settings) {
 	if p.dir == nil {
-		if len(entriesFor(s.cordoned(), t.LogDir)) > 0 {
+		if len(s.forgetting(t.LogDir)) > 0 {
 			p.addStep("Remove the cordon of %s, which is no longer in log.dirs.", t.LogDir)
 		}
 		return
