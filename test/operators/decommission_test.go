@@ -63,8 +63,8 @@ func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	createTopic(t, stays, "fresh", "2")
 }
 
-// The replicas of a dead broker are copied from the others, but a partition that only it has is not given up. Unregistering it by hand
-// gives a warning, and does not keep the command from its work.
+// The replicas of a dead broker are copied from the others, but a partition that only it has is not given up, and a reassignment to it
+// is not waited for. Unregistering it by hand gives a warning, and does not keep the command from its work.
 func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	only, brokers := controllerAndBrokers(t, 3)
@@ -76,12 +76,19 @@ func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	single.awaitOffline(via)
 	decommission(via, dead, "--execute", 1, "single-0", "gregor recover")
 
+	createTopic(t, via, "stuck", "2")
+	reassignment := via.path("reassignment.json")
+	must(t, os.WriteFile(reassignment, []byte(`{"version": 1, "partitions": [{"topic": "stuck", "partition": 0, "replicas": [4]}]}`), 0o600))
+	kit.MustTool(t, "reassign-partitions", "--bootstrap-server", via.addr, "--reassignment-json-file", reassignment, "--execute")
+
 	r := kit.Tool(kit.Context(t), t, "", "cluster", "unregister", "--bootstrap-server", via.addr, "--id", "4")
-	warning := regexp.MustCompile(`^WARN Broker 4 still has replicas \(3\).* offline .*: 1\..*gregor decommission .* --id 4`)
+	warning := regexp.MustCompile(`^WARN Broker 4 still has replicas \(4\).* offline .*: 1\..*gregor decommission .* --id 4`)
 	if r.Code != 0 || r.Stdout != "Broker 4 is no longer registered.\n" || !warning.MatchString(r.Stderr) {
 		t.Errorf("unregister: %+v, want success, and a warning that matches %s", r, warning)
 	}
 	kit.MustTool(t, "topics", "--bootstrap-server", via.addr, "--delete", "--topic", "single")
+	decommission(via, dead, "--execute", 1, "reassignment of stuck-0 cannot end")
+	kit.MustTool(t, "reassign-partitions", "--bootstrap-server", via.addr, "--reassignment-json-file", reassignment, "--cancel")
 	decommission(via, dead, "--execute", 0, "Node 4 has been removed")
 	orders.awaitInSync(via)
 	orders.expectWorking(via)

@@ -4,6 +4,7 @@
 //	task.go        what a caller asks for, and what it is told
 //	members.go     the registered brokers and the quorum
 //	prepare.go     the steps and the refusals; it changes nothing
+//	copies.go      whether the replicas can be copied
 //	execute.go     the order of the steps
 //	cordon.go      keeps new replicas away, and takes that back
 //	voters.go      whether the quorum allows it, and the removal of a voter

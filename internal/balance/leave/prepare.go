@@ -55,6 +55,10 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 	if err != nil {
 		return err
 	}
+	err = checkReassignments(ctx, client, p.Cluster, t.Nodes)
+	if err != nil {
+		return err
+	}
 	p.Plan, err = plan.Make(p.Cluster, p.goal)
 	if err != nil {
 		return err
@@ -86,60 +90,19 @@ func brokerOf(c *plan.Cluster, id int32) (plan.Broker, bool) {
 	return c.Brokers[i], true
 }
 
+// isOpen reports whether a broker has a directory for new replicas.
+func isOpen(b plan.Broker) bool {
+	return len(b.Dirs) == 0 || slices.ContainsFunc(b.Dirs, func(d plan.Dir) bool { return !d.Cordoned && !d.Offline })
+}
+
 // staying returns the running brokers that do not leave, and take new replicas.
 func (p *Preview) staying(nodes []int32) (ids []int32) {
 	for _, b := range p.Cluster.Brokers {
-		open := len(b.Dirs) == 0 || slices.ContainsFunc(b.Dirs, func(d plan.Dir) bool { return !d.Cordoned && !d.Offline })
-		if open && !b.Down && !slices.Contains(nodes, b.ID) {
+		if isOpen(b) && !b.Down && !slices.Contains(nodes, b.ID) {
 			ids = append(ids, b.ID)
 		}
 	}
 	return ids
-}
-
-// checkCopies refuses if a replica that leaves cannot be copied, because its partition has no leader. The disk of a broker that is down
-// may then have the only complete copy, and only the operator may give that up.
-func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
-	type name struct {
-		topic  string
-		number int32
-	}
-	var leaderless []name
-	replicas := map[name][]int32{}
-	moving := false
-	for _, t := range c.Topics {
-		for number, p := range t.Partitions {
-			if p.Leader != plan.Unknown {
-				continue
-			}
-			n := name{t.Name, int32(number)}
-			leaderless = append(leaderless, n)
-			moving = moving || p.Moving
-			for _, r := range p.Replicas {
-				replicas[n] = append(replicas[n], r.Broker)
-			}
-		}
-	}
-	if moving { // the cluster lacks the replicas that a running move takes away
-		moves, err := run.Running(ctx, client)
-		if err != nil {
-			return err
-		}
-		for _, m := range moves {
-			n := name{m.Topic, m.Partition}
-			replicas[n] = append(replicas[n], m.From...)
-		}
-	}
-	leaves := func(id int32) bool { return slices.Contains(nodes, id) }
-	leaderless = slices.DeleteFunc(leaderless, func(n name) bool { return !slices.ContainsFunc(replicas[n], leaves) })
-	if len(leaderless) == 0 {
-		return nil
-	}
-	first := leaderless[0]
-	broker := replicas[first][slices.IndexFunc(replicas[first], leaves)]
-	return refuse("%s cannot be copied for lack of a leader, such as %s-%d. Broker %d may have the only complete copy, so start it with its disks if you can. "+
-		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
-		counted(len(leaderless), "partition"), first.topic, first.number, broker)
 }
 
 func (p *Preview) addStep(format string, args ...any) {
@@ -148,12 +111,15 @@ func (p *Preview) addStep(format string, args ...any) {
 
 func (p *Preview) addNodeSteps(nodes []int32) {
 	m := p.members
-	serving := slices.DeleteFunc(slices.Clone(nodes), func(id int32) bool { return !m.nodes[id].serves })
-	if len(serving) > 0 && CanCordon(m.features) {
-		p.addStep("Cordon %s against new replicas.", named("broker", serving))
-	} else if len(serving) > 0 {
+	open := slices.DeleteFunc(slices.Clone(nodes), func(id int32) bool {
+		b, _ := brokerOf(p.Cluster, id)
+		return !m.nodes[id].serves || !isOpen(b)
+	})
+	if len(open) > 0 && CanCordon(m.features) {
+		p.addStep("Cordon %s against new replicas.", named("broker", open))
+	} else if len(open) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("This cluster cannot cordon a broker: %v. Create no topics or partitions on %s; "+
-			"any that arrive are moved again.", ErrNoCordon, named("broker", serving)))
+			"any that arrive are moved again.", ErrNoCordon, named("broker", open)))
 	}
 	for _, load := range p.Plan.Before {
 		if load.Replicas > 0 && slices.Contains(nodes, load.Broker) {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
+	"gregor/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -85,14 +86,8 @@ func timingOf(o run.Options) timing {
 
 // pause waits for one interval.
 func (t timing) pause(ctx context.Context) error {
-	timer := time.NewTimer(t.interval)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	clock.Sleep(ctx, t.interval)
+	return ctx.Err()
 }
 
 // retry calls attempt until it succeeds, its error is final, or the patience has ended. what completes "cannot".
