@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/web/console/cluster"
+	"gregor/internal/web/console/pages"
 	"gregor/test/kit"
 )
 
@@ -61,6 +62,22 @@ func TestGuards(t *testing.T) {
 	expect(429, ask(c, "GET", home, ""))
 	c.Close()
 	expect(503, ask(c, "GET", home, ""))
+}
+
+func TestRunIsWatchedAndCancelledDuringASearch(t *testing.T) {
+	c := newConsole(t)
+	for _, route := range c.routes {
+		if route.Path != "/balance" && route.Path != "/decommission" {
+			continue
+		}
+		page := &pages.Request{}
+		if !route.IsCostly(page, "") || !route.IsCostly(page, route.Path[1:]) {
+			t.Errorf("%s makes a plan outside the slot of searches", route.Path)
+		}
+		if route.IsCostly(&pages.Request{Live: true}, "") || route.IsCostly(page, "cancel-run") {
+			t.Errorf("an update of %s, or its cancellation, waits for the slot of searches", route.Path)
+		}
+	}
 }
 
 func TestEveryPageNeedsALogin(t *testing.T) {

@@ -36,7 +36,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	var refused error
 	if r.Method == http.MethodPost {
 		var next string
-		refused = c.within(r, route, func(ctx context.Context) (err error) {
+		refused = c.within(r, route.IsCostly(req, req.Form.Get("action")), func(ctx context.Context) (err error) {
 			next, err = route.Act(ctx, req)
 			return err
 		})
@@ -49,7 +49,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 	page := pages.Frame(c.routes, route, req.Query.Get("done"))
 	page.User = s.user
-	err := c.within(r, route, func(ctx context.Context) error { return route.Fill(ctx, req, page) })
+	err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
 	if refused != nil {
 		page.Refill(r.PostForm)
 		page.Done, err = "", refused
@@ -72,9 +72,9 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 
 // within runs f within the limits. f goes on if the browser leaves: a cancelled request would close a connection to a broker that
 // other pages of the session are using.
-func (c *Console) within(r *http.Request, route pages.Route, f func(context.Context) error) error {
+func (c *Console) within(r *http.Request, costly bool, f func(context.Context) error) error {
 	limit := c.work
-	if route.Scans {
+	if costly {
 		limit = c.scans
 	}
 	err := errBusy

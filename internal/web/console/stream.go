@@ -31,7 +31,7 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, route pages.Rou
 	sent := map[string]string{}
 	for c.sessionOf(r) != nil {
 		u := update{Sections: map[string]string{}}
-		err := c.within(r, route, func(ctx context.Context) error {
+		err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error {
 			var page view.Page
 			err := route.Fill(ctx, req, &page)
 			for _, s := range page.Sections {

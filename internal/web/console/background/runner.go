@@ -3,7 +3,9 @@ package background
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -84,13 +86,24 @@ func (r *Runner) Start(job Job, options run.Options) error {
 	go func() {
 		defer close(ended)
 		defer stop()
-		conclusions, err := job.Execute(ctx, options)
+		conclusions, err := execute(ctx, job, options)
 		for _, sentence := range conclusions {
 			r.say(sentence)
 		}
 		r.finish(err)
 	}()
 	return nil
+}
+
+// execute turns a panic into an error, as the HTTP server does for a page. What a user asks for must not end the broker.
+func execute(ctx context.Context, job Job, options run.Options) (conclusions []string, err error) {
+	defer func() {
+		p := recover()
+		if p != nil {
+			err = fmt.Errorf("internal error: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return job.Execute(ctx, options)
 }
 
 func (r *Runner) say(sentence string) {

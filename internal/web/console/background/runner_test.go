@@ -54,6 +54,11 @@ func TestOneRunAtATime(t *testing.T) {
 			t.Errorf("got %+v, want a failed run with only its own message", status)
 		}
 
+		status = start(Job{Execute: func(context.Context, run.Options) ([]string, error) { panic("a bug") }}, nil)
+		if status.Running || status.Err == nil {
+			t.Errorf("got %+v, want a failed run after a panic", status)
+		}
+
 		start(endless, nil)
 		closeConsole()
 		r.Stop()

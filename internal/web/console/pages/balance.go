@@ -23,7 +23,7 @@ type balancing struct {
 }
 
 func balance(ctx context.Context, r *Request, page *view.Page) error {
-	plans, err := showRun(ctx, r, page)
+	plans, err := showRun(ctx, r, page, "gregor balance")
 	if err != nil || !plans {
 		return err
 	}

@@ -19,7 +19,7 @@ type departure struct {
 }
 
 func decommission(ctx context.Context, r *Request, page *view.Page) error {
-	plans, err := showRun(ctx, r, page)
+	plans, err := showRun(ctx, r, page, "gregor decommission")
 	if err != nil || !plans {
 		return err
 	}

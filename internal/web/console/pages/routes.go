@@ -9,11 +9,12 @@ import (
 
 // Route is a page with its actions.
 type Route struct {
-	Path  string
-	Scans bool // it reads records, or makes a plan
+	Path string
 
 	menu    string // the first route of a menu entry is where that leads
 	tab     string // for routes of one menu entry that are about no single thing
+	scans   bool   // it reads records
+	plans   bool   // the whole page makes a plan, and so do its actions but cancelAction
 	show    func(context.Context, *Request, *view.Page) error
 	actions []action
 }
@@ -26,7 +27,7 @@ type action struct {
 
 // Routes returns all pages.
 func Routes() []Route {
-	cancel := action{"cancel-run", cancelRun, "The moves are cancelled."}
+	cancel := action{cancelAction, cancelRun, "The moves are cancelled."}
 	return []Route{
 		{Path: "/", menu: "Overview", show: overview},
 		{Path: "/topics", menu: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
@@ -34,8 +35,8 @@ func Routes() []Route {
 			{"add-partitions", addPartitions, "The partitions are added."},
 			{"delete-topic", deleteTopic, "The topic is deleted."},
 		}},
-		{Path: "/topic/records", menu: "Topics", show: records, Scans: true},
-		{Path: "/topic/record", menu: "Topics", show: oneRecord, Scans: true},
+		{Path: "/topic/records", menu: "Topics", show: records, scans: true},
+		{Path: "/topic/record", menu: "Topics", show: oneRecord, scans: true},
 		{Path: "/topic/produce", menu: "Topics", show: produceForm, actions: []action{{"produce", produce, "The record is written."}}},
 		settingsRoute("Topics", topicSettings),
 		{Path: "/groups", menu: "Groups", show: groups},
@@ -46,12 +47,12 @@ func Routes() []Route {
 			{"elect", electPreferred, "The preferred leaders are elected."},
 		}},
 		settingsRoute("Cluster", brokerSettings),
-		{Path: "/balance", menu: "Cluster", tab: "Balance", show: balance, Scans: true, actions: []action{
+		{Path: "/balance", menu: "Cluster", tab: "Balance", show: balance, plans: true, actions: []action{
 			{"balance", startBalancing, "The balancing has begun."},
 			{"clean-up", cancelRun, "No throttle of gregor is left."},
 			cancel,
 		}},
-		{Path: "/decommission", menu: "Cluster", tab: "Decommission", show: decommission, Scans: true, actions: []action{
+		{Path: "/decommission", menu: "Cluster", tab: "Decommission", show: decommission, plans: true, actions: []action{
 			{"decommission", startDecommission, "The decommission has begun."},
 			{"keep-node", keepNode, "The decommission is taken back. A voter that was removed is not added again."},
 			cancel,
@@ -95,6 +96,12 @@ func Frame(routes []Route, current Route, done string) *view.Page {
 		p.Title = current.tab
 	}
 	return p
+}
+
+// IsCostly reports whether a request reads records or makes a plan. action is "" for the page itself. The progress of a run and its
+// cancellation must not wait for somebody's search.
+func (route Route) IsCostly(r *Request, action string) bool {
+	return route.scans || route.plans && !r.Live && action != cancelAction
 }
 
 // Fill adds the content to a page. What it has added before an error is worth showing.

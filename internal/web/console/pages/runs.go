@@ -12,9 +12,15 @@ import (
 	"gregor/internal/web/console/view"
 )
 
+const cancelAction = "cancel-run"
+
 // showRun adds the console's run and all running moves, and reports whether the page goes on with a plan. An update has none, because
-// a plan is too much work for every second.
-func showRun(ctx context.Context, r *Request, page *view.Page) (plans bool, err error) {
+// a plan is too much work for every second. command is the tool that does what the page does.
+func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
+	err = r.mayPlan(command) // the running moves also cost a list of all logs
+	if err != nil {
+		return false, err
+	}
 	// The brokers answer this only to a user who may describe the cluster. Others do not learn of the run.
 	moves, err := run.Running(ctx, r.Kafka.ForMoves())
 	if err != nil {
@@ -31,7 +37,7 @@ func showRun(ctx context.Context, r *Request, page *view.Page) (plans bool, err 
 	}
 	page.Add(section)
 	if status.Running || slices.ContainsFunc(moves, func(m run.Move) bool { return m.Ours }) {
-		page.Add(view.Act("cancel-run", "Cancel", "Stops the moves that gregor has started, here or elsewhere, and removes their throttles. Complete moves stay."))
+		page.Add(view.Act(cancelAction, "Cancel", "Stops the moves that gregor has started, here or elsewhere, and removes their throttles. Complete moves stay."))
 	}
 	return !r.Live && !status.Running, nil
 }
