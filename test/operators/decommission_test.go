@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // decommission runs gregor decommission for a node, and checks its exit code and that its output matches each pattern.
@@ -39,6 +41,16 @@ func awaitDynamicSettings(n *node, pattern string) {
 func setDynamic(n *node, setting string) {
 	n.t.Helper()
 	kit.MustTool(n.t, "configs", "--bootstrap-server", n.addr, "--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id), "--add-config", setting)
+}
+
+// reassignStuck gives the partition stuck-0 other replicas, which may be down. Without replicas it cancels that.
+func reassignStuck(t *testing.T, via *node, replicas ...int32) {
+	t.Helper()
+	var req kadm.AlterPartitionAssignmentsReq
+	req.Assign("stuck", 0, replicas)
+	resp, err := kadm.NewClient(clientOf(t, via)).AlterPartitionAssignments(kit.Context(t), req)
+	must(t, err)
+	must(t, resp.Error())
 }
 
 // A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes back with its own settings but
@@ -77,9 +89,7 @@ func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	decommission(via, dead, "--execute", 1, "single-0", "gregor recover")
 
 	createTopic(t, via, "stuck", "2")
-	reassignment := via.path("reassignment.json")
-	must(t, os.WriteFile(reassignment, []byte(`{"version": 1, "partitions": [{"topic": "stuck", "partition": 0, "replicas": [4]}]}`), 0o600))
-	kit.MustTool(t, "reassign-partitions", "--bootstrap-server", via.addr, "--reassignment-json-file", reassignment, "--execute")
+	reassignStuck(t, via, 4)
 
 	r := kit.Tool(kit.Context(t), t, "", "cluster", "unregister", "--bootstrap-server", via.addr, "--id", "4")
 	warning := regexp.MustCompile(`^WARN Broker 4 still has replicas \(4\).* offline .*: 1\..*gregor decommission .* --id 4`)
@@ -88,7 +98,7 @@ func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	}
 	kit.MustTool(t, "topics", "--bootstrap-server", via.addr, "--delete", "--topic", "single")
 	decommission(via, dead, "--execute", 1, "reassignment of stuck-0 cannot end")
-	kit.MustTool(t, "reassign-partitions", "--bootstrap-server", via.addr, "--reassignment-json-file", reassignment, "--cancel")
+	reassignStuck(t, via)
 	decommission(via, dead, "--execute", 0, "Node 4 has been removed")
 	orders.awaitInSync(via)
 	orders.expectWorking(via)
