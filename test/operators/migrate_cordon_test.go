@@ -45,6 +45,19 @@ func TestReplacementIsTurnedBack(t *testing.T) {
 	orders.expectWorking(old)
 }
 
+// A rollback from a broker that has died cancels the moves to it, also those that an earlier release has started without marks.
+func TestReplacementIsTurnedBackFromADeadBroker(t *testing.T) {
+	t.Parallel()
+	_, brokers := controllerAndBrokers(t, 2)
+	old, successor := brokers[0], brokers[1]
+	stuck := createTopic(t, old, "stuck", "2")
+	stop(successor)
+	reassignStuck(t, old, 3)
+	kit.MustTool(t, "migrate", "run", "--bootstrap-server", old.addr, "--replace", "3=2", "--interval-ms", "20", "--force")
+	stuck.awaitInSync(old)
+	stuck.expectWorking(old)
+}
+
 // If the metadata version is too old for a cordon, new partitions are moved away again before the broker is to stop.
 func TestReplacementWithoutACordon(t *testing.T) {
 	t.Parallel()

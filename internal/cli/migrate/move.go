@@ -12,6 +12,8 @@ import (
 	"gregor/internal/balance/run"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // moveReplicas moves the replicas of all brokers that leave, so that no partition goes from one of them to another. It returns an error
@@ -32,7 +34,7 @@ func (g *guide) moveReplicas(ctx context.Context, s step, c *cluster) error {
 		}
 	}
 	g.say("Waiting for " + g.awaits(s, c) + ".")
-	err := g.execute(ctx, goal, g.hasMovesToTurnBack(c))
+	err := g.execute(ctx, goal, c)
 	_, refused := errors.AsType[*plan.Refusal](err)
 	_, denied := errors.AsType[*run.Denied](err)
 	switch {
@@ -50,7 +52,7 @@ func (g *guide) moveReplicas(ctx context.Context, s step, c *cluster) error {
 
 // finishMoves cleans up after an earlier run that was stopped during its last moves.
 func (g *guide) finishMoves(ctx context.Context) {
-	err := g.execute(ctx, plan.Goal{}, false)
+	err := g.execute(ctx, plan.Goal{}, &cluster{})
 	if err != nil && ctx.Err() == nil {
 		g.say("Cannot clean up after earlier moves: " + tool.Cell(err.Error()))
 	}
@@ -58,7 +60,7 @@ func (g *guide) finishMoves(ctx context.Context) {
 }
 
 // execute carries a goal out with connections of its own, because each look of the migration closes the others.
-func (g *guide) execute(ctx context.Context, goal plan.Goal, turnBack bool) error {
+func (g *guide) execute(ctx context.Context, goal plan.Goal, c *cluster) error {
 	kafka, err := client.New(g.io, strings.Join(g.nodes.brokers, ","), g.nodes.brokerProps)
 	if err != nil {
 		return err
@@ -66,8 +68,11 @@ func (g *guide) execute(ctx context.Context, goal plan.Goal, turnBack bool) erro
 	defer kafka.Close()
 	brokers := connect.Through(kafka)
 	say := func(sentence string) { g.say(tool.Cell(sentence)) }
-	if turnBack {
+	if g.hasMovesToTurnBack(c) {
 		_, err = run.Cancel(ctx, brokers, say)
+		if err == nil {
+			err = cancelMoves(ctx, brokers(run.AnyBroker), g.stuckMoves(c))
+		}
 		if err != nil {
 			return err
 		}
@@ -80,6 +85,42 @@ func (g *guide) execute(ctx context.Context, goal plan.Goal, turnBack bool) erro
 // hasMovesToTurnBack reports whether replicas are on their way to a broker that leaves, as after a migration in the other direction.
 func (g goal) hasMovesToTurnBack(c *cluster) bool {
 	return slices.ContainsFunc(c.partitions, func(p partition) bool { return slices.ContainsFunc(p.adding, g.leaves) })
+}
+
+// stuckMoves returns the reassignments that cannot end, because they add a replica to a broker that leaves and is down. run.Cancel does
+// not find those that an earlier release, or a user without the permission for marks, has started. One is left out if its cancellation
+// would give up a new replica that is in sync for an old one that is not.
+func (g goal) stuckMoves(c *cluster) (stuck []client.TopicPartition) {
+	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
+	for _, p := range c.partitions {
+		isNew := func(id int32) bool { return slices.Contains(p.adding, id) }
+		isOldAndBehind := func(id int32) bool { return !isNew(id) && !slices.Contains(p.isr, id) }
+		harms := slices.ContainsFunc(p.isr, isNew) && slices.ContainsFunc(p.replicas, isOldAndBehind)
+		if slices.ContainsFunc(p.adding, isLost) && !harms {
+			stuck = append(stuck, p.TopicPartition)
+		}
+	}
+	return stuck
+}
+
+// cancelMoves ignores the answers for single partitions: a move may be over, and the run that follows names one that is not.
+func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []client.TopicPartition) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	client.ByTopic(partitions, func(topic string, numbers []int32) {
+		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
+		for _, number := range numbers {
+			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: number})
+		}
+		req.Topics = append(req.Topics, t)
+	})
+	resp, err := req.RequestWith(ctx, broker)
+	if err != nil {
+		return err
+	}
+	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
 }
 
 func (g *guide) sayProgress(p run.Progress) {

@@ -73,6 +73,20 @@ func TestMovesToBrokersThatLeaveAreFound(t *testing.T) {
 	if !(goal{replace: []replacement{{4, 1}}}).hasMovesToTurnBack(c) {
 		t.Error("a move to broker 4, which leaves, is to go on")
 	}
+	back := goal{replace: []replacement{{4, 1}}}
+	expectStuck := func(why string, want int) {
+		t.Helper()
+		if got := back.stuckMoves(c); len(got) != want {
+			t.Errorf("%s: the moves of %v are cancelled, want %d", why, got, want)
+		}
+	}
+	expectStuck("broker 4 runs", 0)
+	c.node(4).stop()
+	expectStuck("broker 4 is down", 1)
+	p.replicas = []int32{4, 3, 2, 1}
+	p.adding = []int32{4, 3}
+	p.isr = []int32{3, 2}
+	expectStuck("a new replica is in sync in place of an old one", 0)
 }
 
 func TestBrokerWithNewPartitionsIsNotToStop(t *testing.T) {
