@@ -16,6 +16,7 @@
 //	authorizer.go, anonymous.go       super users, and the listeners where everybody is one
 //	ineffective.go                    settings about security that would protect nothing
 //	group.go                          limits and assignors of groups
+//	balancing.go                      how the settings balance.auto.* of a separate controller reach the brokers
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics
 //	internaltopics.go                 how the topics of the coordinators are created

@@ -3,6 +3,7 @@ package controller
 import (
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -72,5 +73,39 @@ func TestBalanceOfDeletedTopics(t *testing.T) {
 	}
 	if elected != 900+100+900 || len(s.m.hard.imbalanced) != 0 {
 		t.Fatalf("%d elections, %d topics still imbalanced", elected, len(s.m.hard.imbalanced))
+	}
+}
+
+func TestBrokersGetTheBalancingSettingsOfASeparateController(t *testing.T) {
+	s := newScenario(t, nil)
+	file := func(roles, enable string) map[string]string {
+		props := map[string]string{
+			"process.roles": roles, "controller.listener.names": "CONTROLLER", "controller.quorum.voters": "1@localhost:9093",
+			"listeners": "CONTROLLER://localhost:9093",
+		}
+		if roles != "controller" {
+			props["listeners"] += ",PLAINTEXT://localhost:9092"
+		}
+		if enable != "" {
+			props["balance.auto.enable"] = enable
+			props["balance.auto.throttle"] = "5"
+		}
+		return props
+	}
+	const both = "balance.auto.enable=true,balance.auto.throttle=5"
+	for _, c := range []struct{ roles, enable, want string }{
+		{"controller", "TRUE", both},
+		{"controller", "", ""},
+		{"controller", "true", both},
+		{"broker,controller", "true", ""},
+	} {
+		s.configure(t, file(c.roles, c.enable))
+		d, _ := s.m.tick(s.e)
+		s.decide(t, d)
+		got := s.m.hard.image.Config(metadata.BrokerConfig, "")[config.ControllerBalancingKey]
+		again, _ := s.m.tick(s.e)
+		if got != c.want || len(again.records) > 0 {
+			t.Errorf("%+v: got %q, and then %d more records", c, got, len(again.records))
+		}
 	}
 }

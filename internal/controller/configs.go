@@ -82,6 +82,19 @@ func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, va
 	return decision{records: records, reply: resp}
 }
 
+// passOnBalancing keeps [config.ControllerBalancingKey] equal to what the file of the active controller says.
+func (m *machine) passOnBalancing(e env) []metadata.Record {
+	want := e.config.BalancingForBrokers()
+	if want == m.hard.image.Config(metadata.BrokerConfig, "")[config.ControllerBalancingKey] {
+		return nil
+	}
+	r := &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: config.ControllerBalancingKey}
+	if want != "" {
+		r.Value = &want
+	}
+	return []metadata.Record{r}
+}
+
 func duplicate(seen map[metadata.ConfigResource]bool, resource metadata.ConfigResource) *apiError {
 	if seen[resource] {
 		return refuse(kerr.InvalidRequest, "Each resource must appear at most once.")

@@ -164,6 +164,7 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 		return decision{records: elected, splittable: true}, 1
 	}
 	d = m.balance(e)
+	d.records = append(d.records, m.passOnBalancing(e)...)
 	d.warnings = m.waitWarnings(e)
 	expired, tokensMs := m.removeExpiredTokens(e)
 	d.records = append(d.records, expired...)

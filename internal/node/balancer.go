@@ -4,7 +4,6 @@ import (
 	"gregor/internal/balance/auto"
 	"gregor/internal/balance/auto/policy"
 	"gregor/internal/balance/run"
-	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,11 +39,10 @@ func (n *Node) connectBalancer() (run.Client, func()) {
 	return client, links.Close
 }
 
-// warnOfBalancingWithoutBroker is for an operator who has turned automatic balancing on in the file of a controller.
-func (n *Node) warnOfBalancingWithoutBroker() {
+// sayWhoBalances is for an operator who has turned automatic balancing on in the file of a controller, and looks for it in that log.
+func (n *Node) sayWhoBalances() {
 	v := n.live.Load()
-	if !v.Roles().Broker && v.Bool(auto.EnableKey) && v.Source(auto.EnableKey) == config.SourceStatic {
-		n.log.Warn("balance.auto.enable has no effect on a node that is only a controller, because a broker balances for it; " +
-			"set it in the files of all brokers, or for the whole cluster with kafka-configs --entity-default")
+	if !v.Roles().Broker && v.Bool(auto.EnableKey) {
+		n.log.Info("automatic balancing is on; this node is only a controller, so the running broker with the lowest id acts for it, and logs the decisions")
 	}
 }

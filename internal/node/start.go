@@ -164,7 +164,7 @@ func (n *Node) start(ctx context.Context) error {
 		}
 	}
 	n.watchStorage()
-	n.warnOfBalancingWithoutBroker()
+	n.sayWhoBalances()
 	return n.monitoring.Start(ctx, n.monitoredParts())
 }
 

@@ -60,7 +60,7 @@ func (b *Balancer) Close() {
 
 // Publish implements metadata.Publisher. The settings of the image must be in force.
 func (b *Balancer) Publish(delta *metadata.Delta, image *metadata.Image) {
-	enabled := b.o.Live.Load().Bool(EnableKey)
+	enabled := isEnabled(b.o.Live.Load())
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !enabled || b.ctx.Err() != nil {
@@ -114,7 +114,7 @@ type worker struct {
 
 	survey   policy.Survey
 	surveyed time.Time
-	checked  map[int32]int64 // by broker: the epoch in which it has answered as it must
+	checked  map[int32]int64 // by broker: the epoch in which it has shown that it knows the mode
 
 	leftovers []string // of the last survey
 	cleanedUp []string // the same, if a run has already done all it can about them
@@ -161,7 +161,7 @@ func (w *worker) step() {
 		w.lastWait = ""
 		w.survey = policy.Survey{}
 		if isDue {
-			w.checkResponsible(image, responsible)
+			w.checkResponsible(responsible)
 		}
 		return
 	}

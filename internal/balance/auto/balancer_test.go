@@ -32,6 +32,7 @@ type fixture struct {
 	problems health.Board
 	log      kit.Buffer
 
+	controller  atomic.Int32
 	connections atomic.Int32
 	enabledAt2  atomic.Pointer[string] // what broker 2 says of balance.auto.enable
 }
@@ -44,11 +45,12 @@ func newFixture(t *testing.T, controller int32, brokers int32) *fixture {
 	ready := make(chan struct{})
 	close(ready)
 	f := &fixture{t: t, live: config.NewLive(values), image: metadata.NewImage("cluster")}
+	f.controller.Store(controller)
 	f.enabledAt2.Store(new("true"))
 	f.balancer = New(Options{
 		NodeID:     1,
 		Live:       f.live,
-		Controller: func() policy.Controller { return policy.Controller{ID: controller} },
+		Controller: func() policy.Controller { return policy.Controller{ID: f.controller.Load()} },
 		Connect:    f.connect,
 		Ready:      ready,
 		Problems:   &f.problems,
@@ -146,6 +148,24 @@ func TestModeThatIsOffHasNoConnection(t *testing.T) {
 	})
 }
 
+func TestFileOfASeparateControllerCountsUnlessTheClusterSaysOtherwise(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 9, 2)
+		passed := "balance.auto.enable=true,balance.auto.dead.broker.ms=5000,balance.auto.interval.ms=0"
+		f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: config.ControllerBalancingKey, Value: &passed})
+		f.hasProblem("")
+		got := policySettings(f.live.Load())
+		if f.connections.Load() != 1 || got.DeadBrokerMs != 5000 || got.IntervalMs != 30_000 {
+			t.Errorf("got %d clients and %+v, want the mode on, with the valid settings of %s", f.connections.Load(), got, passed)
+		}
+		f.enable(false)
+		f.hasProblem("")
+		if f.connections.Load() != 0 {
+			t.Error("the mode stays on")
+		}
+	})
+}
+
 func TestEmptyBrokerIsNotFilledDuringAMigration(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, 2)
@@ -163,9 +183,11 @@ func TestEmptyBrokerIsNotFilledDuringAMigration(t *testing.T) {
 
 func TestBrokerSaysThatTheResponsibleOneHasTheModeOff(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		f := newFixture(t, 2, 2)
+		f := newFixture(t, 1, 2)
 		f.enabledAt2.Store(new("false"))
 		f.enable(true)
+		f.hasProblem("")
+		f.controller.Store(2)
 		f.hasProblem("broker 2 is responsible, but cannot act: it does not have balance.auto.enable=true")
 		f.enabledAt2.Store(new("true"))
 		f.hasProblem("")

@@ -2,7 +2,8 @@
 // nearly full, and replaces the replicas of a dead broker. Package policy decides, and package run moves.
 //
 // Every broker follows the metadata, and one acts: the active controller, or the broker with the lowest id if the controllers are no
-// brokers. It is a client of all brokers on the listener between them, so its requests are authorized and audited as any others.
+// brokers. Such a controller passes the settings of its file on (config.ControllerBalancingKey). The broker that acts is a client of
+// all brokers on the listener between them, so its requests are authorized and audited as any others.
 // For a moment two brokers may both take themselves for responsible. That is as safe as two operators who run gregor balance at once.
 //
 // While the mode is off a Balancer has no goroutine and no connection. The caller must Close it.

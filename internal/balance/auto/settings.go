@@ -18,10 +18,12 @@ const (
 	replacedKey = "balance.auto.replaced.brokers"
 )
 
+func isEnabled(v *config.Values) bool { return v.Balancing(EnableKey) == true }
+
 func policySettings(v *config.Values) policy.Settings {
 	return policy.Settings{
-		IntervalMs:   v.Int64("balance.auto.interval.ms"),
-		DeadBrokerMs: v.Int64("balance.auto.dead.broker.ms"),
+		IntervalMs:   v.Balancing("balance.auto.interval.ms").(int64),
+		DeadBrokerMs: v.Balancing("balance.auto.dead.broker.ms").(int64),
 	}
 }
 
@@ -33,11 +35,13 @@ func tick(s policy.Settings) time.Duration {
 func runOptions(v *config.Values) run.Options {
 	o := run.Defaults()
 	o.Yield = true // an operator's command comes first
-	if v.Has("balance.auto.throttle") {
-		o.Throttle = v.Int64("balance.auto.throttle")
+	throttle, isSet := v.Balancing("balance.auto.throttle").(int64)
+	if isSet {
+		o.Throttle = throttle
 		o.RaiseThrottle = false
 	}
 	// A broker that counts as dead is not worth a longer wait.
-	o.Patience = min(o.Patience, max(v.Millis("balance.auto.dead.broker.ms"), 10*time.Second))
+	patienceMs := min(o.Patience.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
+	o.Patience = time.Duration(patienceMs) * time.Millisecond
 	return o
 }

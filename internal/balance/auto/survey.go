@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"gregor/internal/balance/auto/policy"
@@ -70,7 +71,8 @@ var errOtherProgram = errors.New("it runs Apache Kafka or an older gregor; autom
 func (w *worker) surveyBroker(b *metadata.Broker) (full []string, err error) {
 	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
 	defer cancel()
-	if !w.isChecked(b) {
+	epoch, isKnown := w.checked[b.ID]
+	if !isKnown || epoch != b.Epoch {
 		_, err := w.isEnabledAt(ctx, b.ID)
 		if err != nil {
 			return nil, err
@@ -94,11 +96,6 @@ func (w *worker) surveyBroker(b *metadata.Broker) (full []string, err error) {
 	return full, nil
 }
 
-func (w *worker) isChecked(b *metadata.Broker) bool {
-	epoch, known := w.checked[b.ID]
-	return known && epoch == b.Epoch
-}
-
 // isEnabledAt asks a broker whether it has the mode on.
 func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -114,18 +111,24 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 	}
 	for _, r := range resp.Resources {
 		for _, setting := range r.Configs {
-			if setting.Name == EnableKey && setting.Value != nil { // a broker hides the value of a setting that it does not know
-				return strconv.ParseBool(*setting.Value)
+			switch {
+			case setting.Name != EnableKey || setting.Value == nil: // a broker hides the value of a setting that it does not know
+			case setting.Source == kmsg.ConfigSourceDefaultConfig:
+				return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
+			default:
+				return strings.EqualFold(strings.TrimSpace(*setting.Value), "true"), nil
 			}
 		}
 	}
 	return false, errOtherProgram
 }
 
+var errTurnedOffThere = errors.New("it does not have " + EnableKey + "=true; set that for the whole cluster with kafka-configs --entity-default")
+
 // checkResponsible reports it as a problem if another broker is responsible, and does not have the mode on. Otherwise a setting in
 // the files of only some brokers would have no effect, and nobody would say so.
-func (w *worker) checkResponsible(image *metadata.Image, id int32) {
-	if id < 0 || w.isChecked(image.Broker(id)) {
+func (w *worker) checkResponsible(id int32) {
+	if id < 0 {
 		w.setBlocked(nil)
 		return
 	}
@@ -134,12 +137,12 @@ func (w *worker) checkResponsible(image *metadata.Image, id int32) {
 	defer cancel()
 	enabled, err := w.isEnabledAt(ctx, id)
 	if err == nil && !enabled {
-		err = errors.New("it does not have " + EnableKey + "=true; set that for the whole cluster with kafka-configs --entity-default")
+		err = errTurnedOffThere
 	}
-	if err != nil {
-		w.setBlocked(map[string]string{"brokers": fmt.Sprintf("broker %d is responsible, but cannot act: %v", id, err)})
+	// One that does not answer is about to be fenced, or finds itself that it cannot reach the others.
+	if !errors.Is(err, errTurnedOffThere) && !errors.Is(err, errOtherProgram) {
+		w.setBlocked(nil)
 		return
 	}
-	w.checked[id] = image.Broker(id).Epoch
-	w.setBlocked(nil)
+	w.setBlocked(map[string]string{"brokers": fmt.Sprintf("broker %d is responsible, but cannot act: %v", id, err)})
 }
