@@ -20,6 +20,8 @@ func (o objection) Error() string { return string(o) }
 
 const turnedOff = objection(EnableKey + " was turned off")
 
+var errNoRoom = errors.New("it has no replica that another disk can take; add disks or brokers, lower the retention, or delete other files")
+
 // act carries a decision out, and tells the policy how that has ended.
 func (w *worker) act(d policy.Decision) {
 	result, err := w.execute(d)
@@ -29,6 +31,7 @@ func (w *worker) act(d policy.Decision) {
 	log := w.o.Logger.With("action", string(d.Action))
 	outcome := policy.Done
 	failure := ""
+	isProblem := true
 	var stopped objection
 	switch {
 	case err == nil:
@@ -42,6 +45,13 @@ func (w *worker) act(d policy.Decision) {
 	case errors.Is(err, run.ErrCancelled):
 		outcome = policy.Cancelled
 		log.Info("automatic balancing has stopped", "reason", err.Error())
+	case errors.Is(err, errNoRoom) && !d.Urgent:
+		outcome = policy.Failed
+		failure = err.Error()
+		isProblem = false
+		if failure != w.lastFailure[d.Action] {
+			log.Info("automatic balancing moves nothing", "reason", d.Reason+", but "+failure)
+		}
 	default:
 		outcome = policy.Failed
 		failure = d.Reason + ": " + err.Error()
@@ -52,6 +62,9 @@ func (w *worker) act(d policy.Decision) {
 	w.lastFailure[d.Action] = failure
 	if d.Action == policy.CleanUp && outcome == policy.Done {
 		w.cleanedUp = w.leftovers
+	}
+	if !isProblem {
+		failure = ""
 	}
 	settings := w.settings()
 	w.consult(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
@@ -84,15 +97,11 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 	case g.left != nil:
 		err = g.left
 	case d.Action == policy.Relieve && result.Moves == 0:
-		err = withNotes("no other disk can take replicas from it; add disks or brokers, or lower the retention.", notes)
+		err = errNoRoom
 	case d.Action == policy.Fill && result.Moves == 0 && hasEmptyBroker(result.Cluster, d.Brokers):
-		err = withNotes("no replica can move there; cordon the broker if it is to stay empty.", notes)
+		err = errors.New("no replica can move there; cordon the broker if it is to stay empty. " + strings.Join(notes, " "))
 	}
 	return result, err
-}
-
-func withNotes(text string, notes []string) error {
-	return errors.New(strings.Join(append([]string{text}, notes...), " "))
 }
 
 func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {

@@ -34,7 +34,7 @@ func (w *worker) prepare(d policy.Decision) (goal, error) {
 	}
 	g := goal{Goal: plan.Goal{Relieve: d.Action == policy.Relieve, Fill: d.Brokers}}
 	topics := topicsThatStayWritable(image, w.o.Live.Load().Int("min.insync.replicas"))
-	if len(topics) == 0 {
+	if len(topics) == 0 && image.NumTopics() > 0 {
 		return goal{}, errors.New("no topic can move: each has fewer replicas than its min.insync.replicas, and would refuse acks=all during the copy")
 	}
 	if len(topics) < image.NumTopics() {

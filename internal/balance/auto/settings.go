@@ -22,8 +22,9 @@ func isEnabled(v *config.Values) bool { return v.Balancing(EnableKey) == true }
 
 func policySettings(v *config.Values) policy.Settings {
 	return policy.Settings{
-		IntervalMs:   v.Balancing("balance.auto.interval.ms").(int64),
-		DeadBrokerMs: v.Balancing("balance.auto.dead.broker.ms").(int64),
+		IntervalMs:    v.Balancing("balance.auto.interval.ms").(int64),
+		DeadBrokerMs:  v.Balancing("balance.auto.dead.broker.ms").(int64),
+		DeleteDelayMs: v.Int64("log.segment.delete.delay.ms"),
 	}
 }
 

@@ -21,11 +21,7 @@ func (w *worker) storeStates() {
 	var outdated []policy.Broker
 	w.consult(func(p *policy.Policy, _ *metadata.Image) { outdated = p.States() })
 	for _, b := range outdated {
-		err := w.store(b.ID, stateKey, string(b.State))
-		if err == nil && b.State == policy.Emptied {
-			w.o.Logger.Info("automatic balancing leaves a broker empty", "broker", b.ID,
-				"reason", "its replicas were moved away while it ran; gregor balance fills it")
-		}
+		_ = w.store(b.ID, stateKey, string(b.State))
 	}
 }
 

@@ -32,13 +32,13 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 		if !isUp(b) {
 			continue
 		}
-		full, err := w.surveyBroker(b)
+		err := w.surveyBroker(b, &s)
 		if err != nil {
 			s.Obstacle = fmt.Sprintf("broker %d cannot take part: %v", b.ID, err)
 			s.FullDirs = w.survey.FullDirs
+			s.Urgent = w.survey.Urgent
 			break
 		}
-		s.FullDirs = append(s.FullDirs, full...)
 	}
 	w.survey = s
 	w.surveyed = time.Now()
@@ -67,15 +67,15 @@ func leftovers(image *metadata.Image) (found []string) {
 // errOtherProgram keeps the mode out of a migration or an upgrade, in which empty brokers and stopped ones are part of the plan.
 var errOtherProgram = errors.New("it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
 
-// surveyBroker returns the directories of a broker that are nearly full.
-func (w *worker) surveyBroker(b *metadata.Broker) (full []string, err error) {
+// surveyBroker adds the directories of a broker that are nearly full to a survey.
+func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
 	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
 	defer cancel()
 	epoch, isKnown := w.checked[b.ID]
 	if !isKnown || epoch != b.Epoch {
 		_, err := w.isEnabledAt(ctx, b.ID)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		w.checked[b.ID] = b.Epoch
 	}
@@ -86,14 +86,15 @@ func (w *worker) surveyBroker(b *metadata.Broker) (full []string, err error) {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("asking for its log directories: %w", err)
+		return fmt.Errorf("asking for its log directories: %w", err)
 	}
 	for _, dir := range resp.Dirs {
 		if dir.ErrorCode == 0 && (plan.Dir{Total: dir.TotalBytes, Free: dir.UsableBytes}).NearlyFull() {
-			full = append(full, fmt.Sprintf("%s of broker %d", dir.Dir, b.ID))
+			s.FullDirs = append(s.FullDirs, fmt.Sprintf("%s of broker %d", dir.Dir, b.ID))
+			s.Urgent = s.Urgent || dir.UsableBytes < dir.TotalBytes/10 // as for the doctor and the alert
 		}
 	}
-	return full, nil
+	return nil
 }
 
 // isEnabledAt asks a broker whether it has the mode on.

@@ -15,6 +15,8 @@ const (
 	autoInterval = time.Second
 	// deadAfter is balance.auto.dead.broker.ms. A broker is back from a restart, and from each fault of failServer, before that.
 	deadAfter = 5 * sessionTimeout
+	// deleteDelay is how long the old copies take space. That is longer than the pause after a relief.
+	deleteDelay = 13 * autoInterval
 )
 
 // automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing happen.
@@ -166,6 +168,7 @@ func (w *moveWorld) emptiedBroker(m *machine) {
 func (w *moveWorld) fullDisk(m *machine) {
 	const partitionBytes = diskBytes / 100
 	w.setSettings(metadata.BrokerConfig, "", map[string]string{"balance.auto.throttle": fmt.Sprint(partitionBytes)})
+	w.setLasting("log.segment.delete.delay.ms", fmt.Sprint(deleteDelay.Milliseconds()))
 	w.writeBulk("more", partitionBytes)
 	fill := func(m *machine) {
 		must(vfs.WriteFile(m.disk, "/other", make([]byte, diskBytes*88/100-m.disk.Used()), false))
@@ -176,8 +179,11 @@ func (w *moveWorld) fullDisk(m *machine) {
 			for _, m := range w.brokers() {
 				fill(m)
 			}
-			w.pause(4 * autoInterval)
+			w.pause(deleteDelay + 4*autoInterval)
 		})
+		if by, _ := w.history.find(from, regexp.MustCompile(`automatic balancing moves nothing .*nearly full`)); by == nil {
+			w.fail("the log does not say why full disks stay so")
+		}
 	} else {
 		had := replicaCounts(w.image())[m.id]
 		fill(m)
@@ -189,6 +195,7 @@ func (w *moveWorld) fullDisk(m *machine) {
 		})
 		w.checkDecision(from, "relieve", fmt.Sprintf("of broker %d", m.id))
 		w.awaitRest()
+		w.withoutMoves("off a disk that still has the old copies", func() { w.pause(deleteDelay - autoInterval) })
 	}
 	for _, m := range w.brokers() {
 		_ = m.disk.Remove("/other") // not all have it

@@ -119,6 +119,15 @@ func (w *moveWorld) setSettings(kind metadata.ConfigKind, name string, values ma
 	})
 }
 
+// setLasting changes a setting of all brokers that must be there in the end.
+func (w *moveWorld) setLasting(key, value string) {
+	w.setSettings(metadata.BrokerConfig, "", map[string]string{key: value})
+	resource := metadata.ConfigResource{Kind: metadata.BrokerConfig}
+	settings := map[string]string{key: value}
+	maps.Copy(settings, w.settings[resource])
+	w.settings[resource] = settings
+}
+
 // addBroker starts a new node that is only a broker.
 func (w *moveWorld) addBroker() *machine {
 	m := w.addNode("broker")

@@ -21,6 +21,7 @@ const (
 // Survey is what the responsible broker has found out by asking the others.
 type Survey struct {
 	FullDirs  []string // such as "/data of broker 2"
+	Urgent    bool     // one of them has so little room that the operator must know if it cannot be relieved
 	Leftovers bool     // the cluster has throttles of a run
 	Obstacle  string   // why a running broker cannot take part, as a sentence; "" if all can
 }
@@ -29,6 +30,7 @@ type Survey struct {
 type Decision struct {
 	Action  Action
 	Brokers []int32 // to fill, or the one to replace
+	Urgent  bool    // for Relieve, as in Survey
 	// Reason is why it acts. Without an action it is why work has to wait, or "" if there is none. It stays the same while its
 	// cause does.
 	Reason string
@@ -49,7 +51,7 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 	if p.Responsible() != p.self {
 		return Decision{}
 	}
-	needed := slices.Concat(p.replacements(nowMs, s), relief(survey), p.fills(nowMs, s), cleanup(survey))
+	needed := slices.Concat(p.replacements(nowMs, s), relief(survey), p.fills(nowMs, s), cleanup(survey), p.leftEmpty())
 	p.forgetAttemptsExcept(needed)
 	d := Decision{Blocked: p.failures()}
 	if survey.Obstacle != "" {
@@ -69,7 +71,8 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 			w.atMs = nowMs
 			return w.Decision
 		}
-		if d.Reason == "" {
+		// Why it has failed is in the log already, and each further attempt would add the same two waits.
+		if d.Reason == "" && !p.attempts[w.task()].hasFailed() {
 			d.Reason = w.Reason + ", but " + wait
 		}
 	}
@@ -86,12 +89,15 @@ func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string 
 	switch {
 	case w.waitsFor != "":
 		return w.waitsFor
-	case last != nil && nowMs < last.retryMs:
+	case last.holdsUp(nowMs, w.Decision):
 		return last.pause
 	case survey.Obstacle != "":
 		return survey.Obstacle
 	case p.moving && w.Action != Replace: // a reassignment to the dead broker would never end
 		return "partitions are being reassigned"
+	case w.Action == Relieve && p.movedMs > 0 && nowMs-p.movedMs-s.IntervalMs < s.DeleteDelayMs:
+		// Until then a disk that has been relieved looks as full as before, and would lose as much again.
+		return "the old copies of the replicas that have moved must first be deleted (log.segment.delete.delay.ms)"
 	case nowMs-max(p.changedMs, p.reassignedMs) < calmMs:
 		return "brokers, controller and reassignments must first stay unchanged for " + span(calmMs)
 	}
@@ -123,7 +129,8 @@ func relief(survey Survey) []work {
 	if len(survey.FullDirs) == 0 {
 		return nil
 	}
-	return []work{{Decision: Decision{Action: Relieve, Reason: "nearly full: " + list(survey.FullDirs)}}}
+	reason := "a disk is nearly full (" + list(survey.FullDirs) + ")"
+	return []work{{Decision: Decision{Action: Relieve, Reason: reason, Urgent: survey.Urgent}}}
 }
 
 // fills returns the brokers that can be filled now as one work, so that no replica is copied twice. Then come those that must wait.
@@ -156,6 +163,18 @@ func (p *Policy) fills(nowMs int64, s Settings) []work {
 		}
 	}
 	return append([]work{w}, later...)
+}
+
+// leftEmpty returns work that never begins, so that the log says why a broker is not filled. Its state may be that of an earlier broker
+// with the same id.
+func (p *Policy) leftEmpty() (never []work) {
+	const why = "they were moved away on purpose, or its filling was cancelled (balance.auto.state=emptied); gregor balance fills it"
+	for _, b := range p.brokers {
+		if b.leaveAlone && b.Replicas == 0 && !b.Down && !b.Cordoned {
+			never = append(never, work{Decision{Reason: fmt.Sprintf("broker %d has no replicas", b.ID)}, why})
+		}
+	}
+	return never
 }
 
 func cleanup(survey Survey) []work {

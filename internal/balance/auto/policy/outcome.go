@@ -19,7 +19,7 @@ const (
 
 // The pauses after an action, in intervals.
 const (
-	pauseAfterDone   = 10 // sizes on disks settle: the old copies are deleted a minute after a move
+	pauseAfterDone   = 10
 	pauseAfterCancel = 120
 )
 
@@ -47,8 +47,21 @@ func (t task) String() string {
 type attempt struct {
 	retryMs  int64
 	pause    string // why it waits until then
-	failure  string // "" if it has not failed
+	failure  string // what the operator must know; may be ""
 	failures int    // in a row
+	reason   string // of the decision that has failed
+	urgent   bool   // likewise
+}
+
+func (a *attempt) hasFailed() bool { return a != nil && a.failures > 0 }
+
+// holdsUp reports whether the pause after an attempt keeps a decision waiting. A failure holds up only the same work: a disk that
+// cannot be relieved must not keep the next one waiting.
+func (a *attempt) holdsUp(nowMs int64, d Decision) bool {
+	if a.hasFailed() && (a.reason != d.Reason || a.urgent != d.Urgent) {
+		return false
+	}
+	return a != nil && nowMs < a.retryMs
 }
 
 // Objection returns why an action that has begun must start no more moves, or "".
@@ -71,10 +84,13 @@ func (p *Policy) Objection(d Decision) string {
 	return ""
 }
 
-// Finished takes the end of an action. failure is the cause of the outcome Failed.
+// Finished takes the end of an action. failure is the cause of the outcome Failed, if that is a problem for the operator.
 func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, failure string) {
 	if d.Action == Fill {
 		p.filled(d.Brokers, outcome)
+	}
+	if d.Action == Relieve && outcome != Failed {
+		p.movedMs = nowMs // the metadata shows no reassignment for a move between the disks of a broker
 	}
 	next := &attempt{}
 	switch {
@@ -83,12 +99,14 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 		return
 	case outcome == Failed:
 		next.failure = failure
+		next.reason = d.Reason
+		next.urgent = d.Urgent
 		next.failures = 1
 		if last := p.attempts[d.task()]; last != nil {
 			next.failures += last.failures
 		}
 		next.retryMs = nowMs + doubled(s.IntervalMs, next.failures)
-		next.pause = "the last attempt has failed, and the next follows after a pause or a change of the brokers"
+		next.pause = "the last attempt has failed"
 	case d.Action == Fill:
 		next = nil // the next new broker need not wait
 	case outcome == Cancelled:
@@ -123,7 +141,7 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 // retrySoon ends the pauses after failures, because a change of the brokers may have removed their cause.
 func (p *Policy) retrySoon() {
 	for _, a := range p.attempts {
-		if a.failure != "" {
+		if a.hasFailed() {
 			a.retryMs = 0
 		}
 	}
@@ -134,7 +152,7 @@ func (p *Policy) retrySoon() {
 func (p *Policy) forgetAttemptsExcept(needed []work) {
 	maps.DeleteFunc(p.attempts, func(t task, a *attempt) bool {
 		isNeeded := slices.ContainsFunc(needed, func(w work) bool { return w.task() == t })
-		return !isNeeded && (a.failure != "" || t.action == Replace)
+		return !isNeeded && (a.hasFailed() || t.action == Replace)
 	})
 }
 

@@ -2,10 +2,11 @@ package policy
 
 import "slices"
 
-// Settings are the settings balance.auto.* that decisions depend on.
+// Settings are the settings that decisions depend on.
 type Settings struct {
-	IntervalMs   int64 // how long the cluster must be unchanged, and the unit of all pauses
-	DeadBrokerMs int64
+	IntervalMs    int64 // how long the cluster must be unchanged, and the unit of all pauses
+	DeadBrokerMs  int64
+	DeleteDelayMs int64 // how long the old copy of a replica stays on its disk after a move
 }
 
 // Broker is what the metadata says of a broker that is registered, or that has replicas.
@@ -47,6 +48,7 @@ type Policy struct {
 	controller   Controller
 	changedMs    int64 // when a broker or the controller has last changed
 	reassignedMs int64
+	movedMs      int64 // when a replica has last left a disk, or may have; 0: not since this process has begun
 	attempts     map[task]*attempt
 }
 
@@ -76,6 +78,7 @@ func (p *Policy) Observe(nowMs int64, o Observation) {
 	p.moving = o.Moving
 	if o.Reassigned {
 		p.reassignedMs = nowMs
+		p.movedMs = nowMs
 	}
 	total := 0
 	for _, b := range o.Brokers {

@@ -11,21 +11,20 @@ const (
 	deadTime = 600_000
 )
 
-var settings = Settings{IntervalMs: interval, DeadBrokerMs: deadTime}
-
 // story is a cluster as broker 1 sees it, which is the active controller.
 type story struct {
 	*testing.T
-	policy  *Policy
-	nowMs   int64
-	brokers []Broker
-	moving  bool
-	survey  Survey
+	policy   *Policy
+	settings Settings
+	nowMs    int64
+	brokers  []Broker
+	moving   bool
+	survey   Survey
 }
 
 // newStory begins with brokers 1, 2 and so on, which have so many replicas.
 func newStory(t *testing.T, replicas ...int) *story {
-	s := &story{T: t}
+	s := &story{T: t, settings: Settings{IntervalMs: interval, DeadBrokerMs: deadTime}}
 	for i, count := range replicas {
 		s.brokers = append(s.brokers, Broker{ID: int32(i + 1), Replicas: count})
 	}
@@ -77,7 +76,7 @@ func (s *story) storeStates() {
 
 func (s *story) after(ms int64) Decision {
 	s.nowMs += ms
-	return s.policy.Decide(s.nowMs, settings, s.survey)
+	return s.policy.Decide(s.nowMs, s.settings, s.survey)
 }
 
 func (s *story) acts(ms int64, action Action, brokers ...int32) Decision {
@@ -100,7 +99,7 @@ func (s *story) waits(ms int64, reason string) Decision {
 }
 
 func (s *story) finish(d Decision, outcome Outcome) {
-	s.policy.Finished(s.nowMs, settings, d, outcome, "no room")
+	s.policy.Finished(s.nowMs, s.settings, d, outcome, "no room")
 }
 
 func (s *story) objects(d Decision, want string) {
@@ -207,10 +206,10 @@ func TestBrokerThatIsBackWaitsAlsoIfItIsResponsibleItself(t *testing.T) {
 	s.restartProcess()
 	s.waits(2*deadTime-1, "it must first stay up for 20 min")
 	s.finish(s.acts(1, Fill, 1), Done)
-	if got := s.policy.Replacements(s.nowMs, settings); got[1] != 2 {
+	if got := s.policy.Replacements(s.nowMs, s.settings); got[1] != 2 {
 		t.Errorf("got the replacements %v, want 2 of broker 1", got)
 	}
-	if got := s.policy.Replacements(s.nowMs+deadTime<<maxDoublings, settings); len(got) > 0 {
+	if got := s.policy.Replacements(s.nowMs+deadTime<<maxDoublings, s.settings); len(got) > 0 {
 		t.Errorf("the replacements %v are never forgotten", got)
 	}
 }
@@ -243,13 +242,13 @@ func TestFillGoesOnInAnotherProcess(t *testing.T) {
 func TestBrokerThatWasEmptiedByHandStaysEmpty(t *testing.T) {
 	s := newStory(t, 60, 60, 60, 60)
 	s.move(60, 4, 1)
-	s.waits(deadTime, "")
+	s.waits(deadTime, "on purpose")
 	s.storeStates()
 	s.stop(4)
 	s.start(4)
 	s.restartProcess()
 	s.storeStates()
-	s.waits(deadTime, "")
+	s.waits(deadTime, "on purpose")
 	s.change(4, func(b *Broker) { b.State = Ordinary }) // the operator deletes the setting
 	s.acts(interval, Fill, 4)
 }
@@ -273,7 +272,7 @@ func TestOperatorComesFirst(t *testing.T) {
 	s.observe(true)
 	s.waits(interval-1, "stay unchanged")
 	s.finish(s.acts(1, Fill, 4), Cancelled)
-	s.waits(100*deadTime, "")
+	s.waits(100*deadTime, "was cancelled")
 
 	s.moving = true // and never ends
 	s.stop(3)
@@ -288,7 +287,7 @@ func TestFailureIsAProblemAndDoesNotHoldUpOtherWork(t *testing.T) {
 	d := s.acts(deadTime, Replace, 3)
 	for failures := 1; failures < 10; failures++ {
 		s.finish(d, Failed)
-		got := s.waits(interval<<min(failures, maxDoublings)-1, "has failed")
+		got := s.waits(interval<<min(failures, maxDoublings)-1, "")
 		if got.Blocked["replace broker 3"] != "no room" {
 			t.Fatalf("got the problems %v", got.Blocked)
 		}
@@ -312,9 +311,35 @@ func TestRelievedDiskGetsAPauseAndNothingBack(t *testing.T) {
 	s.move(60, 3, 1)
 	s.finish(d, Done)
 	s.survey = Survey{}
-	s.waits(interval, "")
+	s.waits(interval, "on purpose")
 	s.survey = full
 	s.waits((pauseAfterDone-1)*interval-1, "the last run")
+	s.acts(1, Relieve)
+}
+
+func TestReliefWaitsUntilOldCopiesAreDeleted(t *testing.T) {
+	s := newStory(t, 60, 60, 60)
+	s.settings.DeleteDelayMs = 2 * interval
+	s.move(10, 3, 1) // by gregor balance, or by the broker that was responsible before
+	s.survey = Survey{FullDirs: []string{"/a of broker 3"}}
+	s.waits(3*interval-1, "must first be deleted")
+	d := s.acts(1, Relieve)
+	s.settings.DeleteDelayMs = 20 * interval
+	s.nowMs += 100 * interval
+	s.finish(d, Done) // between the disks of a broker
+	s.waits(21*interval-1, "must first be deleted")
+	s.acts(1, Relieve)
+}
+
+func TestDiskThatCannotBeRelievedDoesNotHoldUpTheNext(t *testing.T) {
+	s := newStory(t, 60, 60, 60)
+	s.survey = Survey{FullDirs: []string{"/a of broker 3"}}
+	s.finish(s.acts(interval+1, Relieve), Failed)
+	s.waits(1, "")
+	s.survey.Urgent = true
+	s.finish(s.acts(1, Relieve), Failed)
+	s.waits(1, "")
+	s.survey.FullDirs = append(s.survey.FullDirs, "/b of broker 3")
 	s.acts(1, Relieve)
 }
 
