@@ -41,7 +41,8 @@ func runOptions(v *config.Values) run.Options {
 		o.Throttle = throttle
 		o.RaiseThrottle = false
 	}
-	// A broker that counts as dead is not worth a longer wait.
+	// A broker that counts as dead is not worth a longer wait. Throttled copies are: they pause for seconds between two bursts.
+	o.StallPatience = o.Patience
 	patienceMs := min(o.Patience.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
 	o.Patience = time.Duration(patienceMs) * time.Millisecond
 	return o

@@ -691,6 +691,20 @@ func TestThrottleBelowTheProducersIsHonouredAndEndsTheRunWithAdvice(t *testing.T
 	})
 }
 
+func TestStallCanHaveALongerPatienceThanABrokerThatIsDown(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := withProducers(t, 1, 20*mib)
+		o := slow()
+		o.Patience = 10 * time.Second
+		o.StallPatience = time.Minute
+		start := time.Now()
+		begin(f.client, emptyThird, o).end(t, ErrStalled)
+		if took := time.Since(start); took < o.StallPatience {
+			t.Errorf("the run has given up after %v", took)
+		}
+	})
+}
+
 func TestThrottleThatSufficesForOnePartitionMovesThemOneByOne(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := withProducers(t, 2, 6*mib)

@@ -215,7 +215,7 @@ func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) erro
 
 // followStall acts when no copy comes nearer to its end.
 func (r *runner) followStall(ctx context.Context, copying []*move, now time.Time) error {
-	stage := r.pace.escalate(copying, now, r.o.Patience)
+	stage := r.pace.escalate(copying, now, r.o.StallPatience)
 	if r.pace.stage == flowing {
 		return nil
 	}
@@ -240,7 +240,7 @@ func (r *runner) followStall(ctx context.Context, copying []*move, now time.Time
 		r.pace.startOver(copying, now)
 		r.say("The moves make no progress: %s. It is raised to %s.", diagnosis, perSecond(r.limiter.throttle))
 	case stage == noticed:
-		r.say("The moves make no progress: %s. Unless that changes, they are taken back after %v. %s", diagnosis, r.o.Patience, advice)
+		r.say("The moves make no progress: %s. Unless that changes, they are taken back after %v. %s", diagnosis, r.o.StallPatience, advice)
 	case stage == halfTime && throttled && len(copying) > 1:
 		return r.keepOnlyNearest(ctx, copying)
 	case stage == hopeless:

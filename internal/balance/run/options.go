@@ -28,6 +28,8 @@ type Options struct {
 	// Patience is how long the run waits for a broker that is down, or for moves that come no nearer to their end. 0 means
 	// DefaultPatience.
 	Patience time.Duration
+	// StallPatience takes the place of Patience for moves that come no nearer to their end. 0 means Patience.
+	StallPatience time.Duration
 	// Yield lets any run without it take over at once. This one then ends with ErrBusy.
 	Yield bool
 
@@ -63,6 +65,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Patience <= 0 {
 		o.Patience = DefaultPatience
+	}
+	if o.StallPatience <= 0 {
+		o.StallPatience = o.Patience
 	}
 	return o
 }
