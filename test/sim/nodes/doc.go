@@ -16,9 +16,9 @@
 //
 // # Moves
 //
-// Three of the mistakes move replicas: balance and decommission run the code of these commands, and automatic-balancing turns that
-// mode on. Meanwhile a command is killed, runs twice or is cancelled, a server fails, a topic is deleted, or somebody else reassigns
-// a partition. These things must hold too:
+// Five of the mistakes move replicas: balance, replication-factor, decommission and decommission-log-dir run the code of the two
+// commands, and automatic-balancing turns that mode on. Meanwhile a command is killed, runs twice or is cancelled, a server or its
+// power fails, a topic is deleted, or somebody else reassigns a partition. These things must hold too:
 //
 //   - A partition lacks an in-sync replica only for each broker that the operator has ended, and keeps its replication factor.
 //   - In the end no reassignment runs, and all settings of brokers and topics are as they were: no throttle is left.
@@ -74,7 +74,8 @@
 //	advice.go, tools.go   following what the nodes advise, with gregor recover
 //
 //	moves_world.go        a cluster in which replicas move, and what disturbs that
-//	moves_commands.go     gregor balance and gregor decommission; moves_automatic.go: the automatic mode
+//	moves_commands.go     how a command is run and disturbed; moves_tasks.go: gregor balance and gregor decommission
+//	moves_automatic.go    the automatic mode
 //	moves_checks.go       what must hold while they move, and afterwards
 //
 //	groups_world.go       a run with groups: its settings and its rounds

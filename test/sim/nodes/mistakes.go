@@ -47,12 +47,14 @@ var mistakes = []mistake{
 
 	{"balance", always, balanceByHand},
 	{"decommission", always, decommission},
+	{"replication-factor", always, changeReplicationFactor},
+	{"decommission-log-dir", hasBrokerWithTwoDisks, decommissionLogDir},
 	{"automatic-balancing", always, automaticBalancing},
 }
 
 // movingMistakes are no mistakes, but move replicas while servers fail and people get in each other's way. They leave a cluster of
 // none of the layouts, so no other follows them.
-var movingMistakes = []string{"balance", "decommission", "automatic-balancing"}
+var movingMistakes = []string{"balance", "decommission", "replication-factor", "decommission-log-dir", "automatic-balancing"}
 
 // MistakeNames returns the names for Options.Mistakes.
 func MistakeNames() (names []string) {

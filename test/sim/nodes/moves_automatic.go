@@ -42,9 +42,7 @@ func (w *moveWorld) addBrokerToFill() *machine {
 	from := w.history.end()
 	m := w.addBroker()
 	w.awaitFirstMove(w.failed, before)
-	if w.oneIn(2) {
-		w.failServer()
-	}
+	pick(w.world, []func(){w.failServer, w.failServer, w.failPower, func() {}, func() {}})()
 	w.awaitShare(m)
 	w.checkDecision(from, "fill", fmt.Sprintf("broker %d had no replicas", m.id))
 	return m

@@ -23,6 +23,7 @@ type moveWatch struct {
 	mu         sync.Mutex
 	last       *metadata.Image
 	factors    map[metadata.UUID]int // by topic
+	newFactors map[string]int        // by topic: the one that a command changes it to
 	excused    map[int32]bool        // brokers that may be out of sync
 	allExcused bool
 	count      int    // of the reassignments that have begun
@@ -31,7 +32,7 @@ type moveWatch struct {
 
 func (w *world) watchMoves() *moveWatch {
 	ctx, stop := context.WithCancel(w.failed)
-	watch := &moveWatch{world: w, stop: stop, factors: map[metadata.UUID]int{}, excused: map[int32]bool{}}
+	watch := &moveWatch{world: w, stop: stop, factors: map[metadata.UUID]int{}, newFactors: map[string]int{}, excused: map[int32]bool{}}
 	watch.look()
 	w.goroutines.Go(func() {
 		for sleep(ctx, watchInterval) {
@@ -71,7 +72,9 @@ func (v *moveWatch) checkInSync(topic metadata.UUID, name partitionName, p *meta
 		v.factors[topic] = len(wanted(p))
 	}
 	factor := v.factors[topic]
-	if len(wanted(p)) != factor {
+	if len(wanted(p)) == v.newFactors[name.topic] {
+		factor = min(len(wanted(p)), len(p.Replicas)-len(p.Adding))
+	} else if len(wanted(p)) != factor {
 		v.world.violate("a replication factor has changed: %v has the replicas %v, want %d", name, wanted(p), factor)
 	}
 	needed := factor
@@ -103,6 +106,12 @@ func (v *moveWatch) begun() int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.count
+}
+
+func (v *moveWatch) allowFactor(topic string, factor int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.newFactors[topic] = factor
 }
 
 // excuse allows the replicas of a server to be out of sync, or all replicas.

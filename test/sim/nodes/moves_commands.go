@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +23,34 @@ type command struct {
 	name    string
 	execute func(context.Context, run.Client, run.Options) error
 	cancel  func(context.Context, run.Client, func(string)) error
+}
+
+func balanceCommand(name string, goal plan.Goal) command {
+	return command{
+		name: name,
+		execute: func(ctx context.Context, client run.Client, o run.Options) error {
+			_, err := run.Execute(ctx, client, goal, o)
+			return err
+		},
+		cancel: func(ctx context.Context, client run.Client, say func(string)) error {
+			_, err := run.Cancel(ctx, client, say)
+			return err
+		},
+	}
+}
+
+func decommissionCommand(name string, task leave.Task) command {
+	return command{
+		name: name,
+		execute: func(ctx context.Context, client run.Client, o run.Options) error {
+			_, err := leave.Execute(ctx, client, task, o)
+			return err
+		},
+		cancel: func(ctx context.Context, client run.Client, say func(string)) error {
+			_, err := leave.Cancel(ctx, client, task, say)
+			return err
+		},
+	}
 }
 
 // tool is a process on the operator's computer that runs a command.
@@ -114,7 +140,7 @@ func (w *moveWorld) runDisturbed(c command) (disturbed bool) {
 	t := w.startCommand(c)
 	w.awaitFirstMove(t.ended, before)
 	mayFail := true
-	switch w.random.IntN(9) {
+	switch w.random.IntN(11) {
 	case 0:
 		w.logf("kill %s", c.name)
 		t.port.close(false)
@@ -133,6 +159,8 @@ func (w *moveWorld) runDisturbed(c command) (disturbed bool) {
 		mayFail = false
 	case 7:
 		w.reassignByHand()
+	case 8, 9:
+		w.failPower()
 	default:
 		w.mustSucceed(c, t)
 		return false
@@ -176,158 +204,5 @@ func (w *moveWorld) awaitReassignments() {
 			}
 		}
 		return nil
-	})
-}
-
-// balanceByHand adds brokers, and runs gregor balance.
-func balanceByHand(world *world) {
-	w := world.beginMoves()
-	for range 1 + w.random.IntN(2) {
-		w.addBroker()
-	}
-	balance := command{
-		name: "gregor balance",
-		execute: func(ctx context.Context, client run.Client, o run.Options) error {
-			_, err := run.Execute(ctx, client, plan.Goal{Even: true}, o)
-			return err
-		},
-		cancel: func(ctx context.Context, client run.Client, say func(string)) error {
-			_, err := run.Cancel(ctx, client, say)
-			return err
-		},
-	}
-	if w.runDisturbed(balance) {
-		w.awaitOthers(nil)
-		w.mustSucceed(balance, w.startCommand(balance))
-	}
-	w.awaitRest()
-	w.checkEven()
-	w.withoutMoves("in a balanced cluster", func() { w.mustSucceed(balance, w.startCommand(balance)) })
-	w.endMoves()
-}
-
-// checkEven checks that no broker has two replicas more than another.
-func (w *moveWorld) checkEven() {
-	counts := replicaCounts(w.image())
-	for _, m := range w.brokers() {
-		if counts[m.id]+1 < slices.Max(slices.Collect(maps.Values(counts))) {
-			w.fail("the cluster is not even: the brokers %v have these numbers of replicas: %v", w.brokers(), counts)
-		}
-	}
-}
-
-// decommission adds a broker, and takes any broker out that the quorum can do without. Sometimes that broker is dead.
-func decommission(world *world) {
-	w := world.beginMoves()
-	w.addBroker()
-	leaving := pick(world, w.machinesThat(func(m *machine) bool {
-		mayLeave := !m.isController() || w.dynamic && len(w.controllers()) > 2
-		return m.isBroker() && mayLeave
-	}))
-	if replicaCounts(w.image())[leaving.id] == 0 {
-		w.moveBulkTo(leaving)
-	}
-	task := leave.Task{Nodes: []int32{leaving.id}, IfPresent: true}
-	remove := command{
-		name: fmt.Sprintf("gregor decommission --id %d", leaving.id),
-		execute: func(ctx context.Context, client run.Client, o run.Options) error {
-			_, err := leave.Execute(ctx, client, task, o)
-			return err
-		},
-		cancel: func(ctx context.Context, client run.Client, say func(string)) error {
-			_, err := leave.Cancel(ctx, client, task, say)
-			return err
-		},
-	}
-	if w.oneIn(3) && !w.hasOnlyReplica(leaving) {
-		w.end(leaving)
-		w.awaitDown(leaving)
-	}
-	if w.runDisturbed(remove) {
-		w.awaitOthers(leaving)
-		w.mustSucceed(remove, w.startCommand(remove))
-	}
-	w.pause(100 * time.Millisecond)
-	if count := replicaCounts(w.image())[leaving.id]; count > 0 {
-		w.fail("a decommissioned broker has replicas: %v has %d", leaving, count)
-	}
-	if leaving.isRunning() {
-		w.stop(leaving) // it has no replica, so it needs no excuse
-		w.awaitDown(leaving)
-		w.mustSucceed(remove, w.startCommand(remove))
-	}
-	w.machines = without(w.machines, leaving)
-	w.endMoves()
-	w.checkGone(leaving)
-}
-
-// moveBulkTo gives an empty broker a replica of each partition of the bulk topic.
-func (w *moveWorld) moveBulkTo(m *machine) {
-	for i, replicas := range w.bulk.replicas {
-		w.await("the cluster reassigns no partition", func() error {
-			return w.reassignTo(partitionName{w.bulk.name, int32(i)}, append([]int32{m.id}, replicas[1:]...))
-		})
-	}
-	w.awaitReassignments()
-	w.awaitService()
-}
-
-func (w *moveWorld) hasOnlyReplica(m *machine) bool {
-	for _, name := range w.ledger.partitions() {
-		if slices.Equal(w.image().Partition(name.topic, name.index).Replicas, []int32{m.id}) {
-			return true
-		}
-	}
-	return false
-}
-
-// awaitDown waits until these brokers are fenced or not registered.
-func (w *moveWorld) awaitDown(machines ...*machine) {
-	w.await("a broker that has ended is not fenced", func() error {
-		for _, m := range machines {
-			if b := w.image().Broker(m.id); b != nil && !b.Fenced {
-				return fmt.Errorf("%v is not", m)
-			}
-		}
-		return nil
-	})
-}
-
-// awaitOthers waits for what is not the work of a command: until all brokers but one are unfenced, all partitions have a leader, and a
-// reassignment by hand has ended. one may be nil.
-func (w *moveWorld) awaitOthers(one *machine) {
-	w.await("the cluster does not serve", func() error {
-		for _, m := range without(w.brokers(), one) {
-			if b := w.image().Broker(m.id); !m.hasStarted() || b.Fenced {
-				return fmt.Errorf("%v is fenced, or has not started", m)
-			}
-		}
-		v, err := w.anyView()
-		for _, name := range w.ledger.partitions() {
-			if err == nil {
-				_, _, err = v.leader(name)
-			}
-		}
-		return err
-	})
-	if w.reassignedByHand {
-		w.awaitReassignments()
-	}
-}
-
-// checkGone checks that a node is neither registered nor a voter.
-func (w *moveWorld) checkGone(m *machine) {
-	if w.image().Broker(m.id) != nil {
-		w.fail("a decommissioned broker is still registered: %v", m)
-	}
-	if w.onZooKeeper() {
-		return
-	}
-	w.await("a decommissioned node still votes", func() error {
-		quorum, err := w.describeQuorum()
-		if err == nil && findReplica(quorum.CurrentVoters, m) != nil {
-			err = fmt.Errorf("%v does", m)
-		}
-		return err
 	})
 }

@@ -27,6 +27,7 @@ type moveWorld struct {
 	watch    *moveWatch
 	bulk     *topic
 	settings map[metadata.ConfigResource]map[string]string // as the operator has set them
+	synced   []*ackedRecord                                // the records that were on the disks before any move
 
 	reassignedByHand bool
 }
@@ -44,6 +45,9 @@ func (w *world) beginMoves() *moveWorld {
 	if w.oneIn(3) { // an operator's own throttle, too high to matter
 		m.setSettings(metadata.BrokerConfig, strconv.Itoa(int(pick(w, w.brokers()).id)), map[string]string{"follower.replication.throttled.rate": "900000000"})
 		m.setSettings(metadata.TopicConfig, m.bulk.name, map[string]string{"leader.replication.throttled.replicas": "0:1"})
+	}
+	for _, name := range w.ledger.partitions() {
+		m.synced = append(m.synced, w.ledger.owed(name)...)
 	}
 	w.syncDisks()
 	m.settings = maps.Collect(m.image().Configs())
@@ -173,6 +177,27 @@ func (w *moveWorld) failServer() {
 	}
 }
 
+// failPower takes the power from a server for a while: mostly from one that copies between its directories, if there is one.
+func (w *moveWorld) failPower() {
+	candidates := w.machinesThat(hasFutureLog)
+	if len(candidates) == 0 || w.oneIn(4) {
+		candidates = w.machinesThat((*machine).isRunning)
+	}
+	m := pick(w.world, candidates)
+	w.watch.excuse(m, true) // its connections stay open, as if it were cut off
+	w.cutPower(m)
+	lost := w.partitionsWithoutLog()
+	w.liveWithFault()
+	w.start(m)
+	w.giveUp(lost)
+}
+
+// hasFutureLog reports whether a broker copies a replica between its directories.
+func hasFutureLog(m *machine) bool {
+	isFuture := func(dir string) bool { return strings.HasSuffix(dir, "-future") }
+	return slices.ContainsFunc(m.logDirs(), func(dir string) bool { return slices.ContainsFunc(subdirectories(m.disk, dir), isFuture) })
+}
+
 // deleteBulk deletes the topic that moves most, and half of the time creates another of its name.
 func (w *moveWorld) deleteBulk() {
 	via := pick(w.world, w.machinesThat(isServingBroker))
@@ -216,10 +241,10 @@ func (w *moveWorld) reassignTo(name partitionName, replicas []int32) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// awaitFirstMove returns a moment after the first reassignment since a count of them, or when ctx ends.
+// awaitFirstMove returns a moment after the first reassignment since a count of them or a copy between directories, or when ctx ends.
 func (w *moveWorld) awaitFirstMove(ctx context.Context, before int) {
 	_ = w.within(patience, func() error { // whoever waits for the result complains
-		if w.watch.begun() == before && ctx.Err() == nil {
+		if w.watch.begun() == before && ctx.Err() == nil && !slices.ContainsFunc(w.brokers(), hasFutureLog) {
 			return errors.New("nothing moves")
 		}
 		return nil
