@@ -2,6 +2,7 @@ package gregor_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"gregor"
+	"gregor/internal/health"
 	"gregor/internal/peer"
 	"gregor/test/kit"
 
@@ -234,5 +236,43 @@ func TestNodeWithNewDiskCatchesUp(t *testing.T) {
 	must(t, c.Settle(kit.Context(t)))
 	if info, err := os.Stat(filepath.Join(n.Dir(), topic+"-0", "00000000000000000000.log")); err != nil || info.Size() == 0 {
 		t.Errorf("the replica has no records: %v", err)
+	}
+}
+
+// A broker that waits for long answers the doctor on its listener. Other clients must be served when the wait is over, on the
+// connections that they have made meanwhile.
+func TestClientsOfAWaitingNodeAreServedLater(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, gregor.ClusterConfig{Nodes: 2, TLS: true})
+	c.Node(1).Kill()
+	c.Node(2).Kill()
+	started := make(chan error, 1)
+	go func() { started <- c.Node(1).Start(kit.Context(t)) }()
+	dial := func() *kit.Conn {
+		var conn net.Conn
+		kit.Eventually(t, func() (err error) {
+			conn, err = tls.Dial("tcp", c.Node(1).Addr(), c.TLSConfig()) // returns when the node has begun to answer the doctor
+			return err
+		})
+		return kit.Over(t, conn)
+	}
+	versions := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "client", ClientSoftwareVersion: "1"}
+	pipelining, halfway, silent, doctor := dial(), dial(), dial(), dial()
+	pipelining.Send(versions, versions)
+	frame := halfway.Encode(versions)
+	halfway.Write(frame[:7])
+	doctor.Ask(3, &kmsg.ApiVersionsRequest{ClientSoftwareName: health.DoctorSoftware, ClientSoftwareVersion: "1"})
+
+	must(t, c.Node(2).Start(kit.Context(t)))
+	must(t, kit.Receive(t, "the start of the node that has waited", started))
+	halfway.Write(frame[7:])
+	silent.Send(versions)
+	for name, conn := range map[string]*kit.Conn{"pipelining": pipelining, "halfway": halfway, "silent": silent} {
+		for corr := int32(1); corr <= conn.Corr; corr++ {
+			resp, err := conn.TryReceive(versions, corr)
+			if err != nil || len(resp.(*kmsg.ApiVersionsResponse).ApiKeys) < 20 {
+				t.Errorf("the %s client got %+v and %v, want the APIs of a broker", name, resp, err)
+			}
+		}
 	}
 }

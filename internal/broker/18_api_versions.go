@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/controller"
+	"gregor/internal/health"
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
@@ -101,10 +102,11 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 	resp.FinalizedFeaturesEpoch = image.Offset()
 }
 
-// isNode reports whether another node of gregor sent the request. Nodes are answered before the broker is ready.
-// Clients must wait, because they use the broker as soon as they know the versions.
-func isNode(req kmsg.Request) bool {
-	return req.(*kmsg.ApiVersionsRequest).ClientSoftwareName == peer.SoftwareName
+// isNodeOrDoctor reports whether another node of gregor sent the request, or gregor doctor. They are answered before the broker is
+// ready. Clients must wait, because they use the broker as soon as they know the versions.
+func isNodeOrDoctor(req kmsg.Request) bool {
+	software := req.(*kmsg.ApiVersionsRequest).ClientSoftwareName
+	return software == peer.SoftwareName || software == health.DoctorSoftware
 }
 
 // validSoftware applies Kafka's rule for the name and version of a client: letters, digits, '.' and '-', and the first

@@ -84,7 +84,7 @@ func (b *Broker) quorumAPIs() []api {
 // apis returns the APIs that both brokers and controllers serve.
 func (n *node) apis() []api {
 	return []api{
-		{server.API{Key: kmsg.ApiVersions, Min: 0, Max: 5, Serve: n.apiVersions, BeforeReady: isNode}, authorize.Everybody, change.None},
+		{server.API{Key: kmsg.ApiVersions, Min: 0, Max: 5, Serve: n.apiVersions, BeforeReady: isNodeOrDoctor}, authorize.Everybody, change.None},
 		{server.API{Key: kmsg.CreateTopics, Min: 2, Max: 7, Serve: n.forward, Enveloped: true}, authorize.OnNewTopics, change.NewTopics}, // KIP-464, KIP-525, KIP-516
 		{server.API{Key: kmsg.DeleteTopics, Min: 1, Max: 6, Serve: n.deleteTopics, Enveloped: true}, authorize.OnOldTopics, change.DeletedTopics},
 		{server.API{Key: kmsg.DescribeConfigs, Min: 1, Max: 4, Serve: n.describeConfigs}, authorize.OnConfigs(toDescribeConfigs), change.None},

@@ -188,8 +188,7 @@ func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
 func (q *quorum) AdmitBroker(context.Context) error { return nil }
 
 func (q *quorum) BrokerReady(context.Context) {
-	q.o.Member.LeaveBrokerListeners()
-	q.o.Listeners.ServeBroker(q.broker)
+	q.o.Listeners.ServeBroker(q.broker, q.o.Member.LeaveBrokerListeners())
 }
 
 // BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may need it until it has stopped.

@@ -142,8 +142,7 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 
 // AdmitBroker serves the listeners early: the other brokers may need this one as the active controller before it can serve clients.
 func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
-	z.o.Member.LeaveBrokerListeners()
-	z.o.Listeners.ServeBroker(z.broker)
+	z.o.Listeners.ServeBroker(z.broker, z.o.Member.LeaveBrokerListeners())
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }
 

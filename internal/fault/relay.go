@@ -41,6 +41,11 @@ func (l relayListener) Accept() (net.Conn, error) {
 	return r, nil
 }
 
+// SetDeadline is that of the listener below.
+func (l relayListener) SetDeadline(t time.Time) error {
+	return l.Listener.(interface{ SetDeadline(time.Time) error }).SetDeadline(t)
+}
+
 // relay is the connection that the server gets in place of a client's. Two goroutines copy frames between both.
 type relay struct {
 	net.Conn          // the server's end of a pipe

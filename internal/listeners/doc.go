@@ -5,6 +5,7 @@
 //	set.go       the listeners of a node, and serving them
 //	listen.go    opening ports, and explaining why one cannot be opened
 //	follow.go    opening and closing listeners while the broker runs
+//	early.go     connections that were accepted before the broker's server ran
 //	blocked.go   a listener whose security settings cannot be resolved
 //	security.go  TLS of the listeners, and of connections to other nodes
 //	nodes.go     TLS of the listeners at which nodes connect to each other

@@ -155,10 +155,10 @@ func (s *Set) Addr(name string) string {
 	return ""
 }
 
-// ServeBroker accepts connections on all listeners of the broker.
-func (s *Set) ServeBroker(srv Server) {
+// ServeBroker accepts connections on all listeners of the broker, and takes the early ones over.
+func (s *Set) ServeBroker(srv Server, early Early) {
 	for _, b := range s.Broker() {
-		s.serve(srv, b)
+		s.serveAt(srv, b, s.withEarly(b, early[b.Name]))
 	}
 }
 
@@ -169,9 +169,11 @@ func (s *Set) ServeController(srv Server) {
 	}
 }
 
-func (s *Set) serve(srv Server, b *Bound) {
+func (s *Set) serve(srv Server, b *Bound) { s.serveAt(srv, b, b.Socket) }
+
+func (s *Set) serveAt(srv Server, b *Bound, socket net.Listener) {
 	s.serving.Go(func() {
-		if err := srv.Serve(b.Name, b.Socket); err != nil && !errors.Is(err, net.ErrClosed) {
+		if err := srv.Serve(b.Name, socket); err != nil && !errors.Is(err, net.ErrClosed) {
 			s.o.Fail(fmt.Errorf("listener %s: %w", b.Listener, err))
 		}
 	})

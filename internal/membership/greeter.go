@@ -1,7 +1,9 @@
 package membership
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"slices"
@@ -42,8 +44,15 @@ type greeter struct {
 	listeners []net.Listener
 
 	mu     sync.Mutex
-	conns  []net.Conn // the oldest first
+	conns  []*greetedConn // the oldest first
 	closed bool
+}
+
+// greetedConn is a connection that the greeter has accepted.
+type greetedConn struct {
+	wire.EarlyConn
+	listener string
+	forLater bool // it gets no answer here, but from the broker's server; greeter.mu guards it
 }
 
 func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller), logins *greeterLogins, d diagnosis) *greeter {
@@ -55,17 +64,19 @@ func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Calle
 	return g
 }
 
-// stop closes all connections and leaves the listeners open for the next server. The second call does nothing.
-func (g *greeter) stop() {
+// stop leaves the listeners open for the next server, and returns the connections that are kept for it. It closes all others. The
+// second call does nothing.
+func (g *greeter) stop() listeners.Early {
 	g.mu.Lock()
 	if g.closed {
 		g.mu.Unlock()
-		return
+		return nil
 	}
 	g.closed = true
 	g.mu.Unlock()
+	past := time.Unix(1, 0) // ends Accept and Read
 	for _, l := range g.listeners {
-		setDeadline(l, time.Unix(1, 0)) // ends Accept
+		setDeadline(l, past)
 	}
 	g.accepting.Wait()
 	for _, l := range g.listeners {
@@ -73,11 +84,22 @@ func (g *greeter) stop() {
 	}
 	g.mu.Lock()
 	for _, c := range g.conns {
-		_ = c.Close()
+		if c.forLater {
+			_ = c.SetDeadline(past)
+		} else {
+			_ = c.Close()
+		}
 	}
 	g.mu.Unlock()
 	g.talking.Wait()
 	g.logins.limit.Close()
+	early := listeners.Early{}
+	for _, c := range g.conns { // no goroutine is left that changes them
+		_ = c.SetDeadline(time.Time{})
+		early[c.listener] = append(early[c.listener], &c.EarlyConn)
+	}
+	g.conns = nil
+	return early
 }
 
 func setDeadline(l net.Listener, t time.Time) {
@@ -88,7 +110,7 @@ func setDeadline(l net.Listener, t time.Time) {
 
 func (g *greeter) accept(b *listeners.Bound) {
 	for {
-		c, err := b.Socket.Accept()
+		conn, err := b.Socket.Accept()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
 				return
@@ -96,33 +118,42 @@ func (g *greeter) accept(b *listeners.Bound) {
 			time.Sleep(5 * time.Millisecond) // for example out of file descriptors
 			continue
 		}
+		c := &greetedConn{EarlyConn: wire.EarlyConn{Conn: conn}, listener: b.Name, forLater: g.diagnosis.onlyDoctor}
 		g.mu.Lock()
-		if g.closed {
-			g.mu.Unlock()
-			_ = c.Close()
-			continue
-		}
 		if len(g.conns) == greeterConns { // a node needs its connection for a moment, and idle ones must not keep it out
 			_ = g.conns[0].Close()
 			g.conns = slices.Delete(g.conns, 0, 1)
 		}
 		g.conns = append(g.conns, c)
-		g.talking.Go(func() { g.talk(c, b) })
+		g.talking.Go(func() { g.serve(c, b) })
 		g.mu.Unlock()
 	}
 }
 
-func (g *greeter) talk(c net.Conn, b *listeners.Bound) {
-	defer func() {
-		g.mu.Lock()
-		g.conns = slices.DeleteFunc(g.conns, func(other net.Conn) bool { return other == c })
-		g.mu.Unlock()
-		_ = c.Close()
-	}()
-	from := &unauthenticatedConn{rules: b.Login, certified: g.logins.handshake(c, b.Name)}
+// serve returns when a connection is closed, or kept for the broker's server.
+func (g *greeter) serve(c *greetedConn, b *listeners.Bound) {
+	principal, err := g.logins.handshake(c.Conn, b.Name)
+	if err == nil && g.diagnosis.onlyDoctor {
+		err = g.awaitDoctor(c)
+	}
+	if errors.Is(err, errForLater) {
+		return
+	}
+	if err == nil {
+		g.talk(c, b, principal)
+	}
+	g.mu.Lock()
+	g.conns = slices.DeleteFunc(g.conns, func(other *greetedConn) bool { return other == c })
+	g.mu.Unlock()
+	_ = c.Close()
+}
+
+// talk answers requests until one cannot be answered. principal is that of the client's certificate, or "".
+func (g *greeter) talk(c *greetedConn, b *listeners.Bound, principal string) {
+	from := &unauthenticatedConn{rules: b.Login, certified: principal}
 	from.report = func(mechanism, user string, err error) { g.logins.report(c, b.Name, mechanism, user, err) }
 	var pool wire.Pool
-	frames := wire.NewFrameReader(c, &pool, nil)
+	frames := wire.NewFrameReader(io.MultiReader(bytes.NewReader(c.Received), c), &pool, nil)
 	for {
 		_ = c.SetDeadline(time.Now().Add(greeterTimeout))
 		f, err := frames.Read(greeterFrame)
@@ -132,9 +163,6 @@ func (g *greeter) talk(c net.Conn, b *listeners.Bound) {
 		answer := g.answer(f.Bytes, from)
 		f.Release()
 		if answer == nil {
-			if g.diagnosis.onlyDoctor && !from.isDoctor {
-				keepWaiting(c)
-			}
 			return
 		}
 		if _, err := c.Write(answer); err != nil {
@@ -155,9 +183,7 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		from.isDoctor = software == health.DoctorSoftware
 	}
 	if g.diagnosis.onlyDoctor {
-		// A client that is newer than the greeter tells its name only in its second ApiVersions.
-		asksAgain := h.Key == wire.ApiVersionsKey && h.Version > greeterAPIVersion
-		if !from.isDoctor && !asksAgain || h.Key == peer.HelloKey || isSCRAMHandshake(h, body) {
+		if h.Key == peer.HelloKey || isSCRAMHandshake(h, body) {
 			return nil
 		}
 	} else {

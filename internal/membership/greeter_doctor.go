@@ -1,8 +1,11 @@
 package membership
 
 import (
+	"bytes"
+	"encoding/binary"
+	"errors"
 	"io"
-	"net"
+	"os"
 	"slices"
 	"strings"
 
@@ -10,6 +13,7 @@ import (
 	"gregor/internal/peer"
 	"gregor/internal/wire"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -73,8 +77,52 @@ func isSCRAMHandshake(h wire.RequestHeader, body []byte) bool {
 	return h.Key == int16(kmsg.SASLHandshake) && req.ReadFrom(body) == nil && strings.HasPrefix(req.Mechanism, "SCRAM-")
 }
 
-// keepWaiting leaves a client without an answer, as it would be in the backlog of the listener, until the greeter stops or the
-// deadline of the connection. A connection that is closed at once would look like a wrong security.protocol.
-func keepWaiting(c net.Conn) {
-	_, _ = io.CopyN(io.Discard, c, greeterFrame)
+// errForLater says that a connection is kept for the broker's server.
+var errForLater = errors.New("the client waits for the broker")
+
+// maxDoctorFrame is more than the first request of the doctor has.
+const maxDoctorFrame = 4 << 10
+
+// awaitDoctor reads the first request of a connection into c.Received, and returns nil if it is the doctor's. Other clients must not
+// notice that they have left the backlog of the listener: they get no answer and no end of their connection, which many would take for a
+// wrong security.protocol. So only stop sets a deadline here.
+func (g *greeter) awaitDoctor(c *greetedConn) error {
+	frame, err := c.receiveFrame()
+	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closed || !isFromDoctor(frame) {
+		return errForLater
+	}
+	c.forLater = false
+	return nil
+}
+
+// receiveFrame adds what it reads to Received. It returns nil for a frame that is larger than maxDoctorFrame.
+func (c *greetedConn) receiveFrame() ([]byte, error) {
+	var received bytes.Buffer
+	defer func() { c.Received = received.Bytes() }()
+	if _, err := io.CopyN(&received, c, 4); err != nil {
+		return nil, err
+	}
+	size := binary.BigEndian.Uint32(received.Bytes())
+	if size > maxDoctorFrame {
+		return nil, nil
+	}
+	if _, err := io.CopyN(&received, c, int64(size)); err != nil {
+		return nil, err
+	}
+	return received.Bytes()[4:], nil
+}
+
+// isFromDoctor reports whether a frame is an ApiVersions of the doctor. From version 3 on, the name of the software is the first field.
+func isFromDoctor(frame []byte) bool {
+	h, body, err := wire.ReadRequestHeader(frame)
+	if err != nil || h.Key != wire.ApiVersionsKey || h.Version < 3 {
+		return false
+	}
+	body, err = wire.SkipTags(body)
+	return err == nil && bytes.HasPrefix(body, kbin.AppendCompactString(nil, health.DoctorSoftware))
 }

@@ -40,25 +40,24 @@ func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err
 	}
 }
 
-// handshake does the TLS handshake of a connection that has one, to report a certificate that was accepted or refused. After an error
-// the next read fails too. It returns the principal of a certificate that was accepted, or "".
-func (l *greeterLogins) handshake(c net.Conn, listener string) (principal string) {
+// handshake does the TLS handshake of a connection that has one, to report a certificate that was accepted or refused. It returns the
+// principal of a certificate that was accepted, or "". After an error the caller must close the connection.
+func (l *greeterLogins) handshake(c net.Conn, listener string) (principal string, err error) {
 	secured, ok := c.(interface {
 		Authenticate(context.Context) (principal string, err error)
 	})
 	if !ok {
-		return ""
+		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), greeterTimeout)
 	defer cancel()
-	principal, err := secured.Authenticate(ctx)
+	principal, err = secured.Authenticate(ctx)
 	var refused interface{ Subject() string }
 	switch {
 	case err == nil && principal != "":
 		l.report(c, listener, "SSL", principal, nil)
-		return principal
 	case errors.As(err, &refused) && refused.Subject() != "":
 		l.report(c, listener, "SSL", refused.Subject(), err)
 	}
-	return ""
+	return principal, err
 }

@@ -173,7 +173,7 @@ func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
 // StopAsking ends the requests that this node sends in the background, except for heartbeats. It leaves the broker's listeners.
 func (m *Member) StopAsking() {
 	m.cancel()
-	m.LeaveBrokerListeners()
+	m.LeaveBrokerListeners().Close()
 }
 
 // Close stops answering and asking other nodes.

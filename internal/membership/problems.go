@@ -77,18 +77,20 @@ func (w *waiting) answerDoctor() {
 }
 
 // leaveListeners returns when nothing accepts connections on the broker's listeners any more.
-func (w *waiting) leaveListeners() {
+func (w *waiting) leaveListeners() listeners.Early {
 	w.mu.Lock()
 	w.over = true
 	g := w.greeter
 	w.mu.Unlock()
-	if g != nil {
-		g.stop()
+	if g == nil {
+		return nil
 	}
+	return g.stop()
 }
 
-// LeaveBrokerListeners must be called before the broker's own server accepts connections.
-func (m *Member) LeaveBrokerListeners() { m.waits.leaveListeners() }
+// LeaveBrokerListeners must be called before the broker's own server accepts connections. It returns those of the clients that have
+// waited for that server. The caller must have them served, or close them.
+func (m *Member) LeaveBrokerListeners() listeners.Early { return m.waits.leaveListeners() }
 
 // greetDoctor answers gregor doctor, and nobody else, on the listeners of a broker that waits.
 func (m *Member) greetDoctor() *greeter {

@@ -13,7 +13,7 @@ import (
 type Hooks struct {
 	// Listen opens a TCP port. The listener must have a method SetDeadline.
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
-	// Intercept wraps the listener of a name above TLS, where the requests can be read.
+	// Intercept wraps the listener of a name above TLS, where the requests can be read. It must pass SetDeadline on.
 	Intercept func(name string, l net.Listener) net.Listener
 	// Disk wraps or replaces the file system of the directories. The node calls it more than once, and all results must
 	// show the same files.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type Conn struct {
 
 	server    *Server
 	net       net.Conn
+	received  []byte // see wire.EarlyConn
 	host      string // client address in Kafka's form: "/127.0.0.1"
 	listener  string
 	principal string         // set by the reader, before requests that depend on it
@@ -125,7 +127,11 @@ func (c *Conn) read() {
 
 // requests serves requests until an error occurs. It returns nil when the server shuts down.
 func (c *Conn) requests() error {
-	frames := wire.NewFrameReader(frameSource(c.net), &c.server.pool, &connBudget{conn: c})
+	source := frameSource(c.net)
+	if len(c.received) > 0 {
+		source = io.MultiReader(bytes.NewReader(c.received), source)
+	}
+	frames := wire.NewFrameReader(source, &c.server.pool, &connBudget{conn: c})
 	defer frames.Close()
 	var frame wire.Frame // outside the loop, because it is on the heap
 	for {

@@ -195,6 +195,11 @@ func (s *Server) Problems(report health.Report) {
 }
 
 func (s *Server) accept(name string, nc net.Conn) {
+	var received []byte
+	if early, ok := nc.(*wire.EarlyConn); ok {
+		nc = early.Conn
+		received = early.Received
+	}
 	l := s.limits.Load()
 	if tc := wire.TCP(nc); tc != nil {
 		_ = tc.SetNoDelay(true)
@@ -206,7 +211,7 @@ func (s *Server) accept(name string, nc net.Conn) {
 			_ = tc.SetReadBuffer(l.receiveBuffer)
 		}
 	}
-	c := &Conn{server: s, net: nc, host: clientHost(nc.RemoteAddr()), listener: name, principal: Anonymous}
+	c := &Conn{server: s, net: nc, received: received, host: clientHost(nc.RemoteAddr()), listener: name, principal: Anonymous}
 	if s.newState != nil {
 		c.State = s.newState()
 	}

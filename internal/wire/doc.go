@@ -10,6 +10,7 @@
 // Where things are:
 //
 //	frame.go, read_ahead.go, pool.go       frames of a connection, and their memory
+//	early_conn.go                          a connection whose first bytes were read before its server ran
 //	header.go                              headers of requests and responses
 //	long_strings.go                        messages with a string that is too long to encode
 //	shape.go, requests.txt, responses.txt  the check of a message before it is decoded

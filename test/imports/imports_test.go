@@ -39,7 +39,7 @@ var rules = []rule{
 	{"internal/logging", nil, "a leaf: lines and levels, whichever part writes them"},
 	{"internal/controlplane", []string{"internal/audit", "internal/auth/acl", "internal/broker", "internal/config", "internal/controller", "internal/forward", "internal/journal", "internal/listeners", "internal/log", "internal/logging", "internal/membership", "internal/metadata", "internal/peer", "internal/server", "internal/zookeeper/secure"},
 		"it chooses the engine of the metadata log, and knows no partition and no coordinator"},
-	{"internal/listeners", []string{"internal/auth", "internal/config", "internal/holder", "internal/log/vfs", "internal/metadata", "internal/peer"},
+	{"internal/listeners", []string{"internal/auth", "internal/config", "internal/holder", "internal/log/vfs", "internal/metadata", "internal/peer", "internal/wire"},
 		"ports, TLS and logins, whichever server accepts the connections"},
 	{"internal/settings", []string{"internal/config", "internal/coordinator", "internal/log", "internal/metadata", "internal/replica", "internal/share"},
 		"it knows the forms of the parts' settings, so that they need not know Kafka's keys"},

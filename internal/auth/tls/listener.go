@@ -47,14 +47,18 @@ type Conn struct {
 	server *Server
 	watch  revocationWatch
 
+	accepted      *serverConfig // what was in force when it was accepted
 	userFromLogin bool
 }
 
 // Accept makes a connection a secure one. The handshake happens in Authenticate, or with the first read or write.
 func (s *Server) Accept(conn net.Conn) *Conn {
 	out := &gatherer{Conn: conn, in: conn}
-	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s}
+	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s, accepted: s.current.Load()}
 }
+
+// IsOutdated reports whether other settings or stores have come into force since the connection was accepted.
+func (c *Conn) IsOutdated() bool { return c.accepted != c.server.current.Load() }
 
 // HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the log.
 func (c *Conn) HandshakeContext(ctx context.Context) error {
