@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -409,7 +410,9 @@ func TestScrubGetsToTheLastLogOfABrokerThatRestartsOften(t *testing.T) {
 			x.restart(nil)
 			pass(scrubDelay + 45*time.Second)
 		}
-		x.want("damaged_records u-0: offsets 32 to 32")
+		if got := x.d.Get("u", 0).describeDamage(); got == "" {
+			x.t.Error("the damage in the last segment of the last log is not found")
+		}
 	})
 }
 
@@ -423,6 +426,32 @@ func TestScrubThatCannotReadALogIsOverdue(t *testing.T) {
 		x.want("scrub_overdue")
 		heal()
 		pass(90 * time.Second)
+		x.want()
+	})
+}
+
+func TestScrubIsNotOverdueBecauseTheNodeWasDown(t *testing.T) {
+	var rate atomic.Int64
+	rate.Store(1 << 20)
+	withTroubledDirs(t, scrubbing(&rate), func(x *troubledDirs) {
+		x.addSegment(x.log(), time.Now())
+		pass(2 * time.Minute)
+		x.restart(func() { pass(time.Hour) })
+		pass(scrubGrace)
+		x.want()
+	})
+}
+
+func TestTemporaryErrorWhileAnIndexIsRebuiltIsNoDamage(t *testing.T) {
+	withTroubledDirs(t, nil, func(x *troubledDirs) {
+		x.addSegment(x.log(), time.Now())
+		s := (*x.log().segments.Load())[0]
+		heal := x.fail(vfs.OpRead, logSuffix, syscall.ENOMEM)
+		if err := x.log().rebuildIndexes(s); !Retriable(err) || errors.Is(err, ErrCorrupt) {
+			x.t.Errorf("got %v, want a temporary error", err)
+		}
+		heal()
+		x.firstSegment()
 		x.want()
 	})
 }

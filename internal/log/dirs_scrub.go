@@ -16,7 +16,7 @@ import (
 // takes would never read its last logs.
 
 const (
-	scrubDelay = time.Minute // before the first pass, unless the interval is shorter
+	scrubDelay = time.Minute // before the first pass, unless the interval is shorter or the pass is overdue
 	scrubLook  = time.Second // how often the configuration is checked
 	scrubSave  = time.Minute // how often a pass stores its position
 
@@ -96,7 +96,10 @@ func (b *background) scrubber() {
 		}
 		rate, interval := d.o.Scrub()
 		d.noteScrubEnabled(rate > 0)
-		if first {
+		switch {
+		case first && d.ScrubStats().Age/2 > interval: // the node was down for long, and a short pass ends within scrubGrace
+			interval = 0
+		case first:
 			interval = min(interval, scrubDelay)
 		}
 		if rate <= 0 {

@@ -195,6 +195,9 @@ func (s *segment) rebuild() error {
 			continue
 		}
 		b, bytes, err := w.Check(pos, limit)
+		if Retriable(err) || isDiskFailure(err) { // that says nothing about the records
+			return err
+		}
 		if err != nil {
 			return corrupt(s.path(logSuffix), "while the index was built again: position %d: %v", pos, err)
 		}
