@@ -163,7 +163,7 @@ func (m *Manager) sources(p *Partition) (ids []int32, mp *metadata.Partition) {
 func (m *Manager) repairDamage(ctx context.Context, p *Partition, d log.Damage, fill func(records []byte) (more bool, err error)) error {
 	ids, mp := m.sources(p)
 	if len(ids) == 0 {
-		return fmt.Errorf("%w: no other replica is in sync", ErrStorage)
+		return errors.New("no other replica is in sync")
 	}
 	var errs []error
 	for _, id := range ids {
