@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"gregor/internal/auth/revocation"
@@ -57,19 +58,22 @@ func (m *Member) CheckAdvertised() {
 // recheckAdvertised is how often an advertised address is tried again that has failed.
 const recheckAdvertised = time.Minute
 
-// noteAnswer keeps the problem of an advertised address, and reports whether there is one.
+// noteAnswer keeps the problem of an advertised address, and reports whether there is one. It is none if something takes the
+// connection and refuses this node: a listener for clients need not trust its certificate, or allow it the requests between nodes.
+// Asking there again would only fill the log and the audit log with denials.
 func (m *Member) noteAnswer(l config.Listener, err error) bool {
+	var op *net.OpError
 	var revoked, unreachable error
 	switch {
 	case failsRevocation(err):
 		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", rootOf(err))
-	case err != nil:
+	case errors.As(err, &op) && op.Op == "dial":
 		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is right only if just other machines can use the address: %w", rootOf(err))
 	}
 	subject := "advertised address " + l.String()
 	m.o.Problems.Track(health.RevocationCheckFailing, subject, revoked)
 	m.o.Problems.Track(health.DoubtfulSetting, subject, unreachable)
-	return err != nil
+	return revoked != nil || unreachable != nil
 }
 
 func failsRevocation(err error) bool {
