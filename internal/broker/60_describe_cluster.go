@@ -44,21 +44,31 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool waits for its change
 		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
-	if health.IsAsked(&req.UnknownTags) {
-		b.describeProblems(r).Put(&resp.UnknownTags)
-	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
+	}
+	if health.IsAsked(&req.UnknownTags) {
+		b.replyWithProblems(r, resp)
+		return
 	}
 	r.Reply(resp)
 }
 
-// describeProblems answers gregor doctor. Problems name files and addresses, as the settings of a broker do, so they need the same permission.
-func (b *Broker) describeProblems(r *server.Request) health.Answer {
+// replyWithProblems answers gregor doctor. Problems name files and addresses, as the settings of a broker do, so they need the same
+// permission. A worker collects them, because that may wait for a disk.
+func (b *Broker) replyWithProblems(r *server.Request, resp *kmsg.DescribeClusterResponse) {
 	if !b.caller(r).MayCluster(kmsg.ACLOperationDescribeConfigs) {
-		return health.Answer{Denied: true}
+		health.Answer{Denied: true}.Put(&resp.UnknownTags)
+		r.Reply(resp)
+		return
 	}
-	return health.Answer{Problems: b.problems.Found()}
+	started := b.server.Start(func() {
+		health.Answer{Problems: b.problems.Found()}.Put(&resp.UnknownTags)
+		r.Reply(resp)
+	})
+	if !started {
+		r.Reply(resp)
+	}
 }
 
 // AskNodes calls done with the problems of this node, and of those that clients cannot ask themselves. It does not block. With nil the

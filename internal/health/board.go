@@ -77,7 +77,8 @@ func (b *Board) Track(kind Kind, subject string, err error) {
 }
 
 // Watch calls look whenever somebody asks for the problems, until stop is called. Calls may overlap, and one may still run when
-// stop has returned. look must not wait for a disk, another node or an event loop: it is needed most when those hang.
+// stop has returned. look must not depend on a disk, another node or an event loop: it is needed most when those hang. If only
+// a disk can tell, it may wait for that for a second at most.
 func (b *Board) Watch(look func(Report)) (stop func()) {
 	if b == nil {
 		return func() {}
@@ -106,7 +107,7 @@ func (b *Board) Include(other *Board) {
 }
 
 // Problems returns all problems, also those within the patience of their kind, sorted by kind and subject. Of two with the same
-// kind and subject it returns the older.
+// kind and subject it returns the older. It may block for a second.
 func (b *Board) Problems() []Problem {
 	if b == nil {
 		return nil

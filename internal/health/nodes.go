@@ -2,6 +2,7 @@ package health
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -61,6 +62,13 @@ func withExamples(nodes []Node, most int) []Node {
 func DecodeNodes(text []byte) (nodes []Node, err error) {
 	if err := json.Unmarshal(text, &nodes); err != nil {
 		return nil, fmt.Errorf("its list of problems cannot be read: %w", err)
+	}
+	// An empty object has two bytes here, but is encoded again with all its fields. So what no node would send must not be kept.
+	for _, n := range nodes {
+		invalid := func(t Tally) bool { return t.Kind == "" || t.Count == 0 || len(t.Examples) > MaxExamples }
+		if n.Role == "" || slices.ContainsFunc(n.Problems, invalid) {
+			return nil, errors.New("its list of problems is invalid")
+		}
 	}
 	return nodes, nil
 }

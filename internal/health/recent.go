@@ -9,7 +9,7 @@ import (
 const (
 	// defaultLasts is longer than the pauses between the attempts of all loops that use the default.
 	defaultLasts = 2 * time.Minute
-	// maxRecent limits the memory, and the number of subjects that clients can make up.
+	// maxRecent limits the memory, and the number of subjects that clients can make up. Each kind has that many, so none hides another.
 	maxRecent = 1000
 )
 
@@ -23,7 +23,7 @@ type Recent struct {
 	Lasts time.Duration
 
 	mu       sync.Mutex
-	failures map[key]recurrence
+	failures map[Kind]map[string]recurrence // by subject
 	pruned   time.Time
 }
 
@@ -32,54 +32,62 @@ type recurrence struct {
 	first, last time.Time
 }
 
-// Note notes one occurrence of a failure. While there are too many others, it is dropped.
+// Note notes one occurrence of a failure. While there are too many others of its kind, it is dropped.
 func (r *Recent) Note(kind Kind, subject, detail string) {
 	now := time.Now()
+	subject = shortenSubject(subject)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now.Sub(r.pruned) >= time.Second {
 		r.prune(now)
 	}
-	f, known := r.failures[key{kind, subject}]
-	if !known && len(r.failures) >= maxRecent {
+	f, known := r.failures[kind][subject]
+	if !known && len(r.failures[kind]) >= maxRecent {
 		return
 	}
 	if !known {
 		f.first = now
 	}
-	f.detail = detail
+	f.detail = shorten(detail)
 	f.last = now
 	if r.failures == nil {
-		r.failures = map[key]recurrence{}
+		r.failures = map[Kind]map[string]recurrence{}
 	}
-	r.failures[key{kind, subject}] = f
+	if r.failures[kind] == nil {
+		r.failures[kind] = map[string]recurrence{}
+	}
+	r.failures[kind][subject] = f
 }
 
 // Clear ends a failure, if there is one.
 func (r *Recent) Clear(kind Kind, subject string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.failures, key{kind, subject})
+	delete(r.failures[kind], shortenSubject(subject))
 }
 
 // Report reports the failures that are problems.
 func (r *Recent) Report(report Report) {
+	for _, p := range r.problems() {
+		report(p)
+	}
+}
+
+func (r *Recent) problems() (found []Problem) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.prune(time.Now())
-	failures := maps.Clone(r.failures)
-	r.mu.Unlock()
-	if len(failures) == 0 {
-		return
+	if len(r.failures) == 0 {
+		return nil
 	}
-	patience := map[Kind]time.Duration{}
 	for _, d := range Kinds() {
-		patience[d.Kind] = d.Patience
-	}
-	for k, f := range failures {
-		if f.last.Sub(f.first) >= patience[k.kind] {
-			report(Problem{Kind: k.kind, Subject: k.subject, Detail: f.detail, Since: f.first})
+		for subject, f := range r.failures[d.Kind] {
+			if f.last.Sub(f.first) >= d.Patience {
+				found = append(found, Problem{Kind: d.Kind, Subject: subject, Detail: f.detail, Since: f.first})
+			}
 		}
 	}
+	return found
 }
 
 // prune forgets the failures that no longer recur. mu is held.
@@ -89,5 +97,10 @@ func (r *Recent) prune(now time.Time) {
 		lasts = defaultLasts
 	}
 	r.pruned = now
-	maps.DeleteFunc(r.failures, func(_ key, f recurrence) bool { return now.Sub(f.last) > lasts })
+	for kind, failures := range r.failures {
+		maps.DeleteFunc(failures, func(_ string, f recurrence) bool { return now.Sub(f.last) > lasts })
+		if len(failures) == 0 {
+			delete(r.failures, kind)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,9 +36,31 @@ func TestRecentFailuresAreLimited(t *testing.T) {
 	for i := range 5000 {
 		r.Note(health.DeadLettersLost, fmt.Sprint("group ", i), "")
 	}
-	n := 0
-	r.Report(func(health.Problem) { n++ })
-	if n != 1000 {
-		t.Errorf("%d failures are kept, want 1000", n)
+	r.Note(health.DiskFull, "/a", "")
+	kept := map[health.Kind]int{}
+	r.Report(func(p health.Problem) { kept[p.Kind]++ })
+	if kept[health.DeadLettersLost] != 1000 || kept[health.DiskFull] != 1 {
+		t.Errorf("%v are kept, want 1000 of the frequent kind and the one of the other", kept)
+	}
+}
+
+// Clients choose the names of groups, which become values of a label.
+func TestLongSubjectsAreShortenedAndStayDifferent(t *testing.T) {
+	long := strings.Repeat("ä", 16_000)
+	var r health.Recent
+	var b health.Board
+	b.Watch(r.Report)
+	b.Set(health.DeadLettersLost, long+"1", "")
+	r.Note(health.DeadLettersLost, long+"2", "")
+	r.Note(health.DeadLettersLost, long+"3", "")
+	r.Clear(health.DeadLettersLost, long+"3")
+	examples := b.Found()[0].Examples
+	if len(examples) != 2 || examples[0].Subject == examples[1].Subject {
+		t.Fatalf("got %.100v, want two different subjects", examples)
+	}
+	for _, e := range examples {
+		if len(e.Subject) > 400 {
+			t.Errorf("a subject has %d bytes", len(e.Subject))
+		}
 	}
 }

@@ -1,6 +1,8 @@
 package health
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -8,8 +10,9 @@ import (
 
 // The limits of a summary. A node may have a problem with each of 100,000 replicas.
 const (
-	MaxExamples    = 20
-	maxDetailBytes = 1000
+	MaxExamples     = 20
+	maxDetailBytes  = 1000
+	maxSubjectBytes = 400 // the name of a group may have 32 KB
 )
 
 // Tally has the problems of one kind on one node.
@@ -53,7 +56,7 @@ func Summarize(kinds []Description, problems []Problem, now time.Time) []Tally {
 		t := &tallies[i]
 		t.Count++
 		if len(t.Examples) < MaxExamples {
-			t.Examples = append(t.Examples, Example{Subject: p.Subject, Detail: shorten(p.Detail), AgeSeconds: int64(age.Seconds())})
+			t.Examples = append(t.Examples, Example{Subject: shortenSubject(p.Subject), Detail: shorten(p.Detail), AgeSeconds: int64(age.Seconds())})
 		}
 	}
 	return tallies
@@ -64,6 +67,16 @@ func shorten(detail string) string {
 		return detail
 	}
 	return strings.ToValidUTF8(detail[:maxDetailBytes], "") + "…"
+}
+
+// shortenSubject ends a long subject with a hash, so that it stays different from others. It leaves its own results as they are.
+func shortenSubject(subject string) string {
+	if len(subject) <= maxSubjectBytes {
+		return subject
+	}
+	sum := sha256.Sum256([]byte(subject))
+	end := fmt.Sprintf("…%x", sum[:8])
+	return strings.ToValidUTF8(subject[:maxSubjectBytes-len(end)], "") + end
 }
 
 // Summary returns a tally for each kind.

@@ -58,7 +58,8 @@ func (m *Member) helloWhileStarting() peer.Identity {
 	return who
 }
 
-// Answer answers the Hello of a node that may act as a member of the cluster.
+// Answer answers the Hello of a node that may act as a member of the cluster. It may block for a second if that node wants the problems,
+// which holds up nothing else: the question has a connection of its own.
 func (m *Member) Answer(from peer.Identity) peer.Identity {
 	who := m.Hello()
 	if from.ClusterID == "" || who.ClusterID == "" || from.ClusterID == who.ClusterID {
