@@ -50,7 +50,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Records wait for {{ $labels.consumergroup }} for over ten minutes. Check its consumers."
-      - alert: BrokerFenced
+      - alert: BrokerDown
         expr: kafka_controller_kafkacontroller_fencedbrokercount > 0
         for: 15m
         labels: {severity: warning}
@@ -97,147 +97,147 @@ groups:
     rules:
       - alert: DamagedRecords
         expr: gregor_problems{kind="damaged_records"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: Records are damaged on disk, and have not been repaired."
           description: "The broker repairs them as soon as another replica is in sync, so start the other replicas. If there is none, stop the broker and put the file back from a backup, or give the records up with kafka-delete-records. Check the disk."
       - alert: LogDirOffline
         expr: gregor_problems{kind="log_dir_offline"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A log directory has failed, and its replicas are offline."
           description: "Repair or replace the disk, and restart the broker."
       - alert: DiskFull
         expr: gregor_problems{kind="disk_full"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A disk is full, and records are refused."
           description: "Delete topics, lower their retention, enlarge the disk, or move replicas with gregor balance."
       - alert: FileOperationFailed
         expr: gregor_problems{kind="file_operation_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Files in a log directory cannot be written or removed."
           description: "Look at the error. If there are too many open files, raise the limit (ulimit -n, LimitNOFILE). Otherwise check the owner and the permissions of the files."
       - alert: SetAsideData
         expr: gregor_problems{kind="set_aside_data"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }}: Stray or set-aside data takes disk space, and is not served."
           description: "On that node, gregor recover --config FILE --remove-set-aside lists it with the reasons. Add --execute to remove it."
       - alert: CompactionFailed
         expr: gregor_problems{kind="compaction_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A log cannot be compacted, so it grows."
           description: "Remove the cause that the error names. The broker tries again when the log is repaired, when its start moves, or when a setting of the cleaner changes."
       - alert: RetentionFailed
         expr: gregor_problems{kind="retention_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Old segments of a log cannot be deleted, so it grows."
           description: "Remove the cause that the error names. The broker tries again every log.retention.check.interval.ms."
       - alert: FutureTimestamp
         expr: gregor_problems{kind="future_timestamp"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A record with a timestamp in the future blocks retention or compaction, so the log grows."
           description: "Correct the clock or the timestamps of the producer, and set message.timestamp.after.max.ms for the topic. To free the space, set retention.bytes, or delete the records up to the end of that segment with kafka-delete-records."
       - alert: ScrubOverdue
         expr: gregor_problems{kind="scrub_overdue"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The scrub has not read all records for twice its interval, so damage may go unnoticed."
           description: "Raise log.scrub.io.max.bytes.per.second, or log.scrub.interval.ms."
       - alert: MetadataFilesFailed
         expr: gregor_problems{kind="metadata_files_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A snapshot of the metadata cannot be written, or other nodes cannot get the metadata log from this one."
           description: "Look at the error, and check the space and the state of the disk of metadata.log.dir, or of ZooKeeper."
       - alert: ReplicaOffline
         expr: gregor_problems{kind="replica_offline"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A replica is offline although its disk works."
           description: "Remove the cause that the error names. After a full disk or too many open files the broker opens the log again by itself."
       - alert: ReplicaLost
         expr: gregor_problems{kind="replica_lost"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: The log of a replica, or a part of it, is gone, and no other replica has filled it again."
           description: "Start the other replicas. Or mount the disk, put the files back, and restart the broker. If the records are gone for good, see gregor recover --bootstrap-server HOST:PORT."
       - alert: ReplicationFailed
         expr: gregor_problems{kind="replication_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A follower cannot fetch from its leader."
           description: "Look at the error. Check that this broker reaches the leader's listener between brokers and may log in there, and that its own disk has room."
       - alert: ControllerRefuses
         expr: gregor_problems{kind="controller_refuses"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The controller keeps refusing this broker's requests for changes of ISRs, log directories or producer ids, so producers may wait."
           description: "Look at the error and at the log of the active controller. The broker's user needs the permission ClusterAction."
       - alert: LogMoveFailed
         expr: gregor_problems{kind="log_move_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A replica cannot be moved to another log directory."
           description: "Make room in the new directory, or remove the cause that the error names. To cancel the move, move the replica to the directory that has it now."
       - alert: InvalidTopicConfig
         expr: gregor_problems{kind="invalid_topic_config"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The settings of a topic are invalid on this broker, so nothing is deleted from its logs."
           description: "Correct the topic's settings, or the broker's defaults, with kafka-configs."
       - alert: CoordinatorFailed
         expr: gregor_problems{kind="coordinator_failed"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A coordinator cannot load or write its partition, so its groups or transactions stand still."
           description: "Look at the error. Start the missing replicas of that partition, make room on the disk, or repair the log."
       - alert: InternalTopicMissing
         expr: gregor_problems{kind="internal_topic_missing"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: The topic of a coordinator cannot be created, so clients cannot use groups or transactions."
           description: "Start as many brokers as its replication factor needs, or correct its settings."
       - alert: GroupBlocked
         expr: gregor_problems{kind="group_blocked"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The members of a group do not get all their partitions or records."
           description: "Remove the cause that the error names. If something does not fit into a record, raise max.message.bytes of __consumer_offsets."
       - alert: TransactionUnfinished
         expr: gregor_problems{kind="transaction_unfinished"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: The markers that end transactions cannot be written to a partition, so its read_committed consumers stand still."
           description: "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader."
       - alert: DeadLettersLost
         expr: gregor_problems{kind="dead_letters_lost"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A share group has given records up without a dead letter."
@@ -251,175 +251,175 @@ groups:
           description: "Start a majority of the controllers, or ZooKeeper. If they run, check the addresses, certificates and logins with which this node connects to them."
       - alert: StandingBy
         expr: gregor_problems{kind="standing_by"} > 0
-        for: 60m
+        for: 1h
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }}: A broker waits to take over from Apache Kafka, and serves no clients until then."
           description: "Finish the migration with gregor migrate zookeeper, or roll it back."
       - alert: BrokerFenced
         expr: gregor_problems{kind="broker_fenced"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A broker runs, but the controller has fenced it, so it leads no partitions."
           description: "Check its connections to the controllers or to ZooKeeper. It comes back by itself when they work."
       - alert: ControllerUnreachable
         expr: gregor_problems{kind="controller_unreachable"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: No active controller accepts the heartbeats of a broker, so the broker is fenced or cannot change its partitions."
           description: "Start a majority of the controllers. If they run, check the network, the certificates and the logins between the nodes."
       - alert: NoMetadataLeader
         expr: gregor_problems{kind="no_metadata_leader"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A node follows no leader of the metadata log, so it learns of no new topics and leaders."
           description: "Start a majority of the controllers, and check that this node reaches them. Only if most have lost their disks for good, run gregor recover."
       - alert: MetadataLogDiffers
         expr: gregor_problems{kind="metadata_log_differs"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: Two nodes have different metadata logs: one was restored from an old copy, or formatted again."
           description: "Delete nothing. Put the newest directories of the controllers back. If they are lost for good, run gregor recover."
       - alert: QuorumDegraded
         expr: gregor_problems{kind="quorum_degraded"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A controller that should vote does not, so the quorum survives fewer failures."
           description: "Stop no other controller. Correct the settings of that one, or add it again with gregor metadata-quorum add-controller."
       - alert: NodeStateNotStored
         expr: gregor_problems{kind="node_state_not_stored"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A node cannot store what it knows of the metadata, which protects it against the loss of the controllers or of ZooKeeper."
           description: "Make room in the directory, or correct its permissions."
       - alert: ClockSkew
         expr: gregor_problems{kind="clock_skew"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The clocks of two nodes differ by more than a minute, so records get wrong timestamps and are deleted too early or too late."
           description: "Synchronize the clocks with NTP."
       - alert: ZookeeperUnreachable
         expr: gregor_problems{kind="zookeeper_unreachable"} > 0
-        for: 0m
+        for: 30s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A broker has no connection to ZooKeeper. Without ZooKeeper no topic can change and no leader is elected."
           description: "Start ZooKeeper. If it runs, check zookeeper.connect, the network, and the broker's certificate and login."
       - alert: ZookeeperOutdated
         expr: gregor_problems{kind="zookeeper_outdated"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: ZooKeeper has lost its data, or is older than what the brokers have seen. No topic can change and no leader is elected."
           description: "Stop ZooKeeper, and start it with its newest dataDir and dataLogDir. If those are lost for good, stop the brokers and run gregor recover."
       - alert: ZookeeperRequestsFail
         expr: gregor_problems{kind="zookeeper_requests_fail"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: ZooKeeper refuses requests of a broker, so znodes are outdated or the changes of tools are not applied."
           description: "Check the ACLs of the znode, and that no other process has the same broker.id."
       - alert: ZookeeperUnprotected
         expr: gregor_problems{kind="zookeeper_unprotected"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Others than the brokers can change the metadata in ZooKeeper, although the brokers check permissions or should protect it."
           description: "Give all brokers the same login or certificate name for ZooKeeper, set zookeeper.set.acl=true, and start them all."
       - alert: ZookeeperStorageFaulty
         expr: gregor_problems{kind="zookeeper_storage_faulty"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A ZooKeeper server cannot write snapshots or remove old files, or has loaded other data than it wrote."
           description: "Make room in dataDir and dataLogDir, or correct their permissions. If the digests differ, compare the data with a backup."
       - alert: CertificateExpiring
         expr: gregor_problems{kind="certificate_expiring"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A certificate or an authority expires within 30 days."
           description: "Renew it, or remove it from the trust store if nobody needs it. Running nodes read changed key stores and trust stores by themselves. Those of gregor secure are renewed with gregor secure --renew."
       - alert: CertificateExpired
         expr: gregor_problems{kind="certificate_expired"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A certificate or an authority has expired, or expires within 7 days. From then on new connections fail."
           description: "Renew it now. Running nodes read changed key stores and trust stores by themselves. Those of gregor secure are renewed with gregor secure --renew."
       - alert: TlsNotReloaded
         expr: gregor_problems{kind="tls_not_reloaded"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Changed TLS settings or stores cannot be used. The old ones stay in force, but the next start may fail."
           description: "Correct the store or its password, or put the old file back."
       - alert: RevocationCheckFailing
         expr: gregor_problems{kind="revocation_check_failing"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A revocation list is outdated or cannot be read, so valid certificates may be refused, or revoked ones accepted."
           description: "Replace the list, or repair the way to the server that has the lists or answers OCSP."
       - alert: LoginKeysStale
         expr: gregor_problems{kind="login_keys_stale"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The keys of an identity provider cannot be read again. Logins with new keys are refused."
           description: "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url."
       - alert: LoginUnavailable
         expr: gregor_problems{kind="login_unavailable"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A listener has no keys to check logins with, so it refuses all logins of a mechanism."
           description: "Check the identity provider and sasl.oauthbearer.jwks.endpoint.url, or the keytab."
       - alert: AuditLogFailing
         expr: gregor_problems{kind="audit_log_failing"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The audit log cannot be written or rotated. Events wait in memory, and are dropped when the queue is full."
           description: "Make room for audit.log.file and check its permissions, or bring the partitions of audit.log.topic back."
       - alert: ListenerUnavailable
         expr: gregor_problems{kind="listener_unavailable"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A listener accepts no connections, or clients cannot find it."
           description: "Remove the cause: a port in use, the limit of open files, or a setting whose provider has no value."
       - alert: ConnectionsLimited
         expr: gregor_problems{kind="connections_limited"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A listener has reached its limit of connections, so new clients wait or are refused."
           description: "Find the clients that hold many connections, or raise the limit."
       - alert: SettingNotApplied
         expr: gregor_problems{kind="setting_not_applied"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: A setting is stored, but is not in force as it is stored."
           description: "Correct or delete it with gregor configs."
       - alert: DoubtfulSetting
         expr: gregor_problems{kind="doubtful_setting"} > 0
-        for: 60m
+        for: 1h
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }}: A node has found something in its settings that is probably a mistake."
           description: "Correct the setting, unless it is intended."
       - alert: Imbalance
         expr: gregor_problems{kind="imbalance"} > 0
-        for: 60m
+        for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The brokers have very different shares of the work."
@@ -440,7 +440,7 @@ groups:
           description: "Remove the cause that the detail names; the work is tried again by itself. gregor balance and gregor decommission show what they would do by hand. balance.auto.enable=false turns the mode off."
       - alert: LogNotRotated
         expr: gregor_problems{kind="log_not_rotated"} > 0
-        for: 0m
+        for: 0s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: The file with the server's messages cannot be rotated, so it grows without a limit."

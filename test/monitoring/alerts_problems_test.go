@@ -1,11 +1,14 @@
 package monitoring
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -57,14 +60,29 @@ func TestProblemsHaveAlerts(t *testing.T) {
 	for _, d := range health.Kinds() {
 		rules += fmt.Sprintf(`      - alert: %s
         expr: gregor_problems{kind=%q} > 0
-        for: %dm
+        for: %s
         labels: {severity: %s}
         annotations:
           summary: %q
           description: %q
-`, alertOf(d.Kind), d.Kind, int(d.AlertAfter.Minutes()), alertSeverity(d.Severity), "{{ $labels.instance }}: "+d.Summary, d.Advice)
+`, alertOf(d.Kind), d.Kind, cmp.Or(strings.NewReplacer(" min", "m", " ", "").Replace(brief(d.AlertAfter)), "0s"), alertSeverity(d.Severity), "{{ $labels.instance }}: "+d.Summary, d.Advice)
 	}
 	keepEnd(t, problemAlertsFile, problemAlertsBegin, rules)
+}
+
+// Routes, silences and inhibitions select alerts by name.
+func TestAlertsHaveDifferentNames(t *testing.T) {
+	text, err := os.ReadFile(problemAlertsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]bool{}
+	for _, name := range regexp.MustCompile(`alert: \w+`).FindAllString(string(text), -1) {
+		if seen[name] {
+			t.Errorf("%s is there twice", name)
+		}
+		seen[name] = true
+	}
 }
 
 func TestProblemsAreInTheManual(t *testing.T) {
@@ -103,7 +121,7 @@ func TestPrometheusAlertsOfProblems(t *testing.T) {
 	}
 	cases := fmt.Sprintf("rule_files: [%q]\nevaluation_interval: 1m\ntests:\n", rules)
 	for _, d := range health.Kinds() {
-		wait := int(d.AlertAfter.Minutes())
+		wait := int(math.Ceil(d.AlertAfter.Minutes()))
 		cases += fmt.Sprintf(`  - interval: 1m
     input_series:
       - {series: 'gregor_problems{kind=%[1]q, severity=%[2]q, instance="sound"}', values: "0x%[3]d 0 0"}

@@ -150,7 +150,7 @@ tests:
       - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="gregor", instance="a"}', values: "0 1x16 0"}
     promql_expr_test:
       - {eval_time: 15m45s, expr: *firing, exp_samples: []}
-      - {eval_time: 16m, expr: *firing, exp_samples: [{labels: '{alertname="BrokerFenced"}', value: 1}]}
+      - {eval_time: 16m, expr: *firing, exp_samples: [{labels: '{alertname="BrokerDown"}', value: 1}]}
       - {eval_time: 18m, expr: *firing, exp_samples: []}
 
   # An election is unclean.
