@@ -134,8 +134,12 @@ func conclusions(result run.Result) []string {
 
 // cancelRun stops the moves of gregor, and the console's run if it has one.
 func cancelRun(ctx context.Context, r *Request) error {
-	client := r.Kafka.ForMoves()
-	status, _ := r.Runs.Status()
+	return cancelAs(ctx, r.Kafka.ForMoves(), r.Runs)
+}
+
+// cancelAs is cancelRun for the user of a client.
+func cancelAs(ctx context.Context, client run.Client, runs *background.Runner) error {
+	status, _ := runs.Status()
 	if !status.Running {
 		return cancelMoves(ctx, client)
 	}
@@ -144,6 +148,6 @@ func cancelRun(ctx context.Context, r *Request) error {
 	if err != nil {
 		return err
 	}
-	r.Runs.Stop()
+	runs.Stop()
 	return status.Cancel(ctx, client)
 }
