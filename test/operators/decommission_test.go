@@ -138,6 +138,24 @@ func TestControllerIsDecommissioned(t *testing.T) {
 	createTopic(t, via, "orders", "1")
 }
 
+// Without a cordon a broker can get a replica while --wait waits for its stop. That is moved before the broker may be stopped again.
+func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 2)
+	via, leaves := nodes[0], nodes[1]
+	via.configure(combined, voters(via))
+	via.format(ownID, "--release-version", "4.0")
+	leaves.configure(broker, voters(via))
+	up(nodes...)
+	tool := kit.StartProcess(t, exec.Command(kit.Binary(t), "decommission", "--bootstrap-server", via.addr, "--id", "2", "--execute", "--wait"))
+	kit.AwaitText(t, tool.Out.String, "You may stop node 2 now")
+	kit.MustTool(t, "topics", "--bootstrap-server", via.addr, "--create", "--topic", "fresh", "--replica-assignment", "2")
+	kit.AwaitMatch(t, tool.Out.String, `(?s)Do not stop node 2 now.*You may stop node 2 now`)
+	kit.AwaitText(t, func() string {
+		return kit.MustTool(t, "topics", "--bootstrap-server", via.addr, "--describe", "--topic", "fresh")
+	}, "Replicas: 1\t")
+}
+
 // The disk with the metadata log of a single node is emptied. After the advice has been followed the node starts, and has no cordon left.
 func TestLogDirectoryIsDecommissioned(t *testing.T) {
 	t.Parallel()

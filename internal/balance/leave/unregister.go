@@ -17,25 +17,8 @@ const observerDelay = 10 * time.Second
 
 // unregisterStopped unregisters the nodes that have stopped, and concludes. It reports false if the nodes have replicas again.
 func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done bool, err error) {
-	m, running, err := d.findRunning(ctx)
-	if err != nil {
-		return false, err
-	}
-	if d.task.AwaitStop && len(running) > 0 {
-		d.say("No replica and no vote is left. You may stop %s now; waiting for that.", named("node", running))
-	}
-	for d.task.AwaitStop && len(running) > 0 {
-		err = d.timing.pause(ctx)
-		if err != nil {
-			return false, err
-		}
-		m, running, err = d.findRunning(ctx)
-		if err != nil {
-			return false, err
-		}
-	}
-	left, err := d.replicasLeft(ctx)
-	if err != nil || left > 0 {
+	m, running, empty, err := d.awaitStop(ctx)
+	if err != nil || !empty {
 		return false, err
 	}
 	for _, id := range d.task.Nodes {
@@ -47,7 +30,7 @@ func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done 
 		}
 	}
 	if len(running) < len(d.task.Nodes) {
-		empty, err := d.staysEmpty(ctx)
+		empty, err = d.staysEmpty(ctx)
 		if err != nil || !empty {
 			return false, err
 		}
@@ -58,6 +41,36 @@ func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done 
 	d.outcome.MayStop = running
 	d.outcome.Removed = slices.DeleteFunc(d.outcome.Removed, func(id int32) bool { return slices.Contains(running, id) })
 	return true, nil
+}
+
+// awaitStop is findRunning, which it repeats until no node runs if the task asks for that. It ends early if the nodes have replicas
+// again, as they can without a cordon.
+func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int32, empty bool, err error) {
+	announced := false
+	for {
+		m, running, err = d.findRunning(ctx)
+		if err != nil {
+			return nil, nil, false, err
+		}
+		left, err := d.replicasLeft(ctx)
+		if err != nil {
+			return nil, nil, false, err
+		}
+		if left > 0 && announced && len(running) > 0 {
+			d.say("Do not stop %s now: there are new replicas to move.", named("node", running))
+		}
+		if left > 0 || len(running) == 0 || !d.task.AwaitStop {
+			return m, running, left == 0, nil
+		}
+		if !announced {
+			d.say("No replica and no vote is left. You may stop %s now; waiting for that.", named("node", running))
+			announced = true
+		}
+		err = d.timing.pause(ctx)
+		if err != nil {
+			return nil, nil, false, err
+		}
+	}
 }
 
 // findRunning returns the nodes of the task whose process runs, and the members from which it has seen that.
