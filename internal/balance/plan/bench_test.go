@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
+	"strings"
 	"testing"
 
 	"gregor/test/kit"
@@ -39,6 +41,14 @@ func largeCases() []largeCase {
 					if int(p.Replicas[0].Broker) <= len(c.Brokers)/10 {
 						t.Partitions[i].Bytes *= 5
 					}
+				}
+			}
+			return Goal{Even: true}
+		}},
+		{"uneven leaders", 0, 1000, 500 * mib, func(c *Cluster) Goal {
+			for _, t := range c.Topics {
+				for _, p := range t.Partitions {
+					slices.SortFunc(p.Replicas, func(a, b Replica) int { return int(a.Broker%3 - b.Broker%3) })
 				}
 			}
 			return Goal{Even: true}
@@ -115,5 +125,46 @@ func TestALargeClusterGetsEvenWithinItsMemory(t *testing.T) {
 		if goal.Even && spread(column(firstRack, replicasIn)) > 1 {
 			t.Errorf("%s: the brokers of a rack have %v replicas", l.name, column(firstRack, replicasIn))
 		}
+	}
+}
+
+// inARing returns a cluster in which each partition is on three neighbours among the first brokers.
+func inARing(brokers, used, partitions int) *Cluster {
+	c := withoutRacks(brokers)
+	for i := range partitions {
+		c.withTopic(fmt.Sprintf("t%06d", i), gib, fmt.Sprint(i%used+1, (i+1)%used+1, (i+2)%used+1))
+	}
+	return c
+}
+
+// The work of a search is limited, so one that looks at each broker for each copy leaves most of a large cluster as it is.
+func TestTheWorkForACopyDoesNotGrowWithTheBrokers(t *testing.T) {
+	newRacks := inARing(600, 600, 600)
+	for i := range newRacks.Brokers {
+		newRacks.Brokers[i].Rack = fmt.Sprint(i / 200)
+	}
+	fullDisks := inARing(600, 100, 600).withDisks(20 * gib)
+	for name, c := range map[string]*Cluster{"new racks": newRacks, "full disks": fullDisks} {
+		m, err := newModel(c, Goal{Even: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.setShares()
+		m.spreadOverRacks()
+		m.relieveDisks()
+		copies := 0
+		for p := range m.partitions {
+			copies += m.copiesOf(int32(p))
+		}
+		if copies < 200 || m.work > 100*copies {
+			t.Errorf("%s: %d steps were considered for %d copies", name, m.work, copies)
+		}
+	}
+}
+
+func TestASearchThatIsCutShortSaysOnlyThat(t *testing.T) {
+	_, plan := mustSolve(t, inARing(6, 3, 60), Goal{Even: true}, func(m *model) { m.workLimit = 500 })
+	if plan.Copies == 0 || len(plan.Notes) != 1 || !strings.Contains(plan.Notes[0], "Balance it again") {
+		t.Errorf("got %d copies and the notes %q", plan.Copies, plan.Notes)
 	}
 }

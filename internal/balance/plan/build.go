@@ -4,7 +4,7 @@ import "slices"
 
 // newModel returns the model of a cluster as it is now.
 func newModel(c *Cluster, g Goal) (*model, error) {
-	m := &model{cluster: c, goal: g, byID: map[int32]*broker{}}
+	m := &model{cluster: c, goal: g, exactReplicas: maxExactReplicas, byID: map[int32]*broker{}}
 	for _, b := range c.Brokers {
 		m.addBroker(b)
 	}
@@ -15,6 +15,10 @@ func newModel(c *Cluster, g Goal) (*model, error) {
 		return nil, err
 	}
 	m.addTopics()
+	m.workLimit = maxWork
+	if len(m.replicas) > largeModel {
+		m.workLimit = maxWorkIfLarge
+	}
 	m.findFileSystems()
 	m.listReplicas()
 	return m, nil

@@ -1,7 +1,7 @@
 package plan
 
 import (
-	"cmp"
+	"math"
 	"slices"
 )
 
@@ -51,11 +51,18 @@ func (m *model) mustChange(p *Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(r Replica) bool { return m.givenDisk(r).leaving })
 }
 
-// sortLargestFirst sorts partitions for placing them: the small ones can then fill the gaps that the large ones leave.
+// sortLargestFirst sorts partitions for placing them: the small ones can then fill the gaps that the large ones leave. Those of about
+// the same size keep their order, so that a million of them are read from memory in a few sweeps.
 func (m *model) sortLargestFirst(partitions []int32) {
-	slices.SortFunc(partitions, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(m.partitions[b].bytes, m.partitions[a].bytes), cmp.Compare(a, b))
-	})
+	keys := make([]uint64, len(partitions))
+	for i, p := range partitions {
+		roughSize := math.Float64bits(m.partitions[p].bytes) >> 49 // the exponent and three binary digits
+		keys[i] = ^roughSize<<32 | uint64(p)
+	}
+	slices.Sort(keys)
+	for i, key := range keys {
+		partitions[i] = int32(key)
+	}
 }
 
 // vacate drops the replicas of a partition that are too many, and takes the others off the disks that must be emptied.
@@ -206,15 +213,29 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 	}
 }
 
-// bestPlace returns the best step of a replica to any broker. It compares only the first few brokers of the ranking that are as good
-// for the racks as any can be.
+// bestPlace returns the best step of a replica to any broker. It looks at worse racks only if the best ones have no room.
 func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
-	bestRackChange := m.bestRackChange(r)
+	for rackChange := m.bestRackChange(r); rackChange <= int(m.partitionOf(r).slots); rackChange++ {
+		best := m.bestPlaceWith(rackChange, r, targets, demanded)
+		if best.found {
+			return best
+		}
+	}
+	return choice{}
+}
+
+// bestPlaceWith compares the first few brokers of the ranking that have a certain rackChange.
+func (m *model) bestPlaceWith(rackChange int, r int32, targets *ranking, demanded bool) choice {
 	var best choice
 	compared := 0
+	unfitRack := int32(none) // the brokers of a rack that is being emptied follow each other in the ranking
 	for _, target := range targets.entries {
-		rackChange := m.rackChange(r, target.bin.broker)
-		if best.found && float64(rackChange) > best.score.broken[ruleRacks] {
+		b := target.bin.broker
+		if b.rack == unfitRack {
+			continue
+		}
+		if m.rackChange(r, b) != rackChange {
+			unfitRack = b.rack
 			continue
 		}
 		s, allowed := m.stepTo(r, target.bin, demanded)
@@ -222,9 +243,7 @@ func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 			continue
 		}
 		best.consider(choice{s, m.effect(s), true})
-		if rackChange <= bestRackChange {
-			compared++
-		}
+		compared++
 		if compared == m.sampleSize() {
 			break
 		}

@@ -5,8 +5,12 @@ import (
 	"math"
 )
 
-// sampleSize returns how many candidates are compared for one step. A large cluster needs many steps, and can afford few for each.
-func (m *model) sampleSize() int { return min(max(6_000_000/max(len(m.replicas), 1), 4), 32) }
+// sampleSize returns how many candidates are compared for one step. Each takes longer in a large cluster, and a round that needs very
+// many steps can afford hardly any choice.
+func (m *model) sampleSize() int {
+	forCluster := min(max(6_000_000/max(len(m.replicas), 1), 4), 32)
+	return min(forCluster, max(1_200_000/max(m.neededSteps, 1), 1))
+}
 
 // draw returns a number from 0 to n-1. The numbers look random, but each round of each plan gets the same sequence.
 func (m *model) draw(n int) int {
@@ -29,7 +33,10 @@ func (m *model) scattered(n int) iter.Seq[int] {
 			if !yield(i) {
 				return
 			}
-			i = (i + stride) % n
+			i += stride
+			if i >= n {
+				i -= n
+			}
 		}
 	}
 }
@@ -82,7 +89,7 @@ func (m *model) closest(from, to *bin, wanted, least, most float64) (step, bool)
 	var best step
 	distance := math.Inf(1)
 	for _, d := range from.disks {
-		m.work += len(d.movable) / 64
+		m.work += len(d.movable) / 256
 		for _, r := range d.movable {
 			if math.Abs(r.bytes-wanted) >= distance || r.bytes < least || r.bytes > most {
 				continue

@@ -89,7 +89,7 @@ func (e *exactSearch) findChoices() bool {
 			replicas += int(e.partitions[p].factor)
 		}
 	}
-	if replicas > maxExactReplicas {
+	if replicas > e.exactReplicas {
 		return false
 	}
 	e.sortLargestFirst(partitions)

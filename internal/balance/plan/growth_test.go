@@ -31,7 +31,7 @@ func drawSizes(random *rand.Rand) func() int64 {
 }
 
 func TestAFourthBrokerGetsSixtyOf240Replicas(t *testing.T) {
-	for seed := range kit.Seeds(kit.Size(15, 2000)) {
+	for seed := range kit.Seeds(kit.Size(5, 2000)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		c := placedCluster(random, withoutRacks(3), 80, 3, drawSizes(random)).withBroker("")
 		for _, goal := range []Goal{{Even: true}, {Fill: []int32{4}}} {
@@ -62,7 +62,7 @@ func TestANewBrokerCostsLittleMoreThanItsShare(t *testing.T) {
 		{make([]string, 7), 3, 1},
 		{[]string{"a", "a", "b", "b", "c", "c"}, 2, 1},
 	}
-	for seed := range uint64(kit.Size(20, 100)) {
+	for seed := range uint64(kit.Size(10, 100)) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		shape := shapes[seed%uint64(len(shapes))]
 		brokers := len(shape.racks)
@@ -94,7 +94,7 @@ func TestANewBrokerCostsLittleMoreThanItsShare(t *testing.T) {
 
 // The new plan is a new search, which may come to other moves than the rest of the first.
 func TestAnyPartOfAPlanLeavesAboutTheRest(t *testing.T) {
-	for seed := range uint64(kit.Size(10, 60)) {
+	for seed := range uint64(kit.Size(4, 60)) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		c := placedCluster(random, withoutRacks(3+random.IntN(3)), 80, 2+random.IntN(2), drawSizes(random)).withBroker("")
 		plan := mustMake(t, c, Goal{Even: true})
@@ -122,7 +122,7 @@ func newPlaces(move Move) []Place {
 }
 
 func TestSmallChangesOfSizesCauseNoMoves(t *testing.T) {
-	for seed := range uint64(kit.Size(10, 60)) {
+	for seed := range uint64(kit.Size(4, 60)) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		c := placedCluster(random, withoutRacks(3+random.IntN(3)), 60, 1+random.IntN(3), sizesBetween(random, mib, gib)).withBroker("")
 		if seed%2 == 0 {

@@ -183,6 +183,21 @@ func mustMake(t failer, c *Cluster, g Goal) *Plan {
 	return p
 }
 
+// mustSolve is mustMake with access to the model, before and after the search.
+func mustSolve(t failer, c *Cluster, g Goal, prepare func(*model)) (*model, *Plan) {
+	t.Helper()
+	m, err := newModel(c, g)
+	if err != nil {
+		t.Fatalf("the goal %+v was refused: %v", g, err)
+	}
+	prepare(m)
+	p, err := m.solve()
+	if err != nil {
+		t.Fatalf("the goal %+v was refused: %v", g, err)
+	}
+	return m, p
+}
+
 func mustRefuse(t failer, c *Cluster, g Goal, words ...string) {
 	t.Helper()
 	p, err := Make(c, g)

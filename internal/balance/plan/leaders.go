@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"iter"
 	"math"
 	"slices"
 )
@@ -12,20 +13,25 @@ import (
 // that leads two fewer, no order of the replicas is more even.
 type leaderSearch struct {
 	*model
-	counts   []int      // for each broker, the partitions whose preferred leader it is
-	inTopic  [][]int32  // the same for each topic, except the small ones
-	led      [][]int32  // for each broker, those of its partitions that it may hand over
-	position []int32    // of each partition in led
-	settled  []bool     // the brokers from which no chain leads to a taker
-	reached  []handover // for each broker, how the current search has reached it
+	counts   []int        // for each broker, the partitions whose preferred leader it is
+	inTopic  [][]int32    // the same for each topic, except the small ones
+	possible [][]handover // for each broker, those that it can make
+	position []int32      // for each replica, where its handover is in possible
+	settled  []bool       // the brokers from which no chain leads to a taker
+	reached  []handover   // for each broker, how the current search has reached it
 	visited  []bool
+	queue    []int32
+	scanned  int // the handovers that were looked at since they were listed
 }
 
-// handover makes the replica in a slot of a partition its preferred leader.
+// handover makes a replica the preferred leader of its partition. It includes the broker, so that a search reads nothing else.
 type handover struct {
-	partition int32
-	slot      int16
+	replica int32
+	to      int32
 }
+
+// maxScanned limits the time for leaders to about two seconds. Only very many long chains need more.
+const maxScanned = 300_000_000
 
 func (m *model) evenLeaders() {
 	evensAll := m.goal.Even || len(m.goal.Fill) > 0
@@ -36,7 +42,7 @@ func (m *model) evenLeaders() {
 		model:    m,
 		counts:   make([]int, len(m.brokers)),
 		inTopic:  make([][]int32, len(m.topics)),
-		position: make([]int32, len(m.partitions)),
+		position: make([]int32, len(m.replicas)),
 		reached:  make([]handover, len(m.brokers)),
 		visited:  make([]bool, len(m.brokers)),
 	}
@@ -56,6 +62,7 @@ func (m *model) evenLeaders() {
 	if evensAll {
 		l.listPartitions(func(int32) bool { return true })
 		l.even(m.receives, m.goal.Even)
+		m.isCutShort = m.isCutShort || l.scanned >= maxScanned
 	}
 }
 
@@ -72,7 +79,8 @@ func (l *leaderSearch) count(p int32, change int) {
 
 // listPartitions lists the partitions that may get another leader. A broker that is down keeps its own for when it is back.
 func (l *leaderSearch) listPartitions(include func(p int32) bool) {
-	l.led = make([][]int32, len(l.brokers))
+	l.scanned = 0
+	l.possible = make([][]handover, len(l.brokers))
 	for i := range l.partitions {
 		p := int32(i)
 		if !l.partitions[p].frozen && l.partitions[p].factor > 1 && !l.brokers[l.leaderOf(p)].down && include(p) {
@@ -81,18 +89,35 @@ func (l *leaderSearch) listPartitions(include func(p int32) bool) {
 	}
 }
 
+// handoversOf yields the ways to give a partition another preferred leader.
+func (l *leaderSearch) handoversOf(p int32) iter.Seq[handover] {
+	return func(yield func(handover) bool) {
+		partition := &l.partitions[p]
+		for slot, r := range l.replicasOf(p)[:partition.factor] {
+			isPossible := slot != int(partition.leader) && l.mayLead(p, l.brokers[r.broker])
+			if isPossible && !yield(handover{partition.first + int32(slot), r.broker}) {
+				return
+			}
+		}
+	}
+}
+
 func (l *leaderSearch) add(p int32) {
 	b := l.leaderOf(p)
-	l.position[p] = int32(len(l.led[b]))
-	l.led[b] = append(l.led[b], p)
+	for h := range l.handoversOf(p) {
+		l.position[h.replica] = int32(len(l.possible[b]))
+		l.possible[b] = append(l.possible[b], h)
+	}
 }
 
 func (l *leaderSearch) remove(p int32) {
 	b := l.leaderOf(p)
-	last := l.led[b][len(l.led[b])-1]
-	l.led[b][l.position[p]] = last
-	l.position[last] = l.position[p]
-	l.led[b] = l.led[b][:len(l.led[b])-1]
+	for h := range l.handoversOf(p) {
+		last := l.possible[b][len(l.possible[b])-1]
+		l.possible[b][l.position[h.replica]] = last
+		l.position[last.replica] = l.position[h.replica]
+		l.possible[b] = l.possible[b][:len(l.possible[b])-1]
+	}
 }
 
 // even first fills the brokers that lead less than the average, so that no partition is handed to one that must hand another on later.
@@ -117,7 +142,7 @@ func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 	for level := slices.Max(l.counts); level > slices.Min(l.counts)+1; level-- {
 		isTaker := func(b int32) bool { return l.counts[b] < min(limit, level-1) && mayTake(l.brokers[b]) }
 		for b := range l.brokers {
-			if l.counts[b] == level && !l.settled[b] {
+			if l.counts[b] == level && !l.settled[b] && l.scanned < maxScanned {
 				l.handOverFrom(int32(b), isTaker)
 			}
 		}
@@ -126,52 +151,53 @@ func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 
 // handOverFrom takes one leadership from a broker and gives one to a taker, along the shortest chain.
 func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
-	queue := []int32{giver}
+	l.queue = append(l.queue[:0], giver)
 	l.visited[giver] = true
 	found := false
-	for i := 0; i < len(queue) && !found; i++ {
+	for i := 0; i < len(l.queue) && !found; i++ {
 		var last handover
-		last, found = l.scan(queue[i], isTaker, &queue)
+		last, found = l.scan(l.queue[i], isTaker)
 		if found {
 			l.handOverChain(giver, last)
 		}
 	}
-	for _, b := range queue {
+	for _, b := range l.queue {
 		l.visited[b] = false
 		l.settled[b] = !found
 	}
 }
 
-// scan looks among the partitions of a broker for one that a taker can lead. Of the first few it returns the one that does most for
-// the spread of its topic's leaders. It appends the other brokers that it comes across to the queue.
-func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool, queue *[]int32) (handover, bool) {
+// scan looks among the handovers of a broker for one to a taker. Of the first few it returns the one that does most for the spread of
+// its topic's leaders. It appends the other brokers that it comes across to the queue.
+func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool) {
 	var best handover
 	bestGain := math.MinInt
 	found := 0
-	for i := range l.scattered(len(l.led[b])) {
-		p := l.led[b][i]
-		for slot, r := range l.replicasOf(p)[:l.partitions[p].factor] {
-			if l.visited[r.broker] || l.settled[r.broker] || !l.mayLead(p, l.brokers[r.broker]) {
-				continue
-			}
-			if !isTaker(r.broker) {
-				l.visited[r.broker] = true
-				l.reached[r.broker] = handover{p, int16(slot)}
-				*queue = append(*queue, r.broker)
-				continue
-			}
-			found++
-			gain := 0
-			inTopic := l.inTopic[l.partitions[p].topic]
-			if inTopic != nil {
-				gain = int(inTopic[b] - inTopic[r.broker])
-			}
-			if gain > bestGain {
-				best = handover{p, int16(slot)}
-				bestGain = gain
-			}
+	enough := (l.sampleSize() + 1) / 2
+	possible := l.possible[b]
+	for i := range l.scattered(len(possible)) {
+		h := possible[i]
+		l.scanned++
+		if l.visited[h.to] || l.settled[h.to] {
+			continue
 		}
-		if found >= l.sampleSize()/2 {
+		if !isTaker(h.to) {
+			l.visited[h.to] = true
+			l.reached[h.to] = h
+			l.queue = append(l.queue, h.to)
+			continue
+		}
+		gain := 0
+		inTopic := l.inTopic[l.partitionOf(h.replica).topic]
+		if inTopic != nil {
+			gain = int(inTopic[b] - inTopic[h.to])
+		}
+		if gain > bestGain {
+			best = h
+			bestGain = gain
+		}
+		found++
+		if found == enough {
 			break
 		}
 	}
@@ -191,12 +217,13 @@ func (m *model) mayLead(p int32, b *broker) bool {
 
 func (l *leaderSearch) handOverChain(giver int32, h handover) {
 	for {
-		from := l.leaderOf(h.partition)
-		l.remove(h.partition)
-		l.count(h.partition, -1)
-		l.partitions[h.partition].leader = h.slot
-		l.count(h.partition, +1)
-		l.add(h.partition)
+		p := l.replicas[h.replica].partition
+		from := l.leaderOf(p)
+		l.remove(p)
+		l.count(p, -1)
+		l.partitions[p].leader = int16(h.replica - l.partitions[p].first)
+		l.count(p, +1)
+		l.add(p)
 		if from == giver {
 			return
 		}

@@ -7,6 +7,9 @@ const (
 	maxRepairs = 4
 	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
 	maxWork = 10_000_000
+	// maxWorkIfLarge is the limit for a model of more than largeModel replicas. That fits in no cache, so each step takes longer.
+	maxWorkIfLarge = 3_000_000
+	largeModel     = 1_000_000
 )
 
 // Make returns the moves that take a cluster to a goal. The same input gives the same plan. The error is a *Refusal.
@@ -15,15 +18,21 @@ func Make(c *Cluster, g Goal) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = m.meetDemands()
+	return m.solve()
+}
+
+func (m *model) solve() (*Plan, error) {
+	err := m.meetDemands()
 	if err != nil {
 		return nil, err
 	}
-	if g.Even || g.Relieve || len(g.Fill) > 0 {
+	m.work = 0 // what the goal demands is done however long it takes
+	if m.goal.Even || m.goal.Relieve || len(m.goal.Fill) > 0 {
 		m.search()
 	} else {
 		m.refine()
 	}
+	m.isCutShort = !m.hasTime()
 	m.restoreOrder()
 	m.evenLeaders()
 	return m.plan(), nil
@@ -34,12 +43,14 @@ func Make(c *Cluster, g Goal) (*Plan, error) {
 // Each round begins as a new call of Make would begin if the moves so far had been carried out. The round that finds nothing is
 // therefore the same as the first round of the next plan, and that is why the next plan is empty.
 func (m *model) search() {
-	m.work = 0
 	for round := range maxRounds {
 		before := m.imbalance()
 		m.improve()
 		if !m.wasWorthwhile(before) {
 			m.undoRound()
+			return
+		}
+		if !m.hasTime() {
 			return
 		}
 		if round > 0 {
@@ -124,4 +135,4 @@ func (m *model) undoRound() {
 }
 
 // hasTime reports whether the search may go on.
-func (m *model) hasTime() bool { return m.work < maxWork }
+func (m *model) hasTime() bool { return m.work < m.workLimit }

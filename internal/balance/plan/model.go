@@ -14,6 +14,9 @@ type model struct {
 	cluster *Cluster
 	goal    Goal
 
+	exactReplicas int // the most replicas that are searched completely
+	workLimit     int // the most steps that the search considers
+
 	brokers       []*broker // the cluster's, in its order, and then those that only lists of replicas name
 	byID          map[int32]*broker
 	open          []*broker   // those that may get replicas
@@ -26,9 +29,14 @@ type model struct {
 	partitions    []partition
 	replicas      []replica // those of a partition are next to each other, and so are those of a topic
 
+	// negligibleBytes is a gain so small that one for each replica of a broker would not add up to its margin.
+	negligibleBytes float64
+
 	hasDemandedMoves bool   // this round includes moves that the goal demands
 	draws            uint64 // the number of draws in this round
+	neededSteps      int    // an estimate for this round
 	work             int    // the number of steps that were considered
+	isCutShort       bool   // the search has ended at one of its limits
 }
 
 // bin is something that holds replicas and has a share of them: a broker or a disk.

@@ -17,12 +17,12 @@ func (m *model) notes(after []Load) []string {
 		notes = append(notes, m.notesOnClosedBrokers()...)
 		notes = append(notes, m.noteOnLeaderless())
 	}
-	if m.goal.Even {
+	if m.isCutShort {
+		// What stays uneven may have no other cause than this.
+		notes = append(notes, "The cluster is too large and too uneven to plan everything at once. Balance it again after these moves.")
+	} else if m.goal.Even {
 		notes = append(notes, m.notesOnRacks()...)
 		notes = append(notes, m.noteOnCounts(), m.noteOnBytes(), m.noteOnDisks(), m.noteOnTopics(), m.noteOnLeaders(after))
-	}
-	if m.goal.Even && !m.hasTime() {
-		notes = append(notes, "The cluster is too large and too uneven to plan everything at once. Balance it again after these moves.")
 	}
 	notes = slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 	if len(notes) == 0 {
@@ -205,7 +205,7 @@ func (m *model) noteOnLeaders(after []Load) string {
 	if least == nil || after[most.index].Leaders-after[least.index].Leaders <= 1 {
 		return ""
 	}
-	return fmt.Sprintf("Broker %d will lead %s and broker %d will lead %d, because only a replica that is in sync can take over.",
+	return fmt.Sprintf("Broker %d will lead %s and broker %d will lead %d, because a broker can only lead what it has in sync.",
 		most.id, counted(after[most.index].Leaders, "partition"), least.id, after[least.index].Leaders)
 }
 

@@ -154,10 +154,26 @@ func (o *oracle) cheapest(wanted verdict) (int64, bool) {
 	}
 	best := int64(math.MaxInt64)
 	sets := make([]uint, len(o.start))
+	replicas := 0
+	for _, set := range o.start {
+		replicas += bits.OnesCount(set)
+	}
+	hasTooMany := func(placed []uint) bool {
+		for b := range o.brokers {
+			n := 0
+			for _, set := range placed {
+				n += int(set >> b & 1)
+			}
+			if (n-1)*o.brokers >= replicas {
+				return true
+			}
+		}
+		return false
+	}
 	var place func(p int, bytes int64)
 	place = func(p int, bytes int64) {
 		switch {
-		case bytes >= best:
+		case bytes >= best || hasTooMany(sets[:p]):
 		case p == len(sets):
 			if o.judge(sets).isNoWorseThan(wanted) {
 				best = bytes

@@ -126,9 +126,12 @@ func (m *model) spreadOverRacks() {
 		}
 	}
 	m.sortLargestFirst(crowded)
+	m.neededSteps += len(crowded)
 	targets := newRanking(binsOf(m.open), countOf)
 	for _, p := range crowded {
-		m.spreadPartition(p, targets)
+		if m.hasTime() {
+			m.spreadPartition(p, targets)
+		}
 	}
 }
 

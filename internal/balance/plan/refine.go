@@ -1,5 +1,7 @@
 package plan
 
+import "math"
+
 // triesPerPartition is the number of variations that refine tries for each partition that the round has changed.
 const triesPerPartition = 400
 
@@ -7,8 +9,8 @@ const triesPerPartition = 400
 func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
 // refine looks for better ways to use the copies that the round has decided on, and for copies that are not needed. It tries small
-// variations: a copy goes elsewhere or is not made, another replica is copied in its place, two copies exchange their destinations.
-// It never adds to the number of copies.
+// variations: a copy goes elsewhere or is not made, another replica is copied in its place, two copies exchange their destinations,
+// one copy does the work of two. It never adds to the number of copies.
 //
 // It also keeps variations that change nothing in the score, because a better one can often only be reached through those.
 func (m *model) refine() {
@@ -35,11 +37,18 @@ func (m *model) refine() {
 		if first.to == nil || !m.isAllowed(first) || m.takeIfNoWorse(first) {
 			continue
 		}
-		second := m.drawSecondStep(first, changed)
-		if second.replica == none || !m.takeIfNoWorse(first, second) {
-			continue
+		last := int32(none)
+		if m.draw(4) == 0 {
+			last = m.takeShortcut(first, changed)
 		}
-		other := m.replicas[second.replica].partition
+		if last == none {
+			second := m.drawSecondStep(first, changed)
+			if second.replica == none || !m.takeIfNoWorse(first, second) {
+				continue
+			}
+			last = second.replica
+		}
+		other := m.replicas[last].partition
 		if !isListed[other] {
 			isListed[other] = true
 			changed = append(changed, other)
@@ -120,6 +129,34 @@ func (m *model) drawStep(p int32) step {
 	return step{r, disks[m.draw(len(disks))]}
 }
 
+// takeShortcut replaces two copies, of which one goes to the disk that the other leaves, with one that goes the whole way. first takes
+// the former back. It returns the replica that is copied instead, or none.
+func (m *model) takeShortcut(first step, changed []int32) int32 {
+	between := m.diskOf(first.replica)
+	if !m.isCopy(first.replica) || m.needsCopy(m.replicas[first.replica].partition, first.to) {
+		return none
+	}
+	for range m.sampleSize() {
+		p := changed[m.draw(len(changed))]
+		if m.vacantHome(p) != between {
+			continue
+		}
+		r := m.drawReplica(p)
+		if !m.isCopy(r) {
+			continue
+		}
+		// With a size between those of the two, each of the three disks stays near its bytes.
+		one := m.partitionOf(first.replica).bytes
+		wanted := one + (m.partitions[p].bytes-one)*float64(m.draw(3))/2
+		direct, found := m.closest(&first.to.bin, &m.diskOf(r).bin, wanted, 0, math.Inf(1))
+		if found && m.takeIfNoWorse(first, step{r, between}, direct) {
+			return direct.replica
+		}
+		break
+	}
+	return none
+}
+
 // drawSecondStep returns a step that makes up for a first: it fills the disk which that has left, or relieves the one it went to.
 func (m *model) drawSecondStep(first step, changed []int32) step {
 	left := m.diskOf(first.replica)
@@ -170,15 +207,18 @@ func (m *model) homeward(r int32, to *disk) step {
 	return step{r, to}
 }
 
-// takeIfNoWorse takes one or two steps unless they add a copy, worsen the score, or gain too few bytes for their price.
+// takeIfNoWorse takes some steps unless they add a copy, worsen the score, or gain too few bytes for their price.
 func (m *model) takeIfNoWorse(steps ...step) bool {
 	change, allowed := m.effectOf(steps...)
 	if !allowed || change.copies > 0 || change.compare(&score{}) > 0 {
 		return false
 	}
 	rule := change.decidingRule()
-	if (rule == ruleBytes || rule == ruleDiskBytes) && change.price > max(-change.extraBytes*maxPricePerByte, 0) {
-		return false
+	if rule == ruleBytes || rule == ruleDiskBytes {
+		gain := -change.extraBytes
+		if change.price > max(gain*maxPricePerByte, 0) || change.broken[ruleTopics] > 0 && gain < m.negligibleBytes {
+			return false
+		}
 	}
 	m.take(steps...)
 	return true

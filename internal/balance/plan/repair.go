@@ -13,7 +13,7 @@ func (m *model) repair() bool {
 	for _, b := range m.open {
 		disks := b.openDiskBins()
 		changed = m.evenOut(disks, countOf, anyPartner, m.transferReplica) || changed
-		changed = m.evenOut(disks, bytesOf, anyPartner, m.transferBytes) || changed
+		changed = m.evenOut(disks, bytesOf, anyPartner, m.transferDiskBytes) || changed
 	}
 	for t := range m.topics {
 		changed = m.spreadTopic(&m.topics[t], anyPartner, m.exchangeForTopic) || changed
@@ -37,9 +37,14 @@ func (m *model) transferReplica(from, to *bin) bool {
 
 // takeBestSized takes the step that suits the disks and topics best, and among those the one that is nearest to the wanted size.
 func (m *model) takeBestSized(from, to *bin, steps []step) bool {
-	wanted := wantedSize(from, to)
 	var best choice
 	for _, s := range steps {
+		wanted := wantedSize(from, to)
+		d := m.diskOf(s.replica)
+		if d.count.outside(0) > 0 {
+			// The disks of a broker give up equal numbers, so one with more bytes must give up larger replicas.
+			wanted = d.bytes.surplus() / d.count.surplus()
+		}
 		// Judged by the rules of bytes the largest replica would win each time, and the bins would overshoot.
 		change := m.effect(s)
 		change.broken[ruleBytes] = 0
@@ -100,7 +105,7 @@ func (m *model) offers(steps []step) []offer {
 		change := m.effect(s)
 		offers[i] = offer{s, m.partitionOf(s.replica).bytes, change.price}
 		if change.broken[ruleTopics] > 0 {
-			offers[i].price += offers[i].bytes + copyOverhead // it takes another copy to make up for that
+			offers[i].price += offers[i].bytes + m.negligibleBytes + copyOverhead // it takes another copy to make up for that
 		}
 	}
 	return offers
@@ -133,7 +138,7 @@ func (m *model) transferBytes(from, to *bin) bool {
 		returns = append(returns, offer{})
 	}
 
-	given, returned := bestExchange(from.bytes, to.bytes, m.offers(large), returns)
+	given, returned := m.bestExchange(from.bytes, to.bytes, m.offers(large), returns)
 	switch {
 	case given.step.to == nil:
 		return false
@@ -143,8 +148,16 @@ func (m *model) transferBytes(from, to *bin) bool {
 	return m.takeIfBetter(m.exchange(given.step, returned.step))
 }
 
+// transferDiskBytes is transferBytes, except that the last few bytes of two disks are not worth copies of their own.
+func (m *model) transferDiskBytes(from, to *bin) bool {
+	if from.bytes.isNearEnough() && to.bytes.isNearEnough() {
+		return false
+	}
+	return m.transferBytes(from, to)
+}
+
 // bestExchange returns the two offers that achieve most for each byte that is copied, or none if no pair is worth its price.
-func bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestReturned offer) {
+func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestReturned offer) {
 	gap := from.surplus() - to.surplus()
 	need := max(from.outside(0), -to.outside(0))
 	bestYield := 0.0
@@ -152,6 +165,9 @@ func bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestRetur
 		for _, returned := range returns {
 			net := given.bytes - returned.bytes
 			gain := min(net, need, gap-net)
+			if gain < min(need, m.negligibleBytes) {
+				continue
+			}
 			price := max(given.price+returned.price, copyOverhead)
 			yield := gain / (price + need/4) // with the addition one large exchange is better than many small ones
 			if yield > bestYield && gain*maxPricePerByte > price && from.penaltyChange(-net)+to.penaltyChange(net) < 0 {

@@ -101,6 +101,11 @@ func (g *gauge) surplus() float64 { return g.value - g.share }
 // gainedMuch reports whether a gauge of bytes has come nearer to its band in this round by more than sizes usually change.
 func (g *gauge) gainedMuch() bool { return g.distanceChange(g.start-g.value) >= byteMargin(g.share) }
 
+// isNearEnough reports whether a gauge of bytes is in its band, or has gained much and is now well within the tolerance.
+func (g *gauge) isNearEnough() bool {
+	return g.outside(0) == 0 || g.gainedMuch() && math.Abs(g.surplus()) <= 1.6*byteMargin(g.share)
+}
+
 // imbalance returns how badly the model breaks each rule.
 func (m *model) imbalance() score {
 	var s score

@@ -72,6 +72,7 @@ func (m *model) setShares() {
 		d.broker.bytes.setNoShare()
 	}
 	c := m.takeCensus()
+	m.negligibleBytes = math.Round(c.total.bytes / max(c.total.count, 1) / 20)
 	rackCounts := make([]bounds, len(m.racks))
 	rackBytes := make([]bounds, len(m.racks))
 	m.hasFixedTotal = make([]bool, len(m.racks))
@@ -87,8 +88,10 @@ func (m *model) setShares() {
 	}
 	counts := m.divide(c.total.count, rackCounts, brokerCounts)
 	bytes := m.divide(c.total.bytes, rackBytes, brokerBytes)
+	m.neededSteps = 0
 	for _, b := range m.open {
 		b.count.setCountShare(counts[b.index])
+		m.neededSteps += int(max(-b.count.outside(0), 0))
 		b.bytes.setByteShare(bytes[b.index])
 		c.setDiskShares(b)
 	}

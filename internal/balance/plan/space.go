@@ -70,7 +70,9 @@ func (m *model) addFileSystems(disks []*disk) {
 	for _, d := range disks {
 		bytes += d.bytes.value
 	}
-	looksNew := bytes == 0 && first.used < first.total/10
+	// New disks of one type look the same, also when they have the first replicas of new topics. Taken for one file system, all of
+	// them together would get only what fits on one.
+	looksNew := first.used < first.total/10
 	if looksNew || bytes > 1.1*first.used {
 		for _, d := range disks {
 			m.fileSystems = append(m.fileSystems, d.fileSystem)
@@ -148,10 +150,11 @@ func (b *bin) capacity() float64 {
 
 // relieveDisks moves replicas off the file systems that are beyond their limit.
 func (m *model) relieveDisks() {
+	targets := newRanking(binsOf(m.open), bytesOf)
 	for _, f := range m.fileSystems {
 		for _, d := range f.disks {
 			for f.excess(0) > 0 && m.hasTime() {
-				if !m.relieve(d) {
+				if !m.relieve(d, targets) {
 					break
 				}
 			}
@@ -160,13 +163,14 @@ func (m *model) relieveDisks() {
 }
 
 // relieve moves one replica off a disk: to another disk of its broker, or else to the broker with the fewest bytes for its share.
-func (m *model) relieve(from *disk) bool {
+func (m *model) relieve(from *disk, targets *ranking) bool {
 	if m.relieveTo(from, from.broker) {
 		return true
 	}
-	m.work += len(m.open)
-	for _, e := range newRanking(binsOf(m.open), bytesOf).entries {
+	for _, e := range targets.entries {
 		if m.relieveTo(from, e.bin.broker) {
+			targets.update(e.bin)
+			targets.update(&from.broker.bin)
 			return true
 		}
 	}
@@ -180,10 +184,28 @@ func (m *model) relieveTo(from *disk, b *broker) bool {
 		if !to.open || f == from.fileSystem || f.total == 0 || f.used >= relieved*f.total {
 			continue
 		}
-		s, found := m.closest(&from.bin, &to.bin, from.fileSystem.excess(0), 1, relieved*f.total-f.used)
+		s, found := m.relievingStep(from, to)
 		if found && m.takeIfBetter(s) {
 			return true
 		}
 	}
 	return false
+}
+
+// relievingStep returns the largest of a sample, as long as that is not more than must go. The last step is chosen to fit.
+func (m *model) relievingStep(from, to *disk) (step, bool) {
+	excess := from.fileSystem.excess(0)
+	var best step
+	largest := 0.0
+	for _, s := range m.sample(&from.bin, &to.bin, m.sampleSize()) {
+		bytes := m.partitionOf(s.replica).bytes
+		if bytes > largest {
+			best = s
+			largest = bytes
+		}
+	}
+	if largest > m.negligibleBytes && largest < excess && to.fileSystem.used+largest <= relieved*to.fileSystem.total {
+		return best, true
+	}
+	return m.closest(&from.bin, &to.bin, excess, 1, relieved*to.fileSystem.total-to.fileSystem.used)
 }

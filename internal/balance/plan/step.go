@@ -178,42 +178,64 @@ func (m *model) addDiskChange(s *score, p int32, d, other *disk, sign float64) {
 	}
 }
 
-// effectOf returns how one or two steps would change the score, or false if they are not allowed.
+// maxSteps is the most steps that are judged together.
+const maxSteps = 3
+
+// effectOf returns how some steps of different partitions would change the score, or false if they are not allowed.
 func (m *model) effectOf(steps ...step) (score, bool) {
-	first := steps[0]
-	if !m.isAllowed(first) {
+	var from [maxSteps]*disk
+	for i, s := range steps {
+		from[i] = m.diskOf(s.replica)
+		for _, earlier := range steps[:i] {
+			if m.replicas[earlier.replica].partition == m.replicas[s.replica].partition {
+				return score{}, false
+			}
+		}
+	}
+	if m.wouldOverfill(steps) {
 		return score{}, false
 	}
-	change := m.effect(first)
-	from := m.diskOf(first.replica)
-	if len(steps) == 1 {
-		return change, from.broker == first.to.broker || !m.wouldOverfill(first.to.broker)
-	}
-	second := steps[1]
-	secondFrom := m.diskOf(second.replica)
-	if m.replicas[first.replica].partition == m.replicas[second.replica].partition {
-		return score{}, false
-	}
-	if m.wouldOverfill(first.to.broker) && first.to.broker != secondFrom.broker && first.to.broker != from.broker {
-		return score{}, false
-	}
-	m.shift(first.replica, first.to)
-	allowed := m.isAllowed(second) && (secondFrom.broker == second.to.broker || !m.wouldOverfill(second.to.broker))
-	if allowed {
-		more := m.effect(second)
+	var change score
+	allowed := true
+	shifted := 0
+	for i, s := range steps {
+		allowed = m.isAllowed(s)
+		if !allowed {
+			break
+		}
+		more := m.effect(s)
 		change.add(&more)
+		if i < len(steps)-1 {
+			m.shift(s.replica, s.to)
+			shifted++
+		}
 	}
-	m.shift(first.replica, from)
+	for i := range shifted {
+		m.shift(steps[i].replica, from[i])
+	}
 	return change, allowed
 }
 
-// wouldOverfill reports whether one more replica is more than Fill asks for. Without this limit a broker that is filled would take
-// the surplus of all others, since it is the only one that may.
-func (m *model) wouldOverfill(b *broker) bool {
-	return b.fill && !m.goal.Even && b.count.outside(1) > 0
+// wouldOverfill reports whether some steps give a broker more replicas than Fill asks for. Without this limit a broker that is filled
+// would take the surplus of all others, since it is the only one that may.
+func (m *model) wouldOverfill(steps []step) bool {
+	if m.goal.Even {
+		return false
+	}
+	for _, s := range steps {
+		b := s.to.broker
+		gained := 0.0
+		for _, other := range steps {
+			gained += oneIf(other.to.broker == b) - oneIf(m.replicas[other.replica].broker == b.index)
+		}
+		if b.fill && gained > 0 && b.count.outside(gained) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
-// takeIfBetter takes one or two steps if they are allowed and bring the model nearer to the rules.
+// takeIfBetter takes some steps if they are allowed and bring the model nearer to the rules.
 func (m *model) takeIfBetter(steps ...step) bool {
 	change, allowed := m.effectOf(steps...)
 	if !allowed || !change.isGain() {
