@@ -116,10 +116,15 @@ func TestEveryPlanIsSafeAndFinal(t *testing.T) {
 		isRoomy := checkSpace(t, c, g, plan)
 		// Only the next plan uses the space that old copies give back, or a broker that has lost a replica that was out of sync.
 		again := mustMake(t, after, g)
-		if len(again.Moves) > 0 && isRoomy && !(g.Even && g.ReplicationFactor > 0) {
+		dropsOutOfSync := g.ReplicationFactor > 0 || emptiesOfflineDir(c, g)
+		if len(again.Moves) > 0 && isRoomy && !(g.Even && dropsOutOfSync) {
 			t.Fatalf("the next plan has the moves %+v", again.Moves)
 		}
 	})
+}
+
+func emptiesOfflineDir(c *Cluster, g Goal) bool {
+	return slices.ContainsFunc(g.EmptyDirs, func(name DirName) bool { return c.Brokers[name.Broker-1].Dirs[name.Path[1]-'a'].Offline })
 }
 
 func checkMove(t *rapid.T, c *Cluster, g Goal, move Move, after *Partition) {
