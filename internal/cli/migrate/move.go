@@ -77,7 +77,8 @@ func (g *guide) execute(ctx context.Context, goal plan.Goal, c *cluster) error {
 			return err
 		}
 	}
-	_, err = run.Execute(ctx, brokers, goal, run.Options{Parallel: g.parallel, Interval: g.interval, Say: say, Progress: g.sayProgress})
+	progress := func(p run.Progress) { g.sayProgress(p, goal.Empty) }
+	_, err = run.Execute(ctx, brokers, goal, run.Options{Parallel: g.parallel, Interval: g.interval, Say: say, Progress: progress})
 	g.moved = err == nil
 	return err
 }
@@ -123,11 +124,15 @@ func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []client
 	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func (g *guide) sayProgress(p run.Progress) {
+func (g *guide) sayProgress(p run.Progress, leaving []int32) {
+	whose := ""
+	if len(leaving) == 1 {
+		whose = fmt.Sprintf(" of broker %d", leaving[0])
+	}
 	switch {
 	case p.Waiting != "":
 		g.say("Waiting for " + tool.Cell(p.Waiting) + ".")
 	case p.MovesDone > 0 && p.MovesDone < p.Moves:
-		g.say(fmt.Sprintf("Waiting for the replicas to move: %d left.", p.Moves-p.MovesDone))
+		g.say(fmt.Sprintf("Waiting for the replicas%s to move: %d left.", whose, p.Moves-p.MovesDone))
 	}
 }
