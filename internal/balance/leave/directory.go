@@ -84,8 +84,8 @@ func (d *directory) advice() []string {
 	}
 	return []string{
 		restart + " Then run the same command again, to remove the cordon.",
-		"Apache Kafka ignores all dynamic settings of a broker whose cordon names a directory outside log.dirs. So if the broker is Apache Kafka, " +
-			"remove the cordon while it is stopped: " + uncordonCommand("--bootstrap-controller", d.broker),
+		"If the broker is Apache Kafka, it would start without all its dynamic settings, also those for retention, because the cordon names " +
+			"a directory outside log.dirs. So remove its cordon while it is stopped: " + uncordonCommand("--bootstrap-controller", d.broker),
 	}
 }
 
