@@ -43,8 +43,8 @@ func (k *marker) read(ctx context.Context) (*marks, error) {
 	if k.off {
 		return &marks{}, nil
 	}
-	shared, _, err := k.client.brokerSettings(ctx, allBrokers)
-	return parseMarks(shared), err
+	found, err := k.client.brokerSettings(ctx, allBrokers)
+	return parseMarks(found.shared), err
 }
 
 // write edits the settings of all brokers, and waits until the broker that answers our questions shows that. Brokers apply the
@@ -75,8 +75,8 @@ func (k *marker) removeStamps() []edit {
 // await waits until a broker shows marks that meet a condition.
 func (k *marker) await(ctx context.Context, broker int32, patience time.Duration, isMet func(*marks) bool) error {
 	return retry(ctx, patience, func() error {
-		shared, _, err := k.client.brokerSettings(ctx, broker)
-		if err == nil && !isMet(parseMarks(shared)) {
+		found, err := k.client.brokerSettings(ctx, broker)
+		if err == nil && !isMet(parseMarks(found.shared)) {
 			return passing{errBehind}
 		}
 		return err

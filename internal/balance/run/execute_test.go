@@ -202,6 +202,29 @@ func TestOperatorsThrottlesAreNeverRaisedAndComeBack(t *testing.T) {
 	})
 }
 
+func TestRateOfAPropertiesFileIsNotRaised(t *testing.T) {
+	// A rate for all brokers that the operator has set overrides the file, so then the file's rate does not count.
+	for shared, want := range map[string]int64{"": 5000000, "900000000": 10 * mib} {
+		kit.Bubble(t, func(t *testing.T) {
+			f := newFake(t, 4, 2, 100*mib)
+			f.files = map[int32]settings{4: {followerRate.setting(): "5000000"}}
+			if shared != "" {
+				f.prepare(func() { f.brokers[allBrokers][followerRate.setting()] = shared })
+			}
+			before := f.remains()
+			j := begin(f.client, emptyThird, slow())
+			time.Sleep(5 * time.Second)
+			f.change(func() {
+				if got := f.rate(4, followerRate); got != want {
+					t.Errorf("with %q for all brokers, broker 4 receives at %d, want %d", shared, got, want)
+				}
+			})
+			j.end(t, nil)
+			f.wantDone(before...)
+		})
+	}
+}
+
 func TestListsForAllReplicasStay(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFake(t, 4, 2, 100*mib)

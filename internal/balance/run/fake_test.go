@@ -37,7 +37,8 @@ type fake struct {
 	dirs    []string // of each broker
 	old     bool     // like Apache Kafka 3.6: it ignores the rate of all brokers, and waits for all replicas that stay
 	denied  map[Denied]bool
-	cordons map[string]bool // by broker and path, as in "1/a"
+	cordons map[string]bool    // by broker and path, as in "1/a"
+	files   map[int32]settings // the brokers' properties files
 
 	requests    []kmsg.Request
 	writes      int
@@ -163,6 +164,9 @@ func (f *fake) rate(broker int32, kind rateKind) int64 {
 	text := f.brokers[broker][kind.setting()]
 	if text == "" && !f.old {
 		text = f.brokers[allBrokers][kind.setting()]
+	}
+	if text == "" {
+		text = f.files[broker][kind.setting()]
 	}
 	if text == "" {
 		return noRate
@@ -483,6 +487,14 @@ func (f *fake) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 				config.Value = &value
 			}
 			result.Configs = append(result.Configs, config)
+		}
+		if req.IncludeSynonyms && r.ResourceType == kmsg.ConfigResourceTypeBroker && r.ResourceName != "" {
+			for name, value := range f.files[int32(number(r.ResourceName))] {
+				inFile := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: name, Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig}
+				config := kmsg.DescribeConfigsResponseResourceConfig{Name: name}
+				config.ConfigSynonyms = append(config.ConfigSynonyms, inFile)
+				result.Configs = append(result.Configs, config)
+			}
 		}
 		resp.Resources = append(resp.Resources, result)
 	}

@@ -10,7 +10,7 @@ import (
 // limiter sets and removes the throttle of a run. throttle.go decides how.
 //
 // It sets the rates for all brokers at once, so a broker that dies keeps none. A single broker is changed only if it has a higher
-// rate of its own, or is too old to follow the rate of all brokers.
+// rate of its own, has a lower one in its properties file, or is too old to follow the rate of all brokers.
 type limiter struct {
 	client   Client
 	marker   *marker
@@ -114,11 +114,11 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if err != nil {
 		return err
 	}
-	shared, own, err := l.client.brokerSettings(ctx, broker)
+	found, err := l.client.brokerSettings(ctx, broker)
 	if err != nil {
 		return err
 	}
-	marked := parseMarks(shared).rates
+	marked := parseMarks(found.shared).rates
 	var all rateChange
 	delete(l.lower, broker)
 	for _, kind := range rateKinds() {
@@ -126,7 +126,7 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 		if throttle > 0 && l.kinds[kind] {
 			limit = throttle
 		}
-		c := changeRate(broker, kind, own, marked, limit, inherits)
+		c := changeRate(broker, kind, found, marked, limit, inherits)
 		all.newMarks = append(all.newMarks, c.newMarks...)
 		all.rates = append(all.rates, c.rates...)
 		all.oldMarks = append(all.oldMarks, c.oldMarks...)

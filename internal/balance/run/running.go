@@ -12,7 +12,7 @@ func Running(ctx context.Context, client Client) ([]Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	shared, _, err := client.brokerSettings(ctx, allBrokers)
+	found, err := client.brokerSettings(ctx, allBrokers)
 	if err != nil && !isDenied(err) {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func Running(ctx context.Context, client Client) ([]Move, error) {
 	f := newFacts(moves, reassignments, metadata)
 	f.disks = all
 
-	marked := parseMarks(shared).moves
+	marked := parseMarks(found.shared).moves
 	var running []Move
 	for _, m := range moves {
 		_, reassigning := reassignments[m.partition]

@@ -70,14 +70,21 @@ func (c Client) topicSettings(ctx context.Context, topics []string, names ...str
 	return all, nil
 }
 
-// brokerSettings returns the dynamic settings of all brokers, and the rates that are set for this one alone. For allBrokers the two
-// are the same.
-func (c Client) brokerSettings(ctx context.Context, broker int32) (shared, own settings, err error) {
+// layers are the settings of a broker. Each overrides those after it.
+type layers struct {
+	own    settings // the dynamic rates of this broker alone; for allBrokers the same as shared
+	shared settings // the dynamic settings of all brokers
+	file   settings // the rates in its properties file
+}
+
+// brokerSettings asks a broker for its settings, or any broker for those of allBrokers.
+func (c Client) brokerSettings(ctx context.Context, broker int32) (layers, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}}
 	target := AnyBroker
 	if broker != allBrokers {
 		target = broker
+		req.IncludeSynonyms = true
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeBroker,
 			ResourceName: resourceName(broker),
@@ -86,27 +93,37 @@ func (c Client) brokerSettings(ctx context.Context, broker int32) (shared, own s
 	}
 	resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, target, req)
 	if err != nil {
-		return nil, nil, err
+		return layers{}, err
 	}
-	shared = settings{}
-	own = settings{}
+	found := layers{own: settings{}, shared: settings{}, file: settings{}}
 	for _, r := range resp.Resources {
 		err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs})
 		if err != nil {
-			return nil, nil, err
+			return layers{}, err
 		}
 		for _, setting := range r.Configs {
-			if r.ResourceName == "" {
-				shared[setting.Name] = valueOf(setting)
-			} else if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig {
-				own[setting.Name] = valueOf(setting)
-			}
+			found.add(r.ResourceName, setting)
 		}
 	}
 	if broker == allBrokers {
-		own = shared
+		found.own = found.shared
 	}
-	return shared, own, nil
+	return found, nil
+}
+
+func (l layers) add(resource string, setting kmsg.DescribeConfigsResponseResourceConfig) {
+	if resource == resourceName(allBrokers) {
+		l.shared[setting.Name] = valueOf(setting)
+		return
+	}
+	if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig {
+		l.own[setting.Name] = valueOf(setting)
+	}
+	for _, synonym := range setting.ConfigSynonyms {
+		if synonym.Source == kmsg.ConfigSourceStaticBrokerConfig && synonym.Value != nil {
+			l.file[setting.Name] = *synonym.Value
+		}
+	}
 }
 
 func valueOf(setting kmsg.DescribeConfigsResponseResourceConfig) string {

@@ -157,28 +157,47 @@ type rateChange struct {
 	lower int64
 }
 
-// changeRate decides how one rate of a broker, or of allBrokers, becomes at most limit. With noRate it becomes what the operator had.
-// inherits says that the broker follows the rate of all brokers unless it has its own.
+// in returns the rate among some settings, or noRate.
+func (k rateKind) in(values settings) int64 {
+	rate, err := strconv.ParseInt(strings.TrimSpace(values[k.setting()]), 10, 64)
+	if err != nil {
+		return noRate
+	}
+	return rate
+}
+
+// operatorsRate returns what a dynamic rate of a broker, or of allBrokers, would be without the runs.
 //
 // The present value is ours only if a mark says that we have set this very value. Otherwise somebody has changed or deleted it since,
 // and that is the operator's wish now. So an operator's rate is never raised, and one that was deleted does not come back.
-func changeRate(broker int32, kind rateKind, own settings, marked []rateMark, limit int64, inherits bool) rateChange {
-	present := noRate
-	if n, err := strconv.ParseInt(strings.TrimSpace(own[kind.setting()]), 10, 64); err == nil {
-		present = n
-	}
-	marked = slices.DeleteFunc(slices.Clone(marked), func(r rateMark) bool { return r.broker != broker || r.kind != kind })
-	operators := present
-	for _, r := range marked {
-		if r.set == present {
-			operators = r.earlier
+func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark) int64 {
+	for _, r := range slices.Backward(marked) {
+		if r.broker == broker && r.kind == kind && r.set == present {
+			return r.earlier
 		}
 	}
+	return present
+}
+
+// changeRate decides how one rate of a broker, or of allBrokers, becomes at most limit. With noRate it becomes what the operator had.
+// inherits says that the broker follows the rate of all brokers unless it has its own.
+func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, limit int64, inherits bool) rateChange {
+	present := kind.in(found.own)
+	operators := operatorsRate(broker, kind, present, marked)
+	inFile := noRate
+	if operatorsRate(allBrokers, kind, kind.in(found.shared), marked) == noRate {
+		inFile = kind.in(found.file)
+	}
+	marked = slices.DeleteFunc(slices.Clone(marked), func(r rateMark) bool { return r.broker != broker || r.kind != kind })
 
 	c := rateChange{lower: noRate}
 	wanted := operators
 	switch {
 	case limit == noRate:
+	case operators == noRate && inFile != noRate && inFile < limit:
+		// Our rate for all brokers overrides the file, so the broker needs that of the file as its own.
+		wanted = inFile
+		c.lower = inFile
 	case operators == noRate && inherits:
 	case operators == noRate || operators > limit:
 		wanted = limit
