@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/clock"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -107,14 +109,10 @@ func askEach[T any](brokers []int32, ask func(broker int32) (T, error), use func
 
 // sleep waits, and returns the error of ctx if that ends first.
 func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !clock.Sleep(ctx, d) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // retry calls attempt until its error is not a passing one, or the time is up.
