@@ -218,6 +218,9 @@ func (r *runner) report() {
 	}
 	p.Rate, _ = r.pace.rates()
 	p.Left = r.pace.timeLeft(p.Bytes - p.BytesDone)
+	if p.BytesDone == p.Bytes && len(r.queue) > 0 {
+		p.Left = r.pace.timeForMoves(p.Moves - p.MovesDone)
+	}
 	r.o.Progress(p)
 }
 

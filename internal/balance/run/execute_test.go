@@ -105,6 +105,19 @@ func TestProgressRisesAndTellsTheTimeLeft(t *testing.T) {
 	})
 }
 
+func TestProgressTellsTheTimeLeftForEmptyPartitions(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 40, 0)
+		start := time.Now()
+		j := begin(f.client, emptyThird, slow()).end(t, nil)
+		half := time.Since(start) / 2
+		middle := slices.IndexFunc(j.progress, func(p Progress) bool { return p.MovesDone >= 20 })
+		if left := j.progress[middle].Left; left < half/2 || left > 2*half {
+			t.Errorf("after half of the moves the time left is %v, want about %v", left, half)
+		}
+	})
+}
+
 func TestNewBrokerIsFilledAndASecondRunChangesNothing(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFake(t, 4, 12, 100*mib)

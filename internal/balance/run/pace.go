@@ -49,6 +49,7 @@ const rateWindow = 20 * time.Second
 // pace follows how fast the moves of a run go, and finds when they come no nearer to their end.
 type pace struct {
 	copied, written int64    // all bytes so far: to the copies, and by producers to what they must reach
+	finished        int      // moves so far
 	samples         []sample // of the last rateWindow, and one before
 	advanced        time.Time
 	stage           stage // what was done about the present stall
@@ -57,6 +58,7 @@ type pace struct {
 type sample struct {
 	at              time.Time
 	copied, written int64
+	finished        int
 }
 
 // stage is what a stall calls for.
@@ -95,12 +97,13 @@ func (p *pace) update(a *amount, total, copied int64, now time.Time) {
 // finish counts the rest of a move that is complete.
 func (p *pace) finish(a *amount, now time.Time) {
 	p.copied += a.remaining()
+	p.finished++
 	p.advance(now)
 }
 
 // record ends a round of updates.
 func (p *pace) record(now time.Time) {
-	p.samples = append(p.samples, sample{now, p.copied, p.written})
+	p.samples = append(p.samples, sample{now, p.copied, p.written, p.finished})
 	for len(p.samples) > 2 && now.Sub(p.samples[1].at) >= rateWindow {
 		p.samples = p.samples[1:]
 	}
@@ -126,6 +129,19 @@ func (p *pace) timeLeft(bytes int64) time.Duration {
 	}
 	seconds := float64(bytes) / float64(copied-written)
 	return time.Duration(min(seconds, longest.Seconds()) * float64(time.Second))
+}
+
+// timeForMoves returns how long so many moves will take that have nothing to copy, or -1 if none has ended lately.
+func (p *pace) timeForMoves(moves int) time.Duration {
+	if len(p.samples) == 0 {
+		return -1
+	}
+	first := p.samples[0]
+	last := p.samples[len(p.samples)-1]
+	if last.finished == first.finished {
+		return -1
+	}
+	return last.at.Sub(first.at) / time.Duration(last.finished-first.finished) * time.Duration(moves)
 }
 
 // escalate returns the next stage of a stall when it is due, and otherwise flowing. moves are those that only copy.
