@@ -1,6 +1,7 @@
 package run
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -80,6 +81,21 @@ func TestMoveBeginsOnlyIfItStillFitsAndCannotShrinkTheISR(t *testing.T) {
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("to %v with %+v: the objection is %q, want %q", c.to, state, got, c.want)
 		}
+	}
+}
+
+func TestThrottleListFitsIntoASettingWithAnyParallel(t *testing.T) {
+	var queue []*move
+	for i := range int32(5000) {
+		m := &move{partition: partition{"t", 10_000 + i}, from: []int32{1001, 1002, 1003}, to: []int32{1001, 1004 + i%2, 1006 + i%2}}
+		m.chooseEntries(nil, nil)
+		queue = append(queue, m)
+	}
+	up := map[int32]bool{1004: true, 1005: true, 1006: true, 1007: true}
+	next, _ := pick(queue, nil, Options{Parallel: len(queue)}.withDefaults().Parallel, up)
+	list := addEntries(next, map[string]settings{"t": {}})["t"][0].value
+	if len(list) > math.MaxInt16 {
+		t.Errorf("the list of %d moves has %d bytes", len(next), len(list))
 	}
 }
 

@@ -15,13 +15,17 @@ const (
 	DefaultPatience = 2 * time.Minute
 )
 
+// MaxParallel is the most partitions that are copied at a time. With more, the throttle lists of one topic could outgrow the 32,767
+// bytes that the value of a setting may have.
+const MaxParallel = 500
+
 // Options say how a goal is carried out. Execute calls the functions from one goroutine; each may be nil.
 type Options struct {
 	// Throttle is the bytes per second that each broker may send, and receive, for the moves. 0 means no limit.
 	Throttle int64
 	// RaiseThrottle lets the run raise Throttle while producers write faster than that. Set it if the user has not chosen a throttle.
 	RaiseThrottle bool
-	// Parallel is the number of partitions that are copied at a time. 0 means DefaultParallel.
+	// Parallel is the number of partitions that are copied at a time. 0 means DefaultParallel, and more than MaxParallel means that.
 	Parallel int
 	// Interval is the longest time between two looks at the running moves. 0 means DefaultInterval.
 	Interval time.Duration
@@ -60,6 +64,7 @@ func (o Options) withDefaults() Options {
 	if o.Parallel <= 0 {
 		o.Parallel = DefaultParallel
 	}
+	o.Parallel = min(o.Parallel, MaxParallel)
 	if o.Interval <= 0 {
 		o.Interval = DefaultInterval
 	}

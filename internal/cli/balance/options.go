@@ -27,7 +27,8 @@ func newOptions(f *tool.Flags, cancelHelp string) *options {
 	o.cancel = f.Switch("cancel", cancelHelp)
 	o.throttle = f.String("throttle", "rate", "The bytes per second that each broker may send and receive for the moves: 50000000, 50MB, 50MiB, or "+
 		report.NoThrottle+". Without this option the throttle is "+report.Rate(run.DefaultThrottle)+", and is raised if producers write faster.")
-	o.parallel = f.Int("parallel", "partitions", "How many partitions are copied at a time.").Default(strconv.Itoa(run.DefaultParallel))
+	o.parallel = f.Int("parallel", "partitions", "How many partitions are copied at a time. More than "+
+		strconv.Itoa(run.MaxParallel)+" counts as that.").Default(strconv.Itoa(run.DefaultParallel))
 	o.verbose = f.Switch("verbose", "List every move, and every broker of a large cluster.")
 	f.Output().Help = "With json, standard output has only the plan, as a file for kafka-reassign-partitions. All else goes to standard error."
 	f.TakesWords()
