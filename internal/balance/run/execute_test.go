@@ -741,6 +741,17 @@ func TestStallCanHaveALongerPatienceThanABrokerThatIsDown(t *testing.T) {
 	})
 }
 
+func TestAdviceAtTheEndOfAStallIsForAllPartitionsThatMovedTogether(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := withProducers(t, 2, 20*mib)
+		j := begin(f.client, emptyThird, slow()).end(t, ErrStalled)
+		_, advice, _ := strings.Cut(j.err.Error(), "--throttle ")
+		if got := number(strings.TrimSuffix(advice, ".")); got < 150*mib {
+			t.Errorf("the advice is %d, want four times the 40 MiB/s of both partitions: %v", got, j.err)
+		}
+	})
+}
+
 func TestThrottleThatSufficesForOnePartitionMovesThemOneByOne(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := withProducers(t, 2, 6*mib)

@@ -53,6 +53,8 @@ type pace struct {
 	samples         []sample // of the last rateWindow, and one before
 	advanced        time.Time
 	stage           stage // what was done about the present stall
+	// writtenAtHalfTime is the producers' rate before the run went on with one move. The next run will have several again.
+	writtenAtHalfTime int64
 }
 
 type sample struct {
@@ -155,6 +157,10 @@ func (p *pace) escalate(moves []*move, now time.Time, patience time.Duration) st
 		return flowing
 	}
 	p.stage = min(p.stage+1, hopeless)
+	if p.stage == halfTime {
+		_, written := p.rates()
+		p.writtenAtHalfTime = max(p.writtenAtHalfTime, written)
+	}
 	for _, m := range moves {
 		if p.stage == halfTime {
 			m.atHalfTime = m.remaining()
@@ -186,7 +192,7 @@ func (p *pace) isLimitedBy(throttle int64) bool {
 // sufficientThrottle returns a throttle that is likely to let the copies gain.
 func (p *pace) sufficientThrottle(throttle int64) int64 {
 	_, written := p.rates()
-	return max(2*throttle, 4*written)
+	return max(2*throttle, 4*written, 4*p.writtenAtHalfTime)
 }
 
 // perSecond formats a rate.
