@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"gregor/test/kit"
@@ -67,6 +68,19 @@ func TestRunWithBadInput(t *testing.T) {
 			t.Errorf("the throttles are %q, want %q", after, before)
 		}
 		c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--delete-config", rate)
+	})
+
+	t.Run("a preview tells of the throttle of an interrupted run whose move is over", func(t *testing.T) {
+		p := startSlowly(t, "forgotten")
+		must(t, p.Cmd.Process.Signal(os.Interrupt))
+		p.Wait(t)
+		_, err := c.admin.DeleteTopic(kit.Context(t), "forgotten")
+		must(t, err)
+		kit.Until(t, "the preview tells of the throttle", func() bool {
+			return strings.Contains(c.tool(t, "balance").Stdout, "its throttles may still be set")
+		})
+		c.mustTool(t, "balance", "--cancel")
+		c.awaitNothingLeft(t)
 	})
 
 	t.Run("a topic is deleted while it moves", func(t *testing.T) {

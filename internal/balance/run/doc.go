@@ -11,7 +11,7 @@
 //	look.go         Look, and the cheaper look at some moves
 //	execute.go      Execute: the loop of a run
 //	end.go          Cancel, and how any run ends
-//	running.go      Running
+//	running.go      Running and IsUnfinished
 //	warnings.go     Warnings
 //	permissions.go  Check, and the topics that a user may not see
 //

@@ -5,6 +5,13 @@ import (
 	"slices"
 )
 
+// IsUnfinished reports whether a run is alive, or has been interrupted and left marks, and with them perhaps throttles. It is false
+// if that cannot be found out, as for a user who may not read the marks.
+func IsUnfinished(ctx context.Context, client Client) bool {
+	found, err := client.brokerSettings(ctx, allBrokers)
+	return err == nil && !parseMarks(found.shared).isEmpty()
+}
+
 // Running returns the moves that run now, by topic and partition. It changes nothing. It leaves out what a broker that does not
 // answer is doing, and takes no move for ours if the user may not read the marks.
 func Running(ctx context.Context, client Client) ([]Move, error) {

@@ -99,6 +99,9 @@ func previewBalance(ctx context.Context, s *session, goal plan.Goal) error {
 	switch {
 	case pending.Moving > 0:
 		s.say("\nNothing was changed. Add --execute to go on, or --cancel to stop the moves that gregor has started.")
+	case run.IsUnfinished(ctx, s.cluster):
+		s.say("\nNothing was changed. An earlier run has not ended, so its throttles may still be set. " +
+			"Add --execute to finish it, or --cancel to remove them.")
 	case len(p.Moves) > 0 || pending.Elections > 0:
 		s.say("\nNothing was changed. Add --execute to carry the plan out.")
 	}
