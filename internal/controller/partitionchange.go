@@ -164,7 +164,7 @@ func (c *partitionChange) forgetLostDir(leader int32) {
 
 // completeReassignment ends a reassignment when its new replicas are in the ISR. A replica that stays may be out of sync: each one
 // that leaves has a successor, so the ISR does not become smaller than it was without them. That does not hold if the partition
-// gets fewer replicas. Then all that remain must be in the ISR.
+// gets fewer replicas, also by dropping one that an earlier, unfinished reassignment has added. Then all that remain must be in the ISR.
 func (c *partitionChange) completeReassignment() {
 	if len(c.adding)+len(c.removing) == 0 {
 		return
@@ -172,7 +172,7 @@ func (c *partitionChange) completeReassignment() {
 	isr := difference(c.isr, c.removing)
 	replicas := difference(c.replicas, c.removing)
 	needed := difference(c.adding, c.removing)
-	if len(c.adding) < len(c.removing) {
+	if len(needed) < len(c.removing) {
 		needed = replicas
 	}
 	if len(isr) == 0 || len(replicas) == 0 || !containsAll(isr, needed) {
