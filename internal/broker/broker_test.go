@@ -14,6 +14,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/record"
@@ -26,14 +27,15 @@ import (
 
 // testBroker is a broker on a loopback listener without a controller. The test makes its metadata image.
 type testBroker struct {
-	t       testing.TB
-	b       *Broker
-	addr    string
-	live    *config.Live
-	manager *replica.Manager
-	logged  *kit.Buffer
-	ctl     *testController
-	txns    *txn.Service
+	t        testing.TB
+	b        *Broker
+	addr     string
+	live     *config.Live
+	manager  *replica.Manager
+	logged   *kit.Buffer
+	ctl      *testController
+	txns     *txn.Service
+	problems health.Board
 
 	registration *metadata.RegisterBrokerRecord
 	stoppedAt    atomic.Pointer[time.Time] // the broker's time, if the test has stopped its clock
@@ -96,6 +98,8 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	}
 	tb.b = New(Options{
 		Authorizer: authorizer,
+		Problems:   &tb.problems,
+		AskNodes:   func(done func([]health.Node)) { done([]health.Node{{ID: node, Problems: tb.problems.Found()}}) },
 		NodeID:     node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl, Replicas: tb.manager, Txns: tb.txns, Logger: logger, Now: tb.now,
 		Image: func() *metadata.Image {
 			tb.mu.Lock()
