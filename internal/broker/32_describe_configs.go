@@ -78,7 +78,7 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 		if err := n.isThisBroker(name, "Broker", "Unexpected broker id, expected %d or empty string, but received %s"); err != nil {
 			return nil, err
 		}
-		return n.config.DescribeBroker(), nil
+		return n.config.DescribeBroker(requested.ConfigNames...), nil
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")

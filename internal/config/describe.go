@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -26,13 +27,15 @@ type Synonym struct {
 	Source Source
 }
 
-// DescribeBroker describes the documented keys of a running broker, and its unknown properties.
-func (l *Live) DescribeBroker() []Entry {
+// DescribeBroker describes the documented keys of a running broker, and its unknown properties. It leaves out the keys that Kafka does
+// not have, unless they are set or among those asked for by name.
+func (l *Live) DescribeBroker(asked ...string) []Entry {
 	v := l.Load()
 	var entries []Entry
 	for _, k := range Keys(ScopeBroker) {
 		_, set := v.source[k.Name]
-		if !set && (k.Internal || k.Removed || k.Own || k.dynamicOnly()) {
+		isUnasked := k.Own && !slices.Contains(asked, k.Name)
+		if !set && (k.Internal || k.Removed || isUnasked || k.dynamicOnly()) {
 			continue
 		}
 		e := k.entry(v)

@@ -122,3 +122,12 @@ func TestJavaDouble(t *testing.T) {
 		}
 	}
 }
+
+// Automatic balancing tells a broker that has it off from one that does not know it by this.
+func TestOwnKeyThatIsNotSetIsDescribedIfItIsAskedFor(t *testing.T) {
+	const key = "balance.auto.enable"
+	l := kafkaLive(t)
+	if strings.Contains(lines(l.DescribeBroker("num.partitions")), key) || !strings.Contains(lines(l.DescribeBroker(key)), key) {
+		t.Errorf("%s must be described only if it is asked for", key)
+	}
+}

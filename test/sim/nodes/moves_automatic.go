@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -22,7 +23,7 @@ const (
 // automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing happen.
 func automaticBalancing(world *world) {
 	w := world.beginMoves()
-	w.setSettings(metadata.BrokerConfig, "", map[string]string{
+	w.turnOn(map[string]string{
 		"balance.auto.enable":         "true",
 		"balance.auto.interval.ms":    fmt.Sprint(autoInterval.Milliseconds()),
 		"balance.auto.dead.broker.ms": fmt.Sprint(deadAfter.Milliseconds()),
@@ -35,6 +36,21 @@ func automaticBalancing(world *world) {
 	w.withoutMoves("in a settled cluster", func() { w.pause(4 * autoInterval) })
 	w.setSettings(metadata.BrokerConfig, "", map[string]string{"balance.auto.enable": "false"})
 	w.endMoves()
+}
+
+// turnOn makes settings for the whole cluster, or puts them into the files of the controllers only.
+func (w *moveWorld) turnOn(settings map[string]string) {
+	if w.onZooKeeper() || w.oneIn(2) {
+		w.setSettings(metadata.BrokerConfig, "", settings)
+		return
+	}
+	for _, m := range w.controllers() {
+		w.watch.excuse(m, true)
+		w.stop(m)
+		w.edit(m, func() { maps.Copy(m.settings, settings) })
+		w.start(m)
+		w.awaitRest()
+	}
 }
 
 func (w *moveWorld) addBrokerToFill() *machine {
