@@ -71,8 +71,8 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 			w.atMs = nowMs
 			return w.Decision
 		}
-		// Why it has failed is in the log already, and each further attempt would add the same two waits.
-		if d.Reason == "" && !p.attempts[w.task()].hasFailed() {
+		// Why it has failed is in the log already. Throttles are mostly those of a run that is alive, and removes them itself.
+		if d.Reason == "" && w.Action != CleanUp && !p.attempts[w.task()].hasFailed() {
 			d.Reason = w.Reason + ", but " + wait
 		}
 	}
@@ -181,7 +181,7 @@ func cleanup(survey Survey) []work {
 	if !survey.Leftovers {
 		return nil
 	}
-	return []work{{Decision: Decision{Action: CleanUp, Reason: "a run has set throttles"}}}
+	return []work{{Decision: Decision{Action: CleanUp, Reason: "an earlier run has left its throttles"}}}
 }
 
 // maxDoublings bounds the growth of waits.

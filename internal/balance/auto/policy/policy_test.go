@@ -343,6 +343,17 @@ func TestDiskThatCannotBeRelievedDoesNotHoldUpTheNext(t *testing.T) {
 	s.acts(1, Relieve)
 }
 
+func TestThrottlesOfAnotherRunAreRemovedAfterItsMovesWithoutWordsBefore(t *testing.T) {
+	s := newStory(t, 60, 60, 60)
+	s.survey = Survey{Leftovers: true}
+	s.moving = true
+	s.observe(true)
+	s.waits(deadTime, "")
+	s.moving = false
+	s.observe(true)
+	s.acts(interval, CleanUp)
+}
+
 func TestBrokerThatCannotTakePartBlocksEverything(t *testing.T) {
 	s := newStory(t, 80, 80, 80, 0)
 	s.survey.Obstacle = "broker 2 runs Apache Kafka"
