@@ -171,7 +171,7 @@ func (m *model) noteOnBytes() string {
 		obstacle = "the partitions are too few or too different in size. More partitions for the largest topics would help"
 	}
 	return fmt.Sprintf("Broker %d will have %s and broker %d will have %s, because %s.",
-		most.id, size(most.bytes.value), least.id, size(least.bytes.value), obstacle)
+		most.id, Size(most.bytes.value), least.id, Size(least.bytes.value), obstacle)
 }
 
 func (m *model) noteOnDisks() string {
@@ -245,7 +245,8 @@ func someOf[T any](things []T) string {
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
-func size(bytes float64) string {
+// Size is a number of bytes with a unit, as all sentences about plans and runs write it.
+func Size(bytes float64) string {
 	if bytes < 1024 {
 		return fmt.Sprintf("%.0f B", bytes)
 	}

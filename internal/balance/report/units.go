@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/balance/plan"
 )
 
 // NoThrottle is what a user types for moves without a limit.
@@ -51,18 +53,7 @@ func bytesOf(unit string) float64 {
 }
 
 // Size is a number of bytes with a unit.
-func Size(bytes int64) string {
-	if bytes < 1024 {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	value := float64(bytes) / 1024
-	unit := 0
-	for value >= 1024 {
-		value /= 1024
-		unit++
-	}
-	return fmt.Sprintf("%.1f %ciB", value, "KMGTPE"[unit])
-}
+func Size(bytes int64) string { return plan.Size(float64(bytes)) }
 
 // Rate is a number of bytes per second with a unit.
 func Rate(bytes int64) string { return Size(bytes) + "/s" }

@@ -1,9 +1,10 @@
 package run
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"gregor/internal/balance/plan"
 )
 
 // amount is how far a move has come, in bytes, for all its copies together.
@@ -196,18 +197,4 @@ func (p *pace) sufficientThrottle(throttle int64) int64 {
 }
 
 // perSecond formats a rate.
-func perSecond(bytes int64) string {
-	value := float64(bytes)
-	unit := "B"
-	for _, larger := range []string{"KiB", "MiB", "GiB"} {
-		if value < 1024 {
-			break
-		}
-		value /= 1024
-		unit = larger
-	}
-	if unit == "B" {
-		return fmt.Sprintf("%d B/s", bytes)
-	}
-	return fmt.Sprintf("%.1f %s/s", value, unit)
-}
+func perSecond(bytes int64) string { return plan.Size(float64(bytes)) + "/s" }
