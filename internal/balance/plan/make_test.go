@@ -186,6 +186,16 @@ func TestGoals(t *testing.T) {
 			cluster: newCluster("a", "a", "b", "b").withTopic("t", mib, "1 2? 3", "1 2 3?"), goal: Goal{ReplicationFactor: 2},
 			copies: 1, replicas: []int{1, 1, 1, 1},
 		},
+		{
+			name:    "a lower factor keeps no replica that is out of sync for the sake of evenness",
+			cluster: withoutRacks(3).withTopic("t", 0, times(6, "1 2 3?")...), goal: Goal{ReplicationFactor: 2},
+			replicas: []int{6, 6, 0},
+		},
+		{
+			name:    "a disk that is nearly full is not relieved at the cost of a rack",
+			cluster: newCluster("a", "b", "b").withTopic("t", gib, times(9, "1 2")...).withDisks(10*gib, 100*gib),
+			goal:    Goal{Relieve: true}, note: "full on broker 1",
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
