@@ -24,6 +24,7 @@
 //	leader.go, remotereplica.go                      the leader: high watermark, followers
 //	isr.go, proposals.go                             the leader: changes of the ISR
 //	follower.go, fetcher.go, fetchers.go, remote.go  the follower
+//	follower_adding.go                               the copy of a reassignment reaches the disk before it counts
 //	follower_hole.go                                 a log from which segments were removed by hand
 //	quota.go, throttle.go, read_nearest.go           limits of replication; reads from the nearest replica
 //	stalls.go                                        reassignments that make no progress

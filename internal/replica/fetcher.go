@@ -133,6 +133,10 @@ func (m *fetcher) locate(d *followed, now time.Time) {
 		return
 	}
 	d.position = at
+	if d.f.awaitsDisk(at.offset, d.leaderHW) {
+		m.rest(d, now.Add(syncPoll))
+		return
+	}
 	if pause := d.f.throttled(at.offset < d.leaderHW); pause > 0 {
 		m.rest(d, now.Add(pause))
 		return

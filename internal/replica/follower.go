@@ -18,6 +18,8 @@ type follower struct {
 
 	log *log.Log      // for which dir was looked up
 	dir metadata.UUID // its directory
+
+	firstSync firstSync
 }
 
 // errRoleEnded: the partition has another role now. The fetcher will be told.
