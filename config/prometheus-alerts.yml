@@ -347,8 +347,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A certificate or an authority expires within 30 days."
           description: "Renew it, or remove it from the trust store if nobody needs it. Running nodes read changed key stores and trust stores by themselves. Those of gregor secure are renewed with gregor secure --renew."
-      - alert: CertificateExpired
-        expr: gregor_problems{kind="certificate_expired"} > 0
+      - alert: CertificateExpiryImminent
+        expr: gregor_problems{kind="certificate_expiry_imminent"} > 0
         for: 0s
         labels: {severity: critical}
         annotations:

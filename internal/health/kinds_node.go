@@ -29,13 +29,13 @@ const (
 
 // The problems of certificates and logins.
 const (
-	CertificateExpiring    Kind = "certificate_expiring"
-	CertificateExpired     Kind = "certificate_expired"
-	TLSNotReloaded         Kind = "tls_not_reloaded"
-	RevocationCheckFailing Kind = "revocation_check_failing"
-	LoginKeysStale         Kind = "login_keys_stale"
-	LoginUnavailable       Kind = "login_unavailable"
-	AuditLogFailing        Kind = "audit_log_failing"
+	CertificateExpiring       Kind = "certificate_expiring"
+	CertificateExpiryImminent Kind = "certificate_expiry_imminent"
+	TLSNotReloaded            Kind = "tls_not_reloaded"
+	RevocationCheckFailing    Kind = "revocation_check_failing"
+	LoginKeysStale            Kind = "login_keys_stale"
+	LoginUnavailable          Kind = "login_unavailable"
+	AuditLogFailing           Kind = "audit_log_failing"
 )
 
 // The problems of listeners and settings.
@@ -125,7 +125,7 @@ func securityKinds() []Description {
 		Summary: "A certificate or an authority expires within 30 days.",
 		Advice:  "Renew it, or remove it from the trust store if nobody needs it. " + renew,
 	}, {
-		Kind: CertificateExpired, Severity: Error,
+		Kind: CertificateExpiryImminent, Severity: Error,
 		Summary: "A certificate or an authority has expired, or expires within 7 days. From then on new connections fail.",
 		Advice:  "Renew it now. " + renew,
 	}, {

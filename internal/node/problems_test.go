@@ -54,7 +54,7 @@ func TestCertificatesForZooKeeperAreWatched(t *testing.T) {
 	z := startSecureZooKeeper(t)
 	n := run(t, t.TempDir(), append(z.tls("kafka"), "broker.id=1")...)
 	for name, problems := range map[string][]health.Problem{"the broker": n.Problems(), "ZooKeeper": z.Problems().Problems()} {
-		if len(problems) != 2 || problems[0].Kind != health.CertificateExpired || problems[1].Kind != health.CertificateExpired {
+		if len(problems) != 2 || problems[0].Kind != health.CertificateExpiryImminent || problems[1].Kind != health.CertificateExpiryImminent {
 			t.Errorf("%s has %+v, want that its certificate and the authority expire within the hour", name, problems)
 		}
 	}

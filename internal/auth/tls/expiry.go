@@ -52,7 +52,7 @@ func (c Certificate) Problem(use string, now time.Time) (p health.Problem, found
 	}
 	p = health.Problem{Kind: health.CertificateExpiring, Subject: c.Name()}
 	if left <= expiryError && !c.Spare {
-		p.Kind = health.CertificateExpired
+		p.Kind = health.CertificateExpiryImminent
 	}
 	end := c.NotAfter.UTC().Format("2006-01-02 15:04 MST")
 	switch hours := int(left.Round(time.Hour).Hours()); {
