@@ -3,7 +3,7 @@ package node
 import (
 	"gregor/internal/balance/auto"
 	"gregor/internal/balance/auto/policy"
-	"gregor/internal/balance/run"
+	balancerun "gregor/internal/balance/run"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,10 +28,10 @@ func (n *Node) activeController() policy.Controller {
 }
 
 // connectBalancer returns the way to all brokers. This one stands for any: it answers a change only when its own metadata has it.
-func (n *Node) connectBalancer() (run.Client, func()) {
+func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	links := n.brokerDialer().Links("balance", n.logs.Part("broker"))
 	client := func(id int32) kmsg.Requestor {
-		if id == run.AnyBroker {
+		if id == balancerun.AnyBroker {
 			id = n.NodeID()
 		}
 		return links.To(id)
