@@ -22,6 +22,7 @@
 //
 //   - A partition lacks an in-sync replica only for each broker that the operator has ended, and keeps its replication factor.
 //   - In the end no reassignment runs, and all settings of brokers and topics are as they were: no throttle is left.
+//   - A record that was on a disk before the moves outlasts a power failure during them.
 //   - A command fails only if it was disturbed, and then the same command completes its work.
 //   - Nothing moves in a settled cluster, during a rolling restart, or while two brokers are down.
 //

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -170,16 +169,9 @@ func (w *moveWorld) nothingIsLeft() error {
 	return nil
 }
 
-// wantedSettings returns the settings that the operator has given to a broker or topic that is still there.
+// wantedSettings returns the settings that the operator has given to a broker, or to a topic that is still there.
 func (w *moveWorld) wantedSettings(resource metadata.ConfigResource) map[string]string {
-	if resource.Kind == metadata.BrokerConfig {
-		isNamed := func(m *machine) bool { return strconv.Itoa(int(m.id)) == resource.Name }
-		if resource.Name != "" && !slices.ContainsFunc(w.brokers(), isNamed) {
-			return nil
-		}
-		return w.settings[resource]
-	}
-	if w.image().Topic(resource.Name) == nil {
+	if resource.Kind == metadata.TopicConfig && w.image().Topic(resource.Name) == nil {
 		return nil
 	}
 	return w.settings[resource]
@@ -189,5 +181,11 @@ func (w *moveWorld) wantedSettings(resource metadata.ConfigResource) map[string]
 func (w *moveWorld) endMoves() {
 	w.awaitRest()
 	w.watch.stop()
+	// The ledger excuses what a power failure takes. But a copy must be on its disk before the original goes.
+	for _, r := range w.synced {
+		if r.destroyed {
+			w.fail("a move has cost a record that was on a disk: %s", r.value)
+		}
+	}
 	w.syncDisks()
 }

@@ -95,12 +95,6 @@ func decommissionLogDir(world *world) {
 		w.awaitService()
 		w.mustSucceed(remove, w.startCommand(remove))
 	}
-	// The ledger excuses what a power failure takes. But a copy within a broker must be on its disk before the original goes.
-	for _, r := range w.synced {
-		if r.destroyed && !w.reassignedByHand {
-			w.fail("a move between directories has cost a record that was on the disk: %s", r.value)
-		}
-	}
 	w.endMoves()
 }
 
