@@ -43,6 +43,7 @@ func (m *model) solve() (*Plan, error) {
 // Each round begins as a new call of Make would begin if the moves so far had been carried out. The round that finds nothing is
 // therefore the same as the first round of the next plan, and that is why the next plan is empty.
 func (m *model) search() {
+	firstBands := m.byteBands()
 	for round := range maxRounds {
 		before := m.imbalance()
 		m.improve()
@@ -54,9 +55,28 @@ func (m *model) search() {
 			return
 		}
 		if round > 0 {
-			m.searchExactly(m.isNewToPlan) // the rounds together may have gone a long way to a place that is near the start
+			// The rounds together may have gone a long way to a place that is near the start. Each has narrowed the bands around
+			// its own result, so only those of the first judge other placements fairly.
+			m.setByteBands(firstBands)
+			m.searchExactly(m.isNewToPlan)
 		}
 		m.beginRound()
+	}
+}
+
+// byteBands returns the band of bytes of each open broker.
+func (m *model) byteBands() []bounds {
+	bands := make([]bounds, len(m.open))
+	for i, b := range m.open {
+		bands[i] = bounds{b.bytes.low, b.bytes.high}
+	}
+	return bands
+}
+
+func (m *model) setByteBands(bands []bounds) {
+	for i, b := range m.open {
+		b.bytes.low = bands[i].least
+		b.bytes.high = bands[i].most
 	}
 }
 
