@@ -112,7 +112,11 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 			return false, ErrBusy
 		}
 		if place == 0 || k.claim.role == cancelling || time.Now().After(deadline) {
-			return displaced, k.removeRemains(ctx, seen.stamps, now.claims[:place])
+			// The last write of a run that was killed may have arrived after the marks were seen.
+			isAlive := func(s stamp) bool {
+				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
+			}
+			return displaced, k.removeRemains(ctx, slices.DeleteFunc(now.stamps, isAlive), now.claims[:place])
 		}
 		err = sleep(ctx, claimPoll)
 		if err != nil {
