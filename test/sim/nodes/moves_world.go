@@ -179,6 +179,10 @@ func (w *moveWorld) failServer() {
 
 // failPower takes the power from a server for a while: mostly from one that copies between its directories, if there is one.
 func (w *moveWorld) failPower() {
+	if len(w.machinesThat((*machine).isRunning)) < len(w.machines) {
+		w.failServer() // a partition would rightly wait for the dead broker, which may then have more records
+		return
+	}
 	candidates := w.machinesThat(hasFutureLog)
 	if len(candidates) == 0 || w.oneIn(4) {
 		candidates = w.machinesThat((*machine).isRunning)
