@@ -30,7 +30,7 @@ func TestJudgeBalance(t *testing.T) {
 		{"bytes", func() { loads(plan.Load{Bytes: 9 << 30}, plan.Load{Bytes: 5 << 30}) }, "balance warning", "9.0 GiB instead of 5.0 GiB"},
 		{"leaders", func() { loads(plan.Load{Leaders: 0}, plan.Load{Leaders: 20}) }, "balance warning", "leader of 0 partitions"},
 		{"a move that gains", func() { moves(110, 50) }, "", ""},
-		{"a move that producers outrun", func() { moves(200, 50) }, "balance warning", "t-0 (150.0 B left)"},
+		{"a move that producers outrun", func() { moves(200, 50) }, "balance warning", "t-0 (150 B left)"},
 		{"too short a time", func() { moves(100, 10); f.interval = time.Millisecond }, "", ""},
 		{"a throttle that was left", func() { throttle("0:1") }, "balance note", "--verify"},
 		{"a throttle in use", func() { throttle("0:1"); moves(100, 50) }, "", ""},

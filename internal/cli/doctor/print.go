@@ -69,14 +69,6 @@ func count(n int, noun string) string {
 	return fmt.Sprint(n, " ", noun)
 }
 
-func size(bytes float64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	for bytes >= 1024 && len(units) > 1 {
-		bytes, units = bytes/1024, units[1:]
-	}
-	return fmt.Sprintf("%.1f %s", bytes, units[0])
-}
-
 // roughly writes a duration in one unit.
 func roughly(seconds float64) string {
 	const minute, hour, day = 60, 3600, 86400
