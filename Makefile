@@ -22,8 +22,8 @@ export RAPID_SEED ?= 1
 #   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
 #   test/security, operators, balance, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
 #                would see no code of a server.
-#   internal/auth/keystore has no goroutine, and would take ten times as long.
-NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|groups|datapath|admin|monitoring|crash)|internal/auth/keystore)$$
+#   internal/auth/keystore, balance/plan, zookeeper/tree and test/docs have no goroutine, and would take up to ten times as long.
+NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 

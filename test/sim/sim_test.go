@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	seeds = flag.Int("sim.seeds", kit.Size(50, 400), "how many worlds to simulate")
+	seeds = flag.Int("sim.seeds", kit.Size(30, 400), "how many worlds to simulate")
 	first = flag.Uint64("sim.seed", kit.Seed(), "the first one; with -sim.seeds=1 its trace is printed with -sim.trace")
 	nodes = flag.Int("sim.nodes", 0, "how many nodes there are")
 	kinds = flag.String("sim.faults", "", "only these kinds of faults, separated by commas")

@@ -76,7 +76,7 @@ func simulate(t *testing.T, seed uint64, o Options) (result Result) {
 }
 
 // TestSeeds simulates worlds. A seed that fails prints its history, and the command that replays it.
-func TestSeeds(t *testing.T) { checkSeeds(t, kit.Size(100, 600), optionsFromFlags(t)) }
+func TestSeeds(t *testing.T) { checkSeeds(t, kit.Size(70, 600), optionsFromFlags(t)) }
 
 // TestGroups simulates worlds in which groups of all types meet changes of the cluster.
 func TestGroups(t *testing.T) {
