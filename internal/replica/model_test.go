@@ -450,6 +450,8 @@ func (m *model) heal() {
 		m.t.Fatalf("replicas are not made anew: %v; leader %d, ISR %v, directories %v", m.damaged, p.Leader, p.ISR, p.Dirs)
 	}
 	m.settle()
+	m.clock = m.clock.Add(maxPlacePause) // a replica that was made anew may have its directory still to report
+	m.settle()
 	m.check()
 	p := m.truth.Topic("t").Partitions[0]
 	if len(p.ISR) != 3 || p.Leader == metadata.NoLeader {
@@ -471,6 +473,7 @@ func TestRandomHistories(t *testing.T) {
 	if !slices.Contains(seeds, 33) {
 		seeds = append(seeds, 33) // one of the few histories in which a response is cut off
 	}
+	seeds = append(seeds, 516528189235) // a directory is reported only after the last pause
 	for _, seed := range seeds {
 		for _, power := range []bool{false, true} {
 			ok := t.Run(fmt.Sprintf("seed=%d,power=%v", seed, power), func(t *testing.T) {
