@@ -16,7 +16,8 @@ import (
 type Service struct {
 	socket   string // of systemd; "" without it
 	starting atomic.Bool
-	stopping chan struct{} // closed when the stop was reported
+	stopping chan struct{}   // closed when the stop was reported
+	asked    <-chan struct{} // closed when the server is asked to stop
 	unwatch  func() bool
 	restore  func()
 }
@@ -24,7 +25,7 @@ type Service struct {
 // StartService prepares the process for a server that runs until ctx ends. tune sets up the garbage collector and the like.
 func StartService(ctx context.Context, tune func()) *Service {
 	tune()
-	s := &Service{socket: os.Getenv("NOTIFY_SOCKET"), stopping: make(chan struct{})}
+	s := &Service{socket: os.Getenv("NOTIFY_SOCKET"), stopping: make(chan struct{}), asked: ctx.Done()}
 	s.restore = tool.SurvivePipe() // the reader of the log may end first
 	s.starting.Store(true)
 	s.notify("STATUS=starting")
@@ -49,8 +50,14 @@ func (s *Service) Ready() {
 
 // Close is called when the server has stopped.
 func (s *Service) Close() {
-	if !s.unwatch() {
+	// A server may see the end of its context and stop before the report has begun. Then that must not be called off.
+	select {
+	case <-s.asked:
 		<-s.stopping
+	default:
+		if !s.unwatch() {
+			<-s.stopping
+		}
 	}
 	s.restore()
 }
