@@ -133,8 +133,8 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 }
 
 // Promote replaces a partition's log with its future log. The caller makes sure that both have the same records, and that
-// nobody writes to either. Readers of the old log get ErrClosed. The new log takes over the high watermark. After an error the
-// partition may have no log until the node restarts; then Get returns nil.
+// nobody writes to either. Readers of the old log get ErrClosed. The new log takes over the high watermark, and the guards
+// of transactions remain valid. After an error the partition may have no log until the node restarts; then Get returns nil.
 func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	d.moving.Lock()
 	defer d.moving.Unlock()
@@ -177,6 +177,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 		d.mu.Unlock()
 		return nil, fmt.Errorf("moving a replica to %s: %w", future.dir.path, err)
 	}
+	l.takeVerifications(current.l)
 	l.compaction.upTo.Store(cleaned)
 	l.unconfirmed.Store(current.l.unconfirmed.Load())
 	d.logs[key] = placed{l, future.dir}

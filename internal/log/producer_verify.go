@@ -67,6 +67,19 @@ func (ps *producers) startVerification(id int64, epoch int16, sequence int32, ad
 	return v.guard, nil
 }
 
+// takeVerifications continues the verifications of a closed log with the same records. Guards are numbers that each log counts for
+// itself, so the count goes on too: otherwise a late append with a guard of the old log could open a later transaction.
+func (l *Log) takeVerifications(closed *Log) {
+	closed.mu.Lock()
+	verifying, lastGuard := closed.producers.verifying, closed.producers.lastGuard
+	closed.producers.verifying = nil
+	closed.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.producers.verifying = verifying
+	l.producers.lastGuard = lastGuard
+}
+
 // appendOptions say how to check an append.
 type appendOptions struct {
 	origin             Origin

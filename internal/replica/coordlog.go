@@ -80,6 +80,14 @@ func (c CoordinatorLog) OnCommitted(f func(offset int64)) {
 
 // Read returns whole batches up to the log's end, or nothing at the end.
 func (c CoordinatorLog) Read(from int64, maxBytes int) ([]byte, error) {
+	batches, err := c.read(from, maxBytes)
+	if c.p.awaitSwitch(err) {
+		return c.read(from, maxBytes)
+	}
+	return batches, err
+}
+
+func (c CoordinatorLog) read(from int64, maxBytes int) ([]byte, error) {
 	l := c.p.log.Load()
 	if l == nil {
 		return nil, c.p.errorf(ErrStorage)

@@ -27,7 +27,10 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 		done(-1, p.errorf(log.ErrOffsetOutOfRange))
 		return
 	}
-	if _, err := ld.log.DeleteRecordsBefore(before); err != nil {
+	p.roleMu.RLock() // a move to another directory would undo a deletion that comes after it has compared the two logs
+	_, err = ld.log.DeleteRecordsBefore(before)
+	p.roleMu.RUnlock()
+	if err != nil {
 		done(-1, err)
 		return
 	}

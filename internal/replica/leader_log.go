@@ -7,7 +7,7 @@ import (
 )
 
 // leaderLog is the log of a leader. It changes within a leader epoch when the replica moves to another log directory. No append
-// runs at that moment; a read of the old log gets log.ErrClosed.
+// runs at that moment; a read of the old log gets log.ErrClosed, and is repeated: see awaitSwitch.
 type leaderLog struct{ current atomic.Pointer[log.Log] }
 
 func (l *leaderLog) load() *log.Log     { return l.current.Load() }

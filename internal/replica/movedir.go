@@ -14,8 +14,8 @@ import (
 )
 
 // A replica moves to another log directory of its broker (KIP-113) by a copy, the future log. The mover copies the replica's
-// log, and replaces it when the copy is complete. Appends wait for that last step only. Truncations, retention and changes of
-// the role are applied to the future log too.
+// log, and replaces it when the copy is complete. Requests wait for that last step only: see movedir_switch.go. Truncations,
+// retention and changes of the role are applied to the future log too.
 
 // MoveReplica moves this broker's replica of a partition to the log directory with an id. If this broker has no replica yet, it
 // will be created there, and the error is ErrReplicaNotHere. A move to the current directory cancels a running move. Other
@@ -304,46 +304,4 @@ func copyOnce(l, f *log.Log) (int, error) {
 	}
 	f.SetHighWatermark(l.HighWatermark())
 	return len(b), nil
-}
-
-// finishMove replaces the log with the future log, if that is complete.
-func (m *Manager) finishMove(p *Partition, l *log.Log) (bool, error) {
-	p.lockRole() // blocks appends and changes of the role
-	r := p.role.Load()
-	f := m.o.Dirs.Future(p.topic, p.index)
-	if p.log.Load() != l || r.gone || r.offline || f == nil {
-		p.roleMu.Unlock()
-		return true, nil
-	}
-	err := follow(l, f)
-	if err != nil || f.EndOffset() != l.EndOffset() {
-		p.roleMu.Unlock()
-		return false, err
-	}
-	moved, err := m.o.Dirs.Promote(p.topic, p.index)
-	if err != nil && m.o.Dirs.Get(p.topic, p.index) == l {
-		p.roleMu.Unlock()
-		return false, err
-	}
-	if err != nil {
-		p.roleMu.Unlock()
-		m.logger.Error("replica offline: its move to another log directory failed; restart the broker to finish it",
-			"topic", p.topic, "partition", p.index, "error", err.Error())
-		p.noteOffline(err)
-		m.offline(p)
-		return true, nil
-	}
-	p.use(moved)
-	if r.leader != nil {
-		r.leader.log.store(moved)
-	}
-	if r.follower != nil {
-		m.followers.tellAgain(r.follower) // with the new directory; the role is still locked, so this cannot affect the next role
-	}
-	p.roleMu.Unlock()
-	if m.o.AssignDirs != nil {
-		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
-	}
-	p.advanced()
-	return true, nil
 }

@@ -36,6 +36,14 @@ var noOffset = OffsetInfo{-1, -1, -1}
 // ListOffset returns an offset for a time or for one of the special timestamps. epoch is the leader epoch of the caller, or
 // NoEpoch.
 func (p *Partition) ListOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
+	found, err := p.listOffset(timestamp, isolation, epoch)
+	if p.awaitSwitch(err) {
+		return p.listOffset(timestamp, isolation, epoch)
+	}
+	return found, err
+}
+
+func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
 	ld, err := p.lead(epoch)
 	if err != nil {
 		return noOffset, err

@@ -29,7 +29,7 @@ type Partition struct {
 	// never meets the moment without a leader between two epochs of one leadership.
 	epochMu sync.RWMutex
 
-	roleMu       sync.RWMutex // held for reading by an append, for writing by a change of role
+	roleMu       sync.RWMutex // held for reading by a change of the log, for writing by a change of role or of directory
 	role         atomic.Pointer[role]
 	log          atomic.Pointer[log.Log] // nil while its directory is offline
 	leaving      atomic.Bool             // it must be copied again: see giveUp

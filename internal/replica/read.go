@@ -55,8 +55,16 @@ type EpochEnd struct {
 
 // Read returns whole batches, from the one that holds Offset.
 func (p *Partition) Read(o ReadOptions) (ReadResult, error) {
+	res, err := p.read(&o)
+	if err != nil && p.awaitSwitch(err) {
+		return p.read(&o)
+	}
+	return res, err
+}
+
+func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	if o.Client != nil {
-		if res, handled, err := p.readFollower(&o); handled {
+		if res, handled, err := p.readFollower(o); handled {
 			return res, err
 		}
 	}

@@ -100,6 +100,14 @@ type heldQueue struct {
 // holdOpening appends a batch that needs no verification, or else adds it to its queue. It returns the queue if the caller must
 // ask the coordinator.
 func (p *Partition) holdOpening(o *Opening, add bool) (*heldQueue, error) {
+	q, err := p.hold(o, add)
+	if p.awaitSwitch(err) {
+		return p.hold(o, add)
+	}
+	return q, err
+}
+
+func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 	ld, err := p.lead(NoEpoch)
 	if err != nil {
 		return nil, err
