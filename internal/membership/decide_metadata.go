@@ -5,10 +5,10 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/words"
 )
 
 // A controller without the role broker has no partitions, and its Raft member guards its log. So only a broker waits for metadata.
@@ -256,10 +256,4 @@ func logDirectoryMissing(s *situation) *Finding {
 }
 
 // someOf lists the first few names, and counts the rest.
-func someOf(names []string) string {
-	const shown = 8
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}
+func someOf(names []string) string { return words.Some(names, 8) }

@@ -10,7 +10,8 @@ import (
 	"strings"
 
 	"gregor/internal/peer"
-	"gregor/internal/recovery/rebuild"
+
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -260,10 +261,10 @@ func describeElection(plan *Plan, p *leaderless) bool {
 		add(&plan.Steps, "Let broker %d lead %s. No other replica has more.", w.broker, p)
 	case w.end == 0:
 		add(&plan.Steps, "Let broker %d lead %s with its empty log.", w.broker, p)
-		add(&plan.Losses, "%s: ALL RECORDS that were on %s. %s", p, rebuild.Named("broker", absent), instead)
+		add(&plan.Losses, "%s: ALL RECORDS that were on %s. %s", p, words.Named("broker", absent), instead)
 	default:
 		add(&plan.Steps, "Let broker %d lead %s.", w.broker, p)
-		add(&plan.Losses, "%s: the records from offset %d on, if there were any on %s. %s", p, w.end, rebuild.Named("broker", absent), instead)
+		add(&plan.Losses, "%s: the records from offset %d on, if there were any on %s. %s", p, w.end, words.Named("broker", absent), instead)
 	}
 	return true
 }
@@ -303,7 +304,7 @@ func (o ElectionOptions) elect(ctx context.Context, via string, partitions []*le
 		}
 	}
 	if remaining > 0 {
-		return fmt.Errorf("no leader was elected for %s", rebuild.Count(remaining, "partition"))
+		return fmt.Errorf("no leader was elected for %s", words.Count(remaining, "partition"))
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"gregor/internal/peer"
 	"gregor/internal/recovery/rebuild"
 	"gregor/internal/settings"
+	"gregor/internal/words"
 )
 
 // Options say on which node a recovery runs, and from what.
@@ -142,7 +143,7 @@ const exportAdvice = "On another machine, `gregor recover --config FILE --export
 func notNeeded(where string, result *rebuild.Result) error {
 	unseen := ""
 	if len(result.Unseen) > 0 {
-		unseen = " This command has not seen " + rebuild.Named("broker", result.Unseen) + "."
+		unseen = " This command has not seen " + words.Named("broker", result.Unseen) + "."
 	}
 	return fmt.Errorf("%w: %s has all that these sources know.%s If a broker refuses this metadata, stop it and add its directories with --from. %s",
 		ErrNotNeeded, where, unseen, exportAdvice)

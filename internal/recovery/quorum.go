@@ -18,6 +18,7 @@ import (
 	"gregor/internal/membership"
 	"gregor/internal/metadata"
 	"gregor/internal/recovery/rebuild"
+	"gregor/internal/words"
 )
 
 // prepareQuorum plans a new metadata log on this controller, which is then the only voter.
@@ -195,12 +196,12 @@ func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted 
 		}
 	}
 	if len(ids) > 0 {
-		add(&p.Steps, "Let this node add %s to the quorum again, each when it runs and has caught up.", rebuild.Named("voter", ids))
+		add(&p.Steps, "Let this node add %s to the quorum again, each when it runs and has caught up.", words.Named("voter", ids))
 		add(&p.Next, "Check that the voters are back: gregor metadata-quorum --bootstrap-server HOST:PORT describe --status")
 	}
 	if len(unseen) > 0 {
 		add(&p.Losses, "Not seen: %s. Changes of the metadata that only they have are lost. If their disks exist, start them instead of recovering, or add their directories with --from. "+
-			"If one of them runs where this machine cannot reach it, stop it, or the cluster may have two leaders.", rebuild.Named("voter", unseen))
+			"If one of them runs where this machine cannot reach it, stop it, or the cluster may have two leaders.", words.Named("voter", unseen))
 	}
 	if result.Chosen != nil && !namesVoters(result.Chosen) && len(ids) > 0 {
 		add(&p.Steps, "From now on the voters are stored in the metadata log (kraft.version 1). controller.quorum.voters may stay in the files.")

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/membership"
 	"gregor/internal/metadata"
 	"gregor/internal/recovery/rebuild"
+	"gregor/internal/words"
 )
 
 // aside is a directory that was set aside.
@@ -116,7 +117,7 @@ func (r *removal) readDirectories(o Options) error {
 func contentOf(a aside) string {
 	switch {
 	case a.MetadataLog && a.copy != nil:
-		return fmt.Sprintf("metadata up to offset %d with %s", a.copy.Image.Offset(), rebuild.Count(a.copy.Image.NumTopics(), "topic"))
+		return fmt.Sprintf("metadata up to offset %d with %s", a.copy.Image.Offset(), words.Count(a.copy.Image.NumTopics(), "topic"))
 	case a.MetadataLog:
 		return "metadata"
 	case a.EndOffset <= a.StartOffset:

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/journal/zk"
 	"gregor/internal/log"
 	"gregor/internal/recovery/rebuild"
+	"gregor/internal/words"
 )
 
 // maxGeneratedIDs limits how often the counter of generated broker ids is raised. A higher id was not generated.
@@ -31,7 +32,7 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 	}
 	if len(stored.Running) > 0 {
 		return fmt.Errorf("%w: %s has the registration of %s. Stop all brokers first. After a kill, or a restore of ZooKeeper, registrations stay for zookeeper.session.timeout.ms",
-			ErrRunning, where, rebuild.Named("broker", stored.Running))
+			ErrRunning, where, words.Named("broker", stored.Running))
 	}
 	isOurs := func(d *rebuild.Directory) bool { return d.ClusterID == stored.ClusterID && !d.Seen.IsZero() }
 	if stored.Apache && !slices.ContainsFunc(r.Directories, isOurs) {

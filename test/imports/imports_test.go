@@ -121,6 +121,7 @@ var rules = []rule{
 	{"internal/balance/leave", []string{"internal/balance/plan", "internal/balance/run", "internal/clock"}, "a run with the steps around it, also only through Kafka's APIs"},
 	{"internal/balance/connect", nil, "a leaf: it only sends requests with a client"},
 	{"internal/balance/report", []string{"internal/balance"}, "words for plans and runs, whichever tool or page shows them"},
+	{"internal/words", nil, "a leaf: numbers and lists in sentences, whoever says them"},
 	{"internal/clock", nil, "a leaf: the time by two clocks, whoever needs it"},
 	{"internal/timing", nil, "a leaf: any part may count durations, without knowing who reads them"},
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},
@@ -296,6 +297,9 @@ func find(pkg string) (found rule, ok bool) {
 
 func allowed(r rule, from, to string) bool {
 	if r.pkg != "" && below(to, r.pkg) {
+		return true
+	}
+	if to == "internal/words" { // any package may write a sentence
 		return true
 	}
 	if to == "internal/health" && len(r.may) > 0 { // every part that is no leaf may say what is wrong with it

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
+	"gregor/internal/words"
 )
 
 // checkCopies refuses if a replica that leaves cannot be copied, because its partition has no leader. The disk of a broker that is down
@@ -50,7 +51,7 @@ func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes 
 	broker := replicas[first][slices.IndexFunc(replicas[first], leaves)]
 	return refuse("%s cannot be copied for lack of a leader, such as %s-%d. Broker %d may have the only complete copy, so start it with its disks if you can. "+
 		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
-		counted(len(leaderless), "partition"), first.topic, first.number, broker)
+		words.Count(len(leaderless), "partition"), first.topic, first.number, broker)
 }
 
 // checkReassignments refuses if somebody else's reassignment adds a replica to a node that leaves and is down. That reassignment cannot

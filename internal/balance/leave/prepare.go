@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
+	"gregor/internal/words"
 )
 
 // Prepare returns what Execute would do, and changes nothing. If the cluster does not allow the task, the error is a *plan.Refusal.
@@ -123,7 +124,7 @@ func (p *Preview) addNodeSteps(nodes []int32) {
 	}
 	for _, load := range p.Plan.Before {
 		if load.Replicas > 0 && slices.Contains(nodes, load.Broker) {
-			p.addStep("Move %s from broker %d to other brokers.", counted(load.Replicas, "replica"), load.Broker)
+			p.addStep("Move %s from broker %d to other brokers.", words.Count(load.Replicas, "replica"), load.Broker)
 		}
 	}
 	leaving, _ := m.splitVoters(nodes)
@@ -153,7 +154,7 @@ func defaultsNotes(c *plan.Cluster, s settings, brokers int) (notes []string) {
 		needed, err := strconv.Atoi(s.value(d.setting))
 		exists := slices.ContainsFunc(c.Topics, func(t plan.Topic) bool { return t.Name == d.topic })
 		if err == nil && needed > brokers && !exists {
-			notes = append(notes, fmt.Sprintf("%s is %d, more than the %s left: %s. Lower the setting, or add a broker.", d.setting, needed, counted(brokers, "broker"), d.effect))
+			notes = append(notes, fmt.Sprintf("%s is %d, more than the %s left: %s. Lower the setting, or add a broker.", d.setting, needed, words.Count(brokers, "broker"), d.effect))
 		}
 	}
 	return notes
@@ -210,7 +211,7 @@ func (p *Preview) addDirectorySteps(t Task, s settings) {
 		p.Notes = append(p.Notes, fmt.Sprintf("This cluster cannot cordon a directory: %v. Create no topics or partitions until it has left log.dirs.", ErrNoCordon))
 	}
 	if len(p.Plan.Moves) > 0 {
-		p.addStep("Move %s out of %s.", counted(len(p.Plan.Moves), "replica"), p.dir.entry)
+		p.addStep("Move %s out of %s.", words.Count(len(p.Plan.Moves), "replica"), p.dir.entry)
 	}
 	p.addStep("You take it out of log.dirs, and restart broker %d.", p.dir.broker)
 	if p.dir.hasMetadata {

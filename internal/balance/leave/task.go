@@ -3,11 +3,10 @@ package leave
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
+	"gregor/internal/words"
 )
 
 // Task says what leaves the cluster.
@@ -64,26 +63,4 @@ func refuse(format string, args ...any) error {
 }
 
 // named returns "node 1" or "nodes 1, 2", with the first ids of many.
-func named(noun string, ids []int32) string {
-	const shown = 20
-	var words []string
-	for _, id := range ids[:min(len(ids), shown)] {
-		words = append(words, strconv.Itoa(int(id)))
-	}
-	list := strings.Join(words, ", ")
-	switch {
-	case len(ids) == 1:
-		return noun + " " + list
-	case len(ids) > shown:
-		return fmt.Sprintf("%ss %s and %d more", noun, list, len(ids)-shown)
-	}
-	return noun + "s " + list
-}
-
-// counted returns "1 replica" or "2 replicas".
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
-}
+func named(noun string, ids []int32) string { return words.SomeNamed(noun, ids, 20) }

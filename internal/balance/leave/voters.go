@@ -10,6 +10,8 @@ import (
 
 	"gregor/internal/balance/run"
 
+	"gregor/internal/words"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -58,7 +60,7 @@ func (m *members) checkQuorum(nodes []int32) error {
 	down := slices.DeleteFunc(slices.Clone(staying), m.voterRuns)
 	if len(staying)-len(down) <= len(staying)/2 {
 		return refuse("Without %s the quorum would have no majority: of the %s that would stay, it lacks %s. "+
-			"Start what is down, or decommission that first.", named("node", leaving), counted(len(staying), "voter"), named("node", down))
+			"Start what is down, or decommission that first.", named("node", leaving), words.Count(len(staying), "voter"), named("node", down))
 	}
 	// The first change stores the voters in the metadata log, each with its directory id.
 	for _, id := range m.voters() {
@@ -98,7 +100,7 @@ func (m *members) quorumNotes(nodes []int32) (notes []string) {
 		return nil
 	}
 	if len(staying) < 3 {
-		notes = append(notes, fmt.Sprintf("With %s the quorum survives no failure. kafka-metadata-quorum add-controller adds one.", counted(len(staying), "voter")))
+		notes = append(notes, fmt.Sprintf("With %s the quorum survives no failure. kafka-metadata-quorum add-controller adds one.", words.Count(len(staying), "voter")))
 	}
 	if m.features["kraft.version"] == 0 {
 		notes = append(notes, "The voters will be stored in the metadata log (kraft.version 1) in place of controller.quorum.voters. That cannot be undone.")

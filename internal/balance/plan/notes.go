@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"gregor/internal/words"
 )
 
 // notes says what the plan leaves alone, and what stays uneven.
@@ -158,7 +160,7 @@ func (m *model) noteOnCounts() string {
 		obstacle = "racks, disk space or cordons allow no more moves"
 	}
 	return fmt.Sprintf("Broker %d will have %s and broker %d will have %.0f, because %s.",
-		most.id, counted(int(most.count.value), "replica"), least.id, least.count.value, obstacle)
+		most.id, words.Count(int(most.count.value), "replica"), least.id, least.count.value, obstacle)
 }
 
 func (m *model) noteOnBytes() string {
@@ -206,20 +208,13 @@ func (m *model) noteOnLeaders(after []Load) string {
 		return ""
 	}
 	return fmt.Sprintf("Broker %d will lead %s and broker %d will lead %d, because a broker can only lead what it has in sync.",
-		most.id, counted(after[most.index].Leaders, "partition"), least.id, after[least.index].Leaders)
+		most.id, words.Count(after[most.index].Leaders, "partition"), least.id, after[least.index].Leaders)
 }
 
 // nameOf returns the name of a partition as Kafka writes it.
 func (m *model) nameOf(p int32) string {
 	t := m.partitions[p].topic
 	return fmt.Sprintf("%s-%d", m.cluster.Topics[t].Name, p-m.topics[t].firstPartition)
-}
-
-func counted(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
 }
 
 func brokersNamed(ids []int32) string {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"gregor/internal/words"
 )
 
 func refuse(format string, args ...any) error { return &Refusal{Reason: fmt.Sprintf(format, args...)} }
@@ -104,7 +106,7 @@ func (m *model) refuseWithoutPlace(r int32) error {
 		return m.refuseWithoutSpace(p, full)
 	}
 	reason := fmt.Sprintf("The partition %s needs %s for its replication factor of %d, and only %d could hold it.",
-		m.nameOf(p), counted(int(m.partitions[p].factor), "broker"), m.partitions[p].factor, usable)
+		m.nameOf(p), words.Count(int(m.partitions[p].factor), "broker"), m.partitions[p].factor, usable)
 	if len(down) > 0 {
 		reason += fmt.Sprintf(" Down: %s.", brokersNamed(down))
 	}

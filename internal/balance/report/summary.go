@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
+	"gregor/internal/words"
 )
 
 // Summary says in sentences what a plan does, and how long that takes at a throttle (0: none). It is empty without moves.
@@ -26,13 +27,13 @@ func Summary(p *plan.Plan, throttle int64) []string {
 	}
 	parts := []string{"copies nothing"}
 	if p.Copies > 0 {
-		parts[0] = fmt.Sprintf("copies %s (%s)", Count(p.Copies, "replica"), Size(p.Bytes))
+		parts[0] = fmt.Sprintf("copies %s (%s)", words.Count(p.Copies, "replica"), Size(p.Bytes))
 	}
 	if removed > 0 {
-		parts = append(parts, "deletes "+Count(removed, "replica"))
+		parts = append(parts, "deletes "+words.Count(removed, "replica"))
 	}
 	if newLeaders > 0 {
-		parts = append(parts, "changes the preferred leader of "+Count(newLeaders, "partition"))
+		parts = append(parts, "changes the preferred leader of "+words.Count(newLeaders, "partition"))
 	}
 	sentences := []string{"The plan " + enumerate(parts) + "."}
 	switch {
@@ -93,10 +94,10 @@ func PendingIn(c *plan.Cluster, g plan.Goal) Pending {
 func (p Pending) Sentences() []string {
 	var sentences []string
 	if p.Moving > 0 {
-		sentences = append(sentences, fmt.Sprintf("The figures count the running moves of %s as done.", Count(p.Moving, "partition")))
+		sentences = append(sentences, fmt.Sprintf("The figures count the running moves of %s as done.", words.Count(p.Moving, "partition")))
 	}
 	if p.Elections > 0 {
-		sentences = append(sentences, fmt.Sprintf("An election gives %s back to the preferred leader.", Count(p.Elections, "partition")))
+		sentences = append(sentences, fmt.Sprintf("An election gives %s back to the preferred leader.", words.Count(p.Elections, "partition")))
 	}
 	return sentences
 }
@@ -106,7 +107,7 @@ func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	switch {
 	case len(p.Notes) > 0:
 	case g.ReplicationFactor > 0:
-		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", enumerate(g.Topics), Count(g.ReplicationFactor, "replica"))
+		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", enumerate(g.Topics), words.Count(g.ReplicationFactor, "replica"))
 	case g.Even && len(g.Topics) == 0:
 		return "Nothing to move: the cluster is balanced."
 	}
@@ -117,16 +118,16 @@ func NothingToMove(p *plan.Plan, g plan.Goal) string {
 func Done(r run.Result) string {
 	var parts []string
 	if r.Moves > 0 {
-		parts = append(parts, "changed "+Count(r.Moves, "partition"))
+		parts = append(parts, "changed "+words.Count(r.Moves, "partition"))
 	}
 	if r.Copies > 0 {
-		parts = append(parts, fmt.Sprintf("copied %s (%s)", Count(r.Copies, "replica"), Size(r.Bytes)))
+		parts = append(parts, fmt.Sprintf("copied %s (%s)", words.Count(r.Copies, "replica"), Size(r.Bytes)))
 	}
 	if r.Elections > 0 {
-		parts = append(parts, "elected "+Count(r.Elections, "preferred leader"))
+		parts = append(parts, "elected "+words.Count(r.Elections, "preferred leader"))
 	}
 	if r.Cancelled > 0 {
-		parts = append(parts, "cancelled "+Count(r.Cancelled, "move"))
+		parts = append(parts, "cancelled "+words.Count(r.Cancelled, "move"))
 	}
 	if parts == nil {
 		return ""

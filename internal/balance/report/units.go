@@ -72,11 +72,3 @@ func Time(d time.Duration) string {
 	}
 	return fmt.Sprintf("%d days", (minutes+12*60)/(24*60))
 }
-
-// Count is a number with its noun: "1 replica", "2 replicas".
-func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/balance/run"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 const (
@@ -123,7 +124,7 @@ func (s *session) endCancel(ctx context.Context, result run.Result, err error) e
 	if result.Cancelled == 0 {
 		s.say("No move of gregor was running.")
 	} else {
-		s.say("Cancelled " + report.Count(result.Cancelled, "move") + ". Moves that were complete stay.")
+		s.say("Cancelled " + words.Count(result.Cancelled, "move") + ". Moves that were complete stay.")
 	}
 	if s.json == nil {
 		return nil

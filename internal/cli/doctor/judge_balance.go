@@ -9,6 +9,7 @@ import (
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
 	"gregor/internal/health"
+	"gregor/internal/words"
 )
 
 // A broker's share is far off if the plan changes it by more than a third, and by at least this much. New topics are placed at
@@ -52,11 +53,11 @@ func judgeBalance(f *facts) (found findings) {
 func farOff(has, share plan.Load) string {
 	switch {
 	case has.Replicas == 0 && share.Replicas >= minIdleOff, differs(int64(has.Replicas), int64(share.Replicas), minReplicasOff):
-		return fmt.Sprintf("%s instead of %d", count(has.Replicas, "replica"), share.Replicas)
+		return fmt.Sprintf("%s instead of %d", words.Count(has.Replicas, "replica"), share.Replicas)
 	case differs(has.Bytes, share.Bytes, minBytesOff):
 		return fmt.Sprintf("%s instead of %s", plan.Size(float64(has.Bytes)), plan.Size(float64(share.Bytes)))
 	case differs(int64(has.Leaders), int64(share.Leaders), minLeadersOff):
-		return fmt.Sprintf("preferred leader of %s instead of %d", count(has.Leaders, "partition"), share.Leaders)
+		return fmt.Sprintf("preferred leader of %s instead of %d", words.Count(has.Leaders, "partition"), share.Leaders)
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/client"
+	"gregor/internal/words"
 )
 
 func judgeGroups(f *facts) (found findings) {
@@ -42,7 +43,7 @@ func judgeGroups(f *facts) (found findings) {
 			found.add(severity, fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
 				fmt.Sprintf("Look for a member that restarts or exceeds max.poll.interval.ms: %s --describe --members.", g.script()))
 		default:
-			found.addFor(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.", title, count(len(stuck), "partition"), f.interval),
+			found.addFor(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.", title, words.Count(len(stuck), "partition"), f.interval),
 				fmt.Sprintf("Find the member with %s --describe, and read its log. If it commits seldom, use a longer --interval-ms.", g.script()))
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"gregor/internal/words"
 )
 
 func judgeOffline(f *facts) (found findings) {
@@ -15,7 +17,7 @@ func judgeOffline(f *facts) (found findings) {
 			}
 		}
 	}
-	found.addFor(offline, statusError, fmt.Sprintf("%s without a leader: nobody can read or write there.", count(len(offline), "partition")),
+	found.addFor(offline, statusError, fmt.Sprintf("%s without a leader: nobody can read or write there.", words.Count(len(offline), "partition")),
 		"Start the brokers of the replicas, and check their disks. If they are gone for good, gregor recover --bootstrap-server HOST:PORT "+
 			"shows what would be lost without them. With --execute it elects leaders, as kafka-leader-election.sh --election-type unclean does.")
 	return found
@@ -37,7 +39,7 @@ func judgeReplicas(f *facts) (found findings) {
 		if slices.ContainsFunc(f.Brokers, func(b *broker) bool { return b.ID == id && b.Unreachable == "" }) {
 			advice = "After a restart or during a reassignment, wait. Otherwise check the broker's disks, network and replication throttles."
 		}
-		found.addFor(behind[id], statusWarning, fmt.Sprintf("Broker %d is out of sync in %s.", id, count(len(behind[id]), "partition")), advice)
+		found.addFor(behind[id], statusWarning, fmt.Sprintf("Broker %d is out of sync in %s.", id, words.Count(len(behind[id]), "partition")), advice)
 	}
 	return found
 }
@@ -68,7 +70,7 @@ func judgeMinISR(f *facts) (found findings) {
 		}
 	}
 	const addOrLower = "Add replicas with gregor balance --replication-factor, or lower min.insync.replicas with kafka-configs.sh."
-	found.addFor(under, statusError, fmt.Sprintf("%s below min.insync.replicas: writes with acks=all are refused.", count(len(under), "partition")),
+	found.addFor(under, statusError, fmt.Sprintf("%s below min.insync.replicas: writes with acks=all are refused.", words.Count(len(under), "partition")),
 		"Bring back the replicas that are out of sync. Lowering min.insync.replicas allows writes at once, with fewer copies.")
 	found.addFor(above, statusWarning, "min.insync.replicas is above the replication factor: records cannot get that many copies.", addOrLower)
 	found.addFor(equal, statusWarning, "min.insync.replicas equals the replication factor: writes with acks=all stop when one broker stops.", addOrLower)

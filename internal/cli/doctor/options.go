@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 // Exit codes. As in all tools, 1 means that the command itself failed.
@@ -91,7 +92,7 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 		}
 		fmt.Fprintf(io.Err, "Wrote %s. It names hosts, topics, groups and users: read it before you share it.\n", o.bundle.Value())
 		if n := len(missingFromBundle(f)); n > 0 {
-			fmt.Fprintf(io.Err, "It lacks %s. Its missing.txt says why.\n", count(n, "part"))
+			fmt.Fprintf(io.Err, "It lacks %s. Its missing.txt says why.\n", words.Count(n, "part"))
 		}
 	}
 	if err != nil {

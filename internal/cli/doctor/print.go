@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 // maxListed is how many names a line has. JSON has all that a finding affects.
@@ -13,7 +14,7 @@ const maxListed = 5
 func (r report) text() string {
 	var out strings.Builder
 	line := func(format string, args ...any) { out.WriteString(tool.Cell(fmt.Sprintf(format, args...)) + "\n") }
-	line("Cluster %s: %s, %s", r.ClusterID, count(r.Brokers, "broker"), count(r.Topics, "topic"))
+	line("Cluster %s: %s, %s", r.ClusterID, words.Count(r.Brokers, "broker"), words.Count(r.Topics, "topic"))
 	line("")
 	for _, c := range r.Checks {
 		line("%-20s %s", c.Name, c.Status)
@@ -31,7 +32,7 @@ func (r report) text() string {
 	line("")
 	summary := "No problems found."
 	if errors, warnings := r.findings(statusError), r.findings(statusWarning); errors+warnings > 0 {
-		summary = fmt.Sprintf("%s, %s.", count(errors, "error"), count(warnings, "warning"))
+		summary = fmt.Sprintf("%s, %s.", words.Count(errors, "error"), words.Count(warnings, "warning"))
 	} else if r.incomplete() > 0 {
 		summary = "No problems in what was checked."
 	}
@@ -55,30 +56,18 @@ func affectedLines(check string, affected []string) []string {
 	return affected
 }
 
-func some(names []string) string {
-	if len(names) > maxListed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
-	}
-	return strings.Join(names, ", ")
-}
-
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
-}
+func some(names []string) string { return words.Some(names, maxListed) }
 
 // roughly writes a duration in one unit.
 func roughly(seconds float64) string {
 	const minute, hour, day = 60, 3600, 86400
 	switch {
 	case seconds >= 2*day:
-		return count(int(seconds/day), "day")
+		return words.Count(int(seconds/day), "day")
 	case seconds >= 2*hour:
-		return count(int(seconds/hour), "hour")
+		return words.Count(int(seconds/hour), "hour")
 	case seconds >= 2*minute:
-		return count(int(seconds/minute), "minute")
+		return words.Count(int(seconds/minute), "minute")
 	}
-	return count(int(seconds), "second")
+	return words.Count(int(seconds), "second")
 }

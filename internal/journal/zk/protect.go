@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	gozk "github.com/go-zookeeper/zk"
+
+	"gregor/internal/words"
 )
 
 // protectingPath exists from the first step of protecting an open cluster to the last, so that the work continues after a crash. Its
@@ -361,10 +363,4 @@ func (s *session) removeTree(ctx context.Context, p string) (existed bool, err e
 }
 
 // Examples returns the first few of some paths, for a message.
-func Examples(paths []string) string {
-	const most = 5
-	if len(paths) <= most {
-		return strings.Join(paths, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(paths[:most], ", "), len(paths)-most)
-}
+func Examples(paths []string) string { return words.Some(paths, 5) }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
+	"gregor/internal/words"
 )
 
 // describeLosses says what the result lacks, the gravest first.
@@ -97,7 +98,7 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 		return evidence, false
 	}
 	if n := unknownTopics(b.Evidence, c); n > 0 && !c.isConfirmedByAll(b.Evidence) {
-		return "the directories have " + Count(n, "topic") + " that it does not know", true
+		return "the directories have " + words.Count(n, "topic") + " that it does not know", true
 	}
 	for _, d := range b.Directories {
 		for _, r := range d.Replicas {
@@ -158,8 +159,8 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 		count int
 		text  string
 	}{
-		{len(topics), Named("topic", topics)}, {acls, Count(acls, "ACL")}, {len(users), "the passwords of " + Named("user", users)},
-		{quotas, Count(quotas, "quota")}, {len(settings), "the settings of " + strings.Join(settings, ", ")},
+		{len(topics), words.Named("topic", topics)}, {acls, words.Count(acls, "ACL")}, {len(users), "the passwords of " + words.Named("user", users)},
+		{quotas, words.Count(quotas, "quota")}, {len(settings), "the settings of " + strings.Join(settings, ", ")},
 	} {
 		if part.count > 0 {
 			lacking = append(lacking, part.text)
@@ -173,9 +174,9 @@ func (b *builder) missingSources() {
 	const cost = "Topics and replicas that only they know are set aside when they start, and are not served."
 	switch {
 	case len(b.Unseen) > 0:
-		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", Named("broker", b.Unseen), cost)
+		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", words.Named("broker", b.Unseen), cost)
 	case b.Chosen == nil:
-		b.lose("WARNING: nothing tells which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
+		b.lose("WARNING: nothing tells which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", words.Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
 	}
 	given := map[metadata.UUID]bool{}
 	for _, d := range b.Directories {
@@ -213,10 +214,10 @@ func (b *builder) missingLogs() {
 		if len(gone) > 0 {
 			b.lose("WARNING: no directory has %s of topic %s. Either the topic was deleted later, or its records are on a disk that was not given, or they are lost. "+
 				"Such a partition stays offline if its broker knows of the loss, and begins empty otherwise.",
-				Named("partition", gone), name)
+				words.Named("partition", gone), name)
 		}
 		if len(elsewhere) > 0 {
-			b.lose("No directory has %s of topic %s. They wait for the brokers that were not seen.", Named("partition", elsewhere), name)
+			b.lose("No directory has %s of topic %s. They wait for the brokers that were not seen.", words.Named("partition", elsewhere), name)
 		}
 	}
 }

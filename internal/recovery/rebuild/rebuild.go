@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
+	"gregor/internal/words"
 )
 
 // Settings are what a recovery needs besides the evidence.
@@ -112,8 +113,8 @@ func (b *builder) lose(format string, args ...any) {
 
 func contentOf(image *metadata.Image) string {
 	return strings.Join([]string{
-		Count(image.NumTopics(), "topic"), Count(image.NumPartitions(), "partition"), Count(sizeOf(image.ACLs()), "ACL"),
-		Count(sizeOf(image.ScramCredentials()), "SCRAM credential"), Count(sizeOf(image.Quotas()), "quota"),
+		words.Count(image.NumTopics(), "topic"), words.Count(image.NumPartitions(), "partition"), words.Count(sizeOf(image.ACLs()), "ACL"),
+		words.Count(sizeOf(image.ScramCredentials()), "SCRAM credential"), words.Count(sizeOf(image.Quotas()), "quota"),
 	}, ", ")
 }
 
@@ -161,7 +162,7 @@ func (b *builder) describeSources() {
 				live, bytes = live+1, bytes+r.SizeBytes
 			}
 		}
-		text := fmt.Sprintf("%s: a directory of node %d with %s (%s).", d.Path, d.NodeID, Count(live, "partition"), Bytes(bytes))
+		text := fmt.Sprintf("%s: a directory of node %d with %s (%s).", d.Path, d.NodeID, words.Count(live, "partition"), Bytes(bytes))
 		if live == 0 {
 			text = fmt.Sprintf("%s: a directory of node %d without partitions.", d.Path, d.NodeID)
 		}
@@ -174,7 +175,7 @@ func (b *builder) describeSources() {
 		text := c.Path + ": no usable metadata."
 		if !c.IsEmpty() {
 			text = fmt.Sprintf("%s: metadata up to offset %d, epoch %d (%s), with %s.%s",
-				c.Path, c.Image.Offset(), c.Image.Epoch(), timeOf(c.ChangedMs), Count(c.Image.NumTopics(), "topic"), b.verdictOn(c))
+				c.Path, c.Image.Offset(), c.Image.Epoch(), timeOf(c.ChangedMs), words.Count(c.Image.NumTopics(), "topic"), b.verdictOn(c))
 		}
 		for _, damage := range c.Damage {
 			text += " It is damaged: " + damage + "."
@@ -194,11 +195,11 @@ func (b *builder) verdictOn(c *Copy) string {
 	case b.Chosen.includes(c):
 		return " The best copy has all of it."
 	case len(b.nodesWith(c, forked)) > 0:
-		return " It is not the history that " + Named("node", b.nodesWith(c, forked)) + " saw."
+		return " It is not the history that " + words.Named("node", b.nodesWith(c, forked)) + " saw."
 	case len(b.nodesWith(c, behind)) > 0:
-		return " It is older than what " + Named("node", b.nodesWith(c, behind)) + " saw."
+		return " It is older than what " + words.Named("node", b.nodesWith(c, behind)) + " saw."
 	case unknownTopics(b.Evidence, c) > unknownTopics(b.Evidence, b.Chosen):
-		return " It lacks " + Count(unknownTopics(b.Evidence, c), "topic") + " of the directories."
+		return " It lacks " + words.Count(unknownTopics(b.Evidence, c), "topic") + " of the directories."
 	case c.Image.Epoch() > b.base.Epoch() || c.Image.Epoch() == b.base.Epoch() && c.Image.Offset() > b.base.Offset():
 		return " It goes further than the best copy, but is not used."
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/words"
 )
 
 // topic is a topic of the result.
@@ -173,7 +174,7 @@ func whereAre(logs []located) string {
 		bytes += l.SizeBytes
 		brokers[l.dir.NodeID] = true
 	}
-	return fmt.Sprintf("%s with %s on %s", Count(len(logs), "log"), Bytes(bytes), Named("broker", slices.Sorted(maps.Keys(brokers))))
+	return fmt.Sprintf("%s with %s on %s", words.Count(len(logs), "log"), Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
 }
 
 // deletedTopics returns the topics that a log deletes, and those that an earlier state of the chosen history has had.
@@ -239,10 +240,10 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	if internal, ok := b.Internal[name]; ok {
 		count, t.config = internalPartitions(internal, count, logs), maps.Clone(internal.Config)
 		b.change("Add the internal topic %s (id %s) with %s and its usual settings: %s. If it had another number of partitions, set %s in the properties file before you add --execute.",
-			name, id, Count(count, "partition"), whereAre(logs), internal.Setting)
+			name, id, words.Count(count, "partition"), whereAre(logs), internal.Setting)
 	} else {
 		t.config = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
-		b.change("Add topic %s (id %s) with %s: %s.", name, id, Count(count, "partition"), whereAre(logs))
+		b.change("Add topic %s (id %s) with %s: %s.", name, id, words.Count(count, "partition"), whereAre(logs))
 		b.lose("The settings of topic %s are lost. It gets cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1, so it deletes and compacts nothing until you set them again.", name)
 	}
 	t.partitions = make([]*metadata.Partition, count)

@@ -2,29 +2,10 @@ package rebuild
 
 import (
 	"fmt"
-	"strings"
 	"time"
+
+	"gregor/internal/words"
 )
-
-// Count returns "1 topic" or "2 topics".
-func Count[N int | int32 | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
-// Named returns "broker 1" or "brokers 1, 2".
-func Named[T any](noun string, items []T) string {
-	texts := make([]string, len(items))
-	for i, item := range items {
-		texts[i] = fmt.Sprint(item)
-	}
-	if len(items) != 1 {
-		noun += "s"
-	}
-	return noun + " " + strings.Join(texts, ", ")
-}
 
 // Bytes returns a size with a unit.
 func Bytes(n int64) string {
@@ -35,7 +16,7 @@ func Bytes(n int64) string {
 		}
 	}
 	if unit == "" {
-		return Count(n, "byte")
+		return words.Count(n, "byte")
 	}
 	return fmt.Sprintf("%.1f %s", size, unit)
 }

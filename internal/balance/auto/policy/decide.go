@@ -3,7 +3,8 @@ package policy
 import (
 	"fmt"
 	"slices"
-	"strings"
+
+	"gregor/internal/words"
 )
 
 // Action is what automatic balancing can do.
@@ -193,24 +194,9 @@ func doubled(ms int64, times int) int64 {
 }
 
 // name returns a text such as "broker 1" or "brokers 1, 2".
-func name(ids []int32) string {
-	if len(ids) == 1 {
-		return fmt.Sprint("broker ", ids[0])
-	}
-	var texts []string
-	for _, id := range ids {
-		texts = append(texts, fmt.Sprint(id))
-	}
-	return "brokers " + list(texts)
-}
+func name(ids []int32) string { return words.SomeNamed("broker", ids, 10) }
 
-func list(texts []string) string {
-	const shown = 10
-	if len(texts) <= shown {
-		return strings.Join(texts, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(texts[:shown], ", "), len(texts)-shown)
-}
+func list(texts []string) string { return words.Some(texts, 10) }
 
 // span returns a time in the largest unit that does not round it.
 func span(ms int64) string {

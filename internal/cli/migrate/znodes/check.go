@@ -14,6 +14,7 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/standby"
+	"gregor/internal/words"
 )
 
 // check reports on the znodes, and on the settings and directories of one broker.
@@ -74,7 +75,7 @@ func (r *run) report(c *conversion) error {
 		r.say("  PROBLEM: %s", tool.Cell(text))
 	}
 	if len(c.problems) > 0 {
-		return fmt.Errorf("the cluster cannot be migrated yet: solve the %s above", counted(len(c.problems), "problem"))
+		return fmt.Errorf("the cluster cannot be migrated yet: solve the %s above", words.Count(len(c.problems), "problem"))
 	}
 	return nil
 }
@@ -85,12 +86,10 @@ func (c *conversion) summary() string {
 		settings += len(values)
 	}
 	return strings.Join([]string{
-		counted(len(c.brokers), "broker"), counted(i.NumTopics(), "topic"), counted(i.NumPartitions(), "partition"), counted(settings, "setting"),
-		counted(count(i.Quotas()), "quota"), counted(count(i.ScramCredentials()), "SCRAM credential"), counted(count(i.ACLs()), "ACL"),
-		counted(count(i.DelegationTokens()), "delegation token"),
+		words.Count(len(c.brokers), "broker"), words.Count(i.NumTopics(), "topic"), words.Count(i.NumPartitions(), "partition"), words.Count(settings, "setting"),
+		words.Count(count(i.Quotas()), "quota"), words.Count(count(i.ScramCredentials()), "SCRAM credential"), words.Count(count(i.ACLs()), "ACL"),
+		words.Count(count(i.DelegationTokens()), "delegation token"),
 	}, ", ")
 }
-
-func counted(n int, thing string) string { return fmt.Sprintf("%d %s%s", n, thing, tool.Plural(n)) }
 
 func count[T any](items iter.Seq[T]) int { return len(slices.Collect(items)) }

@@ -1,0 +1,39 @@
+// Package words puts numbers and lists into the sentences of logs, errors and tools.
+package words
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Count returns "1 topic" or "2 topics".
+func Count[N int | int32 | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Some lists the first items, and counts the rest: "a, b and 7 more".
+func Some[T any](items []T, shown int) string {
+	var texts []string
+	for _, item := range items[:min(len(items), shown)] {
+		texts = append(texts, fmt.Sprint(item))
+	}
+	list := strings.Join(texts, ", ")
+	if len(items) > shown {
+		return fmt.Sprintf("%s and %d more", list, len(items)-shown)
+	}
+	return list
+}
+
+// Named returns "broker 1" or "brokers 1, 2", with all items.
+func Named[T any](noun string, items []T) string { return SomeNamed(noun, items, len(items)) }
+
+// SomeNamed is Named for a list that may be long: "brokers 1, 2 and 7 more".
+func SomeNamed[T any](noun string, items []T, shown int) string {
+	if len(items) != 1 {
+		noun += "s"
+	}
+	return noun + " " + Some(items, shown)
+}
