@@ -108,3 +108,13 @@ func appendText(b []byte, s string) []byte {
 	q := strconv.Quote(s)
 	return append(b, bytes.ReplaceAll([]byte(q[1:len(q)-1]), []byte(`\"`), []byte(`"`))...)
 }
+
+// WarningIn returns what follows the level of a line, if that is WARN. It knows both forms of lines.
+func WarningIn(line []byte) (warning []byte, ok bool) {
+	level := "] WARN "
+	if bytes.HasPrefix(line, []byte("{")) {
+		level = `"level":"WARN",`
+	}
+	_, warning, ok = bytes.Cut(line, []byte(level))
+	return warning, ok
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/logging"
 )
 
 // Service is this process while it runs a server. It reports to whoever started it: a command with -daemon, or systemd (sd_notify).
@@ -83,20 +84,10 @@ type statusWriter struct {
 
 func (w statusWriter) Write(line []byte) (int, error) {
 	if w.service.starting.Load() {
-		if warning, ok := warningIn(line); ok {
+		if warning, ok := logging.WarningIn(line); ok {
 			warning, _, _ = bytes.Cut(warning, []byte("\n"))
 			w.service.notify("STATUS=starting: " + string(warning))
 		}
 	}
 	return w.out.Write(line)
-}
-
-// warningIn returns what follows the level of a line, if that is WARN.
-func warningIn(line []byte) (warning []byte, ok bool) {
-	level := "] WARN "
-	if bytes.HasPrefix(line, []byte("{")) {
-		level = `"level":"WARN",`
-	}
-	_, warning, ok = bytes.Cut(line, []byte(level))
-	return warning, ok
 }
