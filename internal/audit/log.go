@@ -62,8 +62,8 @@ func (l *Log) Topic() string {
 	return l.settings.Topic
 }
 
-// Problems reports the destinations that fail. It is for [health.Board.Watch], and does nothing for nil.
-func (l *Log) Problems(report health.Report) {
+// ReportProblems reports the destinations that fail. It is for [health.Board.Watch], and does nothing for nil.
+func (l *Log) ReportProblems(report health.Report) {
 	if l == nil {
 		return
 	}

@@ -265,11 +265,11 @@ func TestDestinationThatFailsIsAProblem(t *testing.T) {
 		to := &memory{broken: true}
 		l.OpenTopic(to)
 		<-time.After(time.Minute)
-		kit.ExpectProblems(t, l.Problems, "audit_log_failing topic")
+		kit.ExpectProblems(t, l.ReportProblems, "audit_log_failing topic")
 		to.mu.Lock()
 		to.broken = false
 		to.mu.Unlock()
 		<-time.After(time.Minute)
-		kit.ExpectProblems(t, l.Problems)
+		kit.ExpectProblems(t, l.ReportProblems)
 	})
 }

@@ -170,7 +170,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Audit:      q.o.Audit,
 		Logger:     q.o.Logs.Part("broker"),
 	})
-	q.o.Problems.Watch(q.server.Server().Problems)
+	q.o.Problems.Watch(q.server.Server().ReportProblems)
 	q.o.Problems.Watch(q.server.ReportProblems)
 	q.probeBrokersWith(q.server)
 	q.o.Member.StopGreeting()

@@ -31,7 +31,7 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 }
 
 func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
-	collect.Problems(page, h.o.Problems)
+	collect.Problems(page, h.o.Problems) // first, because it renews what Parts.SetAside returns
 	collect.Certificates(page, h.o.Listeners.Security.Certificates.Certificates())
 	if h.running.Load() {
 		h.collector.Collect(ctx, page)

@@ -69,7 +69,7 @@ func (n *Node) newBroker() {
 
 // monitoredParts returns the parts that the HTTP listener reports on.
 func (n *Node) monitoredParts() monitoring.Parts {
-	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer(), SetAside: n.setAside}
+	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer(), SetAside: n.storage.setAside.total}
 	parts.MetadataDisk = n.metadataDisk
 	if b := &n.broker; b.server != nil {
 		parts.Broker = &collect.Broker{

@@ -108,16 +108,6 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 	return nil
 }
 
-// setAside counts what was set aside in the directories of a running node.
-func (n *Node) setAside() (directories int, bytes int64) {
-	for _, path := range n.workingDirs() {
-		count, size, _ := log.SetAsideSize(n.disk, path) // a write will report an error
-		directories += count
-		bytes += size
-	}
-	return directories, bytes
-}
-
 // openLogs formats the empty log directories, removes the markers of a clean shutdown, and recovers and loads the logs.
 func (n *Node) openLogs(plan membership.Plan) (err error) {
 	defer close(n.storage.opened)

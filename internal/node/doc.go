@@ -9,10 +9,10 @@
 //	stop.go          the order of a stop, and failure
 //	check.go         the checks of a start, without the start
 //	dirs.go          wiring of the log directories
+//	set_aside.go     the search for set-aside data in them
 //	replicas.go      wiring of the replica manager
 //	coordinators.go  wiring of the coordinators of groups, transactions and share groups
 //	broker.go        wiring of the broker's server, its registration and its monitoring
-//	problems_storage.go  wiring of the problems of directories, replicas and coordinators
 //	audit.go         wiring of the audit log
 //	balancer.go      wiring of automatic balancing
 //	publishers.go    which parts follow the metadata, and in which order

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"gregor/internal/balance/watch"
 	"gregor/internal/broker"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/health"
@@ -17,7 +16,7 @@ import (
 // settingsPublishers returns the publishers that apply changed settings. They come first, so all parts see the settings of an image.
 func (n *Node) settingsPublishers() []metadata.Publisher {
 	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
-	n.problems.Watch(n.dynamicConfig.Problems)
+	n.watchSettings()
 	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }
 
@@ -43,8 +42,7 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		}
 	}
 	n.watchDirs()
-	n.problems.Watch(n.broker.replicas.ReportMoves)
-	n.problems.Watch(func(report health.Report) { watch.Imbalance(n.Image(), n.NodeID(), report) })
+	n.watchBalance()
 	return nil
 }
 

@@ -10,22 +10,11 @@ import (
 	"gregor/internal/log"
 )
 
-// watchStorage shows the problems of the directories, the replicas and the coordinators on the node's board. These parts have
-// been started.
-func (n *Node) watchStorage() {
-	n.problems.Watch(func(report health.Report) { n.storage.setAside.report(n.findSetAside, report) })
-	n.problems.Watch(n.plane.Controller().ReportProblems)
-	b := &n.broker
-	if b.server == nil {
-		return
-	}
-	n.problems.Watch(n.storage.dirs.ReportProblems)
-	n.problems.Watch(b.replicas.ReportProblems)
-	n.problems.Watch(b.groups.ReportProblems)
-	n.problems.Watch(b.transactions.Service.ReportProblems)
-	n.problems.Watch(b.shares.coordinator.ReportProblems)
-	n.problems.Watch(b.shares.manager.ReportProblems)
-	n.problems.Watch(b.server.ReportProblems)
+// setAside is the stray or set-aside data of one log or metadata directory.
+type setAside struct {
+	path        string
+	directories int
+	bytes       int64
 }
 
 // workingDirs returns the directories of a running node, without those on failed disks, which may hang.
@@ -40,13 +29,12 @@ func (n *Node) workingDirs() []string {
 	return paths
 }
 
-// findSetAside returns a problem for each directory with stray or set-aside data.
-func (n *Node) findSetAside() (found []health.Problem) {
+// findSetAside searches the disks.
+func (n *Node) findSetAside() (found []setAside) {
 	for _, path := range n.workingDirs() {
-		count, bytes, _ := log.SetAsideSize(n.disk, path) // a write will report an error
-		if count > 0 {
-			detail := fmt.Sprintf("directories named *-stray: %d, with %d bytes", count, bytes)
-			found = append(found, health.Problem{Kind: health.SetAsideData, Subject: path, Detail: detail})
+		directories, bytes, _ := log.SetAsideSize(n.disk, path) // a write will report an error
+		if directories > 0 {
+			found = append(found, setAside{path, directories, bytes})
 		}
 	}
 	return found
@@ -55,17 +43,17 @@ func (n *Node) findSetAside() (found []health.Problem) {
 // searchPatience is how long after its start a search of the disks is waited for.
 const searchPatience = time.Second
 
-// diskSearch finds problems that only the disk can tell, because another process may end them. It searches when somebody asks, one
-// search at a time. If a disk is slow or hangs, the answer is the result of the search before.
+// diskSearch finds set-aside data. Only the disk can tell it, because another process may remove it. It searches when somebody asks for
+// problems, one search at a time. If a disk is slow or hangs, the answer is the result of the search before.
 type diskSearch struct {
 	mu      sync.Mutex
-	found   []health.Problem
+	found   []setAside
 	running chan struct{} // closed at the end of the search; nil if none runs
 	began   time.Time
 	closed  bool
 }
 
-func (s *diskSearch) report(search func() []health.Problem, report health.Report) {
+func (s *diskSearch) report(search func() []setAside, report health.Report) {
 	done, began := s.start(search)
 	if done != nil {
 		timer := time.NewTimer(searchPatience - time.Since(began))
@@ -75,16 +63,29 @@ func (s *diskSearch) report(search func() []health.Problem, report health.Report
 		case <-timer.C:
 		}
 	}
-	s.mu.Lock()
-	found := s.found
-	s.mu.Unlock()
-	for _, p := range found {
-		report(p)
+	for _, a := range s.last() {
+		detail := fmt.Sprintf("directories named *-stray: %d, with %d bytes", a.directories, a.bytes)
+		report(health.Problem{Kind: health.SetAsideData, Subject: a.path, Detail: detail})
 	}
 }
 
+// total sums up the last search. A scrape asks for the problems first, so its gauges need no search of their own.
+func (s *diskSearch) total() (directories int, bytes int64) {
+	for _, a := range s.last() {
+		directories += a.directories
+		bytes += a.bytes
+	}
+	return directories, bytes
+}
+
+func (s *diskSearch) last() []setAside {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.found
+}
+
 // start starts a search unless one runs, and returns the one that runs then.
-func (s *diskSearch) start(search func() []health.Problem) (done <-chan struct{}, began time.Time) {
+func (s *diskSearch) start(search func() []setAside) (done <-chan struct{}, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running != nil || s.closed {

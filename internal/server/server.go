@@ -188,8 +188,8 @@ func (s *Server) Serve(name string, l net.Listener) error {
 	}
 }
 
-// Problems reports the listeners that take no connections. It is for [health.Board.Watch].
-func (s *Server) Problems(report health.Report) {
+// ReportProblems reports the listeners that take no connections. It is for [health.Board.Watch].
+func (s *Server) ReportProblems(report health.Report) {
 	s.problems.ReportTo(report)
 	s.refusals.Report(report)
 }

@@ -63,8 +63,8 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
 }
 
-// Problems reports the stored settings that are not in force. It is for [health.Board.Watch].
-func (p *Dynamic) Problems(report health.Report) {
+// ReportProblems reports the stored settings that are not in force. It is for [health.Board.Watch].
+func (p *Dynamic) ReportProblems(report health.Report) {
 	p.invalid.ReportTo(report)
 	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {
 		report(health.Problem{Kind: health.DoubtfulSetting, Subject: "replica.selector.class", Detail: class + " is unknown, so consumers read from leaders only"})

@@ -42,7 +42,7 @@ func TestRetentionWaitsForDefaultsThatCannotBeApplied(t *testing.T) {
 		var delta *metadata.Delta
 		delta, image = withClusterDefaults(t, image, step.name, step.value)
 		p.Publish(delta, image)
-		kit.ExpectProblems(t, p.Problems, step.problems...)
+		kit.ExpectProblems(t, p.ReportProblems, step.problems...)
 		c, err := p.TopicConfig("t", nil)
 		if err != nil {
 			t.Fatal(err)

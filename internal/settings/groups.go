@@ -164,8 +164,8 @@ func (c *Groups) readGroup(view *groupView, id string) {
 	view.own, _, _ = view.own.Insert([]byte(id), read)
 }
 
-// Problems reports the groups whose settings do not apply as they are stored. It is for [health.Board.Watch].
-func (c *Groups) Problems(report health.Report) {
+// ReportProblems reports the groups whose settings do not apply as they are stored. It is for [health.Board.Watch].
+func (c *Groups) ReportProblems(report health.Report) {
 	c.now.Load().own.Root().Walk(func(id []byte, own any) (stop bool) {
 		if detail := own.(ofGroup).notApplied; detail != "" {
 			report(health.Problem{Kind: health.SettingNotApplied, Subject: fmt.Sprintf("group %.200q", id), Detail: detail})

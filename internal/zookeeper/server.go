@@ -76,7 +76,7 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 		return nil, fmt.Errorf("%w: dataDir is not set", ErrConfig)
 	}
 	s.certificates = tls.NewMonitor(log)
-	s.problems.Watch(s.certificates.Problems)
+	s.problems.Watch(s.certificates.ReportProblems)
 	s.problems.Watch(s.overLimit.Report)
 	s.gate = newGate(s.config.OutstandingLimit, waitingBytes)
 	for _, w := range c.Warnings {

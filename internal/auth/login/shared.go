@@ -195,8 +195,8 @@ func (s *Shared) NoteSettings(err error) {
 	}
 }
 
-// Problems is for [health.Board.Watch].
-func (s *Shared) Problems(report health.Report) {
+// ReportProblems is for [health.Board.Watch].
+func (s *Shared) ReportProblems(report health.Report) {
 	s.faults.ReportTo(report)
 	for name, checker := range *s.inForce.Load() {
 		if p, found := checker.Problem(); found {

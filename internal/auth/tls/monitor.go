@@ -187,8 +187,8 @@ func (m *Monitor) expiring(now time.Time) (problems []health.Problem) {
 	return problems
 }
 
-// Problems is for [health.Board.Watch].
-func (m *Monitor) Problems(report health.Report) {
+// ReportProblems is for [health.Board.Watch].
+func (m *Monitor) ReportProblems(report health.Report) {
 	for _, p := range m.expiring(time.Now()) {
 		report(p)
 	}

@@ -21,7 +21,7 @@ func lasting(days int) change {
 // withoutSerials leaves the random part out of the subjects.
 func withoutSerials(m *Monitor) func(health.Report) {
 	return func(report health.Report) {
-		m.Problems(func(p health.Problem) {
+		m.ReportProblems(func(p health.Problem) {
 			p.Subject, _, _ = strings.Cut(p.Subject, " (serial")
 			report(p)
 		})

@@ -222,7 +222,7 @@ func TestOutdatedListIsAProblem(t *testing.T) {
 		m.Start()
 		defer m.Stop()
 		ofLists := func(report health.Report) {
-			m.Problems(func(p health.Problem) {
+			m.ReportProblems(func(p health.Problem) {
 				if p.Kind == health.RevocationCheckFailing {
 					report(p)
 				}

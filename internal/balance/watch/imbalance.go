@@ -3,6 +3,8 @@ package watch
 import (
 	"fmt"
 	"slices"
+	"sync"
+	"weak"
 
 	"gregor/internal/health"
 	"gregor/internal/metadata"
@@ -23,14 +25,34 @@ type share struct {
 	replicas, leaders int
 }
 
-// Imbalance reports the brokers that have too little to do. It is the same for all brokers, so only the first that runs reports it.
-func Imbalance(image *metadata.Image, self int32, report health.Report) {
-	shares := eligible(image)
-	if len(shares) < 2 || shares[0].broker != self {
-		return
+// Imbalance finds the brokers that have too little to do. That takes a walk over all partitions of the cluster, so it keeps its
+// result until the metadata changes. The zero value is ready for use.
+type Imbalance struct {
+	mu    sync.Mutex
+	image weak.Pointer[metadata.Image] // weak, so that an old image does not stay in memory until the next question
+	found []health.Problem
+}
+
+// Report reports them. The result is the same on all brokers, so only the first broker that runs has it.
+func (i *Imbalance) Report(image *metadata.Image, self int32, report health.Report) {
+	for _, p := range i.find(image, self) {
+		report(p)
 	}
-	count(image, shares)
-	judge(shares, report)
+}
+
+func (i *Imbalance) find(image *metadata.Image, self int32) []health.Problem {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.image.Value() == image {
+		return i.found
+	}
+	i.image = weak.Make(image)
+	i.found = nil
+	if shares := eligible(image); len(shares) > 1 && shares[0].broker == self {
+		count(image, shares)
+		judge(shares, func(p health.Problem) { i.found = append(i.found, p) })
+	}
+	return i.found
 }
 
 // eligible returns the brokers that could take replicas, by id.

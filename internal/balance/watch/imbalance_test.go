@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"gregor/internal/health"
+	"gregor/internal/metadata"
+	"gregor/test/problems"
 )
 
 func TestJudge(t *testing.T) {
@@ -28,4 +30,35 @@ func TestJudge(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
+}
+
+func after(t *testing.T, image *metadata.Image, records ...metadata.Record) *metadata.Image {
+	t.Helper()
+	delta := metadata.NewDelta(image)
+	for _, r := range records {
+		if err := delta.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return delta.Image(image.Offset()+int64(len(records)), 1)
+}
+
+func TestImbalanceIsCountedOnceForEachImage(t *testing.T) {
+	topic := metadata.UUID{1}
+	image := after(t, metadata.NewImage("c"),
+		&metadata.RegisterBrokerRecord{BrokerID: 1}, &metadata.RegisterBrokerRecord{BrokerID: 2}, &metadata.TopicRecord{Name: "t", TopicID: topic})
+	add := func(partition, broker int32) {
+		image = after(t, image, &metadata.PartitionRecord{TopicID: topic, PartitionID: partition, Replicas: []int32{broker}, ISR: []int32{broker}, Leader: broker})
+	}
+	for partition := range int32(minIdleGap) {
+		add(partition, 1)
+	}
+	var imbalance Imbalance
+	look := func(report health.Report) { imbalance.Report(image, 1, report) }
+	problems.Want(t, look, "imbalance broker 2")
+	if first, again := imbalance.find(image, 1), imbalance.find(image, 1); &first[0] != &again[0] {
+		t.Error("the same image was counted again")
+	}
+	add(minIdleGap, 2)
+	problems.Want(t, look)
 }
