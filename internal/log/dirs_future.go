@@ -133,8 +133,9 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 }
 
 // Promote replaces a partition's log with its future log. The caller makes sure that both have the same records, and that
-// nobody writes to either. Readers of the old log get ErrClosed. The new log takes over the high watermark, and the guards
-// of transactions remain valid. After an error the partition may have no log until the node restarts; then Get returns nil.
+// nobody writes to either; a future log with another end is refused. Readers of the old log get ErrClosed. The new log takes over the
+// high watermark, and what the old one had only in memory. After an error the partition may have no log until the node restarts; then
+// Get returns nil.
 func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	d.moving.Lock()
 	defer d.moving.Unlock()
@@ -153,7 +154,9 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	if _, _, _, ok := parseFutureName(filepath.Base(future.l.Dir())); !ok {
 		return nil, fmt.Errorf("%w: %s is no future log", errBroken, future.l.Dir())
 	}
-	cleaned := min(current.l.compaction.upTo.Load(), future.l.EndOffset())
+	if have, want := future.l.EndOffset(), current.l.EndOffset(); have != want {
+		return nil, fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.l.Dir(), have, want)
+	}
 	start, hw, config := future.l.StartOffset(), current.l.HighWatermark(), current.l.Config()
 	if err := d.clearLeftover(future.dir, key, [16]byte{}); err != nil {
 		return nil, d.explain(future.dir, err)
@@ -177,9 +180,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 		d.mu.Unlock()
 		return nil, fmt.Errorf("moving a replica to %s: %w", future.dir.path, err)
 	}
-	l.takeVerifications(current.l)
-	l.compaction.upTo.Store(cleaned)
-	l.unconfirmed.Store(current.l.unconfirmed.Load())
+	l.takeOver(current.l)
 	d.logs[key] = placed{l, future.dir}
 	d.mu.Unlock()
 	d.background.later(time.Duration(config.FileDeleteDelayMs)*time.Millisecond, func() { d.removeDir(retired) })
@@ -190,6 +191,18 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	}
 	d.slog.Info("log moved to another log directory", "topic", topic, "partition", partition, "dir", l.Dir())
 	return l, nil
+}
+
+// takeOver continues where a closed log with the same records has stopped: with all that a copy of the records does not show.
+func (l *Log) takeOver(closed *Log) {
+	l.compaction.upTo.Store(min(closed.compaction.upTo.Load(), l.EndOffset()))
+	l.unconfirmed.Store(closed.unconfirmed.Load())
+	l.takeVerifications(closed)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if epoch := closed.LatestEpoch(); epoch > l.LatestEpoch() { // it has no records yet, but followers ask where the epochs before it end
+		l.epochs.assign(epoch, l.EndOffset())
+	}
 }
 
 // swap renames the directories for Promote, and opens the new log.

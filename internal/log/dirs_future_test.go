@@ -220,3 +220,17 @@ func TestFutureLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The old log is deleted after a promotion, so the promotion does not rely on its caller alone.
+func TestIncompleteCopyIsNotPromoted(t *testing.T) {
+	f := newDirsFixture(t)
+	d := f.open()
+	defer f.close(d)
+	l := f.create(d, "t", 0)
+	put(t, l, "a")
+	_, err := d.CreateFuture("t", 0, d.Dirs()[1].ID)
+	f.must(err)
+	if _, err := d.Promote("t", 0); !errors.Is(err, ErrUnexpectedOffset) || d.Get("t", 0) != l {
+		t.Errorf("an empty copy: got the error %v, want a refusal", err)
+	}
+}

@@ -26,6 +26,8 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 		m.preferDir(topic, partition, dir)
 		return fmt.Errorf("%w: %s-%d", ErrReplicaNotHere, topic, partition)
 	}
+	p.roleMu.RLock() // the future log must not be replaced between its comparison with the log and the switch
+	defer p.roleMu.RUnlock()
 	l := p.log.Load()
 	if l == nil {
 		return p.errorf(ErrStorage)
@@ -50,6 +52,7 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 		return err
 	}
 	m.logger.Info("moving a replica to another log directory", "topic", topic, "partition", partition, "from", l.Dir(), "to", m.o.Dirs.Future(topic, partition).Dir())
+	delete(m.moves.under, p.key()) // a move that has just finished may still be listed, and would take this one with it
 	m.moves.add(p)
 	return nil
 }
@@ -179,6 +182,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 		switch {
 		case done || errors.Is(err, context.Canceled):
 			ms.end(mv)
+			wait = 0 // the next move of this replica may have been waiting for the switch
 		case err != nil:
 			mv.until = now.Add(time.Second)
 			ms.manager.failures.Note(health.LogMoveFailed, mv.p.subject(), err.Error())

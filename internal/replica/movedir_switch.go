@@ -2,40 +2,63 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 
 	"gregor/internal/log"
 )
 
 // The last step of a move to another log directory closes the replica's log and opens the copy in its place. Clients notice only a
-// pause. Whatever changes the log holds roleMu, and so waits for the switch. Reads hold no lock; one that meets the closed log is
-// repeated.
+// pause. Requests that change the log or the move hold roleMu, and so wait for the switch. Reads hold no lock; one that meets the closed
+// log is repeated. Retention does not wait: what it deletes meanwhile, it deletes again from the copy.
 
-// finishMove replaces the log with the future log, if that is complete.
-func (m *Manager) finishMove(p *Partition, l *log.Log) (bool, error) {
-	p.lockRole() // blocks appends and changes of the role
-	r := p.role.Load()
-	f := m.o.Dirs.Future(p.topic, p.index)
-	if p.log.Load() != l || r.gone || r.offline || f == nil {
-		p.roleMu.Unlock()
-		return true, nil
-	}
-	err := follow(l, f)
-	if err != nil || f.EndOffset() != l.EndOffset() {
-		p.roleMu.Unlock()
-		return false, err
-	}
-	moved, err := m.o.Dirs.Promote(p.topic, p.index)
-	if err != nil && m.o.Dirs.Get(p.topic, p.index) == l {
-		p.roleMu.Unlock()
-		return false, err
-	}
-	if err != nil {
-		p.roleMu.Unlock()
+// errLogLostInSwitch says that the switch has failed half way, so that the replica has neither log until the broker restarts.
+var errLogLostInSwitch = errors.New("the old log is closed, and its copy is not open")
+
+// errMoveEnded says that the move was cancelled, or that the replica no longer has the log that was copied.
+var errMoveEnded = errors.New("the move has ended")
+
+// finishMove replaces the log with the future log, if that is complete. done says that the move has ended, with or without success.
+func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
+	moved, err := m.switchLogs(p, l)
+	switch {
+	case errors.Is(err, errLogLostInSwitch):
 		m.logger.Error("replica offline: its move to another log directory failed; restart the broker to finish it",
 			"topic", p.topic, "partition", p.index, "error", err.Error())
 		p.noteOffline(err)
 		m.offline(p)
 		return true, nil
+	case errors.Is(err, errMoveEnded):
+		return true, nil
+	case moved == nil:
+		return false, err
+	}
+	if m.o.AssignDirs != nil {
+		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
+	}
+	p.advanced()
+	return true, nil
+}
+
+// switchLogs returns the log that has replaced l, or nil if there is none yet.
+func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
+	p.epochMu.RLock() // a leader epoch that is just beginning has chosen its log, and does not hold roleMu all the time
+	defer p.epochMu.RUnlock()
+	p.lockRole() // blocks appends and changes of the role
+	defer p.roleMu.Unlock()
+	r := p.role.Load()
+	f := m.o.Dirs.Future(p.topic, p.index)
+	if p.log.Load() != l || r.gone || r.offline || f == nil {
+		return nil, errMoveEnded
+	}
+	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
+		return nil, err
+	}
+	moved, err := m.o.Dirs.Promote(p.topic, p.index)
+	if err != nil && m.o.Dirs.Get(p.topic, p.index) != l {
+		return nil, fmt.Errorf("%w: %w", errLogLostInSwitch, err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if r.leader != nil {
 		r.leader.switchTo(moved)
@@ -44,12 +67,7 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (bool, error) {
 	if r.follower != nil {
 		m.followers.tellAgain(r.follower) // with the new directory; the role is still locked, so this cannot affect the next role
 	}
-	p.roleMu.Unlock()
-	if m.o.AssignDirs != nil {
-		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
-	}
-	p.advanced()
-	return true, nil
+	return moved, nil
 }
 
 // switchTo continues with the copy of the leader's log. Followers have fetched while the copy was opened, and the records that this

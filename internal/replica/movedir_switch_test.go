@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"sync"
@@ -12,7 +13,14 @@ import (
 	"gregor/internal/log/vfs"
 )
 
-// duringSwitch moves a replica to another directory, and begins do in the middle of the last step: at the operation on a file with the
+// letOthersRun lets other goroutines end, or come to wait for a mutex. synctest.Wait cannot tell the latter.
+func letOthersRun() {
+	for range 200 {
+		runtime.Gosched()
+	}
+}
+
+// duringSwitch moves a replica to /b, and begins do in the middle of the last step: at the operation on a file with the
 // number at. It returns when both have ended, and reports whether the step has so many operations.
 func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	d.t.Helper()
@@ -28,34 +36,29 @@ func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 		if at == -1 {
 			began = true
 			doing.Go(do)
-			for range 200 { // do either ends or waits for a mutex, which synctest.Wait cannot tell
-				runtime.Gosched()
-			}
+			letOthersRun()
 		}
 		return nil
 	}
 	d.short.Store(&hook)
-	to := d.other(p)
-	if err := d.manager.MoveReplica(p.topic, p.index, d.dirID(to)); err != nil {
+	if err := d.manager.MoveReplica(p.topic, p.index, d.dirID("/b")); err != nil {
 		d.t.Fatal(err)
 	}
 	synctest.Wait() // no time passes, so no periodic task can mend what the switch has left wrong
 	d.short.Store(nil)
 	doing.Wait()
-	if d.pathOf(p) != to {
-		d.t.Fatalf("the replica is in %s, want %s", d.pathOf(p), to)
-	}
+	synctest.Wait()
 	return began
 }
 
-// switchCase prepares a partition that has 20 records, of which 10 are committed. It returns what happens during the switch, and what
+// switchCase prepares a partition in /a that has 20 records, of which 10 are committed. It returns what happens during the switch, and what
 // must hold afterwards.
-type switchCase func(p *Partition) (during, after func() error)
+type switchCase func(d *manyDirs, p *Partition) (during, after func() error)
 
 func nothing() error { return nil }
 
 var switchCases = map[string]switchCase{
-	"a consumer reads": func(p *Partition) (during, after func() error) {
+	"a consumer reads": func(d *manyDirs, p *Partition) (during, after func() error) {
 		return func() error {
 			res, err := p.Read(ReadOptions{Offset: 3, MaxBytes: 100, AtLeastOne: true, LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch})
 			defer res.Slice.Close()
@@ -65,33 +68,33 @@ var switchCases = map[string]switchCase{
 			return nil
 		}, nothing
 	},
-	"a coordinator loads": func(p *Partition) (during, after func() error) {
+	"a coordinator loads": func(d *manyDirs, p *Partition) (during, after func() error) {
 		return func() error {
 			_, err := p.CoordinatorLog().Read(0, 100)
 			return err
 		}, nothing
 	},
-	"a client looks up a time": func(p *Partition) (during, after func() error) {
+	"a client looks up a time": func(d *manyDirs, p *Partition) (during, after func() error) {
 		return func() error {
 			_, err := p.ListOffset(0, ReadUncommitted, NoEpoch)
 			return err
 		}, nothing
 	},
-	"the follower catches up": func(p *Partition) (during, after func() error) {
+	"the follower catches up": func(d *manyDirs, p *Partition) (during, after func() error) {
 		during = func() error {
 			p.role.Load().leader.follow(2, 20)
 			return nil
 		}
 		return during, func() error { return wantOffset("high watermark", p.Log().HighWatermark(), 20) }
 	},
-	"records are deleted": func(p *Partition) (during, after func() error) {
+	"records are deleted": func(d *manyDirs, p *Partition) (during, after func() error) {
 		during = func() error {
 			p.DeleteRecords(5, time.Millisecond, func(int64, error) {})
 			return nil
 		}
 		return during, func() error { return wantOffset("log start", p.StartOffset(), 5) }
 	},
-	"a transaction begins": func(p *Partition) (during, after func() error) {
+	"a transaction begins": func(d *manyDirs, p *Partition) (during, after func() error) {
 		var held *heldQueue
 		during = func() (err error) {
 			held, err = p.holdOpening(&Opening{Partition: p, ProducerID: 1}, false)
@@ -102,6 +105,46 @@ var switchCases = map[string]switchCase{
 			return err
 		}
 	},
+	"a leader epoch begins": func(d *manyDirs, p *Partition) (during, after func() error) {
+		during = func() error {
+			d.beginEpoch(5)
+			return nil
+		}
+		return during, func() error {
+			_, err := p.Append(batch("20"), AcksLeader, 5, log.Coordinator)
+			return err
+		}
+	},
+	"the leader epoch has no records": func(d *manyDirs, p *Partition) (during, after func() error) {
+		d.beginEpoch(5)
+		return nothing, func() error { // what a follower asks that led in an epoch between
+			found, err := p.EndOffsetForEpoch(3, NoEpoch)
+			return errors.Join(err, wantOffset("end of epoch 3", found.EndOffset, 20))
+		}
+	},
+	"the move is asked for again": movingTo("/b"),
+	"the replica is sent back":    movingTo("/a"),
+	"the replica is sent on":      movingTo("/c"),
+}
+
+func movingTo(path string) switchCase {
+	return func(d *manyDirs, p *Partition) (during, after func() error) {
+		dir := d.dirID(path)
+		during = func() error { return d.manager.MoveReplica(p.topic, p.index, dir) }
+		return during, func() error {
+			if got := d.pathOf(p); got != path {
+				return fmt.Errorf("the replica is in %s, want %s", got, path)
+			}
+			return wantOffset("log end", p.Log().EndOffset(), 20)
+		}
+	}
+}
+
+func (d *manyDirs) beginEpoch(epoch int32) {
+	r := place("t", 0, node, node, 2)
+	r.LeaderEpoch = epoch
+	r.PartitionEpoch = epoch
+	d.publish(r)
 }
 
 func wantOffset(what string, got, want int64) error {
@@ -133,7 +176,7 @@ func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 		p := d.partition("t", 0)
 		d.fill(p, 0, 20)
 		p.role.Load().leader.follow(2, 10)
-		during, after := prepare(p)
+		during, after := prepare(d, p)
 		var err error
 		if !d.duringSwitch(p, at, func() { err = during() }) {
 			return
@@ -147,4 +190,39 @@ func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 		held = err == nil
 	})
 	return held
+}
+
+// beforePromote calls a function between the comparison of the two logs and their exchange.
+type beforePromote struct {
+	*log.Dirs
+	do func()
+}
+
+func (b beforePromote) Promote(topic string, partition int32) (*log.Log, error) {
+	b.do()
+	return b.Dirs.Promote(topic, partition)
+}
+
+// A request for a third directory replaces the complete copy with an empty one. That one must not take the place of the log.
+func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		d.fill(p, 0, 20)
+		move := func(path string) {
+			if err := d.manager.MoveReplica("t", 0, d.dirID(path)); err != nil {
+				d.t.Error(err)
+			}
+		}
+		d.manager.o.Dirs = beforePromote{d.dirs, sync.OnceFunc(func() {
+			go move("/c")
+			letOthersRun()
+		})}
+		move("/b")
+		synctest.Wait()
+		d.wantValues(p, 20)
+		if got := d.pathOf(p); got != "/c" {
+			d.t.Errorf("the replica is in %s, want /c", got)
+		}
+	})
 }

@@ -26,7 +26,8 @@ type Partition struct {
 	config   atomic.Pointer[TopicConfig]
 
 	// epochMu is held for reading by an append of a coordinator, and for writing while a leader epoch begins. So the coordinator
-	// never meets the moment without a leader between two epochs of one leadership.
+	// never meets the moment without a leader between two epochs of one leadership. The switch to another log directory holds it for
+	// reading too.
 	epochMu sync.RWMutex
 
 	roleMu       sync.RWMutex // held for reading by a change of the log, for writing by a change of role or of directory
