@@ -194,8 +194,10 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 }
 
 // takeOver continues where a closed log with the same records has stopped: with all that a copy of the records does not show.
+//
+// But the copy counts as never compacted. A compaction that ran while the move began has removed values that the copy has. If their
+// tombstones were in the clean part, they would expire without removing these values.
 func (l *Log) takeOver(closed *Log) {
-	l.compaction.upTo.Store(min(closed.compaction.upTo.Load(), l.EndOffset()))
 	l.unconfirmed.Store(closed.unconfirmed.Load())
 	l.takeVerifications(closed)
 	l.mu.Lock()

@@ -28,7 +28,7 @@
 //	follower_hole.go                                 a log from which segments were removed by hand
 //	quota.go, throttle.go, read_nearest.go           limits of replication; reads from the nearest replica
 //	stalls.go                                        reassignments that make no progress
-//	movedir.go, movedir_switch.go                    moves between log directories
+//	movedir.go, movedir_copy.go, movedir_switch.go   moves between log directories
 //	assigndirs.go, offline.go                        log directories: reports, failures
 //	repair.go, repair_closed.go, retry.go            damaged logs, and logs that could not be opened
 //	problems.go                                      what is wrong with replicas, for package health

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"time"
 
@@ -96,6 +95,7 @@ type move struct {
 	p      *Partition
 	until  time.Time // pause after an error
 	failed string
+	begun  bool // the first step is done
 }
 
 // add starts or continues a move. mu is held.
@@ -236,6 +236,13 @@ func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 		return false, false, errHole
 	}
 	f.SetConfig(l.Config().ForFuture())
+	// Compaction does not wait for a copy whose disk is away. So a copy that was there before may have values whose tombstones are gone.
+	if !mv.begun && l.Config().CleanupCompact && f.EndOffset() > l.StartOffset() {
+		if err := f.TruncateFullyAndStartAt(l.StartOffset()); err != nil {
+			return false, false, err
+		}
+	}
+	mv.begun = true
 	if err := follow(l, f); err != nil {
 		return false, false, err
 	}
@@ -249,63 +256,4 @@ func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 	}
 	moved, err := m.finishMove(p, l)
 	return moved, false, err
-}
-
-// follow makes a future log a prefix of the replica's log, after that was truncated or its start has moved.
-func follow(l, f *log.Log) error {
-	if start := l.StartOffset(); start > f.EndOffset() || start < f.StartOffset() {
-		if err := f.TruncateFullyAndStartAt(start); err != nil {
-			return err
-		}
-	}
-	for {
-		to := min(f.EndOffset(), l.EndOffset())
-		if last := f.LatestEpoch(); last >= 0 {
-			switch epoch, end := l.EndOffsetForEpoch(last); {
-			case last > l.LatestEpoch(): // the newest epoch was truncated away, and nothing has come since
-				if _, below := f.EndOffsetForEpoch(l.LatestEpoch()); below >= 0 {
-					to = min(to, below)
-				} else {
-					to = min(to, f.StartOffset())
-				}
-			case epoch == last:
-				to = min(to, end)
-			default:
-				_, below := f.EndOffsetForEpoch(epoch)
-				to = min(to, end, max(below, f.StartOffset()))
-			}
-		}
-		if to >= f.EndOffset() {
-			break
-		}
-		if err := f.TruncateTo(to); err != nil {
-			return err
-		}
-	}
-	if start := l.StartOffset(); start > f.StartOffset() {
-		return f.SetStartOffset(start)
-	}
-	return nil
-}
-
-// copyOnce appends the next batches.
-func copyOnce(l, f *log.Log) (int, error) {
-	s, err := l.Read(f.EndOffset(), l.EndOffset(), moveBytes, true)
-	if err != nil || s.Len() == 0 {
-		return 0, err
-	}
-	defer s.Close()
-	b, err := s.Bytes()
-	if err != nil {
-		return 0, err
-	}
-	_, err = f.AppendFollower(b)
-	if errors.Is(err, log.ErrUnexpectedOffset) {
-		err = appendAcrossStart(f, b, math.MaxInt32, err)
-	}
-	if err != nil {
-		return 0, err
-	}
-	f.SetHighWatermark(l.HighWatermark())
-	return len(b), nil
 }

@@ -24,19 +24,28 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case errors.Is(err, errLogLostInSwitch):
 		m.logger.Error("replica offline: its move to another log directory failed; restart the broker to finish it",
 			"topic", p.topic, "partition", p.index, "error", err.Error())
-		p.noteOffline(err)
-		m.offline(p)
+		m.loseLog(p, l, err)
 		return true, nil
 	case errors.Is(err, errMoveEnded):
 		return true, nil
 	case moved == nil:
 		return false, err
 	}
-	if m.o.AssignDirs != nil {
+	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered { // otherwise noteAnswer tells it
 		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
 	}
 	p.advanced()
 	return true, nil
+}
+
+// loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
+func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
+	m.publishing.Lock() // a change of the role relies on the log that it has seen
+	defer m.publishing.Unlock()
+	if p.log.Load() == l && !p.role.Load().gone {
+		p.noteOffline(why)
+		m.offline(p)
+	}
 }
 
 // switchLogs returns the log that has replaced l, or nil if there is none yet.

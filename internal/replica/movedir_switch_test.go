@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -225,4 +227,30 @@ func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 			d.t.Errorf("the replica is in %s, want /c", got)
 		}
 	})
+}
+
+// The disk of the copy fails between the two renames, while a leader epoch waits to begin. Only this replica goes offline.
+func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
+	for range 20 { // which of the two goes on first is up to the scheduler
+		withDirs(t, func(d *manyDirs) {
+			d.topic("t", 1)
+			p := d.partition("t", 0)
+			d.fill(p, 0, 3)
+			hook := func(op vfs.Op, name string) error {
+				if op != vfs.OpRename || !strings.HasSuffix(name, "-future") {
+					return nil
+				}
+				go d.beginEpoch(5)
+				letOthersRun()
+				return syscall.EIO
+			}
+			d.short.Store(&hook)
+			d.copyOf(p)
+			d.manager.resumeMove(p)
+			synctest.Wait()
+			if _, err := p.Append(batch("x"), AcksLeader, NoEpoch, log.Coordinator); !errors.Is(err, ErrStorage) {
+				d.t.Errorf("an append gets the error %v, want %v", err, ErrStorage)
+			}
+		})
+	}
 }

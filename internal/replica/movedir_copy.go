@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"errors"
+	"math"
+
+	"gregor/internal/log"
+)
+
+// follow makes a future log a prefix of the replica's log, after that was truncated or its start has moved.
+func follow(l, f *log.Log) error {
+	if start := l.StartOffset(); start > f.EndOffset() || start < f.StartOffset() {
+		if err := f.TruncateFullyAndStartAt(start); err != nil {
+			return err
+		}
+	}
+	for {
+		to := min(f.EndOffset(), l.EndOffset())
+		if last := f.LatestEpoch(); last >= 0 {
+			switch epoch, end := l.EndOffsetForEpoch(last); {
+			case last > l.LatestEpoch(): // the newest epoch was truncated away, and nothing has come since
+				if _, below := f.EndOffsetForEpoch(l.LatestEpoch()); below >= 0 {
+					to = min(to, below)
+				} else {
+					to = min(to, f.StartOffset())
+				}
+			case epoch == last:
+				to = min(to, end)
+			default:
+				_, below := f.EndOffsetForEpoch(epoch)
+				to = min(to, end, max(below, f.StartOffset()))
+			}
+		}
+		if to >= f.EndOffset() {
+			break
+		}
+		if err := f.TruncateTo(to); err != nil {
+			return err
+		}
+	}
+	if start := l.StartOffset(); start > f.StartOffset() {
+		return f.SetStartOffset(start)
+	}
+	return nil
+}
+
+// copyOnce appends the next batches, and returns their size.
+func copyOnce(l, f *log.Log) (int, error) {
+	from := f.EndOffset()
+	s, err := l.Read(from, l.EndOffset(), moveBytes, true)
+	if err != nil || s.Len() == 0 {
+		return 0, err
+	}
+	defer s.Close()
+	b, err := s.Bytes()
+	if err != nil {
+		return 0, err
+	}
+	// A follower may have truncated its log before the read. Then these batches continue other records than those of the copy, and no
+	// later comparison would show it, because each looks only at the last epoch.
+	if err := follow(l, f); err != nil || f.EndOffset() != from {
+		return 0, err
+	}
+	_, err = f.AppendFollower(b)
+	if errors.Is(err, log.ErrUnexpectedOffset) {
+		err = appendAcrossStart(f, b, math.MaxInt32, err)
+	}
+	if err != nil {
+		return 0, err
+	}
+	f.SetHighWatermark(l.HighWatermark())
+	return len(b), nil
+}
