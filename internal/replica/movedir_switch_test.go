@@ -63,9 +63,12 @@ var switchCases = map[string]switchCase{
 	"a consumer reads": func(d *manyDirs, p *Partition) (during, after func() error) {
 		return func() error {
 			res, err := p.Read(ReadOptions{Offset: 3, MaxBytes: 100, AtLeastOne: true, LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch})
+			if err != nil {
+				return err
+			}
 			defer res.Slice.Close()
-			if err != nil || res.Slice.Len() == 0 {
-				return fmt.Errorf("got %d bytes, error %v", res.Slice.Len(), err)
+			if res.Slice.Len() == 0 {
+				return errors.New("got no records")
 			}
 			return nil
 		}, nothing
