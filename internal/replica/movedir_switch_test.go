@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // letOthersRun lets other goroutines end, or come to wait for a mutex. synctest.Wait cannot tell the latter.
@@ -165,7 +166,7 @@ func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			at := 0
 			for requestAt(t, at, prepare) {
-				at++
+				at += kit.Size(5, 1)
 			}
 			if at < 10 && !t.Failed() {
 				t.Errorf("the switch had only %d operations on files", at)
