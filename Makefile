@@ -13,6 +13,9 @@ override GOFLAGS := $(shell cmd/gregor/build.sh flags) $(GOFLAGS)
 export GOFLAGS
 export CGO_ENABLED := 0
 
+# .ci/run installs helm here if the machine has none.
+export PATH := $(PATH):$(HOME)/.cache/gregor/helm/bin
+
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1
 
