@@ -307,7 +307,8 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	if err != nil {
 		t.Fatalf("%x: %v", is, err)
 	}
-	if name == logStartCheckpointFile && got.start < want.start {
+	epochsSaySo := name == epochCheckpointFile && strings.Contains(string(is), fmt.Sprintf("\n0 %d\n", got.start))
+	if (name == logStartCheckpointFile || epochsSaySo) && got.start < want.start {
 		// Nothing else tells of records that were deleted within a segment. They come back; none is lost.
 		for offset, b := range want.records {
 			if got.records[offset] != b {
@@ -329,4 +330,16 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	if got, err = stateOf(d.Get("t", 0)); err != nil || want.differs(got) != "" {
 		t.Fatalf("after another start: %v: %s", err, want.differs(got))
 	}
+}
+
+// The leader epochs and the checkpoint both have the log start. If the epochs say less, nothing tells which file is damaged.
+func TestLowerStartInTheEpochsLosesNothing(t *testing.T) {
+	f := ended(t, true)
+	d := f.dirsFixture.open()
+	want, err := stateOf(d.Get("t", 0))
+	f.must(err)
+	f.close(d)
+	harmed(t, true, "/a/t-0/"+epochCheckpointFile, epochCheckpointFile, func(b []byte) []byte {
+		return []byte(strings.Replace(string(b), "\n0 5\n", "\n0 1\n", 1))
+	}, want)
 }
