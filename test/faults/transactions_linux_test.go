@@ -382,7 +382,7 @@ func (x *transactions) finish() {
 		}
 	}
 	end.holdAgainst(t, x.outcomes)
-	end.holdWhole(t)
+	end.holdWhole(t, x.outcomes)
 	for p := range int32(partitions) {
 		if got, want := end.next[p], x.written[p].Load(); got != want {
 			t.Errorf("partition %d of the input has %d records, and %d are copied", p, want, got)

@@ -80,16 +80,14 @@ func (v *view) missing(names []string) string {
 	return ""
 }
 
-// holdAgainst compares with what came of the attempts.
+// holdAgainst wants no record of an attempt that was aborted or never begun. It does not ask for those that were committed: while the
+// workload runs, the reader may be yet to see the last ones.
 func (v *view) holdAgainst(t testing.TB, outcomes map[string]outcome) {
 	t.Helper()
 	for name, o := range outcomes {
 		seen := v.copies[name] + len(v.moves[name])
 		if o == aborted && seen > 0 {
 			t.Errorf("%d records of %s are visible, which was aborted", seen, name)
-		}
-		if o == committed && v.missing([]string{name}) != "" {
-			t.Errorf("%s was committed, and %d of its records are visible", name, seen)
 		}
 	}
 	for _, names := range []map[string]int{v.copies, lengths(v.moves)} {
@@ -101,9 +99,14 @@ func (v *view) holdAgainst(t testing.TB, outcomes map[string]outcome) {
 	}
 }
 
-// holdWhole wants no half of a transfer, and nobody richer than all were before.
-func (v *view) holdWhole(t testing.TB) {
+// holdWhole is for the end. It wants all that was committed, no half of a transfer, and nobody richer than all were before.
+func (v *view) holdWhole(t testing.TB, outcomes map[string]outcome) {
 	t.Helper()
+	for name, o := range outcomes {
+		if o == committed && v.missing([]string{name}) != "" {
+			t.Errorf("%s was committed, and %d of its records are visible", name, len(v.moves[name]))
+		}
+	}
 	for name, m := range v.pending {
 		t.Errorf("half of transfer %s is visible: %d", name, m.amount)
 	}
