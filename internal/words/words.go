@@ -14,6 +14,20 @@ func Count[N int | int32 | int64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// Size returns a number of bytes with a unit: "512 B" or "1.5 KiB".
+func Size[N int | int64 | float64](bytes N) string {
+	value := float64(bytes)
+	if value < 1024 {
+		return fmt.Sprintf("%.0f B", value)
+	}
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}
+	for value >= 1024 && len(units) > 1 {
+		value /= 1024
+		units = units[1:]
+	}
+	return fmt.Sprintf("%.1f %s", value, units[0])
+}
+
 // Some lists the first items, and counts the rest: "a, b and 7 more".
 func Some[T any](items []T, shown int) string {
 	var texts []string

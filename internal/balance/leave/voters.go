@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/internal/balance/run"
-
 	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -173,7 +173,7 @@ func (m *model) noteOnBytes() string {
 		obstacle = "the partitions are too few or too different in size. More partitions for the largest topics would help"
 	}
 	return fmt.Sprintf("Broker %d will have %s and broker %d will have %s, because %s.",
-		most.id, Size(most.bytes.value), least.id, Size(least.bytes.value), obstacle)
+		most.id, words.Size(most.bytes.value), least.id, words.Size(least.bytes.value), obstacle)
 }
 
 func (m *model) noteOnDisks() string {
@@ -238,17 +238,4 @@ func someOf[T any](things []T) string {
 		return strings.Join(words, "")
 	}
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
-}
-
-// Size is a number of bytes with a unit, as all sentences about plans and runs write it.
-func Size(bytes float64) string {
-	if bytes < 1024 {
-		return fmt.Sprintf("%.0f B", bytes)
-	}
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
-	for bytes >= 1024 && len(units) > 1 {
-		bytes /= 1024
-		units = units[1:]
-	}
-	return fmt.Sprintf("%.1f %s", bytes, units[0])
 }

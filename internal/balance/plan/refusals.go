@@ -126,7 +126,7 @@ func (m *model) refuseWithoutPlace(r int32) error {
 func (m *model) refuseWithoutSpace(p int32, full []int32) error {
 	return refuse("There is not enough free disk space for the partition %s (%s): with the other replicas that must move, it would "+
 		"make the disks of %s more than %.0f %% full. Add a broker or a disk, or delete data.",
-		m.nameOf(p), Size(m.partitions[p].bytes), brokersNamed(full), 100*demandedFull)
+		m.nameOf(p), words.Size(m.partitions[p].bytes), brokersNamed(full), 100*demandedFull)
 }
 
 // racksOf returns the numbers of named racks that a partition is in before the plan, and of any racks that it is in now.

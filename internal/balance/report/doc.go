@@ -2,5 +2,5 @@
 //
 //	places.go   each broker and log directory, before and after
 //	summary.go  what a plan copies, how long that takes, and what a run has done
-//	units.go    sizes, rates and times, and the throttle that a user types
+//	units.go    rates and times, and the throttle that a user types
 package report

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"gregor/internal/balance/plan"
+	"gregor/internal/words"
 )
 
 // Row is a broker, or one of its log directories, before and after a plan. A figure that changes reads "80 -> 60".
@@ -31,7 +32,7 @@ func Rows(c *plan.Cluster, p *plan.Plan, index int) []Row {
 		State:    brokerState(broker),
 		Replicas: change(before.Replicas, after.Replicas, strconv.Itoa),
 		Leaders:  change(before.Leaders, after.Leaders, strconv.Itoa),
-		Size:     change(before.Bytes, after.Bytes, Size),
+		Size:     change(before.Bytes, after.Bytes, words.Size),
 	}
 	if len(broker.Dirs) == 1 {
 		row.Full = full(broker.Dirs[0], before.Dirs[0], after.Dirs[0])
@@ -44,7 +45,7 @@ func Rows(c *plan.Cluster, p *plan.Plan, index int) []Row {
 			Dir:      dir.Path,
 			State:    dirState(dir),
 			Replicas: change(before.Dirs[d].Replicas, after.Dirs[d].Replicas, strconv.Itoa),
-			Size:     change(before.Dirs[d].Bytes, after.Dirs[d].Bytes, Size),
+			Size:     change(before.Dirs[d].Bytes, after.Dirs[d].Bytes, words.Size),
 			Full:     full(dir, before.Dirs[d], after.Dirs[d]),
 		})
 	}

@@ -27,7 +27,7 @@ func Summary(p *plan.Plan, throttle int64) []string {
 	}
 	parts := []string{"copies nothing"}
 	if p.Copies > 0 {
-		parts[0] = fmt.Sprintf("copies %s (%s)", words.Count(p.Copies, "replica"), Size(p.Bytes))
+		parts[0] = fmt.Sprintf("copies %s (%s)", words.Count(p.Copies, "replica"), words.Size(p.Bytes))
 	}
 	if removed > 0 {
 		parts = append(parts, "deletes "+words.Count(removed, "replica"))
@@ -121,7 +121,7 @@ func Done(r run.Result) string {
 		parts = append(parts, "changed "+words.Count(r.Moves, "partition"))
 	}
 	if r.Copies > 0 {
-		parts = append(parts, fmt.Sprintf("copied %s (%s)", words.Count(r.Copies, "replica"), Size(r.Bytes)))
+		parts = append(parts, fmt.Sprintf("copied %s (%s)", words.Count(r.Copies, "replica"), words.Size(r.Bytes)))
 	}
 	if r.Elections > 0 {
 		parts = append(parts, "elected "+words.Count(r.Elections, "preferred leader"))

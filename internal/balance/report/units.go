@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/balance/plan"
+	"gregor/internal/words"
 )
 
 // NoThrottle is what a user types for moves without a limit.
@@ -52,11 +52,8 @@ func bytesOf(unit string) float64 {
 	return 0
 }
 
-// Size is a number of bytes with a unit.
-func Size(bytes int64) string { return plan.Size(float64(bytes)) }
-
 // Rate is a number of bytes per second with a unit.
-func Rate(bytes int64) string { return Size(bytes) + "/s" }
+func Rate(bytes int64) string { return words.Size(bytes) + "/s" }
 
 // Time is a duration, as exact as an estimate deserves.
 func Time(d time.Duration) string {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/balance/plan"
+	"gregor/internal/words"
 )
 
 // amount is how far a move has come, in bytes, for all its copies together.
@@ -197,4 +197,4 @@ func (p *pace) sufficientThrottle(throttle int64) int64 {
 }
 
 // perSecond formats a rate.
-func perSecond(bytes int64) string { return plan.Size(float64(bytes)) + "/s" }
+func perSecond(bytes int64) string { return words.Size(bytes) + "/s" }

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/balance/report"
 	"gregor/internal/balance/run"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 // A table with more than maxRows rows is cut to the brokers that change most, with about shortRows rows.
@@ -119,14 +120,14 @@ func ranges(loads []plan.Load) string {
 	return fmt.Sprintf("a broker has %d to %d replicas, %d to %d leaders, and %s to %s.",
 		slices.MinFunc(loads, replicas).Replicas, slices.MaxFunc(loads, replicas).Replicas,
 		slices.MinFunc(loads, leaders).Leaders, slices.MaxFunc(loads, leaders).Leaders,
-		report.Size(slices.MinFunc(loads, bytes).Bytes), report.Size(slices.MaxFunc(loads, bytes).Bytes))
+		words.Size(slices.MinFunc(loads, bytes).Bytes), words.Size(slices.MaxFunc(loads, bytes).Bytes))
 }
 
 func moveTable(p *plan.Plan) string {
 	cells := [][]string{{"PARTITION", "FROM", "TO", "SIZE"}}
 	for _, m := range p.Moves {
 		name := fmt.Sprintf("%s-%d", m.Topic, m.Partition)
-		cells = append(cells, []string{name, report.Places(m.From, m.To), report.Places(m.To, m.From), report.Size(max(0, m.Bytes))})
+		cells = append(cells, []string{name, report.Places(m.From, m.To), report.Places(m.To, m.From), words.Size(max(0, m.Bytes))})
 	}
 	return table(cells)
 }

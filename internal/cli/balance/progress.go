@@ -9,6 +9,7 @@ import (
 	"gregor/internal/balance/run"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 const (
@@ -57,7 +58,7 @@ func progressLine(p run.Progress) string {
 	}
 	parts = append(parts, fmt.Sprintf("%d/%d moves", p.MovesDone, p.Moves))
 	if p.Bytes > 0 {
-		parts = append(parts, report.Size(p.BytesDone)+" of "+report.Size(p.Bytes))
+		parts = append(parts, words.Size(p.BytesDone)+" of "+words.Size(p.Bytes))
 	}
 	if p.Rate > 0 && percent < 100 {
 		parts = append(parts, report.Rate(p.Rate))

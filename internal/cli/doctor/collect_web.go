@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
-	"gregor/internal/balance/plan"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 const (
@@ -159,7 +159,7 @@ func (s *site) get(ctx context.Context, path string) (body []byte, code int, err
 		s.failed = fmt.Errorf("%s: %v. Check web.listener, and for https the ssl.* settings of --command-config", s.base, tool.Cause(err))
 		return nil, 0, s.failed
 	case len(body) > maxPageBytes:
-		return nil, 0, fmt.Errorf("%s is larger than %s", path, plan.Size(maxPageBytes))
+		return nil, 0, fmt.Errorf("%s is larger than %s", path, words.Size(maxPageBytes))
 	case resp.StatusCode != http.StatusOK:
 		err = fmt.Errorf("%s answered with status %d", path, resp.StatusCode)
 	}

@@ -55,7 +55,7 @@ func farOff(has, share plan.Load) string {
 	case has.Replicas == 0 && share.Replicas >= minIdleOff, differs(int64(has.Replicas), int64(share.Replicas), minReplicasOff):
 		return fmt.Sprintf("%s instead of %d", words.Count(has.Replicas, "replica"), share.Replicas)
 	case differs(has.Bytes, share.Bytes, minBytesOff):
-		return fmt.Sprintf("%s instead of %s", plan.Size(float64(has.Bytes)), plan.Size(float64(share.Bytes)))
+		return fmt.Sprintf("%s instead of %s", words.Size(has.Bytes), words.Size(share.Bytes))
 	case differs(int64(has.Leaders), int64(share.Leaders), minLeadersOff):
 		return fmt.Sprintf("preferred leader of %s instead of %d", words.Count(has.Leaders, "partition"), share.Leaders)
 	}
@@ -80,7 +80,7 @@ func stalled(samples [2][]run.Move) []string {
 		if !running || now.Bytes-now.Copied < m.Bytes-m.Copied {
 			return nil
 		}
-		names = append(names, fmt.Sprintf("%s (%s left)", name, plan.Size(float64(now.Bytes-now.Copied))))
+		names = append(names, fmt.Sprintf("%s (%s left)", name, words.Size(now.Bytes-now.Copied)))
 	}
 	return names
 }

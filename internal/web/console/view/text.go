@@ -10,6 +10,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"gregor/internal/words"
 )
 
 // Line is foreign text, cut after about maxBytes. Characters that are invisible or turn the text around are written as escapes.
@@ -77,14 +79,7 @@ func Size(n int64) string {
 	if n < 0 {
 		return "unknown"
 	}
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	v, unit := float64(n)/1024, 0
-	for ; v >= 1024; unit++ {
-		v /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", v, "KMGTPE"[unit])
+	return words.Size(n)
 }
 
 // Time is a cell with a timestamp, in UTC.
