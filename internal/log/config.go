@@ -35,6 +35,8 @@ type Config struct {
 	FileDeleteDelayMs int64 // file.delete.delay.ms
 	Preallocate       bool  // preallocate: a new segment file gets its full size at once
 
+	Tiering Tiering
+
 	provisional bool // see Provisional
 }
 

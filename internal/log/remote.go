@@ -1,0 +1,79 @@
+package log
+
+import "io"
+
+// Tiering holds the settings of a topic for tiered storage. The zero value is a topic without it.
+type Tiering struct {
+	Enabled         bool // remote.storage.enable
+	CopyDisabled    bool // remote.log.copy.disable: the remote records stay, and no more are copied
+	DeleteOnDisable bool // remote.log.delete.on.disable: without Enabled, the remote records are given up
+
+	LocalRetentionMs    int64 // local.retention.ms, or retention.ms if that is -2; -1 is no limit
+	LocalRetentionBytes int64 // local.retention.bytes, or retention.bytes if that is -2; -1 is no limit
+	CopyLagMs           int64 // remote.copy.lag.ms, as the topic has it
+	CopyLagBytes        int64 // remote.copy.lag.bytes, as the topic has it
+}
+
+// EpochStart says that the records from Start on were appended in a leader epoch, up to the start of the next epoch.
+type EpochStart struct {
+	Epoch int32
+	Start int64
+}
+
+// SealedSegment describes a segment that takes no more records.
+type SealedSegment struct {
+	Base         int64
+	End          int64 // the base of the next segment
+	Size         int64
+	MaxTimestamp int64 // the time of the file if no record has a timestamp
+}
+
+// SegmentIndexes are the files that belong to the records of a segment, each in Kafka's format.
+type SegmentIndexes struct {
+	Offsets      []byte
+	Times        []byte
+	Transactions []byte // nil if no transaction was aborted in the segment
+	Producers    []byte // the snapshot at the end of the segment
+	Epochs       []byte // leader-epoch-checkpoint, from the start of the log to the end of the segment
+}
+
+// SegmentCopy is a sealed segment that is open for copying.
+type SegmentCopy struct {
+	SealedSegment
+	Indexes SegmentIndexes
+	Epochs  []EpochStart // of the records in the segment; the first one starts at Base, or at the log start if that is higher
+	// Records yields the Size bytes of the segment. It checks each batch, and fails rather than yield a damaged one, or one that
+	// a truncation has replaced. The caller closes it.
+	Records io.ReadCloser
+}
+
+// RemoteState is what a replica needs to continue after records that only the remote tier has.
+type RemoteState struct {
+	Start     int64        // the log start
+	End       int64        // the offset after the last remote record, where the local records begin
+	Epochs    []EpochStart // of the records below End
+	Producers []byte       // the producer snapshot at End
+}
+
+// RemoteRead asks for records below the local start of a log.
+type RemoteRead struct {
+	Offset     int64
+	Limit      int64 // no batch at or above it is returned
+	MaxBytes   int
+	AtLeastOne bool // a first batch larger than MaxBytes is returned whole
+	Committed  bool // the aborted transactions are wanted too
+}
+
+// RemoteRecords is the answer to a RemoteRead.
+type RemoteRecords struct {
+	Slice   Slice // the caller closes it
+	Aborted []AbortedTxn
+	Pending Pending // not nil: the records are on their way, and Slice is empty
+}
+
+// Pending stands for remote records that are not at hand yet. Their download goes on whether or not somebody waits.
+type Pending interface {
+	// Notify calls ready once, on a goroutine of its own, when the read is worth repeating. stop cancels that, and reports whether
+	// it came in time.
+	Notify(ready func()) (stop func() bool)
+}

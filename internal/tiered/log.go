@@ -1,0 +1,22 @@
+package tiered
+
+import "gregor/internal/log"
+
+// Log is a log as its readers see it: [log.Log].
+type Log interface {
+	Topic() string
+	TopicID() [16]byte
+	Partition() int32
+
+	StartOffset() int64
+	LocalStartOffset() int64
+	EndOffset() int64
+	Epochs() []log.EpochStart
+	// LocalAborted returns the aborted transactions that have records between two offsets, and whose markers are in local segments.
+	LocalAborted(from, end int64) ([]log.AbortedTxn, error)
+}
+
+// PartitionOf returns the partition of a log.
+func PartitionOf(l Log) Partition {
+	return Partition{Topic: l.Topic(), TopicID: l.TopicID(), Index: l.Partition()}
+}
