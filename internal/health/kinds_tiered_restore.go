@@ -1,0 +1,38 @@
+package health
+
+import "time"
+
+// The problems of the remote store as a whole, and of the backup in it.
+const (
+	RemoteStoreUnusable  Kind = "remote_store_unusable"
+	RemotePrefixNotOwned Kind = "remote_prefix_not_owned"
+	RemoteBackupFailing  Kind = "remote_backup_failing"
+	RestoreUnfinished    Kind = "restore_unfinished"
+)
+
+func restoreKinds() []Description {
+	return []Description{{
+		Kind:     RemoteStoreUnusable,
+		Severity: Error,
+		Summary:  "The remote store has not passed the check at the start of the broker.",
+		Advice: "Check the address of the store, the bucket and the credentials. They must allow to list, read, write and delete. " +
+			"The broker repeats the check by itself.",
+	}, {
+		Kind:     RemotePrefixNotOwned,
+		Severity: Error,
+		Summary:  "Another cluster owns the prefix in the remote store, so this one copies nothing and deletes nothing there.",
+		Advice:   "Give this cluster a prefix of its own. If it replaces the other one, take the prefix over with gregor tiered restore.",
+	}, {
+		Kind:     RemoteBackupFailing,
+		Severity: Warning,
+		Patience: 10 * time.Minute,
+		Summary:  "The settings of topics and the offsets of groups are not saved in the remote store, so a restore would use older ones.",
+		Advice:   "Check that the store can be reached, and that all partitions and group coordinators have leaders.",
+	}, {
+		Kind:     RestoreUnfinished,
+		Severity: Warning,
+		Patience: 10 * time.Minute,
+		Summary:  "The restore of a topic from the remote store has begun and has not ended, so retention does not work on it.",
+		Advice:   "Run gregor tiered restore --execute again. It goes on where it has stopped.",
+	}}
+}
