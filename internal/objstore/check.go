@@ -1,0 +1,86 @@
+package objstore
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// MaxKeyBytes is the length of the longest key, as in S3.
+	MaxKeyBytes = 1024
+	// MaxSmallBytes is the size of the largest object that Load returns.
+	MaxSmallBytes = 64 << 20
+)
+
+// CheckKey returns an error that wraps ErrRefused if no store takes a key.
+func CheckKey(key string) error {
+	if key == "" || len(key) > MaxKeyBytes {
+		return fmt.Errorf("%w: a key must have 1 to %d bytes, and this one has %d", ErrRefused, MaxKeyBytes, len(key))
+	}
+	if !utf8.ValidString(key) || strings.ContainsRune(key, 0) {
+		return fmt.Errorf("%w: the key %q is not text", ErrRefused, key)
+	}
+	// File systems and some proxies resolve such parts, so the key could name an object outside of its prefix.
+	for part := range strings.SplitSeq(key, "/") {
+		if part == "." || part == ".." {
+			return fmt.Errorf("%w: the key %q has the part %q", ErrRefused, key, part)
+		}
+	}
+	return nil
+}
+
+// CheckRange checks the arguments of Get.
+func CheckRange(offset, length int64) error {
+	if offset < 0 || length < -1 || length > 0 && offset+length < 0 {
+		return fmt.Errorf("%w: %d bytes from byte %d on are no valid range", ErrRefused, length, offset)
+	}
+	return nil
+}
+
+// ReadSmall reads the body of an object for Load.
+func ReadSmall(body io.Reader) ([]byte, error) {
+	content, err := io.ReadAll(io.LimitReader(body, MaxSmallBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > MaxSmallBytes {
+		return nil, fmt.Errorf("%w: the object has more than %d bytes", ErrRefused, MaxSmallBytes)
+	}
+	return content, nil
+}
+
+// Sized returns a reader for the body of Put. It ends with io.EOF only if the body does so after exactly size bytes, or after any
+// number if size is -1. Any other error of the body is wrapped, so that io.ErrUnexpectedEOF from it cannot be taken for the result of
+// io.ReadFull at the end.
+func Sized(body io.Reader, size int64) io.Reader {
+	return &sizedReader{body: body, size: size}
+}
+
+type sizedReader struct {
+	body io.Reader
+	size int64
+	read int64
+	// err is returned by all further reads, because io.ReadFull drops an error that comes with the last bytes that it wants.
+	err error
+}
+
+func (r *sizedReader) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	n, err := r.body.Read(p)
+	r.read += int64(n)
+	switch {
+	case err != nil && err != io.EOF:
+		r.err = fmt.Errorf("reading what is to be stored: %w", err)
+	case r.size >= 0 && r.read > r.size:
+		r.err = fmt.Errorf("the object has more than the %d bytes that were announced", r.size)
+	case err == io.EOF && r.read < r.size:
+		r.err = fmt.Errorf("the object ends after %d of the %d bytes that were announced", r.read, r.size)
+	default:
+		r.err = err
+	}
+	return n, r.err
+}
