@@ -1,0 +1,13 @@
+// Package catalog knows which segments the remote store has. It reads and writes the records of __remote_log_metadata, and
+// comes to the same segments in the same states as Apache Kafka does. It is pure: no clock, lock, goroutine or file.
+//
+// Files:
+//
+//	record.go     the records of the topic, in Kafka's format
+//	partition.go  which partition of the topic has the records of a partition
+//	state.go      the state machine that applies records
+//	view.go       the segments of one partition at one moment
+//	lineage.go    which remote records belong to the history of a log
+//	tree.go       segments by offset, compact, and cheap to copy
+//	ids.go        finds a segment by its id
+package catalog

@@ -1,0 +1,92 @@
+package catalog
+
+import (
+	"math"
+	"sort"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+)
+
+// Lineage is the history of a log: the leader epoch of each of its offsets.
+//
+// One leader writes all records of an epoch, and followers take a record only after all that precede it. So two logs that have the
+// same epoch at an offset have the same record there, and the same records before it. After an unclean election, the store may
+// have segments of a history that was given up. The first part of such a segment can still belong to the lineage.
+type Lineage struct {
+	Epochs     []log.EpochStart // ascending
+	Start, End int64            // the log start, and the offset after the last record
+}
+
+// LineageOf returns the lineage of a log.
+func LineageOf(l tiered.Log) Lineage {
+	// The end is read first, so that the epochs cover all records below it, even if a new epoch begins meanwhile.
+	end := l.EndOffset()
+	epochs := l.Epochs()
+	return Lineage{Epochs: epochs, Start: l.StartOffset(), End: end}
+}
+
+// EpochAt returns the epoch of an offset, or -1 if it is before the first epoch.
+func (l Lineage) EpochAt(offset int64) int32 {
+	epoch, _ := epochAt(l.Epochs, offset)
+	return epoch
+}
+
+// Has reports whether the lineage has the records of a segment up to the last one. It is false for a segment that ends below Start.
+// The state of the segment does not matter.
+func (l Lineage) Has(s tiered.Segment) bool { return l.ValidEnd(s) > s.Last }
+
+// ValidEnd returns the offset after the last record of a segment that the lineage has too. It returns s.First if they share no
+// record at or above Start. The state of the segment does not matter.
+func (l Lineage) ValidEnd(s tiered.Segment) int64 { return l.validEnd(s.First, s.Last, s.Epochs) }
+
+func (l Lineage) validEndOf(e *entry) int64 {
+	var room [1]log.EpochStart
+	return l.validEnd(e.first, e.last, e.epochs(&room))
+}
+
+func (l Lineage) validEnd(first, last int64, epochs []log.EpochStart) int64 {
+	if len(epochs) == 0 || len(l.Epochs) == 0 {
+		return first
+	}
+	// Either list may have lost its entries below a log start. They are compared from where both know the epoch.
+	offset := max(first, l.Start, epochs[0].Start, l.Epochs[0].Start)
+	limit := min(last, l.End-1) + 1
+	valid := first
+	for offset < limit {
+		ours, ourEnd := epochAt(l.Epochs, offset)
+		theirs, theirEnd := epochAt(epochs, offset)
+		if ours != theirs {
+			break
+		}
+		offset = min(ourEnd, theirEnd, limit)
+		valid = offset
+	}
+	return valid
+}
+
+// epochAt returns the epoch of an offset or -1, and where the next epoch starts. It passes over epochs without records.
+func epochAt(epochs []log.EpochStart, offset int64) (epoch int32, end int64) {
+	next := sort.Search(len(epochs), func(i int) bool { return epochs[i].Start > offset })
+	end = math.MaxInt64
+	if next < len(epochs) {
+		end = epochs[next].Start
+	}
+	if next == 0 {
+		return -1, end
+	}
+	return epochs[next-1].Epoch, end
+}
+
+// rangeOf returns the offsets that the lineage has in an epoch. If there are none, end is not above start.
+func (l Lineage) rangeOf(epoch int32) (start, end int64) {
+	i := sort.Search(len(l.Epochs), func(i int) bool { return l.Epochs[i].Epoch >= epoch })
+	if i == len(l.Epochs) || l.Epochs[i].Epoch != epoch {
+		return 0, 0
+	}
+	end = l.End
+	if i+1 < len(l.Epochs) {
+		end = min(end, l.Epochs[i+1].Start)
+	}
+	return l.Epochs[i].Start, end
+}

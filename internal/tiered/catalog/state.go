@@ -1,0 +1,189 @@
+package catalog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+)
+
+// ErrIgnored is wrapped by the error for a record that changes nothing, because it does not fit the state of its segment.
+// Such records are normal: requests are repeated, and a former leader may still write.
+var ErrIgnored = errors.New("record ignored")
+
+// maxDeletedEpochs bounds the epochs for which a partition remembers deletions. The highest ones matter. To forget one can only
+// lower [View.DeletedEnd], which is the safe side.
+const maxDeletedEpochs = 64
+
+// State is what a sequence of records says. The zero value is empty. One goroutine at a time may use it, also for View.
+type State struct {
+	partitions map[tiered.Partition]*partitionState
+	segments   int
+}
+
+type partitionState struct {
+	View
+	generation uint64 // of the nodes that no view refers to
+	ids        idIndex
+}
+
+// Len returns the number of segments of all partitions.
+func (s *State) Len() int { return s.segments }
+
+// Partitions returns the partitions that records were applied for, in no order. Some may have no segments left.
+func (s *State) Partitions() []tiered.Partition { return slices.Collect(maps.Keys(s.partitions)) }
+
+// View returns the segments of a partition as they are now. It takes constant time.
+func (s *State) View(p tiered.Partition) View {
+	state := s.partitions[p]
+	if state == nil {
+		return View{partition: p}
+	}
+	state.generation++
+	return state.View
+}
+
+// Apply applies the next record. If it returns an error, nothing has changed.
+func (s *State) Apply(r Record) error {
+	if err := r.check(); err != nil {
+		return err
+	}
+	p := r.Segment.Partition
+	state, known := s.partitions[p]
+	if !known {
+		state = &partitionState{View: View{partition: p}}
+	}
+	before := state.Len()
+	var err error
+	switch {
+	case r.Kind == AddSegment:
+		err = state.add(r.Segment)
+	case r.Kind == UpdateSegment:
+		err = state.update(r.Segment)
+	case r.Deletion == DeletionFinished:
+		delete(s.partitions, p)
+		s.segments -= before
+		return nil
+	default:
+		state.deleted = true
+	}
+	if err != nil {
+		return err
+	}
+	state.version++
+	s.segments += state.Len() - before
+	if !known {
+		s.keep(state)
+	}
+	return nil
+}
+
+func (s *State) keep(state *partitionState) {
+	if s.partitions == nil {
+		s.partitions = map[tiered.Partition]*partitionState{}
+	}
+	s.partitions[state.partition] = state
+}
+
+// mayFollow reports whether an update may move a segment from one state to another. A state may be repeated.
+func mayFollow(from, to tiered.State) bool {
+	switch to {
+	case tiered.CopyFinished:
+		return from == tiered.CopyStarted || from == tiered.CopyFinished
+	case tiered.DeleteStarted:
+		return true
+	case tiered.DeleteFinished:
+		return from == tiered.DeleteStarted
+	}
+	return false
+}
+
+func ignored(s tiered.Segment, reason string) error {
+	return fmt.Errorf("%w: segment %s of %q: %s", ErrIgnored, s.ID, s.Partition, reason)
+}
+
+// add adds a segment. As in Kafka, it replaces one with the same id whose copy has not finished.
+func (p *partitionState) add(s tiered.Segment) error {
+	if s.State != tiered.CopyStarted {
+		return ignored(s, "a new segment must begin with the start of its copy")
+	}
+	old, exists := p.ids.find(p.root, s.ID)
+	if exists && old.state != tiered.CopyStarted {
+		return ignored(s, "it exists already")
+	}
+	if exists {
+		p.remove(&old)
+	}
+	e := entryOf(s)
+	p.insert(&e)
+	return nil
+}
+
+func (p *partitionState) update(s tiered.Segment) error {
+	e, exists := p.ids.find(p.root, s.ID)
+	if !exists {
+		return ignored(s, "it is not known")
+	}
+	if !mayFollow(e.state, s.State) {
+		return ignored(s, fmt.Sprintf("state %d cannot follow state %d", s.State, e.state))
+	}
+	if s.State == tiered.DeleteFinished {
+		p.remove(&e)
+		return nil
+	}
+	if e.state == tiered.CopyFinished && s.State == tiered.DeleteStarted {
+		p.noteDeletion(&e)
+	}
+	p.count(&e, -1)
+	e.state = s.State
+	e.broker = s.Broker
+	e.eventMs = s.EventMs
+	e.setCustom(s.Custom)
+	p.count(&e, 1)
+	p.root = p.root.replaced(&e, p.generation)
+	return nil
+}
+
+func (p *partitionState) insert(e *entry) {
+	p.root = inserted(p.root, e, p.generation)
+	p.count(e, 1)
+	p.ids.add(e)
+}
+
+func (p *partitionState) remove(e *entry) {
+	p.root = p.root.without(e, p.generation)
+	p.count(e, -1)
+	p.ids.remove(e)
+}
+
+func (p *partitionState) count(e *entry, sign int) {
+	p.counts[e.state] += sign
+	p.bytes[e.state] += int64(sign) * int64(e.size)
+}
+
+// noteDeletion remembers how far each epoch of a finished segment reached.
+func (p *partitionState) noteDeletion(e *entry) {
+	ends := slices.Clone(p.deletedEnds)
+	var room [1]log.EpochStart
+	epochs := e.epochs(&room)
+	for i, epoch := range epochs {
+		end := e.last + 1
+		if i+1 < len(epochs) {
+			end = min(end, epochs[i+1].Start)
+		}
+		if end <= epoch.Start {
+			continue
+		}
+		at, found := slices.BinarySearchFunc(ends, epoch.Epoch, func(e epochEnd, epoch int32) int { return cmp.Compare(e.epoch, epoch) })
+		if found {
+			ends[at].end = max(ends[at].end, end)
+		} else {
+			ends = slices.Insert(ends, at, epochEnd{epoch.Epoch, end})
+		}
+	}
+	p.deletedEnds = ends[max(len(ends)-maxDeletedEpochs, 0):]
+}

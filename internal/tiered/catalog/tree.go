@@ -1,0 +1,311 @@
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sort"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+)
+
+// key orders the segments of a partition.
+type key struct {
+	first int64
+	id    metadata.UUID
+}
+
+func (k *key) compare(other *key) int {
+	if k.first != other.first {
+		return cmp.Compare(k.first, other.first)
+	}
+	return bytes.Compare(k.id[:], other.id[:])
+}
+
+// entry is a segment in 72 bytes.
+type entry struct {
+	key
+	last          int64
+	maxTimestamp  int64
+	eventMs       int64
+	rare          *rareFields // nil if it has one epoch that starts at first, and no custom metadata
+	size          int32
+	broker        int32
+	epoch         int32 // the only one, unless rare has epochs
+	state         tiered.State
+	txnIndexEmpty bool
+}
+
+// rareFields is never changed, because views share it.
+type rareFields struct {
+	epochs []log.EpochStart
+	custom []byte
+}
+
+func entryOf(s tiered.Segment) entry {
+	e := entry{
+		key:           key{s.First, s.ID},
+		last:          s.Last,
+		maxTimestamp:  s.MaxTimestamp,
+		eventMs:       s.EventMs,
+		size:          int32(s.Size),
+		broker:        s.Broker,
+		epoch:         s.Epochs[0].Epoch,
+		state:         s.State,
+		txnIndexEmpty: s.TxnIndexEmpty,
+	}
+	if len(s.Epochs) > 1 || s.Epochs[0].Start != s.First {
+		e.rare = &rareFields{epochs: slices.Clone(s.Epochs)}
+	}
+	e.setCustom(s.Custom)
+	return e
+}
+
+func (e *entry) setCustom(custom []byte) {
+	var epochs []log.EpochStart
+	if e.rare != nil {
+		epochs = e.rare.epochs
+	}
+	if epochs == nil && custom == nil {
+		e.rare = nil
+		return
+	}
+	e.rare = &rareFields{epochs: epochs, custom: bytes.Clone(custom)}
+}
+
+// epochs returns the epochs of the segment. It uses room if there is only one.
+func (e *entry) epochs(room *[1]log.EpochStart) []log.EpochStart {
+	if e.rare != nil && e.rare.epochs != nil {
+		return e.rare.epochs
+	}
+	room[0] = log.EpochStart{Epoch: e.epoch, Start: e.first}
+	return room[:]
+}
+
+func (e *entry) segment(p tiered.Partition) tiered.Segment {
+	s := tiered.Segment{
+		Partition:     p,
+		ID:            e.id,
+		First:         e.first,
+		Last:          e.last,
+		MaxTimestamp:  e.maxTimestamp,
+		Size:          int64(e.size),
+		Epochs:        e.epochs(new([1]log.EpochStart)),
+		TxnIndexEmpty: e.txnIndexEmpty,
+		State:         e.state,
+		Broker:        e.broker,
+		EventMs:       e.eventMs,
+	}
+	if e.rare != nil {
+		s.Custom = e.rare.custom
+	}
+	return s
+}
+
+// unfinished is 1 if the segment is being copied or deleted, and otherwise 0.
+func (e *entry) unfinished() int {
+	if e.state == tiered.CopyFinished {
+		return 0
+	}
+	return 1
+}
+
+// fanOut is the most entries or children that a node has. A full leaf fills one of the allocator's size classes.
+const fanOut = 56
+
+// node is a node of a B+ tree whose versions share nodes. A node may be changed only in the generation that made it. Taking a view
+// begins a new generation, so the next change copies the path to its leaf: about 5 KiB, however many segments there are.
+//
+// A node is removed when it is empty, and is never merged with another. Segments are deleted from the oldest on, so few stay sparse.
+type node struct {
+	generation uint64
+	entries    []entry // of a leaf
+	children   []*node // of an inner node
+	lowest     key     // no key below this node is lower, and all keys below the nodes to its left are
+	maxLast    int64   // no segment below this node ends later
+	count      int
+	unfinished int
+}
+
+// writable returns n, or a copy of it if a view may refer to it.
+func (n *node) writable(generation uint64) *node {
+	if n.generation == generation {
+		return n
+	}
+	c := *n
+	c.generation = generation
+	c.entries = slices.Clone(n.entries)
+	c.children = slices.Clone(n.children)
+	return &c
+}
+
+// summarized computes the summary of a node from its content.
+func (n *node) summarized() *node {
+	n.count = len(n.entries)
+	n.unfinished = 0
+	n.maxLast = -1
+	for i := range n.entries {
+		n.unfinished += n.entries[i].unfinished()
+		n.maxLast = max(n.maxLast, n.entries[i].last)
+	}
+	for _, child := range n.children {
+		n.count += child.count
+		n.unfinished += child.unfinished
+		n.maxLast = max(n.maxLast, child.maxLast)
+	}
+	if n.children == nil {
+		n.lowest = n.entries[0].key
+	} else {
+		n.lowest = n.children[0].lowest
+	}
+	return n
+}
+
+// childFor returns the index of the child that has k, or would have it.
+func (n *node) childFor(k *key) int {
+	above := sort.Search(len(n.children), func(i int) bool { return n.children[i].lowest.compare(k) > 0 })
+	return max(above-1, 0)
+}
+
+// position returns the index of k in a leaf, or where it would be.
+func (n *node) position(k *key) int {
+	return sort.Search(len(n.entries), func(i int) bool { return n.entries[i].compare(k) >= 0 })
+}
+
+// get returns the entry of a key, or nil.
+func (n *node) get(k *key) *entry {
+	for n.children != nil {
+		n = n.children[n.childFor(k)]
+	}
+	i := n.position(k)
+	if i == len(n.entries) || n.entries[i].key != *k {
+		return nil
+	}
+	return &n.entries[i]
+}
+
+// at returns the entry with i entries before it.
+func (n *node) at(i int) *entry {
+	for n.children != nil {
+		child := 0
+		for i >= n.children[child].count {
+			i -= n.children[child].count
+			child++
+		}
+		n = n.children[child]
+	}
+	return &n.entries[i]
+}
+
+// inserted returns the root of a tree that also has e. root may be nil.
+func inserted(root *node, e *entry, generation uint64) *node {
+	if root == nil {
+		return (&node{generation: generation, entries: []entry{*e}}).summarized()
+	}
+	root = root.writable(generation)
+	right := root.insert(e, true)
+	if right == nil {
+		return root
+	}
+	return (&node{generation: generation, children: []*node{root, right}}).summarized()
+}
+
+// insert adds e below a writable node. If that splits the node, it returns the right part.
+func (n *node) insert(e *entry, rightmost bool) *node {
+	n.count++
+	n.unfinished += e.unfinished()
+	n.maxLast = max(n.maxLast, e.last)
+	if e.compare(&n.lowest) < 0 {
+		n.lowest = e.key
+	}
+	var entries []entry
+	var children []*node
+	if n.children == nil {
+		n.entries, entries = insertOrSplit(n.entries, n.position(&e.key), *e, rightmost)
+	} else {
+		i := n.childFor(&e.key)
+		n.children[i] = n.children[i].writable(n.generation)
+		right := n.children[i].insert(e, rightmost && i == len(n.children)-1)
+		if right != nil {
+			n.children, children = insertOrSplit(n.children, i+1, right, rightmost)
+		}
+	}
+	if entries == nil && children == nil {
+		return nil
+	}
+	n.summarized()
+	return (&node{generation: n.generation, entries: entries, children: children}).summarized()
+}
+
+// insertOrSplit inserts an item at index i. If there is no room, it returns two parts. At the end of the tree, where nearly all
+// segments are added, the left part stays full.
+func insertOrSplit[T any](items []T, i int, item T, rightmost bool) (left, right []T) {
+	if len(items) < fanOut {
+		if len(items) == cap(items) {
+			items = append(make([]T, 0, min(len(items)*3/2+1, fanOut)), items...)
+		}
+		return slices.Insert(items, i, item), nil
+	}
+	if rightmost && i == fanOut {
+		return items, []T{item}
+	}
+	all := slices.Concat(items[:i], []T{item}, items[i:])
+	return slices.Clone(all[:fanOut/2]), slices.Clone(all[fanOut/2:])
+}
+
+// replaced returns a tree that has e instead of the entry with its key. Both end at the same offset.
+func (n *node) replaced(e *entry, generation uint64) *node {
+	n = n.writable(generation)
+	if n.children == nil {
+		old := &n.entries[n.position(&e.key)]
+		n.unfinished += e.unfinished() - old.unfinished()
+		*old = *e
+		return n
+	}
+	i := n.childFor(&e.key)
+	n.unfinished -= n.children[i].unfinished
+	n.children[i] = n.children[i].replaced(e, generation)
+	n.unfinished += n.children[i].unfinished
+	return n
+}
+
+// without returns a tree without e, which it has. It returns nil if that was the last entry.
+func (n *node) without(e *entry, generation uint64) *node {
+	if n.count == 1 {
+		return nil
+	}
+	n = n.writable(generation)
+	n.count--
+	n.unfinished -= e.unfinished()
+	if n.children == nil {
+		i := n.position(&e.key)
+		n.entries = slices.Delete(n.entries, i, i+1)
+		return n
+	}
+	i := n.childFor(&e.key)
+	n.children[i] = n.children[i].without(e, generation)
+	if n.children[i] == nil {
+		n.children = slices.Delete(n.children, i, i+1)
+	}
+	return n
+}
+
+// walk visits the entries in order, except those below nodes that skip names. It returns false as soon as visit does.
+func (n *node) walk(skip func(*node) bool, visit func(*entry) bool) bool {
+	if n == nil || skip != nil && skip(n) {
+		return true
+	}
+	for i := range n.entries {
+		if !visit(&n.entries[i]) {
+			return false
+		}
+	}
+	for _, child := range n.children {
+		if !child.walk(skip, visit) {
+			return false
+		}
+	}
+	return true
+}
