@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/broker/protocol"
+	"gregor/internal/metadata"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,7 +52,7 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	part, err := b.replicas.Partition(topic, in.Partition)
 	switch {
 	case err != nil:
-	case protocol.IsInternal(topic):
+	case protocol.IsInternal(topic), topic == metadata.RemoteLogTopic:
 		err = kerr.InvalidTopicException
 	default:
 		d.open.Add(1)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/config"
+	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,6 +25,10 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 	for _, name := range names {
 		if !validTopicName(name) {
 			failed[name] = kerr.InvalidTopicException.Code
+			continue
+		}
+		if name == metadata.RemoteLogTopic { // with the defaults of ordinary topics it would have too few replicas
+			failed[name] = kerr.UnknownTopicOrPartition.Code
 			continue
 		}
 		req.Topics = append(req.Topics, b.onDemandTopic(name))

@@ -52,6 +52,7 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	implyTiering(static)
 	v, err := newValues(ScopeBroker, nil, layer{SourceStatic, static})
 	if err != nil {
 		return nil, nil, err
@@ -69,6 +70,9 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 		return nil, nil, err
 	}
 	if err := v.CheckCordoned(nil); err != nil {
+		return nil, nil, err
+	}
+	if err := checkTiering(v); err != nil {
 		return nil, nil, err
 	}
 	return v, warnings(v, props), nil
@@ -197,6 +201,7 @@ func warnings(v *Values, props map[string]string) []Warning {
 		case k == nil && mayBeSecret(name, props[name]):
 			list = append(list, Warning{"(hidden)", "a line without a setting is ignored; if it belongs to the value above it, end the line above with a backslash"})
 		case IsJava(name):
+		case k == nil && v.isPluginKey(name):
 		case k == nil && listenerOverride(name) == nil:
 			list = append(list, Warning{name, cmp.Or(v.listenerWarning(name), unknownWarning(name))})
 		case k != nil && k.Removed && (k.Status != Used || !v.OnZooKeeper()):
@@ -221,7 +226,7 @@ func mayBeSecret(name, value string) bool {
 
 // doubts returns warnings about valid values that may not do what was intended.
 func (v *Values) doubts() []Warning {
-	list := slices.Concat(groupWarnings(v), v.openDoubts(), v.anonymousWarnings())
+	list := slices.Concat(groupWarnings(v), v.openDoubts(), v.anonymousWarnings(), v.tieringWarnings())
 	for _, name := range sortedKeys(v.layers[len(v.layers)-1].props) {
 		if k := Lookup(ScopeBroker, name); k != nil && k.Type == TypeList {
 			if text, _ := v.Text(name); len(splitList(text)) > len(v.List(name)) {

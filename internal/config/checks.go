@@ -32,8 +32,11 @@ func checkLog(v *Values) error {
 	if threads := v.Int64("log.cleaner.threads"); threads > 0 && v.Int64("log.cleaner.dedupe.buffer.size")/threads <= 1<<20 {
 		return number(v, "log.cleaner.dedupe.buffer.size", "must be more than 1048576 for each of the %d log.cleaner.threads", threads)
 	}
-	_, err := Topic(v, nil) // the values that topics inherit must be consistent
-	return err
+	defaults, err := Topic(v, nil) // the values that topics inherit must be consistent
+	if err != nil || !v.HasTiering() {
+		return err
+	}
+	return checkLocalLimits(defaults)
 }
 
 func checkRequests(v *Values) error {

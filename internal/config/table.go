@@ -34,6 +34,7 @@ var tables = sync.OnceValue(func() [4]table {
 		{"broker-removed.tsv", ScopeBroker},
 		{"broker-own.tsv", ScopeBroker},
 		{"broker-authorizer.tsv", ScopeBroker},
+		{"broker-plugins.tsv", ScopeBroker},
 		{"topic.tsv", ScopeTopic},
 		{"group.tsv", ScopeGroup},
 		{"client-metrics.tsv", ScopeClientMetrics},
@@ -52,7 +53,7 @@ var tables = sync.OnceValue(func() [4]table {
 		}
 		for _, k := range keys {
 			k.Removed = f.file == "broker-removed.tsv"
-			k.Own = f.file == "broker-own.tsv" || f.file == "broker-authorizer.tsv"
+			k.Own = slices.Contains([]string{"broker-own.tsv", "broker-authorizer.tsv", "broker-plugins.tsv"}, f.file)
 			t.byName[k.Name] = k
 			t.keys = append(t.keys, k)
 		}

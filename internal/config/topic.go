@@ -33,10 +33,7 @@ func ValidateTopic(broker *Values, overrides map[string]string) error {
 	if err != nil {
 		return err
 	}
-	if v.Bool("remote.storage.enable") {
-		return whole("remote.storage.enable", "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
-	}
-	return nil
+	return checkTieredTopic(v)
 }
 
 // ValidateTopicChange checks changed overrides of a topic. Existing unknown names may stay, for example
@@ -47,7 +44,10 @@ func ValidateTopicChange(broker *Values, old, next map[string]string) error {
 		was, had := old[name]
 		return had && was == value && Lookup(ScopeTopic, name) == nil
 	})
-	return ValidateTopic(broker, known)
+	if err := ValidateTopic(broker, known); err != nil {
+		return err
+	}
+	return checkSwitchingOff(old, next)
 }
 
 // Group returns the effective configuration of a group.
@@ -120,26 +120,6 @@ func checkTopic(v *Values) error {
 	if min > max {
 		return &Error{Key: "max.compaction.lag.ms", Value: ptr(strconv.FormatInt(max, 10)), whole: true,
 			Reason: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", min, max)}
-	}
-	if v.source["local.retention.ms"] == SourceTopic || v.source["local.retention.bytes"] == SourceTopic {
-		if err := checkLocalRetention(v); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkLocalRetention checks that local retention is not longer than total retention (KIP-405).
-func checkLocalRetention(v *Values) error {
-	for _, unit := range []string{"ms", "bytes"} {
-		local, total := v.Int64("local.retention."+unit), v.Int64("retention."+unit)
-		if local == -2 || total == -1 {
-			continue
-		}
-		if local == -1 || local > total {
-			return &Error{Key: "local.retention." + unit, Value: ptr(strconv.FormatInt(local, 10)),
-				Reason: fmt.Sprintf("Value must not be more than retention.%s property value: %d", unit, total)}
-		}
 	}
 	return nil
 }

@@ -10,11 +10,6 @@ import (
 	"testing"
 )
 
-// notInForce are keys that the sources mention but do not use.
-var notInForce = []string{
-	"log.local.retention.ms", "log.local.retention.bytes", "local.retention.ms", "local.retention.bytes",
-}
-
 // TestStatusIsTrue: the sources mention a key if and only if the table calls it used, so that warnings about settings
 // without effect are correct.
 func TestStatusIsTrue(t *testing.T) {
@@ -43,9 +38,6 @@ func TestStatusIsTrue(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-	for _, name := range notInForce {
-		delete(named, name)
 	}
 	for _, k := range slices.Concat(Keys(ScopeTopic), Keys(ScopeGroup)) {
 		for _, in := range k.Inherits {

@@ -192,7 +192,12 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 		if nerr := metadata.ValidateTopicName(resource.Name); nerr != nil {
 			return refuse(kerr.InvalidTopicException, "%v", nerr)
 		}
-		if err = config.ValidateTopicChange(e.config, m.hard.image.Config(resource.Kind, resource.Name), next); err == nil && m.hard.image.Topic(resource.Name) == nil {
+		old := m.hard.image.Config(resource.Kind, resource.Name)
+		if refusal := checkRemoteLogConfig(resource.Name, old, next); refusal != nil {
+			return refusal
+		}
+		err = config.ValidateTopicChange(m.topicDefaults(e.config, next), old, next)
+		if err == nil && m.hard.image.Topic(resource.Name) == nil {
 			return refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", resource.Name)
 		}
 	case metadata.BrokerConfig:

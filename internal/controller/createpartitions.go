@@ -48,6 +48,9 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 	if topic == nil {
 		return nil, &apiError{code: kerr.UnknownTopicOrPartition} // Kafka sends no text either
 	}
+	if err := checkRemoteLogGrowth(t.Topic); err != nil {
+		return nil, err
+	}
 	have := len(topic.Partitions)
 	more := int(t.Count) - have
 	switch {

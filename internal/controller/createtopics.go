@@ -143,7 +143,7 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 	if len(nulls) > 0 {
 		return nil, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(nulls, ","))
 	}
-	if err := config.ValidateTopic(b.config, configs); err != nil {
+	if err := config.ValidateTopic(b.topicDefaults(b.config, configs), configs); err != nil {
 		return nil, configError(err)
 	}
 	return configs, nil

@@ -91,6 +91,10 @@ func (d *topicDeletion) remove(topic *metadata.Topic) {
 		return
 	}
 	d.deleted[topic.ID] = true
+	if err := d.checkRemoteLogDeletion(topic.Name); err != nil {
+		d.answer(&topic.Name, topic.ID, err)
+		return
+	}
 	if err := d.quota.take(len(topic.Partitions)); err != nil {
 		d.answer(&topic.Name, topic.ID, err)
 		return

@@ -28,6 +28,7 @@
 //	registration.go, heartbeat.go, dirs.go                 brokers: registration, fencing, log directories
 //	createtopics.go, createpartitions.go, deletetopics.go  topics
 //	configs.go, features.go, elr.go                        configurations, feature levels
+//	tiered.go                                              guards __remote_log_metadata
 //	quotas.go, quotahosts.go, scram.go, acls.go            client quotas, users, ACLs
 //	mutationquota.go                                       the quota on new and deleted partitions
 //	tokens.go                                              delegation tokens

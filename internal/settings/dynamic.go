@@ -79,8 +79,11 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 }
 
 // TopicConfig returns the settings of a topic with the broker's defaults that are in force.
-func (p *Dynamic) TopicConfig(_ string, overrides map[string]string) (replica.TopicConfig, error) {
+func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
+	if err == nil && topic == metadata.RemoteLogTopic {
+		keepForGood(c.Log)
+	}
 	if err == nil && p.cleanupStale.Load() {
 		c.Log = c.Log.Provisional()
 	}
@@ -101,7 +104,12 @@ func cleanupSettings(layers ...map[string]string) map[string]string {
 }
 
 func decidesCleanup(name string) bool {
-	return strings.HasPrefix(name, "log.retention.") || strings.HasPrefix(name, "log.cleaner.") || name == "log.cleanup.policy"
+	for _, prefix := range [...]string{"log.retention.", "log.local.retention.", "log.cleaner.", "log.cleanup.policy"} {
+		if strings.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // changesBrokerConfig reports whether a delta changes the settings of all brokers, or those of one node.

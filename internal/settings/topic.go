@@ -14,6 +14,9 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	if err != nil {
 		return replica.TopicConfig{}, err
 	}
+	if err := v.CheckTierable(); err != nil {
+		return replica.TopicConfig{}, err
+	}
 	policy := v.List("cleanup.policy")
 	c := &log.Config{
 		SegmentBytes:         v.Int("segment.bytes"),
@@ -39,6 +42,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 		FlushMs:              v.Int64("flush.ms"),
 		FileDeleteDelayMs:    v.Int64("file.delete.delay.ms"),
 		Preallocate:          v.Bool("preallocate"),
+		Tiering:              tiering(v),
 	}
 	if v.Has("internal.segment.bytes") { // for tests: may be smaller than segment.bytes allows
 		c.SegmentBytes = v.Int("internal.segment.bytes")
@@ -59,6 +63,30 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 		LeaderThrottled:   replica.ParseThrottled(v.List("leader.replication.throttled.replicas"), id),
 		FollowerThrottled: replica.ParseThrottled(v.List("follower.replication.throttled.replicas"), id),
 	}, nil
+}
+
+// tiering returns a topic's settings for tiered storage.
+func tiering(v *config.Values) log.Tiering {
+	return log.Tiering{
+		Enabled:             v.Bool(config.TieredKey),
+		CopyDisabled:        v.Bool("remote.log.copy.disable"),
+		DeleteOnDisable:     v.Bool("remote.log.delete.on.disable"),
+		LocalRetentionMs:    v.LocalRetention("ms"),
+		LocalRetentionBytes: v.LocalRetention("bytes"),
+		CopyLagMs:           v.Int64("remote.copy.lag.ms"),
+		CopyLagBytes:        v.Int64("remote.copy.lag.bytes"),
+	}
+}
+
+// keepForGood changes the settings of __remote_log_metadata, whatever the topic says. Brokers delete local segments on the word of
+// its records, so these must outlast a power failure, and must never be removed.
+func keepForGood(c *log.Config) {
+	c.FlushMessages = 1
+	c.RetentionMs = -1
+	c.RetentionBytes = -1
+	c.CleanupCompact = false
+	c.CleanupDelete = true
+	c.Tiering = log.Tiering{}
 }
 
 // Cleaner returns the settings of the log cleaner.

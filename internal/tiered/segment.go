@@ -8,7 +8,7 @@ import (
 )
 
 // MetadataTopic records which segments the store has.
-const MetadataTopic = "__remote_log_metadata"
+const MetadataTopic = metadata.RemoteLogTopic
 
 // Partition names a partition. A topic of the same name with another id is another topic.
 type Partition struct {

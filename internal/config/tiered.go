@@ -1,0 +1,156 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The keys that turn tiered storage on.
+const (
+	TieringKey  = "remote.log.storage.system.enable"
+	StoreURLKey = "remote.log.storage.url"
+)
+
+// The Java classes whose work this program does.
+const (
+	AivenPlugin  = "io.aiven.kafka.tieredstorage.RemoteStorageManager"
+	topicManager = "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"
+)
+
+// The prefixes under which the table has the keys of these classes. A broker may choose others.
+const (
+	storagePrefix  = "rsm.config."
+	metadataPrefix = "rlmm.config."
+)
+
+var (
+	// keyPairFile matches the keys that have the id of a key pair in their names, so that the table cannot list them.
+	keyPairFile = regexp.MustCompile(`^rsm\.config\.encryption\.key\.pairs\..+\.(public|private)\.key\.file$`)
+	// metadataClient matches the settings of the clients with which Kafka reaches __remote_log_metadata.
+	metadataClient = regexp.MustCompile(`^rlmm\.config\.remote\.log\.metadata\.(common\.client|producer|consumer|admin)\.`)
+	// aboutEncryption matches unknown keys of the plugin that seem to ask for encryption.
+	aboutEncryption = regexp.MustCompile(`(?i)^rsm\.config\.(.*[._-])?(encr[a-z]*|sse|kms)([._-]|$)`)
+)
+
+// HasTiering reports whether tiered storage is on.
+func (v *Values) HasTiering() bool { return v.Bool(TieringKey) }
+
+// implyTiering turns tiered storage on in properties that name a store, unless they turn it off.
+func implyTiering(static map[string]string) {
+	_, hasStore := static[StoreURLKey]
+	_, decided := static[TieringKey]
+	if hasStore && !decided {
+		static[TieringKey] = "true"
+	}
+}
+
+// WithTiering returns the values of a node as if it had tiered storage. It is for a controller, which needs no store itself.
+func (v *Values) WithTiering() *Values {
+	on := layer{SourceStatic, map[string]string{TieringKey: "true"}}
+	with, err := newValues(v.scope, v.parent, append([]layer{on}, v.layers...)...)
+	if err != nil {
+		panic(err) // the same layers were parsed before
+	}
+	return with
+}
+
+// Plugins returns the settings of the store from the properties file, with the keys of the plugins under their usual prefixes.
+// Changes at run time never count: who may change settings must not be able to send the records elsewhere.
+func (v *Values) Plugins() (*Values, error) {
+	props := map[string]string{}
+	for name, text := range v.staticProps() {
+		if usual, ok := v.usualPluginKey(name); ok {
+			props[usual] = text
+		} else if strings.HasPrefix(name, "remote.log.") {
+			props[name] = text
+		}
+	}
+	return newValues(ScopeBroker, nil, layer{SourceStatic, props})
+}
+
+// usualPluginKey returns the name that a setting of a plugin has under the usual prefix.
+func (v *Values) usualPluginKey(name string) (usual string, ok bool) {
+	if rest, ok := strings.CutPrefix(name, v.String("remote.log.storage.manager.impl.prefix")); ok {
+		return storagePrefix + rest, true
+	}
+	if rest, ok := strings.CutPrefix(name, v.String("remote.log.metadata.manager.impl.prefix")); ok {
+		return metadataPrefix + rest, true
+	}
+	return "", false
+}
+
+// isPluginKey reports whether a name is a known setting of a plugin.
+func (v *Values) isPluginKey(name string) bool {
+	usual, ok := v.usualPluginKey(name)
+	if !ok {
+		return false
+	}
+	return Lookup(ScopeBroker, usual) != nil || keyPairFile.MatchString(usual) || metadataClient.MatchString(usual)
+}
+
+// CheckTieringClass refuses the Java classes for tiered storage whose formats this program does not have. It accepts all other keys.
+func CheckTieringClass(name, text string) error {
+	class := trim(text)
+	switch {
+	case name == "remote.log.storage.manager.class.name" && class != "" && class != AivenPlugin:
+		return whole(name, "%s=%s is not supported: Java classes cannot be loaded, and only the objects of %s can be read. "+
+			"For a new store, remove the setting and set %s", name, class, AivenPlugin, StoreURLKey)
+	case name == "remote.log.metadata.manager.class.name" && class != topicManager:
+		return whole(name, "%s=%s is not supported: Java classes cannot be loaded, and the metadata of remote segments is always in "+
+			"the topic __remote_log_metadata", name, class)
+	}
+	return nil
+}
+
+// checkTiering checks what can be said about the store without knowing its kind. A node that is only a controller needs no store.
+func checkTiering(v *Values) error {
+	if !v.HasTiering() || !v.Roles().Broker {
+		return nil
+	}
+	for _, name := range sortedKeys(v.staticProps()) {
+		if err := CheckTieringClass(name, v.staticProps()[name]); err != nil {
+			return err
+		}
+	}
+	if !v.Has(StoreURLKey) && !v.Has("remote.log.storage.manager.class.name") {
+		return whole(TieringKey, "%s=true needs a store: set %s to s3://BUCKET/PREFIX or to file:///DIRECTORY", TieringKey, StoreURLKey)
+	}
+	plugins, err := v.Plugins()
+	if err != nil {
+		return err
+	}
+	for _, name := range sortedKeys(plugins.staticProps()) {
+		if err := checkPluginKey(plugins, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkPluginKey refuses a setting of a plugin that asks for something that would not happen.
+func checkPluginKey(plugins *Values, name string) error {
+	k := Lookup(ScopeBroker, name)
+	text, _ := plugins.Text(name)
+	switch {
+	case k == nil && aboutEncryption.MatchString(name) && !keyPairFile.MatchString(name):
+		return whole(name, "%s is unknown, and the objects would be stored without the encryption that it asks for. "+
+			"Correct it, or remove it and have the bucket encrypt all objects", name)
+	case k != nil && k.Status == Refused && !strings.EqualFold(trim(text), *k.Default):
+		return whole(name, "%s=%s is not supported: %s", name, text, k.Why)
+	}
+	return nil
+}
+
+// tieringWarnings are about a store that is named and not used.
+func (v *Values) tieringWarnings() []Warning {
+	if v.HasTiering() {
+		return nil
+	}
+	keys := []string{StoreURLKey, "remote.log.storage.manager.class.name"}
+	i := slices.IndexFunc(keys, v.Has)
+	if i < 0 {
+		return nil
+	}
+	return []Warning{{keys[i], "it has no effect without " + TieringKey + "=true"}}
+}

@@ -1,0 +1,128 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// TieredKey turns tiered storage on for a topic.
+const TieredKey = "remote.storage.enable"
+
+// sameAsTotal is the value of local.retention.ms and local.retention.bytes that stands for retention.ms and retention.bytes.
+const sameAsTotal = -2
+
+// retentionUnits are the endings of the keys for retention, in the order in which Kafka checks them.
+var retentionUnits = [...]string{"bytes", "ms"}
+
+// IsTiered reports whether the overrides of a topic turn tiered storage on.
+func IsTiered(overrides map[string]string) bool { return isTrue(overrides[TieredKey]) }
+
+func isTrue(text string) bool { return strings.EqualFold(trim(text), "true") }
+
+// LocalRetention returns how much of a topic's records stays on the local disks; -1 is no limit. unit is "ms" or "bytes". It is
+// never more than the total retention, which a default of the broker may have lowered since the topic's settings were checked.
+func (v *Values) LocalRetention(unit string) int64 {
+	local := v.Int64("local.retention." + unit)
+	total := v.Int64("retention." + unit)
+	if exceeds(local, total) || local == sameAsTotal {
+		return total
+	}
+	return local
+}
+
+// exceeds reports whether a local retention is longer than the total one.
+func exceeds(local, total int64) bool {
+	return total >= 0 && (local == -1 || local > total)
+}
+
+// CheckTierable returns an error if a topic has tiered storage and cannot use it. That may come about after its settings were
+// accepted, because it depends on those of the broker.
+func (v *Values) CheckTierable() error {
+	switch {
+	case !v.Bool(TieredKey):
+		return nil
+	case !v.parent.HasTiering():
+		return whole(TieredKey, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+	case slices.Contains(v.List("cleanup.policy"), "compact"):
+		return whole("cleanup.policy", "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
+	}
+	return nil
+}
+
+// checkTieredTopic checks the settings for tiered storage before they are stored. The messages are Kafka's.
+func checkTieredTopic(v *Values) error {
+	if err := v.CheckTierable(); err != nil {
+		return err
+	}
+	if !v.Bool(TieredKey) {
+		if v.source["local.retention.ms"] == SourceTopic || v.source["local.retention.bytes"] == SourceTopic {
+			return checkLocalRetention(v)
+		}
+		return nil
+	}
+	if err := checkLocalLimits(v); err != nil {
+		return err
+	}
+	return checkCopyDisabled(v)
+}
+
+// checkLocalLimits checks that records are copied before their local retention ends, and that this ends before the total one.
+func checkLocalLimits(v *Values) error {
+	if err := checkLocalRetention(v); err != nil {
+		return err
+	}
+	for _, unit := range retentionUnits {
+		key := "remote.copy.lag." + unit
+		lag := v.Int64(key)
+		local := v.LocalRetention(unit)
+		if local >= 0 && lag > local {
+			reason := fmt.Sprintf("Value must not exceed local.retention.%s (effective value: %d)", unit, local)
+			return &Error{Key: key, Value: ptr(strconv.FormatInt(lag, 10)), Reason: reason}
+		}
+	}
+	return nil
+}
+
+// checkLocalRetention checks that local retention is not longer than total retention (KIP-405).
+func checkLocalRetention(v *Values) error {
+	for _, unit := range retentionUnits {
+		key := "local.retention." + unit
+		local := v.Int64(key)
+		total := v.Int64("retention." + unit)
+		if !exceeds(local, total) {
+			continue
+		}
+		reason := fmt.Sprintf("Value must not be more than retention.%s property value: %d", unit, total)
+		if local == -1 {
+			reason = fmt.Sprintf("Value must not be -1 as retention.%s value is set as %d.", unit, total)
+		}
+		return &Error{Key: key, Value: ptr(strconv.FormatInt(local, 10)), Reason: reason}
+	}
+	return nil
+}
+
+// checkCopyDisabled refuses a shorter local retention for a topic whose records are no longer copied (KIP-950).
+func checkCopyDisabled(v *Values) error {
+	if !v.Bool("remote.log.copy.disable") {
+		return nil
+	}
+	for _, unit := range retentionUnits {
+		if v.LocalRetention(unit) != v.Int64("retention."+unit) {
+			return whole("local.retention."+unit, "When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%s` must be "+
+				"set to the identical value because there will be no more logs copied to the remote storage.", unit, unit)
+		}
+	}
+	return nil
+}
+
+// checkSwitchingOff refuses to end a topic's tiered storage unless the same settings give up its remote records (KIP-950).
+func checkSwitchingOff(old, next map[string]string) error {
+	if !IsTiered(old) || IsTiered(next) || isTrue(next["remote.log.delete.on.disable"]) {
+		return nil
+	}
+	return whole(TieredKey, "It is invalid to disable remote storage without deleting remote data. "+
+		"If you want to keep the remote data and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. "+
+		"If you want to disable remote storage and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
+}

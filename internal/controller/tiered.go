@@ -1,0 +1,63 @@
+package controller
+
+import (
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// The topic __remote_log_metadata is the only list of the segments in the store. Kafka treats it as any other topic, so one slip
+// makes all remote records unreachable. The functions here refuse those slips.
+
+// topicDefaults returns the values that the settings of a topic are checked against. Brokers with tiered storage create
+// __remote_log_metadata, so a controller that has no store in its own properties knows from that topic that they have one.
+func (m *machine) topicDefaults(v *config.Values, overrides map[string]string) *config.Values {
+	if config.IsTiered(overrides) && !v.HasTiering() && !v.Roles().Broker && m.hard.image.Topic(metadata.RemoteLogTopic) != nil {
+		return v.WithTiering()
+	}
+	return v
+}
+
+// checkRemoteLogDeletion refuses to delete __remote_log_metadata while a topic has tiered storage.
+func (m *machine) checkRemoteLogDeletion(topic string) *apiError {
+	if topic != metadata.RemoteLogTopic {
+		return nil
+	}
+	for resource, overrides := range m.hard.image.Configs() {
+		if resource.Kind == metadata.TopicConfig && config.IsTiered(overrides) {
+			return refuse(kerr.PolicyViolation, "%s cannot be deleted: it lists the remote segments of topic %s, which could no longer be read. "+
+				"Delete the topics with tiered storage first.", topic, resource.Name)
+		}
+	}
+	return nil
+}
+
+// checkRemoteLogGrowth refuses more partitions for __remote_log_metadata.
+func checkRemoteLogGrowth(topic string) *apiError {
+	if topic != metadata.RemoteLogTopic {
+		return nil
+	}
+	return refuse(kerr.InvalidPartitions, "%s cannot get more partitions: their number decides where brokers look for the remote segments of a topic.", topic)
+}
+
+// checkRemoteLogConfig refuses the changes of __remote_log_metadata's settings with which a broker of Apache Kafka would remove its
+// records. Our brokers never do.
+func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
+	if topic != metadata.RemoteLogTopic {
+		return nil
+	}
+	for _, keep := range [...]struct{ key, value string }{
+		{"retention.ms", "-1"},
+		{"retention.bytes", "-1"},
+		{"cleanup.policy", "delete"},
+		{config.TieredKey, "false"},
+	} {
+		if next[keep.key] != old[keep.key] && strings.TrimSpace(next[keep.key]) != keep.value {
+			return refuse(kerr.InvalidConfig, "%s must keep %s=%s: without its records, remote segments could no longer be read.", topic, keep.key, keep.value)
+		}
+	}
+	return nil
+}

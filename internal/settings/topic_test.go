@@ -1,0 +1,42 @@
+package settings
+
+import (
+	"log/slog"
+	"testing"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+)
+
+func brokerWith(t *testing.T, props map[string]string) *Dynamic {
+	t.Helper()
+	v, _, err := config.ParseBroker(props)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return NewDynamic(1, config.NewLive(v), slog.New(slog.DiscardHandler))
+}
+
+func TestTheListOfRemoteSegmentsIsSyncedAndKept(t *testing.T) {
+	c, err := brokerWith(t, nil).TopicConfig(metadata.RemoteLogTopic, map[string]string{"cleanup.policy": "compact", "retention.bytes": "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if l := c.Log; l.FlushMessages != 1 || l.RetentionMs != -1 || l.RetentionBytes != -1 || l.CleanupCompact {
+		t.Errorf("got %+v", l)
+	}
+}
+
+// Without settings nothing is deleted from a topic's logs.
+func TestATieredTopicHasNoSettingsOnABrokerThatCannotServeIt(t *testing.T) {
+	tiered := map[string]string{config.TieredKey: "true"}
+	for _, props := range []map[string]string{nil, {config.StoreURLKey: "s3://b", "log.cleanup.policy": "compact"}} {
+		if _, err := brokerWith(t, props).TopicConfig("t", tiered); err == nil {
+			t.Errorf("%v: no error", props)
+		}
+	}
+	c, err := brokerWith(t, map[string]string{config.StoreURLKey: "s3://b"}).TopicConfig("t", tiered)
+	if err != nil || !c.Log.Tiering.Enabled || c.Log.Tiering.LocalRetentionMs != c.Log.RetentionMs {
+		t.Errorf("got %+v, %v", c.Log, err)
+	}
+}
