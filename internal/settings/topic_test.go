@@ -8,7 +8,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-func brokerWith(t *testing.T, props map[string]string) *Dynamic {
+func dynamicWith(t *testing.T, props map[string]string) *Dynamic {
 	t.Helper()
 	v, _, err := config.ParseBroker(props)
 	if err != nil {
@@ -18,7 +18,7 @@ func brokerWith(t *testing.T, props map[string]string) *Dynamic {
 }
 
 func TestTheListOfRemoteSegmentsIsSyncedAndKept(t *testing.T) {
-	c, err := brokerWith(t, nil).TopicConfig(metadata.RemoteLogTopic, map[string]string{"cleanup.policy": "compact", "retention.bytes": "1"})
+	c, err := dynamicWith(t, nil).TopicConfig(metadata.RemoteLogTopic, map[string]string{"cleanup.policy": "compact", "retention.bytes": "1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,11 +31,11 @@ func TestTheListOfRemoteSegmentsIsSyncedAndKept(t *testing.T) {
 func TestATieredTopicHasNoSettingsOnABrokerThatCannotServeIt(t *testing.T) {
 	tiered := map[string]string{config.TieredKey: "true"}
 	for _, props := range []map[string]string{nil, {config.StoreURLKey: "s3://b", "log.cleanup.policy": "compact"}} {
-		if _, err := brokerWith(t, props).TopicConfig("t", tiered); err == nil {
+		if _, err := dynamicWith(t, props).TopicConfig("t", tiered); err == nil {
 			t.Errorf("%v: no error", props)
 		}
 	}
-	c, err := brokerWith(t, map[string]string{config.StoreURLKey: "s3://b"}).TopicConfig("t", tiered)
+	c, err := dynamicWith(t, map[string]string{config.StoreURLKey: "s3://b"}).TopicConfig("t", tiered)
 	if err != nil || !c.Log.Tiering.Enabled || c.Log.Tiering.LocalRetentionMs != c.Log.RetentionMs {
 		t.Errorf("got %+v, %v", c.Log, err)
 	}
