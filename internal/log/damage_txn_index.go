@@ -95,25 +95,12 @@ func (l *Log) verifyTxns(list []*segment, i int) error {
 // txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset.
 func (l *Log) txnsOf(list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
 	s := list[len(list)-1]
-	var ps producers
-	from := list[0].base
-	ps.reset(from)
-	for k := len(snapshots) - 1; k >= 0; k-- {
-		if snapshots[k] > s.base {
-			continue
-		}
-		entries, err := l.readSnapshot(snapshots[k])
-		if err == nil {
-			ps.restore(entries, snapshots[k], math.MinInt64)
-			from = snapshots[k]
-			break
-		}
-		if !errors.Is(err, ErrCorrupt) && !isNotExist(err) {
-			return nil, err
-		}
+	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
+	if err != nil {
+		return nil, err
 	}
 	for _, before := range list[max(floor(list, from), 0):] {
-		err := l.replayInto(&ps, before, before.size.Load(), from, end, func(txn completedTxn, lso int64) error {
+		err := l.replayInto(ps, before, before.size.Load(), from, end, func(txn completedTxn, lso int64) error {
 			if before == s {
 				txns = append(txns, AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset, LastOffset: txn.lastOffset, LastStableOffset: lso})
 			}
@@ -124,6 +111,27 @@ func (l *Log) txnsOf(list []*segment, end int64, snapshots []int64) (txns []Abor
 		}
 	}
 	return txns, nil
+}
+
+// producersAtOrBefore returns the state in the last intact snapshot at or below an offset, and the offset of that state. Without
+// such a snapshot it is the empty state at first.
+func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producers, int64, error) {
+	ps := new(producers)
+	for _, at := range slices.Backward(snapshots) {
+		if at > offset {
+			continue
+		}
+		entries, err := l.readSnapshot(at)
+		if err == nil {
+			ps.restore(entries, at, math.MinInt64)
+			return ps, at, nil
+		}
+		if !errors.Is(err, ErrCorrupt) && !isNotExist(err) {
+			return nil, 0, err
+		}
+	}
+	ps.reset(first)
+	return ps, first, nil
 }
 
 // replaceTxns replaces the entries below an offset if they differ from the transactions that were found. mu is held.

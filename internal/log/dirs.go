@@ -52,6 +52,9 @@ type DirsOptions struct {
 	// the starts of two passes. nil: no scrub.
 	Scrub func() (bytesPerSecond int64, interval time.Duration)
 
+	// Tiered says that the broker has tiered storage; see Options.Tiered.
+	Tiered bool
+
 	// Stepped says that there are no background goroutines: the caller calls Step. Simulations use it.
 	Stepped bool
 
@@ -413,7 +416,7 @@ func (d *Dirs) choose(id [16]byte) (*logDir, error) {
 func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, c *Config) Options {
 	return Options{
 		Dir: path, Topic: key.topic, Partition: key.partition, TopicID: id, Config: c,
-		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs,
+		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs, Tiered: d.o.Tiered,
 		Later:    d.background.later,
 		files:    &d.files,
 		repaired: &d.repairedRanges,

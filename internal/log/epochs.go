@@ -168,20 +168,24 @@ func (c *epochs) forgetFromEnd(end int64) {
 // truncateFromStart removes the epochs that end at or before the log's new start. The epoch that contains the start now begins
 // there. It changes memory only: the next write updates the file, and extra entries are removed again when the file is read. So
 // retention does not wait for the disk while appends wait for it, and it works on a full disk.
-func (c *epochs) truncateFromStart(start int64) {
-	list := c.entries()
+func (c *epochs) truncateFromStart(start int64) { c.publish(epochsFrom(c.entries(), start)) }
+
+// epochsFrom returns the entries for the records from an offset on.
+func epochsFrom(list []epochEntry, start int64) []epochEntry {
 	i := sort.Search(len(list), func(i int) bool { return list[i].start > start })
 	if i == 0 || i == 1 && list[0].start == start {
-		return
+		return list
 	}
 	keep := slices.Clone(list[i-1:])
 	keep[0].start = start
-	c.publish(keep)
+	return keep
 }
 
 // forOffset returns the epoch of an offset; -1 if it is before the first epoch.
-func (c *epochs) forOffset(offset int64) int32 {
-	list := c.entries()
+func (c *epochs) forOffset(offset int64) int32 { return epochAt(c.entries(), offset) }
+
+// epochAt is forOffset for a list.
+func epochAt(list []epochEntry, offset int64) int32 {
 	i := sort.Search(len(list), func(i int) bool { return list[i].start > offset })
 	if i == 0 {
 		return -1

@@ -17,6 +17,9 @@ var (
 	// ErrOffsetOutOfRange: the offset is below the log start or above the end (OFFSET_OUT_OF_RANGE).
 	ErrOffsetOutOfRange = errors.New("offset out of range")
 
+	// ErrNotLocal: the offset is in the log, but only the remote tier has it (for a follower OFFSET_MOVED_TO_TIERED_STORAGE).
+	ErrNotLocal = errors.New("offset is in the remote tier")
+
 	// ErrCorrupt: a checksum or a length is wrong, in a request (CORRUPT_MESSAGE) or in a file.
 	ErrCorrupt = record.ErrCorrupt
 

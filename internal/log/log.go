@@ -60,6 +60,7 @@ type Log struct {
 	compaction cleanState
 	retention  retentionState
 	damage     damageState
+	remote     remotePart
 }
 
 // Open opens a log, or creates it if the directory is missing or empty, and recovers it after a crash. Errors: ErrCorrupt if
@@ -88,6 +89,7 @@ func Open(o Options) (*Log, error) {
 	l.config.Store(o.Config)
 	l.unstable.Store(math.MaxInt64)
 	l.compaction.upTo.Store(-1)
+	l.remote.copied.Store(-1)
 	if err := l.load(); err != nil {
 		if list := l.segments.Load(); list != nil {
 			for _, s := range *list {
@@ -132,7 +134,7 @@ func (l *Log) Config() *Config { return l.config.Load() }
 // SetConfig replaces the configuration. The caller must not change c afterwards.
 func (l *Log) SetConfig(c *Config) { l.config.Store(c) }
 
-// StartOffset is the first offset that may be read.
+// StartOffset is the first offset that may be read, locally or from the remote tier.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
 // EndOffset is the offset after the last record. With flush.messages=1 it counts only what is on disk.

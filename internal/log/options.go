@@ -44,6 +44,10 @@ type Options struct {
 	// handled as after a power failure.
 	PagesLost bool
 
+	// Tiered says that the broker has tiered storage. Then a log may start below its first segment although its directory does not
+	// say so, as in the directories of Apache Kafka.
+	Tiered bool
+
 	ProducerExpirationMs int64 // producer.id.expiration.ms; 0: a day
 
 	// Later runs remove after the delay, on any goroutine; nil: at once. It is used to delete files.

@@ -13,7 +13,8 @@ import (
 // returned even if it is larger. The first batch may start below offset. The slice is empty if there are no records below
 // limit; otherwise the caller must close it.
 //
-// Errors: ErrOffsetOutOfRange if offset is below the log start or above the end; ErrDirOffline, ErrClosed, ErrCorrupt.
+// Errors: ErrOffsetOutOfRange if offset is below the log start or above the end; ErrNotLocal if it is below the local start;
+// ErrDirOffline, ErrClosed, ErrCorrupt.
 func (l *Log) Read(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, error) {
 	slice, _, err := l.read(offset, limit, maxBytes, atLeastOne, false)
 	return slice, err
@@ -38,6 +39,9 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 		}
 		if offset >= min(limit, end) {
 			return Slice{}, nil, nil
+		}
+		if offset < list[0].base && l.remote.possible.Load() {
+			return Slice{}, nil, ErrNotLocal
 		}
 		var slice Slice
 		err := list[max(floor(list, offset), 0)].mayOpen()

@@ -7,7 +7,7 @@ import (
 )
 
 // Slice is a range of whole batches in one segment file. It keeps the file open until Close, even if retention deletes the
-// segment. The zero Slice is empty.
+// segment. The zero Slice is empty. SliceOf makes one of batches in memory.
 type Slice struct {
 	file     *segmentFile
 	cuts     int32 // truncations of the file when the slice was made
@@ -80,6 +80,10 @@ func (s Slice) Bytes() ([]byte, error) {
 func (s Slice) WriteTo(w io.Writer) (int64, error) {
 	if s.n == 0 {
 		return 0, nil
+	}
+	if memory, ok := s.file.File.(*memoryFile); ok {
+		n, err := w.Write(memory.batches)
+		return int64(n), err
 	}
 	if conn, ok := w.(syscall.Conn); ok {
 		if fd, ok := s.file.Fd(); ok {

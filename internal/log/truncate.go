@@ -124,6 +124,7 @@ func (l *Log) lowerEnd(end int64) {
 	l.next = end
 	l.end.Store(min(l.end.Load(), end))
 	l.unconfirmed.Store(min(l.unconfirmed.Load(), end))
+	l.remote.copied.Store(min(l.remote.copied.Load(), end))
 	l.flush.truncated(end)
 	for {
 		hw := l.highWatermark.Load()

@@ -1,0 +1,57 @@
+package log
+
+import (
+	"errors"
+	"sync/atomic"
+)
+
+// remotePart is what a log knows of its records in the remote tier.
+type remotePart struct {
+	copied atomic.Int64 // see SetCopied; changed with mu held
+	// possible says that the log may start below its first segment. Otherwise that is seen only during a truncation.
+	possible atomic.Bool
+}
+
+// LocalStartOffset is the first offset that may be read from the local segments. The records from StartOffset up to it are only
+// in the remote tier.
+func (l *Log) LocalStartOffset() int64 {
+	base := (*l.segments.Load())[0].base
+	return max(base, l.start.Load())
+}
+
+// Epochs returns the leader epochs from the log start on, ascending. The last one may have no records yet.
+func (l *Log) Epochs() []EpochStart { return epochStarts(l.epochs.entries()) }
+
+// LocalAborted returns the aborted transactions that have records from from to below end, and whose markers are in local segments.
+func (l *Log) LocalAborted(from, end int64) ([]AbortedTxn, error) {
+	for {
+		txns, err := l.abortedIn(*l.segments.Load(), from, end, true)
+		if !errors.Is(err, errGone) {
+			return txns, l.writeFailed(err)
+		}
+		if err := l.gone(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// SetCopied says that every local record below end is in the remote tier, and that the last of them has a leader epoch. Local
+// retention deletes only below end. It is kept in memory only.
+//
+// The caller has compared the remote segments with the epochs of this log, but a truncation may have come in between. So the call
+// is ignored unless the record before end is committed and has that epoch: two logs that have the same epoch at an offset are the
+// same up to there. A later truncation lowers the offset.
+func (l *Log) SetCopied(end int64, lastEpoch int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if end > l.highWatermark.Load() {
+		return
+	}
+	if end > l.start.Load() && (lastEpoch < 0 || l.epochs.forOffset(end-1) != lastEpoch) {
+		return
+	}
+	l.remote.copied.Store(end)
+}
+
+// Copied is the offset below which every local record is known to be in the remote tier; -1 if nothing is known.
+func (l *Log) Copied() int64 { return l.remote.copied.Load() }
