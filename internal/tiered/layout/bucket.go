@@ -1,0 +1,83 @@
+package layout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+)
+
+// DefaultChunkSize is the size that the plugin's manual advises.
+const DefaultChunkSize = 4 << 20
+
+// Errors of a Bucket, besides those of its store.
+var (
+	// ErrCorrupt means that the store has returned other bytes than were stored. The next request may return the right ones.
+	ErrCorrupt = errors.New("the remote segment is damaged")
+	// ErrNoKey means that a segment is encrypted, or is to be, and that the key pair for it is not configured.
+	ErrNoKey = errors.New("the key pair for the remote segment is missing")
+)
+
+// Options say how segments are written. A segment is read as its manifest says, whatever they are; only Prefix and Keys matter then.
+type Options struct {
+	Prefix    string // begins every key as it is; no '/' is added
+	ChunkSize int    // bytes that are compressed and encrypted together; 0 is DefaultChunkSize
+
+	Compress          bool
+	CompressHeuristic bool // with Compress: not a segment whose first batch is compressed
+
+	Encrypt bool
+	KeyID   string             // the pair in Keys that protects new segments
+	Keys    map[string]KeyPair // by id
+
+	CustomFields []CustomField
+}
+
+// Bucket holds segments in a store. Its methods may be called from any goroutine.
+type Bucket struct {
+	store   objstore.Store
+	o       Options
+	zstd    zstdCodec
+	buffers bufferPool
+}
+
+// New returns the segments of a store. It makes no request, and the caller closes the store.
+func New(store objstore.Store, o Options) *Bucket {
+	o.ChunkSize = cmp.Or(o.ChunkSize, DefaultChunkSize)
+	return &Bucket{store: store, o: o}
+}
+
+// Store returns the store of the bucket.
+func (b *Bucket) Store() objstore.Store { return b.store }
+
+// Prefix returns what begins every key.
+func (b *Bucket) Prefix() string { return b.o.Prefix }
+
+// Delete removes the objects of segments, whichever of them exist. The manifests go first, so that an interrupted deletion leaves
+// nothing that looks complete.
+//
+// Like the plugin, it deletes below the configured prefix only, even if a segment's custom metadata names another one. That
+// prefix may belong to another cluster by now.
+func (b *Bucket) Delete(ctx context.Context, segments ...tiered.Segment) error {
+	if len(segments) == 0 {
+		return nil
+	}
+	var manifests, others []string
+	for _, s := range segments {
+		keys := b.configuredKeys(s)
+		manifests = append(manifests, keys.Manifest)
+		others = append(others, keys.Log, keys.Indexes)
+	}
+	if err := b.store.Delete(ctx, manifests...); err != nil {
+		return err
+	}
+	return b.store.Delete(ctx, others...)
+}
+
+// corrupt returns an ErrCorrupt that names the object and says what is wrong with it.
+func corrupt(key, format string, args ...any) error {
+	return fmt.Errorf("%w: %s: %s", ErrCorrupt, key, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,105 @@
+package layout
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha3"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// minKeyBits is the smallest RSA key in which OAEP with SHA3-512 has room for a data key.
+const minKeyBits = 8 * (2*64 + 2 + dataKeyBytes)
+
+// KeyPair protects the data keys of segments. Each segment has a data key of its own, which its manifest holds in encrypted form.
+type KeyPair struct {
+	private *rsa.PrivateKey
+}
+
+// LoadKeyPair reads an RSA key pair from the contents of two PEM files. It refuses keys that do not belong together, because
+// nothing that was written with them could be read.
+func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {
+	public, err := parsePublicKey(publicPEM)
+	if err != nil {
+		return KeyPair{}, err
+	}
+	private, err := parsePrivateKey(privatePEM)
+	if err != nil {
+		return KeyPair{}, err
+	}
+	if !public.Equal(&private.PublicKey) {
+		return KeyPair{}, errors.New("the public key does not belong to the private key")
+	}
+	if public.N.BitLen() < minKeyBits {
+		return KeyPair{}, fmt.Errorf("the key has %d bits, which is too few; use 2048 or more", public.N.BitLen())
+	}
+	return KeyPair{private: private}, nil
+}
+
+// parsePublicKey goes by the content of the PEM block and not by its label, as the plugin does.
+func parsePublicKey(text []byte) (*rsa.PublicKey, error) {
+	if block, _ := pem.Decode(text); block != nil {
+		key, _ := x509.ParsePKIXPublicKey(block.Bytes)
+		if public, ok := key.(*rsa.PublicKey); ok {
+			return public, nil
+		}
+	}
+	return nil, errors.New("the public key is not an RSA key in PEM format (BEGIN PUBLIC KEY)")
+}
+
+func parsePrivateKey(text []byte) (*rsa.PrivateKey, error) {
+	if block, _ := pem.Decode(text); block != nil {
+		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+		if private, ok := key.(*rsa.PrivateKey); ok {
+			return private, nil
+		}
+	}
+	return nil, errors.New("the private key is not an RSA key in PKCS #8 PEM format without a password (BEGIN PRIVATE KEY)")
+}
+
+// newDataKey makes the key of a new segment, and records it in the manifest.
+func (b *Bucket) newDataKey(m *Manifest) (*sealer, error) {
+	id := b.o.KeyID
+	pair := b.o.Keys[id]
+	if pair.private == nil {
+		return nil, fmt.Errorf("%w: encryption is on, but no key pair has the id %q", ErrNoKey, id)
+	}
+	if strings.TrimSpace(id) == "" || strings.Contains(id, ":") {
+		return nil, fmt.Errorf("%w: the id %q cannot be stored; choose one that is not blank and has no ':'", ErrNoKey, id)
+	}
+	dataKey := make([]byte, dataKeyBytes)
+	rand.Read(dataKey)
+	wrapped, err := rsa.EncryptOAEP(sha3.New512(), rand.Reader, &pair.private.PublicKey, dataKey, nil)
+	if err != nil {
+		return nil, fmt.Errorf("encrypt the data key with the key pair %q: %w", id, err)
+	}
+	m.KeyID = id
+	m.wrappedKey = wrapped
+	m.aad = make([]byte, dataKeyBytes)
+	rand.Read(m.aad)
+	return newSealer(dataKey, m.aad)
+}
+
+// dataKeyOf returns the sealer of a stored segment; nil if it is not encrypted.
+func (b *Bucket) dataKeyOf(m *Manifest, key string) (*sealer, error) {
+	if m.KeyID == "" {
+		return nil, nil
+	}
+	pair := b.o.Keys[m.KeyID]
+	if pair.private == nil {
+		return nil, fmt.Errorf("%w: %s is encrypted with the key pair %.100q, which is not configured", ErrNoKey, key, m.KeyID)
+	}
+	dataKey, err := rsa.DecryptOAEP(sha3.New512(), nil, pair.private, m.wrappedKey, nil)
+	if err != nil {
+		return nil, fmt.Errorf("%w: the key pair %q does not decrypt %s; it was written with another pair of that id, or is damaged",
+			ErrNoKey, m.KeyID, key)
+	}
+	s, err := newSealer(dataKey, m.aad)
+	if err != nil {
+		return nil, corrupt(key, "%v", err)
+	}
+	return s, nil
+}

@@ -1,0 +1,105 @@
+package layout
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+)
+
+// BlockSize is the number of bytes of records that one checksum of a trailer covers.
+const BlockSize = 64 << 10
+
+const (
+	trailerMagic = "gregor\x00\x01"
+	// maxTrailerBytes is far more than the checksums of the largest segment take.
+	maxTrailerBytes = 1 << 20
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
+
+// trailer has the checksums that the plugin's layout lacks. Nothing there covers the manifest or the indexes, and the checksum of a
+// batch covers neither its offset nor its epoch, and does not say which partition it belongs to.
+//
+// The trailer follows the last index. The plugin reads only the ranges that the manifest lists, so it never sees it. After
+// trailerMagic come big-endian CRC-32C values: of the manifest's facts, of each index, of each block of the records, and of all the
+// values before. They are encrypted if the segment is, since a checksum tells something about the plain text. A later version may add
+// values before the last one.
+type trailer struct {
+	facts   uint32
+	indexes [indexCount]uint32
+	blocks  []uint32
+}
+
+// factsChecksum covers what the manifest says about its segment, and not its text, so that a tool may still replace the encrypted
+// data key. What it says about chunks and indexes is checked by reading them.
+func factsChecksum(m *Manifest) uint32 {
+	s := m.Segment
+	text := fmt.Appendf(nil, "%s %d %d %d %t", segmentPath(s), s.Last, s.MaxTimestamp, s.Size, s.TxnIndexEmpty)
+	for _, e := range s.Epochs {
+		text = fmt.Appendf(text, " %d:%d", e.Epoch, e.Start)
+	}
+	return checksum(text)
+}
+
+func (t *trailer) appendTo(dst []byte, s *sealer) []byte {
+	values := binary.BigEndian.AppendUint32(nil, t.facts)
+	for _, sum := range append(t.indexes[:], t.blocks...) {
+		values = binary.BigEndian.AppendUint32(values, sum)
+	}
+	values = binary.BigEndian.AppendUint32(values, checksum(values))
+	return s.seal(append(dst, trailerMagic...), values)
+}
+
+func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) {
+	stored, found := bytes.CutPrefix(data, []byte(trailerMagic))
+	if !found {
+		return nil, errors.New("unknown bytes follow the indexes")
+	}
+	values, err := s.open(stored)
+	if err != nil {
+		return nil, fmt.Errorf("its checksums cannot be decrypted: %w", err)
+	}
+	blocks := int((recordBytes + BlockSize - 1) / BlockSize)
+	end := len(values) - 4
+	if end < 4*(1+int(indexCount)+blocks) || checksum(values[:end]) != binary.BigEndian.Uint32(values[end:]) {
+		return nil, errors.New("its checksums are damaged")
+	}
+	next := func() uint32 {
+		value := binary.BigEndian.Uint32(values)
+		values = values[4:]
+		return value
+	}
+	t := &trailer{facts: next(), blocks: make([]uint32, blocks)}
+	for i := range t.indexes {
+		t.indexes[i] = next()
+	}
+	for i := range t.blocks {
+		t.blocks[i] = next()
+	}
+	return t, nil
+}
+
+// blockSummer computes the checksums of the blocks of what is written to it.
+type blockSummer struct {
+	sums  []uint32
+	total int64
+}
+
+func (b *blockSummer) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		filled := int(b.total % BlockSize)
+		if filled == 0 {
+			b.sums = append(b.sums, 0)
+		}
+		n := min(len(rest), BlockSize-filled)
+		sum := &b.sums[len(b.sums)-1]
+		*sum = crc32.Update(*sum, castagnoli, rest[:n])
+		b.total += int64(n)
+		rest = rest[n:]
+	}
+	return len(p), nil
+}

@@ -1,0 +1,178 @@
+package layout
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"math"
+
+	"gregor/internal/log"
+	"gregor/internal/record"
+	"gregor/internal/tiered"
+)
+
+// Upload stores the records, the indexes and the manifest of a segment, in this order, and returns its custom metadata; nil if no
+// field is configured. After an error some of the objects may exist, and the caller deletes them. The caller closes c.Records.
+func (b *Bucket) Upload(ctx context.Context, s tiered.Segment, c *log.SegmentCopy) (custom []byte, err error) {
+	if s.Size != c.Size || s.Size <= 0 || s.Size > math.MaxInt32 {
+		return nil, fmt.Errorf("a segment of %d bytes cannot be stored as one of %d", c.Size, s.Size)
+	}
+	s.TxnIndexEmpty = len(c.Indexes.Transactions) == 0
+	m := &Manifest{Segment: s, Described: true}
+	m.chunks = chunkIndex{chunkSize: int64(b.o.ChunkSize), fileSize: s.Size}
+	var sealer *sealer
+	if b.o.Encrypt {
+		m.chunks.overhead = sealOverhead
+		sealer, err = b.newDataKey(m)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	keys := b.configuredKeys(s)
+	blocks, err := b.putRecords(ctx, keys.Log, m, sealer, c.Records)
+	if err != nil {
+		return nil, err
+	}
+	indexes, err := joinIndexes(m, sealer, c.Indexes, blocks)
+	if err != nil {
+		return nil, err
+	}
+	manifest, err := m.encode(&b.zstd)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.store.Put(ctx, keys.Indexes, bytes.NewReader(indexes), int64(len(indexes))); err != nil {
+		return nil, err
+	}
+	if err := b.store.Put(ctx, keys.Manifest, bytes.NewReader(manifest), int64(len(manifest))); err != nil {
+		return nil, err
+	}
+	total := m.LogBytes() + int64(len(indexes)+len(manifest))
+	return encodeCustom(b.o.CustomFields, total, b.o.Prefix, segmentPath(s)), nil
+}
+
+// putRecords stores the records, completes the manifest's chunk index, and returns the checksums of the blocks.
+func (b *Bucket) putRecords(ctx context.Context, key string, m *Manifest, s *sealer, records io.Reader) ([]uint32, error) {
+	var summer blockSummer
+	source := bufio.NewReaderSize(io.TeeReader(records, &summer), record.HeaderSize)
+	m.Compressed = b.o.Compress
+	if b.o.Compress && b.o.CompressHeuristic {
+		head, err := source.Peek(int(min(record.HeaderSize, m.Segment.Size)))
+		if err != nil {
+			return nil, fmt.Errorf("read the first batch for %s: %w", key, err)
+		}
+		m.Compressed = !beginsCompressed(head)
+	}
+
+	var body io.Reader = source
+	size := m.LogBytes()
+	if m.Compressed || s != nil {
+		body = &chunkEncoder{source: source, manifest: m, zstd: &b.zstd, sealer: s}
+	}
+	if m.Compressed {
+		size = -1
+	}
+	if err := b.store.Put(ctx, key, body, size); err != nil {
+		return nil, err
+	}
+	// A store that knows the size need not read up to the end, where the source may still report a failed check.
+	if _, err := io.Copy(io.Discard, source); err != nil {
+		return nil, fmt.Errorf("read the records for %s: %w", key, err)
+	}
+	if summer.total != m.Segment.Size {
+		return nil, fmt.Errorf("the records for %s have %d bytes, not %d", key, summer.total, m.Segment.Size)
+	}
+	return summer.sums, nil
+}
+
+func beginsCompressed(head []byte) bool {
+	if len(head) < record.HeaderSize || head[magicPosition] != record.Magic {
+		return false
+	}
+	return record.Batch(head).Codec() != 0
+}
+
+// chunkEncoder yields the compressed or encrypted chunks of its source, and notes in the manifest where compressed ones end.
+type chunkEncoder struct {
+	source   io.Reader
+	manifest *Manifest
+	zstd     *zstdCodec
+	sealer   *sealer
+
+	next                      int64  // the chunk that is encoded next
+	unread                    []byte // of the chunk before it
+	plain, compressed, sealed []byte // buffers
+}
+
+func (e *chunkEncoder) Read(p []byte) (int, error) {
+	if len(e.unread) == 0 {
+		if e.next == e.manifest.chunks.count() {
+			return 0, io.EOF
+		}
+		if err := e.encodeNext(); err != nil {
+			return 0, err
+		}
+	}
+	n := copy(p, e.unread)
+	e.unread = e.unread[n:]
+	return n, nil
+}
+
+func (e *chunkEncoder) encodeNext() error {
+	chunks := &e.manifest.chunks
+	if e.plain == nil {
+		e.plain = make([]byte, chunks.plainSize(0))
+	}
+	chunk := e.plain[:chunks.plainSize(e.next)]
+	_, err := io.ReadFull(e.source, chunk)
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		// Neither error may reach the store, which would take it for the end of an object of unknown size.
+		return fmt.Errorf("the records end before their size of %d bytes", chunks.fileSize)
+	}
+	if err != nil {
+		return err
+	}
+	if e.manifest.Compressed {
+		e.compressed, err = e.zstd.compress(e.compressed[:0], chunk)
+		if err != nil {
+			return err
+		}
+		chunk = e.compressed
+	}
+	if e.sealer != nil {
+		e.sealed = e.sealer.seal(e.sealed[:0], chunk)
+		chunk = e.sealed
+	}
+	if e.manifest.Compressed {
+		chunks.ends = append(chunks.ends, chunks.storedStart(e.next)+int64(len(chunk)))
+	}
+	e.unread = chunk
+	e.next++
+	return nil
+}
+
+// joinIndexes returns the object with the indexes and the trailer, and notes in the manifest where each index is.
+func joinIndexes(m *Manifest, s *sealer, indexes log.SegmentIndexes, blocks []uint32) ([]byte, error) {
+	t := trailer{facts: factsChecksum(m), blocks: blocks}
+	var object []byte
+	for i := range indexCount {
+		index := *i.in(&indexes)
+		if i == Transactions && len(index) == 0 {
+			continue
+		}
+		if len(index) > maxIndexBytes-sealOverhead {
+			return nil, fmt.Errorf("the %s has %d bytes, and at most %d can be stored", i, len(index), maxIndexBytes-sealOverhead)
+		}
+		start := len(object)
+		// The plugin does not encrypt an empty index.
+		if len(index) > 0 {
+			object = s.seal(object, index)
+		}
+		m.indexes[i] = &indexRange{Position: int64(start), Size: int64(len(object) - start)}
+		t.indexes[i] = checksum(index)
+	}
+	return t.appendTo(object, s), nil
+}
