@@ -4,8 +4,10 @@
 // Files:
 //
 //	record.go     the records of the topic, in Kafka's format
+//	text.go       the records as Kafka's tools print them
 //	partition.go  which partition of the topic has the records of a partition
 //	state.go      the state machine that applies records
+//	snapshot.go   a state as bytes
 //	view.go       the segments of one partition at one moment
 //	lineage.go    which remote records belong to the history of a log
 //	tree.go       segments by offset, compact, and cheap to copy

@@ -9,8 +9,8 @@ import (
 // idIndex finds the segments of a partition by id, which is all that an update names.
 //
 // A map from ids to first offsets would take up to 57 bytes a segment, almost as much as the segment. This is a map from a hash of
-// 32 bits to a first offset, and a second map for the few ids whose hash is taken. It is made when it is first needed, and not for
-// a partition whose segments fit one leaf.
+// 32 bits to a first offset, and a second map for the few ids whose hash is taken. A partition whose segments fit one leaf
+// needs neither.
 type idIndex struct {
 	byHash   map[uint32]packedOffset
 	collided map[metadata.UUID]int64

@@ -47,6 +47,15 @@ func (s *State) View(p tiered.Partition) View {
 	return state.View
 }
 
+// Views returns the views of all partitions, in no order.
+func (s *State) Views() []View {
+	views := make([]View, 0, len(s.partitions))
+	for p := range s.partitions {
+		views = append(views, s.View(p))
+	}
+	return views
+}
+
 // Apply applies the next record. If it returns an error, nothing has changed.
 func (s *State) Apply(r Record) error {
 	if err := r.check(); err != nil {
@@ -74,7 +83,6 @@ func (s *State) Apply(r Record) error {
 	if err != nil {
 		return err
 	}
-	state.version++
 	s.segments += state.Len() - before
 	if !known {
 		s.keep(state)
@@ -129,7 +137,7 @@ func (p *partitionState) update(s tiered.Segment) error {
 		return ignored(s, "it is not known")
 	}
 	if !mayFollow(e.state, s.State) {
-		return ignored(s, fmt.Sprintf("state %d cannot follow state %d", s.State, e.state))
+		return ignored(s, StateName(s.State)+" cannot follow "+StateName(e.state))
 	}
 	if s.State == tiered.DeleteFinished {
 		p.remove(&e)

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"iter"
+	"slices"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -18,7 +19,6 @@ type View struct {
 	counts      [tiered.DeleteFinished]int
 	deletedEnds []epochEnd // ascending by epoch; never changed in place
 	deleted     bool
-	version     uint64
 }
 
 // epochEnd is the offset after the highest record of an epoch that was in a finished segment when its deletion began.
@@ -32,7 +32,7 @@ func (v View) Partition() tiered.Partition { return v.partition }
 
 // Same reports whether two views of a partition are certain to have the same content. It takes constant time.
 func (v View) Same(other View) bool {
-	return v.root == other.root && v.version == other.version && v.deleted == other.deleted
+	return v.root == other.root && v.deleted == other.deleted && slices.Equal(v.deletedEnds, other.deletedEnds)
 }
 
 // PartitionDeleted reports whether a broker has recorded that the topic was deleted.
@@ -59,12 +59,14 @@ func (v View) At(i int) tiered.Segment { return v.root.at(i).segment(v.partition
 
 // Get returns the segment with a first offset and an id.
 func (v View) Get(first int64, id metadata.UUID) (tiered.Segment, bool) {
-	for s := range v.Holding(first) {
-		if s.ID == id {
-			return s, true
-		}
+	if v.root == nil {
+		return tiered.Segment{}, false
 	}
-	return tiered.Segment{}, false
+	e := v.root.get(&key{first, id})
+	if e == nil {
+		return tiered.Segment{}, false
+	}
+	return e.segment(v.partition), true
 }
 
 // All yields the segments in all states and of all lineages.

@@ -1,0 +1,78 @@
+package catalog
+
+import (
+	"fmt"
+	"iter"
+
+	"gregor/internal/metadata/codec"
+	"gregor/internal/tiered"
+)
+
+// chunkBytes is the size at which a chunk takes no more segments.
+const chunkBytes = 64 << 10
+
+// Chunks yields all that a view knows, in small pieces for [State.Load]. A piece is valid until the next one is yielded.
+// Each has the partition with its deletions, and then segments up to its end.
+func (v View) Chunks() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		e := &codec.Encoder{}
+		writePartition(e, v.partition)
+		e.Bool(v.deleted)
+		codec.Array(e, v.deletedEnds, func(e *codec.Encoder, deleted epochEnd) {
+			e.Int32(deleted.epoch)
+			e.Int64(deleted.end)
+		})
+		head := len(e.B)
+		for s := range v.All() {
+			if len(e.B)-head >= chunkBytes {
+				if !yield(e.B) {
+					return
+				}
+				e.B = e.B[:head]
+			}
+			e.UUID(s.ID)
+			writeAddition(e, s)
+		}
+		yield(e.B)
+	}
+}
+
+// Load adds a piece from [View.Chunks]. After an error the state must be discarded.
+func (s *State) Load(chunk []byte) error {
+	d := &codec.Decoder{B: chunk}
+	p := readPartition(d)
+	state := s.partitions[p]
+	if state == nil {
+		state = &partitionState{View: View{partition: p}}
+		s.keep(state)
+	}
+	state.deleted = d.Bool()
+	state.deletedEnds = codec.ReadArray(d, func(d *codec.Decoder) epochEnd {
+		return epochEnd{epoch: d.Int32(), end: d.Int64()}
+	})
+	for len(d.B) > 0 {
+		segment := tiered.Segment{Partition: state.partition, ID: d.UUID()}
+		readAddition(d, &segment)
+		if d.Err != nil {
+			break
+		}
+		if err := state.load(segment); err != nil {
+			return err
+		}
+		s.segments++
+	}
+	return d.End()
+}
+
+func (p *partitionState) load(s tiered.Segment) error {
+	if err := (Record{Kind: AddSegment, Segment: s}).check(); err != nil {
+		return err
+	}
+	_, exists := p.ids.find(p.root, s.ID)
+	if exists || s.State == tiered.DeleteFinished {
+		return fmt.Errorf("segment %s of %q is deleted, or is there twice", s.ID, s.Partition)
+	}
+	e := entryOf(s)
+	p.insert(&e)
+	return nil
+}

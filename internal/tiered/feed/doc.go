@@ -1,0 +1,18 @@
+// Package feed follows and writes __remote_log_metadata. Each broker reads all partitions of the topic from their leaders, with
+// Kafka's protocol, so a leader may be Apache Kafka. A snapshot on the local disk spares a start most of that reading.
+//
+// The topic is the only truth. A snapshot, and what was read from a former leader, is used only after the present leader has
+// shown that it has the same batch at the same offset.
+//
+// The caller must call MetadataChanged after each change of the metadata, and Close at the end.
+//
+// Files:
+//
+//	feed.go      what the other parts ask
+//	topic.go     creates the topic, and keeps a fetcher for each leader
+//	fetcher.go   reads the partitions that one broker leads
+//	shard.go     what is known of one partition of the topic
+//	write.go     appends records, and waits until they are applied
+//	requests.go  Kafka's requests
+//	snapshot.go  the file, and when it is written
+package feed

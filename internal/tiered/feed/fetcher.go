@@ -1,0 +1,230 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/health"
+	"gregor/internal/record"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// longPoll is how long a Fetch waits for records. A change of leaders does not wait for it, because it closes the connection.
+const longPoll = 10 * time.Second
+
+// fetcher reads the partitions that one broker leads in certain epochs. It has a connection of its own.
+type fetcher struct {
+	f       *Feed
+	broker  int32
+	led     []leadership
+	to      kmsg.Requestor
+	cursors []*cursor
+	warned  bool
+
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+// cursor is the fetcher's progress with one partition. It passes the phases in order, and begins again after an error.
+type cursor struct {
+	leadership
+	shard   *shard
+	phase   phase
+	end     int64 // of the leader's log when the comparison began
+	pause   backoff
+	retryAt time.Time
+}
+
+type phase int
+
+const (
+	askingForEnd phase = iota
+	comparing          // the batch that was read last is fetched again
+	reading
+)
+
+func (f *Feed) startFetcher(broker int32, led []leadership) *fetcher {
+	ctx, cancel := context.WithCancel(f.ctx)
+	client, closeClient := f.o.Connect()
+	r := &fetcher{f: f, broker: broker, led: led, to: client(broker), cancel: cancel, done: make(chan struct{})}
+	for _, l := range led {
+		r.cursors = append(r.cursors, &cursor{leadership: l, shard: f.shards[l.partition]})
+	}
+	go func() {
+		defer close(r.done)
+		defer closeClient()
+		for ctx.Err() == nil {
+			r.askForEnds(ctx)
+			r.fetch(ctx)
+		}
+	}()
+	return r
+}
+
+func (r *fetcher) stop() {
+	r.cancel()
+	<-r.done
+}
+
+// askForEnds begins the comparison for the partitions that are due. The end comes from ListOffsets and not from the high watermark
+// in a Fetch: that of a new leader may lag, and ListOffsets is refused until it has caught up (KIP-207).
+func (r *fetcher) askForEnds(ctx context.Context) {
+	var due []*cursor
+	var led []leadership
+	for _, c := range r.cursors {
+		if c.phase == askingForEnd && !time.Now().Before(c.retryAt) {
+			due = append(due, c)
+			led = append(led, c.leadership)
+		}
+	}
+	if len(due) == 0 {
+		return
+	}
+	for i, answer := range listOffsets(ctx, r.to, latest, led) {
+		c := due[i]
+		if answer.err != nil {
+			r.fail(ctx, c, answer.err)
+			continue
+		}
+		c.end = answer.offset
+		if c.end < c.shard.position {
+			r.f.restart(c.shard, fmt.Sprintf("the partition ends at offset %d", c.end))
+		}
+		c.phase = comparing
+		if !c.shard.last.known {
+			r.confirm(c)
+			r.f.publish(c.shard, c.end, nil)
+		}
+		if c.phase == reading && c.shard.position == c.end {
+			r.succeed(c)
+		}
+	}
+}
+
+// confirm notes that the state of a shard is made of the records of this leader.
+func (r *fetcher) confirm(c *cursor) {
+	c.phase = reading
+	r.f.update(func() {
+		c.shard.leader = r.broker
+		c.shard.leaderSince = c.epoch
+	})
+}
+
+// fetch sends one Fetch for the partitions that have not failed, and waits no longer than until one of the others is due.
+func (r *fetcher) fetch(ctx context.Context) {
+	wait := longPoll
+	var ready []*cursor
+	var wanted []kmsg.FetchRequestTopicPartition
+	for _, c := range r.cursors {
+		switch c.phase {
+		case askingForEnd:
+			wait = min(wait, time.Until(c.retryAt))
+			continue
+		case comparing:
+			wanted = append(wanted, c.from(c.shard.last.base))
+		case reading:
+			wanted = append(wanted, c.from(c.shard.position))
+		}
+		ready = append(ready, c)
+	}
+	if len(ready) == 0 {
+		clock.Sleep(ctx, wait)
+		return
+	}
+	for i, answer := range fetch(ctx, r.to, r.f.topicID, wanted, wait) {
+		c := ready[i]
+		err := answer.err
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			err = r.outOfRange(ctx, c, wanted[i].FetchOffset)
+		} else if err == nil {
+			err = r.take(c, answer.batches)
+		}
+		if err != nil {
+			r.fail(ctx, c, err)
+		}
+	}
+	// A response is limited in size, and is filled in order. Each partition is the first in turn.
+	r.cursors = append(r.cursors[1:], r.cursors[0])
+}
+
+// take applies the batches of a response.
+func (r *fetcher) take(c *cursor, batches []byte) error {
+	if len(batches) == 0 {
+		return nil
+	}
+	changed := changes{}
+	defer func() {
+		if c.phase == reading {
+			r.f.publish(c.shard, c.end, changed)
+		}
+	}()
+	for c.phase != askingForEnd {
+		b, rest, err := record.Next(batches)
+		if errors.Is(err, io.EOF) || errors.Is(err, record.ErrTruncated) {
+			break // Apache Kafka cuts the last batch at the limit of the response.
+		}
+		if err == nil {
+			err = b.CheckCRC()
+		}
+		if err != nil {
+			return fmt.Errorf("the batch at offset %d: %w", c.shard.position, err)
+		}
+		batches = rest
+		if c.phase == comparing {
+			r.compare(c, b)
+		} else if b.NextOffset() > c.shard.position {
+			r.f.apply(c.shard, b, changed)
+		}
+	}
+	r.succeed(c)
+	return nil
+}
+
+// compare checks that the leader has the batch that was read last. Logs that agree in a batch agree in all before it.
+func (r *fetcher) compare(c *cursor, b record.Batch) {
+	if markOf(b) == c.shard.last {
+		r.confirm(c)
+		return
+	}
+	r.f.restart(c.shard, fmt.Sprintf("the partition has other records at offset %d", c.shard.last.base))
+	c.phase = askingForEnd
+}
+
+// outOfRange handles a start that has passed the offset. If it has not, the log has shrunk, and the next comparison finds that.
+func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error {
+	start := listOffsets(ctx, r.to, earliest, []leadership{c.leadership})[0]
+	if start.err != nil {
+		return start.err
+	}
+	if start.offset <= offset {
+		return kerr.OffsetOutOfRange
+	}
+	r.f.skipTo(c.shard, start.offset)
+	c.phase = askingForEnd
+	return nil
+}
+
+func (r *fetcher) succeed(c *cursor) {
+	c.pause = backoff{}
+	r.f.problems.Clear(health.RemoteMetadataUnavailable, c.shard.name())
+}
+
+func (r *fetcher) fail(ctx context.Context, c *cursor, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	c.phase = askingForEnd
+	c.retryAt = time.Now().Add(c.pause.next())
+	r.f.problems.Set(health.RemoteMetadataUnavailable, c.shard.name(), fmt.Sprintf("cannot read it from broker %d: %v", r.broker, err))
+	if errors.Is(err, kerr.TopicAuthorizationFailed) && !r.warned {
+		r.warned = true
+		r.f.o.Logger.Warn("this broker may not read the topic that lists the remote segments; allow the brokers' principal to read and write it",
+			"partition", c.shard.name(), "leader", r.broker)
+	}
+}

@@ -1,0 +1,177 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// creationPatience is how long the creation may fail without a warning. It fails until enough brokers have started.
+const creationPatience = 20 * time.Second
+
+var errNoLeader = errors.New("the partition has no leader")
+
+// followTopic keeps the shards and the fetchers in step with the metadata.
+func (f *Feed) followTopic() {
+	fetchers := map[int32]*fetcher{}
+	defer func() { stopFetchers(fetchers, nil) }()
+	var followed *metadata.Topic
+	for f.ctx.Err() == nil {
+		topic := f.topic()
+		if topic == nil {
+			stopFetchers(fetchers, nil)
+			f.replaceShards(metadata.UUID{}, nil)
+			followed = nil
+			f.create()
+			continue
+		}
+		if followed == nil || topic.ID != followed.ID || len(topic.Partitions) != len(followed.Partitions) {
+			stopFetchers(fetchers, nil)
+			f.replaceShards(topic.ID, f.loadShards(topic))
+		}
+		if topic != followed {
+			f.assign(fetchers, topic)
+			followed = topic
+		}
+		select {
+		case <-f.imageChanged:
+		case <-f.ctx.Done():
+		}
+	}
+}
+
+// replaceShards forgets all that was read. No fetcher runs.
+func (f *Feed) replaceShards(id metadata.UUID, shards []*shard) {
+	var old []*shard
+	f.update(func() {
+		old = f.shards
+		f.topicID = id
+		f.shards = shards
+		f.unsaved = 0
+	})
+	for _, s := range old {
+		f.problems.Clear(health.RemoteMetadataUnavailable, s.name())
+		f.problems.Clear(health.RemoteMetadataDamaged, s.name())
+		f.announce(s.state.Partitions())
+	}
+}
+
+func (f *Feed) announce(changed []tiered.Partition) {
+	if f.o.Changed == nil {
+		return
+	}
+	for _, p := range changed {
+		f.o.Changed(p)
+	}
+}
+
+// assign starts a fetcher for each leader. One whose partitions or leader epochs have changed is replaced.
+func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
+	byLeader := map[int32][]leadership{}
+	for i, p := range topic.Partitions {
+		byLeader[p.Leader] = append(byLeader[p.Leader], leadership{partition: int32(i), epoch: p.LeaderEpoch})
+	}
+	// The old fetchers end first, so that only one goroutine at a time changes a shard.
+	stopFetchers(fetchers, byLeader)
+	for _, led := range byLeader[metadata.NoLeader] {
+		f.problems.Track(health.RemoteMetadataUnavailable, f.shards[led.partition].name(), errNoLeader)
+	}
+	for broker, led := range byLeader {
+		if broker != metadata.NoLeader && fetchers[broker] == nil {
+			fetchers[broker] = f.startFetcher(broker, led)
+		}
+	}
+	f.update(func() {
+		for i, p := range topic.Partitions {
+			f.shards[i].leaderEpoch = p.LeaderEpoch
+		}
+	})
+}
+
+// stopFetchers ends the fetchers that do not read exactly what is wanted of their broker.
+func stopFetchers(fetchers map[int32]*fetcher, wanted map[int32][]leadership) {
+	for broker, running := range fetchers {
+		if !slices.Equal(running.led, wanted[broker]) {
+			running.stop()
+			delete(fetchers, broker)
+		}
+	}
+}
+
+// create returns when the metadata has the topic, or the feed is closed.
+func (f *Feed) create() {
+	defer f.problems.Clear(health.RemoteMetadataUnavailable, tiered.MetadataTopic)
+	began := time.Now()
+	warned := false
+	var pause backoff
+	for f.topic() == nil && f.ctx.Err() == nil {
+		err := f.askForTopic()
+		if err != nil && f.ctx.Err() == nil {
+			f.problems.Set(health.RemoteMetadataUnavailable, tiered.MetadataTopic, "cannot create it: "+err.Error())
+			if !warned && time.Since(began) >= creationPatience {
+				warned = true
+				f.o.Logger.Warn("cannot create the topic that lists the remote segments, so nothing is copied; start more brokers, or lower its replication factor",
+					"topic", tiered.MetadataTopic, "replication_factor", f.o.ReplicationFactor, "error", err.Error())
+			}
+		}
+		// A change of the metadata may be the topic, or the broker that was missing.
+		timer := time.NewTimer(pause.next())
+		select {
+		case <-timer.C:
+		case <-f.imageChanged:
+		case <-f.ctx.Done():
+		}
+		timer.Stop()
+	}
+}
+
+// askForTopic leaves no setting to the defaults of the cluster that could lose or refuse a record.
+func (f *Feed) askForTopic() error {
+	ctx, cancel := context.WithTimeout(f.ctx, requestTimeout)
+	defer cancel()
+	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(brokerTimeout.Milliseconds())}
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{
+		Topic:             tiered.MetadataTopic,
+		NumPartitions:     f.o.Partitions,
+		ReplicationFactor: f.o.ReplicationFactor,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{
+			{Name: "cleanup.policy", Value: new("delete")},
+			{Name: "retention.ms", Value: new("-1")},
+			{Name: "retention.bytes", Value: new("-1")},
+			{Name: "remote.storage.enable", Value: new("false")},
+			{Name: "min.insync.replicas", Value: new(strconv.Itoa(max(f.o.MinISR, 1)))},
+			{Name: "unclean.leader.election.enable", Value: new("false")},
+			{Name: "max.message.bytes", Value: new("1048588")},
+		},
+	}}
+	answer := make(chan kmsg.Response, 1)
+	f.o.Create(ctx, req, func(resp kmsg.Response) { answer <- resp })
+	select {
+	case resp := <-answer:
+		return creationError(resp)
+	case <-ctx.Done():
+		return fmt.Errorf("the controller has not answered: %w", ctx.Err())
+	}
+}
+
+func creationError(answer kmsg.Response) error {
+	resp, ok := answer.(*kmsg.CreateTopicsResponse)
+	if !ok || len(resp.Topics) != 1 {
+		return errNoAnswer
+	}
+	result := resp.Topics[0]
+	if result.ErrorCode == kerr.TopicAlreadyExists.Code {
+		return nil
+	}
+	return errorOf(result.ErrorCode, result.ErrorMessage)
+}

@@ -1,0 +1,212 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// batchBytes is the size at which a batch takes no more records.
+const batchBytes = 64 << 10
+
+// errLeaderChanged ends a wait for an offset that the new leader may never reach.
+var errLeaderChanged = errors.New("the leader has changed")
+
+// Add records that the copy of a segment begins. It returns when the record is committed and View has it. The feed sets the
+// broker and the time. After an error the record may still arrive, and the caller must not use the id again.
+//
+// The record is sent only once. A second one could arrive after the segment is deleted, and would bring it back.
+func (f *Feed) Add(ctx context.Context, s tiered.Segment) error {
+	value, err := catalog.EncodeAdd(f.stamped(s))
+	if err != nil {
+		return err
+	}
+	ctx, cancel := f.withTimeout(ctx)
+	defer cancel()
+	err = f.appendOnce(ctx, s.Partition, [][]byte{value})
+	if errors.Is(err, errLeaderChanged) {
+		err = f.Sync(ctx, s.Partition)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot record the copy of segment %s of %s: %w", s.ID, s.Partition, err)
+	}
+	s.State = tiered.CopyStarted
+	return f.checkState(s)
+}
+
+// Update gives each segment the State and the Custom that it has in the argument. It returns when the records are committed and
+// View has them. The feed sets the broker and the time. The error wraps [catalog.ErrIgnored] if a segment is not in that state then,
+// or in a later one of its deletion. After any error some records may have arrived, or may still arrive.
+func (f *Feed) Update(ctx context.Context, segments ...tiered.Segment) error {
+	for len(segments) > 0 {
+		p := segments[0].Partition
+		var values [][]byte
+		size := 0
+		for _, s := range segments {
+			if s.Partition != p || size >= batchBytes {
+				break
+			}
+			value, err := catalog.EncodeUpdate(f.stamped(s))
+			if err != nil {
+				return err
+			}
+			values = append(values, value)
+			size += len(value)
+		}
+		if err := f.appendUntilDone(ctx, p, values); err != nil {
+			return fmt.Errorf("cannot record the new state of segment %s of %s: %w", segments[0].ID, p, err)
+		}
+		for _, s := range segments[:len(values)] {
+			if err := f.checkState(s); err != nil {
+				return err
+			}
+		}
+		segments = segments[len(values):]
+	}
+	return nil
+}
+
+// MarkDeleted records that the topic of a partition was deleted. It returns when the record is committed and View has it.
+// The mark is never removed, so a copy that a former leader finishes later is deleted too.
+func (f *Feed) MarkDeleted(ctx context.Context, p tiered.Partition) error {
+	value, err := catalog.EncodeMarkDeleted(p, f.o.NodeID, time.Now().UnixMilli())
+	if err != nil {
+		return err
+	}
+	if err := f.appendUntilDone(ctx, p, [][]byte{value}); err != nil {
+		return fmt.Errorf("cannot record the deletion of %s: %w", p, err)
+	}
+	return nil
+}
+
+func (f *Feed) stamped(s tiered.Segment) tiered.Segment {
+	s.Broker = f.o.NodeID
+	s.EventMs = time.Now().UnixMilli()
+	return s
+}
+
+// checkState checks that a record has had its effect. Another broker may have changed the segment first.
+func (f *Feed) checkState(want tiered.Segment) error {
+	view, err := f.View(want.Partition)
+	if err != nil {
+		return err
+	}
+	got, exists := view.Get(want.First, want.ID)
+	switch {
+	case exists && got.State == want.State, !exists && want.State >= tiered.DeleteStarted:
+		return nil
+	case exists:
+		return fmt.Errorf("%w: segment %s of %s is in state %s, not %s",
+			catalog.ErrIgnored, want.ID, want.Partition, catalog.StateName(got.State), catalog.StateName(want.State))
+	}
+	return fmt.Errorf("%w: segment %s of %s is deleted or not known", catalog.ErrIgnored, want.ID, want.Partition)
+}
+
+// appendUntilDone is for records that may arrive twice, and late: no state of a segment is left for an earlier one.
+func (f *Feed) appendUntilDone(ctx context.Context, p tiered.Partition, values [][]byte) error {
+	ctx, cancel := f.withTimeout(ctx)
+	defer cancel()
+	return f.retry(ctx, func() error { return f.appendOnce(ctx, p, values) })
+}
+
+func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]byte) error {
+	to, err := f.awaitLeader(ctx, p)
+	if err != nil {
+		return err
+	}
+	builder := record.NewBuilder(record.BuilderOptions{})
+	now := time.Now().UnixMilli()
+	for _, value := range values {
+		builder.Append(now, nil, value)
+	}
+	end, err := produce(ctx, f.client(to.broker), to.topicID, to.partition, builder.Build())
+	if err != nil {
+		return to.wrap(err)
+	}
+	return f.awaitOffset(ctx, to, end)
+}
+
+// retry repeats try until it succeeds, a broker refuses for good, or ctx ends. It returns the error that says most.
+func (f *Feed) retry(ctx context.Context, try func() error) error {
+	var pause backoff
+	var previous error
+	for {
+		err := try()
+		var refusal *kerr.Error
+		if err == nil || errors.As(err, &refusal) && !refusal.Retriable {
+			return err
+		}
+		if ctx.Err() != nil && previous == nil {
+			return err
+		}
+		if ctx.Err() == nil {
+			previous = err
+		}
+		if !clock.Sleep(ctx, pause.next()) {
+			return fmt.Errorf("%w; the last failure: %w", context.Cause(ctx), previous)
+		}
+	}
+}
+
+// destination is the leader of the partition of the topic that has the records of some partition.
+type destination struct {
+	leadership
+	broker  int32
+	topicID metadata.UUID
+	shard   *shard
+}
+
+func (d destination) wrap(err error) error {
+	return fmt.Errorf("%s at broker %d: %w", d.shard.name(), d.broker, err)
+}
+
+// awaitLeader waits until the shard of p is loaded, and its present leader has answered the fetcher.
+func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination, error) {
+	var to destination
+	name := tiered.MetadataTopic
+	err := f.await(ctx, func() bool {
+		s := f.shardOf(p)
+		if s == nil {
+			return false
+		}
+		to = destination{leadership: leadership{s.index, s.leaderSince}, broker: s.leader, topicID: f.topicID, shard: s}
+		return s.loaded && s.confirmed()
+	})
+	if to.shard != nil {
+		name = to.shard.name()
+	}
+	if err != nil {
+		return to, fmt.Errorf("%s is not available: %w", name, err)
+	}
+	return to, nil
+}
+
+// awaitOffset waits until the records below an offset of a leader's log are applied. An offset means nothing in the log of
+// another leader, so the wait fails when the leader changes.
+func (f *Feed) awaitOffset(ctx context.Context, at destination, offset int64) error {
+	s := at.shard
+	reached := false
+	err := f.await(ctx, func() bool {
+		if int(s.index) >= len(f.shards) || f.shards[s.index] != s || s.leaderSince != at.epoch {
+			return true
+		}
+		reached = s.position >= offset
+		return reached || !s.confirmed()
+	})
+	if err == nil && !reached {
+		err = errLeaderChanged
+	}
+	if err != nil {
+		return at.wrap(fmt.Errorf("waiting for offset %d: %w", offset, err))
+	}
+	return nil
+}
