@@ -12,15 +12,11 @@ import (
 
 // idle reports whether the long polls of all followers wait, and none has changes to return.
 func (tb *testBroker) idle(followers int) bool {
-	tb.b.sessions.mu.Lock()
-	defer tb.b.sessions.mu.Unlock()
 	n := 0
-	for _, s := range tb.b.sessions.sessions {
-		s.mu.Lock()
-		if s.follower != nil && s.parked != nil && len(s.dirty) == 0 {
+	for _, s := range tb.b.fetches.Sessions() {
+		if s.Waiting && s.Changed == 0 {
 			n++
 		}
-		s.mu.Unlock()
 	}
 	return n == followers
 }

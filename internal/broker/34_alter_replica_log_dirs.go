@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strings"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -73,7 +74,7 @@ func (b *Broker) moveReplica(topic string, partition int32, dir log.Dir) int16 {
 	if topic == "__cluster_metadata" || partition < 0 {
 		return kerr.UnknownTopicOrPartition.Code
 	}
-	err := b.replicas.MoveReplica(cloneString(topic), partition, metadata.UUID(dir.ID))
+	err := b.replicas.MoveReplica(strings.Clone(topic), partition, metadata.UUID(dir.ID))
 	switch {
 	case err == nil:
 		return 0

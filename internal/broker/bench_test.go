@@ -75,22 +75,14 @@ func BenchmarkEmptySessionFetch(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+	id := tb.b.fetches.Sessions()[0].ID
 	b.ReportAllocs()
 	epoch := int32(1)
 	for b.Loop() {
-		next := sessionFetch(17, tb.onlySession(), epoch, "t", nil)
+		next := sessionFetch(17, id, epoch, "t", nil)
 		epoch++
 		c.roundTrip(c.Encode(next))
 	}
-}
-
-func (tb *testBroker) onlySession() int32 {
-	tb.b.sessions.mu.Lock()
-	defer tb.b.sessions.mu.Unlock()
-	for id := range tb.b.sessions.sessions {
-		return id
-	}
-	return 0
 }
 
 // BenchmarkTail produces a record for waiting consumers. Each consumer only reads the response and sends its next

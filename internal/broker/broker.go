@@ -10,6 +10,7 @@ import (
 	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/login"
+	"gregor/internal/broker/fetch"
 	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
@@ -71,7 +72,7 @@ type Broker struct {
 	shares   *share.Manager
 	problems *health.Board
 
-	sessions    *sessionCache
+	fetches     *fetch.Service
 	producerIDs producerIDs
 	failures    health.Recent // see ReportProblems
 	shareWork   groupLocks    // see changeShareState
@@ -97,7 +98,7 @@ func New(o Options) *Broker {
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)
-	b.sessions = newSessionCache(b.config.Load().Int("max.incremental.fetch.session.cache.slots"), b.now)
+	b.fetches = b.newFetchService()
 	b.producerIDs.allocate = b.allocateProducerIDs
 	b.configure(nil, b.config.Load())
 	b.unsubscribe = b.config.Subscribe(b.configure)

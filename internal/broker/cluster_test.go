@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/broker/fetch"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
@@ -292,7 +293,7 @@ func TestFollowerSession(t *testing.T) {
 	c.Send(followerFetch(id, 9, 60_000, "t", nil))
 	tb.waitParked(id)
 	c.Net.Close()
-	kit.Until(t, "the session ends", func() bool { return tb.b.sessions.len() == 0 })
+	kit.Until(t, "the session ends", func() bool { return len(tb.b.fetches.Sessions()) == 0 })
 	kit.Until(t, "the partitions have no waiters", func() bool { return p.Waiters() == 0 })
 }
 
@@ -305,13 +306,8 @@ func (c *client) fetched(before int32) *kmsg.FetchResponse {
 // waitParked waits until a follower's long poll waits.
 func (tb *testBroker) waitParked(id int32) {
 	tb.t.Helper()
-	tb.b.sessions.mu.Lock()
-	s := tb.b.sessions.sessions[id]
-	tb.b.sessions.mu.Unlock()
 	kit.Until(tb.t, "the long poll waits", func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.parked != nil
+		return slices.ContainsFunc(tb.b.fetches.Sessions(), func(s fetch.SessionState) bool { return s.ID == id && s.Waiting })
 	})
 }
 

@@ -8,16 +8,14 @@
 //	control_plane.go       requests of brokers to the active controller; control_zookeeper.go serves them on a Broker if the
 //	                       metadata is in ZooKeeper
 //
-// The data path begins in 00_produce.go and 01_fetch.go:
+// The data path begins in 00_produce.go, and in 01_fetch.go, which calls package fetch:
 //
 //	produce_together.go                          one write for small requests that arrive at once
 //	produce_state.go, sequence_gaps.go           a Produce request, and the batches after a refused one
-//	fetch_wait.go, fetch_session.go              a client's Fetch
-//	follower_session.go                          a follower's Fetch
 //	quotas.go                                    what clients may use
 //
-// What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce
-// and Fetch. audit.go records logins and changes in the audit log.
+// What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce.
+// audit.go records logins and changes in the audit log.
 //
 // Changes of a broker's settings also use listener_check.go, config_references.go and config_cordon.go.
 //

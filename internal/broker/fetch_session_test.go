@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"gregor/test/kit"
 
@@ -94,7 +93,7 @@ func TestFetchSession(t *testing.T) {
 				t.Fatalf("the last request returned session %d", id)
 			}
 			step("it is gone", sessionFetch(v, old, 10, "t", nil), "FETCH_SESSION_ID_NOT_FOUND")
-			if n := tb.b.sessions.len(); n != 0 {
+			if n := len(tb.b.fetches.Sessions()); n != 0 {
 				t.Fatalf("%d sessions are left", n)
 			}
 			step("a new one", sessionFetch(v, 0, 0, "t", map[int32]int64{0: 0}), "0: 1 records")
@@ -104,7 +103,7 @@ func TestFetchSession(t *testing.T) {
 				t.Fatalf("session %d, want a new one instead of %d", id, old)
 			}
 			step("giving up the last partition ends it", sessionFetch(v, id, 1, "t", nil, 0), "")
-			if n := tb.b.sessions.len(); n != 0 {
+			if n := len(tb.b.fetches.Sessions()); n != 0 {
 				t.Fatalf("%d sessions are left", n)
 			}
 		})
@@ -168,48 +167,5 @@ func TestFetchSessionIsFair(t *testing.T) {
 	}
 	if !reflect.DeepEqual(seen, map[int32]int{0: 2, 1: 2, 2: 2, 3: 2}) {
 		t.Errorf("served in the order %v", order)
-	}
-}
-
-// The number of sessions is limited. A new session evicts one that was idle for long, or one that is small and old.
-// Otherwise the client gets none.
-func TestFetchSessionEviction(t *testing.T) {
-	now := time.Unix(1000, 0)
-	c := newSessionCache(2, func() time.Time { return now })
-	parts := func(n int) []*sessionPartition {
-		out := make([]*sessionPartition, n)
-		for i := range out {
-			out[i] = &sessionPartition{key: partitionKey{topic: "t", partition: int32(i)}}
-		}
-		return out
-	}
-	use := func(id, epoch int32) error {
-		req := kmsg.NewPtrFetchRequest()
-		req.Version, req.SessionID, req.SessionEpoch = 12, id, epoch
-		if _, _, err := c.begin(req); err != nil {
-			return err
-		}
-		return nil
-	}
-	small, large := c.create(false, parts(1), nil), c.create(false, parts(10), nil)
-	if c.create(false, parts(100), nil) != 0 {
-		t.Fatal("a third session was created although both others are new")
-	}
-	now = now.Add(evictAfter + time.Second)
-	if err := use(small, 1); err != nil {
-		t.Fatal(err)
-	}
-	if err := use(large, 1); err != nil {
-		t.Fatal(err)
-	}
-	if c.create(false, parts(1), nil) != 0 {
-		t.Fatal("a new session evicted one of the same size")
-	}
-	if c.create(false, parts(5), nil) == 0 || use(small, 2) != kerr.FetchSessionIDNotFound || use(large, 2) != nil {
-		t.Fatal("the larger session did not evict the small old one")
-	}
-	now = now.Add(evictAfter + time.Second)
-	if c.create(false, parts(1), nil) == 0 || c.len() != 2 {
-		t.Fatal("an idle session was not evicted")
 	}
 }

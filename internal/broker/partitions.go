@@ -5,6 +5,13 @@ import (
 	"gregor/internal/replica"
 )
 
+// partitionKey identifies a partition by topic id or name, whichever the client uses.
+type partitionKey struct {
+	topic     string
+	id        [16]byte
+	partition int32
+}
+
 // partition returns the replica of this broker. The request names the topic by name or by id.
 func (b *Broker) partition(byID bool, topic string, id [16]byte, partition int32) (*replica.Partition, error) {
 	if byID {

@@ -9,7 +9,6 @@ import (
 	"gregor/internal/quota"
 	"gregor/internal/server"
 	"gregor/internal/share"
-	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -107,33 +106,6 @@ func (b *Broker) countShared(r *server.Request, fetched []share.Fetched) (thrott
 		r.Conn.Mute(wait)
 	}
 	return int32(wait.Milliseconds())
-}
-
-// limitBytes fetches no more than what the consumer may have at once: it would get nothing instead.
-func (f *fetchState) limitBytes() {
-	if f.follower != nil || !f.b.quotas.fetched.IsOn() {
-		return
-	}
-	if most, limited := f.b.quotas.fetched.Most(quotaClient(f.r)); limited {
-		f.maxBytes = int(min(float64(f.maxBytes), most))
-	}
-}
-
-// throttle counts a response to a consumer. If the consumer must wait, it gets a response without partitions, as in Kafka, and asks for the
-// same again. full says that it gets the response as it is, and waits afterwards.
-func (f *fetchState) throttle(out []wire.FetchPartition) (throttleMs int32, full bool) {
-	if f.follower != nil {
-		f.r.FreeWork()
-		return 0, true
-	}
-	if wait := f.r.CountWork(); wait > 0 {
-		return int32(wait.Milliseconds()), false
-	}
-	if !f.b.quotas.fetched.IsOn() {
-		return 0, true
-	}
-	wait, full := f.b.quotas.fetched.Ask(quotaClient(f.r), float64(sizeOfRecords(out)), f.b.now())
-	return int32(wait.Milliseconds()), full
 }
 
 // workQuota is the quota on the time of requests, as the server asks for it.

@@ -6,7 +6,6 @@ import (
 	"gregor/internal/record"
 	"gregor/internal/replica"
 	"gregor/internal/server"
-	"gregor/internal/wire"
 )
 
 func countWritten(t *replica.Traffic, batch record.Batch, duplicate bool) {
@@ -20,24 +19,6 @@ func (p *produceState) countRefused(t *kmsg.ProduceRequestTopic, in *kmsg.Produc
 	if part, err := p.b.partition(p.Version >= 13, t.Topic, t.TopicID, in.Partition); err == nil {
 		part.Traffic().Produces.Add(1)
 		part.Traffic().FailedProduces.Add(1)
-	}
-}
-
-func (f *fetchState) countSent(out []wire.FetchPartition) {
-	for i := range out {
-		if f.parts[i].replica == nil {
-			continue
-		}
-		t := f.parts[i].replica.Traffic()
-		switch t.Fetches.Add(1); {
-		case out[i].ErrorCode != 0:
-			t.FailedFetches.Add(1)
-		case out[i].Records == nil:
-		case f.follower != nil:
-			t.ReplicatedBytes.Add(int64(out[i].Records.Len()))
-		default:
-			t.BytesOut.Add(int64(out[i].Records.Len()))
-		}
 	}
 }
 

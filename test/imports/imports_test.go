@@ -91,6 +91,8 @@ var rules = []rule{
 	{"internal/cli/screen", nil, "a leaf: lines on a terminal, whoever writes them"},
 	{"internal/broker", []string{"internal/audit", "internal/logging", "internal/clock", "internal/auth", "internal/logreport", "internal/server", "internal/coordinator", "internal/replica", "internal/metadata", "internal/wire", "internal/config", "internal/record", "internal/log", "internal/controller", "internal/forward", "internal/journal", "internal/peer", "internal/quota", "internal/share", "internal/telemetry"},
 		"handlers translate the protocol to the parts; which journal runs, and how a node is put together, is not theirs to ask"},
+	{"internal/broker/fetch", []string{"internal/broker/protocol", "internal/log", "internal/metadata", "internal/replica", "internal/wire"},
+		"it knows no connection, setting or quota, so that the simulation can run it as it is"},
 	{"internal/server", []string{"internal/logging", "internal/auth/sasl", "internal/config", "internal/quota", "internal/wire", "internal/timing"},
 		"connections know frames and the table that they are given, and no API"},
 	{"internal/auth/acl", []string{"internal/metadata"},

@@ -1,3 +1,5 @@
-// Package protocol has the facts of Kafka's protocol and the parts of answers that both the handlers of a broker and the rules of
-// authorization need.
+// Package protocol has the facts of Kafka's protocol that the handlers of a broker, package fetch and the rules of authorization share.
+//
+//	protocol.go  constants, and parts of answers
+//	errors.go    Kafka's error for each error of the other packages
 package protocol

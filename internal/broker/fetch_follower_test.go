@@ -18,32 +18,6 @@ func startLeader(t *testing.T) *testBroker {
 	return tb
 }
 
-// A request may end its long poll after the next request of the session has arrived. Then it must not answer what the
-// next one asks for: the follower would ignore that response, and the leader would wait for a new position.
-func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
-	tb := startLeader(t)
-	c := tb.dial()
-	id := kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, 0, 0, "t", map[int32]int64{0: 0})).SessionID
-	request := func(epoch int32, offsets map[int32]int64) *fetchState {
-		req := followerFetch(id, epoch, 0, "t", offsets)
-		s, _, err := tb.b.sessions.begin(req)
-		if s == nil || err != nil {
-			t.Fatal("no session: ", err)
-		}
-		f := &fetchState{b: tb.b, version: req.Version, follower: followerOf(req), session: s}
-		f.requestNo = s.endPrevious()
-		return f
-	}
-	older := request(1, nil)
-	newer := request(2, map[int32]int64{0: 0})
-	if older.gatherDirty(); len(older.parts) != 0 {
-		t.Error("the older request answers for the newer one")
-	}
-	if newer.gatherDirty(); len(newer.parts) != 1 {
-		t.Errorf("the newer request answers %d partitions, want 1", len(newer.parts))
-	}
-}
-
 // A broker that was unregistered or disconnected registers again while its session stays open. Its next request must
 // report the new epoch for idle partitions too, or they would never return to the ISR.
 func TestSessionAfterReregistration(t *testing.T) {

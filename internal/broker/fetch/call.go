@@ -1,0 +1,124 @@
+package fetch
+
+import (
+	"strings"
+	"time"
+
+	"gregor/internal/replica"
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Versions of Fetch that change how a request is handled.
+const (
+	versionStorageError  = 6  // clients know KAFKA_STORAGE_ERROR
+	versionSessions      = 7  // KIP-227
+	versionFromFollowers = 11 // KIP-392
+	versionTopicIDs      = 13 // KIP-516
+	versionReplicaState  = 15 // KIP-903
+	versionLeaders       = 16 // KIP-951
+)
+
+// Call is a Fetch request with the state of its processing. It does not use the request's buffer. The caller of Serve provides it, so
+// that it can share an allocation with the Request.
+type Call struct {
+	service *Service
+	request Request
+
+	version   int16
+	maxBytes  int
+	minBytes  int64
+	maxWait   time.Duration
+	committed bool
+	follower  *replica.ReplicaRead // the follower that fetches; nil: a client fetches
+	client    *replica.ClientRead  // the client, if it may be sent to the nearest replica; else nil
+
+	session        *session // nil: the request has no session, or creates one
+	createsSession bool
+	requestNo      int // the number of the request in a follower's session
+	parts          []part
+
+	memory callMemory
+}
+
+// callMemory spares a fetch of one partition further allocations. Most long polls have only one.
+type callMemory struct {
+	part     [1]part
+	answer   [1]wire.FetchPartition
+	topic    [1]wire.FetchTopic
+	client   replica.ClientRead
+	response wire.FetchResponse
+}
+
+// Serve answers a request, at once or when its long poll ends. It never waits. c must be a new Call, and body is not used after Serve
+// has returned.
+func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
+	if body.IsolationLevel < 0 || body.IsolationLevel > 1 {
+		r.ReplyFetch(unknownIsolation(body))
+		return
+	}
+	c.init(s, r, body)
+	if c.follower != nil && !r.MayReplicate() {
+		r.ReplyFetch(failAll(body, kerr.TopicAuthorizationFailed))
+		return
+	}
+	var sessionError *kerr.Error
+	c.session, c.createsSession, sessionError = s.sessions.begin(body)
+	if sessionError != nil {
+		r.ReplyFetch(&wire.FetchResponse{Version: body.Version, ErrorCode: sessionError.Code})
+		return
+	}
+	if c.follower != nil && c.inFollowerSession() {
+		c.serveFollower()
+		return
+	}
+	c.gather(body)
+	c.moveUnknownLast()
+	answers, ready := c.read()
+	// The first fetch of a follower's session is answered at once. The next ones belong to the session, where a new
+	// leader or new records end the long poll.
+	firstOfFollower := c.createsSession && c.follower != nil
+	if ready || c.maxWait == 0 || firstOfFollower {
+		c.reply(answers)
+		return
+	}
+	closeRecords(answers)
+	c.wait(c.maxWait)
+}
+
+// init takes from the body what holds for all partitions.
+func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
+	c.service = s
+	c.request = r
+	c.version = body.Version
+	c.committed = body.IsolationLevel == 1
+	c.follower = followerOf(body)
+	c.maxBytes = min(int(max(body.MaxBytes, 0)), r.MaxBytes(c.follower != nil))
+	c.minBytes = min(int64(body.MinBytes), int64(c.maxBytes))
+	c.maxWait = time.Duration(max(body.MaxWaitMillis, 0)) * time.Millisecond
+	if c.follower == nil && c.version >= versionFromFollowers {
+		c.memory.client = replica.ClientRead{Rack: strings.Clone(body.Rack), Listener: r.Listener()}
+		c.client = &c.memory.client
+	}
+}
+
+// byID reports whether the request names topics by their ids.
+func (c *Call) byID() bool { return c.version >= versionTopicIDs }
+
+func (c *Call) inFollowerSession() bool { return c.session != nil && c.session.isFollower() }
+
+// followerOf returns the follower that sent the request, or nil for a client.
+func followerOf(body *kmsg.FetchRequest) *replica.ReplicaRead {
+	id := body.ReplicaID
+	epoch := int64(-1)
+	if body.Version >= versionReplicaState {
+		id = body.ReplicaState.ID
+		epoch = body.ReplicaState.Epoch
+	}
+	if id < 0 {
+		return nil
+	}
+	return &replica.ReplicaRead{ID: id, BrokerEpoch: epoch}
+}

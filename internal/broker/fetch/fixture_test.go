@@ -1,0 +1,208 @@
+package fetch
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
+	"gregor/internal/metadata"
+	"gregor/internal/replica"
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	testEpoch     = 3 // the leader epoch of all partitions
+	testFollower  = 2
+	followerEpoch = 5
+	testMaxBytes  = 1 << 20
+	testVersion   = 17
+)
+
+var testTopicID = metadata.UUID{1}
+
+// fixture is a service on broker 1, which leads the partitions of the topic "t". It needs a bubble.
+type fixture struct {
+	*Service
+	t     *testing.T
+	image *metadata.Image
+}
+
+// newFixture makes the topic with these replicas, which are all in sync.
+func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
+	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: metadata.NewUUID().String(), NodeID: 1, FS: vfs.NewMem()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	options.NodeID = 1
+	options.Dirs = dirs
+	options.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
+	if options.TopicConfig == nil {
+		options.TopicConfig = func(string, map[string]string) (replica.TopicConfig, error) {
+			return replica.TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}, nil
+		}
+	}
+	manager := replica.NewManager(options)
+	t.Cleanup(func() {
+		manager.Close()
+		if err := dirs.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	start := func(f func()) bool {
+		go f()
+		return true
+	}
+	f := &fixture{t: t, image: metadata.NewImage("cluster")}
+	f.Service = New(Options{Replicas: manager, SessionSlots: 10, Start: start})
+	f.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch})
+	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: testTopicID}}
+	for i := range partitions {
+		records = append(records, &metadata.PartitionRecord{
+			TopicID: testTopicID, PartitionID: i, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: testEpoch,
+		})
+	}
+	f.publish(records...)
+	return f
+}
+
+func (f *fixture) publish(records ...metadata.Record) {
+	delta := metadata.NewDelta(f.image)
+	for _, r := range records {
+		if err := delta.Apply(r); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+	f.image = delta.Image(f.image.Offset()+int64(len(records)), 1)
+	f.Replicas.Publish(delta, f.image)
+	synctest.Wait()
+}
+
+func (f *fixture) replica(partition int32) *replica.Partition {
+	p, err := f.Replicas.Partition("t", partition)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return p
+}
+
+// fetchBody returns a consumer's request without a session. It asks partition i for offsets[i], and waits for one byte.
+func fetchBody(maxWait time.Duration, offsets ...int64) *kmsg.FetchRequest {
+	body := kmsg.NewPtrFetchRequest()
+	body.Version = testVersion
+	body.SessionEpoch = finalEpoch
+	body.MaxWaitMillis = int32(maxWait.Milliseconds())
+	body.MinBytes = 1
+	body.MaxBytes = testMaxBytes
+	topic := kmsg.FetchRequestTopic{Topic: "t", TopicID: testTopicID}
+	for i, offset := range offsets {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition = int32(i)
+		p.FetchOffset = offset
+		p.PartitionMaxBytes = testMaxBytes
+		p.CurrentLeaderEpoch = testEpoch
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	body.Topics = []kmsg.FetchRequestTopic{topic}
+	return body
+}
+
+// followerBody returns a request of the follower in a session.
+func followerBody(session, epoch int32, maxWait time.Duration, offsets ...int64) *kmsg.FetchRequest {
+	body := fetchBody(maxWait, offsets...)
+	body.ReplicaState.ID = testFollower
+	body.ReplicaState.Epoch = followerEpoch
+	body.SessionID = session
+	body.SessionEpoch = epoch
+	return body
+}
+
+// send serves a request, and returns when all that it has caused is done.
+func (f *fixture) send(body *kmsg.FetchRequest) *testRequest {
+	return f.sendOn(&testRequest{}, body)
+}
+
+func (f *fixture) sendOn(r *testRequest, body *kmsg.FetchRequest) *testRequest {
+	r.t = f.t
+	r.sent = time.Now()
+	r.done = make(chan struct{})
+	f.Serve(new(Call), r, body)
+	synctest.Wait()
+	return r
+}
+
+// testRequest is a request of a sender who may do everything. To end it twice is a panic.
+type testRequest struct {
+	t    *testing.T
+	sent time.Time
+	// onRegister is called when a long poll has registered closed and draining.
+	onRegister       func()
+	closed, draining func()
+
+	done    chan struct{}
+	took    time.Duration
+	session int32
+	answer  string // the partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped" without a response
+}
+
+func (r *testRequest) Listener() string                    { return "PLAINTEXT" }
+func (r *testRequest) MayReplicate() bool                  { return true }
+func (r *testRequest) MayRead(bool, string, [16]byte) bool { return true }
+func (r *testRequest) MaxBytes(bool) int                   { return testMaxBytes }
+func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, true }
+func (r *testRequest) AddLeaders(*wire.FetchResponse)      {}
+func (r *testRequest) Release()                            {}
+func (r *testRequest) AllowBlocking()                      {}
+func (r *testRequest) Drop()                               { r.end("dropped") }
+
+func (r *testRequest) OnEnd(closed, draining func()) {
+	r.closed = closed
+	r.draining = draining
+	if r.onRegister != nil {
+		r.onRegister()
+	}
+}
+
+func (r *testRequest) Resume(task Task) bool {
+	go task.Run()
+	return true
+}
+
+func (r *testRequest) ReplyFetch(resp *wire.FetchResponse) {
+	var told []string
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			switch {
+			case p.ErrorCode != 0:
+				told = append(told, fmt.Sprintf("%d: %s", p.Partition, kerr.TypedErrorForCode(p.ErrorCode).Message))
+			case p.Records != nil:
+				told = append(told, fmt.Sprintf("%d: records", p.Partition))
+				p.Records.Close()
+			}
+		}
+	}
+	r.session = resp.SessionID
+	r.end(strings.Join(told, ", "))
+}
+
+func (r *testRequest) end(answer string) {
+	r.answer = answer
+	r.took = time.Since(r.sent)
+	close(r.done)
+}
+
+// expect waits for the end of the request, and compares its answer and the time that it took.
+func (r *testRequest) expect(answer string, took time.Duration) {
+	r.t.Helper()
+	<-r.done
+	if r.answer != answer || r.took != took {
+		r.t.Errorf("got %q after %v, want %q after %v", r.answer, r.took, answer, took)
+	}
+}

@@ -1,0 +1,64 @@
+package fetch
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/replica"
+	"gregor/test/kit"
+)
+
+// A connection may close or drain while its request still registers the long poll. The request ends once, and leaves no waiter.
+func TestPollEndsDuringItsRegistration(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 2, []int32{1, testFollower}, replica.Options{})
+		for _, follower := range []bool{false, true} {
+			for _, want := range []string{"", "dropped"} {
+				r := &testRequest{}
+				r.onRegister = func() {
+					if want == "" {
+						r.draining()
+					}
+					r.closed()
+				}
+				body := fetchBody(time.Minute, 0, 0)
+				if follower {
+					body = followerBody(f.send(followerBody(0, 0, 0, 0, 0)).session, 1, time.Minute)
+				}
+				f.sendOn(r, body).expect(want, 0)
+				if n := f.replica(0).Waiters() + f.replica(1).Waiters(); n != 0 {
+					t.Errorf("follower %v, answer %q: %d waiters are left", follower, want, n)
+				}
+			}
+		}
+	})
+}
+
+// A request may end its long poll after the next request of the session has arrived. Then it must not answer what the
+// next one asks for: the follower would ignore that response, and the leader would wait for a new position.
+func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
+		id := f.send(followerBody(0, 0, 0, 0)).session
+		begin := func(epoch int32, offsets ...int64) *Call {
+			body := followerBody(id, epoch, 0, offsets...)
+			s, _, err := f.sessions.begin(body)
+			if s == nil || err != nil {
+				t.Fatal("no session: ", err)
+			}
+			c := &Call{session: s, requestNo: s.endPrevious()}
+			c.init(f.Service, &testRequest{}, body)
+			return c
+		}
+		older := begin(1)
+		newer := begin(2, 0)
+		older.gatherChanged()
+		if len(older.parts) != 0 {
+			t.Error("the older request answers for the newer one")
+		}
+		newer.gatherChanged()
+		if len(newer.parts) != 1 {
+			t.Errorf("the newer request answers %d partitions, want 1", len(newer.parts))
+		}
+	})
+}

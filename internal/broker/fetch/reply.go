@@ -1,0 +1,174 @@
+package fetch
+
+import (
+	"strings"
+
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// reply sends the response. Within a session it omits partitions without changes.
+func (c *Call) reply(answers []wire.FetchPartition) {
+	throttleMs, send := c.request.Throttle(c.follower != nil, sizeOfRecords(answers))
+	resp := c.emptyResponse()
+	resp.ThrottleMs = throttleMs
+	if !send {
+		closeRecords(answers)
+		c.request.ReplyFetch(resp)
+		return
+	}
+	c.countTraffic(answers)
+	switch {
+	case c.session != nil:
+		resp.Topics = c.changedTopics(answers)
+	case c.createsSession:
+		resp.Topics = c.groupByTopic(answers, everyPart)
+		resp.SessionID = c.createSession(answers)
+	default:
+		resp.Topics = c.groupByTopic(answers, everyPart)
+	}
+	if c.version >= versionLeaders {
+		c.request.AddLeaders(resp)
+	}
+	c.request.ReplyFetch(resp)
+}
+
+// emptyResponse returns the response without partitions.
+func (c *Call) emptyResponse() *wire.FetchResponse {
+	resp := &c.memory.response
+	resp.Version = c.version
+	if c.session != nil {
+		resp.SessionID = c.session.id
+	}
+	return resp
+}
+
+// countTraffic counts the answers for the metrics of their topics.
+func (c *Call) countTraffic(answers []wire.FetchPartition) {
+	for i := range answers {
+		if c.parts[i].replica == nil {
+			continue
+		}
+		answer := &answers[i]
+		traffic := c.parts[i].replica.Traffic()
+		traffic.Fetches.Add(1)
+		switch {
+		case answer.ErrorCode != 0:
+			traffic.FailedFetches.Add(1)
+		case answer.Records == nil:
+		case c.follower != nil:
+			traffic.ReplicatedBytes.Add(int64(answer.Records.Len()))
+		default:
+			traffic.BytesOut.Add(int64(answer.Records.Len()))
+		}
+	}
+}
+
+// changedTopics returns the answers that are news to the session, and stores them there.
+func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
+	s := c.session
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return c.groupByTopic(answers, func(i int) bool {
+		p := c.parts[i].inSession
+		answer := &answers[i]
+		if c.parts[i].positions != p.positions { // the follower has sent a newer position, and would ignore the answer to this one
+			closeRecords(answers[i : i+1])
+			return false
+		}
+		isNews := p.noteAnswer(answer)
+		p.recordsSent = answer.Records != nil || answer.Diverging != nil
+		if answer.Records != nil && s.has(p) {
+			s.unlink(p)
+			s.pushBack(p)
+		}
+		return isNews
+	})
+}
+
+// createSession creates a session from a full request and its answers. It returns the session's id, or 0 if there is no room.
+func (c *Call) createSession(answers []wire.FetchPartition) int32 {
+	s := newSession(c.byID())
+	for i := range c.parts {
+		in := &c.parts[i]
+		if s.partitions[in.key] != nil {
+			continue
+		}
+		p := &sessionPartition{key: in.key}
+		p.position = position{
+			offset:           in.options.Offset,
+			logStart:         -1,
+			maxBytes:         int32(in.options.MaxBytes),
+			leaderEpoch:      in.options.LeaderEpoch,
+			lastFetchedEpoch: in.options.LastFetchedEpoch,
+		}
+		if follower := in.options.Replica; follower != nil {
+			p.logStart = follower.LogStartOffset
+			p.dir = follower.Dir
+		}
+		p.noteAnswer(&answers[i])
+		s.add(p)
+	}
+	if c.follower != nil {
+		s.follow(c.service)
+	}
+	return c.service.sessions.add(s)
+}
+
+func everyPart(int) bool { return true }
+
+// groupByTopic groups the answers for which include is true, and keeps their order.
+//
+// The groups reuse the memory of answers. An answer only moves towards the front, over answers that were left out, so include sees each
+// one before it can be overwritten. Only those calls that leave none out may use answers afterwards.
+func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) bool) []wire.FetchTopic {
+	topics := c.memory.topic[:0]
+	var last *partitionKey
+	kept := 0
+	start := 0 // of the last topic in answers
+	for i := range answers {
+		if !include(i) {
+			continue
+		}
+		key := &c.parts[i].key
+		if last == nil || !last.sameTopic(key) {
+			topics = append(topics, wire.FetchTopic{Topic: key.topic, TopicID: key.id})
+			start = kept
+		}
+		last = key
+		answers[kept] = answers[i]
+		kept++
+		topics[len(topics)-1].Partitions = answers[start:kept:kept]
+	}
+	return topics
+}
+
+// unknownIsolation refuses a request with an unknown isolation level: the client might not expect records of open or aborted
+// transactions.
+func unknownIsolation(body *kmsg.FetchRequest) *wire.FetchResponse {
+	resp := &wire.FetchResponse{Version: body.Version}
+	if body.Version < versionTopicIDs {
+		resp = failAll(body, kerr.UnknownServerError)
+	}
+	resp.ErrorCode = kerr.UnknownServerError.Code
+	return resp
+}
+
+// failAll returns a response with the same error for each partition of a request.
+func failAll(body *kmsg.FetchRequest, err *kerr.Error) *wire.FetchResponse {
+	resp := &wire.FetchResponse{Version: body.Version}
+	for i := range body.Topics {
+		asked := &body.Topics[i]
+		topic := wire.FetchTopic{Topic: strings.Clone(asked.Topic), TopicID: asked.TopicID}
+		for j := range asked.Partitions {
+			answer := emptyAnswer(asked.Partitions[j].Partition)
+			answer.ErrorCode = err.Code
+			answer.Aborted = []wire.AbortedTransaction{}
+			topic.Partitions = append(topic.Partitions, answer)
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+	return resp
+}

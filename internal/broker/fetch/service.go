@@ -1,0 +1,115 @@
+package fetch
+
+import (
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/replica"
+	"gregor/internal/wire"
+)
+
+// Request is a Fetch request on its connection. The service ends it exactly once, with ReplyFetch or Drop.
+type Request interface {
+	// Listener returns the name of the connection's listener.
+	Listener() string
+	// MayReplicate reports whether the sender may fetch as a follower.
+	MayReplicate() bool
+	// MayRead reports whether a client may read a topic, which the request names by id or by name. It is true for an id that does
+	// not exist, which is answered as such.
+	MayRead(byID bool, topic string, id [16]byte) bool
+	// MaxBytes returns the most bytes of records that a response may have, whatever the request asks for.
+	MaxBytes(follower bool) int
+	// Throttle counts a response with size bytes of records, and returns how long the sender must wait. If send is false, it gets a
+	// response without partitions, as in Kafka, and asks for the same again.
+	Throttle(follower bool, size int) (throttleMs int32, send bool)
+	// AddLeaders adds the current leaders for errors that send the client to another broker (KIP-951).
+	AddLeaders(*wire.FetchResponse)
+
+	// Release says that the body of the request is no longer needed.
+	Release()
+	// OnEnd registers functions that must not block: closed is called if the connection closes, draining if the server shuts down.
+	// If that has already happened, OnEnd calls the function at once.
+	OnEnd(closed, draining func())
+	// Resume runs a task on a worker, which may block until the client has read the response. It returns false if the server is
+	// closed, and with it the connection.
+	Resume(Task) bool
+	// AllowBlocking tells the request that it ends on such a worker.
+	AllowBlocking()
+	// ReplyFetch sends the response, and closes its records.
+	ReplyFetch(*wire.FetchResponse)
+	// Drop ends the request without a response.
+	Drop()
+}
+
+// Task is the rest of a request whose long poll has ended.
+type Task interface{ Run() }
+
+// Timer is a call in the future. *time.Timer is one.
+type Timer interface{ Stop() bool }
+
+// Options configures a Service. Replicas and Start are required.
+type Options struct {
+	Replicas *replica.Manager
+	// SessionSlots limits the number of sessions. Followers get one beyond it.
+	SessionSlots int
+	// Start runs a function on a worker, unless the server is closed.
+	Start func(func()) bool
+
+	Now       func() time.Time                  // nil: time.Now
+	AfterFunc func(time.Duration, func()) Timer // nil: time.AfterFunc
+	SessionID func() int32                      // draws an id that is not negative; nil: at random
+	Logger    *slog.Logger                      // nil: nothing is logged
+}
+
+// Service answers the Fetch requests of one broker.
+type Service struct {
+	Options
+	sessions *sessionCache
+}
+
+// New returns a service without sessions. It needs no Close: its long polls end with their connections.
+func New(o Options) *Service {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.AfterFunc == nil {
+		o.AfterFunc = func(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
+	}
+	if o.SessionID == nil {
+		o.SessionID = func() int32 { return rand.Int32N(math.MaxInt32) }
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	return &Service{Options: o, sessions: newSessionCache(o.SessionSlots, o.Now, o.SessionID)}
+}
+
+// partition returns the replica of this broker.
+func (s *Service) partition(byID bool, key partitionKey) (*replica.Partition, error) {
+	if byID {
+		return s.Replicas.PartitionByID(metadata.UUID(key.id), key.partition)
+	}
+	return s.Replicas.Partition(key.topic, key.partition)
+}
+
+// SessionState describes a session at one moment.
+type SessionState struct {
+	ID int32
+	// The following fields are set only for the session of a follower.
+	Waiting bool // a long poll waits
+	Changed int  // partitions whose changes the follower has not been told
+}
+
+// Sessions returns the state of all sessions, in no order.
+func (s *Service) Sessions() []SessionState {
+	var states []SessionState
+	for _, session := range s.sessions.all() {
+		session.mu.Lock()
+		states = append(states, SessionState{ID: session.id, Waiting: session.parked != nil, Changed: len(session.changed)})
+		session.mu.Unlock()
+	}
+	return states
+}

@@ -1,0 +1,52 @@
+package fetch
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The number of sessions is limited. A new session evicts one that was idle for long, or one that is small and old.
+// Otherwise the client gets none.
+func TestFetchSessionEviction(t *testing.T) {
+	now := time.Unix(1000, 0)
+	c := New(Options{SessionSlots: 2, Now: func() time.Time { return now }}).sessions
+	create := func(partitions int32) int32 {
+		s := newSession(false)
+		for i := range partitions {
+			s.add(&sessionPartition{key: partitionKey{topic: "t", partition: i}})
+		}
+		return c.add(s)
+	}
+	use := func(id, epoch int32) error {
+		req := kmsg.NewPtrFetchRequest()
+		req.Version, req.SessionID, req.SessionEpoch = 12, id, epoch
+		if _, _, err := c.begin(req); err != nil {
+			return err
+		}
+		return nil
+	}
+	small, large := create(1), create(10)
+	if create(100) != 0 {
+		t.Fatal("a third session was created although both others are new")
+	}
+	now = now.Add(evictAfter + time.Second)
+	if err := use(small, 1); err != nil {
+		t.Fatal(err)
+	}
+	if err := use(large, 1); err != nil {
+		t.Fatal(err)
+	}
+	if create(1) != 0 {
+		t.Fatal("a new session evicted one of the same size")
+	}
+	if create(5) == 0 || use(small, 2) != kerr.FetchSessionIDNotFound || use(large, 2) != nil {
+		t.Fatal("the larger session did not evict the small old one")
+	}
+	now = now.Add(evictAfter + time.Second)
+	if create(1) == 0 || len(c.all()) != 2 {
+		t.Fatal("an idle session was not evicted")
+	}
+}
