@@ -10,6 +10,9 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/record"
 	"gregor/internal/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // producer writes to one partition: with acks=all as an idempotent producer does, or else with acks=1 and no sequence.
@@ -167,11 +170,6 @@ type consumer struct {
 
 func (r *consumer) start() { r.c.w.after(r.c.w.between(0, 100*time.Millisecond), r.poll) }
 
-type fetched struct {
-	raw []byte
-	err error
-}
-
 func (r *consumer) poll() {
 	leader, epoch := r.c.leaderOf(r.topic, r.index)
 	if leader < 1 || epoch < r.epoch {
@@ -179,33 +177,50 @@ func (r *consumer) poll() {
 		return
 	}
 	r.epoch = epoch
-	call(r.c.net, r.id, leader, "consume", requestTimeout, func(p *process, reply func(fetched)) {
-		raw, err := p.consume(r.topic, r.index, r.offset, epoch)
-		reply(fetched{raw, err})
-	}, func(f fetched, err error) {
-		switch {
-		case errors.Is(f.err, log.ErrOffsetOutOfRange):
-			r.c.w.failf("a consumer of %s-%d at %d: node %d says %v", r.topic, r.index, r.offset, leader, f.err)
-		case f.err == nil && err == nil:
-			t := r.c.check.image.Topic(r.topic)
-			r.offset = r.c.check.read(r.c.check.partitions[partitionKey{t.ID, r.index}], f.raw, r.offset)
+	body := r.request()
+	serve := func(p *process, reply func(kmsg.Response)) {
+		if p.reg.fenced {
+			reply(body.ResponseKind())
+			return
+		}
+		p.server.serve(body, reply)
+	}
+	call(r.c.net, r.id, leader, "consume", requestTimeout, serve, func(resp kmsg.Response, err error) {
+		if err == nil {
+			r.take(resp.(*kmsg.FetchResponse), leader)
 		}
 		r.c.w.after(r.c.w.between(20*time.Millisecond, 200*time.Millisecond), r.poll)
 	})
 }
 
-func (p *process) consume(topic string, index int32, offset int64, epoch int32) ([]byte, error) {
-	if p.reg.fenced {
-		return nil, replica.ErrUnknownPartition
+// request returns a Fetch without a session. Some wait for records.
+func (r *consumer) request() *kmsg.FetchRequest {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition = r.index
+	p.FetchOffset = r.offset
+	p.CurrentLeaderEpoch = r.epoch
+	p.PartitionMaxBytes = 4096
+	body := kmsg.NewPtrFetchRequest()
+	body.Version = 12
+	body.ReplicaID = -1
+	body.SessionEpoch = -1
+	body.MinBytes = 1
+	body.MaxBytes = p.PartitionMaxBytes
+	body.MaxWaitMillis = 100 * r.c.w.rnd.Int32N(3)
+	body.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	return body
+}
+
+// take checks the records of a response, and goes on after them.
+func (r *consumer) take(resp *kmsg.FetchResponse, leader int32) {
+	if len(resp.Topics) == 0 {
+		return
 	}
-	part, err := p.repl.Partition(topic, index)
-	if err != nil {
-		return nil, err
+	switch p := &resp.Topics[0].Partitions[0]; p.ErrorCode {
+	case kerr.OffsetOutOfRange.Code:
+		r.c.w.failf("a consumer of %s-%d at %d: node %d says that the offset is out of range", r.topic, r.index, r.offset, leader)
+	case 0:
+		t := r.c.check.image.Topic(r.topic)
+		r.offset = r.c.check.read(r.c.check.partitions[partitionKey{t.ID, r.index}], p.RecordBatches, r.offset)
 	}
-	res, err := part.Read(replica.ReadOptions{Offset: offset, MaxBytes: 4096, AtLeastOne: true, LeaderEpoch: epoch, LastFetchedEpoch: replica.NoEpoch})
-	if err != nil {
-		return nil, err
-	}
-	defer res.Slice.Close()
-	return res.Slice.Bytes()
 }

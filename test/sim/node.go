@@ -83,7 +83,7 @@ func (p *process) exec(what string, do func()) {
 	n.c.w.note(n.id, what, int64(p.run))
 	if !n.guard(func() {
 		do()
-		p.server.wakeUp()
+		p.server.runWorkers()
 		p.fetch.drive()
 	}) {
 		return
@@ -136,17 +136,22 @@ func (p *process) every(d time.Duration, what string, do func()) {
 	})
 }
 
+// delay draws how long a goroutine of the process waits for its turn.
+func (p *process) delay() time.Duration {
+	w := p.n.c.w
+	if w.chance(p.n.c.o.SlowSteps) {
+		return w.between(0, 20*time.Millisecond)
+	}
+	return w.between(0, 200*time.Microsecond)
+}
+
 // poke lets the parts that have goroutines take their steps, in an order of chance, until all are idle.
 func (p *process) poke() {
 	if p.stepping {
 		return
 	}
 	p.stepping = true
-	d := p.n.c.w.between(0, 200*time.Microsecond)
-	if p.n.c.w.chance(p.n.c.o.SlowSteps) {
-		d = p.n.c.w.between(0, 20*time.Millisecond)
-	}
-	p.n.c.w.after(d, func() {
+	p.n.c.w.after(p.delay(), func() {
 		p.stepping = false
 		if p.n.proc != p {
 			return
@@ -254,7 +259,6 @@ func (p *process) open() (err error) {
 		return err
 	}
 	p.fetch = &replication{p: p, remotes: map[int32]*remote{}, not: map[int32]time.Duration{}}
-	p.server = &fetchServer{p: p, sessions: map[int32]*fetchSession{}}
 	p.repl = replica.NewManager(replica.Options{
 		NodeID: n.id, Dirs: p.dirs, TopicConfig: topicConfig, Logger: logger, Clock: n.now, Inline: true,
 		BrokerEpoch: func() int64 { return p.reg.epoch },
@@ -279,6 +283,7 @@ func (p *process) open() (err error) {
 			})
 		},
 	})
+	p.server = newFetchServer(p)
 	p.reg = newRegistration(p)
 	p.every(100*time.Millisecond, "background", p.dirs.Step)
 	p.every(25*time.Millisecond, "fetchers", func() {})

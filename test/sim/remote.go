@@ -57,6 +57,21 @@ func (r *replication) broken(c *remote, err error) {
 	delete(r.remotes, broker)
 	r.not[broker] = r.p.n.c.w.now + r.p.n.c.w.between(10*time.Millisecond, 500*time.Millisecond)
 	r.p.repl.FetchBroken(broker)
+	c.close()
+}
+
+// close tells the leader that the connection has ended, unless the network loses that.
+func (c *remote) close() {
+	if c.to == nil || c.node.proc != c.to {
+		return
+	}
+	c.from.n.c.net.send(c.from.n.id, c.node.id, "connection closed", func() {
+		for _, s := range c.slots {
+			if s.fetch != nil {
+				s.fetch.connectionClosed()
+			}
+		}
+	})
 }
 
 // remote is a connection to a leader: requests and responses come in order, or it breaks. What was sent on a connection
@@ -69,13 +84,13 @@ type remote struct {
 	there time.Duration // when the last request arrives
 	back  time.Duration // when the last response arrives
 	slots []*slot       // requests that were not answered, in their order
-	poll  *longPoll     // that the last fetch waits in
 }
 
 // slot is the place of an answer among the others.
 type slot struct {
-	resp kmsg.Response
-	send func(kmsg.Response)
+	resp  kmsg.Response
+	send  func(kmsg.Response)
+	fetch *fetchRequest // nil for other requests
 }
 
 // answer fills a slot, and sends what is ready in the order of the requests.
@@ -125,10 +140,7 @@ func (c *remote) send(req kmsg.Request) {
 		c.to.exec("serve fetch", func() {
 			at := &slot{send: func(resp kmsg.Response) { c.sendBack(resp, fresh, &answered) }}
 			c.slots = append(c.slots, at)
-			if c.poll != nil {
-				c.poll.finish() // a newer request ends it
-			}
-			c.poll = c.to.server.serve(fresh, func(resp kmsg.Response) { c.answer(at, resp) })
+			at.fetch = c.to.server.serve(fresh, func(resp kmsg.Response) { c.answer(at, resp) })
 		})
 	})
 }

@@ -37,7 +37,7 @@ type fixture struct {
 
 // newFixture makes the topic with these replicas, which are all in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: metadata.NewUUID().String(), NodeID: 1, FS: vfs.NewMem()})
+	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: metadata.NewUUID().String(), NodeID: 1, FS: vfs.NewMem(time.Now)})
 	if err != nil {
 		t.Fatal(err)
 	}
