@@ -55,6 +55,9 @@ func (a *appending) to(ld *leader) (log.AppendInfo, error) {
 func (p *Partition) append(acks int16, epoch int32, a appending) (Appended, error) {
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
+	if err == nil {
+		err = p.checkWritable()
+	}
 	if err != nil {
 		p.roleMu.RUnlock()
 		return Appended{}, err

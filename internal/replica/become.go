@@ -106,7 +106,9 @@ func (p *Partition) swap(next *role) *role {
 	if next.leaderID != p.nodeID && next.leaderID != metadata.NoLeader {
 		next.otherLeaders++
 	}
-	return p.role.Swap(next)
+	old := p.role.Swap(next)
+	p.noteTiered()
+	return old
 }
 
 // lockRole blocks appends, and waits until written records are on disk, so that the log's end is final.

@@ -71,6 +71,7 @@ func (p *Partition) setConfig(c *TopicConfig) {
 	if l := p.log.Load(); l != nil {
 		l.SetConfig(c.Log)
 	}
+	p.noteTiered()
 }
 
 // use sets the replica's log, and gives it the current configuration: that may have changed while the log was moved or created.
@@ -82,6 +83,7 @@ func (p *Partition) use(l *log.Log) {
 	defer p.configMu.Unlock()
 	l.SetConfig(p.config.Load().Log)
 	p.log.Store(l)
+	p.noteTiered()
 }
 
 // releaseLog leaves the replica without a log. That log no longer learns of changed settings, so it stops acting on the old ones.
@@ -91,4 +93,5 @@ func (p *Partition) releaseLog() {
 	if l := p.log.Swap(nil); l != nil {
 		l.SetConfig(l.Config().Provisional())
 	}
+	p.noteTiered()
 }

@@ -11,6 +11,9 @@ import (
 // of all replicas: when that has reached before, or with context.DeadlineExceeded after the timeout.
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
 	ld, err := p.lead(NoEpoch)
+	if err == nil {
+		err = p.checkWritable()
+	}
 	if err != nil {
 		done(-1, err)
 		return
@@ -27,15 +30,29 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 		done(-1, p.errorf(log.ErrOffsetOutOfRange))
 		return
 	}
-	p.roleMu.RLock() // a move to another directory would undo a deletion that comes after it has compared the two logs
-	_, err = ld.log.DeleteRecordsBefore(before)
-	p.roleMu.RUnlock()
+	ld, err = p.raiseStart(before, NoEpoch)
 	if err != nil {
 		done(-1, err)
 		return
 	}
-	p.appended() // otherwise the followers of an idle partition would not learn of it
 	ld.awaitStart(before, timeout, done)
+}
+
+// raiseStart raises the log start as the leader of an epoch, and returns that leader.
+func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
+	// Without the lock, a move to another directory would undo a deletion that comes after it has compared the two logs, and a
+	// replica that has just begun to follow would get a start that its leader does not have.
+	p.roleMu.RLock()
+	ld, err := p.lead(epoch)
+	if err == nil {
+		_, err = ld.log.DeleteRecordsBefore(offset)
+	}
+	p.roleMu.RUnlock()
+	if err != nil {
+		return nil, err
+	}
+	p.appended() // otherwise the followers of an idle partition would not learn of it
+	return ld, nil
 }
 
 // awaitStart waits until every replica's log starts at offset or later.

@@ -29,4 +29,10 @@ var (
 	ErrReplicaNotHere = errors.New("no replica of the partition on this broker")
 	// ErrPolicy: the topic's cleanup policy does not allow the operation (POLICY_VIOLATION).
 	ErrPolicy = errors.New("not allowed by the topic's cleanup.policy")
+	// ErrMovedToTier: a follower asks for records that only the remote tier has (OFFSET_MOVED_TO_TIERED_STORAGE).
+	ErrMovedToTier = errors.New("the offset has moved to tiered storage")
+	// ErrTierUnavailable: remote records exist, and cannot be read now. Clients must get an error after which they try again.
+	ErrTierUnavailable = errors.New("the remote tier is not available")
+	// ErrNeedsTier: the answer needs the remote tier, so the caller must use [Partition.ListOffsetWaiting]. No client gets it.
+	ErrNeedsTier = errors.New("the remote tier must be asked")
 )

@@ -74,7 +74,7 @@ func (m *fetcher) ask() kmsg.Request {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = d.key.index, d.f.epoch, LatestTimestamp
 		if start {
-			p.Timestamp = EarliestLocalTimestamp
+			p.Timestamp = EarliestTimestamp
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 	}

@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/log"
@@ -18,6 +19,7 @@ type leader struct {
 	start int64 // log end when the epoch began
 
 	leadership *leadership
+	continued  atomic.Bool // a restore has said where the log goes on: see tier_restore.go
 
 	mu             sync.Mutex
 	partitionEpoch int32

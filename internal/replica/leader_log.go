@@ -38,11 +38,3 @@ func (l *leaderLog) StartVerification(id int64, epoch int16, sequence int32, add
 func (l *leaderLog) DeleteRecordsBefore(offset int64) (int64, error) {
 	return l.load().DeleteRecordsBefore(offset)
 }
-
-func (l *leaderLog) Read(offset, limit int64, maxBytes int, atLeastOne bool) (log.Slice, error) {
-	return l.load().Read(offset, limit, maxBytes, atLeastOne)
-}
-
-func (l *leaderLog) ReadCommitted(offset, limit int64, maxBytes int, atLeastOne bool) (log.Slice, []log.AbortedTxn, error) {
-	return l.load().ReadCommitted(offset, limit, maxBytes, atLeastOne)
-}

@@ -24,6 +24,9 @@ type TopicConfig struct {
 	MinInSyncReplicas int // min.insync.replicas
 
 	LeaderThrottled, FollowerThrottled Throttled
+
+	// Restoring says that the topic is being restored from the remote tier: see [Partition.ContinueAfter].
+	Restoring bool
 }
 
 // Logs holds the logs of this broker's partitions: [log.Dirs].
@@ -100,6 +103,11 @@ type Options struct {
 	Fetching func() Fetching
 	// Rates returns the limits of replication; nil: none. Reconfigure applies changes.
 	Rates func() Rates
+	// Tier has the remote records; nil on a broker without tiered storage.
+	Tier Tier
+	// OnTiered is called when the list of [Manager.Tiered] has changed, or the role, the log or the settings of a replica in it. It is
+	// called with locks held, so it must only wake somebody. It may be nil.
+	OnTiered func()
 	Clock func() time.Time // nil: time.Now
 	// Inline says that no goroutine and no timer is started: Publish does all work on the caller's goroutine, and the caller
 	// runs followers and ISR changes with the methods of stepped.go. Simulations use it.
@@ -131,6 +139,7 @@ type Manager struct {
 	followers  fetchers
 	watched    watched
 	stalls     stalls
+	tiered     tieredReplicas
 	ticker     ticker
 	failures   health.Recent // of fetches, moves and requests to the controller
 }
@@ -156,6 +165,7 @@ func NewManager(o Options) *Manager {
 		o.Clock = time.Now
 	}
 	m := &Manager{o: o, logger: o.Logger, topics: make(map[string]*topic), byID: make(map[metadata.UUID]*topic)}
+	m.tiered.set = make(map[*Partition]struct{})
 	m.start()
 	return m
 }

@@ -8,10 +8,10 @@ import (
 const (
 	LatestTimestamp        int64 = -1 // the high watermark, or the last stable offset for read_committed
 	EarliestTimestamp      int64 = -2
-	MaxTimestamp           int64 = -3 // KIP-734
+	MaxTimestamp           int64 = -3 // KIP-734; of the local records
 	EarliestLocalTimestamp int64 = -4 // KIP-405
 	LatestTieredTimestamp  int64 = -5 // KIP-1005; -1 while nothing is tiered
-	EarliestPendingUpload  int64 = -6 // KIP-1023; -1 while nothing is tiered
+	EarliestPendingUpload  int64 = -6 // KIP-1023; -1 for a topic without tiering
 )
 
 // Isolation limits which records an offset lookup sees.
@@ -34,27 +34,39 @@ type OffsetInfo struct {
 var noOffset = OffsetInfo{-1, -1, -1}
 
 // ListOffset returns an offset for a time or for one of the special timestamps. epoch is the leader epoch of the caller, or
-// NoEpoch.
+// NoEpoch. It never waits: for a time in a log with a remote part it returns ErrNeedsTier.
 func (p *Partition) ListOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
-	found, err := p.listOffset(timestamp, isolation, epoch)
+	return p.listOffsetWith(timestamp, isolation, epoch, refuseRemoteSearch)
+}
+
+func (p *Partition) listOffsetWith(timestamp int64, isolation Isolation, epoch int32, remote remoteSearch) (OffsetInfo, error) {
+	found, err := p.listOffset(timestamp, isolation, epoch, remote)
 	if p.awaitSwitch(err) {
-		return p.listOffset(timestamp, isolation, epoch)
+		return p.listOffset(timestamp, isolation, epoch, remote)
 	}
 	return found, err
 }
 
-func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
+func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32, remote remoteSearch) (OffsetInfo, error) {
 	ld, err := p.lead(epoch)
 	if err != nil {
 		return noOffset, err
 	}
+	if err := ld.checkRestored(isolation == ReadAll); err != nil {
+		return noOffset, err
+	}
 	l := ld.log.load()
 	switch timestamp {
-	case EarliestTimestamp, EarliestLocalTimestamp:
+	case EarliestTimestamp:
 		start := l.StartOffset()
 		return OffsetInfo{start, -1, ld.epochOf(start)}, nil
-	case LatestTieredTimestamp, EarliestPendingUpload:
-		return noOffset, nil
+	case EarliestLocalTimestamp:
+		start := l.LocalStartOffset()
+		return OffsetInfo{start, -1, ld.epochOf(start)}, nil
+	case LatestTieredTimestamp:
+		return latestTiered(l), nil
+	case EarliestPendingUpload:
+		return ld.earliestPendingUpload(l), nil
 	}
 	// A new leader learns the high watermark of its predecessor from its followers. Until then its own one is lower than what
 	// clients have seen, and a record after it may be committed or not (KIP-207).
@@ -77,7 +89,7 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 	case timestamp < 0:
 		return noOffset, nil
 	default:
-		found.Offset, found.Timestamp, found.LeaderEpoch, err = l.OffsetForTimestamp(timestamp)
+		found, err = searchTime(l, timestamp, remote)
 	}
 	if err != nil {
 		return noOffset, err

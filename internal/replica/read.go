@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
+	"math"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -45,6 +47,9 @@ type ReadResult struct {
 	Diverging        *EpochEnd        // then Slice is empty
 	Aborted          []log.AbortedTxn // aborted transactions in Slice, for read_committed
 	Preferred        *int32           // the replica that the client should read from; then Slice is empty
+	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The waiters of the partition are not
+	// woken when they arrive.
+	Pending log.Pending
 }
 
 // EpochEnd is where the records of a leader epoch end.
@@ -53,7 +58,8 @@ type EpochEnd struct {
 	EndOffset int64
 }
 
-// Read returns whole batches, from the one that holds Offset.
+// Read returns whole batches, from the one that holds Offset. It never waits for the remote tier. Below the local start a client gets
+// what is at hand, or Pending, or ErrTierUnavailable. A follower gets ErrMovedToTier, with the offsets of the result set.
 func (p *Partition) Read(o ReadOptions) (ReadResult, error) {
 	res, err := p.read(&o)
 	if err != nil && p.awaitSwitch(err) {
@@ -70,6 +76,9 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	}
 	ld, err := p.lead(o.LeaderEpoch)
 	if err != nil {
+		return ReadResult{}, err
+	}
+	if err := ld.checkRestored(o.Replica != nil); err != nil {
 		return ReadResult{}, err
 	}
 	// The start is read first. If DeleteRecords moves it meanwhile, the offset looks valid here, and the read below returns the
@@ -90,7 +99,10 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	}
 	end := ld.log.EndOffset()
 	if o.Offset < res.LogStartOffset || o.Offset > end {
-		return res, fmt.Errorf("%w: %s-%d: %d, log has %d to %d", log.ErrOffsetOutOfRange, p.topic, p.index, o.Offset, res.LogStartOffset, end)
+		return res, p.outOfRange(o.Offset, res.LogStartOffset, end)
+	}
+	if o.Replica != nil && isRemote(ld.log.load(), o.Offset) {
+		return res, p.errorf(ErrMovedToTier)
 	}
 	if o.Client != nil {
 		if res.Preferred = ld.preferredReplica(o.Client, o.Offset); res.Preferred != nil {
@@ -116,24 +128,42 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	if o.Replica != nil && ld.throttlesRead(o.Replica.ID) {
 		return res, nil
 	}
-	if o.Committed && o.Replica == nil {
-		res.Slice, res.Aborted, err = ld.log.ReadCommitted(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
-		return res, err
-	}
-	if res.Slice, err = ld.log.Read(o.Offset, limit, o.MaxBytes, o.AtLeastOne); err != nil {
-		return res, err
-	}
-	if o.Replica != nil {
+	err = p.readRecords(ld.log.load(), o, limit, &res)
+	if err == nil && o.Replica != nil {
 		ld.countSent(res.Slice.Len())
 	}
-	return res, nil
+	return res, err
 }
 
-// Available estimates how many bytes a Read would return. It reads no file.
+// readRecords puts the records below limit into a result.
+func (p *Partition) readRecords(l *log.Log, o *ReadOptions, limit int64, res *ReadResult) (err error) {
+	if o.Committed && o.Replica == nil {
+		res.Slice, res.Aborted, err = l.ReadCommitted(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
+	} else {
+		res.Slice, err = l.Read(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
+	}
+	if err == nil || !errors.Is(err, log.ErrNotLocal) {
+		return err
+	}
+	if o.Replica != nil {
+		return p.errorf(ErrMovedToTier)
+	}
+	return p.readRemote(l, o, limit, res)
+}
+
+func (p *Partition) outOfRange(offset, start, end int64) error {
+	return fmt.Errorf("%w: %s-%d: %d, log has %d to %d", log.ErrOffsetOutOfRange, p.topic, p.index, offset, start, end)
+}
+
+// Available estimates how many bytes a Read would return. It reads no file. Remote records count as more than anybody waits for,
+// although a Read may return Pending for them.
 func (p *Partition) Available(o *ReadOptions) int64 {
 	l, limit := p.readable(o)
 	if o.Offset >= limit {
 		return 0
+	}
+	if isRemote(l, o.Offset) {
+		return math.MaxInt32
 	}
 	return l.BytesFrom(o.Offset, limit)
 }

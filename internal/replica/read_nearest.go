@@ -86,10 +86,6 @@ func (p *Partition) readFollower(o *ReadOptions) (res ReadResult, handled bool, 
 	if o.Offset >= limit || o.MaxBytes <= 0 && !o.AtLeastOne {
 		return res, true, nil
 	}
-	if o.Committed {
-		res.Slice, res.Aborted, err = l.ReadCommitted(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
-	} else {
-		res.Slice, err = l.Read(o.Offset, limit, o.MaxBytes, o.AtLeastOne)
-	}
+	err = p.readRecords(l, o, limit, &res)
 	return res, true, err
 }

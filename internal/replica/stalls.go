@@ -70,7 +70,7 @@ func (ld *leader) awaited(image *metadata.Image) map[int32]int64 {
 	lags := map[int32]int64{}
 	for id, r := range ld.remote {
 		if !slices.Contains(ld.isr, id) && !slices.Contains(p.Removing, id) {
-			lags[id] = l.EndOffset() - max(r.endOffset, l.StartOffset())
+			lags[id] = l.EndOffset() - max(r.endOffset, l.LocalStartOffset())
 		}
 	}
 	return lags

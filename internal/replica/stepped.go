@@ -157,6 +157,7 @@ func servedCode(err error) int16 {
 		{ErrUnknownEpoch, kerr.UnknownLeaderEpoch},
 		{ErrStorage, kerr.KafkaStorageError},
 		{ErrOffsetNotAvailable, kerr.OffsetNotAvailable},
+		{ErrMovedToTier, kerr.OffsetMovedToTieredStorage},
 		{log.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
 		{log.ErrDirOffline, kerr.KafkaStorageError},
 		{log.ErrDamaged, kerr.KafkaStorageError},
