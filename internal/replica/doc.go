@@ -24,8 +24,11 @@
 //	leader.go, remotereplica.go                      the leader: high watermark, followers
 //	isr.go, proposals.go                             the leader: changes of the ISR
 //	follower.go, fetcher.go, fetchers.go, remote.go  the follower
+//	fetcher_ask.go                                   a follower whose position the leader does not have
 //	follower_adding.go                               the copy of a reassignment reaches the disk before it counts
 //	follower_hole.go                                 a log from which segments were removed by hand
+//	tier.go, tier_read.go                            tiered storage: the replicas that have it; reads and offsets below the local start
+//	follower_tier.go, tier_restore.go                a follower, or the leader of a restored topic, continues after remote records
 //	quota.go, throttle.go, read_nearest.go           limits of replication; reads from the nearest replica
 //	stalls.go                                        reassignments that make no progress
 //	movedir.go, movedir_copy.go, movedir_switch.go   moves between log directories

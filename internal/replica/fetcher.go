@@ -24,13 +24,15 @@ import (
 type fetcher struct {
 	manager *Manager
 	broker  int32
+	// startAfterTier has the log of a partition replaced as its tierStart says. The caller passes the result to continued.
+	startAfterTier func(*followed)
 
 	parts   map[partitionKey]*followed
 	byName  map[string]metadata.UUID // for responses that name topics
 	changed []*followed              // for the next request
 	forget  []*followed              // to remove from the session
 	paused  pauseHeap
-	asking  []*followed // the leader does not have their position: ask for its log end and start
+	asking  []*followed // the leader does not have their position: see fetcher_ask.go
 
 	session  int32 // 0: none
 	epoch    int32 // of the next request
@@ -46,8 +48,8 @@ type sentRequest struct {
 	sequence uint64
 	full     bool        // began a session
 	session  int32       // that it belongs to
-	asked    []*followed // of ListOffsets
-	start    bool        // asked for the log start, not the end
+	asked    []*followed // of a request of ask
+	question fetchState  // what they have asked
 }
 
 // followed is a partition of a fetcher. Each leader epoch has a new one.
@@ -62,6 +64,9 @@ type followed struct {
 	queued    bool   // in changed
 	sequence  uint64 // of the request with the position
 
+	movedToTier bool      // the leader has said that the position is in the remote tier
+	tierStart   tierStart // as far as the leader has answered
+
 	failures int
 	until    time.Time // of a pause
 	at       int       // in the heap of pauses
@@ -70,11 +75,15 @@ type followed struct {
 type fetchState int8
 
 const (
-	fetchReady    fetchState = iota
-	fetchPaused              // not fetched until a time
-	fetchAskEnd              // waits for the leader's log end
-	fetchAskStart            // waits for the leader's log start
-	fetchStopped             // not fetched in this leader epoch any more
+	fetchReady      fetchState = iota
+	fetchPaused                // not fetched until a time
+	fetchAskEnd                // waits for the leader's log end
+	fetchAskStart              // waits for the leader's log start
+	fetchAskPending            // waits for the leader's first offset that is not copied to the remote tier
+	fetchAskLocal              // waits for the leader's local start
+	fetchAskEpoch              // waits for the leader epoch of the record before one of these two
+	fetchAwaitsTier            // waits for the state after a remote segment
+	fetchStopped               // not fetched in this leader epoch any more
 )
 
 // initialFetchEpoch begins a session, and stands for a request outside of one.
@@ -127,6 +136,12 @@ func (m *fetcher) leave(d *followed) {
 
 // locate reads the partition's position, and adds it to the next request.
 func (m *fetcher) locate(d *followed, now time.Time) {
+	// The replica was added again, after a move to another directory, and its log is about to be replaced. That would drop what it
+	// fetches now, although the leader counts on it.
+	if d.f.awaitsTier.Load() {
+		m.rest(d, now.Add(m.manager.fetching().Backoff))
+		return
+	}
 	at, err := d.f.position()
 	if err != nil {
 		m.fail(d, err, now)
@@ -208,7 +223,10 @@ func (m *fetcher) logFailure(d *followed, err error, now time.Time, pause time.D
 
 // transient reports whether an error is likely to disappear soon.
 func transient(err error) bool {
-	for _, e := range []error{kerr.NotLeaderForPartition, kerr.UnknownLeaderEpoch, kerr.FencedLeaderEpoch, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition} {
+	for _, e := range []error{
+		kerr.NotLeaderForPartition, kerr.UnknownLeaderEpoch, kerr.FencedLeaderEpoch, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition,
+		ErrTierUnavailable, // a broker that has just started does not know the remote segments yet
+	} {
 		if errors.Is(err, e) {
 			return true
 		}
@@ -246,9 +264,8 @@ func (m *fetcher) broken() {
 	m.sent = m.sent[:0]
 	m.asking = m.asking[:0]
 	for _, d := range m.parts {
-		if d.state == fetchAskEnd || d.state == fetchAskStart {
-			d.state = fetchAskEnd
-			m.asking = append(m.asking, d)
+		if d.state.isAsking() {
+			m.askNext(d, fetchAskEnd)
 		}
 	}
 	if m.manager.o.Inline {

@@ -31,58 +31,6 @@ func (m *fetcher) resume(now time.Time) {
 	}
 }
 
-// ask returns a ListOffsets request for partitions whose position the leader does not have: first for the end of its log, then,
-// for those that are not beyond it, for the start. One such request is in flight at a time.
-func (m *fetcher) ask() kmsg.Request {
-	if len(m.asking) == 0 {
-		return nil
-	}
-	for i := range m.sent {
-		if m.sent[i].asked != nil {
-			return nil
-		}
-	}
-	// Partitions that pause or were stopped meanwhile are skipped.
-	m.asking = slices.DeleteFunc(m.asking, func(d *followed) bool {
-		return m.parts[d.key] != d || d.state != fetchAskEnd && d.state != fetchAskStart
-	})
-	if len(m.asking) == 0 {
-		return nil
-	}
-	state := m.asking[0].state
-	start := state == fetchAskStart
-	var ask []*followed
-	m.asking = slices.DeleteFunc(m.asking, func(d *followed) bool {
-		if d.state != state {
-			return false
-		}
-		ask = append(ask, d)
-		return true
-	})
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = m.manager.o.NodeID
-	at := make(map[string]int)
-	for _, d := range ask {
-		i, ok := at[d.f.p.topic]
-		if !ok {
-			i = len(req.Topics)
-			at[d.f.p.topic] = i
-			t := kmsg.NewListOffsetsRequestTopic()
-			t.Topic = d.f.p.topic
-			req.Topics = append(req.Topics, t)
-		}
-		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = d.key.index, d.f.epoch, LatestTimestamp
-		if start {
-			p.Timestamp = EarliestTimestamp
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
-	}
-	m.sequence++
-	m.sent = append(m.sent, sentRequest{sequence: m.sequence, asked: ask, start: start})
-	return req
-}
-
 // fetch returns the next Fetch request.
 func (m *fetcher) fetch() kmsg.Request {
 	out := 0

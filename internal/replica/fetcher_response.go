@@ -30,8 +30,13 @@ func (m *fetcher) received(resp kmsg.Response, now time.Time) error {
 			return m.fetched(&s, r, now)
 		}
 	case *kmsg.ListOffsetsResponse:
-		if s.asked != nil {
-			m.answered(&s, r, now)
+		if s.asked != nil && s.question != fetchAskEpoch {
+			m.answered(&s, offsetAnswers(r), now)
+			return nil
+		}
+	case *kmsg.OffsetForLeaderEpochResponse:
+		if s.question == fetchAskEpoch {
+			m.answered(&s, epochAnswers(r), now)
 			return nil
 		}
 	}
@@ -139,10 +144,10 @@ func (m *fetcher) began(session int32) {
 func (m *fetcher) fetchedPartition(d *followed, p *kmsg.FetchResponseTopicPartition, now time.Time) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {
-	case err == kerr.OffsetOutOfRange:
+	case err == kerr.OffsetOutOfRange, err == kerr.OffsetMovedToTieredStorage:
 		m.leave(d)
-		d.state = fetchAskEnd
-		m.asking = append(m.asking, d)
+		d.movedToTier = err == kerr.OffsetMovedToTieredStorage
+		m.askNext(d, fetchAskEnd)
 	case err != nil:
 		m.fail(d, err, now)
 	case p.DivergingEpoch.EndOffset >= 0 && p.DivergingEpoch.Epoch >= 0:
@@ -172,64 +177,4 @@ func (m *fetcher) appended(d *followed, p *kmsg.FetchResponseTopicPartition, err
 	if len(p.RecordBatches) > 0 || p.LogStartOffset > d.start {
 		m.locate(d, now)
 	}
-}
-
-// answered handles the leader's log ends or starts.
-func (m *fetcher) answered(s *sentRequest, r *kmsg.ListOffsetsResponse, now time.Time) {
-	want := fetchAskEnd
-	if s.start {
-		want = fetchAskStart
-	}
-	open := make(map[partitionKey]*followed, len(s.asked))
-	for _, d := range s.asked {
-		if m.parts[d.key] == d && d.state == want {
-			open[d.key] = d
-		}
-	}
-	for i := range r.Topics {
-		id := m.byName[r.Topics[i].Topic]
-		for j := range r.Topics[i].Partitions {
-			p := &r.Topics[i].Partitions[j]
-			d := open[partitionKey{id, p.Partition}]
-			if d == nil {
-				continue
-			}
-			delete(open, d.key)
-			if err := m.answeredPartition(d, p, s.start, now); err != nil {
-				m.fail(d, err, now)
-			}
-		}
-	}
-	for _, d := range s.asked {
-		if open[d.key] == d {
-			m.fail(d, fmt.Errorf("%w: no offset in the response", errProtocol), now)
-		}
-	}
-}
-
-func (m *fetcher) answeredPartition(d *followed, p *kmsg.ListOffsetsResponseTopicPartition, start bool, now time.Time) error {
-	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-		return err
-	}
-	if p.Offset < 0 {
-		return fmt.Errorf("%w: offset %d", errProtocol, p.Offset)
-	}
-	if start {
-		if err := d.f.below(p.Offset); err != nil {
-			return err
-		}
-		m.locate(d, now)
-		return nil
-	}
-	cut, err := d.f.beyond(p.Offset)
-	switch {
-	case err != nil:
-		return err
-	case cut:
-		m.locate(d, now)
-	default:
-		d.state = fetchAskStart
-		m.asking = append(m.asking, d)
-	}
-	return nil
 }

@@ -133,6 +133,7 @@ type fetchLoop struct {
 	mu        sync.Mutex
 	told      []followChange
 	responses []fetchReply
+	continued []tierResult
 
 	driving    sync.Mutex // guards the machine and what follows
 	remote     Remote
@@ -150,6 +151,12 @@ type followChange struct {
 	follow bool
 }
 
+// tierResult is the end of an attempt to continue after remote records.
+type tierResult struct {
+	d   *followed
+	err error
+}
+
 // fetchReply is a response for the fetcher's goroutine.
 type fetchReply struct {
 	generation int
@@ -161,7 +168,17 @@ type fetchReply struct {
 func newFetchLoop(m *Manager, broker int32) *fetchLoop {
 	l := &fetchLoop{manager: m, machine: newFetcher(m, broker), woken: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(m.ticker.ctx)
+	l.machine.startAfterTier = l.startAfterTier
 	return l
+}
+
+func (l *fetchLoop) startAfterTier(d *followed) {
+	l.manager.startAfterTier(d.f, d.tierStart, func(err error) {
+		l.mu.Lock()
+		l.continued = append(l.continued, tierResult{d, err})
+		l.mu.Unlock()
+		l.wake()
+	})
 }
 
 func (l *fetchLoop) start() { l.wg.Go(l.run) }
@@ -240,11 +257,13 @@ func (l *fetchLoop) run() {
 	}
 }
 
-// changes applies the changes of the metadata.
+// changes applies the changes of the metadata, and the results of the remote tier.
 func (l *fetchLoop) changes() {
 	l.mu.Lock()
 	told := l.told
 	l.told = nil
+	continued := l.continued
+	l.continued = nil
 	l.mu.Unlock()
 	now := l.manager.now()
 	for _, c := range told {
@@ -253,6 +272,9 @@ func (l *fetchLoop) changes() {
 		} else {
 			l.machine.remove(c.f)
 		}
+	}
+	for _, r := range continued {
+		l.machine.continued(r.d, r.err, now)
 	}
 }
 

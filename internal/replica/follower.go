@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -19,7 +20,8 @@ type follower struct {
 	log *log.Log      // for which dir was looked up
 	dir metadata.UUID // its directory
 
-	firstSync firstSync
+	firstSync  firstSync
+	awaitsTier atomic.Bool // its log is about to be replaced: see follower_tier.go
 }
 
 // errRoleEnded: the partition has another role now. The fetcher will be told.

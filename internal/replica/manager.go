@@ -108,7 +108,7 @@ type Options struct {
 	// OnTiered is called when the list of [Manager.Tiered] has changed, or the role, the log or the settings of a replica in it. It is
 	// called with locks held, so it must only wake somebody. It may be nil.
 	OnTiered func()
-	Clock func() time.Time // nil: time.Now
+	Clock    func() time.Time // nil: time.Now
 	// Inline says that no goroutine and no timer is started: Publish does all work on the caller's goroutine, and the caller
 	// runs followers and ISR changes with the methods of stepped.go. Simulations use it.
 	Inline bool
@@ -140,6 +140,7 @@ type Manager struct {
 	watched    watched
 	stalls     stalls
 	tiered     tieredReplicas
+	tierStarts tierStarts
 	ticker     ticker
 	failures   health.Recent // of fetches, moves and requests to the controller
 }

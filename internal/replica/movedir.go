@@ -238,7 +238,7 @@ func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
 	f.SetConfig(l.Config().ForFuture())
 	// Compaction does not wait for a copy whose disk is away. So a copy that was there before may have values whose tombstones are gone.
 	if !mv.begun && l.Config().CleanupCompact && f.EndOffset() > l.StartOffset() {
-		if err := f.TruncateFullyAndStartAt(l.StartOffset()); err != nil {
+		if err := beginAgain(l, f); err != nil {
 			return false, false, err
 		}
 	}

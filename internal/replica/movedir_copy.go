@@ -9,8 +9,9 @@ import (
 
 // follow makes a future log a prefix of the replica's log, after that was truncated or its start has moved.
 func follow(l, f *log.Log) error {
-	if start := l.StartOffset(); start > f.EndOffset() || start < f.StartOffset() {
-		if err := f.TruncateFullyAndStartAt(start); err != nil {
+	localStart := l.LocalStartOffset()
+	if localStart > f.EndOffset() || localStart < f.LocalStartOffset() || l.StartOffset() < f.StartOffset() {
+		if err := beginAgain(l, f); err != nil {
 			return err
 		}
 	}
@@ -44,10 +45,27 @@ func follow(l, f *log.Log) error {
 	return nil
 }
 
+// beginAgain empties a future log, and lets it continue where the local records of the replica's log begin. Remote records are not
+// copied. The future log must still start where they do: after the switch a higher start would delete them.
+func beginAgain(l, f *log.Log) error {
+	start := l.StartOffset()
+	if !hasRemotePart(l) {
+		return f.TruncateFullyAndStartAt(start)
+	}
+	state, err := l.RemoteState()
+	if err != nil {
+		return err
+	}
+	return f.ContinueAfter(state)
+}
+
 // copyOnce appends the next batches, and returns their size.
 func copyOnce(l, f *log.Log) (int, error) {
 	from := f.EndOffset()
 	s, err := l.Read(from, l.EndOffset(), moveBytes, true)
+	if errors.Is(err, log.ErrNotLocal) { // local retention was faster; the next step begins again
+		return 0, nil
+	}
 	if err != nil || s.Len() == 0 {
 		return 0, err
 	}

@@ -27,6 +27,8 @@ type Fetching struct {
 	PartitionMax  int32         // replica.fetch.max.bytes, of one partition
 	Backoff       time.Duration // replica.fetch.backoff.ms: longest pause after a failure
 	SocketTimeout time.Duration // replica.socket.timeout.ms: the connection is closed after so long without an answer
+	// FromLastTiered is follower.fetch.last.tiered.offset.enable: an empty replica skips all records that the remote tier has.
+	FromLastTiered bool
 }
 
 // DefaultFetching returns Kafka's defaults.

@@ -60,7 +60,8 @@ func (fs *fetchers) of(broker int32) *fetchLoop {
 	return fs.byKey[fetcherKey{broker, 0}]
 }
 
-// Serve answers the requests of followers: Fetch, without sessions and long polls, and ListOffsets. It copies the records.
+// Serve answers the requests of followers: Fetch, without sessions and long polls, ListOffsets and OffsetForLeaderEpoch. It copies
+// the records.
 func (m *Manager) Serve(req kmsg.Request) kmsg.Response {
 	switch r := req.(type) {
 	case *kmsg.FetchRequest:
@@ -70,6 +71,8 @@ func (m *Manager) Serve(req kmsg.Request) kmsg.Response {
 		})
 	case *kmsg.ListOffsetsRequest:
 		return m.serveListOffsets(r)
+	case *kmsg.OffsetForLeaderEpochRequest:
+		return m.serveEpochs(r)
 	}
 	return nil
 }
@@ -132,6 +135,29 @@ func (m *Manager) serveListOffsets(req *kmsg.ListOffsetsRequest) *kmsg.ListOffse
 				var found OffsetInfo
 				found, err = p.ListOffset(in.Timestamp, ReadAll, in.CurrentLeaderEpoch)
 				out.Offset, out.Timestamp, out.LeaderEpoch = found.Offset, found.Timestamp, found.LeaderEpoch
+			}
+			out.ErrorCode = servedCode(err)
+			t.Partitions = append(t.Partitions, out)
+		}
+		resp.Topics = append(resp.Topics, t)
+	}
+	return resp
+}
+
+func (m *Manager) serveEpochs(req *kmsg.OffsetForLeaderEpochRequest) *kmsg.OffsetForLeaderEpochResponse {
+	resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+	for i := range req.Topics {
+		t := kmsg.NewOffsetForLeaderEpochResponseTopic()
+		t.Topic = req.Topics[i].Topic
+		for _, in := range req.Topics[i].Partitions {
+			out := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
+			out.Partition = in.Partition
+			p, err := m.Partition(t.Topic, in.Partition)
+			if err == nil {
+				var found EpochEnd
+				found, err = p.EndOffsetForEpoch(in.LeaderEpoch, in.CurrentLeaderEpoch)
+				out.LeaderEpoch = found.Epoch
+				out.EndOffset = found.EndOffset
 			}
 			out.ErrorCode = servedCode(err)
 			t.Partitions = append(t.Partitions, out)

@@ -59,7 +59,7 @@ var mutations = []mutation{
 	{"found: leave what a crash left in memory there", "log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
-		"if d.state == fetchAskEnd || d.state == fetchAskStart {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524848"},
+		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524848"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }
