@@ -52,11 +52,19 @@ func (a *appending) to(ld *leader) (log.AppendInfo, error) {
 	return ld.log.AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
 }
 
+// checkRestored lets only markers pass during a restore, which aborts the transactions whose markers were not copied.
+func (a *appending) checkRestored(ld *leader) error {
+	if a.marker != nil {
+		return ld.checkContinued()
+	}
+	return ld.p.checkWritable()
+}
+
 func (p *Partition) append(acks int16, epoch int32, a appending) (Appended, error) {
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {
-		err = p.checkWritable()
+		err = a.checkRestored(ld)
 	}
 	if err != nil {
 		p.roleMu.RUnlock()

@@ -34,6 +34,7 @@
 //	movedir.go, movedir_copy.go, movedir_switch.go   moves between log directories
 //	assigndirs.go, offline.go                        log directories: reports, failures
 //	repair.go, repair_closed.go, retry.go            damaged logs, and logs that could not be opened
+//	repair_tier.go                                   repairs from the copy in the remote tier
 //	problems.go                                      what is wrong with replicas, for package health
 //	verify.go                                        transactions: asks the coordinator before the first batch
 //	coordlog.go                                      an internal topic as its coordinator sees it

@@ -22,6 +22,7 @@ type follower struct {
 
 	firstSync  firstSync
 	awaitsTier atomic.Bool // its log is about to be replaced: see follower_tier.go
+	tierOffset int64       // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
 }
 
 // errRoleEnded: the partition has another role now. The fetcher will be told.
@@ -177,6 +178,9 @@ func (f *follower) diverged(leader EpochEnd) error {
 
 // truncate truncates the log and logs that. After an unclean election this removes committed records, which are set aside.
 func (f *follower) truncate(l *log.Log, to int64) error {
+	if f.tierOffset > 0 && f.tierOffset <= to && isRemote(l, to) {
+		return shortenRemotePart(l, to)
+	}
 	end, hw := l.EndOffset(), l.HighWatermark()
 	level := f.p.manager.logger.Info
 	if to < hw {

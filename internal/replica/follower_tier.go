@@ -97,6 +97,7 @@ func (f *follower) continueAfter(ctx context.Context, at tierStart) error {
 	if err := f.replaceLog(state); err != nil {
 		return err
 	}
+	f.tierOffset = at.offset
 	f.p.noteTiered()
 	f.p.advanced()
 	return nil
@@ -132,7 +133,7 @@ var errTierGivenUp = errors.New("the leader has remote records, but the topic's 
 // below its log start. Only records after a hole were not compared, and are set aside.
 //
 // The segment may go on with records that an unclean election has lost. The next fetch names their epoch, so the leader has them
-// truncated as for any other follower.
+// truncated: see shortenRemotePart.
 func (f *follower) replaceLog(state log.RemoteState) error {
 	l, release, err := f.hold()
 	if err != nil {
@@ -152,6 +153,20 @@ func (f *follower) replaceLog(state log.RemoteState) error {
 	f.p.manager.logger.Info("the next records of this replica are in the remote tier; continuing after them",
 		"topic", f.p.topic, "partition", f.p.index, "log_end", end, "leader_start", state.Start, "local_start", state.End)
 	return nil
+}
+
+// shortenRemotePart continues inside the remote segment after which a follower has just continued, because the leader has other records
+// from that offset on. A truncation would empty the log, and the follower would then be sent to the same segment again, for ever.
+func shortenRemotePart(l *log.Log, offset int64) error {
+	state, err := l.RemoteState()
+	if err != nil {
+		return err
+	}
+	state, err = state.Before(offset)
+	if err != nil {
+		return err
+	}
+	return l.ContinueAfter(state)
 }
 
 // skipsCopiedRecords reports whether the follower begins at the first record that is not in the remote tier, even if the leader has

@@ -52,7 +52,7 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 	if err != nil {
 		return noOffset, err
 	}
-	if err := ld.checkRestored(isolation == ReadAll); err != nil {
+	if err := ld.checkReadable(isolation == ReadAll); err != nil {
 		return noOffset, err
 	}
 	l := ld.log.load()

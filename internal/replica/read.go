@@ -78,7 +78,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	if err != nil {
 		return ReadResult{}, err
 	}
-	if err := ld.checkRestored(o.Replica != nil); err != nil {
+	if err := ld.checkReadable(o.Replica != nil); err != nil {
 		return ReadResult{}, err
 	}
 	// The start is read first. If DeleteRecords moves it meanwhile, the offset looks valid here, and the read below returns the

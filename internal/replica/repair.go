@@ -18,7 +18,7 @@ import (
 
 // A damaged range of a log is overwritten with the records of another in-sync replica. The request is like that of a consumer
 // that may read from followers (KIP-392), so a leader can also ask a follower, and gets only committed records. Neither the
-// high watermark nor the ISR changes.
+// high watermark nor the ISR changes. If that fails, the remote tier may have a copy: see repair_tier.go.
 //
 // If no other replica has matching records, for example after a compaction, the whole replica is copied again. Before that it
 // must leave the ISR and the leadership: the controller is told that its log directory is lost (KIP-858), but only while
@@ -53,6 +53,8 @@ const (
 	maxRepair     = 64 << 20 // for a larger range the whole replica is copied
 	repairPause   = time.Second
 	repairTimeout = 30 * time.Second
+
+	remoteRepairWaitMs = 2000
 )
 
 // startRepairs starts the goroutine if something is damaged.
@@ -130,6 +132,13 @@ func (m *Manager) repairPartition(ctx context.Context, p *Partition, l *log.Log)
 	}
 	for _, d := range l.Damages() {
 		err := m.repairDamage(ctx, p, d, func(records []byte) (bool, error) { return l.Repair(d, records) })
+		if err != nil && m.o.Tier != nil && d.Offset < l.Copied() {
+			tierErr := m.repairFromTier(ctx, p, l, d)
+			if tierErr == nil {
+				continue
+			}
+			err = errors.Join(err, tierErr)
+		}
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
@@ -231,6 +240,10 @@ func askRange(ctx context.Context, remote Remote, p *Partition, offset int64, by
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.ReplicaState.ID = -1, -1
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = 0, 0, bytes, -1
+	if p.isTiered() { // the other broker may have to download the records
+		req.MaxWaitMillis = remoteRepairWaitMs
+		req.MinBytes = 1
+	}
 	t := kmsg.NewFetchRequestTopic()
 	t.Topic, t.TopicID = p.topic, p.id
 	part := kmsg.NewFetchRequestTopicPartition()

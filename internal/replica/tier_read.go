@@ -48,15 +48,22 @@ func (p *Partition) ReadWaiting(ctx context.Context, o ReadOptions) (ReadResult,
 		if err != nil || res.Pending == nil {
 			return res, err
 		}
-		ready := make(chan struct{})
-		stop := res.Pending.Notify(func() { close(ready) })
-		select {
-		case <-ready:
-		case <-ctx.Done():
-			stop()
-			return ReadResult{}, fmt.Errorf("waiting for remote records of %s: %w", p.subject(), ctx.Err())
+		if err := awaitPending(ctx, res.Pending); err != nil {
+			return ReadResult{}, fmt.Errorf("waiting for remote records of %s: %w", p.subject(), err)
 		}
 	}
+}
+
+// awaitPending waits until a remote read is worth repeating. The error is that of ctx.
+func awaitPending(ctx context.Context, pending log.Pending) error {
+	ready := make(chan struct{})
+	stop := pending.Notify(func() { close(ready) })
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		stop()
+	}
+	return ctx.Err()
 }
 
 // ListOffsetWaiting is ListOffset for a caller that may wait for the remote tier. It never returns ErrNeedsTier.
@@ -106,10 +113,10 @@ func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, e
 	return local, localErr
 }
 
-// latestTiered returns the last offset that is known to be copied (KIP-1005).
+// latestTiered returns the last offset of the log that is known to be copied (KIP-1005).
 func latestTiered(l *log.Log) OffsetInfo {
 	copied := l.Copied()
-	if !l.Config().Tiering.Enabled || copied <= 0 {
+	if !l.Config().Tiering.Enabled || copied <= l.StartOffset() {
 		return noOffset
 	}
 	return OffsetInfo{copied - 1, -1, l.EpochForOffset(copied - 1)}

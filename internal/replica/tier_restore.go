@@ -58,15 +58,23 @@ func (p *Partition) continueAfter(state log.RemoteState, leaderEpoch int32) erro
 	return nil
 }
 
-// checkRestored returns ErrNotLeader, after which clients and followers try again, while a restore keeps a read from being served.
-func (ld *leader) checkRestored(fromFollower bool) error {
-	if !ld.p.config.Load().Restoring {
-		return nil
-	}
-	if ld.awaitsRestore() || !fromFollower && !ld.followersContinued() {
+// checkContinued returns ErrNotLeader, after which clients and followers try again, until the leader has continued.
+func (ld *leader) checkContinued() error {
+	if ld.awaitsRestore() {
 		return ld.p.beingRestored()
 	}
 	return nil
+}
+
+// checkReadable is checkContinued for reads, with which a client also waits for the followers.
+func (ld *leader) checkReadable(fromFollower bool) error {
+	if !ld.p.config.Load().Restoring {
+		return nil
+	}
+	if err := ld.checkContinued(); err != nil || fromFollower || ld.followersContinued() {
+		return err
+	}
+	return ld.p.beingRestored()
 }
 
 // checkWritable refuses records and deletions until the restore has ended.

@@ -53,6 +53,8 @@ func Fetching(live *config.Live) func() replica.Fetching {
 			PartitionMax:  v.Int32("replica.fetch.max.bytes"),
 			Backoff:       v.Millis("replica.fetch.backoff.ms"),
 			SocketTimeout: v.Millis("replica.socket.timeout.ms"),
+
+			FromLastTiered: v.Bool("follower.fetch.last.tiered.offset.enable"),
 		}
 	})
 }

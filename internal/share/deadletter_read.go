@@ -1,6 +1,7 @@
 package share
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -132,14 +133,17 @@ func sizeOf(r record.Record) int {
 	return size
 }
 
-// batchAt returns the batch with an offset, or the next one if compaction has removed it.
+// batchAt returns the batch with an offset, or the next one if compaction has removed it. A remote record that cannot be read now is
+// not gone: its letter waits.
 func (p *partition) batchAt(offset int64) (record.Batch, error) {
 	if offset < p.replica.StartOffset() {
 		return nil, errRecordGone
 	}
 	o := p.readOptions(offset, 1, true)
 	o.Committed = false
-	res, err := p.replica.Read(o)
+	ctx, cancel := context.WithTimeout(p.ctx, remoteTimeout)
+	defer cancel()
+	res, err := p.replica.ReadWaiting(ctx, o)
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange), record.IsBadBatch(err):
 		return nil, errRecordGone

@@ -3,7 +3,8 @@
 // A consumer acquires records for a time, and acknowledges each. Package flight decides what becomes of them. This package reads the log
 // for it, and stores its changes at the share coordinator. An acknowledgement is confirmed when it is stored.
 //
-// Lock order: Manager.mu, Session.mu and partition.mu are never held together. partition.mu is held while the log is read.
+// Lock order: Manager.mu, Session.mu and partition.mu are never held together. partition.mu is held while the log is read, but never
+// while somebody waits for the remote tier.
 //
 // Files:
 //

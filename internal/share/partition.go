@@ -37,6 +37,7 @@ type partition struct {
 	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
 	used         time.Time
 	polls        map[waker]struct{}
+	stopPending  func() bool // see wakeAfter; may be nil
 }
 
 // errStale drops a partition that the next request loads again.
@@ -90,6 +91,7 @@ func (p *partition) end(why error) {
 	p.drop(why)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.forgetPending()
 	p.wakePolls()
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"gregor/internal/log"
 	"gregor/internal/record"
@@ -16,6 +17,9 @@ type extent struct{ at, size int64 }
 
 // headerChunk is how much is read at once to find the headers of batches.
 const headerChunk = 4 << 10
+
+// remoteTimeout limits one attempt of a goroutine that waits for the remote tier. A poll never does that.
+const remoteTimeout = 30 * time.Second
 
 func (p *partition) readOptions(offset int64, maxBytes int, atLeastOne bool) replica.ReadOptions {
 	return replica.ReadOptions{
@@ -79,6 +83,9 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if errors.Is(err, log.ErrOffsetOutOfRange) { // the start has just moved, or the group was reset to an offset that is yet to come
 			err = nil
 		}
+		if res.Pending != nil {
+			p.wakeAfter(res.Pending)
+		}
 		if err != nil || res.Slice.Len() == 0 {
 			return log.Slice{}, nil, err
 		}
@@ -90,6 +97,25 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 			return log.Slice{}, nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
 		}
 		previous = offset
+	}
+}
+
+// wakeAfter has the polls woken when remote records have arrived. All polls want the first available record, so only the newest read
+// counts. mu is held.
+func (p *partition) wakeAfter(pending log.Pending) {
+	p.forgetPending()
+	p.stopPending = pending.Notify(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.wakePolls()
+	})
+}
+
+// forgetPending undoes wakeAfter. mu is held.
+func (p *partition) forgetPending() {
+	if p.stopPending != nil {
+		p.stopPending()
+		p.stopPending = nil
 	}
 }
 

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -84,7 +85,12 @@ func (p *partition) firstOffset() (int64, error) {
 	} else if s.Back > 0 {
 		timestamp = max(time.Now().Add(-s.Back).UnixMilli(), 0)
 	}
-	found, err := p.replica.ListOffset(timestamp, isolation, replica.NoEpoch)
+	ctx, cancel := context.WithTimeout(p.ctx, remoteTimeout)
+	defer cancel()
+	found, err := p.replica.ListOffsetWaiting(ctx, timestamp, isolation, replica.NoEpoch)
+	if err != nil && ctx.Err() != nil { // the next request tries again
+		return 0, errStale
+	}
 	if err == nil && found.Offset < 0 {
 		found, err = p.replica.ListOffset(replica.LatestTimestamp, isolation, replica.NoEpoch)
 	}
