@@ -21,6 +21,7 @@ type producerIDs struct {
 	spare      idBlock
 	requesting bool
 	size       int64
+	lowest     int64 // no id below it is assigned
 	waiting    []func(int64, error)
 }
 
@@ -59,7 +60,16 @@ func (p *producerIDs) fill(ctx context.Context) {
 // the controller is unreachable. It does not wait for the block.
 func (b *Broker) PrepareProducerIDs(ctx context.Context) { b.producerIDs.fill(ctx) }
 
+// SkipProducerIDsBelow gives up the ids below lowest that this broker still has, because restored records may have them.
+func (b *Broker) SkipProducerIDsBelow(lowest int64) {
+	b.producerIDs.mu.Lock()
+	defer b.producerIDs.mu.Unlock()
+	b.producerIDs.lowest = max(b.producerIDs.lowest, lowest)
+}
+
 func (p *producerIDs) take() (int64, bool) {
+	p.from = min(max(p.from, p.lowest), p.to)
+	p.spare.from = min(max(p.spare.from, p.lowest), p.spare.to)
 	if p.from == p.to {
 		p.from, p.to = p.spare.from, p.spare.to
 		p.spare = idBlock{}

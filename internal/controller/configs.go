@@ -193,6 +193,9 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 			return refuse(kerr.InvalidTopicException, "%v", nerr)
 		}
 		old := m.hard.image.Config(resource.Kind, resource.Name)
+		if refusal := checkRestoreChange(old, next); refusal != nil {
+			return refusal
+		}
 		if refusal := checkRemoteLogConfig(resource.Name, old, next); refusal != nil {
 			return refusal
 		}

@@ -66,6 +66,9 @@ type topicBatch struct {
 	placer    *placer
 	colliding map[string]string // collision keys of this request, see metadata.CollisionKey
 	records   []metadata.Record
+
+	restored       map[metadata.UUID]string // the topics of this request that get an old id
+	nextProducerID int64                    // what they have raised the next producer id to
 }
 
 func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.CreateTopicsResponseTopic) *apiError {
@@ -73,6 +76,10 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 		return err
 	}
 	configs, err := b.checkConfigs(t)
+	if err != nil {
+		return err
+	}
+	restore, err := b.checkRestore(configs)
 	if err != nil {
 		return err
 	}
@@ -88,6 +95,10 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 		return err
 	}
 	id := b.newUUID()
+	if restore != nil {
+		id = restore.TopicID
+		b.continueOld(t.Topic, restore, partitions)
+	}
 	b.records = append(b.records, &metadata.TopicRecord{Name: t.Topic, TopicID: id})
 	for _, name := range sortedNames(configs) {
 		value := configs[name]

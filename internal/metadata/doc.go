@@ -14,6 +14,7 @@
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them
 //	uuid.go, validname.go                    Kafka's ids, valid topic names
+//	restore.go                               the setting of a topic that is being restored
 package metadata
 
 //go:generate go run ./gen -facts records.txt -out records_gen.go

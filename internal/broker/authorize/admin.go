@@ -1,6 +1,8 @@
 package authorize
 
 import (
+	"slices"
+
 	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 
@@ -15,6 +17,8 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	if !c.SeesCluster(toCreate) {
 		req.Topics, denied = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return c.May(toCreate, topics, t.Topic) })
 	}
+	var deniedRestores []kmsg.CreateTopicsRequestTopic
+	req.Topics, deniedRestores = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !isRestore(t) || c.MayCluster(toAlter) })
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.CreateTopicsResponse)
 		for i := range r.Topics {
@@ -27,7 +31,19 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 			out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, noTopic, new("Authorization failed.")
 			r.Topics = append(r.Topics, out)
 		}
+		for _, t := range deniedRestores {
+			out := kmsg.NewCreateTopicsResponseTopic()
+			out.Topic = t.Topic
+			out.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+			out.ErrorMessage = new("Restoring a topic needs Alter on the cluster.")
+			r.Topics = append(r.Topics, out)
+		}
 	}
+}
+
+// isRestore reports whether a new topic chooses its own id. With the id of an old topic it would get that topic's remote records.
+func isRestore(t *kmsg.CreateTopicsRequestTopic) bool {
+	return slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
 }
 
 // OnOldTopics needs Delete on the cluster or on each topic. Who may not describe a topic does not learn which name an id has.

@@ -17,6 +17,7 @@
 //	commit.go, txncommit.go, fetch.go, offsets.go, expire.go  committed offsets
 //	describe.go, delete.go, deleted_topics.go                 requests of administrators
 //	summary.go, figures.go, problems.go                       what metrics read
+//	list_partition.go                                         what the backup in the remote tier reads
 //	records.go, load.go                                       stored offsets and classic groups; which type a loaded group has
 //	epoch_*.go, settings.go, work.go, failure.go              what epoch groups have in common; start with epoch_group.go
 //	topic_changes.go                                          which topics have changed lately

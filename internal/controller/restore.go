@@ -1,0 +1,57 @@
+package controller
+
+import (
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// checkRestore returns how a new topic continues an old one whose records are in the remote tier, or nil if it does not.
+func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore, *apiError) {
+	text, restores := configs[metadata.RestoreKey]
+	if !restores {
+		return nil, nil
+	}
+	r, err := metadata.ParseRestore(text)
+	if err != nil {
+		return nil, refuse(kerr.InvalidConfig, "Invalid value for configuration %s: %v. Only gregor tiered restore sets it.", metadata.RestoreKey, err)
+	}
+	if !config.IsTiered(configs) {
+		return nil, refuse(kerr.InvalidConfig, "%s needs %s=true.", metadata.RestoreKey, config.TieredKey)
+	}
+	other := b.restored[r.TopicID]
+	if topic := b.hard.image.TopicByID(r.TopicID); topic != nil {
+		other = topic.Name
+	}
+	if other != "" {
+		return nil, refuse(kerr.InvalidConfig, "%s has the id %s, which belongs to topic %s.", metadata.RestoreKey, r.TopicID, other)
+	}
+	return &r, nil
+}
+
+// continueOld gives the partitions of a restored topic their first leader epoch, and keeps the ids of its old producers from new ones.
+// A new producer with such an id could have a batch dropped as a duplicate of an old one.
+func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []*metadata.Partition) {
+	if b.restored == nil {
+		b.restored = map[metadata.UUID]string{}
+	}
+	b.restored[r.TopicID] = name
+	for _, p := range partitions {
+		p.LeaderEpoch = r.LeaderEpoch
+	}
+	if r.ProducerID > max(b.nextProducerID, b.hard.image.NextProducerID()) {
+		b.nextProducerID = r.ProducerID
+		b.records = append(b.records, &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: r.ProducerID})
+	}
+}
+
+// checkRestoreChange refuses every change of the setting but its removal: it only has a meaning for a new topic.
+func checkRestoreChange(old, next map[string]string) *apiError {
+	text, has := next[metadata.RestoreKey]
+	was, had := old[metadata.RestoreKey]
+	if has && (!had || text != was) {
+		return refuse(kerr.InvalidConfig, "%s can only be set when a topic is created. Use gregor tiered restore.", metadata.RestoreKey)
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// RestoreKey is the setting that a topic has from its creation by a restore from the remote tier until that has ended.
+const RestoreKey = "remote.log.restore"
+
+// Limits of a Restore. They leave the cluster half of all epochs and producer ids.
+const (
+	MaxRestoreEpoch      = math.MaxInt32 / 2
+	MaxRestoreProducerID = math.MaxInt64 / 2
+)
+
+// Restore is the value of RestoreKey. It says what a new topic needs to continue after the remote records of an old one.
+type Restore struct {
+	TopicID     UUID  // of the old topic; the keys of its objects have it
+	LeaderEpoch int32 // the first one of each partition, above those of all old records
+	ProducerID  int64 // the old records have only lower ones, so new producers must get none of those
+	// Starts has the log start of those partitions whose remote segments do not tell it.
+	Starts map[int32]int64
+}
+
+// String returns TOPIC_ID:LEADER_EPOCH:PRODUCER_ID:PARTITION=START,PARTITION=START.
+func (r Restore) String() string {
+	var starts []string
+	for _, partition := range slices.Sorted(maps.Keys(r.Starts)) {
+		starts = append(starts, fmt.Sprintf("%d=%d", partition, r.Starts[partition]))
+	}
+	return fmt.Sprintf("%s:%d:%d:%s", r.TopicID, r.LeaderEpoch, r.ProducerID, strings.Join(starts, ","))
+}
+
+// ParseRestore reads what [Restore.String] returns.
+func ParseRestore(text string) (Restore, error) {
+	fields := strings.Split(text, ":")
+	if len(fields) != 4 {
+		return Restore{}, errors.New("it must have four parts, separated by colons")
+	}
+	id, err := ParseUUID(fields[0])
+	if err != nil || id.IsReserved() || id.IsZero() {
+		return Restore{}, errors.New("its first part must be a topic id")
+	}
+	epoch, ok := numberUpTo(fields[1], MaxRestoreEpoch)
+	if !ok {
+		return Restore{}, fmt.Errorf("its second part must be a leader epoch from 0 to %d", MaxRestoreEpoch)
+	}
+	producerID, ok := numberUpTo(fields[2], MaxRestoreProducerID)
+	if !ok {
+		return Restore{}, fmt.Errorf("its third part must be a producer id from 0 to %d", int64(MaxRestoreProducerID))
+	}
+	r := Restore{TopicID: id, LeaderEpoch: int32(epoch), ProducerID: producerID, Starts: map[int32]int64{}}
+	if fields[3] == "" {
+		return r, nil
+	}
+	for pair := range strings.SplitSeq(fields[3], ",") {
+		left, right, _ := strings.Cut(pair, "=")
+		partition, isPartition := numberUpTo(left, math.MaxInt32)
+		start, isStart := numberUpTo(right, math.MaxInt64/2)
+		if !isPartition || !isStart {
+			return Restore{}, errors.New("its last part must be a list of PARTITION=OFFSET")
+		}
+		r.Starts[int32(partition)] = start
+	}
+	return r, nil
+}
+
+func numberUpTo(text string, limit int64) (int64, bool) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil && n >= 0 && n <= limit
+}
+
+// Restoring returns what a topic was created with, and whether it is still being restored.
+func (i *Image) Restoring(topic string) (Restore, bool) {
+	text := i.Config(TopicConfig, topic)[RestoreKey]
+	if text == "" {
+		return Restore{}, false
+	}
+	r, err := ParseRestore(text)
+	return r, err == nil
+}
