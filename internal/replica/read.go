@@ -50,6 +50,9 @@ type ReadResult struct {
 	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The waiters of the partition are not
 	// woken when they arrive.
 	Pending log.Pending
+	// Remote says that the offset is below the local start, so that Available and IsReadable say nothing about it. It is also set with
+	// an error.
+	Remote bool
 }
 
 // EpochEnd is where the records of a leader epoch end.

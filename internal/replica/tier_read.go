@@ -10,6 +10,7 @@ import (
 
 // readRemote reads records for a client from the remote tier.
 func (p *Partition) readRemote(l *log.Log, o *ReadOptions, limit int64, res *ReadResult) error {
+	res.Remote = true
 	tier, err := p.tier()
 	if err != nil {
 		return err

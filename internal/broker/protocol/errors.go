@@ -28,6 +28,8 @@ var kafkaErrors = []struct {
 	{err: replica.ErrStorage, kafka: kerr.KafkaStorageError},
 	{err: replica.ErrLogLost, kafka: kerr.LogDirNotFound},
 	{err: replica.ErrOffsetNotAvailable, kafka: kerr.OffsetNotAvailable},
+	{err: replica.ErrMovedToTier, kafka: kerr.OffsetMovedToTieredStorage},
+	{err: replica.ErrTierUnavailable, kafka: kerr.KafkaStorageError}, // clients retry, and keep their position
 	{err: replica.ErrPolicy, kafka: kerr.PolicyViolation},
 	{err: log.ErrOffsetOutOfRange, kafka: kerr.OffsetOutOfRange},
 	{err: log.ErrDirOffline, kafka: kerr.KafkaStorageError},
