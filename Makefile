@@ -13,8 +13,11 @@ override GOFLAGS := $(shell cmd/gregor/build.sh flags) $(GOFLAGS)
 export GOFLAGS
 export CGO_ENABLED := 0
 
-# .ci/run installs helm here if the machine has none.
-export PATH := $(PATH):$(HOME)/.cache/gregor/helm/bin
+# .ci/run installs helm and SeaweedFS here if the machine has none.
+export PATH := $(PATH):$(HOME)/.cache/gregor/helm/bin:$(HOME)/.cache/gregor/seaweedfs/bin
+
+# No test may take the role of the machine that it runs on.
+export AWS_EC2_METADATA_DISABLED := true
 
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1

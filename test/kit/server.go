@@ -107,7 +107,9 @@ func (s *Server) startOurs(t testing.TB) error {
 		return err
 	}
 	cmd := exec.Command(cmp.Or(s.options.Binary, Binary(t)), "server-start", config)
-	cmd.Env = append(cmd.Environ(), s.options.Env...)
+	// A broker with tiered storage and no keys would ask the metadata service of the machine that runs the test.
+	cmd.Env = append(cmd.Environ(), "AWS_EC2_METADATA_DISABLED=true")
+	cmd.Env = append(cmd.Env, s.options.Env...)
 	process, err := TryStartProcess(cmd)
 	if err != nil {
 		return err
