@@ -1,0 +1,21 @@
+// Package tasks copies sealed segments to the remote store, tells each log how far it is copied, and deletes remote segments.
+// It is the part of Kafka's RemoteLogManager that writes, and the only code of a broker that deletes remote data.
+//
+// What to copy and what to delete are pure functions of the catalog and the log. Each step reads those anew, so it may fail or be
+// killed at any point, and any broker can go on from there. Nothing here is kept on disk.
+//
+//	options.go       the parts that it works with, and its settings
+//	tasks.go         the list of replicas, and the loop that notices what has changed
+//	facts.go         what a step knows about a replica
+//	plan_copy.go     pure: how far a log is copied, and whether its next segment is due
+//	plan_delete.go   pure: where a log must start, and which segments must go
+//	survey.go        compares one replica with the catalog, and queues its work
+//	copy.go          copies one segment
+//	delete.go        raises the log start, and deletes segments
+//	sweep.go         work without a replica: deleted topics, forgotten deletions, unfinished uploads
+//	trust.go         whether this broker has the same store as those that copied
+//	pool.go          queues of jobs, with their limits and retries
+//	quota.go         the limit of copied bytes
+//	stats.go         counters and figures for the metrics
+//	problems.go      what the health board and the log are told
+package tasks

@@ -1,0 +1,128 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/quota"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+// Replica is a replica on this broker.
+type Replica interface {
+	Topic() string
+	TopicID() metadata.UUID
+	Index() int32
+	// Log returns nil while the replica is offline. A move to another directory replaces the log.
+	Log() *log.Log
+	Role() Role
+	// RaiseStart raises the log start, if this broker still leads in the given epoch.
+	RaiseStart(offset int64, leaderEpoch int32) error
+}
+
+// Role is what the metadata says about a replica, as far as this broker knows.
+type Role struct {
+	Leads     bool
+	Epoch     int32 // the leader epoch
+	Restoring bool  // a restore of the topic has not ended, so the log does not say yet which segments belong to it
+}
+
+// Catalog records which segments the store has. Its writes return when they are committed, and View shows them. After an error a
+// write may or may not have happened, and may still happen.
+type Catalog interface {
+	// View does not wait. It fails until this broker has loaded the records of the partition.
+	View(tiered.Partition) (catalog.View, error)
+	// Sync returns when View shows all that was committed before the call.
+	Sync(context.Context, tiered.Partition) error
+	Partitions() []tiered.Partition
+	// Leads is true on one broker for each partition, also after its topic was deleted.
+	Leads(tiered.Partition) bool
+
+	Add(context.Context, tiered.Segment) error
+	Update(context.Context, ...tiered.Segment) error
+	MarkDeleted(context.Context, tiered.Partition) error
+}
+
+// Bucket holds the objects of segments.
+type Bucket interface {
+	Upload(context.Context, tiered.Segment, *log.SegmentCopy) (custom []byte, err error)
+	Delete(context.Context, ...tiered.Segment) error
+}
+
+// Guard says whether this cluster may write and delete in the bucket now.
+type Guard interface {
+	Allow(context.Context) error
+}
+
+// Options are the parts and the settings of Tasks. The settings may be left out, and then have Kafka's defaults. The functions are
+// called from several goroutines, and only those with a context may wait.
+type Options struct {
+	Broker  int32
+	Catalog Catalog
+	Bucket  Bucket
+	Guard   Guard
+	// Replicas returns the replicas that have to do with tiered storage: their topic has it or has just switched it off, or their
+	// log has a remote part.
+	Replicas func() []Replica
+	// TopicExists reports whether the metadata of this broker has a topic.
+	TopicExists func(metadata.UUID) bool
+	// FindManifest reads the manifest of a segment from the store. Error: objstore.ErrNotFound.
+	FindManifest func(context.Context, tiered.Segment) error
+	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a
+	// broker that is cut off from the controllers. It is called only when there is something to delete. It may be nil.
+	AwaitMetadata func(context.Context) error
+	// AbortUploads removes what unfinished uploads that began before a time have left below the prefix. It may be nil.
+	AbortUploads func(ctx context.Context, before time.Time) (int, error)
+
+	Interval       time.Duration // all partitions are examined so often, also if nothing has changed
+	Backoff        Backoff
+	MaxCustomBytes int // of the custom metadata of a segment
+
+	Copiers   func() int // copies at a time
+	Expirers  func() int // partitions that are deleted from at a time
+	Followers func() int // replicas that are compared with the catalog at a time
+
+	CopyBytesPerSecond func() int64 // of the whole broker; 0 or less is no limit
+	CopyWindow         quota.Window // after a pause, the quota of all samples but one may be used at once
+
+	Now   func() time.Time // the wall clock; nil is time.Now
+	Log   *slog.Logger
+	Board *health.Board
+}
+
+// Backoff says how long a partition waits after a failure. The time doubles with each further one.
+type Backoff struct {
+	First, Max time.Duration
+	Jitter     float64 // the time varies by this share of it
+}
+
+func (o Options) withDefaults() Options {
+	o.Interval = cmp.Or(o.Interval, 30*time.Second)
+	o.Backoff = cmp.Or(o.Backoff, Backoff{First: 500 * time.Millisecond, Max: 30 * time.Second, Jitter: 0.2})
+	o.MaxCustomBytes = cmp.Or(o.MaxCustomBytes, 128)
+	o.CopyWindow = cmp.Or(o.CopyWindow, quota.Window{Samples: 11, Width: time.Second})
+	o.Copiers = orConstant(o.Copiers, 10)
+	o.Expirers = orConstant(o.Expirers, 10)
+	o.Followers = orConstant(o.Followers, 2)
+	o.CopyBytesPerSecond = orConstant(o.CopyBytesPerSecond, 0)
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	return o
+}
+
+func orConstant[T any](f func() T, value T) func() T {
+	if f != nil {
+		return f
+	}
+	return func() T { return value }
+}

@@ -1,0 +1,81 @@
+package tasks
+
+import (
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+// noBroker is in the place of a broker's id if there is none. Tools write -1 into the catalog.
+const noBroker int32 = -2
+
+// copiedEnd returns the offset below which the store has every local record. If a segment would reach further whose broker is not
+// trusted, it also returns that broker, or else noBroker.
+//
+// Local retention deletes below this offset, so it counts only what is certain:
+//   - finished segments of the catalog, because a new leader would copy anything else again, or delete it;
+//   - records of the replica's own lineage, because other records may have the same offsets after an unclean election;
+//   - up to the first gap, because the highest copied offset says nothing about those before it.
+func copiedEnd(f facts, trusts func(broker int32) bool) (end int64, untrusted int32) {
+	committed := f.lineage
+	committed.End = min(committed.End, f.highWatermark)
+	end = f.localStart
+	untrusted = noBroker
+	var untrustedEnd int64
+	for s := range f.view.From(committed, f.localStart) {
+		if s.First > end {
+			break
+		}
+		validEnd := committed.ValidEnd(s)
+		switch {
+		case trusts(s.Broker):
+			end = max(end, validEnd)
+		case validEnd > untrustedEnd:
+			untrusted = s.Broker
+			untrustedEnd = validEnd
+		}
+	}
+	if untrustedEnd <= end {
+		return end, noBroker
+	}
+	return end, untrusted
+}
+
+// copyIsDue reports whether a leader must copy a segment now. newerBytes is the size of the local segments after it.
+func copyIsDue(f facts, next log.SealedSegment, newerBytes int64) bool {
+	// An open transaction may still be aborted, and the remote segment could never learn of that.
+	if f.mode != copying || !f.role.Leads || next.End > f.stable {
+		return false
+	}
+	// KIP-1241: a segment waits until it is old enough, or until enough data follows it.
+	settings := f.config.Tiering
+	lagMs := orLocalRetention(settings.CopyLagMs, settings.LocalRetentionMs)
+	lagBytes := orLocalRetention(settings.CopyLagBytes, settings.LocalRetentionBytes)
+	ageMs := f.nowMs - next.MaxTimestamp
+	// A timestamp in the future says nothing about the age, and must not hold up the segments after it.
+	oldEnough := lagMs >= 0 && (ageMs >= lagMs || ageMs < 0)
+	return oldEnough || lagBytes >= 0 && newerBytes >= lagBytes
+}
+
+func orLocalRetention(lag, localRetention int64) int64 {
+	if lag == -1 {
+		return localRetention
+	}
+	return lag
+}
+
+// highestEpoch returns the highest leader epoch of all segments, or -1.
+func highestEpoch(view catalog.View) int32 {
+	highest := int32(-1)
+	for s := range view.All() {
+		highest = max(highest, lastEpochOf(s))
+	}
+	return highest
+}
+
+func lastEpochOf(s tiered.Segment) int32 {
+	if len(s.Epochs) == 0 {
+		return -1
+	}
+	return s.Epochs[len(s.Epochs)-1].Epoch
+}

@@ -1,0 +1,196 @@
+package tasks
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+)
+
+// pool runs the steps of jobs, a limited number at a time. There is one job for each key at most. A job with more to do goes to the
+// end of the queue after each step, so that a partition with a long backlog holds up no other. An idle pool has no goroutine.
+type pool[K comparable] struct {
+	ctx     context.Context
+	size    func() int
+	backoff Backoff
+	step    func(context.Context, K) (more bool, err error)
+	workers sync.WaitGroup
+
+	mu      sync.Mutex // a leaf
+	jobs    map[K]*job[K]
+	queue   []*job[K]
+	running int
+}
+
+// job is in the queue, runs a step, or waits after a failure.
+type job[K comparable] struct {
+	key     K
+	cancel  context.CancelFunc // set while it runs
+	retry   *time.Timer        // set while it waits
+	again   bool               // it was added while it ran
+	stopped bool               // it was stopped while it ran
+	failure failure
+}
+
+// failure describes the failed steps of a job since its last success.
+type failure struct {
+	count int
+	since time.Time
+	last  error
+}
+
+// newPool returns a pool that runs until ctx ends.
+func newPool[K comparable](ctx context.Context, size func() int, backoff Backoff, step func(context.Context, K) (bool, error)) *pool[K] {
+	return &pool[K]{ctx: ctx, size: size, backoff: backoff, step: step, jobs: map[K]*job[K]{}}
+}
+
+// add sees to it that a step for the key begins after this call. It does not shorten the wait after a failure.
+func (p *pool[K]) add(key K) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	j := p.jobs[key]
+	switch {
+	case j == nil:
+		j = &job[K]{key: key}
+		p.jobs[key] = j
+		p.queue = append(p.queue, j)
+	case j.cancel != nil:
+		j.again = true
+	}
+	p.startWorker()
+}
+
+// stop cancels the step that runs for a key, and forgets its failures.
+func (p *pool[K]) stop(key K) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	j := p.jobs[key]
+	switch {
+	case j == nil:
+	case j.cancel != nil:
+		j.stopped = true
+		j.cancel()
+	case j.retry != nil:
+		j.retry.Stop()
+		delete(p.jobs, key)
+	default:
+		j.failure = failure{}
+	}
+}
+
+// startWorker starts a worker if there is work and room for one. mu is held.
+func (p *pool[K]) startWorker() {
+	if len(p.queue) > 0 && p.running < max(p.size(), 1) && p.ctx.Err() == nil {
+		p.running++
+		p.workers.Go(p.work)
+	}
+}
+
+func (p *pool[K]) work() {
+	for {
+		ctx, j := p.take()
+		if j == nil {
+			return
+		}
+		more, err := p.step(ctx, j.key)
+		p.finish(j, more, err)
+	}
+}
+
+// take returns the next job, or nil if the worker must end.
+func (p *pool[K]) take() (context.Context, *job[K]) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.queue) == 0 || p.running > max(p.size(), 1) || p.ctx.Err() != nil {
+		p.running--
+		return nil, nil
+	}
+	j := p.queue[0]
+	p.queue[0] = nil
+	p.queue = p.queue[1:]
+	ctx, cancel := context.WithCancel(p.ctx)
+	j.cancel = cancel
+	p.startWorker() // the size may have grown
+	return ctx, j
+}
+
+func (p *pool[K]) finish(j *job[K], more bool, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	j.cancel()
+	failed := err != nil && !j.stopped && p.ctx.Err() == nil
+	more = more || j.again
+	*j = job[K]{key: j.key, failure: j.failure}
+	switch {
+	case failed:
+		j.failure.add(err)
+		j.retry = time.AfterFunc(p.backoff.after(j.failure.count), func() { p.resume(j) })
+	case more:
+		j.failure = failure{}
+		p.queue = append(p.queue, j)
+	default:
+		delete(p.jobs, j.key)
+	}
+}
+
+// resume ends the wait of a job after a failure.
+func (p *pool[K]) resume(j *job[K]) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.jobs[j.key] != j {
+		return
+	}
+	j.retry = nil
+	p.queue = append(p.queue, j)
+	p.startWorker()
+}
+
+// failures returns the jobs whose last step has failed.
+func (p *pool[K]) failures() map[K]failure {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	failed := map[K]failure{}
+	for key, j := range p.jobs {
+		if j.failure.count > 0 {
+			failed[key] = j.failure
+		}
+	}
+	return failed
+}
+
+// idleShare returns the share of the workers that have nothing to do, from 0 to 1.
+func (p *pool[K]) idleShare() float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(0, 1-float64(p.running)/float64(max(p.size(), 1)))
+}
+
+// close waits for the steps that run. The context of the pool must have ended.
+func (p *pool[K]) close() {
+	p.mu.Lock()
+	for _, j := range p.jobs {
+		if j.retry != nil {
+			j.retry.Stop()
+		}
+	}
+	p.mu.Unlock()
+	p.workers.Wait()
+}
+
+func (f *failure) add(err error) {
+	if f.count == 0 {
+		f.since = time.Now()
+	}
+	f.count++
+	f.last = err
+}
+
+// after returns the wait after a number of failures in a row.
+func (b Backoff) after(failures int) time.Duration {
+	wait := max(b.First, time.Millisecond)
+	for i := 1; i < failures && wait < b.Max; i++ {
+		wait *= 2
+	}
+	wait = min(wait, max(b.Max, time.Millisecond))
+	return time.Duration(float64(wait) * (1 + b.Jitter*(2*rand.Float64()-1)))
+}

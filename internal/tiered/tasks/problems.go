@@ -1,0 +1,90 @@
+package tasks
+
+import (
+	"fmt"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/logging"
+	"gregor/internal/tiered"
+	"gregor/internal/words"
+)
+
+// finding is something wrong with a partition. The zero value is none.
+type finding struct {
+	detail string
+	since  time.Time
+}
+
+// with returns the finding with a new detail and the same age.
+func (f finding) with(detail string) finding {
+	if f.since.IsZero() {
+		f.since = time.Now()
+	}
+	f.detail = detail
+	return f
+}
+
+func (found *findings) notePlan(f facts, plan deletionPlan) {
+	before := *found
+	found.laterEpoch = finding{}
+	found.gap = finding{}
+	found.foreign = finding{}
+	if plan.laterEpoch >= 0 {
+		found.laterEpoch = before.laterEpoch.with(laterEpochText(plan.laterEpoch, f.role.Epoch))
+	}
+	if !plan.gap.isEmpty() {
+		found.gap = before.gap.with(fmt.Sprintf("offsets %d to %d are neither on the leader's disk nor in a remote segment of its log; "+
+			"deleting the records before offset %d gives them up", plan.gap.first, plan.gap.end-1, plan.gap.end))
+	}
+	if plan.foreign.segments > 0 {
+		found.foreign = before.foreign.with(fmt.Sprintf("the store has %s with %s that the leader's log does not have",
+			words.Count(plan.foreign.segments, "segment"), words.Size(plan.foreign.bytes)))
+	}
+}
+
+func laterEpochText(remote, leader int32) string {
+	return fmt.Sprintf("the store has records of leader epoch %d, and this broker leads in epoch %d", remote, leader)
+}
+
+// reportProblems tells the board what is wrong now.
+func (t *Tasks) reportProblems(report health.Report) {
+	reportFailures(report, health.RemoteCopyFailing, t.copies.failures())
+	reportFailures(report, health.RemoteCopyFailing, t.surveys.failures())
+	reportFailures(report, health.RemoteDeletionFailing, t.deletions.failures())
+	for broker, f := range t.probes.failures() {
+		report(health.Problem{Kind: health.RemoteCopiesNotFound, Subject: fmt.Sprint("broker ", broker), Detail: f.last.Error(), Since: f.since})
+	}
+	for topic, since := range t.sweeper.unknownTopics() {
+		const detail = "the topic is not in the metadata, and no broker has recorded its deletion"
+		report(health.Problem{Kind: health.RemoteTopicUnknown, Subject: topic, Detail: detail, Since: since})
+	}
+	for id, p := range *t.partitions.Load() {
+		found := p.currentFindings()
+		found.laterEpoch.report(report, health.RemoteEpochAhead, id)
+		found.gap.report(report, health.RemoteRecordsMissing, id)
+		found.foreign.report(report, health.RemoteOtherHistory, id)
+		if stats := found.stats; !stats.CopyDueSince.IsZero() {
+			detail := fmt.Sprintf("%s with %s not copied", words.Count(stats.CopyLagSegments, "segment"), words.Size(stats.CopyLagBytes))
+			finding{detail, stats.CopyDueSince}.report(report, health.RemoteCopyBehind, id)
+		}
+	}
+}
+
+func reportFailures(report health.Report, kind health.Kind, failures map[tiered.Partition]failure) {
+	for id, f := range failures {
+		finding{f.last.Error(), f.since}.report(report, kind, id)
+	}
+}
+
+func (f finding) report(report health.Report, kind health.Kind, id tiered.Partition) {
+	if !f.since.IsZero() {
+		report(health.Problem{Kind: kind, Subject: id.String(), Detail: f.detail, Since: f.since})
+	}
+}
+
+// mayLog limits a class of warnings to one a minute for each topic.
+func (t *Tasks) mayLog(class string, id tiered.Partition) bool {
+	_, allowed := t.logLimit.Allow(logging.Source{}, class, id.Topic)
+	return allowed
+}

@@ -1,0 +1,102 @@
+package tasks
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/quota"
+)
+
+// quotaRecheck is how soon a waiting copy notices that the quota was raised.
+const quotaRecheck = time.Second
+
+// copyQuota limits the bytes that a broker copies (KIP-956). As in Kafka, a copy waits until the quota is not exceeded, and then
+// counts with its whole size. Kafka forgets those bytes after its window, so large segments exceed the quota many times over.
+// Here they count until the quota has paid for them.
+type copyQuota struct {
+	limit  func() int64
+	window quota.Window
+	turn   chan struct{} // holds a token while a copy waits; the others wait for it in their order, and it guards the next two fields
+	used   float64       // bytes that were copied, less what the quota has allowed since
+	usedAt time.Time
+
+	mu    sync.Mutex // a leaf
+	waits []quotaWait
+}
+
+// quotaWait is a wait that a copy was told to make.
+type quotaWait struct {
+	at     time.Time
+	length time.Duration
+}
+
+func newCopyQuota(limit func() int64, window quota.Window) *copyQuota {
+	return &copyQuota{limit: limit, window: window, turn: make(chan struct{}, 1)}
+}
+
+// take waits until a segment may be copied, and counts it.
+func (q *copyQuota) take(ctx context.Context, size int64) error {
+	select {
+	case q.turn <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-q.turn }()
+	for {
+		wait := q.tryTake(size, time.Now())
+		if wait == 0 {
+			return nil
+		}
+		q.noteWait(wait)
+		if !clock.Sleep(ctx, min(wait, quotaRecheck)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// tryTake counts a segment and returns 0, or returns how long the quota is still exceeded.
+func (q *copyQuota) tryTake(size int64, now time.Time) time.Duration {
+	limit := float64(q.limit())
+	if limit <= 0 {
+		q.used = 0
+		return 0
+	}
+	q.used = max(0, q.used-limit*now.Sub(q.usedAt).Seconds())
+	q.usedAt = now
+	burst := time.Duration(max(q.window.Samples-1, 1)) * q.window.Width
+	seconds := q.used/limit - burst.Seconds()
+	if seconds > 0 {
+		const year = 365 * 24 * 3600 // keeps the duration from overflowing
+		return max(time.Duration(min(seconds, year)*float64(time.Second)), time.Millisecond)
+	}
+	q.used += float64(size)
+	return 0
+}
+
+func (q *copyQuota) noteWait(length time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.forgetOldWaits()
+	q.waits = append(q.waits, quotaWait{at: time.Now(), length: length})
+}
+
+// forgetOldWaits keeps the waits of the last minute. mu is held.
+func (q *copyQuota) forgetOldWaits() {
+	for len(q.waits) > 0 && time.Since(q.waits[0].at) > time.Minute {
+		q.waits = q.waits[1:]
+	}
+}
+
+// throttled returns the average and the longest wait of the last minute.
+func (q *copyQuota) throttled() (average, longest time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.forgetOldWaits()
+	for _, w := range q.waits {
+		average += w.length / time.Duration(len(q.waits))
+		longest = max(longest, w.length)
+	}
+	return average, longest
+}

@@ -1,0 +1,132 @@
+package tasks
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/tiered"
+)
+
+// Stats has what Kafka's metrics show of the copies and deletions of a broker.
+type Stats struct {
+	Total      Counters            // also of topics that this broker no longer has
+	Topics     map[string]Counters // of the topics that it has tiered replicas of
+	Partitions []PartitionStats    // of those that it leads, by topic and index
+
+	CopiersIdle float64 // from 0 to 1
+	// The average and the longest wait that the copy quota has asked for in the last minute.
+	ThrottleAverage, ThrottleMax time.Duration
+}
+
+// Counters count since the start. A request is the upload or the deletion of one segment.
+type Counters struct {
+	CopyBytes, CopyRequests, CopyErrors int64
+	DeleteRequests, DeleteErrors        int64
+}
+
+// PartitionStats are the figures of a partition that this broker leads.
+type PartitionStats struct {
+	Partition tiered.Partition
+
+	// The sealed segments that are not copied, also those that are not due yet. Zero if the topic copies nothing.
+	CopyLagSegments int
+	CopyLagBytes    int64
+	CopyDueSince    time.Time // since when there has always been a segment to copy; zero if none is due
+
+	DeleteLagSegments int
+	DeleteLagBytes    int64
+
+	RemoteSegments int           // in all states and of all lineages
+	RemoteBytes    int64         // without the unfinished copies
+	PlanTime       time.Duration // of the last computation of sizes and deletions
+
+	// The size of the whole log and of its local part, in percent of their limits; 0 without a limit.
+	RetentionPercent, LocalRetentionPercent int64
+}
+
+// Stats returns the current figures. It does not wait for the store, the catalog or a disk.
+func (t *Tasks) Stats() Stats {
+	stats := Stats{CopiersIdle: t.copies.idleShare()}
+	stats.Total, stats.Topics = t.counters.read()
+	stats.ThrottleAverage, stats.ThrottleMax = t.quota.throttled()
+	for id, p := range *t.partitions.Load() {
+		found := p.currentFindings()
+		if found.leads {
+			found.stats.Partition = id
+			stats.Partitions = append(stats.Partitions, found.stats)
+		}
+	}
+	slices.SortFunc(stats.Partitions, func(a, b PartitionStats) int {
+		return cmp.Or(cmp.Compare(a.Partition.Topic, b.Partition.Topic), cmp.Compare(a.Partition.Index, b.Partition.Index))
+	})
+	return stats
+}
+
+func (p *partition) currentFindings() findings {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.findings
+}
+
+func (s *PartitionStats) notePlan(f facts, plan deletionPlan, took time.Duration) {
+	_, finishedBytes := f.view.Total(tiered.CopyFinished)
+	_, deletingBytes := f.view.Total(tiered.DeleteStarted)
+	s.RemoteSegments = f.view.Len()
+	s.RemoteBytes = finishedBytes + deletingBytes
+	s.DeleteLagSegments = plan.due.segments
+	s.DeleteLagBytes = plan.due.bytes
+	s.PlanTime = took
+	s.RetentionPercent = percent(plan.totalBytes, f.config.RetentionBytes)
+	s.LocalRetentionPercent = percent(f.localBytes, f.config.Tiering.LocalRetentionBytes)
+}
+
+func percent(size, limit int64) int64 {
+	if limit <= 0 {
+		return 0
+	}
+	return size * 100 / limit
+}
+
+type counters struct {
+	mu     sync.Mutex // a leaf
+	total  Counters
+	topics map[string]Counters
+}
+
+func (c *counters) add(topic string, more Counters) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.total = c.total.plus(more)
+	if old, known := c.topics[topic]; known {
+		c.topics[topic] = old.plus(more)
+	}
+}
+
+// keepTopics counts for these topics from now on, and for no others.
+func (c *counters) keepTopics(topics map[string]bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	kept := make(map[string]Counters, len(topics))
+	for topic := range topics {
+		kept[topic] = c.topics[topic]
+	}
+	c.topics = kept
+}
+
+func (c *counters) read() (total Counters, topics map[string]Counters) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.total, maps.Clone(c.topics)
+}
+
+func (c Counters) plus(more Counters) Counters {
+	c.CopyBytes += more.CopyBytes
+	c.CopyRequests += more.CopyRequests
+	c.CopyErrors += more.CopyErrors
+	c.DeleteRequests += more.DeleteRequests
+	c.DeleteErrors += more.DeleteErrors
+	return c
+}

@@ -1,0 +1,135 @@
+package tasks
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+)
+
+// findings are the results of the surveys of a leader.
+type findings struct {
+	leads bool
+	stats PartitionStats
+
+	laterEpoch finding
+	gap        finding
+	foreign    finding
+}
+
+// survey compares a replica with the catalog. It tells the log how far it is copied, and queues the work of a leader. It waits
+// neither for the store nor for the catalog, so followers and figures stay current while those hang.
+func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err error) {
+	p := t.partition(id)
+	if p == nil {
+		return false, nil
+	}
+	planDue := p.planDue.Swap(false)
+	p.awaited.Store(0)
+	view, viewErr := t.o.Catalog.View(id)
+	f, l := t.readFacts(p.currentReplica(), view)
+	if l == nil || f.mode == keeping {
+		t.trust.stopWaiting(id)
+		p.forgetFindings()
+		return false, nil
+	}
+	// Without the catalog the view is empty. Then the log keeps what it knows, and the first copy waits for the catalog.
+	copied := max(f.localStart, l.Copied())
+	untrusted := noBroker
+	if viewErr == nil && f.mode != switchedOff {
+		copied, untrusted = copiedEnd(f, t.trust.has)
+		setCopied(l, f, copied)
+	}
+	t.awaitTrust(id, untrusted)
+	if !f.role.Leads {
+		if copied == f.highWatermark && copied > f.localStart {
+			p.awaited.Store(copied + 1) // the store may have more than this follower has fetched
+		}
+		p.forgetFindings()
+		return false, nil
+	}
+	if viewErr == nil && planDue {
+		t.surveyDeletions(p, f)
+	}
+	return false, t.surveyCopies(p, l, f, copied)
+}
+
+// setCopied tells a log how far it is copied. That may be less than before, if the remote segments were given up.
+func setCopied(l *log.Log, f facts, end int64) {
+	if l.Copied() != end {
+		l.SetCopied(end, f.lineage.EpochAt(end-1))
+	}
+	if l.Copied() > end {
+		l.SetCopied(f.lineage.Start, -1) // the log has refused that epoch, and must not keep the higher offset
+	}
+}
+
+// surveyCopies measures the lag of a leader, and queues its next copy if that is due.
+func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) error {
+	var lag amount
+	if f.mode == copying {
+		_, lag.segments, lag.bytes = l.SizeFrom(copied)
+	}
+	next, due, err := nextSegment(l, f, copied)
+	if next.End > f.stable {
+		p.awaited.Store(next.End)
+	}
+	if due {
+		t.copies.add(p.id)
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.findings.leads = true
+	stats := &p.findings.stats
+	stats.CopyLagSegments = lag.segments
+	stats.CopyLagBytes = lag.bytes
+	if !due {
+		stats.CopyDueSince = time.Time{}
+	} else if stats.CopyDueSince.IsZero() {
+		stats.CopyDueSince = time.Now()
+	}
+	return err
+}
+
+// nextSegment returns the first sealed segment that is not copied, and whether it must be copied now. The segment is zero if there
+// is none, or if the topic copies nothing.
+func nextSegment(l *log.Log, f facts, copied int64) (next log.SealedSegment, due bool, err error) {
+	if f.mode != copying {
+		return log.SealedSegment{}, false, nil
+	}
+	sealed, err := l.FirstSealedSegments(copied, 1)
+	if len(sealed) == 0 {
+		return log.SealedSegment{}, false, err
+	}
+	next = sealed[0]
+	newerBytes, _, _ := l.SizeFrom(next.End)
+	return next, copyIsDue(f, next, newerBytes), nil
+}
+
+// surveyDeletions notes what the plan of a leader finds, and queues its deletions. A plan visits all segments of the partition, so
+// it is made once for each poll at most.
+func (t *Tasks) surveyDeletions(p *partition, f facts) {
+	began := time.Now()
+	if began.Sub(p.plannedAt) < min(pollInterval, t.o.Interval)/2 {
+		p.planDue.Store(true)
+		return
+	}
+	p.plannedAt = began
+	plan := planDeletion(f)
+	if plan.hasWork(f) {
+		t.deletions.add(p.id)
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.findings.stats.notePlan(f, plan, time.Since(began))
+	p.findings.notePlan(f, plan)
+}
+
+func (p *partition) forgetFindings() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.findings = findings{}
+}

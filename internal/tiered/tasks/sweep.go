@@ -1,0 +1,221 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/owner"
+)
+
+const (
+	// maxDeletedTopics bounds the deleted topics that are remembered. Each is needed only until the catalog has recorded it.
+	maxDeletedTopics = 100_000
+	// forgottenAfter is how long a deletion may be unfinished before a broker that does not lead the partition takes it up.
+	forgottenAfter = 5 * time.Minute
+	// ownerTimeout is how long the record of a deleted topic waits for a store that hangs.
+	ownerTimeout = 2 * time.Second
+
+	// Unfinished uploads are looked for soon after the start, and then a few times a day. No upload that runs is as old as uploadAge.
+	firstAbort    = 10 * time.Minute
+	abortInterval = 6 * time.Hour
+	uploadAge     = 24 * time.Hour
+)
+
+// sweeper is the state of the work that depends on no replica.
+type sweeper struct {
+	wake chan struct{}
+
+	mu           sync.Mutex // a leaf
+	deleted      map[metadata.UUID]bool
+	deletedOrder []metadata.UUID
+	unknown      map[string]time.Time // since when topics have had segments, and neither exist nor are known to be deleted
+}
+
+// progress says since when a partition of a deleted topic has had a number of segments.
+type progress struct {
+	segments int
+	since    time.Time
+}
+
+// TopicsDeleted says that this broker has seen the committed deletion of topics, whether or not it had replicas of them. A topic
+// that the metadata merely lacks must not be named: the metadata may lag, or may have been restored. It does not wait.
+func (t *Tasks) TopicsDeleted(ids ...metadata.UUID) {
+	if len(ids) == 0 {
+		return
+	}
+	t.sweeper.noteDeleted(ids)
+	signal(t.sweeper.wake)
+}
+
+func (s *sweeper) noteDeleted(ids []metadata.UUID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.deleted == nil {
+		s.deleted = map[metadata.UUID]bool{}
+	}
+	for _, id := range ids {
+		s.deleted[id] = true
+	}
+	s.deletedOrder = append(s.deletedOrder, ids...)
+	for len(s.deletedOrder) > maxDeletedTopics {
+		delete(s.deleted, s.deletedOrder[0])
+		s.deletedOrder = s.deletedOrder[1:]
+	}
+}
+
+func (s *sweeper) sawDeleted(id metadata.UUID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.deleted[id]
+}
+
+func (s *sweeper) forgetDeleted(id metadata.UUID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.deleted, id)
+}
+
+func (s *sweeper) noteUnknown(topics map[string]bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	unknown := map[string]time.Time{}
+	for topic := range topics {
+		unknown[topic] = cmp.Or(s.unknown[topic], time.Now())
+	}
+	s.unknown = unknown
+}
+
+// unknownTopics returns a map that nobody changes.
+func (s *sweeper) unknownTopics() map[string]time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unknown
+}
+
+// isDeleted reports whether all segments of a partition must go. That takes a deletion which this broker or another one has seen.
+// Even then, a topic that exists again under its id, after a restore of the metadata, keeps what is left.
+func (t *Tasks) isDeleted(id tiered.Partition, view catalog.View) bool {
+	return (view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o.TopicExists(id.TopicID)
+}
+
+// sweepCatalog looks at all partitions of the catalog at each interval, and when a topic was deleted. That takes no request.
+func (t *Tasks) sweepCatalog(ctx context.Context) {
+	interval := time.NewTicker(t.o.Interval)
+	defer interval.Stop()
+	var deleting map[tiered.Partition]progress
+	for {
+		select {
+		case <-interval.C:
+		case <-t.sweeper.wake:
+		case <-ctx.Done():
+			return
+		}
+		deleting = t.sweep(deleting)
+	}
+}
+
+// sweep queues the deletions that no leader will do. It gets and returns the partitions of deleted topics that have segments left.
+func (t *Tasks) sweep(before map[tiered.Partition]progress) map[tiered.Partition]progress {
+	deleting := map[tiered.Partition]progress{}
+	unknown := map[string]bool{}
+	for _, id := range t.o.Catalog.Partitions() {
+		view, err := t.o.Catalog.View(id)
+		if err != nil || view.Len() == 0 {
+			continue
+		}
+		if t.isDeleted(id, view) {
+			last := before[id]
+			if last.segments != view.Len() {
+				last = progress{segments: view.Len(), since: time.Now()}
+			}
+			deleting[id] = last
+			// One broker is in charge. But it may have missed the deletion, or be Apache Kafka, so the others step in.
+			if t.o.Catalog.Leads(id) || time.Since(last.since) >= t.o.Interval {
+				t.deletions.add(id)
+			}
+			continue
+		}
+		if !t.o.Catalog.Leads(id) {
+			continue
+		}
+		if !t.o.TopicExists(id.TopicID) {
+			unknown[id.Topic] = true
+		}
+		if len(t.forgottenDeletions(view)) > 0 {
+			t.deletions.add(id)
+		}
+	}
+	t.sweeper.noteUnknown(unknown)
+	return deleting
+}
+
+// segmentsOfDeletedTopic returns the next segments of a deleted topic. First it records the deletion in the catalog, so that it
+// outlasts this process, and an outage of the store.
+func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
+	if view.Len() == 0 {
+		return nil, nil
+	}
+	if !view.PartitionDeleted() {
+		// A cluster that only reads the prefix of another one deletes its own topic, not that cluster's. If it recorded this, it
+		// would delete the objects when it takes the prefix over.
+		askCtx, cancel := context.WithTimeout(ctx, ownerTimeout)
+		err := t.o.Guard.Allow(askCtx)
+		cancel()
+		if errors.Is(err, owner.ErrNotOwner) {
+			t.sweeper.forgetDeleted(id.TopicID)
+			return nil, nil
+		}
+		err = withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
+		if err != nil {
+			return nil, fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		}
+	}
+	var segments []tiered.Segment
+	for s := range view.All() {
+		segments = append(segments, s)
+		if len(segments) == deletionBatch {
+			break
+		}
+	}
+	return segments, nil
+}
+
+// forgottenDeletions returns segments whose deletion began long ago. Their topic may have no tiering any more, or no leader.
+func (t *Tasks) forgottenDeletions(view catalog.View) []tiered.Segment {
+	var segments []tiered.Segment
+	longAgoMs := t.o.Now().Add(-forgottenAfter).UnixMilli()
+	for s := range view.Unfinished() {
+		if s.State == tiered.DeleteStarted && s.EventMs <= longAgoMs {
+			segments = append(segments, s)
+		}
+		if len(segments) == deletionBatch {
+			break
+		}
+	}
+	return segments
+}
+
+// abortOldUploads removes the parts of uploads whose brokers were killed. S3 charges for them, and lists them nowhere else.
+func (t *Tasks) abortOldUploads(ctx context.Context) {
+	for wait := firstAbort; clock.Sleep(ctx, wait); wait = abortInterval {
+		if len(t.o.Catalog.Partitions()) == 0 || t.o.Guard.Allow(ctx) != nil {
+			continue
+		}
+		aborted, err := t.o.AbortUploads(ctx, t.o.Now().Add(-uploadAge))
+		if aborted > 0 {
+			t.o.Log.Info("removed unfinished uploads from the remote store", "uploads", aborted)
+		}
+		if err != nil && ctx.Err() == nil {
+			t.o.Log.Warn("cannot remove unfinished uploads from the remote store, so their parts may take up space; "+
+				"allow listing and aborting multipart uploads, or give the bucket a lifecycle rule for them", "error", err)
+		}
+	}
+}

@@ -1,0 +1,238 @@
+package tasks
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/logging"
+	"gregor/internal/tiered"
+)
+
+const (
+	// pollInterval is how often the loop looks for logs that have changed. That takes a few atomic loads for each, and no request.
+	pollInterval = time.Second
+	// catalogTimeout limits each call that waits for the catalog or the controllers.
+	catalogTimeout = 30 * time.Second
+)
+
+// Tasks does the background work of tiered storage on one broker.
+type Tasks struct {
+	o        Options
+	stop     context.CancelFunc
+	loops    sync.WaitGroup
+	wake     chan struct{}
+	unwatch  func()
+	logLimit *logging.Limiter
+
+	partitions atomic.Pointer[map[tiered.Partition]*partition] // replaced by the loop, never changed in place
+
+	surveys   *pool[tiered.Partition]
+	copies    *pool[tiered.Partition]
+	deletions *pool[tiered.Partition]
+	probes    *pool[int32] // by broker
+
+	quota     *copyQuota
+	outage    outage
+	trust     trust
+	abandoned abandonedCopies
+	sweeper   sweeper
+	counters  counters
+}
+
+// partition is the state of one replica. All of it can be found again from the catalog and the log.
+type partition struct {
+	id      tiered.Partition
+	replica atomic.Pointer[Replica]
+
+	seen    observation  // by the loop, when it last queued a survey
+	awaited atomic.Int64 // a survey is due when the last stable offset has reached this; 0 if none is awaited
+	planDue atomic.Bool  // something has changed since the last plan of deletions
+
+	plannedAt time.Time // only surveys use it
+	copier    copier    // only copies use it
+
+	mu       sync.Mutex // a leaf
+	findings findings
+}
+
+// observation has what the loop can see of a replica at little cost. A survey is due when it changes.
+type observation struct {
+	log               *log.Log
+	config            *log.Config
+	role              Role
+	start, localStart int64
+	segments          int
+	loaded            bool // the catalog has the partition
+}
+
+// New starts the tasks. The caller must call Close.
+func New(o Options) *Tasks {
+	o = o.withDefaults()
+	ctx, stop := context.WithCancel(context.Background())
+	t := &Tasks{
+		o:        o,
+		stop:     stop,
+		wake:     make(chan struct{}, 1),
+		logLimit: logging.NewLogLimiter(o.Log),
+		quota:    newCopyQuota(o.CopyBytesPerSecond, o.CopyWindow),
+	}
+	t.partitions.Store(&map[tiered.Partition]*partition{})
+	t.sweeper.wake = make(chan struct{}, 1)
+	t.surveys = newPool(ctx, o.Followers, o.Backoff, t.survey)
+	t.copies = newPool(ctx, o.Copiers, o.Backoff, t.copyStep)
+	t.deletions = newPool(ctx, o.Expirers, o.Backoff, t.deleteStep)
+	t.probes = newPool(ctx, func() int { return probesAtOnce }, o.Backoff, t.probe)
+	t.unwatch = o.Board.Watch(t.reportProblems)
+	t.loops.Go(func() { t.watchReplicas(ctx) })
+	t.loops.Go(func() { t.sweepCatalog(ctx) })
+	if o.AbortUploads != nil {
+		t.loops.Go(func() { t.abortOldUploads(ctx) })
+	}
+	return t
+}
+
+// Close cancels what runs, and waits for its end. The next leader cleans up after copies that are cut short.
+func (t *Tasks) Close() {
+	t.unwatch()
+	t.stop()
+	t.loops.Wait()
+	t.surveys.close()
+	t.copies.close()
+	t.deletions.close()
+	t.probes.close()
+	t.logLimit.Close()
+}
+
+// Wake says that the list of replicas, a role or a setting has changed. It does not wait.
+func (t *Tasks) Wake() { signal(t.wake) }
+
+// Changed says that the catalog has new records of a partition. It does not wait, and does not call the catalog.
+func (t *Tasks) Changed(id tiered.Partition) {
+	if p := t.partition(id); p != nil {
+		p.planDue.Store(true)
+		t.surveys.add(id)
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// partition returns nil if this broker has no such replica.
+func (t *Tasks) partition(id tiered.Partition) *partition { return (*t.partitions.Load())[id] }
+
+func (p *partition) currentReplica() Replica { return *p.replica.Load() }
+
+// watchReplicas queues a survey for each replica that has changed, and for all at each interval.
+func (t *Tasks) watchReplicas(ctx context.Context) {
+	interval := time.NewTicker(t.o.Interval)
+	defer interval.Stop()
+	poll := time.NewTimer(pollInterval)
+	defer poll.Stop()
+	t.listReplicas()
+	for all := false; ; {
+		partitions := *t.partitions.Load()
+		for _, p := range partitions {
+			t.observe(p, all)
+		}
+		poll.Stop()
+		if len(partitions) > 0 {
+			poll.Reset(pollInterval)
+		}
+		all = false
+		select {
+		case <-poll.C:
+		case <-t.wake:
+			t.listReplicas()
+		case <-interval.C:
+			t.listReplicas()
+			all = true
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *Tasks) listReplicas() {
+	before := *t.partitions.Load()
+	replicas := t.o.Replicas()
+	listed := make(map[tiered.Partition]*partition, len(replicas))
+	topics := map[string]bool{}
+	for _, replica := range replicas {
+		id := tiered.Partition{Topic: replica.Topic(), TopicID: replica.TopicID(), Index: replica.Index()}
+		p := before[id]
+		if p == nil {
+			p = &partition{id: id}
+		}
+		p.replica.Store(&replica)
+		listed[id] = p
+		topics[id.Topic] = true
+	}
+	t.counters.keepTopics(topics)
+	t.partitions.Store(&listed)
+	for id := range before {
+		if listed[id] == nil {
+			t.copies.stop(id)
+			t.surveys.stop(id)
+			t.trust.stopWaiting(id)
+		}
+	}
+}
+
+// observe queues a survey of a replica if it may find something new.
+func (t *Tasks) observe(p *partition, always bool) {
+	replica := p.currentReplica()
+	_, err := t.o.Catalog.View(p.id)
+	now := observation{log: replica.Log(), role: replica.Role(), loaded: err == nil}
+	reached := false
+	if l := now.log; l != nil {
+		now.config = l.Config()
+		now.start = l.StartOffset()
+		now.localStart = l.LocalStartOffset()
+		now.segments = l.Segments()
+		awaited := p.awaited.Load()
+		reached = awaited > 0 && l.LastStableOffset() >= awaited
+	}
+	if now.log == nil || !now.role.Leads || modeOf(now.config, now.role) != copying {
+		t.copies.stop(p.id)
+	}
+	if always || now != p.seen {
+		p.seen = now
+		p.planDue.Store(true)
+	}
+	if reached || p.planDue.Load() {
+		t.surveys.add(p.id)
+	}
+}
+
+// synced returns when the catalog on this broker has all that was committed for a partition.
+func (t *Tasks) synced(ctx context.Context, id tiered.Partition) error {
+	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Sync(ctx, id) })
+}
+
+// record commits a new state of segments.
+func (t *Tasks) record(ctx context.Context, state tiered.State, segments ...tiered.Segment) error {
+	if len(segments) == 0 {
+		return nil
+	}
+	updates := make([]tiered.Segment, len(segments))
+	for i, s := range segments {
+		s.State = state
+		s.Broker = t.o.Broker
+		s.EventMs = t.o.Now().UnixMilli()
+		updates[i] = s
+	}
+	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Update(ctx, updates...) })
+}
+
+func withTimeout(ctx context.Context, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
+	defer cancel()
+	return call(ctx)
+}
