@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/tiered/catalog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -49,8 +50,24 @@ func newFormatter(class string, props map[string]string, log io.Writer) (formatt
 		}, nil
 	case "group.share.ShareGroupStateMessageFormatter", "ShareGroupStateMessageFormatter":
 		return schemaFormatter{"ShareSnapshot", "ShareUpdate"}, nil
+	case remoteMetadataFormatterClass, "RemoteLogMetadataFormatter":
+		return remoteMetadataFormatter{}, nil
 	}
 	return nil, tool.Usagef("--formatter %s is a Java class that cannot be loaded here: use org.apache.kafka.tools.consumer.%s", class, formatterNames)
+}
+
+const remoteMetadataFormatterClass = "org.apache.kafka.server.log.remote.metadata.storage.serialization.RemoteLogMetadataSerde$RemoteLogMetadataFormatter"
+
+// remoteMetadataFormatter prints the records of __remote_log_metadata.
+type remoteMetadataFormatter struct{}
+
+func (remoteMetadataFormatter) Write(w io.Writer, r *kgo.Record) error {
+	decoded, err := catalog.Decode(r.Value)
+	if err != nil {
+		return fmt.Errorf("partition %d, offset %d: %w", r.Partition, r.Offset, err)
+	}
+	_, err = fmt.Fprintf(w, "partition: %d, offset: %d, value: %s\n", r.Partition, r.Offset, decoded)
+	return err
 }
 
 type noFormatter struct{}

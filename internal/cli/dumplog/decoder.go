@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/schema"
 	"gregor/internal/metadata"
 	"gregor/internal/record"
+	"gregor/internal/tiered/catalog"
 )
 
 // dumpedText is a key or a payload as it is printed. A nil *dumpedText is not printed at all.
@@ -79,6 +80,15 @@ func metadataDecoder(r record.Record) (key, payload *dumpedText, err error) {
 		return nil, &dumpedText{text: fmt.Sprintf("Error at %d, skipping. %v", r.Offset, err)}, nil
 	}
 	return nil, &dumpedText{v.JSON(), true}, nil
+}
+
+// remoteMetadataDecoder is for __remote_log_metadata, whose records have no keys.
+func remoteMetadataDecoder(r record.Record) (key, payload *dumpedText, err error) {
+	decoded, err := catalog.Decode(r.Value)
+	if err != nil {
+		return nil, &dumpedText{text: fmt.Sprintf("Error at offset %d, skipping. %v", r.Offset, err)}, nil
+	}
+	return nil, &dumpedText{text: decoded.String()}, nil
 }
 
 // coordinatorDecoder is for the topics of the coordinators. Keys begin with

@@ -1,8 +1,6 @@
 package dumplog
 
 import (
-	"errors"
-
 	"gregor/internal/cli/tool"
 )
 
@@ -48,7 +46,7 @@ func buildDumpLog(flags *tool.Flags) tool.Action {
 	f.transactions = f.Switch("transaction-log-decoder", "The records are those of __transaction_state.")
 	f.metadata = f.Switch("cluster-metadata-decoder", "The records are those of __cluster_metadata.")
 	f.shareState = f.Switch("share-group-state-decoder", "The records are those of __share_group_state.")
-	f.remoteMetadata = f.Switch("remote-log-metadata-decoder", "The records are those of __remote_log_metadata. (Not supported yet.)")
+	f.remoteMetadata = f.Switch("remote-log-metadata-decoder", "The records are those of __remote_log_metadata.")
 	f.Output()
 	return f.run
 }
@@ -62,7 +60,7 @@ func (f *options) decoder() (decoder, error) {
 	case f.metadata.Seen():
 		return metadataDecoder, nil
 	case f.remoteMetadata.Seen():
-		return nil, errors.New("--remote-log-metadata-decoder is not supported yet: there is no tiered storage to write such a log")
+		return remoteMetadataDecoder, nil
 	case f.shareState.Seen():
 		return shareStateDecoder().decode, nil
 	}
