@@ -4,6 +4,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -42,10 +43,25 @@ func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 		return true
 	}
 	reason := c.Authorizer.Authorize(c.Client, op, kind, name)
-	if !reason.Allowed {
-		c.Node.LogDenial(c, op, kind, name, reason)
+	if reason.Allowed {
+		return true
 	}
-	return reason.Allowed
+	if kind == kmsg.ACLResourceTypeTopic && name == tiered.MetadataTopic && !reason.Denies() && c.followsRemoteMetadata() {
+		return true
+	}
+	c.Node.LogDenial(c, op, kind, name, reason)
+	return false
+}
+
+// followsRemoteMetadata reports whether a broker reads or writes records. Brokers use the topic of tiered storage as clients do, and
+// need only ClusterAction for all else that they do together. It takes an ACL that allows it: where everybody may use a cluster
+// without ACLs, the ACLs of the topic would otherwise protect nothing.
+func (c Caller) followsRemoteMetadata() bool {
+	switch kmsg.Key(c.Key) {
+	case kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets:
+		return c.Authorizer.Authorize(c.Client, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allows()
+	}
+	return false
 }
 
 // Sees is May for what a client did not ask for by name: a list leaves out what is denied, and the log does not mention it.

@@ -1,0 +1,59 @@
+package authorize
+
+import (
+	"testing"
+
+	"gregor/internal/auth/acl"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type silentNode struct{ Node }
+
+func (silentNode) LogDenial(Caller, kmsg.ACLOperation, kmsg.ACLResourceType, string, acl.Reason) {}
+
+func TestClusterActionLetsABrokerReadAndWriteTheTopicOfTieredStorage(t *testing.T) {
+	entry := func(principal string, permission kmsg.ACLPermissionType, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) metadata.Record {
+		return &metadata.AccessControlEntryRecord{
+			ID: metadata.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+			Principal: principal, Host: "*", Operation: int8(op), PermissionType: int8(permission),
+		}
+	}
+	const topic = kmsg.ACLResourceTypeTopic
+	const write = kmsg.ACLOperationWrite
+	isBroker := entry("User:broker", kmsg.ACLPermissionTypeAllow, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName)
+	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, tiered.MetadataTopic)
+	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, tiered.MetadataTopic)
+	for name, c := range map[string]struct {
+		acls           []metadata.Record
+		allowUnguarded bool
+		key            kmsg.Key
+		op             kmsg.ACLOperation
+		topic          string
+		want           bool
+	}{
+		"produce":             {[]metadata.Record{isBroker}, false, kmsg.Produce, write, tiered.MetadataTopic, true},
+		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, tiered.MetadataTopic, true},
+		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, tiered.MetadataTopic, true},
+		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, tiered.MetadataTopic, false},
+		"another topic":       {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "orders", false},
+		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, tiered.MetadataTopic, false},
+		"no ClusterAction":    {nil, false, kmsg.Produce, write, tiered.MetadataTopic, false},
+		"the cluster is open": {[]metadata.Record{guarded}, true, kmsg.Produce, write, tiered.MetadataTopic, false},
+	} {
+		delta := metadata.NewDelta(metadata.NewImage("cluster"))
+		for _, r := range c.acls {
+			if err := delta.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		authorizer := acl.New(nil, c.allowUnguarded)
+		authorizer.Publish(delta, delta.Image(0, 0))
+		caller := Caller{Node: silentNode{}, Authorizer: authorizer, Client: acl.Client{Principal: "User:broker"}, Key: int16(c.key)}
+		if got := caller.May(c.op, topic, c.topic); got != c.want {
+			t.Errorf("%s: allowed is %t, want %t", name, got, c.want)
+		}
+	}
+}
