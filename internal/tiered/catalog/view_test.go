@@ -1,0 +1,99 @@
+package catalog
+
+import (
+	"slices"
+	"testing"
+
+	"gregor/internal/tiered"
+)
+
+func TestASegmentIsValidAsFarAsItsEpochsAreThoseOfTheLog(t *testing.T) {
+	l := Lineage{Epochs: epochs(1, 10, 2, 50, 3, 50, 5, 80), Start: 10, End: 100}
+	for name, c := range map[string]struct {
+		s    tiered.Segment
+		want int64
+	}{
+		"within an epoch":                 {segment(1, 20, 29, 1, 20), 30},
+		"over an epoch without records":   {segment(1, 40, 59, 1, 40, 3, 50), 60},
+		"with an epoch without records":   {segment(1, 70, 89, 3, 70, 4, 80, 5, 80), 90},
+		"over the log start":              {segment(1, 0, 19, 0, 0, 1, 10), 20},
+		"copied at a higher log start":    {segment(1, 10, 59, 3, 55), 60},
+		"below the log start":             {segment(1, 0, 9, 1, 0), 0},
+		"the loser of an election":        {segment(1, 40, 59, 1, 40), 50},
+		"an epoch that the log never had": {segment(1, 60, 69, 4, 60), 60},
+		"an epoch that begins earlier":    {segment(1, 40, 59, 1, 40, 3, 45), 45},
+		"beyond the end":                  {segment(1, 90, 109, 5, 90), 100},
+	} {
+		got := l.ValidEnd(c.s)
+		if got != c.want || l.Has(c.s) != (c.want > c.s.Last) {
+			t.Errorf("%s: valid below %d, Has says %t; want %d", name, got, l.Has(c.s), c.want)
+		}
+	}
+	if (Lineage{End: 100}).Has(segment(1, 0, 9, 0, 0)) {
+		t.Error("a log without epochs has a segment")
+	}
+}
+
+// Local segments are deleted below CopiedEnd, so it must stop at whatever is not in the store for this log.
+func TestOnlyFinishedSegmentsOfTheLineageCountAsCopied(t *testing.T) {
+	l := Lineage{Epochs: epochs(0, 0, 2, 25), End: 100}
+	state := finished(t, segment(1, 0, 9, 0, 0), segment(2, 5, 7, 0, 5), segment(3, 10, 39, 0, 10), segment(4, 40, 49, 2, 40))
+	expect := func(when string, from, wantEnd int64, wantEpoch int32) {
+		t.Helper()
+		end, epoch := state.View(orders).CopiedEnd(l, from)
+		if end != wantEnd || epoch != wantEpoch {
+			t.Errorf("%s: copied below %d in epoch %d, want %d and %d", when, end, epoch, wantEnd, wantEpoch)
+		}
+	}
+	expect("with a segment that lost an election", 0, 25, 0)
+	expect("from a gap", 30, 30, -1)
+	bridge := segment(5, 20, 39, 0, 20, 2, 25)
+	update(t, state, bridge, tiered.CopyStarted)
+	expect("with an unfinished copy", 0, 25, 0)
+	update(t, state, bridge, tiered.CopyFinished)
+	expect("without a gap", 0, 50, 2)
+
+	view := state.View(orders)
+	found, _ := view.Find(l, 22)
+	inEpoch, _ := view.FindInEpoch(30, 0)
+	if found.ID != bridge.ID || inEpoch.First != 10 {
+		t.Errorf("offset 22 is read from segment %d, and 30 of epoch 0 from %d; want 20 and 10", found.First, inEpoch.First)
+	}
+	var firsts []int64
+	for s := range view.From(l, 25) {
+		firsts = append(firsts, s.First)
+	}
+	if !slices.Equal(firsts, []int64{20, 40}) {
+		t.Errorf("the segments from offset 25 on begin at %v, want 20 and 40", firsts)
+	}
+
+	update(t, state, bridge, tiered.DeleteStarted)
+	expect("with a segment that is being deleted", 0, 25, 0)
+	if s, ok := state.View(orders).Find(l, 30); ok {
+		t.Errorf("offset 30 is read from segment %d, want none", s.First)
+	}
+	if view.Same(state.View(orders)) || !state.View(orders).Same(state.View(orders)) {
+		t.Error("Same does not tell whether there was a change")
+	}
+}
+
+func TestOnlyFinishedSegmentsOfTheLineageCountAsDeleted(t *testing.T) {
+	l := Lineage{Epochs: epochs(0, 0, 2, 25), End: 100}
+	state := &State{}
+	expect := func(when string, l Lineage, want int64) {
+		t.Helper()
+		if got := reloaded(t, state).View(orders).DeletedEnd(l); got != want {
+			t.Errorf("%s: deleted below %d, want %d", when, got, want)
+		}
+	}
+	whole := []tiered.State{tiered.CopyStarted, tiered.CopyFinished, tiered.DeleteStarted, tiered.DeleteFinished}
+	update(t, state, segment(1, 0, 9, 0, 0), tiered.CopyStarted, tiered.DeleteStarted, tiered.DeleteStarted, tiered.DeleteFinished)
+	expect("after a failed copy", l, 0)
+	update(t, state, segment(2, 0, 9, 0, 0), whole...)
+	expect("after retention", l, 10)
+	update(t, state, segment(3, 30, 59, 1, 30), whole...)
+	expect("after a segment of another lineage", l, 10)
+	expect("for an empty replica that was elected", Lineage{Epochs: epochs(3, 0), End: 100}, 0)
+	update(t, state, segment(4, 20, 29, 0, 20, 2, 25), whole...)
+	expect("after a segment with two epochs", l, 30)
+}
