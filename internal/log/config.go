@@ -62,6 +62,9 @@ func (c *Config) IsProvisional() bool { return c.provisional }
 func (c *Config) ForFuture() *Config {
 	f := *c
 	f.CleanupDelete = false
+	f.Tiering.LocalRetentionMs = -1
+	f.Tiering.LocalRetentionBytes = -1
+	f.Tiering.DeleteOnDisable = false
 	return &f
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sort"
 
 	"gregor/internal/record"
 )
@@ -34,7 +33,9 @@ type lastWritten struct {
 // recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the last batch.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
-	if fits && (!lost || l.next == list[0].base || last.epoch < 0 && list[len(list)-1].size.Load() > 0) {
+	// The epochs of remote segments are compared with these, so with tiered storage they must be complete at once.
+	mayWait := last.epoch < 0 && list[len(list)-1].size.Load() > 0 && !l.remote.possible.Load()
+	if fits && (!lost || l.next == list[0].base || mayWait) {
 		return nil
 	}
 	if !fits {
@@ -48,8 +49,12 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 	return nil
 }
 
-// epochsOf reads the leader epochs from the batches below an offset, without those that end before the log start.
+// epochsOf reads the leader epochs from the batches below an offset, without those that end before the log start. The
+// epochs of the remote part stay as they are.
 func (l *Log) epochsOf(list []*segment, end int64) (found []epochEntry, err error) {
+	if l.remote.possible.Load() {
+		found = before(l.epochs.entries(), list[0].base)
+	}
 	for _, s := range list {
 		err := walkBatches(s, s.size.Load(), s.base, end, func(b record.Batch, _ *record.Scanner, _, _ int64) error {
 			found = withEpoch(found, b.LeaderEpoch(), b.BaseOffset())
@@ -59,12 +64,7 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []epochEntry, err erro
 			return nil, err
 		}
 	}
-	start := l.start.Load()
-	if i := sort.Search(len(found), func(i int) bool { return found[i].start > start }); i > 0 {
-		found = found[i-1:]
-		found[0].start = start
-	}
-	return found, nil
+	return epochsFrom(found, l.start.Load()), nil
 }
 
 // startAfter returns the log start for a checkpointed one. Each move of the start is stored in the leader epochs before the

@@ -79,15 +79,20 @@ func (l *Log) noteGap(from, to int64) {
 	l.gap.Store(&gap{from, to})
 }
 
-// checkpointStarts writes the log starts that differ from the first segment's base offset.
 func (d *Dirs) checkpointStarts(dir *logDir) error {
-	return d.writeCheckpoint(dir, logStartCheckpoint, func(l *Log) int64 {
-		start := l.StartOffset()
-		if start <= (*l.segments.Load())[0].base {
-			return -1
-		}
+	return d.writeCheckpoint(dir, logStartCheckpoint, (*Log).checkpointedStart)
+}
+
+// checkpointedStart is the log start for the checkpoint; -1 if the first segment tells it. With tiered storage it never does: Apache
+// Kafka then takes a missing line for 0.
+func (l *Log) checkpointedStart() int64 {
+	start := l.StartOffset()
+	// An empty log has no leader epochs, so without its line the next start would suspect a remote part.
+	emptied := l.o.Tiered && start > 0 && start == l.EndOffset()
+	if start > (*l.segments.Load())[0].base || l.remote.possible.Load() || emptied {
 		return start
-	})
+	}
+	return -1
 }
 
 // writeCheckpoint writes a checkpoint file if an offset has changed. value returns the offset of a log, or -1 for none. Each

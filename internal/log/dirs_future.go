@@ -157,6 +157,11 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	if have, want := future.l.EndOffset(), current.l.EndOffset(); have != want {
 		return nil, fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.l.Dir(), have, want)
 	}
+	// Without its first records the copy would have the remote ones deleted, or would count on some that were never copied.
+	if current.l.remote.possible.Load() && (future.l.StartOffset() > current.l.StartOffset() || future.l.LocalStartOffset() > current.l.LocalStartOffset()) {
+		return nil, fmt.Errorf("%w: the copy %s starts at %d, locally at %d, and its log at %d and %d, so the log stays", ErrUnexpectedOffset,
+			future.l.Dir(), future.l.StartOffset(), future.l.LocalStartOffset(), current.l.StartOffset(), current.l.LocalStartOffset())
+	}
 	start, hw, config := future.l.StartOffset(), current.l.HighWatermark(), current.l.Config()
 	if err := d.clearLeftover(future.dir, key, [16]byte{}); err != nil {
 		return nil, d.explain(future.dir, err)
@@ -202,6 +207,7 @@ func (l *Log) takeOver(closed *Log) {
 	l.takeVerifications(closed)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.remote.copied.Store(closed.Copied())
 	if epoch := closed.LatestEpoch(); epoch > l.LatestEpoch() { // it has no records yet, but followers ask where the epochs before it end
 		l.epochs.assign(epoch, l.EndOffset())
 	}
@@ -226,6 +232,7 @@ func (d *Dirs) swap(current, future placed, key partitionKey, retired string, as
 	future.dir.run.add(path)
 	o := d.options(future.dir, path, key, current.l.TopicID(), as.Config)
 	o.LogStartOffset, o.HighWatermark, o.CleanShutdown = as.LogStartOffset, as.HighWatermark, true
+	o.startCheckpointed = true
 	o.RecoveryPoint = future.l.RecoveryPoint()
 	err = retryBriefly(func() (err error) {
 		l, err = Open(o)

@@ -119,6 +119,8 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o := d.options(b.dir, b.path, key, [16]byte{}, d.loadConfig)
 	o.RecoveryPoint = max(b.offsets[recoveryPointCheckpoint], 0)
 	o.LogStartOffset = max(b.offsets[logStartCheckpoint], 0)
+	o.startCheckpointed = b.offsets[logStartCheckpoint] >= 0
+	o.foreign = b.dir.noBoot && !b.here
 	o.HighWatermark = max(b.offsets[highWatermarkCheckpoint], 0)
 	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.here
 	o.PagesLost = b.dir.pagesLost && !b.here

@@ -58,6 +58,9 @@ func (l *Log) reportProblems(now time.Time, report health.Report) {
 	if h, found := l.Hole(); found {
 		add(health.ReplicaLost, fmt.Sprintf("segments were removed from %s: offsets %d to %d", l.Dir(), h.From, h.To-1))
 	}
+	if detail := l.describeTieringMismatch(); detail != "" {
+		add(health.TieringMismatch, detail)
+	}
 	if f := l.compactionFailure(); f != nil {
 		add(health.CompactionFailed, f.err.Error())
 	}

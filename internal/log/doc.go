@@ -38,7 +38,8 @@
 //	flush_*      fsync, shared by the appends that wait for it
 //	recover_*    what a start does after a crash; truncate*: what a follower does after a change of the leader, and what it keeps
 //	retention*   deletion of old records, and timestamps in the future that block it
-//	remote*      tiered storage: the start below the first segment, segments for copying, local retention, indexes as bytes
+//	remote*      tiered storage: remote_start.go: a log that starts below its first segment; segments for copying, local retention,
+//	             a replica that continues after remote records, indexes and slices that are bytes
 //	clean_*      compaction, with package cleaner
 //	damage_*     flipped bits: found, never served, remembered, repaired from another replica
 //	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice

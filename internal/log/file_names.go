@@ -42,6 +42,7 @@ const (
 	segmentListFile = ".gregor_segments"        // see file_segment_list.go
 	holeFile        = "gregor-removed-segments" // the same, in the directory of a partition
 	damagedFile     = "gregor-damaged-segments" // in the directory of a partition; see damage_remember.go
+	remoteNoteFile  = "gregor-remote-part"      // in the directory of a partition; see file_remote_note.go
 	scrubFile       = ".gregor_scrub"           // see file_scrub.go
 	probeFile       = ".gregor_probe"           // exists for a moment; see Dirs.works
 	setAsideFile    = "gregor-set-aside.json"   // in a directory named -stray; see file_set_aside.go

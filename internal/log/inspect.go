@@ -17,6 +17,7 @@ type Inspection struct {
 	LatestEpoch    int32 // -1 if there is none
 	NextProducerID int64 // above the ids of all producers that the log remembers
 	SizeBytes      int64
+	Tiered         bool // the topic has had tiered storage, as far as the directory says
 }
 
 // maxAssignedProducerID is more than a controller ever assigns. A client can put any id into a batch, and one near the end of the
@@ -51,6 +52,11 @@ func Inspect(fsys vfs.FS, dir string) (Inspection, error) {
 	if in.TopicID, err = inspectFile(fsys, filepath.Join(dir, partitionMetadataFile), decodePartitionMetadata); err != nil {
 		return in, err
 	}
+	note, err := inspectFile(fsys, filepath.Join(dir, remoteNoteFile), decodeRemoteNote)
+	if err != nil {
+		return in, err
+	}
+	in.Tiered = note.confirmed
 	epochs, err := inspectFile(fsys, filepath.Join(dir, epochCheckpointFile), decodeEpochCheckpoint)
 	if err != nil {
 		return in, err

@@ -19,7 +19,7 @@ import (
 // Readers use atomics, which are set in this order: bytes in the file, size of the segment, end offset. A new segment is in the
 // list before the end offset moves into it.
 //
-// Lock order: structure, then mu, then a segment's mu, then flush.mu. Retention and truncation hold mu.
+// Lock order: structure, then mu, then remote.noting or a segment's mu, then flush.mu. Retention and truncation hold mu.
 type Log struct {
 	o    Options
 	fs   vfs.FS
@@ -90,7 +90,11 @@ func Open(o Options) (*Log, error) {
 	l.unstable.Store(math.MaxInt64)
 	l.compaction.upTo.Store(-1)
 	l.remote.copied.Store(-1)
-	if err := l.load(); err != nil {
+	err := l.load()
+	if err == nil {
+		err = l.trySaveSuspicion()
+	}
+	if err != nil {
 		if list := l.segments.Load(); list != nil {
 			for _, s := range *list {
 				s.retire()
@@ -98,6 +102,7 @@ func Open(o Options) (*Log, error) {
 		}
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
+	l.SetConfig(o.Config)
 	return l, nil
 }
 
@@ -131,8 +136,14 @@ func (l *Log) Dir() string { return l.o.Dir }
 // Config is the current configuration.
 func (l *Log) Config() *Config { return l.config.Load() }
 
-// SetConfig replaces the configuration. The caller must not change c afterwards.
-func (l *Log) SetConfig(c *Config) { l.config.Store(c) }
+// SetConfig replaces the configuration. The caller must not change c afterwards. If it switches tiered storage off, with
+// remote.log.delete.on.disable, the log starts at its local start when SetConfig returns.
+func (l *Log) SetConfig(c *Config) {
+	switched := l.config.Swap(c).Tiering.Enabled != c.Tiering.Enabled
+	if switched || c.Tiering.Enabled != l.remote.confirmed.Load() || !c.Tiering.Enabled && l.remote.possible.Load() {
+		l.tieringChanged(switched)
+	}
+}
 
 // StartOffset is the first offset that may be read, locally or from the remote tier.
 func (l *Log) StartOffset() int64 { return l.start.Load() }

@@ -78,6 +78,9 @@ type Options struct {
 	mustExist   bool // Open returns errNoLog if the directory is missing
 	hadRecords  bool // Open returns errNoLog if there are no segments
 
+	startCheckpointed bool // the checkpoint has a line for LogStartOffset, be it 0
+	foreign           bool // this program has never used the log directory
+
 	atStop segmentList // the segments at the last stop, if they are known
 
 	files    *openFiles    // of all logs of a node; nil: not counted

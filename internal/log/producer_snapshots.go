@@ -63,6 +63,18 @@ func (l *Log) keepSnapshots(offsets []int64) error {
 	return nil
 }
 
+// snapshotsAt returns a copy of the list of snapshots, and whether the one at an offset waits for a flush. mu is held.
+func (l *Log) snapshotsAt(offset int64) (all []int64, unsynced bool) {
+	return slices.Clone(l.snapshots), slices.Contains(l.unsyncedSnapshots, offset)
+}
+
+// addSnapshot adds a snapshot that is on disk to the list. mu is held.
+func (l *Log) addSnapshot(offset int64) {
+	if i, found := slices.BinarySearch(l.snapshots, offset); !found {
+		l.snapshots = slices.Insert(l.snapshots, i, offset)
+	}
+}
+
 // readSnapshot reads the snapshot at an offset, renamed or not. Error: ErrCorrupt.
 func (l *Log) readSnapshot(offset int64) ([]snapshotEntry, error) {
 	path := segmentPath(l.dir, offset, snapshotSuffix)

@@ -31,7 +31,9 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if len(list) == 0 {
 		return l.startEmpty(l.o.LogStartOffset)
 	}
-	l.start.Store(l.startAfter(l.o.LogStartOffset, list[0].base))
+	if !l.remote.possible.Load() { // else loadRemotePart has set the start
+		l.start.Store(l.startAfter(l.o.LogStartOffset, list[0].base))
+	}
 
 	clean := l.o.CleanShutdown
 	last := lastWritten{epoch: -1}
@@ -161,7 +163,7 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 
 // loadClean loads the producers from the snapshot of the shutdown, or from an earlier one and the records after it.
 func (l *Log) loadClean(list []*segment) error {
-	if n := len(l.snapshots); l.next > l.start.Load() && (n == 0 || l.snapshots[n-1] < l.next) {
+	if n := len(l.snapshots); l.next > l.LocalStartOffset() && (n == 0 || l.snapshots[n-1] < l.next) {
 		l.slog.Warn("producer snapshot of the last shutdown is missing; rebuilding it from the records", "dir", l.dir, "end", l.next)
 	}
 	return l.restoreProducers(l.next, max(l.o.HighWatermark, l.start.Load()))
@@ -419,7 +421,7 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 		return err
 	}
 	l.segments.Store(&list)
-	l.highWatermark.Store(min(max(l.o.HighWatermark, start), l.next))
+	l.highWatermark.Store(min(max(l.o.HighWatermark, l.LocalStartOffset()), l.next))
 	if !clean || l.o.unconfirmed {
 		l.unconfirmed.Store(l.next)
 	}

@@ -46,6 +46,9 @@ func (l *Log) load() error {
 	if err != nil {
 		return err
 	}
+	if err := l.loadRemotePart(list, names); err != nil {
+		return err
+	}
 	if err := l.findHole(list, names); err != nil {
 		return err
 	}

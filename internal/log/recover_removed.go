@@ -111,9 +111,10 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
 	return err
 }
 
-// restoreStart keeps records deleted that were below the log start when their segment, which is back now, was removed.
+// restoreStart keeps records deleted that were below the log start when their segment, which is back now, was removed. With
+// tiered storage the list has only the local start, and the note has the log start.
 func (l *Log) restoreStart(start, firstBase int64) {
-	if firstBase < start {
+	if firstBase < start && !l.remote.possible.Load() {
 		l.o.LogStartOffset = max(l.o.LogStartOffset, start)
 	}
 }
@@ -131,9 +132,10 @@ func (l *Log) segmentsAtStop(list []*segment) (segmentList, bool) {
 		}
 		return had, true
 	}
-	// A clean stop of any version, and of Apache Kafka, stores epochs that begin at the log start.
+	// A clean stop of any version, and of Apache Kafka, stores epochs that begin at the log start. That says nothing about the local
+	// start of a log with tiered storage.
 	epochs := l.epochs.entries()
-	if !l.o.CleanShutdown || len(epochs) == 0 {
+	if !l.o.CleanShutdown || len(epochs) == 0 || l.remote.confirmed.Load() {
 		return segmentList{}, false
 	}
 	return segmentList{start: max(epochs[0].start, l.o.LogStartOffset)}, true
@@ -144,7 +146,7 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 	lists := map[string]segmentList{}
 	for _, p := range logs {
 		segments := *p.l.segments.Load()
-		if len(segments) == 1 {
+		if len(segments) == 1 || p.l.lacksRemoteNote() { // see suspectRemotePart
 			continue
 		}
 		list := segmentList{start: max(p.l.StartOffset(), segments[0].base)}

@@ -85,7 +85,7 @@ func (state RemoteState) decode(dir string) ([]epochEntry, []snapshotEntry, erro
 //  1. The recovery point becomes 0, so that a directory without segments does not count as a lost log.
 //  2. The segments go, the last one first. What is left is a shorter log. Without segments it is an empty log at the old start,
 //     and the next start discards the files of step 3.
-//  3. The leader epochs and the producer snapshot are written and synced.
+//  3. The leader epochs, the producer snapshot and the note with the new start are written and synced.
 //  4. The new segment is created. Only now does the log end at state.End, and all that belongs to it is on disk.
 func (l *Log) replaceAll(state RemoteState, epochs []epochEntry, producers []snapshotEntry, drop func([]*segment) error) error {
 	if err := l.lowerPoint(0); err != nil {
@@ -105,9 +105,8 @@ func (l *Log) replaceAll(state RemoteState, epochs []epochEntry, producers []sna
 		return l.truncateFailed(err)
 	}
 	s.jitterMs = jitter(cfg)
-	l.remote.possible.Store(true)
-	l.setSegments([]*segment{s})
 	l.start.Store(state.Start)
+	l.setSegments([]*segment{s})
 	l.producers.restore(producers, state.End, math.MinInt64)
 	l.publishTxns()
 	l.next = state.End
@@ -121,7 +120,7 @@ func (l *Log) replaceAll(state RemoteState, epochs []epochEntry, producers []sna
 
 // removeAll removes the snapshots and the segments, in the order of truncateSegments. mu is held.
 func (l *Log) removeAll(drop func([]*segment) error) error {
-	list := slices.Clone(*l.segments.Load())
+	list := *l.segments.Load()
 	first := list[0].base
 	if err := l.removeSnapshots(func(offset int64) bool { return offset > first }); err != nil {
 		return err
@@ -129,12 +128,17 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	slices.Reverse(list)
-	if err := drop(list); err != nil {
-		return err
-	}
-	if err := l.fs.SyncDir(l.dir); err != nil {
-		return err
+	// A power failure may undo any of the renames before a sync. The next start removes the segments after a gap, but it could not
+	// tell that the first one is missing.
+	later := slices.Clone(list[1:])
+	slices.Reverse(later)
+	for _, group := range [][]*segment{later, list[:1]} {
+		if err := drop(group); err != nil {
+			return err
+		}
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
 	}
 	return l.removeSnapshots(func(int64) bool { return true })
 }
@@ -149,7 +153,18 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []epochEntry) error {
 		if err != nil {
 			return err
 		}
-		l.snapshots = []int64{state.End}
+		l.addSnapshot(state.End)
+	}
+	if state.Start < state.End {
+		l.remote.possible.Store(true)
+		l.remote.confirmed.Store(true)
+	}
+	if l.remote.possible.Load() {
+		l.remote.noting.Lock()
+		defer l.remote.noting.Unlock()
+		if err := l.writeRemoteNote(state.Start, state.End); err != nil {
+			return err
+		}
 	}
 	return l.syncNames()
 }

@@ -50,7 +50,31 @@ func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 			err = gone
 		}
 	}
+	if errors.Is(err, ErrCorrupt) {
+		err = l.damageBehind(s, err)
+	}
 	return SealedSegment{Base: s.base, End: end, Size: s.size.Load(), MaxTimestamp: timestampMs}, err
+}
+
+// damageBehind is called when a sealed segment does not fit its indexes, or these cannot be built. It returns the damage of the
+// records, which is now noted for the repair. Without damage it rebuilds the indexes, and returns cause.
+func (l *Log) damageBehind(s *segment, cause error) error {
+	if errors.Is(cause, ErrDamaged) {
+		return cause
+	}
+	f, err := s.acquire()
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	size := s.size.Load()
+	if err := l.findDamage(s, f, size, 0, s.base, size); !errors.Is(err, errReadAgain) {
+		return err
+	}
+	if damaged := s.trust.published.Load(); damaged != nil {
+		return (*damaged)[0]
+	}
+	return cause
 }
 
 // SizeFrom returns the bytes of the segments that have offsets at or above from, and how many of them are sealed, with their
@@ -88,6 +112,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 			return nil, err
 		}
 	}
+	if err := l.noteBeforeCopy(); err != nil {
+		return nil, err
+	}
 	l.mu.Lock()
 	list := *l.segments.Load()
 	epochs := l.epochs.entries()
@@ -121,6 +148,17 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	}
 	c.Records = records
 	return c, nil
+}
+
+// noteBeforeCopy writes the note before the remote tier gets a first segment. On a full disk an operator may remove segments that were
+// copied, and the log start must stay then.
+func (l *Log) noteBeforeCopy() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.trySaveRemoteNote()
 }
 
 // snapshotAfter returns the producer snapshot at end, which is the end of the last of some segments. The file may be missing after
@@ -251,10 +289,7 @@ func (r *checkedRecords) checkAhead() error {
 	})
 	switch {
 	case errors.Is(wrong, errBadIndex):
-		if err := r.l.rebuildIndexes(r.s); !errors.Is(err, errReadAgain) {
-			return err
-		}
-		return fmt.Errorf("%s: %w; it was rebuilt", r.s.path(logSuffix), wrong)
+		return r.l.damageBehind(r.s, fmt.Errorf("%s: %w; it was rebuilt", r.s.path(logSuffix), wrong))
 	case wrong != nil:
 		return r.damaged(n.before, n.beforeEnd, wrong)
 	case bad != nil:

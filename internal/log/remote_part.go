@@ -2,14 +2,26 @@ package log
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 )
 
 // remotePart is what a log knows of its records in the remote tier.
 type remotePart struct {
 	copied atomic.Int64 // see SetCopied; changed with mu held
-	// possible says that the log may start below its first segment. Otherwise that is seen only during a truncation.
-	possible atomic.Bool
+
+	// possible says that the log may start below its first segment, now or later. confirmed says that this is more than a suspicion.
+	// Both are changed with mu held. See remote_start.go.
+	possible  atomic.Bool
+	confirmed atomic.Bool
+
+	noting sync.Mutex // guards noted and its file; taken after mu
+	noted  []byte     // the content of the note; nil if there is no file
+}
+
+// HasRemotePart reports whether the log has records that are only in the remote tier.
+func (l *Log) HasRemotePart() bool {
+	return l.remote.possible.Load() && l.StartOffset() < l.LocalStartOffset()
 }
 
 // LocalStartOffset is the first offset that may be read from the local segments. The records from StartOffset up to it are only
@@ -50,7 +62,10 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 	if end > l.start.Load() && (lastEpoch < 0 || l.epochs.forOffset(end-1) != lastEpoch) {
 		return
 	}
-	l.remote.copied.Store(end)
+	if l.remote.copied.Swap(end) <= l.start.Load() && end > l.start.Load() && l.usable() == nil {
+		// A follower gets its note here, see noteBeforeCopy. An error has taken the log offline.
+		_ = l.writeFailed(l.trySaveRemoteNote())
+	}
 }
 
 // Copied is the offset below which every local record is known to be in the remote tier; -1 if nothing is known.

@@ -45,7 +45,7 @@ func (l *Log) raiseStart(offset int64) error {
 	if err := l.epochs.save(); err != nil && retriable(err) == nil {
 		return l.writeFailed(err)
 	}
-	return nil
+	return l.writeFailed(l.trySaveRemoteNote())
 }
 
 // moveStart raises the log start, and reports whether it has changed. mu is held.
@@ -68,13 +68,23 @@ func (l *Log) moveStart(offset int64) bool {
 
 // DeleteOldSegments deletes old segments from the beginning of the log: those beyond retention.ms or retention.bytes, and those
 // below the log start, but no record at or above the high watermark. It returns how many. If all are deleted, an empty one
-// remains. It deletes nothing while the configuration is provisional.
+// remains. It deletes nothing while the configuration is provisional. With tiered storage, local retention applies instead, and the
+// log start stays.
 func (l *Log) DeleteOldSegments() (n int, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
+	if l.remote.possible.Load() {
+		return l.deleteTiered()
+	}
 	old, snapshots, err := l.takeDeletable()
 	if len(old) == 0 || err != nil {
 		return 0, err
+	}
+	// If the epochs began below the first segment after a crash, the start would suspect a remote part.
+	if l.o.Tiered {
+		if err := l.epochs.save(); err != nil && retriable(err) == nil {
+			return 0, l.writeFailed(err)
+		}
 	}
 	// Appends do not wait for these file operations. After a crash before their end, the next start finds the old segments
 	// again.
@@ -97,10 +107,10 @@ func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
 	if err := l.usable(); err != nil {
 		return nil, nil, err
 	}
-	if cfg.provisional {
+	if cfg.provisional || cfg.Tiering.Enabled || l.remote.possible.Load() { // tiered storage may have been switched on just now
 		return nil, nil, nil
 	}
-	n, err := l.countDeletable(cfg)
+	n, err := l.countDeletable(l.retentionOf(cfg))
 	if n == 0 || err != nil {
 		return nil, nil, err
 	}
@@ -121,13 +131,27 @@ func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
 	return list[:n], l.forgetSnapshots(func(offset int64) bool { return offset < base }), nil
 }
 
-// countDeletable returns how many segments from the start may be deleted.
-func (l *Log) countDeletable(cfg *Config) (int, error) {
+// retentionLimits say how much of a log stays on the disk; -1 is no limit.
+type retentionLimits struct{ bytes, ms int64 }
+
+// retentionOf returns the limits for the local segments.
+func (l *Log) retentionOf(cfg *Config) retentionLimits {
+	switch {
+	case cfg.Tiering.copies(): // also with an empty cleanup.policy, as in Apache Kafka
+		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs}
+	case !cfg.CleanupDelete || l.keepsRemotePart(cfg):
+		return retentionLimits{bytes: -1, ms: -1}
+	}
+	return retentionLimits{bytes: cfg.RetentionBytes, ms: cfg.RetentionMs}
+}
+
+// countDeletable returns how many segments from the first on are beyond the limits or below the log start.
+func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	list := *l.segments.Load()
 	hw, start, nowMs := l.highWatermark.Load(), l.start.Load(), l.now().UnixMilli()
 	over := int64(-1)
-	if cfg.CleanupDelete && cfg.RetentionBytes >= 0 {
-		over = l.Size() - cfg.RetentionBytes
+	if limits.bytes >= 0 {
+		over = l.Size() - limits.bytes
 	}
 	for i, s := range list {
 		end, size := l.next, s.size.Load()
@@ -142,12 +166,12 @@ func (l *Log) countDeletable(cfg *Config) (int, error) {
 		byStart := i+1 < len(list) && end <= start
 		bySize := over >= 0 && over >= size
 		byTime := false
-		if !byStart && !bySize && cfg.CleanupDelete && cfg.RetentionMs >= 0 {
+		if !byStart && !bySize && limits.ms >= 0 {
 			ts, err := l.ageTimestamp(s)
 			if err != nil {
 				return 0, err
 			}
-			byTime = nowMs-ts > cfg.RetentionMs
+			byTime = nowMs-ts > limits.ms
 		}
 		if !byStart && !bySize && !byTime {
 			return i, nil

@@ -48,18 +48,19 @@ func (f *futureSegment) String() string {
 }
 
 // waitMs returns how old a segment must be before it is deleted, or compacted; false if its age does not matter.
-func waitMs(cfg *Config, compaction bool) (int64, bool) {
+func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 	if compaction {
 		return cfg.MinCompactionLagMs, cfg.CleanupCompact && cfg.MinCompactionLagMs > 0
 	}
-	return cfg.RetentionMs, cfg.CleanupDelete && cfg.RetentionMs >= 0
+	ms := l.retentionOf(cfg).ms
+	return ms, ms >= 0
 }
 
 // stillBlocks reports whether the segment is in the log, and far enough in the future for the current settings.
 func (f *futureSegment) stillBlocks(l *Log, now time.Time) bool {
-	wait, waits := waitMs(l.Config(), f.compaction)
+	wait, waits := l.waitMs(l.Config(), f.compaction)
 	tolerated := min(max(wait, minFuture.Milliseconds()), maxFuture.Milliseconds())
-	return waits && f.timestampMs-now.UnixMilli() > tolerated && l.StartOffset() < f.end && f.base < l.EndOffset()
+	return waits && f.timestampMs-now.UnixMilli() > tolerated && l.LocalStartOffset() < f.end && f.base < l.EndOffset()
 }
 
 // reviewTimestamps looks for a segment that blocks the log, and warns once for each.
@@ -79,12 +80,12 @@ func (l *Log) findFutureSegment() *futureSegment {
 	if cfg.provisional || l.Err() != nil {
 		return nil
 	}
-	if _, waits := waitMs(cfg, false); waits {
-		if f := l.futureAt(l.StartOffset(), false); f != nil {
+	if _, waits := l.waitMs(cfg, false); waits {
+		if f := l.futureAt(l.LocalStartOffset(), false); f != nil {
 			return f
 		}
 	}
-	if _, waits := waitMs(cfg, true); waits {
+	if _, waits := l.waitMs(cfg, true); waits {
 		if dirt, err := l.dirtiness(cfg, l.now()); err == nil {
 			return l.futureAt(dirt.to, true)
 		}

@@ -10,7 +10,7 @@ import (
 
 // TruncateTo truncates the log so that it ends at an offset: a follower has records that its leader does not have. It removes
 // nothing if the log ends there or before, except leader epochs without records. If the offset is inside a batch, the whole
-// batch is removed, and the follower fetches it again.
+// batch is removed, and the follower fetches it again. Below the local start the log becomes empty at its log start.
 func (l *Log) TruncateTo(offset int64) error {
 	return l.truncateTo(offset, func(list []*segment) error { return l.truncateAndDrop(list, offset) })
 }
@@ -37,9 +37,20 @@ func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error
 
 func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
 	if offset < list[0].base {
-		return l.restartAt(offset, l.dropSegments)
+		return l.truncateAll(offset, l.dropSegments)
 	}
 	return l.truncate(list, floor(list, offset), offset, l.dropSegments)
+}
+
+// truncateAll is a truncation that removes all segments. mu is held.
+//
+// The log cannot end inside its remote part, because the producers' state there is unknown. Nor may it start there: if it became the
+// leader, it would delete the remote records below. So it ends at its start, and its leader tells it where to continue.
+func (l *Log) truncateAll(offset int64, drop func([]*segment) error) error {
+	if l.HasRemotePart() {
+		offset = min(offset, l.start.Load())
+	}
+	return l.restartAt(offset, drop)
 }
 
 // truncate begins with the steps that can fail with a temporary error. Until the checkpoint is lowered, the log is unchanged.
@@ -102,7 +113,7 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 		return err
 	}
 	l.flush.dirty.Store(true)
-	return nil
+	return l.lowerRemoteNote()
 }
 
 // lowerPoint lowers the recovery point, also in the checkpoint: otherwise, after a crash, the next appended records would count
@@ -184,6 +195,9 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 
 // restartAt gives all segments to drop, and replaces them with an empty one. mu is held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
+	if l.remote.possible.Load() {
+		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)
+	}
 	list := *l.segments.Load()
 	end := min(offset, l.next)
 	if err := l.lowerPoint(end); err != nil {

@@ -40,14 +40,16 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 			return l.truncationNotBegun(err)
 		}
 	}
-	if position == 0 && i >= 0 { // the whole segment goes
+	// The first segment of a log with a remote part stays, be it empty: the log ends there.
+	split := position > 0 || i == 0 && l.HasRemotePart()
+	if !split && i >= 0 { // the whole segment goes
 		offset = max(first, min(offset, l.start.Load()))
 		i--
 	}
 	end := l.next
 	aside := asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
 	err := aside.create(asideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()}, list[i+1:])
-	if err == nil && position > 0 {
+	if err == nil && split {
 		err = aside.copyFrom(list[i], position, first)
 	}
 	if err != nil {
@@ -56,7 +58,7 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 			l.dir, first, RemoveSetAsideCommand, l.writeFailed(err))
 	}
 	if i < 0 {
-		err = l.restartAt(offset, aside.take)
+		err = l.truncateAll(offset, aside.take)
 	} else {
 		err = l.truncate(list, i, offset, aside.take)
 	}

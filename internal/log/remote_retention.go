@@ -1,0 +1,160 @@
+package log
+
+import (
+	"errors"
+
+	"gregor/internal/log/vfs"
+)
+
+// deleteTiered is DeleteOldSegments for a log that has tiered storage, or may have a remote part. structure is held.
+//
+// What it deletes may still be served, from the remote tier. So unlike other retention it must leave a whole log after a power
+// failure: with the leader epochs and the producers of the deleted records, and without a gap between the local segments.
+func (l *Log) deleteTiered() (int, error) {
+	cfg := l.config.Load()
+	n, err := l.countTiered(cfg)
+	if err != nil || cfg.provisional {
+		return 0, err
+	}
+	list := *l.segments.Load()
+	if n == 0 && len(list) == 1 && !l.HasRemotePart() {
+		return 0, nil
+	}
+	if n == 0 {
+		return 0, l.writeFailed(l.trySaveRemoteNote())
+	}
+	// A full disk does not stop the deletion that frees it.
+	if err := l.secureBoundaries(list[:n+1]); err != nil && !isNoSpace(err) {
+		return 0, err
+	}
+	snapshots, taken := l.takeTiered(cfg, n)
+	if !taken {
+		return 0, nil
+	}
+	if err := l.dropTiered(list[:n], snapshots); err != nil {
+		return 0, l.writeFailed(err)
+	}
+	l.slog.Info("deleted old segments", "segments", n, "log_start", l.StartOffset(), "local_log_start", l.LocalStartOffset())
+	return n, nil
+}
+
+// countTiered returns how many sealed segments from the first on may be deleted. If the active segment is overdue too, it is rolled,
+// so that it gets copied.
+func (l *Log) countTiered(cfg *Config) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil || cfg.provisional {
+		return 0, err
+	}
+	// Only the current settings may give up the remote part.
+	if err := l.followTiering(l.config.Load()); err != nil && retriable(err) == nil {
+		return 0, l.writeFailed(err)
+	}
+	n, err := l.countDeletable(l.retentionOf(cfg))
+	if err != nil {
+		return 0, err
+	}
+	// While earlier segments wait for their copy, a roll would only make small segments.
+	if sealed := l.Segments() - 1; n > sealed && l.countDispensable(cfg) == sealed {
+		if _, err := l.roll(l.next, cfg); err != nil && !(isNoSpace(err) && sealed > 0) {
+			return 0, l.writeFailed(err)
+		}
+	}
+	return min(n, l.countDispensable(cfg)), nil
+}
+
+// countDispensable returns how many sealed segments from the first on the log can do without, once they are old enough. mu is held.
+//
+// With local retention a record must stay readable, so its segment must end at or below Copied or the log start. Nothing else
+// counts, not even that this process has uploaded it: see SetCopied.
+func (l *Log) countDispensable(cfg *Config) int {
+	list := *l.segments.Load()
+	if !cfg.Tiering.copies() {
+		return len(list) - 1
+	}
+	return max(floor(list, max(l.remote.copied.Load(), l.start.Load())), 0)
+}
+
+// copies reports whether segments are copied to the remote tier, so that local retention applies.
+func (t Tiering) copies() bool { return t.Enabled && !t.CopyDisabled }
+
+// secureBoundaries puts on disk what the log needs if it begins with any of some segments but the first: the records before it,
+// which may survive their deletion, and the producer snapshot at its base, which cannot be rebuilt afterwards.
+func (l *Log) secureBoundaries(list []*segment) error {
+	if err := l.Flush(list[len(list)-1].base); err != nil {
+		return err
+	}
+	for i := 1; i < len(list); i++ {
+		if err := l.secureSnapshot(list[:i], list[i].base); err != nil {
+			return l.writeFailed(err)
+		}
+	}
+	return nil
+}
+
+// secureSnapshot makes sure that an intact snapshot is on disk at the end of some segments, whose records are on disk.
+func (l *Log) secureSnapshot(list []*segment, end int64) error {
+	l.mu.Lock()
+	snapshots, unsynced := l.snapshotsAt(end)
+	l.mu.Unlock()
+	if unsynced {
+		if err := l.keepSnapshots([]int64{end}); err != nil {
+			return err
+		}
+	}
+	_, err := l.readSnapshot(end)
+	if !isNotExist(err) && !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	b, err := l.snapshotAfter(list, end, snapshots)
+	if errors.Is(err, ErrCorrupt) {
+		return nil // the records are damaged too, and keeping them would not bring the producers back
+	}
+	if err != nil {
+		return err
+	}
+	if err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, end, snapshotSuffix), b, true); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.addSnapshot(end)
+	return nil
+}
+
+// takeTiered removes the first n segments from the list, and returns the snapshots that go with them. It does nothing if the settings
+// or Copied have changed since the segments were counted.
+func (l *Log) takeTiered(cfg *Config, n int) (snapshots []int64, taken bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.usable() != nil || *l.config.Load() != *cfg || l.countDispensable(cfg) < n {
+		return nil, false
+	}
+	list := *l.segments.Load()
+	base := list[n].base
+	if !cfg.Tiering.copies() {
+		l.moveStart(base)
+	}
+	l.setSegments(list[n:])
+	return l.forgetSnapshots(func(offset int64) bool { return offset < base }), true
+}
+
+// dropTiered deletes the files of the segments that takeTiered has removed.
+func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
+	if err := l.epochs.save(); err != nil && retriable(err) == nil {
+		return err
+	}
+	if err := l.trySaveRemoteNote(); err != nil {
+		return err
+	}
+	// One at a time: if a power failure brought back a segment without the next one, consumers would skip the records of that.
+	for i := range old {
+		if err := l.dropSegments(old[i : i+1]); err != nil {
+			return err
+		}
+		if err := retryBriefly(func() error { return l.fs.SyncDir(l.dir) }); err != nil {
+			return err
+		}
+	}
+	return l.removeSnapshotFiles(snapshots)
+}

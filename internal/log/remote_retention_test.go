@@ -1,0 +1,119 @@
+package log
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+
+	"gregor/internal/log/vfs"
+)
+
+func TestLocalRetentionDeletesOnlyWhatIsCopied(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.RetentionBytes = 1 }))
+	n.retain()
+	n.wantStarts(0, 0)
+
+	n.l.SetCopied(6, 1)  // another lineage
+	n.l.SetCopied(12, 5) // not committed here
+	n.retain()
+	n.wantStarts(0, 0)
+
+	n.l.SetCopied(5, 2) // the leader's segments end elsewhere
+	n.retain()
+	n.wantStarts(0, 4)
+	n.wantEpochs(filledEpochs)
+	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, ErrNotLocal) {
+		t.Errorf("reading below the local start: got %v, want ErrNotLocal", err)
+	}
+	if txns, err := n.l.LocalAborted(0, 4); len(txns) != 1 || txns[0].FirstOffset != 3 {
+		t.Errorf("the aborted transactions of the remote part are %v, %v", txns, err)
+	}
+
+	_, err := n.l.DeleteRecordsBefore(7)
+	n.must(err)
+	n.retain()
+	n.wantStarts(7, 7)
+	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, ErrOffsetOutOfRange) || n.l.Segments() != 3 {
+		t.Errorf("below the log start: got %v and %d segments, want ErrOffsetOutOfRange and 3", err, n.l.Segments())
+	}
+}
+
+func TestLocalRetentionRollsAnOverdueSegmentOnceTheOthersAreCopied(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetConfig(tieredConfig(func(cfg *Config) {
+		cfg.CleanupDelete = false
+		cfg.Tiering.LocalRetentionBytes = -1
+		cfg.Tiering.LocalRetentionMs = 1000
+	}))
+	n.l.SetCopied(8, 3)
+	n.retain()
+	n.wantStarts(0, 0)
+
+	n.clock.ms += 2000
+	n.retain()
+	if n.l.Segments() != 2 {
+		t.Fatalf("%d segments, want 2", n.l.Segments())
+	}
+	n.moveToRemote(10)
+	sealed, err := n.l.SealedSegments(0)
+	if len(sealed) != 1 || sealed[0].Base != 10 || sealed[0].End != 11 {
+		t.Fatalf("the sealed segments are %v, %v", sealed, err)
+	}
+	n.moveToRemote(11)
+	n.stop()
+	n.start()
+	n.wantStarts(0, 11)
+	n.wantEpochs(filledEpochs)
+	n.wantOpenTransaction()
+}
+
+func TestWithoutCopyingTheTotalRetentionRaisesTheStart(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	cfg := tieredConfig(func(cfg *Config) { cfg.Tiering.CopyDisabled = true })
+	n.l.SetConfig(cfg)
+	n.l.SetCopied(6, 2)
+	n.retain()
+	n.wantStarts(0, 4)
+
+	n.clock.ms += cfg.RetentionMs + 9
+	n.retain()
+	n.wantStarts(8, 8)
+	n.losePower(n.disk.Crash(nil))
+	n.start()
+	n.wantStarts(8, 8)
+}
+
+func TestCopiedIsForgottenWhenTieringIsSwitchedOffAndOn(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetCopied(8, 3)
+	n.l.SetConfig(tieredConfig(switchedOff))
+	n.l.SetCopied(8, 3) // a task that has not heard of it
+	n.l.SetConfig(tieredConfig())
+	n.retain()
+	n.wantStarts(0, 0)
+}
+
+func TestFutureLogHasNoLocalRetention(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetConfig(tieredConfig().ForFuture())
+	n.l.SetCopied(8, 3)
+	n.retain()
+	n.wantStarts(0, 0)
+}
+
+func TestLocalRetentionFreesAFullDisk(t *testing.T) {
+	n := newTieredNode(t).fill().settle()
+	n.hook = func(op vfs.Op, _ string) error {
+		if op == vfs.OpCreate || op == vfs.OpWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	n.moveToRemote(8)
+	n.hook = nil
+	n.stop()
+	n.start()
+	n.wantStarts(0, 8)
+	n.wantEpochs(filledEpochs)
+}
