@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"time"
 
 	"gregor/internal/broker/fetch"
 	"gregor/internal/server"
@@ -25,6 +26,9 @@ import (
 // The fetch of a follower reads up to the end of the log, and tells the leader the follower's position (KIP-903: with
 // its broker epoch).
 //
+// Below the local start a consumer gets records of the remote tier, and a follower OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405). Deviations:
+// local records do not wait for remote ones, and a failure of the store is KAFKA_STORAGE_ERROR, not UNKNOWN_SERVER_ERROR.
+//
 // Package fetch does the work. This file gives it the connection, the permissions and the quotas of a request.
 func (b *Broker) fetch(_ context.Context, r *server.Request) {
 	f := &servedFetch{Request: r, b: b}
@@ -35,7 +39,8 @@ func (b *Broker) newFetchService() *fetch.Service {
 	return fetch.New(fetch.Options{
 		Replicas:     b.replicas,
 		SessionSlots: b.config.Load().Int("max.incremental.fetch.session.cache.slots"),
-		Start:        func(f func()) bool { return b.server.Start(f) }, // the server is made later
+		Start:        b.startWorker,
+		RemoteWait:   func() time.Duration { return b.config.Load().Millis("remote.fetch.max.wait.ms") },
 		Now:          b.now,
 		Logger:       b.log,
 	})

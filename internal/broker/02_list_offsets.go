@@ -2,7 +2,8 @@ package broker
 
 import (
 	"context"
-	"slices"
+	"errors"
+	"time"
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/replica"
@@ -16,28 +17,59 @@ import (
 // KIP-405 earliest local from 8, KIP-1005 latest tiered from 9, KIP-1075 timeout from 10, KIP-1023 earliest pending
 // upload from 11).
 //
-// No segments are in remote storage. So the timestamps of KIP-405 treat the whole log as local, and those of KIP-1005
-// and KIP-1023 find no offset.
-func (b *Broker) listOffsets(_ context.Context, r *server.Request) {
+// Only the search for a time in a log with a remote part needs the store. Workers do it (remote_searches.go). A partition whose search
+// is not done in time gets REQUEST_TIMED_OUT, and the others keep their answers.
+//
+// Deviation: if the store fails, or too many requests wait for it, the error is KAFKA_STORAGE_ERROR, after which clients try again.
+// Kafka answers UNKNOWN_SERVER_ERROR.
+func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListOffsetsRequest)
-	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
-	repeated := repeatedPartitions(req)
-	resp.Topics = protocol.AnswerAll(req.Topics, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
-		out := kmsg.NewListOffsetsResponseTopic()
-		out.Topic = t.Topic
-		out.Partitions = protocol.AnswerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
-			if _, bad := repeated[partitionKey{topic: t.Topic, partition: p.Partition}]; bad {
-				return protocol.ListOffsetsError(p.Partition, kerr.InvalidRequest.Code)
-			}
-			return b.listOffset(req, t.Topic, p)
-		})
-		if repeated != nil {
-			out.Partitions = withoutRepeats(out.Partitions)
-		}
-		return out
+	resp, searches := b.listLocalOffsets(req)
+	if len(searches) == 0 {
+		r.Reply(resp)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.remoteSearchTimeout(req))
+	r.OnEnd(cancel, cancel)
+	b.searches.run(ctx, searches, func() {
+		cancel()
+		r.Reply(resp)
 	})
-	r.Reply(resp)
 }
+
+// listLocalOffsets answers what needs no store, and returns the searches that complete the response.
+func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, []remoteSearch) {
+	var searches []remoteSearch
+	repeated := repeatedPartitions(req)
+	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+	resp.Topics = protocol.AnswerAll(req.Topics, func(topic *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
+		answers := make([]offsetAnswer, 0, len(topic.Partitions)) // it never grows, so searches can point into it
+		var refused map[int32]bool
+		for i := range topic.Partitions {
+			p := &topic.Partitions[i]
+			if repeated[partitionKey{topic: topic.Topic, partition: p.Partition}] {
+				if refused == nil {
+					refused = make(map[int32]bool)
+				}
+				if !refused[p.Partition] { // it is answered once
+					answers = append(answers, protocol.ListOffsetsError(p.Partition, kerr.InvalidRequest.Code))
+				}
+				refused[p.Partition] = true
+				continue
+			}
+			answer, search := b.listOffset(req, topic.Topic, p)
+			answers = append(answers, answer)
+			if search != nil {
+				searches = append(searches, remoteSearch{find: search, answer: &answers[len(answers)-1]})
+			}
+		}
+		return kmsg.ListOffsetsResponseTopic{Topic: topic.Topic, Partitions: answers}
+	})
+	return resp, searches
+}
+
+// offsetAnswer is the answer for one partition.
+type offsetAnswer = kmsg.ListOffsetsResponseTopicPartition
 
 // debuggingReplica is the replica id with which `gregor recover` asks where the logs of a partition without a leader end. Apache Kafka
 // refuses that. A follower of a leader refuses it here too.
@@ -48,12 +80,19 @@ func isLeaderless(p *replica.Partition) bool {
 	return leader < 0
 }
 
-func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
+// listOffset answers for one partition. If that needs the store, search finds the answer, and the one returned holds until then.
+func (b *Broker) listOffset(
+	req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition,
+) (answer offsetAnswer, search func(context.Context) offsetAnswer) {
 	switch {
 	case !timestampKnown(p.Timestamp, req.Version):
-		return protocol.ListOffsetsError(p.Partition, kerr.UnsupportedVersion.Code)
+		return protocol.ListOffsetsError(p.Partition, kerr.UnsupportedVersion.Code), nil
 	case req.IsolationLevel < 0 || req.IsolationLevel > 1: // unknown isolation level
-		return protocol.ListOffsetsError(p.Partition, kerr.UnknownServerError.Code)
+		return protocol.ListOffsetsError(p.Partition, kerr.UnknownServerError.Code), nil
+	}
+	isolation := replica.Isolation(req.IsolationLevel)
+	if req.ReplicaID != -1 {
+		isolation = replica.ReadAll
 	}
 	part, err := b.replicas.Partition(topic, p.Partition)
 	var found replica.OffsetInfo
@@ -62,58 +101,71 @@ func (b *Broker) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.
 	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTimestamp && isLeaderless(part):
 		found, err = part.LocalEnd()
 	default:
-		isolation := replica.Isolation(req.IsolationLevel)
-		if req.ReplicaID != -1 {
-			isolation = replica.ReadAll
-		}
 		found, err = part.ListOffset(p.Timestamp, isolation, p.CurrentLeaderEpoch)
 	}
-	if err != nil {
-		code := b.errorCode("ListOffsets", err)
-		if code == kerr.OffsetNotAvailable.Code && req.Version < 5 {
-			code = kerr.LeaderNotAvailable.Code
-		}
-		return protocol.ListOffsetsError(p.Partition, code)
+	if !errors.Is(err, replica.ErrNeedsTier) {
+		return b.offsetAnswerOf(req.Version, p.Partition, found, err), nil
 	}
-	out := kmsg.NewListOffsetsResponseTopicPartition()
-	out.Partition, out.Offset, out.Timestamp, out.LeaderEpoch = p.Partition, found.Offset, found.Timestamp, found.LeaderEpoch
-	return out
+	timedOut := protocol.ListOffsetsError(p.Partition, kerr.RequestTimedOut.Code)
+	return timedOut, func(ctx context.Context) offsetAnswer {
+		found, err := part.ListOffsetWaiting(ctx, p.Timestamp, isolation, p.CurrentLeaderEpoch)
+		if ctx.Err() != nil {
+			return timedOut
+		}
+		return b.offsetAnswerOf(req.Version, p.Partition, found, err)
+	}
 }
 
-// withoutRepeats removes repeated partitions, so that each is answered once.
-func withoutRepeats(all []kmsg.ListOffsetsResponseTopicPartition) []kmsg.ListOffsetsResponseTopicPartition {
-	seen := make(map[int32]bool, len(all))
-	return slices.DeleteFunc(all, func(p kmsg.ListOffsetsResponseTopicPartition) bool {
-		again := seen[p.Partition]
-		seen[p.Partition] = true
-		return again
-	})
+func (b *Broker) offsetAnswerOf(version int16, partition int32, found replica.OffsetInfo, err error) offsetAnswer {
+	if err != nil {
+		code := b.errorCode("ListOffsets", err)
+		if code == kerr.OffsetNotAvailable.Code && version < 5 {
+			code = kerr.LeaderNotAvailable.Code
+		}
+		return protocol.ListOffsetsError(partition, code)
+	}
+	answer := kmsg.NewListOffsetsResponseTopicPartition()
+	answer.Partition = partition
+	answer.Offset = found.Offset
+	answer.Timestamp = found.Timestamp
+	answer.LeaderEpoch = found.LeaderEpoch
+	return answer
+}
+
+// remoteSearchTimeout returns how long a request may wait for the store.
+func (b *Broker) remoteSearchTimeout(req *kmsg.ListOffsetsRequest) time.Duration {
+	if req.Version >= 10 && req.TimeoutMillis > 0 {
+		return time.Duration(req.TimeoutMillis) * time.Millisecond
+	}
+	return b.config.Load().Millis("remote.list.offsets.request.timeout.ms")
 }
 
 // timestampKnown reports whether a version of the request supports this timestamp. Negative timestamps have special
 // meanings.
 func timestampKnown(timestamp int64, version int16) bool {
-	since := map[int64]int16{
-		replica.LatestTimestamp: 0, replica.EarliestTimestamp: 0, replica.MaxTimestamp: 7,
-		replica.EarliestLocalTimestamp: 8, replica.LatestTieredTimestamp: 9, replica.EarliestPendingUpload: 11,
+	switch timestamp {
+	case replica.LatestTimestamp, replica.EarliestTimestamp:
+		return true
+	case replica.MaxTimestamp:
+		return version >= 7
+	case replica.EarliestLocalTimestamp:
+		return version >= 8
+	case replica.LatestTieredTimestamp:
+		return version >= 9
+	case replica.EarliestPendingUpload:
+		return version >= 11
 	}
-	v, special := since[timestamp]
-	return timestamp >= 0 || special && version >= v
+	return timestamp >= 0
 }
 
-// repeatedPartitions returns the partitions that a request names more than once.
-func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionKey]struct{} {
-	seen, repeated := make(map[partitionKey]struct{}), map[partitionKey]struct{}(nil)
+// repeatedPartitions says of each partition of a request whether it is named more than once.
+func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionKey]bool {
+	repeated := make(map[partitionKey]bool)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			k := partitionKey{topic: req.Topics[i].Topic, partition: req.Topics[i].Partitions[j].Partition}
-			if _, ok := seen[k]; ok {
-				if repeated == nil {
-					repeated = make(map[partitionKey]struct{})
-				}
-				repeated[k] = struct{}{}
-			}
-			seen[k] = struct{}{}
+			key := partitionKey{topic: req.Topics[i].Topic, partition: req.Topics[i].Partitions[j].Partition}
+			_, seen := repeated[key]
+			repeated[key] = seen
 		}
 	}
 	return repeated

@@ -73,6 +73,7 @@ type Broker struct {
 	problems *health.Board
 
 	fetches     *fetch.Service
+	searches    searchQueue
 	producerIDs producerIDs
 	failures    health.Recent // see ReportProblems
 	shareWork   groupLocks    // see changeShareState
@@ -99,6 +100,8 @@ func New(o Options) *Broker {
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)
 	b.fetches = b.newFetchService()
+	b.searches.start = b.startWorker
+	b.searches.limits = b.searchLimits
 	b.producerIDs.allocate = b.allocateProducerIDs
 	b.configure(nil, b.config.Load())
 	b.unsubscribe = b.config.Subscribe(b.configure)
@@ -127,6 +130,9 @@ func New(o Options) *Broker {
 }
 
 func (b *Broker) configure(_, v *config.Values) { b.fetchMaxBytes.Store(v.Int32("fetch.max.bytes")) }
+
+// startWorker is server.Start for the parts that are made before the server.
+func (b *Broker) startWorker(f func()) bool { return b.server.Start(f) }
 
 // ProbeBrokers checks which unfenced brokers are still alive. A controller that has just become active calls it,
 // because it has not received heartbeats yet. Only for a broker whose metadata is in ZooKeeper.

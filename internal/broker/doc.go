@@ -12,6 +12,7 @@
 //
 //	produce_together.go                          one write for small requests that arrive at once
 //	produce_state.go, sequence_gaps.go           a Produce request, and the batches after a refused one
+//	remote_searches.go                           the searches of ListOffsets in tiered storage
 //	quotas.go                                    what clients may use
 //
 // What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce.

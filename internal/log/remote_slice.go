@@ -41,3 +41,12 @@ func (f *memoryFile) Close() error {
 	}
 	return nil
 }
+
+// InMemory reports whether the slice comes from SliceOf, so that it holds memory until it is closed.
+func (s Slice) InMemory() bool {
+	if s.file == nil {
+		return false
+	}
+	_, inMemory := s.file.File.(*memoryFile)
+	return inMemory
+}

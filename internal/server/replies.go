@@ -10,7 +10,7 @@ import (
 // responses.
 const (
 	maxPending      = 1024    // requests whose response is not sent yet
-	maxPendingBytes = 4 << 20 // bytes of finished responses, without ranges of files
+	maxPendingBytes = 4 << 20 // memory of finished responses: ranges of files do not count, records of the remote tier do
 )
 
 // outgoing is an encoded response: bytes, and for Fetch the ranges of files between them.
@@ -99,7 +99,7 @@ func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
 	s := q.at(id)
 	s.done, s.out = true, out
 	s.onClose, s.onDrain = nil, nil
-	q.bytes += len(out.buf)
+	q.bytes += out.memory()
 	if q.draining {
 		q.idle.Broadcast()
 	}
@@ -145,7 +145,7 @@ func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
 		q.first++
 		out := s.out
 		*s = slot{}
-		q.taken += len(out.buf)
+		q.taken += out.memory()
 		if out.head == nil {
 			continue
 		}
@@ -270,6 +270,17 @@ func (q *replyQueue) close() {
 	for _, f := range callbacks {
 		f()
 	}
+}
+
+// memory returns how many bytes the response holds until it is written.
+func (o *outgoing) memory() int {
+	size := len(o.buf)
+	for i := range o.parts {
+		if records := o.parts[i].Range; records.InMemory() {
+			size += records.Len()
+		}
+	}
+	return size
 }
 
 // join appends the bytes of another response to o. It returns false if o has ranges of files or not enough capacity.

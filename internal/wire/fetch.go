@@ -9,6 +9,8 @@ import (
 // Range is a part of a file in a response, such as a slice of a log. Close is called once.
 type Range interface {
 	Len() int
+	// InMemory reports whether the bytes lie in memory instead, as those of the remote tier do.
+	InMemory() bool
 	io.ReaderAt
 	// WriteTo writes the bytes. If w is a socket (syscall.Conn), it does so without copying them to user memory
 	// (sendfile).

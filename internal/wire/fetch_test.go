@@ -19,6 +19,7 @@ type memory struct {
 func (m *memory) Len() int                                { return len(m.b) }
 func (m *memory) ReadAt(p []byte, off int64) (int, error) { return bytes.NewReader(m.b).ReadAt(p, off) }
 func (m *memory) Close()                                  { m.closed++ }
+func (m *memory) InMemory() bool                          { return true }
 func (m *memory) WriteTo(w io.Writer) (int64, error)      { n, err := w.Write(m.b); return int64(n), err }
 
 // assemble puts a response together as the connection's writer does.

@@ -40,6 +40,9 @@ type Call struct {
 	requestNo      int // the number of the request in a follower's session
 	parts          []part
 
+	began  time.Time     // zero unless the request has waited for the remote tier
+	waited time.Duration // at least the timeouts of its long polls that have timed out
+
 	memory callMemory
 }
 
@@ -76,16 +79,21 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 	}
 	c.gather(body)
 	c.moveUnknownLast()
-	answers, ready := c.read()
+	found := c.read()
 	// The first fetch of a follower's session is answered at once. The next ones belong to the session, where a new
 	// leader or new records end the long poll.
 	firstOfFollower := c.createsSession && c.follower != nil
-	if ready || c.maxWait == 0 || firstOfFollower {
-		c.reply(answers)
-		return
+	switch {
+	case found.ready || firstOfFollower:
+		c.reply(found.answers)
+	case found.awaitsTier():
+		c.waitForTier(&found)
+	case c.maxWait == 0:
+		c.reply(found.answers)
+	default:
+		closeRecords(found.answers)
+		c.wait(c.maxWait, c.minBytes)
 	}
-	closeRecords(answers)
-	c.wait(c.maxWait)
 }
 
 // init takes from the body what holds for all partitions.

@@ -10,6 +10,7 @@
 //	session_cache.go     all sessions, and their eviction
 //	poll.go              how a long poll ends, exactly once
 //	poll_client.go       the long poll of a client, or of a follower without a session
+//	remote.go            how long a request waits for the remote tier
 //	follower.go          a request in a follower's session, and its long poll
 //	follower_session.go  how a follower's session learns of changes
 //

@@ -149,6 +149,7 @@ type testRequest struct {
 	done    chan struct{}
 	took    time.Duration
 	session int32
+	first   wire.FetchPartition
 	answer  string // the partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped" without a response
 }
 
@@ -187,6 +188,9 @@ func (r *testRequest) ReplyFetch(resp *wire.FetchResponse) {
 				p.Records.Close()
 			}
 		}
+	}
+	if len(resp.Topics) > 0 {
+		r.first = resp.Topics[0].Partitions[0]
 	}
 	r.session = resp.SessionID
 	r.end(strings.Join(told, ", "))

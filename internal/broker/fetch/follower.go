@@ -36,9 +36,9 @@ func (c *Call) serveFollower() {
 // readChanged reads the changed partitions of the session.
 func (c *Call) readChanged() (answers []wire.FetchPartition, ready bool) {
 	c.gatherChanged()
-	answers, ready = c.read()
-	c.keepChanged(answers)
-	return answers, ready
+	found := c.read()
+	c.keepChanged(found.answers)
+	return found.answers, found.ready
 }
 
 // gatherChanged selects only the changed partitions of the session.

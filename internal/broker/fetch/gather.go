@@ -67,6 +67,8 @@ type part struct {
 	inSession *sessionPartition // the session's entry; nil without a session
 	positions int               // the value of inSession.positions when the request was read
 	slice     log.Slice         // the records that were read
+	pending   log.Pending       // the last read found remote records on their way
+	tierError error             // the remote tier has failed; the request does not ask it again
 }
 
 // denied reports whether the client may not read the partition.

@@ -6,8 +6,9 @@ import "sync"
 type ending uint8
 
 const (
-	notEnded ending = iota
-	woken           // there is something to tell
+	notEnded   ending = iota
+	woken             // there is something to tell
+	downloaded        // remote records are worth another read
 	timedOut
 	draining   // the server shuts down
 	closed     // the connection has ended, and needs no response

@@ -7,27 +7,33 @@ import (
 )
 
 // clientPoll is a long poll that waits on all partitions of a request with one deadline. The first of these events ends it: enough
-// bytes, a change of leader, the deadline, or the end of the connection.
+// bytes, a change of leader, the arrival of remote records, the deadline, or the end of the connection. A request that waits for the
+// remote tier may go on with another poll.
 type clientPoll struct {
 	poll
 	call      *Call
 	waiters   []partWaiter // one for each of call.parts
-	available int64        // the readable bytes of all partitions; guarded by mu
+	minBytes  int64
+	available int64 // the readable bytes of all partitions; guarded by mu
+	timeout   time.Duration
 }
 
-// partWaiter waits on one partition.
+// partWaiter waits on one partition. A Wake may still come when the poll has ended, so it uses nothing of part that a read changes.
 type partWaiter struct {
 	poll      *clientPoll
 	part      *part
 	available int64 // guarded by poll.mu
 	leader    int32
 	epoch     int32
+
+	awaitsTier bool        // the log has the records, but they cannot be read yet
+	stopNotify func() bool // nil unless they are on their way
 }
 
 // wait starts a long poll.
-func (c *Call) wait(timeout time.Duration) {
+func (c *Call) wait(timeout time.Duration, minBytes int64) {
 	c.request.Release()
-	p := &clientPoll{call: c, waiters: make([]partWaiter, len(c.parts))}
+	p := &clientPoll{call: c, waiters: make([]partWaiter, len(c.parts)), minBytes: minBytes, timeout: timeout}
 	for i := range p.waiters {
 		w := &p.waiters[i]
 		w.poll = p
@@ -49,6 +55,10 @@ func (w *partWaiter) register() {
 		return
 	}
 	w.leader, w.epoch = partition.Leader()
+	w.awaitsTier = w.part.awaitsTier()
+	if w.part.pending != nil {
+		w.stopNotify = w.part.pending.Notify(func() { w.poll.end(downloaded) })
+	}
 	if w.poll.call.follower != nil {
 		partition.AddFollower(w)
 	} else {
@@ -58,6 +68,9 @@ func (w *partWaiter) register() {
 }
 
 func (w *partWaiter) unregister() {
+	if w.stopNotify != nil {
+		w.stopNotify()
+	}
 	partition := w.part.replica
 	switch {
 	case partition == nil:
@@ -78,7 +91,7 @@ func (w *partWaiter) Wake(partition *replica.Partition) {
 	p.mu.Lock()
 	p.available += available - w.available
 	w.available = available
-	enough := p.available >= p.call.minBytes
+	enough := p.available >= p.minBytes
 	p.mu.Unlock()
 	if moved || enough {
 		p.end(woken)
@@ -87,9 +100,12 @@ func (w *partWaiter) Wake(partition *replica.Partition) {
 
 // estimate returns how many bytes a read would return. If one byte ends the poll, it returns 0 or 1, which is cheaper.
 func (w *partWaiter) estimate(partition *replica.Partition) int64 {
+	if w.awaitsTier {
+		return 0
+	}
 	options := &w.part.options
 	available := int64(0)
-	if w.poll.call.minBytes > 1 {
+	if w.poll.minBytes > 1 {
 		available = min(partition.Available(options), int64(options.MaxBytes))
 	}
 	if available == 0 && partition.IsReadable(options) {
@@ -104,7 +120,7 @@ func (p *clientPoll) end(why ending) {
 	}
 }
 
-// Run implements [Task]. It reads the partitions again and answers.
+// Run implements [Task]. It reads the partitions again, and answers unless remote records are still missing.
 func (p *clientPoll) Run() {
 	for i := range p.waiters {
 		p.waiters[i].unregister()
@@ -116,8 +132,16 @@ func (p *clientPoll) Run() {
 	}
 	c.request.AllowBlocking()
 	c.markReread()
-	answers, _ := c.read()
-	c.reply(answers)
+	found := c.read()
+	if p.ending == timedOut {
+		c.waited += p.timeout
+	}
+	mayGoOn := p.ending == timedOut || p.ending == downloaded
+	if mayGoOn && !found.ready && found.awaitsTier() {
+		c.waitForTier(&found)
+		return
+	}
+	c.reply(found.answers)
 }
 
 // markReread marks the partitions as read before, so that the leader does not count a follower's position twice.

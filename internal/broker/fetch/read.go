@@ -1,6 +1,8 @@
 package fetch
 
 import (
+	"errors"
+
 	"gregor/internal/broker/protocol"
 	"gregor/internal/log"
 	"gregor/internal/replica"
@@ -9,51 +11,85 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// read reads all partitions within the limits, and returns an answer for each of c.parts. ready reports that the response must be sent
-// at once. The caller sends or closes the records.
-func (c *Call) read() (answers []wire.FetchPartition, ready bool) {
+// reading is the result of reading all partitions of a request.
+type reading struct {
+	answers []wire.FetchPartition // one for each of Call.parts; the caller sends or closes their records
+	ready   bool                  // the response must be sent at once
+	size    int                   // of the records
+	unknown int                   // partitions that do not exist for the client
+	pending int                   // partitions whose remote records are on their way
+	failed  int                   // partitions for which the remote tier has failed
+}
+
+func (r *reading) awaitsTier() bool { return r.pending > 0 || r.failed > 0 }
+
+// read reads all partitions within the limits.
+func (c *Call) read() reading {
+	var found reading
 	if len(c.parts) == 1 {
-		answers = c.memory.answer[:]
+		found.answers = c.memory.answer[:]
 	} else {
-		answers = make([]wire.FetchPartition, len(c.parts))
+		found.answers = make([]wire.FetchPartition, len(c.parts))
 	}
-	size := 0
-	unknown := 0
 	for i := range c.parts {
 		p := &c.parts[i]
-		answer := &answers[i]
+		answer := &found.answers[i]
 		*answer = emptyAnswer(p.key.partition)
 		switch {
+		case p.tierError != nil:
+			c.fail(p, answer, p.tierError)
+			found.failed++
 		case p.err == nil:
-			urgent := c.readPart(p, answer, size)
-			ready = ready || urgent
-			size += sizeOfRecords(answers[i : i+1])
+			c.readPart(p, answer, &found)
 		case c.follower == nil && p.unknown():
 			c.fail(p, answer, p.err)
 			answer.Aborted = []wire.AbortedTransaction{}
-			unknown++
+			found.unknown++
 		default:
 			c.fail(p, answer, p.err)
-			ready = true
+			found.ready = true
 		}
 	}
-	nothingToWaitFor := unknown == len(c.parts) && !c.inFollowerSession()
-	return answers, ready || int64(size) >= c.minBytes || nothingToWaitFor
+	enough := int64(found.size) >= c.minBytes
+	if found.size == 0 && found.pending > 0 { // a client that asks for no bytes at least wants the remote records too
+		enough = false
+	}
+	nothingToWaitFor := found.unknown == len(c.parts) && !c.inFollowerSession()
+	found.ready = found.ready || enough || nothingToWaitFor
+	return found
 }
 
-// readPart reads one partition for a response that has size bytes of records so far. urgent reports that the answer must not wait for
-// records: it is an error, or tells the sender to truncate or to fetch elsewhere.
-func (c *Call) readPart(p *part, answer *wire.FetchPartition, size int) (urgent bool) {
+// readPart reads one partition, and counts the result in found.
+func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
 	options := p.options
-	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-size, 0))
-	options.AtLeastOne = size == 0 // KIP-74
+	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-found.size, 0))
+	options.AtLeastOne = found.size == 0 // KIP-74
 	result, err := p.replica.Read(options)
-	if err != nil {
+	p.pending = result.Pending
+	switch {
+	case err == nil:
+		c.fill(p, answer, &result)
+		found.size += result.Slice.Len()
+		if result.Pending != nil {
+			found.pending++
+		}
+		remoteRecords := result.Remote && result.Slice.Len() > 0
+		if result.Diverging != nil || result.Preferred != nil || remoteRecords {
+			found.ready = true
+		}
+	case errors.Is(err, replica.ErrTierUnavailable):
+		p.tierError = err
 		c.fail(p, answer, err)
-		return true
+		found.failed++
+	case errors.Is(err, replica.ErrMovedToTier):
+		c.fail(p, answer, err)
+		answer.HighWatermark = result.HighWatermark
+		answer.LogStartOffset = result.LogStartOffset // a follower of Apache Kafka takes its own log start from it
+		found.ready = true
+	default:
+		c.fail(p, answer, err)
+		found.ready = true
 	}
-	c.fill(p, answer, &result)
-	return result.Diverging != nil || result.Preferred != nil
 }
 
 // fill copies the result of a read into the answer.

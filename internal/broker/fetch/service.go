@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/metadata"
@@ -57,6 +58,8 @@ type Options struct {
 	SessionSlots int
 	// Start runs a function on a worker, unless the server is closed.
 	Start func(func()) bool
+	// RemoteWait returns how long a request may wait for the remote tier; nil: half a second.
+	RemoteWait func() time.Duration
 
 	Now       func() time.Time                  // nil: time.Now
 	AfterFunc func(time.Duration, func()) Timer // nil: time.AfterFunc
@@ -67,11 +70,15 @@ type Options struct {
 // Service answers the Fetch requests of one broker.
 type Service struct {
 	Options
-	sessions *sessionCache
+	sessions      *sessionCache
+	remoteExpired atomic.Int64
 }
 
 // New returns a service without sessions. It needs no Close: its long polls end with their connections.
 func New(o Options) *Service {
+	if o.RemoteWait == nil {
+		o.RemoteWait = func() time.Duration { return defaultRemoteWait }
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}

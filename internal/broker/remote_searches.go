@@ -1,0 +1,145 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// remoteSearch is the search for a time in the remote part of one log.
+type remoteSearch struct {
+	find   func(context.Context) offsetAnswer
+	answer *offsetAnswer // its place in the response
+}
+
+// searchQueue runs the remote searches of all ListOffsets requests on a limited number of workers. The requests take turns, so one that
+// names thousands of partitions does not hold up one that names a few.
+type searchQueue struct {
+	start  func(func()) bool              // runs a worker, unless the server is closed
+	limits func() (workers, requests int) // remote.log.reader.threads and remote.log.reader.max.pending.tasks
+
+	mu       sync.Mutex
+	turns    []*searchingRequest // requests with searches that have not begun
+	requests int                 // that are not answered
+	workers  int
+
+	expired atomic.Int64 // searches that were not done in time
+}
+
+// searchingRequest is a request with remote searches. searchQueue.mu guards it, and the answers of its searches.
+type searchingRequest struct {
+	ctx      context.Context
+	notBegun []remoteSearch
+	notDone  int
+	finish   func() // sends the response; nil once somebody has taken that on
+}
+
+// run does the searches of a request, and calls finish once: when all are done, or when ctx ends. No answer changes after that. run
+// never waits.
+func (q *searchQueue) run(ctx context.Context, searches []remoteSearch, finish func()) {
+	r := &searchingRequest{ctx: ctx, notBegun: searches, notDone: len(searches), finish: finish}
+	newWorkers, admitted := q.admit(r)
+	if !admitted {
+		for _, s := range searches {
+			s.answer.ErrorCode = kerr.KafkaStorageError.Code
+		}
+		finish()
+		return
+	}
+	context.AfterFunc(ctx, func() { q.end(r) })
+	for range newWorkers {
+		q.start(q.work) // if the server is closed, ctx has ended too
+	}
+}
+
+// admit queues a request if there is room. The caller starts the new workers.
+func (q *searchQueue) admit(r *searchingRequest) (newWorkers int, admitted bool) {
+	maxWorkers, maxRequests := q.limits()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.requests >= maxRequests {
+		return 0, false
+	}
+	q.requests++
+	q.turns = append(q.turns, r)
+	newWorkers = max(min(len(r.notBegun), maxWorkers-q.workers), 0)
+	q.workers += newWorkers
+	return newWorkers, true
+}
+
+// work does searches until none is left.
+func (q *searchQueue) work() {
+	for {
+		r, search := q.next()
+		if r == nil {
+			return
+		}
+		answer := search.find(r.ctx)
+		if q.store(r, search, answer) {
+			q.end(r)
+		}
+	}
+}
+
+// next takes a search of the request whose turn it is. If it returns nil, the worker must end.
+func (q *searchQueue) next() (*searchingRequest, remoteSearch) {
+	maxWorkers, _ := q.limits()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.turns) == 0 || q.workers > maxWorkers {
+		q.workers--
+		return nil, remoteSearch{}
+	}
+	r := q.turns[0]
+	q.turns = slices.Delete(q.turns, 0, 1)
+	search := r.notBegun[0]
+	r.notBegun = r.notBegun[1:]
+	if len(r.notBegun) > 0 {
+		q.turns = append(q.turns, r)
+	}
+	return r, search
+}
+
+// store puts an answer into the response, unless it comes too late. It reports whether the response is complete.
+func (q *searchQueue) store(r *searchingRequest, search remoteSearch, answer offsetAnswer) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if r.ctx.Err() != nil {
+		return false
+	}
+	*search.answer = answer
+	r.notDone--
+	return r.notDone == 0
+}
+
+// end sends the response. Only the first call has an effect.
+func (q *searchQueue) end(r *searchingRequest) {
+	q.mu.Lock()
+	finish := r.finish
+	if finish == nil {
+		q.mu.Unlock()
+		return
+	}
+	r.finish = nil
+	q.requests--
+	q.turns = slices.DeleteFunc(q.turns, func(other *searchingRequest) bool { return other == r })
+	if errors.Is(r.ctx.Err(), context.DeadlineExceeded) {
+		q.expired.Add(int64(r.notDone))
+	}
+	q.mu.Unlock()
+	finish()
+}
+
+func (b *Broker) searchLimits() (workers, requests int) {
+	values := b.config.Load()
+	return values.Int("remote.log.reader.threads"), values.Int("remote.log.reader.max.pending.tasks")
+}
+
+// RemoteExpired returns how many Fetch requests, and how many partitions of ListOffsets requests, the remote tier has not served in time.
+func (b *Broker) RemoteExpired() (fetches, searches int64) {
+	return b.fetches.RemoteExpired(), b.searches.expired.Load()
+}
