@@ -20,6 +20,24 @@ func ParseOffsetIndex(name string, b []byte, base, sizeBytes int64) (OffsetIndex
 // Position returns the position of a batch at or before the one that holds an offset.
 func (x OffsetIndex) Position(offset int64) int64 { return x.index.lookup(offset - x.base) }
 
+// After returns the first indexed batch that begins at or after a position: the offset for which Position returns it, and where it
+// begins.
+func (x OffsetIndex) After(position int64) (offset, begin int64, ok bool) {
+	relative, ok := x.index.ceiling(position)
+	return x.base + int64(relative), x.index.lookup(int64(relative)), ok
+}
+
+// Thinned returns an index with at most n of the entries, which takes less memory.
+func (x OffsetIndex) Thinned(n int) OffsetIndex {
+	entries := x.index.entries
+	thinned := OffsetIndex{base: x.base}
+	step := len(entries)/n + 1
+	for i := 0; i < len(entries); i += step {
+		thinned.index.entries = append(thinned.index.entries, entries[i])
+	}
+	return thinned
+}
+
 // TimeIndex is the time index of a segment. It is immutable.
 type TimeIndex struct {
 	base  int64
@@ -35,6 +53,18 @@ func ParseTimeIndex(name string, b []byte, base int64) (TimeIndex, error) {
 // Offset returns where a search for a timestamp may begin: all records of the segment below that offset are older.
 func (x TimeIndex) Offset(timestampMs int64) int64 {
 	return x.base + int64(x.index.entry(timestampMs-1).offset)
+}
+
+// Thinned returns an index with at most n entries, which takes less memory. Each has the offset of the entry before it. Entries
+// ascend, so a search then begins early enough even if one timestamp or offset is wrong.
+func (x TimeIndex) Thinned(n int) TimeIndex {
+	entries := x.index.entries
+	thinned := TimeIndex{base: x.base}
+	step := len(entries)/n + 1
+	for i := 1; i < len(entries); i += step {
+		thinned.index.entries = append(thinned.index.entries, timeEntry{entries[i].timestampMs, entries[i-1].offset})
+	}
+	return thinned
 }
 
 // ParseAborted decodes the transaction index of a segment with a base offset.

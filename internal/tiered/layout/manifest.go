@@ -40,15 +40,16 @@ func (i Index) String() string {
 	return [...]string{"offset index", "time index", "producer snapshot", "list of leader epochs", "transaction index"}[i]
 }
 
-// in returns the field that holds the index.
-func (i Index) in(all *log.SegmentIndexes) *[]byte {
+// In returns the field that holds the index.
+func (i Index) In(all *log.SegmentIndexes) *[]byte {
 	return [...]*[]byte{&all.Offsets, &all.Times, &all.Producers, &all.Epochs, &all.Transactions}[i]
 }
 
 // Manifest describes the objects of a segment.
 type Manifest struct {
 	// Segment is the segment as its leader described it, in the state CopyFinished and without custom metadata. The earliest versions
-	// of the plugin do not record this: then Described is false, and only Size and what the key says are set.
+	// of the plugin do not record this: then Described is false, only Size and what the key says are set, and Last is the
+	// highest possible offset.
 	Segment   tiered.Segment
 	Described bool
 
@@ -283,6 +284,7 @@ func (m *Manifest) match(s tiered.Segment) error {
 		own.Partition = s.Partition
 		own.ID = s.ID
 		own.First = s.First
+		own.Last = math.MaxInt64 - 1
 		return nil
 	}
 	if own.Partition != s.Partition || own.ID != s.ID || own.First != s.First {

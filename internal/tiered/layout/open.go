@@ -117,7 +117,7 @@ func (o *Opened) readIndexes(ctx context.Context, wanted []Index) (log.SegmentIn
 			return indexes, err
 		}
 		position = r.Position + r.Size
-		*i.in(&indexes), err = o.sealer.open(stored)
+		*i.In(&indexes), err = o.sealer.open(stored)
 		if err != nil {
 			return indexes, corrupt(key, "its %s cannot be decrypted: %v", i, err)
 		}
@@ -144,7 +144,7 @@ func (o *Opened) compareChecksums(indexes log.SegmentIndexes, wanted []Index) er
 		return corrupt(o.keys.Manifest, "it does not have the checksum that %s states", o.keys.Indexes)
 	}
 	for _, i := range wanted {
-		if checksum(*i.in(&indexes)) != o.trailer.indexes[i] {
+		if checksum(*i.In(&indexes)) != o.trailer.indexes[i] {
 			return corrupt(o.keys.Indexes, "its %s has a wrong checksum", i)
 		}
 	}

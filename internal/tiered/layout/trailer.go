@@ -9,7 +9,7 @@ import (
 )
 
 // BlockSize is the number of bytes of records that one checksum of a trailer covers.
-const BlockSize = 64 << 10
+const BlockSize = 256 << 10
 
 const (
 	trailerMagic = "gregor\x00\x01"

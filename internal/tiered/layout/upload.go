@@ -159,7 +159,7 @@ func joinIndexes(m *Manifest, s *sealer, indexes log.SegmentIndexes, blocks []ui
 	t := trailer{facts: factsChecksum(m), blocks: blocks}
 	var object []byte
 	for i := range indexCount {
-		index := *i.in(&indexes)
+		index := *i.In(&indexes)
 		if i == Transactions && len(index) == 0 {
 			continue
 		}

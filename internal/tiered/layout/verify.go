@@ -1,30 +1,158 @@
 package layout
 
 import (
+	"bufio"
 	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
 
+	"gregor/internal/log"
+	"gregor/internal/record"
 	"gregor/internal/tiered"
 )
 
-// magicPosition is where a batch of any format has its version.
-const magicPosition = 16
+// Positions in a batch. The messages of the old formats have their magic at the same place.
+const (
+	magicPosition   = 16
+	checkedPosition = 21 // the checksum of a batch covers the bytes from here on
+)
 
-// Verify reads all objects of a segment, and returns ErrCorrupt if anything in them is wrong.
-func (b *Bucket) Verify(ctx context.Context, s tiered.Segment) error {
-	o, _, err := b.Open(ctx, s, Offsets, Times, Producers, Epochs, Transactions)
-	if err != nil {
-		return err
+// BatchSize returns the size of the batch that begins with head, if it fits into the rest of its segment. head has
+// record.HeaderSize bytes, unless the rest is less.
+func BatchSize(head []byte, rest int64) (int64, error) {
+	size, err := record.SizeOf(head)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(head) > magicPosition && head[magicPosition] != record.Magic:
+		return 0, fmt.Errorf("its format is %d, and only %d can be read", head[magicPosition], record.Magic)
+	case size < record.HeaderSize || size > rest:
+		return 0, fmt.Errorf("it claims %d bytes, and the segment has %d left", size, rest)
 	}
-	r, err := o.Records(ctx, 0, o.Segment.Size)
-	if err != nil {
-		return err
+	return size, nil
+}
+
+// CheckHeader checks the fields of a batch that its checksum does not cover. next is the offset after the batches before it. A batch
+// may begin above next, because the topic may have been compacted once.
+func CheckHeader(s tiered.Segment, header record.Batch, next int64) error {
+	base := header.BaseOffset()
+	if base < next || base > s.Last || header.LastOffsetDelta() < 0 || header.LastOffset() > s.Last {
+		return fmt.Errorf("it has the offsets %d to %d, where only %d to %d are possible", base, header.LastOffset(), next, s.Last)
 	}
-	defer r.Close()
-	block := make([]byte, BlockSize)
-	for left := o.Segment.Size; left > 0; left -= BlockSize {
-		if _, err := r.Fill(block[:min(left, BlockSize)]); err != nil {
-			return err
+	// The segment does not know the epochs below what was the log start when it was copied. Converted batches have no epoch.
+	epoch := header.LeaderEpoch()
+	expected := epoch
+	for _, e := range s.Epochs {
+		if e.Start > base {
+			break
 		}
+		expected = e.Epoch
+	}
+	if epoch != expected && epoch != record.NoLeaderEpoch {
+		return fmt.Errorf("it has leader epoch %d, but offset %d is of epoch %d", epoch, base, expected)
 	}
 	return nil
+}
+
+// BadBatch returns the ErrCorrupt for what is wrong with the batch at a position.
+func (o *Opened) BadBatch(position int64, cause error) error {
+	return corrupt(o.keys.Log, "the batch at position %d: %v", position, cause)
+}
+
+// BadIndex returns the ErrCorrupt for what is wrong with an index.
+func (o *Opened) BadIndex(cause error) error {
+	return corrupt(o.keys.Indexes, "%v", cause)
+}
+
+// Verify reads all objects of a segment, and returns ErrCorrupt if anything in them is wrong. It is enough that s has what ParseKey
+// returns.
+func (b *Bucket) Verify(ctx context.Context, s tiered.Segment) error {
+	o, indexes, err := b.Open(ctx, s, Offsets, Times, Producers, Epochs, Transactions)
+	if err != nil {
+		return err
+	}
+	if err := checkIndexes(o.Segment, indexes); err != nil {
+		return o.BadIndex(err)
+	}
+	if s.Size == 0 {
+		s = o.Segment
+	}
+	records, err := o.Records(ctx, 0, s.Size)
+	if err != nil {
+		return err
+	}
+	defer records.Close()
+	source := &blockReader{records: records, block: make([]byte, min(BlockSize, s.Size))}
+	if o.HasChecksums() {
+		_, err = io.Copy(io.Discard, source)
+		return err
+	}
+	return o.checkBatches(s, bufio.NewReader(source))
+}
+
+func checkIndexes(s tiered.Segment, indexes log.SegmentIndexes) error {
+	_, offsetsErr := log.ParseOffsetIndex(Offsets.String(), indexes.Offsets, s.First, s.Size)
+	_, timesErr := log.ParseTimeIndex(Times.String(), indexes.Times, s.First)
+	_, abortedErr := log.ParseAborted(Transactions.String(), indexes.Transactions, s.First)
+	_, epochsErr := log.ParseEpochs(Epochs.String(), indexes.Epochs)
+	producersErr := log.CheckProducers(Producers.String(), indexes.Producers)
+	return errors.Join(offsetsErr, timesErr, abortedErr, epochsErr, producersErr)
+}
+
+// checkBatches reads the batches of a segment that has no checksums of its own. It holds no batch in memory.
+func (o *Opened) checkBatches(s tiered.Segment, source io.Reader) error {
+	header := make(record.Batch, record.HeaderSize)
+	buffer := make([]byte, 32<<10)
+	sum := crc32.New(castagnoli)
+	next := s.First
+	for position := int64(0); position < s.Size; {
+		head := header[:min(record.HeaderSize, s.Size-position)]
+		if err := fill(source, o.keys.Log, head); err != nil {
+			return err
+		}
+		size, err := BatchSize(head, s.Size-position)
+		if err == nil {
+			err = CheckHeader(s, header, next)
+		}
+		if err != nil {
+			return o.BadBatch(position, err)
+		}
+		sum.Reset()
+		sum.Write(header[checkedPosition:])
+		if _, err := io.CopyBuffer(sum, io.LimitReader(source, size-record.HeaderSize), buffer); err != nil {
+			return err
+		}
+		if sum.Sum32() != header.CRC() {
+			return o.BadBatch(position, errors.New("it has a wrong checksum"))
+		}
+		next = header.NextOffset()
+		position += size
+	}
+	return nil
+}
+
+// blockReader reads a Range in pieces of any size.
+type blockReader struct {
+	records *Range
+	block   []byte
+	unread  []byte
+}
+
+func (r *blockReader) Read(p []byte) (int, error) {
+	if len(r.unread) == 0 {
+		rest := r.records.end - r.records.position
+		if rest == 0 {
+			return 0, io.EOF
+		}
+		block := r.block[:min(rest, BlockSize)]
+		if _, err := r.records.Fill(block); err != nil {
+			return 0, err
+		}
+		r.unread = block
+	}
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
+	return n, nil
 }

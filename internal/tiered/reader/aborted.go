@@ -1,0 +1,130 @@
+package reader
+
+import (
+	"slices"
+	"sort"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered/catalog"
+)
+
+// laterAborts is what the search for a segment's transactions has found in the remote segments after it. Each read goes on where
+// the last has stopped, so none needs all those segments in the cache at once, or visits them again.
+type laterAborts struct {
+	txns   []log.AbortedTxn // that begin before the end of the segment; never changed in place
+	from   int64            // the end of the segment
+	upTo   int64            // the markers from there up to this offset were searched
+	epoch  int32            // of the record before upTo: if the log has the same, it has the same markers
+	stable int64            // no transaction that begins below this offset has a later marker
+}
+
+// abortedIn returns the aborted transactions that have records from the offset of a read up to end. A transaction is listed in the
+// segment of its marker. If some are undecided at end, that may be any later segment, remote or local.
+//
+// If a segment that may have such a marker cannot be read, the read fails. Otherwise it could show aborted records.
+func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]log.AbortedTxn, log.Pending, error) {
+	txns, done := log.AppendAborted(nil, markersBetween(c.aborted, rd.Offset, rd.validEnd), rd.Offset, end)
+	if done || !undecided {
+		return txns, nil, nil
+	}
+
+	r.mu.Lock()
+	later := rd.segment.later
+	r.mu.Unlock()
+	if later.from != rd.validEnd || later.epoch != rd.lineage.EpochAt(later.upTo-1) {
+		later = laterAborts{from: rd.validEnd, upTo: rd.validEnd}
+	}
+	var local []log.AbortedTxn
+	for {
+		pending, err := r.searchLater(rd, &later, end)
+		if pending != nil || err != nil {
+			return nil, pending, err
+		}
+		if later.stable >= end {
+			local = nil
+			break
+		}
+		local, err = rd.log.LocalAborted(rd.Offset, end)
+		if err != nil {
+			return nil, nil, err
+		}
+		// Local retention may have deleted segments since the search, whose markers neither part has seen.
+		if rd.log.LocalStartOffset() <= later.upTo {
+			break
+		}
+	}
+	for _, t := range later.txns {
+		if t.FirstOffset < end {
+			txns = append(txns, t)
+		}
+	}
+	for _, t := range local {
+		if t.LastOffset >= later.upTo {
+			txns = append(txns, t)
+		}
+	}
+	return txns, nil, nil
+}
+
+// searchLater extends a search until it has decided all transactions that begin below end, or has reached the local segments.
+func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pending, error) {
+	// A segment is in the catalog before it is deleted locally. So a view that is taken after the local start reaches up to it.
+	localStart := rd.log.LocalStartOffset()
+	if later.stable >= end || later.upTo >= localStart {
+		return nil, nil
+	}
+	view, err := r.o.Catalog.View(rd.partition)
+	if err != nil {
+		return nil, err
+	}
+	lineage := catalog.LineageOf(rd.log)
+	defer func() {
+		later.epoch = lineage.EpochAt(later.upTo - 1)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		rd.segment.later = *later
+		r.segments.recount(rd.segment)
+	}()
+
+	for s := range view.From(lineage, later.upTo) {
+		validEnd := lineage.ValidEnd(s)
+		if s.First > later.upTo {
+			break
+		}
+		if validEnd <= later.upTo {
+			continue
+		}
+		if !s.TxnIndexEmpty {
+			r.mu.Lock()
+			c, pending, err := r.contentsOf(s, time.Now())
+			r.mu.Unlock()
+			if c == nil {
+				return pending, err
+			}
+			later.add(markersBetween(c.aborted, later.upTo, validEnd))
+		}
+		later.upTo = validEnd
+		if later.stable >= end || later.upTo >= localStart {
+			return nil, nil
+		}
+	}
+	return nil, gapAt(rd.log, view, lineage, later.upTo)
+}
+
+func (l *laterAborts) add(index []log.AbortedTxn) {
+	l.txns = slices.Clip(l.txns)
+	for _, t := range index {
+		if t.FirstOffset < l.from {
+			l.txns = append(l.txns, t)
+		}
+		l.stable = max(l.stable, t.LastStableOffset)
+	}
+}
+
+// markersBetween returns the entries of a transaction index whose markers are from one offset up to another. A segment may overlap
+// with the one before it, and its last records may be of a history that was given up.
+func markersBetween(index []log.AbortedTxn, from, end int64) []log.AbortedTxn {
+	index = index[:sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= end })]
+	return index[sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= from }):]
+}

@@ -1,0 +1,30 @@
+// Package reader serves the records that only the remote tier has.
+//
+// A read never waits. It copies whole batches out of a cache in memory, or it queues a job and returns a log.Pending. One kind of
+// job opens a segment, which loads its manifest and indexes. The other downloads a run of pages of its records. A job goes on whether
+// or not somebody waits for it. Consumers that read on get the following runs and segments ahead of time.
+//
+// Memory is bounded by three budgets: pages, indexes, and responses that are not sent yet. A response never holds a page, so a
+// client that does not read cannot keep others from the cache.
+//
+// Reader.mu guards all state. No request to the store, no check and no copy is made under it.
+//
+//	reader.go    the options, and the life of a Reader
+//	read.go      a read by offset
+//	walk.go      steps through the batches of a segment, and checks them
+//	aborted.go   the aborted transactions of a read
+//	search.go    a search by time
+//	state.go     the epochs and producers with which a follower continues
+//	segments.go  the cache of opened segments
+//	pages.go     the cache of records
+//	jobs.go      what is asked of the store, and in which order
+//	queue.go     jobs that wait, with turns by topic
+//	open.go      the job that opens a segment
+//	download.go  the job that downloads pages
+//	retry.go     repeats requests, and remembers failures
+//	streams.go   where consumers are
+//	ahead.go     read-ahead
+//	buffers.go   reuses the memory of pages and responses
+//	problems.go  what cannot be read, for the log and the health board
+//	stats.go     the counters
+package reader

@@ -1,0 +1,220 @@
+package reader
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/log"
+)
+
+const (
+	// maxQueued bounds each queue. A read that finds it full is repeated after retryInterval.
+	maxQueued = 4096
+	// retryInterval is how soon the reader looks again for room, which the end of a lease may have made.
+	retryInterval = 100 * time.Millisecond
+	// wantedFor is how long a job counts as wanted after a read has asked for it, although nobody waits.
+	wantedFor = unreadLease / 2
+)
+
+// job opens a segment, or downloads pages of it. It is the log.Pending of the reads that need it.
+type job struct {
+	segment *segment
+	done    context.Context // ends when the job has ended or was dropped
+	end     context.CancelFunc
+	waiters atomic.Int32
+	asked   time.Time // when a read last needed it
+	made    time.Time
+
+	// A download needs the bytes from one position up to another, and takes run bytes if there is room.
+	from, upTo, run int64
+	// then is called with mu held when a segment has been opened; nil if nothing follows.
+	then func(now time.Time)
+}
+
+func newJob(s *segment, now time.Time) *job {
+	j := &job{segment: s, asked: now, made: now}
+	j.done, j.end = context.WithCancel(context.Background())
+	s.jobs++
+	return j
+}
+
+// Notify implements log.Pending.
+func (j *job) Notify(ready func()) (stop func() bool) {
+	j.waiters.Add(1)
+	cancel := context.AfterFunc(j.done, ready)
+	return func() bool {
+		inTime := cancel()
+		if inTime {
+			j.waiters.Add(-1)
+		}
+		return inTime
+	}
+}
+
+func (j *job) isWanted(now time.Time) bool {
+	return j.waiters.Load() > 0 || now.Sub(j.asked) < wantedFor
+}
+
+// finish wakes those who wait for a job that has ended, or that will not run.
+func (j *job) finish() {
+	s := j.segment
+	s.jobs--
+	if s.opener == j {
+		s.opener = nil
+	}
+	j.leaveQueue()
+	j.end()
+}
+
+func (j *job) leaveQueue() {
+	first := j.from / pageSize
+	if j.segment.queued[first] == j {
+		delete(j.segment.queued, first)
+	}
+}
+
+// delay is the log.Pending of a read that is worth repeating after a time.
+type delay time.Duration
+
+// Notify implements log.Pending.
+func (d delay) Notify(ready func()) (stop func() bool) {
+	return time.AfterFunc(time.Duration(d), ready).Stop
+}
+
+// jobs are the jobs of a Reader. Only jobs that a read needs are queued; read-ahead begins at once or not at all.
+type jobs struct {
+	opens, downloads     queue
+	opening, downloading int         // jobs that run
+	openingBytes         int64       // the memory that running opens are expected to take
+	timer                *time.Timer // for the next dispatch; nil if none is due
+}
+
+// needOpen returns what a read waits for that needs a segment opened. The caller holds mu.
+func (r *Reader) needOpen(s *segment, now time.Time, then func(now time.Time)) (log.Pending, error) {
+	if r.closed {
+		return nil, ErrClosed
+	}
+	if err := s.openFailure.current(now); err != nil {
+		return nil, err
+	}
+	j := s.opener
+	if j == nil {
+		if r.jobs.opens.length >= maxQueued {
+			return delay(retryInterval), nil
+		}
+		j = newJob(s, now)
+		s.opener = j
+		r.jobs.opens.push(j)
+	}
+	j.asked = now
+	if then != nil {
+		j.then = then
+	}
+	r.dispatch(now)
+	return j, nil
+}
+
+// needBytes returns what a read waits for that needs the bytes of a segment from one position up to another. run is how much is
+// downloaded with them. The caller holds mu.
+func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (log.Pending, error) {
+	if r.closed {
+		return nil, ErrClosed
+	}
+	first, after := pagesOf(from, upTo)
+	for i := first; i < after; i++ {
+		p := s.pages[i]
+		if p != nil && p.loader != nil {
+			return p.loader, nil
+		}
+		if err := s.pageFailures[i].current(now); p == nil && err != nil {
+			return nil, err
+		}
+	}
+	// The wait may be long, and the pages that are here are of no use without the others. If they kept their room, partitions that
+	// each have a part of a batch could fill the cache. The job takes back those that are left when it begins.
+	for i := first; i < after; i++ {
+		if p := s.pages[i]; p != nil {
+			r.pages.spend(p)
+		}
+	}
+
+	j := s.queued[first]
+	if j == nil {
+		if r.jobs.downloads.length >= maxQueued {
+			return delay(retryInterval), nil
+		}
+		if s.queued == nil {
+			s.queued = map[int64]*job{}
+		}
+		j = newJob(s, now)
+		j.from = from
+		s.queued[first] = j
+		r.jobs.downloads.push(j)
+	}
+	j.asked = now
+	j.upTo = max(j.upTo, upTo)
+	j.run = max(j.run, run)
+	r.dispatch(now)
+	return j, nil
+}
+
+// dispatch starts the queued jobs for which there is room, in their order. A job that is no longer wanted runs too, because its
+// consumer is likely to come back. But it is dropped if it would have to wait for memory, or to evict what others have not read.
+func (r *Reader) dispatch(now time.Time) {
+	if r.closed {
+		return
+	}
+	r.sweepLater()
+	threads := r.threads()
+	opensWait := r.startQueued(&r.jobs.opens, now, func() bool { return r.jobs.opening < 2*threads }, r.startNeededOpen)
+	downloadsWait := r.startQueued(&r.jobs.downloads, now, func() bool { return r.jobs.downloading < threads }, r.startNeededDownload)
+	if (opensWait || downloadsWait) && r.jobs.timer == nil {
+		r.jobs.timer = time.AfterFunc(retryInterval, func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.jobs.timer = nil
+			r.dispatch(time.Now())
+		})
+	}
+}
+
+// startQueued starts jobs while a thread is free, and reports whether one waits for memory.
+func (r *Reader) startQueued(q *queue, now time.Time, hasThread func() bool, start func(*job, time.Time) bool) bool {
+	for q.length > 0 && hasThread() {
+		j := q.first()
+		if !start(j, now) {
+			if j.isWanted(now) {
+				return true
+			}
+			j.finish()
+		}
+		q.pop()
+	}
+	return false
+}
+
+func (r *Reader) dropQueuedJobs() {
+	for _, q := range []*queue{&r.jobs.opens, &r.jobs.downloads} {
+		for q.length > 0 {
+			q.first().finish()
+			q.pop()
+		}
+	}
+	if r.jobs.timer != nil {
+		r.jobs.timer.Stop()
+	}
+}
+
+// await waits until a read is worth repeating.
+func await(ctx context.Context, pending log.Pending) error {
+	ready := make(chan struct{})
+	stop := pending.Notify(func() { close(ready) })
+	select {
+	case <-ready:
+		return ctx.Err()
+	case <-ctx.Done():
+		stop()
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,128 @@
+package reader
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/layout"
+)
+
+const (
+	// maxIndexEntries is how many entries of each index are kept. The indexes of a segment of 1 GiB can have 5 MB; with this they have
+	// 10 KB, and a seek passes over at most 2 MiB of records.
+	maxIndexEntries = 512
+	// recordBytesPerIndexByte estimates the indexes of a segment: by default they have 20 bytes for every 4096.
+	recordBytesPerIndexByte = 200
+)
+
+func openingBytes(s *segment) int64 { return s.Size / recordBytesPerIndexByte }
+
+// startNeededOpen begins to open a segment that a read needs, if there is memory for it. The caller holds mu.
+func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
+	if j.isWanted(now) {
+		return r.startOpen(j, now, 0)
+	}
+	return r.startOpen(j, now, activePeriod)
+}
+
+// startOpen begins to open a segment, if there is memory for it without the segments that were used within idle.
+func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
+	s := j.segment
+	// Entries that wait to be opened count too, and they must not keep each other out.
+	overLimit := !r.segments.trim(now, idle) && r.segments.used-segmentOverhead*int64(r.jobs.opens.length) > r.segments.limit
+	busy := r.jobs.opening > 0 && r.jobs.openingBytes+openingBytes(s) > r.o.CacheBytes/3
+	if overLimit || busy {
+		return false
+	}
+	r.jobs.opening++
+	r.jobs.openingBytes += openingBytes(s)
+	r.running.Go(func() {
+		var loaded *contents
+		err := retry(r.ctx, openingBytes(s), func(ctx context.Context, _ func()) error {
+			var err error
+			loaded, err = r.loadContents(ctx, s.Segment)
+			return err
+		})
+		r.endOpen(j, loaded, err)
+	})
+	return true
+}
+
+func (r *Reader) endOpen(j *job, loaded *contents, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	s := j.segment
+	r.jobs.opening--
+	r.jobs.openingBytes -= openingBytes(s)
+	s.leased = now
+	j.finish()
+	if err != nil {
+		s.openFailure = s.openFailure.again(err, now)
+	} else {
+		s.openFailure = failure{}
+		s.contents = loaded
+		r.segments.recount(s)
+		if j.then != nil {
+			j.then(now)
+		}
+	}
+	r.dispatch(now)
+}
+
+func (r *Reader) loadContents(ctx context.Context, s tiered.Segment) (*contents, error) {
+	opened, indexes, err := r.o.Bucket.Open(ctx, s, layout.Offsets, layout.Times, layout.Transactions)
+	if err != nil {
+		return nil, err
+	}
+	// A wrong byte in the other indexes shows when batches are read. In this one it would show consumers aborted records.
+	if len(indexes.Transactions) > 0 {
+		if err := r.confirm(ctx, s, opened, indexes, layout.Transactions); err != nil {
+			return nil, err
+		}
+	}
+	offsets, offsetsErr := log.ParseOffsetIndex(layout.Offsets.String(), indexes.Offsets, s.First, s.Size)
+	times, timesErr := log.ParseTimeIndex(layout.Times.String(), indexes.Times, s.First)
+	aborted, abortedErr := log.ParseAborted(layout.Transactions.String(), indexes.Transactions, s.First)
+	if err := errors.Join(offsetsErr, timesErr, abortedErr); err != nil {
+		return nil, opened.BadIndex(err)
+	}
+	keptIndexBytes := min(len(indexes.Offsets)+2*len(indexes.Times), 24*maxIndexEntries)
+	return &contents{
+		Opened:  opened,
+		offsets: offsets.Thinned(maxIndexEntries),
+		times:   times.Thinned(maxIndexEntries),
+		aborted: aborted,
+		bytes:   opened.MemoryBytes() + int64(keptIndexBytes+abortedTxnBytes*len(aborted)),
+	}, nil
+}
+
+// confirm reads an index a second time, if nothing else vouches for it: the plugin stores no checksums. This finds bytes that were
+// changed on their way, though not those that are stored wrongly.
+func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.Opened, first log.SegmentIndexes, index layout.Index) error {
+	if opened.HasChecksums() || opened.KeyID != "" {
+		return nil
+	}
+	_, second, err := r.o.Bucket.Open(ctx, s, index)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(*index.In(&first), *index.In(&second)) {
+		return opened.BadIndex(errors.New("two requests have returned different bytes for its " + index.String()))
+	}
+	return nil
+}
+
+// contentsOf returns the contents of a segment, or else what the caller waits for or fails with. The caller holds mu.
+func (r *Reader) contentsOf(described tiered.Segment, now time.Time) (*contents, log.Pending, error) {
+	s := r.segments.get(described, now)
+	if s.contents != nil {
+		return s.contents, nil, nil
+	}
+	pending, err := r.needOpen(s, now, nil)
+	return nil, pending, err
+}

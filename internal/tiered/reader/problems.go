@@ -1,0 +1,122 @@
+package reader
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/logging"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/layout"
+)
+
+// How long a problem is reported after the last read that has met it. Records stay missing when their consumer gives up, but the store
+// may have come back without anybody reading.
+const (
+	unreadableMemory = 15 * time.Minute
+	failedMemory     = time.Minute
+)
+
+// problem is the last failed read of a partition.
+type problem struct {
+	log         tiered.Log
+	offset      int64
+	err         error
+	since, last time.Time
+}
+
+func (p *problem) kind() health.Kind {
+	if isUnreadable(p.err) {
+		return health.RemoteRecordsUnreadable
+	}
+	return health.RemoteReadFailed
+}
+
+// isOver reports whether the records were given up, or nobody has missed them for a while.
+func (p *problem) isOver(now time.Time) bool {
+	memory := failedMemory
+	if isUnreadable(p.err) {
+		memory = unreadableMemory
+	}
+	return p.offset < p.log.StartOffset() || now.Sub(p.last) >= memory
+}
+
+// withWayOut adds to an error about missing or damaged records where reading can go on, which kafka-delete-records needs to know.
+func withWayOut(err error, readable int64) error {
+	if !errors.Is(err, layout.ErrCorrupt) && !errors.Is(err, ErrNoSegment) {
+		return err
+	}
+	return fmt.Errorf("%w; reading can go on at offset %d", err, readable)
+}
+
+// noteFailedRead counts and reports the failure of a read or a search at an offset.
+func (r *Reader) noteFailedRead(l tiered.Log, offset int64, err error) {
+	// Retention raises the log start before it deletes a segment. A read that has lost the race is out of range, and no problem.
+	if errors.Is(err, ErrClosed) || offset < l.StartOffset() {
+		return
+	}
+	partition := tiered.PartitionOf(l)
+	now := time.Now()
+	current := &problem{log: l, offset: offset, err: err, since: now, last: now}
+
+	r.mu.Lock()
+	counts := r.counters.of(partition.Topic)
+	counts.FetchRequests++
+	counts.FetchErrors++
+	if known := r.problems[partition]; known != nil && known.kind() == current.kind() && !known.isOver(now) {
+		current.since = known.since
+	}
+	r.problems[partition] = current
+	r.sweepLater()
+	r.mu.Unlock()
+
+	// A consumer asks again, so what passes within a second, such as a catalog that is a moment behind, is not worth a line.
+	if now.Sub(current.since) < time.Second {
+		return
+	}
+	if _, ok := r.lines.Allow(logging.Source{}, "remote read", partition.String()); ok {
+		r.o.Log.Warn("cannot read remote records; their consumers wait", "partition", partition.String(), "offset", offset, "error", err)
+	}
+}
+
+// noteServed counts a read that has returned the records up to end. The caller holds mu.
+func (r *Reader) noteServed(rd *read, end, bytes int64, now time.Time) {
+	counts := r.counters.of(rd.partition.Topic)
+	counts.FetchRequests++
+	counts.FetchBytes += bytes
+	r.served.Add(float64(bytes), now)
+	if bad := &rd.segment.badRead; bad.err == nil || bad.offset == rd.Offset {
+		*bad = badRead{}
+	}
+	if p := r.problems[rd.partition]; p != nil && rd.Offset <= p.offset && p.offset < end {
+		delete(r.problems, rd.partition)
+	}
+}
+
+func (r *Reader) expireProblems(now time.Time) {
+	maps.DeleteFunc(r.problems, func(_ tiered.Partition, p *problem) bool { return p.isOver(now) })
+}
+
+func (r *Reader) reportProblems(report health.Report) {
+	r.mu.Lock()
+	r.expireProblems(time.Now())
+	problems := maps.Clone(r.problems)
+	r.mu.Unlock()
+	for partition, p := range problems {
+		if r.isDeleted(partition) {
+			continue
+		}
+		detail := fmt.Sprintf("offset %d: %v", p.offset, p.err)
+		report(health.Problem{Kind: p.kind(), Subject: partition.String(), Detail: detail, Since: p.since})
+	}
+}
+
+func (r *Reader) isDeleted(p tiered.Partition) bool {
+	if r.o.HasTopic != nil && !r.o.HasTopic(p.Topic) {
+		return true
+	}
+	view, err := r.o.Catalog.View(p)
+	return err == nil && view.PartitionDeleted()
+}

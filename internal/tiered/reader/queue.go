@@ -1,0 +1,54 @@
+package reader
+
+import "container/list"
+
+// queue holds jobs that wait. Topics take turns, so a consumer of a thousand partitions delays that of another topic by one job. The
+// jobs of a topic keep their order. The zero value is an empty queue.
+type queue struct {
+	turns   list.List // of *topicJobs; the first has the next turn
+	byTopic map[string]*topicJobs
+	length  int
+}
+
+type topicJobs struct {
+	topic string
+	jobs  []*job
+}
+
+func (q *queue) push(j *job) {
+	topic := j.segment.Partition.Topic
+	t := q.byTopic[topic]
+	if t == nil {
+		if q.byTopic == nil {
+			q.byTopic = map[string]*topicJobs{}
+		}
+		t = &topicJobs{topic: topic}
+		q.byTopic[topic] = t
+		q.turns.PushBack(t)
+	}
+	t.jobs = append(t.jobs, j)
+	q.length++
+}
+
+// first returns the job whose turn it is; nil if there is none.
+func (q *queue) first() *job {
+	if q.length == 0 {
+		return nil
+	}
+	return q.turns.Front().Value.(*topicJobs).jobs[0]
+}
+
+// pop removes the first job.
+func (q *queue) pop() {
+	turn := q.turns.Front()
+	t := turn.Value.(*topicJobs)
+	t.jobs[0] = nil
+	t.jobs = t.jobs[1:]
+	q.length--
+	if len(t.jobs) > 0 {
+		q.turns.MoveToBack(turn)
+		return
+	}
+	q.turns.Remove(turn)
+	delete(q.byTopic, t.topic)
+}

@@ -1,0 +1,90 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/layout"
+)
+
+const (
+	// attempts is how often the store is asked before a read fails.
+	attempts = 3
+	// attemptPause is the pause before the second attempt. It doubles for the third.
+	attemptPause = 50 * time.Millisecond
+
+	// A first attempt is given up if it has made no progress for stallTime, plus the time that its next step takes at
+	// slowestBytesPerSecond. Each further attempt gets twice as long, so that a very slow store is still read.
+	stallTime             = 15 * time.Second
+	slowestBytesPerSecond = 128 << 10
+
+	// After a failure, reads get its error without a request for minBackoff. That doubles with each failure, up to maxBackoff.
+	minBackoff = 250 * time.Millisecond
+	maxBackoff = 4 * time.Second
+)
+
+var errStalled = errors.New("the store does not answer")
+
+// retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after each step, which has up to stepBytes.
+func retry(ctx context.Context, stepBytes int64, attempt func(ctx context.Context, progress func()) error) error {
+	patience := stallTime + time.Duration(stepBytes/slowestBytesPerSecond)*time.Second
+	for i := 0; ; i++ {
+		err := attemptWithin(ctx, patience<<i, attempt)
+		isFinal := errors.Is(err, objstore.ErrRefused) || errors.Is(err, objstore.ErrNotFound)
+		if err == nil || isFinal || i == attempts-1 || !clock.Sleep(ctx, attemptPause<<i) {
+			return err
+		}
+	}
+}
+
+func attemptWithin(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := time.AfterFunc(patience, func() { cancel(errStalled) })
+	defer watchdog.Stop()
+	err := attempt(ctx, func() { watchdog.Reset(patience) })
+	if err != nil && context.Cause(ctx) == errStalled {
+		return fmt.Errorf("%w: nothing has arrived for %v: %s", errStalled, patience, err.Error())
+	}
+	return err
+}
+
+// failure remembers that something could not be loaded, so that consumers who ask again at once cause no requests. The zero value
+// is no failure.
+type failure struct {
+	err     error
+	backoff time.Duration
+	until   time.Time
+}
+
+// current returns the error, unless it is time for another try.
+func (f failure) current(now time.Time) error {
+	if now.Before(f.until) {
+		return f.err
+	}
+	return nil
+}
+
+// again returns the failure after one more try has failed.
+func (f failure) again(err error, now time.Time) failure {
+	backoff := min(max(2*f.backoff, minBackoff), maxBackoff)
+	return failure{err: err, backoff: backoff, until: now.Add(backoff)}
+}
+
+// badRead remembers that a read has found a bad batch in a segment. The bytes are fetched again, up to attempts times. Only then
+// does the read fail, and only for its own offset: the other batches may be good.
+type badRead struct {
+	offset int64
+	times  int
+	failure
+}
+
+// isUnreadable reports whether an error is about the records themselves, and not about the way to them.
+func isUnreadable(err error) bool {
+	return errors.Is(err, ErrNoSegment) || errors.Is(err, objstore.ErrNotFound) ||
+		errors.Is(err, layout.ErrCorrupt) || errors.Is(err, layout.ErrNoKey)
+}

@@ -1,0 +1,159 @@
+package reader
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+// timeSearch looks for the first record at or after a time.
+type timeSearch struct {
+	timestamp int64
+	from, end int64  // the offsets that count in the current segment
+	cursor    cursor // how far that segment has been searched
+
+	offset, found int64 // the result; offset is -1 until there is one
+	epoch         int32
+}
+
+// OffsetForTimestamp returns the first remote record, at or above the log start, with a timestamp at or after the given one. The
+// offset is -1 if there is none below the local start. It fails if the record may be in a segment that cannot be read.
+func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp int64) (offset, found int64, epoch int32, err error) {
+	search := &timeSearch{timestamp: timestamp, offset: -1, found: -1, epoch: -1}
+	for {
+		start := l.StartOffset()
+		err = r.searchLog(ctx, l, search)
+		// Retention may have deleted the segment during the search.
+		if err == nil || ctx.Err() != nil || l.StartOffset() == start {
+			break
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		r.noteFailedRead(l, search.from, err)
+	}
+	return search.offset, search.found, search.epoch, err
+}
+
+func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch) error {
+	// The local start is loaded before the view, which then reaches up to it.
+	localStart := l.LocalStartOffset()
+	search.from = l.StartOffset()
+	if search.from >= localStart {
+		return nil
+	}
+	p := tiered.PartitionOf(l)
+	view, err := r.o.Catalog.View(p)
+	if err != nil {
+		view, err = r.currentView(ctx, p)
+	}
+	if err != nil {
+		return err
+	}
+	lineage := catalog.LineageOf(l)
+	for s := range view.From(lineage, search.from) {
+		if s.First > search.from {
+			break
+		}
+		search.end = lineage.ValidEnd(s)
+		if search.end > search.from && s.MaxTimestamp >= search.timestamp {
+			if err := r.searchSegment(ctx, s, search); err != nil {
+				return err
+			}
+		}
+		search.from = max(search.from, search.end)
+		if search.offset >= 0 || search.from >= localStart {
+			return nil
+		}
+	}
+	return gapAt(l, view, lineage, search.from)
+}
+
+// currentView waits until the catalog has all that is recorded about a partition.
+func (r *Reader) currentView(ctx context.Context, p tiered.Partition) (catalog.View, error) {
+	if err := r.o.Catalog.Sync(ctx, p); err != nil {
+		return catalog.View{}, err
+	}
+	return r.o.Catalog.View(p)
+}
+
+func (r *Reader) searchSegment(ctx context.Context, s tiered.Segment, search *timeSearch) error {
+	search.cursor = cursor{}
+	for {
+		pending, err := r.searchCached(s, search)
+		if pending == nil {
+			return err
+		}
+		if err := await(ctx, pending); err != nil {
+			return err
+		}
+	}
+}
+
+// searchCached goes on with the search of a segment as far as it is in the cache.
+func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log.Pending, error) {
+	r.mu.Lock()
+	now := time.Now()
+	s := r.segments.get(described, now)
+	if err := s.badRead.current(now); err != nil && s.badRead.offset == search.from {
+		r.mu.Unlock()
+		return nil, err
+	}
+	c, pending, err := r.contentsOf(described, now)
+	r.mu.Unlock()
+	if c == nil {
+		return pending, err
+	}
+
+	w := r.seek(s, c, max(search.from, c.times.Offset(search.timestamp)), search.cursor)
+	defer w.close()
+	start := w.position
+	err = search.walk(w)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now = time.Now()
+	w.spendPassed(start)
+	switch err {
+	case nil:
+		return nil, nil
+	case errNotCached:
+		search.cursor = cursor{segment: keyOf(described), place: w.place}
+		return r.needRest(w, minRunBytes, now)
+	default:
+		search.cursor = cursor{}
+		return r.foundBadBatch(w, search.from, err, now)
+	}
+}
+
+func (search *timeSearch) walk(w *walk) error {
+	for !w.atEnd() && w.next < search.end {
+		header, err := w.header()
+		if err != nil {
+			return err
+		}
+		if header.MaxTimestamp() < search.timestamp || header.LastOffset() < search.from {
+			if err := w.pass(header); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := w.check(header); err != nil {
+			return err
+		}
+		offset, found, epoch, err := log.SearchBatch(w.batch(), search.timestamp, search.from)
+		if err != nil {
+			return w.bad(err)
+		}
+		if offset >= 0 && offset < search.end {
+			search.offset = offset
+			search.found = found
+			search.epoch = epoch
+			return nil
+		}
+		w.advance(header)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
+)
+
+// concurrentStates is how many calls of StateAt read from the store at once. They do not wait behind the jobs of consumers.
+const concurrentStates = 16
+
+// StateAt returns what a replica needs to continue after the finished segment that has an offset in a leader epoch. l only names the
+// partition. The caller sets Start.
+func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(r.ctx, cancel)()
+
+	state, err := r.stateAt(ctx, tiered.PartitionOf(l), offset, epoch)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	counts := r.counters.of(l.Topic())
+	counts.StateRequests++
+	if err != nil {
+		counts.StateErrors++
+	}
+	return state, err
+}
+
+func (r *Reader) stateAt(ctx context.Context, p tiered.Partition, offset int64, epoch int32) (log.RemoteState, error) {
+	// A view that is behind may have a segment that is being deleted, or lack the one that the leader has just copied.
+	view, err := r.currentView(ctx, p)
+	if err != nil {
+		return log.RemoteState{}, err
+	}
+	s, found := view.FindInEpoch(offset, epoch)
+	if !found {
+		return log.RemoteState{}, fmt.Errorf("%w at offset %d in leader epoch %d", ErrNoSegment, offset, epoch)
+	}
+	select {
+	case r.stateRoom <- struct{}{}:
+		defer func() { <-r.stateRoom }()
+	case <-ctx.Done():
+		return log.RemoteState{}, ctx.Err()
+	}
+	var state log.RemoteState
+	err = retry(ctx, maxRunBytes, func(ctx context.Context, _ func()) error {
+		var err error
+		state, err = r.loadState(ctx, s)
+		return err
+	})
+	return state, err
+}
+
+func (r *Reader) loadState(ctx context.Context, s tiered.Segment) (log.RemoteState, error) {
+	opened, indexes, err := r.o.Bucket.Open(ctx, s, layout.Producers, layout.Epochs)
+	if err != nil {
+		return log.RemoteState{}, err
+	}
+	if err := r.confirm(ctx, s, opened, indexes, layout.Epochs); err != nil {
+		return log.RemoteState{}, err
+	}
+	epochs, epochsErr := log.ParseEpochs(layout.Epochs.String(), indexes.Epochs)
+	producersErr := log.CheckProducers(layout.Producers.String(), indexes.Producers)
+	if err := errors.Join(epochsErr, producersErr); err != nil {
+		return log.RemoteState{}, opened.BadIndex(err)
+	}
+	end := s.Last + 1
+	epochs = slices.DeleteFunc(epochs, func(e log.EpochStart) bool { return e.Start >= end })
+	// With other epochs the replica would not recognize its own remote segments.
+	if lineage := (catalog.Lineage{Epochs: epochs, End: end}); !lineage.Has(s) {
+		return log.RemoteState{}, opened.BadIndex(errors.New("its leader epochs are not those of the segment"))
+	}
+	return log.RemoteState{End: end, Epochs: epochs, Producers: indexes.Producers}, nil
+}

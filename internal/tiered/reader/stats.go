@@ -1,0 +1,76 @@
+package reader
+
+import "gregor/internal/timing"
+
+// TopicStats counts the remote reads of a topic since the start.
+type TopicStats struct {
+	FetchRequests int64 // reads that have returned records or failed
+	FetchErrors   int64
+	FetchBytes    int64
+	StateRequests int64 // calls of StateAt
+	StateErrors   int64
+}
+
+// Stats are the counters and the state of a Reader.
+type Stats struct {
+	Topics map[string]TopicStats
+
+	Threads     int // downloads that may run at once
+	Downloading int
+	Queued      int // jobs of both kinds that wait
+
+	CacheBytes    int64
+	IndexBytes    int64
+	ResponseBytes int64
+
+	DownloadedBytes int64         // of records, after decompression
+	DownloadTimes   timing.Counts // from queueing a download to its end
+	ThrottleTimes   timing.Counts // for each read that the quota has put off, how long reads had to wait then
+}
+
+type counters struct {
+	topics          map[string]*TopicStats
+	downloadedBytes int64
+	downloadTimes   timing.Histogram
+	throttleTimes   timing.Histogram
+}
+
+func (c *counters) of(topic string) *TopicStats {
+	counts := c.topics[topic]
+	if counts == nil {
+		counts = &TopicStats{}
+		c.topics[topic] = counts
+	}
+	return counts
+}
+
+// Stats returns the counters.
+func (r *Reader) Stats() Stats {
+	r.mu.Lock()
+	stats := Stats{
+		Topics:          make(map[string]TopicStats, len(r.counters.topics)),
+		Threads:         r.threads(),
+		Downloading:     r.jobs.downloading,
+		Queued:          r.jobs.opens.length + r.jobs.downloads.length,
+		CacheBytes:      r.pages.used,
+		IndexBytes:      r.segments.used,
+		ResponseBytes:   r.responseBytes.Load(),
+		DownloadedBytes: r.counters.downloadedBytes,
+		DownloadTimes:   timing.Read(&r.counters.downloadTimes),
+		ThrottleTimes:   timing.Read(&r.counters.throttleTimes),
+	}
+	for topic, counts := range r.counters.topics {
+		stats.Topics[topic] = *counts
+	}
+	r.mu.Unlock()
+
+	for topic := range stats.Topics {
+		if r.o.HasTopic != nil && !r.o.HasTopic(topic) {
+			delete(stats.Topics, topic)
+			r.mu.Lock()
+			delete(r.counters.topics, topic)
+			r.mu.Unlock()
+		}
+	}
+	return stats
+}

@@ -1,0 +1,108 @@
+package reader
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/tiered"
+)
+
+const (
+	// maxStreams is how many consumers of one partition are remembered. Others are served too, but seek with each read.
+	maxStreams = 32
+	// streamIdleTime is how long a stream is remembered.
+	streamIdleTime = 2 * time.Minute
+	// activePeriod is the time in which a stream must read to get a share of the cache.
+	activePeriod = 2 * time.Second
+)
+
+// place is where a batch begins in a segment.
+type place struct {
+	position int64
+	next     int64 // the offset after the batches before it; -1 if the place is from the index
+}
+
+// cursor says where the search for an offset, or for a higher one, may begin.
+type cursor struct {
+	offset   int64
+	segment  segmentKey // the zero value if no place is known
+	place    place
+	streamed int64 // bytes that the consumer has read in sequence, up to the offset
+}
+
+// stream is a consumer of a partition. Reads do not say who asks, so it is recognized by its offset.
+type stream struct {
+	// The last read began at from and ended at to. A read may be repeated, or begin within the last one.
+	from, to cursor
+	used     time.Time
+	period   int64 // in which it was last counted
+}
+
+// streams are the consumers of all partitions.
+type streams struct {
+	byPartition map[tiered.Partition][]*stream
+
+	period            int64 // the number of the current period, from 1
+	periodStart       time.Time
+	current, previous int // streams that have read in this period, and in the one before
+}
+
+// find returns the stream that reads at an offset, and its cursor. An unknown offset begins a new stream.
+func (all *streams) find(p tiered.Partition, offset int64, now time.Time) (*stream, cursor) {
+	s := all.match(p, offset)
+	s.used = now
+	all.count(s, now)
+	if offset == s.to.offset {
+		s.from = s.to
+	}
+	return s, s.from
+}
+
+func (all *streams) match(p tiered.Partition, offset int64) *stream {
+	known := all.byPartition[p]
+	i := slices.IndexFunc(known, func(s *stream) bool { return s.to.offset == offset })
+	if i < 0 {
+		i = slices.IndexFunc(known, func(s *stream) bool { return s.from.offset <= offset && offset < s.to.offset })
+	}
+	if i >= 0 {
+		return known[i]
+	}
+	s := &stream{from: cursor{offset: offset}, to: cursor{offset: offset}}
+	if len(known) < maxStreams {
+		all.byPartition[p] = append(known, s)
+		return s
+	}
+	oldest := slices.MinFunc(known, func(a, b *stream) int { return a.used.Compare(b.used) })
+	known[slices.Index(known, oldest)] = s
+	return s
+}
+
+func (all *streams) count(s *stream, now time.Time) {
+	if age := now.Sub(all.periodStart); age >= activePeriod {
+		all.previous = all.current
+		if age >= 2*activePeriod {
+			all.previous = 0
+		}
+		all.current = 0
+		all.period++
+		all.periodStart = now
+	}
+	if s.period != all.period {
+		s.period = all.period
+		all.current++
+	}
+}
+
+// active returns how many streams have read lately; at least 1.
+func (all *streams) active() int64 { return int64(max(1, all.current, all.previous)) }
+
+func (all *streams) expire(now time.Time) {
+	for p, known := range all.byPartition {
+		known = slices.DeleteFunc(known, func(s *stream) bool { return now.Sub(s.used) >= streamIdleTime })
+		if len(known) == 0 {
+			delete(all.byPartition, p)
+		} else {
+			all.byPartition[p] = known
+		}
+	}
+}

@@ -1,0 +1,230 @@
+package reader
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/internal/record"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/layout"
+)
+
+// largeBatchBytes is the size from which the length of a batch is compared with the index before the batch is downloaded.
+const largeBatchBytes = 2 * maxRunBytes
+
+// errNotCached stops a walk at bytes that are not in the cache.
+var errNotCached = errors.New("the bytes are not in the cache")
+
+// walk steps through the batches of a segment, as far as they are in the cache. It needs no lock, and must be closed.
+//
+// No batch leaves a walk unchecked. If the segment has checksums, its pages were compared with them when they arrived, and are the
+// bytes of the leader's log. The plugin's segments have none, and the checksum of a batch leaves out three fields:
+//
+//   - A wrong length makes the checksum fail. It is computed also for batches that are passed over, or a wrong count of records
+//     could hide the wanted offset.
+//   - The leader epoch is compared with the segment's, which the catalog has compared with the log's.
+//   - A base offset that is too low lies within the batch before. One that is too high looks like a gap, which compaction may have
+//     left; but then the batch reaches into the next one, or beyond the segment. So after a gap the next header is read too.
+//
+// The first batch after a seek has no known batch before it. So a seek goes to a batch that ends below the wanted offset, which is
+// never served. If the index points elsewhere, that batch ends too late, or is none.
+type walk struct {
+	r        *Reader
+	segment  *segment
+	contents *contents
+	place            // of the current batch
+	below    int64   // the batch at a place from the index ends below this offset
+	size     int64   // of the current batch, once its header was read
+	needEnd  int64   // after errNotCached: the bytes from the place up to here are needed
+	pages    []*page // in use, from the page of the first place on
+	head     [record.HeaderSize]byte
+	joined   *buffer // a batch that lies in several pages
+}
+
+// seek returns a walk that begins at or before the batch with an offset. It begins at the cursor if that is nearer than the index.
+func (r *Reader) seek(s *segment, c *contents, offset int64, hint cursor) *walk {
+	w := &walk{r: r, segment: s, contents: c, below: offset}
+	w.place = c.placeBefore(s.Segment, offset)
+	if hint.segment == keyOf(s.Segment) && hint.place.position >= w.position {
+		w.place = hint.place
+	}
+	return w
+}
+
+func (c *contents) placeBefore(s tiered.Segment, offset int64) place {
+	position := c.offsets.Position(offset - 1)
+	if position == 0 {
+		return place{next: s.First}
+	}
+	return place{position: position, next: -1}
+}
+
+// offsetAfter returns the first offset that can be read without the bytes before a position.
+func (c *contents) offsetAfter(s tiered.Segment, position int64) int64 {
+	if offset, _, ok := c.offsets.After(position); ok {
+		return offset + 1
+	}
+	return s.Last + 1
+}
+
+func (w *walk) atEnd() bool { return w.position >= w.segment.Size }
+
+// header returns the header of the current batch, which is not checked yet. It is valid until the next call.
+func (w *walk) header() (record.Batch, error) {
+	head := w.head[:min(record.HeaderSize, w.segment.Size-w.position)]
+	if !w.use(w.position + int64(len(head))) {
+		return nil, errNotCached
+	}
+	w.copyTo(head, w.position)
+	var err error
+	w.size, err = layout.BatchSize(head, w.segment.Size-w.position)
+	if err != nil {
+		return nil, w.bad(err)
+	}
+	return head, nil
+}
+
+// check makes sure that the batch with a header is in the cache, and is right.
+func (w *walk) check(header record.Batch) error {
+	end := w.position + w.size
+	if w.contents.HasChecksums() {
+		if !w.use(end) {
+			return errNotCached
+		}
+		return nil
+	}
+	if err := w.checkHeader(header); err != nil {
+		return w.bad(err)
+	}
+	needEnd := end
+	afterGap := w.next >= 0 && header.BaseOffset() > w.next && end < w.segment.Size
+	if afterGap {
+		needEnd = min(end+record.HeaderSize, w.segment.Size)
+	}
+	if !w.use(needEnd) {
+		return errNotCached
+	}
+	if err := w.batch().CheckCRC(); err != nil {
+		return w.bad(err)
+	}
+	if afterGap {
+		following := make(record.Batch, record.HeaderSize)
+		w.copyTo(following[:needEnd-end], end)
+		if following.BaseOffset() < header.NextOffset() {
+			return w.bad(fmt.Errorf("it ends at offset %d, and the next begins at %d", header.LastOffset(), following.BaseOffset()))
+		}
+	}
+	return nil
+}
+
+func (w *walk) checkHeader(header record.Batch) error {
+	if w.next < 0 && header.LastOffset() >= w.below {
+		return fmt.Errorf("it ends at offset %d, but the index says that it ends below %d", header.LastOffset(), w.below)
+	}
+	if w.size >= largeBatchBytes {
+		if _, begin, ok := w.contents.offsets.After(w.position + 1); ok && w.position+w.size > begin {
+			return fmt.Errorf("it claims %d bytes, but the index has another batch at position %d", w.size, begin)
+		}
+	}
+	return layout.CheckHeader(w.segment.Segment, header, max(w.next, w.segment.First))
+}
+
+// advance goes on after the batch with a header.
+func (w *walk) advance(header record.Batch) {
+	w.place = place{position: w.position + w.size, next: header.NextOffset()}
+}
+
+// pass goes on after a batch that is not wanted.
+func (w *walk) pass(header record.Batch) error {
+	if !w.contents.HasChecksums() {
+		if err := w.check(header); err != nil {
+			return err
+		}
+	}
+	w.advance(header)
+	return nil
+}
+
+// batch returns the current batch, after check. It is valid until the next call.
+func (w *walk) batch() record.Batch {
+	if within := w.from(w.position); int64(len(within)) >= w.size {
+		return within[:w.size]
+	}
+	if w.joined != nil {
+		w.r.buffers.put(w.joined)
+	}
+	w.joined = w.r.buffers.get(int(w.size))
+	w.copyTo(w.joined.bytes, w.position)
+	return w.joined.bytes
+}
+
+// use takes the pages from the current place up to a position, and reports whether the cache has them all.
+func (w *walk) use(end int64) bool {
+	first, after := pagesOf(w.position, end)
+	if len(w.pages) > 0 {
+		taken := w.pages[len(w.pages)-1].index + 1
+		if after <= taken {
+			return true
+		}
+		if first > taken {
+			w.releasePages()
+		}
+		first = max(first, taken)
+	}
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	for i := first; i < after; i++ {
+		p := w.segment.pages[i]
+		if p == nil || p.loader != nil {
+			w.needEnd = end
+			return false
+		}
+		p.refs.Add(1)
+		w.pages = append(w.pages, p)
+	}
+	return true
+}
+
+// from returns the bytes from a position to the end of its page, which must be in use.
+func (w *walk) from(position int64) []byte {
+	return w.pages[position/pageSize-w.pages[0].index].data.bytes[position%pageSize:]
+}
+
+func (w *walk) copyTo(dst []byte, position int64) {
+	for len(dst) > 0 {
+		n := copy(dst, w.from(position))
+		dst = dst[n:]
+		position += int64(n)
+	}
+}
+
+func (w *walk) bad(cause error) error {
+	return withWayOut(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
+}
+
+// spendPassed gives up the leases of the pages that lie wholly between a position and the current place. The caller holds mu.
+func (w *walk) spendPassed(from int64) {
+	after := w.position / pageSize
+	if w.atEnd() {
+		_, after = pagesOf(0, w.position)
+	}
+	for i := from / pageSize; i < after; i++ {
+		if p := w.segment.pages[i]; p != nil && p.loader == nil {
+			w.r.pages.spend(p)
+		}
+	}
+}
+
+func (w *walk) releasePages() {
+	for _, p := range w.pages {
+		w.r.pages.release(p)
+	}
+	w.pages = w.pages[:0]
+}
+
+func (w *walk) close() {
+	w.releasePages()
+	if w.joined != nil {
+		w.r.buffers.put(w.joined)
+	}
+}
