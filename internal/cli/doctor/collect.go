@@ -85,6 +85,7 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 			v.web(ctx)
 		}
 		v.failed(v.endOffsets(ctx), checkGroups)
+		v.failed(v.tieredLogs(ctx), checkTiered)
 		v.sample(ctx, &v.broker.Samples[0])
 	})
 	// A transaction that is open in both samples was open now, so its coordinator must list it.
@@ -158,12 +159,12 @@ func (v *visit) probe(ctx context.Context) {
 	}
 	if err != nil {
 		v.broker.Unreachable = explain(err)
-		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
+		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkDisks, checkTiered, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
 	}
 }
 
 func (v *visit) sample(ctx context.Context, s *sample) {
-	v.failed(v.logDirs(ctx, s), checkDisks)
+	v.failed(v.logDirs(ctx, s), checkDisks, checkTiered)
 	v.failed(v.groups(ctx, s), checkGroups)
 	v.failed(v.openTransactions(ctx, s), checkTransactions)
 }

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
+
+	"gregor/internal/cli/client"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,16 +22,20 @@ func (v *visit) logDirs(ctx context.Context, s *sample) error {
 		return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errIncomplete)
 	}
 	unlisted := false
+	s.tieredBytes = map[client.TopicPartition]int64{}
 	for _, d := range resp.Dirs {
 		dir := logDir{Path: d.Dir, Offline: d.ErrorCode != 0, TotalBytes: d.TotalBytes, FreeBytes: d.UsableBytes}
 		if !dir.Offline && dir.TotalBytes <= 0 {
 			err = errors.New("the size of a disk is not known")
 		}
 		for _, t := range d.Topics {
-			_, listed := slices.BinarySearchFunc(v.facts.Topics, t.Topic, func(t *topic, name string) int { return cmp.Compare(t.Name, name) })
-			unlisted = unlisted || !listed
+			listed := v.facts.topic(t.Topic)
+			unlisted = unlisted || listed == nil
 			for _, p := range t.Partitions {
 				dir.LogBytes += p.Size
+				if listed != nil && listed.tiered() && !p.IsFuture {
+					s.tieredBytes[at(t.Topic, p.Partition)] = p.Size
+				}
 			}
 		}
 		s.Dirs = append(s.Dirs, dir)

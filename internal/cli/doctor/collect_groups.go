@@ -6,41 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/cli/client"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // endOffsets reads last stable offsets: a group that waits for an open transaction is not stuck.
 func (v *visit) endOffsets(ctx context.Context) error {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = -1, 1
-	client.ByTopic(v.facts.ledBy(v.broker), func(topic string, partitions []int32) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for _, id := range partitions {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.Timestamp = id, -1
-			t.Partitions = append(t.Partitions, p)
-		}
-		req.Topics = append(req.Topics, t)
-	})
-	if len(req.Topics) == 0 {
-		return nil
-	}
-	resp, err := req.RequestWith(ctx, v.conn)
-	if err != nil {
-		return err
-	}
-	v.broker.ends = map[client.TopicPartition]int64{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if !v.missed(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), checkGroups) {
-				v.broker.ends[at(t.Topic, p.Partition)] = p.Offset
-			}
-		}
-	}
-	return nil
+	ends, err := v.listOffsets(ctx, v.facts.ledBy(v.broker), latestOffset, readCommitted, checkGroups)
+	v.broker.ends = ends
+	return err
 }
 
 // groups reads the groups that the broker coordinates.

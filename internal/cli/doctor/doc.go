@@ -11,6 +11,7 @@
 //	collect_cluster.go       brokers, topics, the quorum
 //	collect_settings.go      settings, without secrets
 //	collect_disks.go         log directories
+//	collect_tiered.go        how far tiered partitions are copied
 //	collect_balance.go       what gregor balance would do; running reassignments
 //	collect_groups.go        groups, their offsets, the ends of partitions
 //	collect_transactions.go  transactions, as partitions and coordinators know them
@@ -25,6 +26,7 @@
 //	judge_settings.go        contradictory settings
 //	judge_security.go        listeners where everybody is a super user
 //	judge_machines.go        health, disks, clocks, file limits
+//	judge_tiered.go          the copy lag; local segments that stay
 //	judge_balance.go         uneven brokers, stalled moves, throttles that were left
 //	judge_groups.go          stuck groups
 //	judge_transactions.go    hanging transactions

@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -42,6 +44,7 @@ type broker struct {
 	Samples      [2]sample      `json:"samples"`
 	Transactions []transaction  `json:"transactions"` // that it coordinated between the samples; nil: not known
 	Problems     []health.Tally `json:"problems,omitempty"`
+	Tiered       []tieredLog    `json:"tieredPartitions,omitempty"` // that it leads
 
 	toldProblems bool
 	foreign      bool // a broker of another cluster answers at its address
@@ -61,6 +64,8 @@ type sample struct {
 	Dirs   []logDir          `json:"logDirs"`
 	Groups map[string]*group `json:"groups"`
 	Open   []openTransaction `json:"openTransactions"`
+
+	tieredBytes map[client.TopicPartition]int64 // on the disks, of each replica of a tiered topic
 }
 
 type topic struct {
@@ -140,6 +145,15 @@ type transaction struct {
 type clock struct{ atLeast, atMost time.Duration }
 
 type fileUse struct{ open, limit float64 }
+
+// topic returns nil for a topic that the metadata did not have.
+func (f *facts) topic(name string) *topic {
+	i, found := slices.BinarySearchFunc(f.Topics, name, func(t *topic, name string) int { return cmp.Compare(t.Name, name) })
+	if !found {
+		return nil
+	}
+	return f.Topics[i]
+}
 
 // ledBy lists the partitions that a broker leads, in order.
 func (f *facts) ledBy(b *broker) (led []client.TopicPartition) {

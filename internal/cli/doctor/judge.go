@@ -19,6 +19,7 @@ const (
 	checkReplicas     = "replicas"
 	checkMinISR       = "min-insync-replicas"
 	checkDisks        = "disks"
+	checkTiered       = "tiered-storage" // only in a cluster with tiered topics
 	checkBalance      = "balance"
 	checkGroups       = "groups"
 	checkTransactions = "transactions"
@@ -44,10 +45,11 @@ func (s status) rank() int {
 }
 
 type report struct {
-	ClusterID string   `json:"clusterId"`
-	Brokers   int      `json:"brokers"`
-	Topics    int      `json:"topics"`
-	Checks    []result `json:"checks"`
+	ClusterID string    `json:"clusterId"`
+	Brokers   int       `json:"brokers"`
+	Topics    int       `json:"topics"`
+	Checks    []result  `json:"checks"`
+	CopyLags  []copyLag `json:"copyLag,omitempty"`
 }
 
 type result struct {
@@ -79,7 +81,7 @@ func (all *findings) addFor(affected []string, severity status, problem, advice 
 }
 
 func judge(f *facts) report {
-	r := report{ClusterID: f.ClusterID, Brokers: len(f.Brokers), Topics: len(f.Topics)}
+	r := report{ClusterID: f.ClusterID, Brokers: len(f.Brokers), Topics: len(f.Topics), CopyLags: copyLags(f)}
 	for _, check := range []struct {
 		name  string
 		judge func(*facts) findings
@@ -93,6 +95,7 @@ func judge(f *facts) report {
 		{checkReplicas, judgeReplicas},
 		{checkMinISR, judgeMinISR},
 		{checkDisks, judgeDisks},
+		{checkTiered, judgeTiered},
 		{checkBalance, judgeBalance},
 		{checkGroups, judgeGroups},
 		{checkTransactions, judgeTransactions},
@@ -100,6 +103,9 @@ func judge(f *facts) report {
 		{checkClocks, judgeClocks},
 		{checkFiles, judgeFiles},
 	} {
+		if check.name == checkTiered && !slices.ContainsFunc(f.Topics, (*topic).tiered) {
+			continue
+		}
 		c := result{check.name, statusOK, append([]finding{}, check.judge(f)...), gapsOf(f, check.name)}
 		slices.SortStableFunc(c.Findings, func(a, b finding) int { return b.Severity.rank() - a.Severity.rank() })
 		if len(c.NotChecked) > 0 {

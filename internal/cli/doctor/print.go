@@ -18,6 +18,11 @@ func (r report) text() string {
 	line("")
 	for _, c := range r.Checks {
 		line("%-20s %s", c.Name, c.Status)
+		if c.Name == checkTiered {
+			for _, lag := range firstLines(r.CopyLags) {
+				line("    %s", lag)
+			}
+		}
 		for _, f := range c.Findings {
 			line("    %s: %s", f.Severity, f.Problem)
 			for _, affected := range affectedLines(c.Name, f.Affected) {
@@ -50,10 +55,20 @@ func affectedLines(check string, affected []string) []string {
 		return nil
 	case check != checkProblems:
 		return []string{some(affected)}
-	case len(affected) > maxListed:
-		return append(affected[:maxListed:maxListed], "and more, which --output json lists")
 	}
-	return affected
+	return firstLines(affected)
+}
+
+// firstLines gives each of the first items a line.
+func firstLines[T any](items []T) []string {
+	var lines []string
+	for _, item := range items[:min(len(items), maxListed)] {
+		lines = append(lines, fmt.Sprint(item))
+	}
+	if len(items) > maxListed {
+		lines = append(lines, "and more, which --output json lists")
+	}
+	return lines
 }
 
 func some(names []string) string { return words.Some(names, maxListed) }

@@ -8,10 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The timestamps that stand for the ends of a partition.
+// The timestamps that stand for places in a partition.
 const (
-	Latest   = -1
-	Earliest = -2
+	Latest        = -1
+	Earliest      = -2
+	EarliestLocal = -4
+	NotCopied     = -6 // to the remote store; the offset is -1 in a topic without tiered storage
 )
 
 // Offsets has an offset for some partitions of one state.
@@ -63,6 +65,18 @@ func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition,
 		}
 	}
 	return offsets
+}
+
+// CopyLags returns how many offsets of each partition are not copied to the remote store. It is empty for a topic without tiered
+// storage, and leaves out the partitions whose leader does not tell.
+func (c *Client) CopyLags(ctx context.Context, s *State, t *Topic) Offsets {
+	lags := Offsets{}
+	for p, offset := range c.Offsets(ctx, s, t.Partitions, NotCopied) {
+		if p != nil && offset >= 0 && p.End >= 0 {
+			lags[p] = max(p.End-offset, 0)
+		}
+	}
+	return lags
 }
 
 // Producers returns the partitions that each producer id has written to since a time. Brokers know only idempotent producers, and

@@ -58,11 +58,20 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	if err != nil {
 		return err
 	}
-	var starts cluster.Offsets
-	table := view.Paged(r.Query, "partitions", "Partition, Leader, Replicas, In sync, First offset, End offset, Records/s", t.Partitions,
+	columns := "Partition, Leader, Replicas, In sync, First offset, End offset, Records/s"
+	lags := r.Kafka.CopyLags(ctx, r.state, t)
+	if len(lags) > 0 {
+		columns += ", First local offset, Copy lag"
+	}
+	var starts, localStarts cluster.Offsets
+	table := view.Paged(r.Query, "partitions", columns, t.Partitions,
 		func(p *cluster.Partition) view.Row {
 			if starts == nil { // the first row of the page
-				starts = r.Kafka.Offsets(ctx, r.state, first(t.Partitions[p.Partition:], view.PageRows), cluster.Earliest)
+				shown := first(t.Partitions[p.Partition:], view.PageRows)
+				starts = r.Kafka.Offsets(ctx, r.state, shown, cluster.Earliest)
+				if len(lags) > 0 {
+					localStarts = r.Kafka.Offsets(ctx, r.state, shown, cluster.EarliestLocal)
+				}
 			}
 			leader, isr := view.Text(p.Leader), view.Text(view.IDs(p.ISR))
 			if p.Leader < 0 {
@@ -70,15 +79,26 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 			} else if len(p.ISR) < len(p.Replicas) {
 				isr = isr.As(view.Warn)
 			}
-			return view.Row{
+			row := view.Row{
 				view.Text(p.Partition).To("/topic/records", "name", t.Name, "partition", fmt.Sprint(p.Partition)), leader,
 				view.Text(view.IDs(p.Replicas)), isr, offsetCell(starts.Of(p)), offsetCell(p.End), view.Text(view.Rate(p.Rate)),
 			}
+			if len(lags) > 0 {
+				row = append(row, offsetCell(localStarts.Of(p)), view.Count(lags.Of(p)))
+			}
+			return row
 		})
 	facts := []view.Fact{
 		view.NewFact("Partitions", view.Count(len(t.Partitions))),
 		view.NewFact("Records per second", view.Text(view.Rate(t.Rate))),
 		view.NewFact("Replication", health(t.Offline, t.UnderReplicated)),
+	}
+	if len(lags) > 0 {
+		var total int64
+		for _, lag := range lags {
+			total += lag
+		}
+		facts = append(facts, view.NewFact("Copy lag in offsets", view.Count(total)))
 	}
 	p.Add(view.Section{Live: "partitions", Facts: facts, Table: table},
 		view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
