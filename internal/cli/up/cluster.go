@@ -43,6 +43,7 @@ type layout struct {
 	quorumPorts []int
 	webURLs     []string
 	secured     *secure.Cluster // nil: connections are open
+	store       store
 }
 
 // layOut chooses ports: port, port+1, ... and those 10000 above for the quorum; free ones if port is 0.
@@ -143,10 +144,15 @@ func (l layout) properties(id int) []byte {
 	set("share.coordinator.state.topic.replication.factor", strconv.Itoa(replicas))
 	set("share.coordinator.state.topic.min.isr", strconv.Itoa(inSync))
 	set("group.initial.rebalance.delay.ms", "0")
-	for _, line := range l.webSettings(id) {
+	for _, line := range l.overrides(id) {
 		fmt.Fprintln(&b, line)
 	}
 	return b.Bytes()
+}
+
+// overrides are the settings of a broker that depend on this start, as key=value.
+func (l layout) overrides(id int) []string {
+	return slices.Concat(l.webSettings(id), l.store.settings())
 }
 
 // write makes the directory and the files of all brokers.
@@ -201,7 +207,7 @@ func runCluster(ctx context.Context, l layout, data, level string, io tool.IO) i
 	var nodes []*broker
 	for id := 1; id <= l.brokers; id++ {
 		w, end := s.Prefixed(fmt.Sprintf("[%d] ", id))
-		n, err := startNode(self, id, l.file(id), level, l.webSettings(id), w, end)
+		n, err := startNode(self, id, l.file(id), level, l.overrides(id), w, end)
 		if err != nil {
 			endCluster(s, nodes)
 			return fail(err)
@@ -308,5 +314,5 @@ Type next, in a second terminal:
 %[8]s
 Ctrl-C ends all of them.
 `, l.brokers, seeds, data, took.Milliseconds(), connect,
-		tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-metadata-quorum.sh"), kill, tool.Plural(l.brokers), security)
+		tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-metadata-quorum.sh"), kill, tool.Plural(l.brokers), security) + l.store.text()
 }

@@ -4,6 +4,7 @@
 //	up.go       one broker, in this process
 //	cluster.go  several, each a process; node.go: one of them
 //	secured.go  the same with TLS, SCRAM and ACLs
+//	tiered.go   a directory as the store of tiered storage
 //	web.go      the ports of their consoles
 //	status.go   the line that shows their state
 package up

@@ -19,7 +19,7 @@ func Command(serve func()) tool.Command {
 // options are the options of up.
 type options struct {
 	*tool.Flags
-	data, port, brokers, level, secure *tool.Flag
+	data, port, brokers, level, secure, tiered *tool.Flag
 }
 
 func newOptions() *options {
@@ -28,8 +28,9 @@ func newOptions() *options {
 	f.port = f.Int("port", "N", "The port to listen at on localhost; 0 takes a free one.").Default("9092")
 	f.brokers = f.Int("brokers", "N", "How many brokers. Each is a process of its own. They listen on --port and the ports after it.").Default("1")
 	f.secure = f.Switch("secure", "Encrypt connections, have clients log in, and check permissions. The first start makes certificates and a user in the directory secure below --data.")
+	f.tiered = f.Switch("tiered", "Turn tiered storage on, with a directory as the bucket: that of --data, with "+storeSuffix+" after its name.")
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
-	f.Examples = []string{"gregor up", "gregor up --data /tmp/k --port 19092", "gregor up --brokers 3", "gregor up --brokers 3 --secure"}
+	f.Examples = []string{"gregor up", "gregor up --data /tmp/k --port 19092", "gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered"}
 	return f
 }
 

@@ -2,6 +2,7 @@ package up
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -47,14 +48,19 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	if n := brokers.Int(); n < 1 || n > maxBrokers {
 		return tool.Report(tool.Usagef("--brokers %d: must be from 1 to %d", n, maxBrokers), f.Flags, io)
 	}
+	store, err := makeStore(f, dir)
+	if err != nil {
+		return tool.Report(err, f.Flags, io)
+	}
 	if _, err := os.Stat(filepath.Join(dir, secureDir)); f.secure.Seen() || err == nil {
-		return runSecure(ctx, f, dir, io)
+		return runSecure(ctx, f, dir, store, io)
 	}
 	if n := brokers.Int(); n > 1 {
 		l, err := layOut(n, port.Int(), dir)
 		if err != nil {
 			return tool.Report(err, f.Flags, io)
 		}
+		l.store = store
 		return runCluster(ctx, l, data.Value(), level.Value(), io)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "broker-1.properties")); err == nil {
@@ -68,6 +74,10 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		"web.console":  "open",
 		// A group on one machine need not wait for members that join later.
 		"group.initial.rebalance.delay.ms": "0",
+	}
+	for _, pair := range store.settings() {
+		key, value, _ := strings.Cut(pair, "=")
+		props[key] = value
 	}
 	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
 	values, _, err := config.ParseBroker(props)
@@ -85,7 +95,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		fmt.Fprintln(io.Err, "gregor up:", upHint(err, port.Int()))
 		return 1
 	}
-	fmt.Fprint(io.Out, withConsole(upText(n.Addr(""), data.Value(), time.Since(began)), n.WebURL()))
+	fmt.Fprint(io.Out, withConsole(upText(n.Addr(""), data.Value(), time.Since(began)), n.WebURL()), store.text())
 	service.Ready()
 	code := server.ServeUntil(ctx, n, io)
 	if code == 0 {
@@ -99,6 +109,9 @@ func upHint(err error, port int) string {
 	text := err.Error()
 	if i := strings.Index(text, "; stop it, or use another port"); i >= 0 {
 		text = text[:i] + fmt.Sprintf("; stop it, or use another port: gregor up --port %d", port+1)
+	}
+	if errors.Is(err, node.ErrTieringOff) {
+		return "the data has topics with tiered storage; start it with gregor up --tiered"
 	}
 	return strings.ReplaceAll(text, "use another directory in log.dirs", "use another directory (gregor up --data DIR)")
 }
