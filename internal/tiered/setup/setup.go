@@ -1,0 +1,86 @@
+package setup
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"gregor/internal/config"
+	"gregor/internal/log/vfs"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/layout"
+)
+
+// Storage is where the remote segments of a cluster are. The caller closes Store.
+type Storage struct {
+	Store  objstore.Store
+	Layout layout.Options
+}
+
+// Surroundings are what a store may use besides the settings.
+type Surroundings struct {
+	FS     vfs.FS              // for a directory
+	Getenv func(string) string // nil: no credentials of the machine are used
+	Store  objstore.Store      // if not nil, it stands in for the store that the settings name
+}
+
+// FromProperties returns the storage that the properties of a broker name, with the files and the environment of this process.
+func FromProperties(props map[string]string) (Storage, error) {
+	on := map[string]string{}
+	maps.Copy(on, props)
+	on[config.TieringKey] = "true"
+	v, _, err := config.ParseBroker(on)
+	if err != nil {
+		return Storage{}, err
+	}
+	return FromValues(v, Surroundings{FS: vfs.OS{}, Getenv: os.Getenv})
+}
+
+// FromValues returns the storage of a broker.
+func FromValues(v *config.Values, s Surroundings) (Storage, error) {
+	plugins, err := v.Plugins()
+	if err != nil {
+		return Storage{}, err
+	}
+	at, err := locate(plugins)
+	if err != nil {
+		return Storage{}, err
+	}
+	options, err := layoutOptions(plugins, at.prefix)
+	if err != nil {
+		return Storage{}, err
+	}
+	store := s.Store
+	switch {
+	case store != nil:
+	case at.directory != "":
+		store, err = openDirectory(s.FS, at.directory, v.Directories())
+	default:
+		store, err = openS3(v, plugins, at, s.Getenv)
+	}
+	if err != nil {
+		return Storage{}, fmt.Errorf("the store of tiered storage: %w", err)
+	}
+	return Storage{Store: store, Layout: options}, nil
+}
+
+// openDirectory refuses a store inside a log directory. The broker would take its folders for partitions, and the store would be
+// lost with the disk that it is meant to outlast.
+func openDirectory(fs vfs.FS, root string, logDirs []string) (objstore.Store, error) {
+	store, err := filepath.Abs(root)
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range logDirs {
+		dir, err := filepath.Abs(dir)
+		if err != nil {
+			return nil, err
+		}
+		below, err := filepath.Rel(dir, store)
+		if err == nil && filepath.IsLocal(below) {
+			return nil, fmt.Errorf("%s is inside the log directory %s; choose a directory outside of it", root, dir)
+		}
+	}
+	return objstore.OpenDirectory(fs, root)
+}
