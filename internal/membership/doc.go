@@ -37,6 +37,7 @@
 //	selfcheck.go            does the advertised address lead to this broker?
 //	register.go             what a broker and a controller register
 //	registration.go         registration and heartbeats of the broker
+//	current.go              whether the broker is in service and has current metadata
 //	problems.go             what the node waits for, and how its heartbeats go
 //	problems_relay.go       the problems of other nodes, for gregor doctor
 package membership

@@ -151,6 +151,8 @@ type contact struct {
 	asking   time.Time // since when no heartbeat was accepted; zero after one that was
 	refusal  error     // the last of that time, or nil
 	unfenced bool      // the broker has been unfenced once
+
+	confirmed time.Time // when the last heartbeat began that found the broker in service
 }
 
 func (c *contact) beginHeartbeat() {

@@ -240,6 +240,7 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 		defer cancel()
 		ctx = short
 	}
+	began := time.Now()
 	g.contact.beginHeartbeat()
 	resp, err := forward.Ask[*kmsg.BrokerHeartbeatResponse](ctx, g.to, req)
 	if err == nil {
@@ -248,6 +249,9 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	g.contact.endHeartbeat(err)
 	if err == nil {
 		g.noteFencing(resp.IsFenced && !shutdown)
+	}
+	if err == nil && !resp.IsFenced {
+		g.contact.confirm(began)
 	}
 	return resp, err
 }

@@ -1,15 +1,12 @@
 package node
 
 import (
-	"context"
 	"fmt"
 
 	"gregor/internal/audit"
 	"gregor/internal/audit/topic"
 	"gregor/internal/broker"
 	"gregor/internal/config"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // newAudit creates the audit log, if the settings ask for one. It opens nothing.
@@ -34,9 +31,6 @@ func (n *Node) openAuditTopic() {
 	n.audit.OpenTopic(topic.New(topic.Options{
 		Name: name, NodeID: n.NodeID(), ReplicationFactor: int16(n.live.Load().Int("offsets.topic.replication.factor")),
 		Image: n.Image, Replicas: n.broker.replicas, Links: n.brokerDialer().Links("audit", n.logs.Part("broker")),
-		Create: func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
-			from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
-			n.plane.Forwarder().Do(ctx, from, req, done)
-		},
+		Create: n.createOwnTopic,
 	}))
 }

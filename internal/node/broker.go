@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"gregor/internal/balance/auto"
 	"gregor/internal/broker"
 	"gregor/internal/coordinator/group"
@@ -11,6 +12,8 @@ import (
 	"gregor/internal/replica"
 	"gregor/internal/settings"
 	"path/filepath"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // brokerParts are the parts of a node that serve clients.
@@ -98,4 +101,10 @@ func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 	var err error
 	disk.Free, disk.Total, err = n.disk.FreeBytes(disk.Dir)
 	return disk, err == nil
+}
+
+// createOwnTopic passes a request of the broker itself to the active controller.
+func (n *Node) createOwnTopic(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+	from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
+	n.plane.Forwarder().Do(ctx, from, req, done)
 }

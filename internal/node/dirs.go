@@ -80,6 +80,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 			v := n.live.Load()
 			return v.Int64("log.scrub.io.max.bytes.per.second"), v.Millis("log.scrub.interval.ms")
 		},
+		Tiered:    n.tiering != nil,
 		Offline:   n.dirOffline,
 		LogFailed: n.logFailed,
 	})

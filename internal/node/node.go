@@ -14,6 +14,7 @@ import (
 	"gregor/internal/logging"
 	"gregor/internal/membership"
 	"gregor/internal/monitoring"
+	"gregor/internal/objstore"
 	"gregor/internal/peer"
 	"gregor/internal/settings"
 )
@@ -31,6 +32,8 @@ type Options struct {
 	NoOlderCluster bool
 	// ProcessProblems has what is wrong with the process around the node, which reports it as its own; nil: nothing.
 	ProcessProblems *health.Board
+	// Store stands in for the store that the settings of tiered storage name; nil: that one. The node closes it.
+	Store objstore.Store
 }
 
 // Node is a running process of a cluster: a broker, a controller, or both. A single node is both.
@@ -54,6 +57,7 @@ type Node struct {
 	storage    storage
 	plane      controlplane.Plane
 	broker     brokerParts // empty if this node is not a broker
+	tiering    *tiering    // nil: off
 
 	failure  failure
 	closed   sync.Once

@@ -35,7 +35,7 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		n.broker.transactions.MarkersPublisher(),
 		broker.QuotaPublisher{Server: n.broker.server},
 		telemetryPublisher{n.broker.server.Telemetry(), n.log, &n.problems},
-		inOrder{n.broker.registration, n.broker.balancer},
+		inOrder{n.broker.registration, n.broker.balancer, n.tiering},
 	} {
 		if err := n.plane.Controller().AddPublisher(ctx, p); err != nil {
 			return err

@@ -54,6 +54,8 @@ func (n *Node) newReplicas() {
 		Connect:     n.connectBroker,
 		LagTime:     func() time.Duration { return n.live.Load().Millis("replica.lag.time.max.ms") },
 		Fetching:    settings.Fetching(n.live),
+		Tier:        n.tiering.forReplicas(),
+		OnTiered:    n.tiering.wake,
 		Verify:      n.broker.transactions.Verify,
 		Verified:    func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
 	})

@@ -75,6 +75,9 @@ func (n *Node) configure(o Options) error {
 	if err := n.newAudit(v); err != nil {
 		return err
 	}
+	if err := n.configureTiering(v, o.Store); err != nil {
+		return err
+	}
 	n.live = config.NewLive(v)
 	n.listeners, err = listeners.New(listeners.Options{
 		Live: n.live, Disk: n.disk, Dial: n.dial, Listen: n.openPort, Intercept: n.hooks.intercept, Fail: n.fail, Logger: n.log,
@@ -171,6 +174,9 @@ func (n *Node) start(ctx context.Context) error {
 // startBroker starts the parts that serve clients. The broker registers before it follows the metadata, as in Kafka:
 // after a kill the metadata may still name it as leader, and it would become leader only to step down at once.
 func (n *Node) startBroker(ctx context.Context) error {
+	if err := n.checkTiering(); err != nil {
+		return err
+	}
 	if err := n.openLogs(n.member.Plan()); err != nil {
 		return err
 	}
@@ -208,6 +214,9 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.openAuditTopic()
+	if err := n.startTiering(); err != nil {
+		return err
+	}
 	close(n.broker.ready)
 	n.plane.BrokerReady(ctx)
 	n.member.CheckAdvertised()

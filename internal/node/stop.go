@@ -29,7 +29,7 @@ func (n *Node) close(ctx context.Context) error {
 	defer n.monitoring.Close()
 	n.member.StopAsking()
 	n.listeners.StopFollowing()
-	errs := []error{n.closeBroker(ctx), n.plane.StopServing(ctx)}
+	errs := []error{n.closeBroker(ctx), n.tiering.close(), n.plane.StopServing(ctx)}
 	n.member.Close()
 	n.listeners.CloseController()
 	n.listeners.Wait()
@@ -51,6 +51,7 @@ func (n *Node) closeBroker(ctx context.Context) error {
 		return nil
 	}
 	b.balancer.Close()
+	n.tiering.stopWriting()
 	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
 	// clients first.
 	alone := n.member.Alone()

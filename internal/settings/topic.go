@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/log"
+	"gregor/internal/metadata"
 	"gregor/internal/replica"
 )
 
@@ -60,6 +61,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	id := broker.Int32("node.id")
 	return replica.TopicConfig{
 		Log: c, MinInSyncReplicas: v.Int("min.insync.replicas"),
+		Restoring:         v.String(metadata.RestoreKey) != "",
 		LeaderThrottled:   replica.ParseThrottled(v.List("leader.replication.throttled.replicas"), id),
 		FollowerThrottled: replica.ParseThrottled(v.List("follower.replication.throttled.replicas"), id),
 	}, nil

@@ -52,6 +52,8 @@ type Options struct {
 
 	// CAFile has the only authorities to trust, as PEM. If it is empty, AWS_CA_BUNDLE counts, or else the authorities of the system.
 	CAFile string
+	// Handshake, if it is not nil, makes the connections over TLS for which there is no such file.
+	Handshake proxy.Handshake
 	// SkipCertificateCheck trusts any certificate of the store. That of a token service is still checked.
 	SkipCertificateCheck bool
 	Proxy                *proxy.Routes // nil reaches every host directly

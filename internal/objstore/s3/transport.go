@@ -48,10 +48,18 @@ func newTransports(o Options) (transports, error) {
 		routes = direct
 	}
 	dialer := &net.Dialer{Timeout: dialTimeout}
+	checked := handshake(roots, false)
+	if roots == nil && o.Handshake != nil {
+		checked = o.Handshake
+	}
+	toStore := checked
+	if o.SkipCertificateCheck {
+		toStore = handshake(nil, true)
+	}
 	ways := transports{
-		store:        routes.Transport(dialer, handshake(roots, o.SkipCertificateCheck)),
-		tokenService: routes.Transport(dialer, handshake(roots, false)),
-		local:        direct.Transport(dialer, handshake(roots, false)),
+		store:        routes.Transport(dialer, toStore),
+		tokenService: routes.Transport(dialer, checked),
+		local:        direct.Transport(dialer, checked),
 	}
 	ways.store.DisableKeepAlives = false
 	ways.store.DisableCompression = true

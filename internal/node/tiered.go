@@ -1,0 +1,233 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/settings"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/feed"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+	"gregor/internal/tiered/reader"
+	"gregor/internal/tiered/setup"
+	"gregor/internal/tiered/tasks"
+	"gregor/internal/words"
+)
+
+// ErrTieringOff is the error of a start without tiered storage, of a broker that has replicas with it.
+var ErrTieringOff = errors.New("You have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
+
+// tiering is the tiered storage of a broker. The replicas and the metadata know it from the beginning, but its parts start last,
+// because they are clients of the brokers.
+type tiering struct {
+	setup.Storage
+	bucket *layout.Bucket
+	parts  atomic.Pointer[tieredParts] // nil until they are started
+	// image is the last one that was published to it. The node's own image is still the one before while the parts are woken.
+	image atomic.Pointer[metadata.Image]
+}
+
+// tieredParts are the running parts of tiered storage.
+type tieredParts struct {
+	feed   *feed.Feed
+	guard  *owner.Guard
+	reader *reader.Reader
+	tasks  *tasks.Tasks
+
+	stop       context.CancelFunc // ends the goroutines of background
+	background sync.WaitGroup
+}
+
+// configureTiering reads the settings of the store, if the broker has one. It does not ask the store anything.
+func (n *Node) configureTiering(v *config.Values, instead objstore.Store) error {
+	if !v.HasTiering() || !v.Roles().Broker {
+		return nil
+	}
+	storage, err := setup.FromValues(v, setup.Surroundings{FS: n.disk, Getenv: os.Getenv, Store: instead})
+	if err != nil {
+		return err
+	}
+	n.tiering = &tiering{Storage: storage, bucket: layout.New(storage.Store, storage.Layout)}
+	return nil
+}
+
+// tieredTopics returns the topics with tiered storage of which this broker has a replica.
+func (n *Node) tieredTopics() []string {
+	image := n.Image()
+	isHere := func(p *metadata.Partition) bool { return slices.Contains(p.Replicas, n.NodeID()) }
+	var names []string
+	for resource, overrides := range image.Configs() {
+		if resource.Kind != metadata.TopicConfig || !config.IsTiered(overrides) {
+			continue
+		}
+		topic := image.Topic(resource.Name)
+		if topic != nil && slices.ContainsFunc(topic.Partitions, isHere) {
+			names = append(names, topic.Name)
+		}
+	}
+	return names
+}
+
+// checkTiering refuses a start without the store that the replicas need. It comes before their logs are opened, which would
+// otherwise begin at their first local segments.
+func (n *Node) checkTiering() error {
+	if n.tiering != nil {
+		return nil
+	}
+	names := n.tieredTopics()
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w. This broker has no store, but replicas of %s, whose older records it could not read. Give it %s, or the settings "+
+		"of the store that the other brokers have", ErrTieringOff, words.SomeNamed("topic", names, 5), config.StoreURLKey)
+}
+
+// startTiering starts the parts of tiered storage. It waits neither for the store nor for __remote_log_metadata.
+func (n *Node) startTiering() error {
+	t := n.tiering
+	if t == nil {
+		return nil
+	}
+	plugins, err := n.live.Load().Plugins()
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	p := &tieredParts{stop: stop}
+	p.feed = feed.New(n.feedOptions(plugins))
+	p.guard = owner.New(n.guardOptions())
+	p.reader = reader.New(n.readerOptions(p))
+	p.tasks = tasks.New(n.taskOptions(p, plugins))
+	t.parts.Store(p)
+	// What has changed while the parts were made was passed to nobody.
+	p.feed.MetadataChanged()
+	p.tasks.Wake()
+	p.background.Go(func() { p.guard.Run(ctx) })
+	return nil
+}
+
+func (n *Node) feedOptions(plugins *config.Values) feed.Options {
+	o := settings.RemoteLogTopic(n.live.Load(), plugins)
+	o.NodeID = n.NodeID()
+	o.Image = n.tiering.image.Load
+	o.Connect = func() (feed.Client, func()) {
+		links := n.brokerDialer().Links("tiered-metadata", n.logs.Part("broker"))
+		return links.To, links.Close
+	}
+	o.Create = n.createOwnTopic
+	o.FS = n.disk
+	o.Dirs = n.onlineDirs
+	o.Changed = n.tiering.catalogChanged
+	o.Loaded = n.tiering.wake
+	o.Problems = &n.problems
+	o.Logger = n.logs.Part("tiered")
+	return o
+}
+
+func (n *Node) guardOptions() owner.Options {
+	return owner.Options{
+		Store:   n.tiering.Store,
+		Prefix:  n.tiering.Layout.Prefix,
+		Cluster: n.owningCluster,
+		Broker:  n.NodeID(),
+		Lease:   min(owner.DefaultLease, n.live.Load().Millis("remote.log.manager.task.interval.ms")),
+		Log:     n.logs.Part("tiered"),
+		Board:   &n.problems,
+	}
+}
+
+// owningCluster returns who this cluster is for the store.
+func (n *Node) owningCluster() owner.Cluster {
+	cluster := owner.Cluster{ID: n.ClusterID()}
+	if topic := n.tiering.image.Load().Topic(tiered.MetadataTopic); topic != nil {
+		cluster.MetadataTopic = topic.ID
+	}
+	return cluster
+}
+
+func (n *Node) readerOptions(p *tieredParts) reader.Options {
+	o := settings.RemoteReads(n.live)
+	o.Catalog = p.feed
+	o.Bucket = n.tiering.bucket
+	o.HasTopic = func(name string) bool { return n.Image().Topic(name) != nil }
+	o.Log = n.logs.Part("tiered")
+	o.Board = &n.problems
+	return o
+}
+
+func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options {
+	t := n.tiering
+	o := settings.TieredTasks(n.live, plugins)
+	o.Broker = n.NodeID()
+	o.Catalog = p.feed
+	o.Bucket = t.bucket
+	o.Guard = p.guard
+	o.Replicas = func() []tasks.Replica { return taskReplicas(n.broker.replicas.Tiered()) }
+	o.TopicExists = func(id metadata.UUID) bool { return t.image.Load().TopicByID(id) != nil }
+	o.FindManifest = func(ctx context.Context, s tiered.Segment) error {
+		_, err := t.bucket.Manifest(ctx, s)
+		return err
+	}
+	o.AwaitMetadata = func(ctx context.Context) error {
+		return n.broker.registration.AwaitCurrent(ctx, func() int64 { return n.plane.Controller().Status().LeaderCommitted })
+	}
+	o.AbortUploads = func(ctx context.Context, before time.Time) (int, error) {
+		return t.Store.AbortUploads(ctx, t.Layout.Prefix, before)
+	}
+	o.Log = n.logs.Part("tiered")
+	o.Board = &n.problems
+	return o
+}
+
+// onlineDirs returns the paths of the log directories that work.
+func (n *Node) onlineDirs() []string {
+	var paths []string
+	for _, dir := range n.storage.dirs.Dirs() {
+		if dir.Err == nil {
+			paths = append(paths, dir.Path)
+		}
+	}
+	return paths
+}
+
+// stopWriting ends copies and deletions. It comes before the broker gives up its leaderships and its connections, so that a stop is
+// not reported as their failure.
+func (t *tiering) stopWriting() {
+	p := t.running()
+	if p == nil {
+		return
+	}
+	p.stop()
+	p.background.Wait()
+	p.tasks.Close()
+}
+
+// close ends the rest. Nobody reads any more.
+func (t *tiering) close() error {
+	if t == nil {
+		return nil
+	}
+	if p := t.running(); p != nil {
+		p.reader.Close()
+		p.feed.Close()
+	}
+	return t.Store.Close()
+}
+
+// running returns the parts; nil without tiered storage, and before its start.
+func (t *tiering) running() *tieredParts {
+	if t == nil {
+		return nil
+	}
+	return t.parts.Load()
+}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/replica"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/tasks"
+)
+
+// The replicas and tiered storage do not know each other. These methods pass their calls on, in both directions.
+
+var errTieringNotStarted = errors.New("tiered storage has not started yet")
+
+// forReplicas returns the remote tier of the replicas; nil without tiered storage.
+func (t *tiering) forReplicas() replica.Tier {
+	if t == nil {
+		return nil
+	}
+	return t
+}
+
+// Read implements [replica.Tier].
+func (t *tiering) Read(l *log.Log, q log.RemoteRead) (log.RemoteRecords, error) {
+	p := t.running()
+	if p == nil {
+		return log.RemoteRecords{}, errTieringNotStarted
+	}
+	return p.reader.Read(l, q)
+}
+
+// OffsetForTimestamp implements [replica.Tier].
+func (t *tiering) OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (offset, found int64, epoch int32, err error) {
+	p := t.running()
+	if p == nil {
+		return -1, -1, -1, errTieringNotStarted
+	}
+	return p.reader.OffsetForTimestamp(ctx, l, timestamp)
+}
+
+// StateAt implements [replica.Tier].
+func (t *tiering) StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error) {
+	p := t.running()
+	if p == nil {
+		return log.RemoteState{}, errTieringNotStarted
+	}
+	return p.reader.StateAt(ctx, l, offset, epoch)
+}
+
+// wake has the tasks look at the replicas again.
+func (t *tiering) wake() {
+	if p := t.running(); p != nil {
+		p.tasks.Wake()
+	}
+}
+
+func (t *tiering) catalogChanged(partition tiered.Partition) {
+	if p := t.running(); p != nil {
+		p.tasks.Changed(partition)
+	}
+}
+
+// Publish implements metadata.Publisher. The images of a running node continue one history, so a topic that one has and the next
+// lacks was deleted; the replicas delete its logs on the same evidence. The first image, which may lack a topic for other reasons,
+// has none before it.
+func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
+	if t == nil {
+		return
+	}
+	t.image.Store(image)
+	p := t.running()
+	if p == nil {
+		return
+	}
+	var deleted []metadata.UUID
+	for td := range delta.Topics() {
+		if td.Deleted() {
+			deleted = append(deleted, td.Old.ID)
+		}
+	}
+	if len(deleted) > 0 {
+		p.tasks.TopicsDeleted(deleted...)
+	}
+	p.feed.MetadataChanged()
+}
+
+// taskReplica is a replica as the tasks see it.
+type taskReplica struct{ *replica.Partition }
+
+func taskReplicas(partitions []*replica.Partition) []tasks.Replica {
+	list := make([]tasks.Replica, len(partitions))
+	for i, p := range partitions {
+		list[i] = taskReplica{p}
+	}
+	return list
+}
+
+// Role implements [tasks.Replica].
+func (r taskReplica) Role() tasks.Role {
+	leadership := r.Leadership()
+	return tasks.Role{Leads: leadership.Leads, Epoch: leadership.Epoch, Restoring: r.Config().Restoring}
+}
