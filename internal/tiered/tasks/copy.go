@@ -44,7 +44,7 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 		return false, err
 	}
 	if p.copier.uploaded != nil {
-		return true, t.finishCopy(ctx, p)
+		return true, t.repeatFinish(ctx, p)
 	}
 	view, err := t.o.Catalog.View(p.id)
 	if err != nil {
@@ -137,8 +137,18 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		t.abandon(s)
 		return err
 	}
-	p.copier.uploaded = &s
-	return t.finishCopy(ctx, p)
+	err = t.finishCopy(ctx, s)
+	if errors.Is(err, catalog.ErrIgnored) {
+		// Its deletion has begun during the upload, and may have come too early for the objects.
+		t.abandon(s)
+		return nil
+	}
+	if err != nil {
+		// The record may be committed all the same, and followers may have deleted their local segments. So this copy is never
+		// abandoned. The next step sends the record again.
+		p.copier.uploaded = &s
+	}
+	return err
 }
 
 // describeCopy returns a new try to copy a segment. Its id is new, so its objects never mix with those of an earlier try that
@@ -162,7 +172,7 @@ func (t *Tasks) upload(ctx context.Context, s tiered.Segment, source *log.Segmen
 		return nil, err
 	}
 	guarded := *source
-	guarded.Records = &guardedRecords{ReadCloser: source.Records, left: source.Size, allow: func() error { return t.o.Guard.Allow(ctx) }}
+	guarded.Records = &uploadedRecords{ReadCloser: source.Records, ctx: ctx, guard: t.o.Guard, pace: &t.pace, left: source.Size}
 	t.counters.add(s.Partition.Topic, Counters{CopyRequests: 1})
 	custom, err = t.o.Bucket.Upload(ctx, s, &guarded)
 	if ctx.Err() == nil {
@@ -171,45 +181,54 @@ func (t *Tasks) upload(ctx context.Context, s tiered.Segment, source *log.Segmen
 	return custom, err
 }
 
-// guardedRecords asks the guard again before it yields the last bytes of a segment. An upload may take much longer than the
-// guard's answer holds, and the store shows none of its objects before those bytes.
-type guardedRecords struct {
+// uploadedRecords are the records of a segment on their way to the store.
+type uploadedRecords struct {
 	io.ReadCloser
+	ctx   context.Context
+	guard Guard
+	pace  *pace
 	left  int64
-	allow func() error
 }
 
-func (r *guardedRecords) Read(p []byte) (int, error) {
-	if r.left > 0 && int64(len(p)) >= r.left {
-		if err := r.allow(); err != nil {
+// Read asks the guard again before it yields the last bytes. An upload may take much longer than the guard's answer holds, and
+// the store shows none of its objects before those bytes.
+func (r *uploadedRecords) Read(p []byte) (int, error) {
+	p = p[:min(int64(len(p)), r.pace.most())]
+	n, err := r.ReadCloser.Read(p)
+	if n == 0 {
+		return 0, err
+	}
+	if err := r.pace.wait(r.ctx, n); err != nil {
+		return 0, err
+	}
+	r.left -= int64(n)
+	if r.left == 0 {
+		if err := r.guard.Allow(r.ctx); err != nil {
 			return 0, err
 		}
 	}
-	n, err := r.ReadCloser.Read(p)
-	r.left -= int64(n)
 	return n, err
 }
 
-// finishCopy commits the copy whose objects are complete. It does not tell the log: that learns it from the catalog, as followers do.
-//
-// After a failure the record may be committed all the same, and followers may have deleted their local segments. So the copy is
-// never abandoned for that. The next step sends the record again.
-func (t *Tasks) finishCopy(ctx context.Context, p *partition) error {
-	s := *p.copier.uploaded
-	err := t.record(ctx, tiered.CopyFinished, s)
+// repeatFinish sends the last record of a copy again, whose answer has not come.
+func (t *Tasks) repeatFinish(ctx context.Context, p *partition) error {
+	err := t.finishCopy(ctx, *p.copier.uploaded)
 	if err != nil && !errors.Is(err, catalog.ErrIgnored) {
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+		return err
 	}
 	p.copier.uploaded = nil
-	if err != nil {
-		// Its deletion has begun during the upload, and may have come too early for the objects.
-		t.abandon(s)
-		return nil
+	return nil
+}
+
+// finishCopy commits a copy whose objects are complete. It does not tell the log: that learns it from the catalog, as followers do.
+func (t *Tasks) finishCopy(ctx context.Context, s tiered.Segment) error {
+	if err := t.record(ctx, tiered.CopyFinished, s); err != nil {
+		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
 	}
 	t.counters.add(s.Partition.Topic, Counters{CopyBytes: s.Size})
 	t.o.Log.Info("copied a segment to the remote store", "topic", s.Partition.Topic, "partition", s.Partition.Index,
 		"first_offset", s.First, "last_offset", s.Last, "bytes", s.Size, "segment_id", s.ID.String())
-	t.Changed(p.id)
+	t.Changed(s.Partition)
 	return nil
 }
 

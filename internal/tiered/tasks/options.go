@@ -90,6 +90,9 @@ type Options struct {
 
 	CopyBytesPerSecond func() int64 // of the whole broker; 0 or less is no limit
 	CopyWindow         quota.Window // after a pause, the quota of all samples but one may be used at once
+	// UploadBytesPerSecond spreads the bytes of all uploads evenly over time, while the quota only delays their beginnings.
+	// 0 or less is no limit.
+	UploadBytesPerSecond int64
 
 	Now   func() time.Time // the wall clock; nil is time.Now
 	Log   *slog.Logger

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -99,4 +100,38 @@ func (q *copyQuota) throttled() (average, longest time.Duration) {
 		longest = max(longest, w.length)
 	}
 	return average, longest
+}
+
+// pace limits the rate at which all uploads together read their records.
+type pace struct {
+	bytesPerSecond int64
+
+	mu   sync.Mutex // a leaf
+	free time.Time  // when the bytes so far have had their time
+}
+
+// most returns how many bytes one read may take, so that no connection to the store is silent for long.
+func (p *pace) most() int64 {
+	if p.bytesPerSecond <= 0 {
+		return math.MaxInt64
+	}
+	return max(p.bytesPerSecond/10, 1)
+}
+
+// wait returns when n more bytes fit the limit.
+func (p *pace) wait(ctx context.Context, n int) error {
+	if p.bytesPerSecond <= 0 {
+		return nil
+	}
+	p.mu.Lock()
+	if now := time.Now(); p.free.Before(now) {
+		p.free = now
+	}
+	turn := p.free
+	p.free = turn.Add(time.Duration(float64(n) / float64(p.bytesPerSecond) * float64(time.Second)))
+	p.mu.Unlock()
+	if !clock.Sleep(ctx, time.Until(turn)) {
+		return ctx.Err()
+	}
+	return nil
 }

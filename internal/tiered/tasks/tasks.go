@@ -35,6 +35,7 @@ type Tasks struct {
 	probes    *pool[int32] // by broker
 
 	quota     *copyQuota
+	pace      pace
 	outage    outage
 	trust     trust
 	abandoned abandonedCopies
@@ -78,6 +79,7 @@ func New(o Options) *Tasks {
 		wake:     make(chan struct{}, 1),
 		logLimit: logging.NewLogLimiter(o.Log),
 		quota:    newCopyQuota(o.CopyBytesPerSecond, o.CopyWindow),
+		pace:     pace{bytesPerSecond: o.UploadBytesPerSecond},
 	}
 	t.partitions.Store(&map[tiered.Partition]*partition{})
 	t.sweeper.wake = make(chan struct{}, 1)

@@ -1,0 +1,482 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/record"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
+)
+
+var (
+	orders     = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{1}}
+	errFailing = errors.New("the test lets this call fail")
+)
+
+const (
+	segmentRecords = 10
+	interval       = 30 * time.Second
+)
+
+// cluster has brokers with real logs and a real bucket in memory. Its catalog is one state that all brokers see at once.
+type cluster struct {
+	t     *testing.T
+	store *objstore.Memory
+
+	mu      sync.Mutex
+	state   catalog.State
+	records int // that the catalog has got
+	deleted map[metadata.UUID]bool
+	brokers []*broker
+}
+
+// broker is the Catalog, the Bucket and the Guard of its Tasks, so that a test can step in at each call.
+type broker struct {
+	c      *cluster
+	id     int32
+	store  *objstore.Memory
+	bucket *layout.Bucket
+	board  *health.Board
+	fs     vfs.FS
+
+	// The cluster's lock guards the rest.
+	tasks        *Tasks
+	replicas     []*testReplica
+	leadsCatalog bool
+	// hook is called before and after each call that waits, with a name such as "before Add". Its error is that of the call.
+	hook func(ctx context.Context, point string) error
+}
+
+type testReplica struct {
+	id  tiered.Partition
+	log *log.Log
+	b   *broker
+
+	mu   sync.Mutex
+	role Role
+}
+
+func newCluster(t *testing.T) *cluster {
+	return &cluster{t: t, store: objstore.NewMemory(), deleted: map[metadata.UUID]bool{}}
+}
+
+// addBroker starts a broker. The first one leads the catalog.
+func (c *cluster) addBroker(change ...func(*Options)) *broker {
+	return c.addBrokerOn(c.store.Client(), change...)
+}
+
+func (c *cluster) addBrokerOn(store *objstore.Memory, change ...func(*Options)) *broker {
+	b := &broker{c: c, store: store, bucket: layout.New(store, layout.Options{Prefix: "p/"}), board: &health.Board{}, fs: vfs.NewMem(time.Now)}
+	c.mu.Lock()
+	b.id = int32(len(c.brokers) + 1)
+	b.leadsCatalog = b.id == 1
+	c.brokers = append(c.brokers, b)
+	c.mu.Unlock()
+	b.start(change...)
+	c.t.Cleanup(func() {
+		b.stop()
+		for _, r := range b.replicas {
+			r.log.Close()
+		}
+	})
+	return b
+}
+
+func (b *broker) start(change ...func(*Options)) {
+	o := Options{
+		Broker: b.id, Catalog: b, Bucket: b, Guard: b, Board: b.board,
+		Replicas:      b.listReplicas,
+		TopicExists:   b.c.topicExists,
+		AwaitMetadata: func(ctx context.Context) error { return b.at(ctx, "AwaitMetadata") },
+		FindManifest: func(ctx context.Context, s tiered.Segment) error {
+			_, err := b.bucket.Manifest(ctx, s)
+			return err
+		},
+	}
+	for _, f := range change {
+		f(&o)
+	}
+	tasks := New(o)
+	b.c.locked(func() { b.tasks = tasks })
+}
+
+// stop ends the process. What it has in memory is lost.
+func (b *broker) stop() {
+	var tasks *Tasks
+	b.c.locked(func() {
+		tasks = b.tasks
+		b.tasks = nil
+	})
+	if tasks != nil {
+		tasks.Close()
+	}
+}
+
+func (c *cluster) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+func (c *cluster) running() (all []*Tasks) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, b := range c.brokers {
+		if b.tasks != nil {
+			all = append(all, b.tasks)
+		}
+	}
+	return all
+}
+
+func (c *cluster) wake() {
+	for _, tasks := range c.running() {
+		tasks.Wake()
+	}
+}
+
+func (c *cluster) topicExists(id metadata.UUID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.deleted[id]
+}
+
+// removeTopic takes a topic out of the metadata, and tells no broker why.
+func (c *cluster) removeTopic(id metadata.UUID) {
+	c.locked(func() { c.deleted[id] = true })
+	c.wake()
+}
+
+func (b *broker) listReplicas() (all []Replica) {
+	b.c.mu.Lock()
+	defer b.c.mu.Unlock()
+	for _, r := range b.replicas {
+		if !b.c.deleted[r.id.TopicID] {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func (b *broker) setHook(hook func(ctx context.Context, point string) error) {
+	b.c.locked(func() { b.hook = hook })
+}
+
+// failAt lets each call fail that reaches a point.
+func (b *broker) failAt(point string, err error) {
+	b.setHook(func(_ context.Context, reached string) error {
+		if reached == point {
+			return err
+		}
+		return nil
+	})
+}
+
+// holdAt lets each call wait at a point, until release is called or its context ends.
+func (b *broker) holdAt(point string) (release func()) {
+	released := make(chan struct{})
+	b.setHook(func(ctx context.Context, reached string) error {
+		if reached != point {
+			return nil
+		}
+		select {
+		case <-released:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+	return func() { close(released) }
+}
+
+func (b *broker) at(ctx context.Context, point string) error {
+	b.c.mu.Lock()
+	hook := b.hook
+	b.c.mu.Unlock()
+	if hook == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return hook(ctx, point)
+}
+
+func (b *broker) call(ctx context.Context, name string, do func() error) error {
+	if err := b.at(ctx, "before "+name); err != nil {
+		return err
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	return b.at(ctx, "after "+name)
+}
+
+func (c *cluster) view(id tiered.Partition) catalog.View {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state.View(id)
+}
+
+func (c *cluster) apply(kind catalog.Kind, segments ...tiered.Segment) (err error) {
+	c.locked(func() {
+		for _, s := range segments {
+			c.records++
+			applyErr := c.state.Apply(catalog.Record{Kind: kind, Segment: s})
+			if applyErr != nil && (kind != catalog.UpdateSegment || s.State == tiered.CopyFinished) {
+				err = applyErr
+			}
+		}
+	})
+	for _, tasks := range c.running() {
+		tasks.Changed(segments[0].Partition)
+	}
+	return err
+}
+
+func (b *broker) View(id tiered.Partition) (catalog.View, error) {
+	if err := b.at(context.Background(), "View"); err != nil {
+		return catalog.View{}, err
+	}
+	return b.c.view(id), nil
+}
+
+func (b *broker) Sync(ctx context.Context, _ tiered.Partition) error { return b.at(ctx, "Sync") }
+
+func (b *broker) Partitions() (all []tiered.Partition) {
+	b.c.locked(func() { all = b.c.state.Partitions() })
+	return all
+}
+
+func (b *broker) Leads(tiered.Partition) (leads bool) {
+	b.c.locked(func() { leads = b.leadsCatalog })
+	return leads
+}
+
+func (b *broker) Add(ctx context.Context, s tiered.Segment) error {
+	return b.call(ctx, "Add", func() error { return b.c.apply(catalog.AddSegment, s) })
+}
+
+func (b *broker) Update(ctx context.Context, segments ...tiered.Segment) error {
+	name := [...]string{"CopyStarted", "CopyFinished", "DeleteStarted", "DeleteFinished"}[segments[0].State]
+	return b.call(ctx, name, func() error { return b.c.apply(catalog.UpdateSegment, segments...) })
+}
+
+func (b *broker) MarkDeleted(ctx context.Context, id tiered.Partition) error {
+	return b.call(ctx, "MarkDeleted", func() error { return b.c.apply(catalog.DeletePartition, tiered.Segment{Partition: id}) })
+}
+
+func (b *broker) Allow(ctx context.Context) error { return b.at(ctx, "Allow") }
+
+func (b *broker) Upload(ctx context.Context, s tiered.Segment, source *log.SegmentCopy) (custom []byte, err error) {
+	err = b.call(ctx, "Upload", func() error {
+		custom, err = b.bucket.Upload(ctx, s, source)
+		return err
+	})
+	return custom, err
+}
+
+// Delete fails the test if the catalog does not know of the deletion.
+func (b *broker) Delete(ctx context.Context, segments ...tiered.Segment) error {
+	return b.call(ctx, "Delete", func() error {
+		for _, s := range segments {
+			recorded, found := b.c.view(s.Partition).Get(s.First, s.ID)
+			if found && recorded.State != tiered.DeleteStarted {
+				b.c.t.Errorf("broker %d deletes the objects of the segment at %d, whose state is %d", b.id, s.First, recorded.State)
+			}
+		}
+		return b.bucket.Delete(ctx, segments...)
+	})
+}
+
+// tieredConfig copies at once, keeps remote records for ever, and keeps no local segment that is copied.
+func tieredConfig() *log.Config {
+	config := log.DefaultConfig()
+	config.RetentionMs = -1
+	config.SegmentIndexBytes = 1024
+	config.Tiering = log.Tiering{Enabled: true, LocalRetentionMs: -1, LocalRetentionBytes: 0, CopyLagBytes: -1}
+	return config
+}
+
+func (b *broker) addReplica(id tiered.Partition) *testReplica {
+	l, err := log.Open(log.Options{
+		Dir: "/" + id.String(), Topic: id.Topic, Partition: id.Index, TopicID: id.TopicID, Config: tieredConfig(), FS: b.fs, Tiered: true,
+	})
+	if err != nil {
+		b.c.t.Fatal(err)
+	}
+	r := &testReplica{id: id, log: l, b: b}
+	b.c.locked(func() { b.replicas = append(b.replicas, r) })
+	b.c.wake()
+	return r
+}
+
+func (r *testReplica) Topic() string          { return r.id.Topic }
+func (r *testReplica) TopicID() metadata.UUID { return r.id.TopicID }
+func (r *testReplica) Index() int32           { return r.id.Index }
+func (r *testReplica) Log() *log.Log          { return r.log }
+
+func (r *testReplica) Role() Role {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.role
+}
+
+func (r *testReplica) RaiseStart(offset int64, epoch int32) error {
+	return r.b.call(context.Background(), "RaiseStart", func() error {
+		if role := r.Role(); !role.Leads || role.Epoch != epoch {
+			return errors.New("not the leader")
+		}
+		_, err := r.log.DeleteRecordsBefore(offset)
+		return err
+	})
+}
+
+func (r *testReplica) setRole(role Role) {
+	r.mu.Lock()
+	r.role = role
+	r.mu.Unlock()
+	r.b.c.wake()
+}
+
+func (r *testReplica) lead(epoch int32) { r.setRole(Role{Leads: true, Epoch: epoch}) }
+
+func (r *testReplica) configure(change func(*log.Config)) {
+	config := *r.log.Config()
+	change(&config)
+	r.log.SetConfig(&config)
+	r.b.c.wake()
+}
+
+func (r *testReplica) check(err error) {
+	r.b.c.t.Helper()
+	if err != nil {
+		r.b.c.t.Fatal(err)
+	}
+}
+
+// append appends batches of one record each, and commits none.
+func (r *testReplica) append(epoch int32, records int) {
+	for range records {
+		batch := record.NewBuilder(record.BuilderOptions{})
+		batch.Append(time.Now().UnixMilli(), []byte("key"), []byte("value"))
+		_, err := r.log.AppendGuarded(batch.Build(), epoch, log.Client, 0)
+		r.check(err)
+	}
+}
+
+// seal seals the active segment. Only an append can do that, so it makes one that does not fit, and takes it back.
+func (r *testReplica) seal() {
+	config := r.log.Config()
+	full := *config
+	full.SegmentBytes = 100
+	r.log.SetConfig(&full)
+	r.append(r.log.LatestEpoch(), 1)
+	r.log.SetConfig(config)
+	r.check(r.log.TruncateTo(r.log.EndOffset() - 1))
+}
+
+// produce gives replicas the same sealed and committed segments.
+func produce(epoch int32, segments int, replicas ...*testReplica) {
+	for _, r := range replicas {
+		for range segments {
+			r.append(epoch, segmentRecords)
+			r.seal()
+		}
+		r.log.SetHighWatermark(r.log.EndOffset())
+	}
+}
+
+// trim applies the local retention.
+func (r *testReplica) trim() {
+	_, err := r.log.DeleteOldSegments()
+	r.check(err)
+}
+
+// segmentBytes is the size of each segment of produce.
+func (r *testReplica) segmentBytes() int64 {
+	_, sealed, bytes := r.log.SizeFrom(0)
+	return bytes / int64(sealed)
+}
+
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// soon is enough for all work that needs no retry and no interval.
+const soon = 3 * pollInterval
+
+// segments returns the segments of a partition in the form "0-9", with the state unless it is CopyFinished.
+func (c *cluster) segments(id tiered.Partition) (all []string) {
+	for s := range c.view(id).All() {
+		all = append(all, fmt.Sprintf("%d-%d%s", s.First, s.Last, [...]string{" started", "", " deleting"}[s.State]))
+	}
+	slices.Sort(all)
+	return all
+}
+
+func (c *cluster) wantCatalog(want ...string) {
+	c.t.Helper()
+	if got := c.segments(orders); !slices.Equal(got, want) {
+		c.t.Fatalf("the catalog has %q, want %q", got, want)
+	}
+}
+
+// wantSegments also checks that the store has the objects of these segments, and no others.
+func (c *cluster) wantSegments(want ...string) {
+	c.t.Helper()
+	c.wantCatalog(want...)
+	var keys []string
+	for s := range c.view(orders).All() {
+		keys = append(keys, c.brokers[0].bucket.Keys(s).All()...)
+	}
+	slices.Sort(keys)
+	if got := c.store.Keys("p/"); !slices.Equal(got, keys) {
+		c.t.Fatalf("the store has %q, want %q", got, keys)
+	}
+}
+
+func (r *testReplica) wantCopied(want int64) {
+	r.b.c.t.Helper()
+	if got := max(r.log.Copied(), 0); got != want {
+		r.b.c.t.Fatalf("broker %d takes the records below %d for copied, want %d", r.b.id, got, want)
+	}
+}
+
+func (r *testReplica) wantStart(want int64) {
+	r.b.c.t.Helper()
+	if got := r.log.StartOffset(); got != want {
+		r.b.c.t.Fatalf("the log of broker %d starts at %d, want %d", r.b.id, got, want)
+	}
+}
+
+func (b *broker) wantProblems(want ...health.Kind) {
+	b.c.t.Helper()
+	var got []health.Kind
+	for _, p := range b.board.Problems() {
+		got = append(got, p.Kind)
+	}
+	if !slices.Equal(got, want) {
+		b.c.t.Fatalf("broker %d has the problems %+v, want %q", b.id, b.board.Problems(), want)
+	}
+}
+
+// newPair returns a cluster in which broker 1 leads orders in epoch 1, and broker 2 follows.
+func newPair(t *testing.T) (c *cluster, leader, follower *testReplica) {
+	c = newCluster(t)
+	leader = c.addBroker().addReplica(orders)
+	follower = c.addBroker().addReplica(orders)
+	leader.lead(1)
+	return c, leader, follower
+}

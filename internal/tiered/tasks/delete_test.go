@@ -1,0 +1,438 @@
+package tasks
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
+)
+
+var deletePoints = []string{
+	"before DeleteStarted", "after DeleteStarted", "before Delete", "after Delete", "before DeleteFinished", "after DeleteFinished",
+}
+
+// newRemotePair is newPair with the segments 0-9 and 10-19, which are of oldAge, and 20-29. Only the store has them.
+func newRemotePair(t *testing.T) (c *cluster, leader, follower *testReplica) {
+	c, leader, follower = newPair(t)
+	produce(1, 2, leader, follower)
+	pass(oldAge)
+	produce(1, 1, leader, follower)
+	pass(soon)
+	for _, r := range []*testReplica{leader, follower} {
+		r.trim()
+		if r.log.LocalStartOffset() != 30 || r.log.StartOffset() != 0 {
+			t.Fatalf("the log starts at %d, and its local part at %d; want 0 and 30", r.log.StartOffset(), r.log.LocalStartOffset())
+		}
+	}
+	return c, leader, follower
+}
+
+const oldAge = 10 * time.Minute
+
+// expireOld sets a retention.ms that the old segments of newRemotePair have passed.
+func expireOld(c *log.Config) { c.RetentionMs = (oldAge - time.Minute).Milliseconds() }
+
+func switchOff(c *log.Config) {
+	c.Tiering.Enabled = false
+	c.Tiering.DeleteOnDisable = true
+}
+
+func TestRetentionRaisesTheStartBeforeItDeletes(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		release := leader.b.holdAt("before DeleteStarted")
+		leader.configure(expireOld)
+		pass(soon)
+		leader.wantStart(20)
+		c.wantSegments("0-9", "10-19", "20-29")
+		if got := leader.b.tasks.Stats().Partitions[0]; got.DeleteLagSegments != 2 || got.RemoteSegments != 3 {
+			t.Errorf("the figures are %+v, want three segments of which two must be deleted", got)
+		}
+		release()
+		pass(soon)
+		c.wantSegments("20-29")
+		if got := c.store.Count(objstore.OpDelete); got > 2 {
+			t.Errorf("the deletion took %d requests, want one for the manifests and one for the rest", got)
+		}
+		pass(oldAge)
+		c.wantSegments()
+		leader.wantStart(30)
+		leader.b.wantProblems()
+	})
+}
+
+func TestRetentionBySizeCountsRemoteAndLocalBytesOnce(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		produce(1, 2, leader)
+		leader.configure(func(c *log.Config) { c.RetentionBytes = 4 * leader.segmentBytes() })
+		pass(soon)
+		c.wantSegments("10-19", "20-29", "30-39", "40-49")
+		if got := leader.b.tasks.Stats().Partitions[0]; got.RetentionPercent != 100 || got.RemoteBytes != 4*leader.segmentBytes() {
+			t.Errorf("the figures are %+v, want 100 percent and the bytes of four segments", got)
+		}
+	})
+}
+
+func TestDeletedRecordsLeaveTheStoreSoon(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		leader.check(leader.RaiseStart(15, 1))
+		pass(soon)
+		c.wantSegments("10-19", "20-29")
+		leader.wantStart(15)
+	})
+}
+
+func TestLeaderDiesAtEachStepOfADeletion(t *testing.T) {
+	for _, point := range append([]string{"AwaitMetadata"}, deletePoints...) {
+		inBubble(t, point, func(t *testing.T) {
+			c, leader, follower := newRemotePair(t)
+			leader.b.holdAt(point)
+			leader.configure(expireOld)
+			pass(soon)
+			leader.b.stop()
+
+			// The follower has not learned the new start, and the retention is long again.
+			follower.lead(2)
+			pass(soon)
+			if point == "AwaitMetadata" || point == "before DeleteStarted" {
+				c.wantSegments("0-9", "10-19", "20-29")
+				follower.wantStart(0)
+			} else {
+				c.wantSegments("20-29")
+				follower.wantStart(20)
+			}
+			follower.b.wantProblems()
+		})
+	}
+}
+
+func TestDeletionIsRetriedAfterAFailureAtEachStep(t *testing.T) {
+	for _, point := range append([]string{"Sync", "AwaitMetadata", "before RaiseStart", "Allow"}, deletePoints[:5]...) {
+		inBubble(t, point, func(t *testing.T) {
+			c, leader, _ := newRemotePair(t)
+			leader.b.failAt(point, errFailing)
+			leader.configure(expireOld)
+			pass(soon)
+			if point != "after DeleteStarted" {
+				leader.b.wantProblems(health.RemoteDeletionFailing)
+			}
+			leader.b.setHook(nil)
+			pass(interval)
+			c.wantSegments("20-29")
+			leader.b.wantProblems()
+		})
+	}
+}
+
+func TestFormerLeaderWithOldSettingsDeletesNothing(t *testing.T) {
+	for name, old := range map[string]func(*log.Config){"short retention": expireOld, "switched off": switchOff} {
+		inBubble(t, name+"/cut off from the controllers", func(t *testing.T) {
+			c, former, next := newRemotePair(t)
+			former.b.failAt("AwaitMetadata", errFailing)
+			former.configure(old)
+			next.lead(2)
+			pass(5 * time.Minute)
+			c.wantSegments("0-9", "10-19", "20-29")
+		})
+		inBubble(t, name+"/learns of the election while it asks", func(t *testing.T) {
+			c, former, _ := newRemotePair(t)
+			former.b.setHook(func(_ context.Context, point string) error {
+				if point == "AwaitMetadata" {
+					former.setRole(Role{Epoch: 2})
+				}
+				return nil
+			})
+			former.configure(old)
+			pass(5 * time.Minute)
+			c.wantSegments("0-9", "10-19", "20-29")
+		})
+		inBubble(t, name+"/sees a segment of the next epoch", func(t *testing.T) {
+			c, former, next := newRemotePair(t)
+			next.lead(2)
+			produce(2, 1, next)
+			pass(soon)
+			former.configure(old)
+			pass(5 * time.Minute)
+			c.wantSegments("0-9", "10-19", "20-29", "30-39")
+			former.b.wantProblems(health.RemoteEpochAhead)
+		})
+	}
+}
+
+func TestLeaderWithAnEpochBelowThatInTheStoreCopiesNothing(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		leader.b.stop()
+		rebuilt := c.addBroker().addReplica(orders)
+		rebuilt.lead(0)
+		produce(0, 1, rebuilt)
+		pass(time.Minute)
+		c.wantSegments("0-9", "10-19", "20-29")
+		rebuilt.lead(2)
+		pass(2 * interval)
+		c.wantSegments("0-9", "0-9", "10-19", "20-29")
+	})
+}
+
+func TestEmptyReplicaThatIsElectedUncleanlyKeepsTheOnlyCopy(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		leader.b.stop()
+		follower.b.stop()
+		empty := c.addBroker().addReplica(orders)
+		empty.check(empty.log.AssignEpoch(2, 0))
+		empty.lead(2)
+		pass(time.Minute)
+		c.wantSegments("0-9", "10-19", "20-29")
+		empty.b.wantProblems(health.RemoteOtherHistory)
+
+		produce(2, 1, empty)
+		pass(time.Minute)
+		c.wantSegments("0-9", "0-9", "10-19", "20-29")
+		empty.wantCopied(10)
+		empty.wantStart(0)
+	})
+}
+
+func TestGapThatNobodyHasDeletedStopsRetention(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		// The catalog loses the records of the first segment.
+		rest := c.view(orders)
+		c.locked(func() { c.state = catalog.State{} })
+		for s := range rest.Reaching(10) {
+			leader.check(c.apply(catalog.AddSegment, withState(s, tiered.CopyStarted)))
+			leader.check(c.apply(catalog.UpdateSegment, s))
+		}
+		leader.configure(expireOld)
+		pass(time.Minute)
+		leader.wantStart(0)
+		c.wantCatalog("10-19", "20-29")
+		leader.b.wantProblems(health.RemoteRecordsMissing)
+
+		leader.check(leader.RaiseStart(10, 1))
+		pass(soon)
+		c.wantCatalog("20-29")
+		leader.b.wantProblems()
+	})
+}
+
+func TestDisabledCopyingKeepsAndExpiresTheRemoteSegments(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		leader.configure(func(c *log.Config) { c.Tiering.CopyDisabled = true })
+		produce(1, 1, leader)
+		pass(soon)
+		c.wantSegments("0-9", "10-19", "20-29")
+		leader.configure(expireOld)
+		pass(soon)
+		c.wantSegments("20-29")
+		leader.configure(func(c *log.Config) { c.Tiering.CopyDisabled = false })
+		pass(soon)
+		c.wantSegments("20-29", "30-39")
+	})
+}
+
+func TestSwitchingOffAndOnAgainKeepsTheLocalRecords(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		produce(1, 2, leader, follower)
+		pass(soon)
+		follower.wantCopied(50)
+		leader.configure(switchOff)
+		pass(soon)
+		c.wantSegments()
+		leader.wantStart(30)
+		follower.wantCopied(30) // it has not seen the setting, and must not count on the segments any more
+
+		leader.log.SetConfig(tieredConfig())
+		pass(soon)
+		c.wantSegments("30-39", "40-49")
+		leader.wantStart(30)
+		follower.wantCopied(50)
+	})
+}
+
+func TestDoubtfulSettingsChangeNothing(t *testing.T) {
+	cases := map[string]func(*testReplica){
+		"provisional": func(r *testReplica) { r.log.SetConfig(r.log.Config().Provisional()) },
+		"restoring":   func(r *testReplica) { r.setRole(Role{Leads: true, Epoch: 1, Restoring: true}) },
+		"not enabled": func(r *testReplica) { r.configure(func(c *log.Config) { c.Tiering.Enabled = false }) },
+		"compacted":   func(r *testReplica) { r.configure(func(c *log.Config) { c.CleanupCompact = true }) },
+		"not owner":   func(r *testReplica) { r.b.failAt("Allow", owner.ErrNotOwner) },
+	}
+	for name, doubt := range cases {
+		inBubble(t, name, func(t *testing.T) {
+			c, leader, _ := newRemotePair(t)
+			doubt(leader)
+			leader.configure(expireOld)
+			produce(1, 1, leader)
+			pass(time.Minute)
+			c.wantSegments("0-9", "10-19", "20-29")
+		})
+	}
+}
+
+func (c *cluster) deleteTopic(seenBy ...*broker) {
+	c.removeTopic(orders.TopicID)
+	for _, b := range seenBy {
+		b.tasks.TopicsDeleted(orders.TopicID)
+	}
+}
+
+func TestDeletedTopicIsRemovedByOneBroker(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		before := c.records
+		c.deleteTopic(leader.b, follower.b)
+		pass(soon)
+		c.wantSegments()
+		pass(3 * interval)
+		if got := c.records - before; got != 1+2*3 {
+			t.Errorf("the catalog has got %d records, want the mark and two for each segment", got)
+		}
+		if stats := leader.b.tasks.Stats(); len(stats.Topics) > 0 || len(stats.Partitions) > 0 || stats.Total.DeleteRequests != 3 {
+			t.Errorf("the figures are %+v, want three deletions and no topic", stats)
+		}
+	})
+}
+
+func TestBrokerDiesAtEachStepOfTheDeletionOfATopic(t *testing.T) {
+	for _, point := range append([]string{"after MarkDeleted"}, deletePoints...) {
+		inBubble(t, point, func(t *testing.T) {
+			c, leader, follower := newRemotePair(t)
+			follower.b.stop()
+			leader.b.holdAt(point)
+			c.deleteTopic(leader.b)
+			pass(soon)
+			leader.b.stop()
+			follower.b.start() // it has not seen the deletion, and does not lead the catalog
+			pass(2*interval + soon)
+			c.wantSegments()
+		})
+	}
+}
+
+func TestDeletionOfATopicOutlastsAnOutageAndARestart(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		follower.b.stop()
+		leader.b.holdAt("Allow")
+		c.deleteTopic(leader.b)
+		pass(soon)
+		leader.b.stop()
+		c.wantSegments("0-9", "10-19", "20-29")
+		leader.b.setHook(nil)
+		leader.b.start()
+		pass(interval + soon)
+		c.wantSegments()
+	})
+}
+
+func TestTopicThatTheMetadataMerelyLacksKeepsItsSegments(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		c.removeTopic(orders.TopicID)
+		pass(24 * time.Hour)
+		c.wantSegments("0-9", "10-19", "20-29")
+		leader.b.wantProblems(health.RemoteTopicUnknown)
+	})
+}
+
+func TestTopicThatExistsAgainKeepsItsSegments(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newRemotePair(t)
+		leader.check(leader.b.MarkDeleted(t.Context(), orders))
+		pass(5 * time.Minute)
+		c.wantSegments("0-9", "10-19", "20-29")
+	})
+}
+
+func TestTopicThatAReadingClusterDeletesIsKeptAfterItsTakeover(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		brokers := []*broker{leader.b, follower.b}
+		for _, b := range brokers {
+			b.failAt("Allow", owner.ErrNotOwner)
+		}
+		c.deleteTopic(brokers...)
+		pass(3 * interval)
+		for _, b := range brokers {
+			b.setHook(nil)
+		}
+		pass(time.Hour)
+		c.wantSegments("0-9", "10-19", "20-29")
+	})
+}
+
+func TestCopyThatEndsAfterItsTopicWasDeletedIsRemoved(t *testing.T) {
+	for _, point := range copyPoints[:5] {
+		inBubble(t, point, func(t *testing.T) {
+			c := newCluster(t)
+			other := c.addBroker()
+			// This broker never learns of the deletion.
+			b := c.addBroker()
+			stale := b.addReplica(orders)
+			b.stop()
+			b.start(func(o *Options) {
+				o.TopicExists = func(metadata.UUID) bool { return true }
+				o.Replicas = func() []Replica { return []Replica{stale} }
+			})
+			release := b.holdAt(point)
+			stale.lead(1)
+			produce(1, 1, stale)
+			pass(soon)
+			c.deleteTopic(other)
+			pass(soon)
+			release()
+			pass(soon)
+			b.stop()
+			pass(interval)
+			c.wantSegments()
+		})
+	}
+}
+
+func TestForgottenDeletionIsFinishedWithoutALeader(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		leader.setRole(Role{Epoch: 2})
+		follower.b.holdAt("before Delete")
+		follower.lead(2)
+		follower.configure(expireOld)
+		pass(soon)
+		follower.b.stop()
+		c.wantSegments("0-9 deleting", "10-19 deleting", "20-29")
+		pass(forgottenAfter + interval)
+		c.wantSegments("20-29")
+	})
+}
+
+func TestManySegmentsAreDeletedInBatches(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c := newCluster(t)
+		b := c.addBroker()
+		for i := range int64(3*deletionBatch + 1) {
+			s := remote(10*i, 10*i+9, 1)
+			if err := c.apply(catalog.AddSegment, withState(s, tiered.CopyStarted)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.deleteTopic(b)
+		pass(soon)
+		c.wantSegments()
+		if got := c.store.Count(objstore.OpDelete); got != 2*4 {
+			t.Errorf("the deletion took %d requests, want two for each of four batches", got)
+		}
+	})
+}
