@@ -4,7 +4,8 @@
 //	requests.go      requests and connections
 //	cluster.go       the controller and the metadata log
 //	partitions.go    topics, partitions and disks
-//	upkeep.go      compaction, the scrub and damage
+//	upkeep.go        compaction, the scrub and damage
+//	tiered.go        tiered storage
 //	groups.go        groups and their lag; history.go: lag in seconds
 //	transactions.go  transactions, and partitions in which one hangs
 //	clients.go       what clients push
@@ -66,6 +67,7 @@ type Broker struct {
 	Shares       *share.Manager
 	Telemetry    *telemetry.Receiver
 	Send         share.SendFunc
+	Tiered       func() TieredStats // nil without tiered storage
 }
 
 // Collector reads the metrics of a node. Calls of Collect must not overlap.
@@ -117,9 +119,17 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 		s.compaction()
 		s.scrubbing()
 		s.topics()
+		var tiered *TieredStats
+		if c.Broker.Tiered != nil {
+			tiered = new(c.Broker.Tiered())
+			s.tiered(tiered)
+		}
 		s.groups(ctx)
 		s.transactions(ctx)
 		s.partitions()
+		if tiered != nil {
+			s.tieredPartitions(tiered)
+		}
 		s.clients()
 	}
 	s.leaderlessPartitions()

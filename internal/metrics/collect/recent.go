@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/metrics"
 	"gregor/internal/timing"
 )
 
@@ -41,6 +42,13 @@ func (r *recent) times(key string, c timing.Counts) timing.Counts {
 	}
 	c.Sum = time.Duration(r.growth(key, float64(c.Sum)))
 	return c
+}
+
+// addQuantiles adds the quantiles that Kafka's timers have, in milliseconds.
+func addQuantiles(f *metrics.Family, l metrics.Labels, c timing.Counts) {
+	for _, q := range []float64{0.5, 0.95, 0.99} {
+		f.Float(l.With("quantile", strconv.FormatFloat(q, 'f', 2, 64)), quantileMs(c, q))
+	}
 }
 
 // quantileMs estimates a quantile as if the times in its bucket were spread evenly.

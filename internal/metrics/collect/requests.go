@@ -1,7 +1,6 @@
 package collect
 
 import (
-	"fmt"
 	"maps"
 	"runtime"
 	"slices"
@@ -60,10 +59,7 @@ func (s *scrape) requests() {
 		stages.Times(l.With("stage", "decoded"), s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Decoded }))
 		stages.Times(l.With("stage", "handled"), s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Handled }))
 		stages.Times(l.With("stage", "answered"), answered)
-		answered = s.recent.times(name, answered)
-		for _, q := range []float64{0.5, 0.95, 0.99} {
-			total.Float(l.With("quantile", fmt.Sprintf("%.2f", q)), quantileMs(answered, q))
-		}
+		addQuantiles(total, l, s.recent.times(name, answered))
 	}
 	s.Histogram("gregor_response_send_seconds", "Time to write responses to a socket, sampled.").Times("", s.times(func(x stats) *timing.Histogram { return &x.Send }))
 	s.Counter("gregor_throttled_responses_total", "Responses that told a client to wait.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.Throttled }))
