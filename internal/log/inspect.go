@@ -18,6 +18,7 @@ type Inspection struct {
 	NextProducerID int64 // above the ids of all producers that the log remembers
 	SizeBytes      int64
 	Tiered         bool // the topic has had tiered storage, as far as the directory says
+	StartsEarlier  bool // the leader epochs begin below the first segment
 }
 
 // maxAssignedProducerID is more than a controller ever assigns. A client can put any id into a batch, and one near the end of the
@@ -63,6 +64,7 @@ func Inspect(fsys vfs.FS, dir string) (Inspection, error) {
 	}
 	if len(epochs) > 0 {
 		in.LatestEpoch = epochs[len(epochs)-1].epoch
+		in.StartsEarlier = len(bases) > 0 && epochs[0].start < bases[0]
 	}
 	from, err := in.readProducers(fsys, dir, snapshots)
 	if err != nil {

@@ -55,6 +55,9 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 		isSet := v.Source(t.PartitionsKey) != config.SourceDefault
 		s.internal[name] = rebuild.InternalTopic{Partitions: v.Int32(t.PartitionsKey), Setting: t.PartitionsKey, IsSet: isSet, Config: t.Config}
 	}
+	if err := s.addRemoteLogTopic(v); err != nil {
+		return nil, err
+	}
 	if id, ok := v.NodeID(); ok {
 		s.nodeID = id
 	}
@@ -240,6 +243,28 @@ func remember(d *rebuild.Directory, m *membership.Memory) {
 	}
 }
 
+// addRemoteLogTopic adds __remote_log_metadata to the internal topics. The number of its partitions decides where brokers look for the
+// remote segments of a topic.
+func (s *sources) addRemoteLogTopic(v *config.Values) error {
+	const key = "rlmm.config.remote.log.metadata.topic.num.partitions"
+	plugins, err := v.Plugins()
+	if err != nil {
+		return err
+	}
+	s.internal[metadata.RemoteLogTopic] = rebuild.InternalTopic{
+		Partitions: plugins.Int32(key),
+		Setting:    key,
+		IsSet:      plugins.Source(key) != config.SourceDefault,
+		Config: map[string]string{
+			"cleanup.policy":                 "delete",
+			"retention.ms":                   "-1",
+			"retention.bytes":                "-1",
+			"unclean.leader.election.enable": "false",
+		},
+	}
+	return nil
+}
+
 func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Replica) error {
 	in, err := log.Inspect(s.fs, path)
 	if err != nil {
@@ -247,6 +272,8 @@ func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Repli
 	}
 	r.TopicID, r.CreatedMs, r.LatestEpoch = in.TopicID, in.CreatedMs, in.LatestEpoch
 	r.EndOffset, r.NextProducerID, r.SizeBytes = in.EndOffset, in.NextProducerID, in.SizeBytes
+	r.Tiered = in.Tiered
+	r.StartsEarlier = in.StartsEarlier
 	if !r.TopicID.IsZero() || r.SizeBytes > 0 {
 		d.Replicas = append(d.Replicas, r)
 	}

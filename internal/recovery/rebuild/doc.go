@@ -6,6 +6,7 @@
 //	choose.go    which copy is the history that the nodes have seen
 //	rebuild.go   the result
 //	topics.go    topics, partitions and replicas that only directories know
+//	tiered.go    topics whose logs have had tiered storage
 //	margins.go   how far offsets, epochs and producer ids jump
 //	losses.go    what the result lacks
 //	words.go     lists, counts and times in sentences

@@ -47,6 +47,9 @@ type Replica struct {
 	NextProducerID int64         `json:"nextProducerId"`
 	SizeBytes      int64         `json:"sizeBytes"`
 	Stray          bool          `json:"stray"` // set aside, because the metadata did not name it
+
+	Tiered        bool `json:"tiered,omitempty"`        // its directory says that the topic has had tiered storage
+	StartsEarlier bool `json:"startsEarlier,omitempty"` // its leader epochs begin below its first segment
 }
 
 // Kind says where a copy of the metadata comes from.

@@ -17,6 +17,8 @@ type topic struct {
 	partitions []*metadata.Partition
 	config     map[string]string
 	logs       []located
+
+	settingsLost bool // config has only what keeps the records
 }
 
 // located is a replica with its directory.
@@ -64,6 +66,7 @@ func (b *builder) mergeTopics() error {
 			}
 		}
 	}
+	b.keepRemoteParts()
 	if b.StopRetention {
 		b.stopRetention()
 	}
@@ -243,6 +246,7 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 			name, id, words.Count(count, "partition"), whereAre(logs), internal.Setting)
 	} else {
 		t.config = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+		t.settingsLost = true
 		b.change("Add topic %s (id %s) with %s: %s.", name, id, words.Count(count, "partition"), whereAre(logs))
 		b.lose("The settings of topic %s are lost. It gets cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1, so it deletes and compacts nothing until you set them again.", name)
 	}
@@ -341,5 +345,6 @@ func (b *builder) stopRetention() {
 		b.change("Set retention.ms=-1 and retention.bytes=-1 for topic %s. They were %s and %s.",
 			name, cmp.Or(config["retention.ms"], "the broker's default"), cmp.Or(config["retention.bytes"], "the broker's default"))
 		config["retention.ms"], config["retention.bytes"] = "-1", "-1"
+		followTotalRetention(config)
 	}
 }

@@ -1,0 +1,53 @@
+package rebuild
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+)
+
+// The settings of a topic that decide what becomes of its remote records.
+const (
+	tieredKey          = "remote.storage.enable"
+	deleteOnDisableKey = "remote.log.delete.on.disable"
+	copyDisabledKey    = "remote.log.copy.disable"
+)
+
+// keepRemoteParts sees to it that no setting gives up records in the remote tier only because later settings are lost.
+func (b *builder) keepRemoteParts() {
+	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
+		t := b.topics[name]
+		if isTrue(t.config[tieredKey]) || !slices.ContainsFunc(t.logs, b.isTieredUnknown) {
+			continue
+		}
+		b.Differs = true
+		if t.settingsLost && b.topics[metadata.RemoteLogTopic] != nil {
+			t.config[tieredKey] = "true" // its retention has no limit, so nothing is deleted
+			b.change("Set %s=true for topic %s, because its logs have had tiered storage.", tieredKey, name)
+			continue
+		}
+		delete(t.config, deleteOnDisableKey)
+		b.lose("The logs of topic %s have had tiered storage, but its settings do not say so. The brokers keep its records, and may not serve the remote ones. "+
+			"Check its retention, and then set %s=true.", name, tieredKey)
+	}
+}
+
+// isTieredUnknown reports whether a log has had tiered storage at a time that the chosen metadata may know nothing of.
+func (b *builder) isTieredUnknown(l located) bool {
+	// Apache Kafka leaves no note. Epochs below the first segment are the sign there, though a crash can leave them in any log.
+	ofKafka := l.dir.Seen.IsZero() && l.StartsEarlier && b.topics[metadata.RemoteLogTopic] != nil
+	isKnown := b.base.TopicByID(l.TopicID) != nil && b.Chosen.relationTo(l.dir) == confirmed
+	return (l.Tiered || ofKafka) && !isKnown
+}
+
+// followTotalRetention removes the local retention of a topic that copies nothing: it must be the same as the total one.
+func followTotalRetention(config map[string]string) {
+	if isTrue(config[copyDisabledKey]) {
+		delete(config, "local.retention.ms")
+		delete(config, "local.retention.bytes")
+	}
+}
+
+func isTrue(text string) bool { return strings.EqualFold(strings.TrimSpace(text), "true") }
