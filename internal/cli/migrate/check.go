@@ -98,7 +98,7 @@ func (g goal) judge(c *cluster, all []resource) *report {
 		g.judgeNodes(r, c)
 		g.judgeFeatures(r, c)
 		g.judgeReplicas(r, c, all)
-		g.judgeSettings(r, all)
+		g.judgeSettings(r, c, all)
 	}
 	return r
 }

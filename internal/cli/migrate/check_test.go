@@ -18,9 +18,9 @@ func TestFindings(t *testing.T) {
 		c := []kmsg.DescribeConfigsResponseResourceConfig{{Name: name, Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig}}
 		if topic != "" {
 			c[0].Source = kmsg.ConfigSourceDynamicTopicConfig
-			return []resource{{"topic " + topic, topic, c}}
+			return []resource{{name: "topic " + topic, topic: topic, configs: c}}
 		}
-		return []resource{{"node 1", "", c}, {"node 2", "", c}}
+		return []resource{{name: "node 1", node: 1, configs: c}, {name: "node 2", node: 2, configs: c}}
 	}
 	stored := with("", "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
 	stored[0].configs[0].Source = kmsg.ConfigSourceDynamicBrokerConfig
@@ -37,7 +37,7 @@ func TestFindings(t *testing.T) {
 		{"", with("", "sasl.login.class=org.apache.kafka.common.security.authenticator.DefaultLogin"), nil},
 		{"", with("", "config.providers.file.param.allowed.paths=/run"), nil},
 		{"Warning: node 1 and 1 more: config.providers.file.class is a dynamic setting", stored, nil},
-		{"Problem: topic a: remote.storage.enable=true", with("a", "remote.storage.enable=true"), nil},
+		{"", with("a", "remote.storage.enable=true"), nil},
 		{"Warning: node 1 and 1 more: metric.reporters", with("", "metric.reporters=a.B"), nil},
 		{"Warning: node 1 and 1 more: gregor ignores vendor.x", with("", "vendor.x=1"), nil},
 		{"Warning: Producers of topic a wait", with("a", "min.insync.replicas=2"), nil},

@@ -4,6 +4,7 @@
 //	migrate.go, options.go   the commands and their options
 //	cluster.go, look.go      the state of the cluster, and the requests for it
 //	check.go, settings.go    what will not work
+//	tiered.go                the same for tiered storage
 //	plan.go                  the next step: a function of that state
 //	run.go                   shows each step, does its part, and waits
 //	move.go                  has package run move the replicas of the brokers that leave

@@ -20,6 +20,7 @@ type resource struct {
 	name    string // "node 1", "topic a"
 	topic   string // "" for a node
 	configs []kmsg.DescribeConfigsResponseResourceConfig
+	node    int32 // its id
 }
 
 func (r resource) value(name string) string {
@@ -37,6 +38,9 @@ func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err e
 		resp, err := (&kmsg.DescribeConfigsRequest{Resources: what}).RequestWith(ctx, a)
 		if err != nil {
 			return fmt.Errorf("cannot read the settings of %s %s: %w", kind, what[0].ResourceName, err)
+		}
+		if len(resp.Resources) != len(what) {
+			return fmt.Errorf("cannot read the settings of %s %s: %w", kind, what[0].ResourceName, errIncomplete)
 		}
 		for _, r := range resp.Resources {
 			found := resource{name: kind + " " + r.ResourceName, configs: r.Configs}
@@ -56,6 +60,7 @@ func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err e
 			if err := describe(n.member(m), "node", what); err != nil {
 				return nil, err
 			}
+			all[len(all)-1].node = m.ID
 		}
 	}
 	var topics []kmsg.DescribeConfigsRequestResource
@@ -73,20 +78,12 @@ func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err e
 }
 
 // judgeSettings reports each finding once, however many nodes or topics have it.
-func (g goal) judgeSettings(r *report, all []resource) {
+func (g goal) judgeSettings(r *report, c *cluster, all []resource) {
 	where, blocks := map[string][]string{}, map[string]bool{}
 	for _, res := range all {
-		scope := config.ScopeBroker
-		if res.topic != "" {
-			scope = config.ScopeTopic
-		}
-		for _, c := range res.configs {
-			if c.Source == kmsg.ConfigSourceDefaultConfig || res.topic != "" && c.Source != kmsg.ConfigSourceDynamicTopicConfig {
-				continue
-			}
-			if text, problem := g.judgeSetting(scope, c); text != "" {
-				where[text], blocks[text] = append(where[text], res.name), problem
-			}
+		for _, f := range g.judgeResource(c, res) {
+			where[f.text] = append(where[f.text], res.name)
+			blocks[f.text] = f.problem
 		}
 	}
 	for _, text := range slices.Sorted(maps.Keys(where)) {
@@ -96,6 +93,25 @@ func (g goal) judgeSettings(r *report, all []resource) {
 			r.warn("%s: %s.", some(where[text]), text)
 		}
 	}
+}
+
+// judgeResource says what will not work with the settings of a node or a topic.
+func (g goal) judgeResource(c *cluster, res resource) (found []finding) {
+	scope := config.ScopeTopic
+	if res.topic == "" {
+		scope = config.ScopeBroker
+		found = g.judgeTiering(c, res)
+	}
+	for _, setting := range res.configs {
+		isInherited := res.topic != "" && setting.Source != kmsg.ConfigSourceDynamicTopicConfig
+		if setting.Source == kmsg.ConfigSourceDefaultConfig || isInherited || res.topic == "" && res.isAboutTiering(setting.Name) {
+			continue
+		}
+		if text, problem := g.judgeSetting(scope, setting); text != "" {
+			found = append(found, finding{text, problem})
+		}
+	}
+	return found
 }
 
 // judgeSetting says why a setting will not work. A secret has no value.
