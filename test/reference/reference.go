@@ -3,6 +3,7 @@
 package reference
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -104,8 +105,6 @@ var fetching sync.Mutex
 // Fetch returns the release, with more of its artifacts ("kafka-streams") if they are named, downloading it by Maven if it is
 // not there yet. A download that was cut short is repeated.
 func Fetch(ctx context.Context, version string, more ...string) (*Kafka, error) {
-	fetching.Lock()
-	defer fetching.Unlock()
 	home, err := Home()
 	if err != nil {
 		return nil, err
@@ -113,54 +112,64 @@ func Fetch(ctx context.Context, version string, more ...string) (*Kafka, error) 
 	if _, err := exec.LookPath("java"); err != nil {
 		return nil, fmt.Errorf("java (17 or later): %w", ErrMissing)
 	}
-	name := strings.Join(append([]string{version}, more...), "-")
-	k := &Kafka{dir: filepath.Join(home, name)}
-	if _, err := os.Stat(k.dir); err == nil {
-		return k, nil
-	}
-	if _, err := exec.LookPath("mvn"); err != nil {
-		return nil, fmt.Errorf("mvn (Maven), which downloads Apache Kafka %s once: %w", version, ErrMissing)
-	}
-	if err := os.MkdirAll(home, 0o755); err != nil {
-		return nil, err
-	}
-	// The directory gets its name when it is complete, so that two downloads at once, or half of one, do no harm.
-	part, err := os.MkdirTemp(home, name+".part-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(part)
-	f, err := os.Create(filepath.Join(part, "pom.xml"))
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(pom.Execute(f, struct {
+	var text bytes.Buffer
+	err = pom.Execute(&text, struct {
 		Version string
 		More    []string
-	}{version, more}), f.Close()); err != nil {
+	}{version, more})
+	if err != nil {
 		return nil, err
 	}
-	mvn := exec.CommandContext(ctx, "mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs")
+	k := &Kafka{dir: filepath.Join(home, strings.Join(append([]string{version}, more...), "-"))}
+	if err := download(ctx, "Apache Kafka "+version, k.dir, text.Bytes()); err != nil {
+		return nil, err
+	}
+	return k, nil
+}
+
+// download has Maven put the jars that a pom.xml names into dir/libs, unless dir exists.
+func download(ctx context.Context, what, dir string, pom []byte, options ...string) error {
+	fetching.Lock()
+	defer fetching.Unlock()
+	if _, err := os.Stat(dir); err == nil {
+		return nil
+	}
+	if _, err := exec.LookPath("mvn"); err != nil {
+		return fmt.Errorf("mvn (Maven), which downloads %s once: %w", what, ErrMissing)
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	// The directory gets its name when it is complete, so that two downloads at once, or half of one, do no harm.
+	part, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".part-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(part)
+	if err := os.WriteFile(filepath.Join(part, "pom.xml"), pom, 0o644); err != nil {
+		return err
+	}
+	mvn := exec.CommandContext(ctx, "mvn", append([]string{"-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"}, options...)...)
 	mvn.Dir = part
 	if out, err := mvn.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("download Apache Kafka %s: %w\n%s", version, err, out)
+		return fmt.Errorf("download %s: %w\n%s", what, err, out)
 	}
 	// One logger: the one that writes to standard error and is set from the command line.
 	for _, others := range []string{"*slf4j*log4j*", "*slf4j*reload4j*"} {
 		jars, err := filepath.Glob(filepath.Join(part, "libs", others))
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, jar := range jars {
 			os.Remove(jar)
 		}
 	}
-	if err := os.Rename(part, k.dir); err != nil {
-		if _, statErr := os.Stat(k.dir); statErr != nil {
-			return nil, err
+	if err := os.Rename(part, dir); err != nil {
+		if _, statErr := os.Stat(dir); statErr != nil {
+			return err
 		}
 	}
-	return k, nil
+	return nil
 }
 
 // ClassPath is the release's jars.
