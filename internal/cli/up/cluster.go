@@ -246,7 +246,7 @@ func showCluster(ctx context.Context, s *screen.Screen, l layout, nodes []*broke
 			}
 			if !serves {
 				serves = true
-				s.Line(withConsole(upClusterText(l, data, time.Since(began)), l.webURLs...))
+				s.Line(withConsole(l.store.mention(upClusterText(l, data, time.Since(began))), l.webURLs...))
 			}
 			s.SetStatus(c.String())
 		case n := <-ended:
@@ -314,5 +314,5 @@ Type next, in a second terminal:
 %[8]s
 Ctrl-C ends all of them.
 `, l.brokers, seeds, data, took.Milliseconds(), connect,
-		tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-metadata-quorum.sh"), kill, tool.Plural(l.brokers), security) + l.store.text()
+		tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-metadata-quorum.sh"), kill, tool.Plural(l.brokers), security)
 }

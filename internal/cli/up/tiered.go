@@ -40,10 +40,11 @@ func (s store) settings() []string {
 	}
 }
 
-// text returns what up says about the store.
-func (s store) text() string {
+// mention adds the store to the text after a start.
+func (s store) mention(text string) string {
 	if s == "" {
-		return ""
+		return text
 	}
-	return fmt.Sprintf("Topics that are created with --config %s=true copy their full segments to %s.\n", config.TieredKey, tool.FromHere(string(s)))
+	line := fmt.Sprintf("Topics that are created with --config %s=true copy their full segments to %s.\n\n", config.TieredKey, tool.FromHere(string(s)))
+	return strings.Replace(text, "Ctrl-C ends", line+"Ctrl-C ends", 1)
 }

@@ -95,7 +95,8 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		fmt.Fprintln(io.Err, "gregor up:", upHint(err, port.Int()))
 		return 1
 	}
-	fmt.Fprint(io.Out, withConsole(upText(n.Addr(""), data.Value(), time.Since(began)), n.WebURL()), store.text())
+	text := store.mention(upText(n.Addr(""), data.Value(), time.Since(began)))
+	fmt.Fprint(io.Out, withConsole(text, n.WebURL()))
 	service.Ready()
 	code := server.ServeUntil(ctx, n, io)
 	if code == 0 {
