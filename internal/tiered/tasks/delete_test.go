@@ -436,3 +436,26 @@ func TestManySegmentsAreDeletedInBatches(t *testing.T) {
 		}
 	})
 }
+
+func TestDeletionOfATopicIsRecordedWhileAllExpirersHang(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c := newCluster(t)
+		b := c.addBroker(func(o *Options) { o.Expirers = func() int { return 1 } })
+		for i := range int32(5) {
+			r := b.addReplica(tiered.Partition{Topic: orders.Topic, TopicID: orders.TopicID, Index: i})
+			r.lead(1)
+			produce(1, 1, r)
+		}
+		pass(soon)
+		b.holdAt("before Delete")
+		b.replicas[0].check(b.replicas[0].RaiseStart(10, 1))
+		pass(soon)
+		c.deleteTopic(b)
+		pass(soon)
+		b.stop()
+		b.setHook(nil)
+		b.start()
+		pass(interval + soon)
+		c.wantSegments()
+	})
+}

@@ -118,64 +118,93 @@ func (t *Tasks) sweepCatalog(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		deleting = t.sweep(deleting)
+		deleting = t.sweep(ctx, deleting)
 	}
 }
 
 // sweep queues the deletions that no leader will do. It gets and returns the partitions of deleted topics that have segments left.
-func (t *Tasks) sweep(before map[tiered.Partition]progress) map[tiered.Partition]progress {
+func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress) map[tiered.Partition]progress {
+	views, marked := t.readCatalog()
 	deleting := map[tiered.Partition]progress{}
 	unknown := map[string]bool{}
-	for _, id := range t.o.Catalog.Partitions() {
-		view, err := t.o.Catalog.View(id)
-		if err != nil || view.Len() == 0 {
-			continue
+	for _, view := range views {
+		id := view.Partition()
+		if marked[id.TopicID] && !t.sweeper.sawDeleted(id.TopicID) {
+			t.sweeper.noteDeleted([]metadata.UUID{id.TopicID}) // the mark of one partition stands for all of its topic
 		}
-		if t.isDeleted(id, view) {
-			last := before[id]
-			if last.segments != view.Len() {
-				last = progress{segments: view.Len(), since: time.Now()}
+		leads := t.o.Catalog.Leads(id)
+		if !t.isDeleted(id, view) {
+			if leads && !t.o.TopicExists(id.TopicID) {
+				unknown[id.Topic] = true
 			}
-			deleting[id] = last
-			// One broker is in charge. But it may have missed the deletion, or be Apache Kafka, so the others step in.
-			if t.o.Catalog.Leads(id) || time.Since(last.since) >= t.o.Interval {
+			if leads && len(t.forgottenDeletions(view)) > 0 {
 				t.deletions.add(id)
 			}
 			continue
 		}
-		if !t.o.Catalog.Leads(id) {
+		last := before[id]
+		if last.segments != view.Len() {
+			last = progress{segments: view.Len(), since: time.Now()}
+		}
+		deleting[id] = last
+		// One broker is in charge. But it may have missed the deletion, or be Apache Kafka, so the others step in.
+		if !leads && time.Since(last.since) < t.o.Interval {
 			continue
 		}
-		if !t.o.TopicExists(id.TopicID) {
-			unknown[id.Topic] = true
+		if !marked[id.TopicID] {
+			// The first mark does not wait in the queue of deletions, which a store that hangs holds up. If it fails, the deletion
+			// tries again and reports why.
+			_ = t.markDeleted(ctx, id)
+			marked[id.TopicID] = true
 		}
-		if len(t.forgottenDeletions(view)) > 0 {
-			t.deletions.add(id)
-		}
+		t.deletions.add(id)
 	}
 	t.sweeper.noteUnknown(unknown)
 	return deleting
 }
 
-// segmentsOfDeletedTopic returns the next segments of a deleted topic. First it records the deletion in the catalog, so that it
-// outlasts this process, and an outage of the store.
-func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
-	if view.Len() == 0 {
-		return nil, nil
-	}
-	if !view.PartitionDeleted() {
-		// A cluster that only reads the prefix of another one deletes its own topic, not that cluster's. If it recorded this, it
-		// would delete the objects when it takes the prefix over.
-		askCtx, cancel := context.WithTimeout(ctx, ownerTimeout)
-		err := t.o.Guard.Allow(askCtx)
-		cancel()
-		if errors.Is(err, owner.ErrNotOwner) {
-			t.sweeper.forgetDeleted(id.TopicID)
-			return nil, nil
-		}
-		err = withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
+// readCatalog returns the partitions that have segments, and the topics whose deletion is recorded.
+func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bool) {
+	marked = map[metadata.UUID]bool{}
+	for _, id := range t.o.Catalog.Partitions() {
+		view, err := t.o.Catalog.View(id)
 		if err != nil {
-			return nil, fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+			continue
+		}
+		if view.PartitionDeleted() {
+			marked[id.TopicID] = true
+		}
+		if view.Len() > 0 {
+			views = append(views, view)
+		}
+	}
+	return views, marked
+}
+
+// markDeleted records in the catalog that the topic of a partition was deleted, so that this outlasts the process, and an outage
+// of the store.
+//
+// A cluster that only reads the prefix of another one has deleted its own topic, not that cluster's. If it recorded that, it would
+// delete the objects when it takes the prefix over. So it forgets the deletion, and returns owner.ErrNotOwner.
+func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition) error {
+	askCtx, cancel := context.WithTimeout(ctx, ownerTimeout)
+	defer cancel()
+	if err := t.o.Guard.Allow(askCtx); errors.Is(err, owner.ErrNotOwner) {
+		t.sweeper.forgetDeleted(id.TopicID)
+		return err
+	}
+	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
+	if err != nil {
+		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+	}
+	return nil
+}
+
+// segmentsOfDeletedTopic returns the next segments of a deleted topic.
+func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
+	if view.Len() > 0 && !view.PartitionDeleted() {
+		if err := t.markDeleted(ctx, id); err != nil {
+			return nil, err
 		}
 	}
 	var segments []tiered.Segment
