@@ -16,6 +16,7 @@ const currentPoll = 20 * time.Millisecond
 // however long it still takes itself for a leader. committed returns the offset after the last committed record.
 func (g *Registration) AwaitCurrent(ctx context.Context, committed func() int64) error {
 	called := time.Now()
+	signal(g.soon) // with the next regular heartbeat, each caller would wait for seconds
 	for !g.contact.confirmedSince(called) {
 		if !clock.Sleep(ctx, currentPoll) {
 			return fmt.Errorf("the controller has not confirmed that this broker is in service: %w", ctx.Err())

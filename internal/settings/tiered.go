@@ -29,7 +29,7 @@ func RemoteLogTopic(broker, plugins *config.Values) feed.Options {
 // TieredTasks returns the settings of the copier and the expirer.
 func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
 	v := live.Load()
-	uploadLimit := int64(math.MaxInt64)
+	var uploadLimit int64
 	if key := "rsm.config.upload.rate.limit.bytes.per.second"; plugins.Has(key) {
 		uploadLimit = plugins.Int64(key)
 	}
@@ -45,12 +45,13 @@ func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
 		Expirers:       func() int { return live.Load().Int("remote.log.manager.expiration.thread.pool.size") },
 		Followers:      func() int { return live.Load().Int("remote.log.manager.follower.thread.pool.size") },
 		CopyBytesPerSecond: func() int64 {
-			return zeroIfUnlimited(min(uploadLimit, live.Load().Int64("remote.log.manager.copy.max.bytes.per.second")))
+			return zeroIfUnlimited(live.Load().Int64("remote.log.manager.copy.max.bytes.per.second"))
 		},
 		CopyWindow: quota.Window{
 			Samples: v.Int("remote.log.manager.copy.quota.window.num"),
 			Width:   time.Duration(v.Int("remote.log.manager.copy.quota.window.size.seconds")) * time.Second,
 		},
+		UploadBytesPerSecond: uploadLimit,
 	}
 }
 
