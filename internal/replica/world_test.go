@@ -41,6 +41,8 @@ type world struct {
 
 	assignDirs    func(context.Context, *kmsg.AssignReplicasToDirsRequest, func(*kmsg.AssignReplicasToDirsResponse, error)) // nil: nobody is told
 	oldController bool                                                                                                      // it does not raise the leader epoch for a replica that is lost
+
+	tier *fakeTier // for the next processes; nil: no tiered storage
 }
 
 type testBroker struct {
@@ -167,6 +169,7 @@ func (b *testBroker) start() {
 			if v, ok := overrides["flush.messages"]; ok {
 				fmt.Sscan(v, &c.Log.FlushMessages)
 			}
+			configureTiering(&c, overrides)
 			return c, nil
 		},
 		BrokerEpoch: func() int64 { return epoch },
@@ -175,6 +178,9 @@ func (b *testBroker) start() {
 		Fetching:    func() Fetching { f := DefaultFetching(); f.PartitionMax = w.partitionMax; return f },
 		LagTime:     func() time.Duration { return max(w.lag, time.Second) },
 	})
+	if w.tier != nil {
+		b.manager.o.Tier = w.tier
+	}
 	w.change(&metadata.RegisterBrokerRecord{BrokerID: b.id, IncarnationID: metadata.NewUUID(), BrokerEpoch: b.epoch})
 	b.stepTogether()
 }

@@ -49,6 +49,7 @@ type fixture struct {
 	settings    atomic.Pointer[Settings]
 	unreadable  atomic.Bool // reads of the disk fail
 	diskReads   atomic.Int64
+	tier        fakeTier
 
 	// send answers the requests to the other broker. It may block.
 	send func(kmsg.Request) (kmsg.Response, error)
@@ -118,9 +119,10 @@ func (f *fixture) openReplicas() {
 	f.must(err)
 	f.t.Cleanup(func() { dirs.Close() })
 	f.image.Store(metadata.NewImage(cluster))
-	f.replicas = replica.NewManager(replica.Options{NodeID: here, Dirs: dirs, TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
+	f.replicas = replica.NewManager(replica.Options{NodeID: here, Dirs: dirs, Tier: &f.tier, TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
 		c := log.DefaultConfig()
 		c.CleanupCompact = overrides["cleanup.policy"] == "compact"
+		c.Tiering.Enabled = overrides["remote.storage.enable"] == "true"
 		if bytes, err := strconv.Atoi(overrides["internal.segment.bytes"]); err == nil {
 			c.SegmentBytes = bytes
 		}
