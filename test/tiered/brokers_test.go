@@ -1,0 +1,126 @@
+package tiered
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/test/kit"
+)
+
+// quotas: copies and remote reads stop above their quotas (KIP-956), and local reads go on.
+func quotas(t *testing.T, c *cluster) {
+	const copyQuota, fetchQuota = "remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.fetch.max.bytes.per.second"
+	unlimited := fmt.Sprint(math.MaxInt64)
+	p := c.newTopic(t, "limited", onlyFirst)
+	localStart := p.offload()
+	c.configure(t, copyQuota, "1")
+	c.configure(t, fetchQuota, "1")
+	p.fill(someSegments)
+
+	// The first read may pass, because nothing is counted yet.
+	kit.Eventually(t, func() error {
+		size, err := p.fetch(1, 0)
+		if err == nil && size > 0 {
+			err = errors.New("a remote read above the quota returns records")
+		}
+		return err
+	})
+	if size, err := p.fetch(1, 0); size > 0 || err != nil {
+		t.Errorf("a remote read above the quota returns %d bytes and %v, want neither records nor an error", size, err)
+	}
+	p.awaitFetch(1, 2*someSegments-1)
+	if copied := p.offset(pendingUpload); copied > localStart+segmentBytes/valueBytes {
+		t.Errorf("the copies have gone from %d to %d, want one segment at most", localStart, copied)
+	}
+
+	c.configure(t, copyQuota, unlimited)
+	c.configure(t, fetchQuota, unlimited)
+	p.awaitOffloaded()
+	p.wantRecordsFrom(0)
+}
+
+// followerFromLastTiered: an empty follower also skips the copied records that the leader still has (KIP-1023).
+func followerFromLastTiered(t *testing.T, c *cluster) {
+	const setting = "follower.fetch.last.tiered.offset.enable"
+	p := c.newTopic(t, "skipped", onlyFirst)
+	p.offload()
+	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
+	p.fill(someSegments)
+	copied := p.awaitOffset("the first offset to copy", pendingUpload, 2*someSegments-segmentBytes/valueBytes)
+	c.configure(t, setting, "true")
+	p.reassign(2)
+	c.configure(t, setting, "false")
+	if got := p.firstOnDisk(2); got != copied {
+		t.Errorf("the first segment of the new replica is at %d, want the first offset to copy, %d", got, copied)
+	}
+	p.wantRecordsFrom(0)
+}
+
+// replaceBroker: a broker with empty disks copies only the local part, and then serves all records.
+func replaceBroker(t *testing.T, c *cluster) {
+	p := c.newTopic(t, "replaced", firstTwo)
+	localStart := p.offload()
+	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
+	must(t, c.broker(2).Stop())
+	must(t, os.RemoveAll(c.broker(2).Dir))
+	c.broker(2).Restart(t)
+	c.awaitWhole(t)
+	if got := p.firstOnDisk(2); got != localStart {
+		t.Errorf("the first segment of the new broker is at %d, want the local start %d", got, localStart)
+	}
+	p.reassign(2)
+	p.wantRecordsFrom(0)
+}
+
+// uncleanElection: the store keeps segments with records that an election has lost. Nobody gets these, and no replica continues after them.
+func uncleanElection(t *testing.T, c *cluster) {
+	p := c.newTopic(t, "unclean", firstTwo)
+	p.offload()
+	survivors := p.records
+	must(t, c.broker(2).Stop())
+	p.offload()
+	must(t, c.broker(1).Stop())
+	c.broker(2).Restart(t)
+	kit.Eventually(t, func() error {
+		results, err := p.admin.ElectLeaders(kit.Context(t), kadm.ElectLiveReplica, kadm.TopicsSet{p.name: {0: {}}})
+		return errors.Join(err, results[p.name][0].Err)
+	})
+	p.records = survivors[:someSegments:someSegments]
+	p.began = p.began.Add(10 * time.Minute)
+	p.client = c.client(t, smallBatches(p.name)...)
+	c.broker(1).Restart(t)
+	p.offload()
+	p.wantRecordsFrom(0)
+
+	first, err := p.lookUp(p.records[someSegments].Timestamp.UnixMilli())
+	if err != nil || first.Offset != someSegments || first.LeaderEpoch == 0 {
+		t.Errorf("the first record of the new leader is found as %+v, %v; want offset %d in a later epoch", first, err, someSegments)
+	}
+	c.awaitWhole(t)
+	for _, broker := range []int32{1, 3} {
+		p.reassign(broker)
+		p.wantRecordsFrom(0)
+	}
+}
+
+// restartAll: a stop of all brokers raises no start, and copying goes on after it.
+func restartAll(t *testing.T, c *cluster) {
+	p := c.newTopic(t, "restarted", firstTwo)
+	p.offload()
+	for _, broker := range c.brokers {
+		must(t, broker.Stop())
+	}
+	for _, broker := range c.brokers {
+		broker.Restart(t)
+	}
+	c.awaitWhole(t)
+	p.wantOffset("the start", earliest, 0)
+	p.offload()
+	p.wantRecordsFrom(0)
+}

@@ -1,0 +1,108 @@
+package tiered
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"gregor/test/kit"
+	"gregor/test/kit/seaweed"
+)
+
+// store is the part of the bucket that one cluster uses.
+type store struct {
+	s3     *seaweed.Server
+	prefix string // without a slash
+}
+
+func (s store) url() string { return "remote.log.storage.url=s3://" + s.s3.Bucket + "/" + s.prefix }
+
+// pluginSettings names the store as Apache Kafka with Aiven's plugin does.
+func (s store) pluginSettings() []string {
+	return []string{
+		"remote.log.storage.system.enable=true",
+		"remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager",
+		"rsm.config.chunk.size=4096",
+		"rsm.config.compression.enabled=true",
+		"rsm.config.key.prefix=" + s.prefix + "/",
+		"rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
+		"rsm.config.storage.s3.bucket.name=" + s.s3.Bucket,
+		"rsm.config.storage.s3.region=" + s.s3.Region,
+		"rsm.config.storage.s3.endpoint.url=" + s.s3.Endpoint,
+		"rsm.config.storage.s3.path.style.access.enabled=true",
+		"rsm.config.storage.aws.access.key.id=" + s.s3.AccessKey,
+		"rsm.config.storage.aws.secret.access.key=" + s.s3.SecretKey,
+	}
+}
+
+// keys lists the objects of a topic.
+func (s store) keys(t *testing.T, topic string) []string {
+	t.Helper()
+	client, err := minio.New(strings.TrimPrefix(s.s3.Endpoint, "http://"),
+		&minio.Options{Creds: credentials.NewStaticV4(s.s3.AccessKey, s.s3.SecretKey, ""), Region: s.s3.Region})
+	must(t, err)
+	var keys []string
+	options := minio.ListObjectsOptions{Prefix: s.prefix + "/" + topic + "-", Recursive: true}
+	for object := range client.ListObjects(kit.Context(t), s.s3.Bucket, options) {
+		must(t, object.Err)
+		keys = append(keys, object.Key)
+	}
+	return keys
+}
+
+// What a proxy does with a request.
+const (
+	passes int32 = iota
+	throttles
+	hangs
+)
+
+// proxy stands between a broker and SeaweedFS.
+type proxy struct {
+	endpoint string
+	mode     atomic.Int32
+	stopped  atomic.Int64 // requests that did not pass
+	resume   chan struct{}
+}
+
+func startProxy(t *testing.T, s3 *seaweed.Server) *proxy {
+	target, err := url.Parse(s3.Endpoint)
+	must(t, err)
+	forward := httputil.NewSingleHostReverseProxy(target) // it keeps the Host header, which is signed
+	forward.ErrorLog = log.New(io.Discard, "", 0)
+	p := &proxy{resume: make(chan struct{})}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch p.mode.Load() {
+		case passes:
+			forward.ServeHTTP(w, r)
+			return
+		case hangs:
+			p.stopped.Add(1)
+			select {
+			case <-p.resume:
+			case <-t.Context().Done():
+			}
+		default:
+			p.stopped.Add(1)
+		}
+		http.Error(w, "<Error><Code>SlowDown</Code><Message>Reduce your request rate.</Message></Error>", http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(server.Close)
+	p.endpoint = server.URL
+	return p
+}
+
+// reopen lets requests pass again, and fails those that hang.
+func (p *proxy) reopen() {
+	p.mode.Store(passes)
+	close(p.resume)
+}
