@@ -140,7 +140,7 @@ func TestFollowerKeepsItsLogUntilItCanContinue(t *testing.T) {
 			w.deliver(2)
 		}, "give them up"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		test := func(t *testing.T) {
 			w := tieredWorld(t)
 			w.addBroker(2, "/d")
 			w.fillTo(1, 3)
@@ -149,8 +149,10 @@ func TestFollowerKeepsItsLogUntilItCanContinue(t *testing.T) {
 			w.fillTo(1, 9)
 			w.offloadTo(1, 6)
 			c.obstruct(w)
-			for range 10 {
+			for range 40 {
 				w.fetch(2, 1)
+				w.clock = w.clock.Add(5 * time.Second)
+				time.Sleep(5 * time.Second)
 			}
 			w.wantOffsets(2, 0, 0, 3)
 			problems := ""
@@ -158,7 +160,8 @@ func TestFollowerKeepsItsLogUntilItCanContinue(t *testing.T) {
 			if !strings.Contains(problems, c.problem) {
 				t.Errorf("got the problems %q, want one with %q", problems, c.problem)
 			}
-		})
+		}
+		t.Run(name, func(t *testing.T) { kit.Bubble(t, test) })
 	}
 }
 

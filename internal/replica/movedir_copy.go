@@ -49,7 +49,7 @@ func follow(l, f *log.Log) error {
 // copied. The future log must still start where they do: after the switch a higher start would delete them.
 func beginAgain(l, f *log.Log) error {
 	start := l.StartOffset()
-	if !hasRemotePart(l) {
+	if !l.HasRemotePart() {
 		return f.TruncateFullyAndStartAt(start)
 	}
 	state, err := l.RemoteState()

@@ -37,11 +37,6 @@ func isRemote(l *log.Log, offset int64) bool {
 	return offset < l.LocalStartOffset() && offset >= l.StartOffset()
 }
 
-// hasRemotePart reports whether a log has records that only the remote tier has. The order of the loads is that of isRemote.
-func hasRemotePart(l *log.Log) bool {
-	return l.LocalStartOffset() > l.StartOffset()
-}
-
 // tieredReplicas are the replicas that Manager.Tiered lists. Its mutex is a leaf.
 type tieredReplicas struct {
 	mu  sync.Mutex
@@ -68,7 +63,7 @@ func (p *Partition) isTiered() bool {
 		return true
 	}
 	l := p.log.Load()
-	return l != nil && hasRemotePart(l)
+	return l != nil && l.HasRemotePart()
 }
 
 // noteTiered is called after a change of the replica's role, settings or log.

@@ -104,7 +104,7 @@ func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, e
 	var local OffsetInfo
 	var localErr error
 	local.Offset, local.Timestamp, local.LeaderEpoch, localErr = l.OffsetForTimestamp(timestamp)
-	if !hasRemotePart(l) || errors.Is(localErr, log.ErrClosed) {
+	if !l.HasRemotePart() || errors.Is(localErr, log.ErrClosed) {
 		return local, localErr
 	}
 	found, err := remote(l)
@@ -127,7 +127,7 @@ func latestTiered(l *log.Log) OffsetInfo {
 // this broker has not learned yet how far the copies reach.
 func (ld *leader) earliestPendingUpload(l *log.Log) OffsetInfo {
 	copied := l.Copied()
-	if !l.Config().Tiering.Enabled || copied < 0 && hasRemotePart(l) {
+	if !l.Config().Tiering.Enabled || copied < 0 && l.HasRemotePart() {
 		return noOffset
 	}
 	offset := max(copied, l.LocalStartOffset())
