@@ -105,6 +105,7 @@ func TestUnseenLeaderWins(t *testing.T) {
 	}}
 	t.Run("before the new epoch", func(t *testing.T) {
 		withRecordsHeld(t, func(f *fixture, a *consumer) {
+			synctest.Wait() // otherwise the round after the fetch may find the new epoch before the acknowledgement does
 			f.coordinator.do(sharestate.Write, t0, accepted)
 			f.electAtOnce(elsewhere, here)
 			a.wantAnswer(flight.Accept, 2, 3, replica.ErrNotLeader)
