@@ -26,10 +26,10 @@ export RAPID_SEED ?= 1
 #   test/sim     is one goroutine, and would be seven times slower. test/sim/nodes runs on one processor, and too many nodes.
 #   test/memory  measures another process under full load, which the detector would not let it make.
 #   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
-#   test/security, operators, balance, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
+#   test/security, operators, balance, tiered, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
 #                would see no code of a server.
 #   internal/auth/keystore, balance/plan, zookeeper/tree and test/docs have no goroutine, and would take up to ten times as long.
-NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree))$$
+NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 

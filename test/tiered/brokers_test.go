@@ -64,17 +64,18 @@ func followerFromLastTiered(t *testing.T, c *cluster) {
 
 // replaceBroker: a broker with empty disks copies only the local part, and then serves all records.
 func replaceBroker(t *testing.T, c *cluster) {
-	p := c.newTopic(t, "replaced", firstTwo)
+	const replaced = 3 // it has the only replica of no topic
+	p := c.newTopic(t, "replaced", []int32{1, replaced})
 	localStart := p.offload()
 	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
-	must(t, c.broker(2).Stop())
-	must(t, os.RemoveAll(c.broker(2).Dir))
-	c.broker(2).Restart(t)
+	must(t, c.broker(replaced).Stop())
+	must(t, os.RemoveAll(c.broker(replaced).Dir))
+	c.broker(replaced).Restart(t)
 	c.awaitWhole(t)
-	if got := p.firstOnDisk(2); got != localStart {
+	if got := p.firstOnDisk(replaced); got != localStart {
 		t.Errorf("the first segment of the new broker is at %d, want the local start %d", got, localStart)
 	}
-	p.reassign(2)
+	p.reassign(replaced)
 	p.wantRecordsFrom(0)
 }
 

@@ -111,7 +111,7 @@ func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
 
 func (c *cluster) broker(id int32) *kit.Server { return c.brokers[id-1] }
 
-// seed is the broker that no case stops alone.
+// seed is the broker that runs while a case has stopped others.
 func (c *cluster) seed() string { return c.brokers[len(c.brokers)-1].Addr }
 
 func (c *cluster) client(t *testing.T, options ...kgo.Opt) *kgo.Client {
