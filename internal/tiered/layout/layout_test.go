@@ -24,6 +24,7 @@ import (
 	"gregor/internal/objstore"
 	"gregor/internal/record"
 	"gregor/internal/tiered"
+	"gregor/test/kit"
 )
 
 const fixtures = "testdata/plugin-1.0.0/"
@@ -91,7 +92,7 @@ func large(t testing.TB, codec record.Codec) source {
 	src.records = nil
 	random := rand.NewChaCha8([32]byte{})
 	for offset := src.segment.First; offset <= src.segment.Last; offset++ {
-		value := make([]byte, 70_000)
+		value := make([]byte, 45_000)
 		random.Read(value[:offset*500])
 		b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, Codec: codec})
 		b.Append(1, nil, value)
@@ -269,7 +270,7 @@ func TestWritesWhatThePluginWrites(t *testing.T) {
 
 func TestAnyRangeIsReadWithAnyChunkSize(t *testing.T) {
 	src := large(t, record.None)
-	for _, kind := range kinds {
+	for _, kind := range kit.Size([]string{"plain", "encrypted", "compressed-encrypted"}, kinds) {
 		o := optionsOf(t, kind)
 		for _, o.ChunkSize = range []int{5000, BlockSize, BlockSize + 1, len(src.records), 1 << 30} {
 			t.Run(fmt.Sprint(kind, o.ChunkSize), func(t *testing.T) {

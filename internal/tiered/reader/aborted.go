@@ -97,7 +97,7 @@ func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pendi
 		}
 		if !s.TxnIndexEmpty {
 			r.mu.Lock()
-			c, pending, err := r.contentsOf(s, time.Now())
+			c, pending, err := r.contentsOf(s, rd.segment, time.Now())
 			r.mu.Unlock()
 			if c == nil {
 				return pending, err

@@ -9,9 +9,9 @@ import (
 const (
 	// aheadFactor says how far the reader is ahead of a consumer, in multiples of what that has read in sequence. So a look at a few
 	// records costs little, and a consumer that reads on soon has the whole window.
-	aheadFactor = 4
+	aheadFactor = 8
 	// maxSegmentsAhead bounds the window if segments are tiny.
-	maxSegmentsAhead = 48
+	maxSegmentsAhead = 64
 )
 
 // runBytes returns how much one request downloads for a consumer that has read streamed bytes in sequence. The caller holds mu.
@@ -20,8 +20,8 @@ func (r *Reader) runBytes(streamed int64) int64 {
 	return min(max(share, minRunBytes), maxRunBytes)
 }
 
-// readAhead begins the jobs for the bytes after a position in the segment of a read, and for the following segments. It takes only
-// threads and memory that nobody waits for. The caller holds mu.
+// readAhead begins the jobs for the bytes after a position in the segment of a read, and for the following segments. It begins none
+// while reads wait for theirs to begin. The caller holds mu.
 func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	// All windows together take half of the cache. Each may reach beyond its size by one run.
 	window := min(aheadFactor*streamed, r.o.ReadAheadBytes, r.o.CacheBytes/2/r.streams.active())
@@ -29,20 +29,23 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	if window < min(run/2, aheadFactor*streamed) || window <= 0 || r.closed {
 		return
 	}
+	// Segments are opened twice as far ahead, because that takes two requests, one after the other.
+	openWindow := 2 * window
 	described := rd.segment.Segment
 	for range maxSegmentsAhead {
 		s := r.segments.get(described, now)
 		upTo := min(position+window, s.Size)
 		if s.contents != nil {
 			r.downloadAhead(s, position, upTo, run, now)
-		} else if position < upTo && !r.openAhead(s, upTo, run, now) {
+		} else if s != rd.segment && !r.openAhead(s, upTo, run, now) {
 			return
 		}
 		window -= upTo - position
+		openWindow -= s.Size - position
 		position = 0
 		var found bool
 		described, found = rd.segmentAfter(described)
-		if window <= 0 || !found {
+		if openWindow <= 0 || !found {
 			return
 		}
 	}
@@ -57,9 +60,9 @@ func (rd *read) segmentAfter(s tiered.Segment) (tiered.Segment, bool) {
 	return rd.view.Find(rd.lineage, offset)
 }
 
-// hasSpareThread reports whether read-ahead may begin a job. It leaves the last thread to reads, unless there is only one.
-func hasSpareThread(q *queue, running, threads int) bool {
-	return q.length == 0 && running < max(1, threads-1)
+// mayRunAhead reports whether read-ahead may begin a job. It leaves room for one job that a read needs.
+func mayRunAhead(q *queue, running, most int) bool {
+	return q.length == 0 && running < most-1
 }
 
 // openAhead begins to open a segment, after which its first bytes are downloaded. It reports whether the segment is being opened.
@@ -67,7 +70,7 @@ func (r *Reader) openAhead(s *segment, upTo, run int64, now time.Time) bool {
 	if s.opener != nil {
 		return true
 	}
-	if s.openFailure.current(now) != nil || !hasSpareThread(&r.jobs.opens, r.jobs.opening, 2*r.threads()) {
+	if s.openFailure.current(now) != nil || !mayRunAhead(&r.jobs.opens, r.jobs.opening, r.concurrency()) {
 		return false
 	}
 	j := newJob(s, now)
@@ -91,7 +94,7 @@ func (r *Reader) downloadAhead(s *segment, from, upTo, run int64, now time.Time)
 			continue
 		}
 		_, hasFailed := s.pageFailures[i]
-		if hasFailed || r.closed || !hasSpareThread(&r.jobs.downloads, r.jobs.downloading, r.threads()) {
+		if hasFailed || r.closed || !mayRunAhead(&r.jobs.downloads, r.jobs.downloading, r.concurrency()) {
 			return
 		}
 		j := newJob(s, now)

@@ -2,7 +2,10 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"gregor/internal/objstore"
 )
 
 // The bytes that one request downloads, unless a batch or a chunk is larger. Stores charge by the request.
@@ -78,7 +81,7 @@ func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool 
 	j.leaveQueue()
 	r.running.Go(func() {
 		step := max(pageSize, d.contents.ChunkSize())
-		err := retry(r.ctx, step, func(ctx context.Context, progress func()) error { return r.load(ctx, d, progress) })
+		err := retry(r.ctx, patienceFor(1, step), func(ctx context.Context, progress func()) error { return r.load(ctx, d, progress) })
 		r.endDownload(d, err)
 	})
 	return true
@@ -186,6 +189,9 @@ func (r *Reader) noteFailedDownload(d *download, err error, now time.Time) {
 	}
 	chunk := d.contents.ChunkSize()
 	damageEnd := ((d.next+1)*pageSize + chunk - 1) / chunk * chunk
+	if errors.Is(err, objstore.ErrNotFound) {
+		damageEnd = s.Size
+	}
 	err = withWayOut(err, d.contents.offsetAfter(s.Segment, damageEnd))
 	s.pageFailures[d.next] = s.pageFailures[d.next].again(err, now)
 }

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,8 @@ type job struct {
 	from, upTo, run int64
 	// then is called with mu held when a segment has been opened; nil if nothing follows.
 	then func(now time.Time)
+	// keeps are other segments whose reads wait for this one to be opened. They stay in the cache meanwhile.
+	keeps []*segment
 }
 
 func newJob(s *segment, now time.Time) *job {
@@ -60,6 +63,9 @@ func (j *job) isWanted(now time.Time) bool {
 func (j *job) finish() {
 	s := j.segment
 	s.jobs--
+	for _, kept := range j.keeps {
+		kept.jobs--
+	}
 	if s.opener == j {
 		s.opener = nil
 	}
@@ -90,8 +96,9 @@ type jobs struct {
 	timer                *time.Timer // for the next dispatch; nil if none is due
 }
 
-// needOpen returns what a read waits for that needs a segment opened. The caller holds mu.
-func (r *Reader) needOpen(s *segment, now time.Time, then func(now time.Time)) (log.Pending, error) {
+// needOpen returns what a read waits for that needs a segment opened. keep is the segment of the read if that is another one,
+// or nil. The caller holds mu.
+func (r *Reader) needOpen(s, keep *segment, now time.Time, then func(now time.Time)) (log.Pending, error) {
 	if r.closed {
 		return nil, ErrClosed
 	}
@@ -110,6 +117,10 @@ func (r *Reader) needOpen(s *segment, now time.Time, then func(now time.Time)) (
 	j.asked = now
 	if then != nil {
 		j.then = then
+	}
+	if keep != nil && !slices.Contains(j.keeps, keep) {
+		keep.jobs++
+		j.keeps = append(j.keeps, keep)
 	}
 	r.dispatch(now)
 	return j, nil
@@ -166,9 +177,9 @@ func (r *Reader) dispatch(now time.Time) {
 		return
 	}
 	r.sweepLater()
-	threads := r.threads()
-	opensWait := r.startQueued(&r.jobs.opens, now, func() bool { return r.jobs.opening < 2*threads }, r.startNeededOpen)
-	downloadsWait := r.startQueued(&r.jobs.downloads, now, func() bool { return r.jobs.downloading < threads }, r.startNeededDownload)
+	most := r.concurrency()
+	opensWait := r.startQueued(&r.jobs.opens, now, func() bool { return r.jobs.opening < most }, r.startNeededOpen)
+	downloadsWait := r.startQueued(&r.jobs.downloads, now, func() bool { return r.jobs.downloading < most }, r.startNeededDownload)
 	if (opensWait || downloadsWait) && r.jobs.timer == nil {
 		r.jobs.timer = time.AfterFunc(retryInterval, func() {
 			r.mu.Lock()
@@ -179,9 +190,9 @@ func (r *Reader) dispatch(now time.Time) {
 	}
 }
 
-// startQueued starts jobs while a thread is free, and reports whether one waits for memory.
-func (r *Reader) startQueued(q *queue, now time.Time, hasThread func() bool, start func(*job, time.Time) bool) bool {
-	for q.length > 0 && hasThread() {
+// startQueued starts jobs while more may run, and reports whether one waits for memory.
+func (r *Reader) startQueued(q *queue, now time.Time, mayRun func() bool, start func(*job, time.Time) bool) bool {
+	for q.length > 0 && mayRun() {
 		j := q.first()
 		if !start(j, now) {
 			if j.isWanted(now) {

@@ -17,6 +17,8 @@ const (
 	maxIndexEntries = 512
 	// recordBytesPerIndexByte estimates the indexes of a segment: by default they have 20 bytes for every 4096.
 	recordBytesPerIndexByte = 200
+	// indexLimitFactor is how far the segments that are in use may exceed the limit of their cache.
+	indexLimitFactor = 3
 )
 
 func openingBytes(s *segment) int64 { return s.Size / recordBytesPerIndexByte }
@@ -32,8 +34,14 @@ func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
 // startOpen begins to open a segment, if there is memory for it without the segments that were used within idle.
 func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	s := j.segment
-	// Entries that wait to be opened count too, and they must not keep each other out.
-	overLimit := !r.segments.trim(now, idle) && r.segments.used-segmentOverhead*int64(r.jobs.opens.length) > r.segments.limit
+	// The cache may be full of segments that are in use, and stay so for long. Then a read may exceed the limit, and waits only at
+	// a multiple of it. Entries that wait to be opened must not keep each other out, nor a segment the one that its read waits for.
+	limit := r.segments.limit
+	if idle == 0 {
+		limit *= indexLimitFactor
+	}
+	r.segments.trim(now, idle)
+	overLimit := r.segments.used-segmentOverhead*int64(r.jobs.opens.length) > limit && len(j.keeps) == 0
 	busy := r.jobs.opening > 0 && r.jobs.openingBytes+openingBytes(s) > r.o.CacheBytes/3
 	if overLimit || busy {
 		return false
@@ -42,7 +50,7 @@ func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	r.jobs.openingBytes += openingBytes(s)
 	r.running.Go(func() {
 		var loaded *contents
-		err := retry(r.ctx, openingBytes(s), func(ctx context.Context, _ func()) error {
+		err := retry(r.ctx, patienceFor(2, openingBytes(s)), func(ctx context.Context, _ func()) error {
 			var err error
 			loaded, err = r.loadContents(ctx, s.Segment)
 			return err
@@ -60,9 +68,12 @@ func (r *Reader) endOpen(j *job, loaded *contents, err error) {
 	r.jobs.opening--
 	r.jobs.openingBytes -= openingBytes(s)
 	s.leased = now
+	for _, kept := range j.keeps {
+		kept.leased = now
+	}
 	j.finish()
 	if err != nil {
-		s.openFailure = s.openFailure.again(err, now)
+		s.openFailure = s.openFailure.again(withWayOut(err, s.Last+1), now)
 	} else {
 		s.openFailure = failure{}
 		s.contents = loaded
@@ -117,12 +128,13 @@ func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.O
 	return nil
 }
 
-// contentsOf returns the contents of a segment, or else what the caller waits for or fails with. The caller holds mu.
-func (r *Reader) contentsOf(described tiered.Segment, now time.Time) (*contents, log.Pending, error) {
+// contentsOf returns the contents of a segment, or else what the caller waits for or fails with. keep is as for needOpen. The
+// caller holds mu.
+func (r *Reader) contentsOf(described tiered.Segment, keep *segment, now time.Time) (*contents, log.Pending, error) {
 	s := r.segments.get(described, now)
 	if s.contents != nil {
 		return s.contents, nil, nil
 	}
-	pending, err := r.needOpen(s, now, nil)
+	pending, err := r.needOpen(s, keep, now, nil)
 	return nil, pending, err
 }

@@ -45,7 +45,7 @@ func (p *problem) isOver(now time.Time) bool {
 
 // withWayOut adds to an error about missing or damaged records where reading can go on, which kafka-delete-records needs to know.
 func withWayOut(err error, readable int64) error {
-	if !errors.Is(err, layout.ErrCorrupt) && !errors.Is(err, ErrNoSegment) {
+	if !isUnreadable(err) || errors.Is(err, layout.ErrNoKey) {
 		return err
 	}
 	return fmt.Errorf("%w; reading can go on at offset %d", err, readable)
@@ -87,9 +87,7 @@ func (r *Reader) noteServed(rd *read, end, bytes int64, now time.Time) {
 	counts.FetchRequests++
 	counts.FetchBytes += bytes
 	r.served.Add(float64(bytes), now)
-	if bad := &rd.segment.badRead; bad.err == nil || bad.offset == rd.Offset {
-		*bad = badRead{}
-	}
+	delete(rd.segment.badReads, rd.Offset)
 	if p := r.problems[rd.partition]; p != nil && rd.Offset <= p.offset && p.offset < end {
 		delete(r.problems, rd.partition)
 	}

@@ -144,14 +144,14 @@ func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.P
 	s := r.segments.get(described, now)
 	rd.segment = s
 	rd.stream, rd.cursor = r.streams.find(rd.partition, rd.Offset, now)
-	if err := s.badRead.current(now); err != nil && s.badRead.offset == rd.Offset {
+	if err := s.badReads[rd.Offset].current(now); err != nil {
 		return nil, nil, err
 	}
 	if s.contents != nil {
 		return s.contents, nil, nil
 	}
 	// The download follows at once, whether or not the fetch is still there. If it cannot, the next read learns why.
-	pending, err := r.needOpen(s, now, func(now time.Time) {
+	pending, err := r.needOpen(s, nil, now, func(now time.Time) {
 		position := r.seek(s, s.contents, rd.Offset, rd.cursor).position
 		if position < s.Size {
 			_, _ = r.needBytes(s, position, position+1, r.runBytes(rd.cursor.streamed), now)
@@ -286,13 +286,16 @@ func (r *Reader) needRest(w *walk, run int64, now time.Time) (log.Pending, error
 func (r *Reader) foundBadBatch(w *walk, offset int64, cause error, now time.Time) (log.Pending, error) {
 	s := w.segment
 	r.segments.unload(s)
-	bad := &s.badRead
+	bad, known := s.badReads[offset]
+	if !known && (s.badReads == nil || len(s.badReads) >= maxBadReads) {
+		s.badReads = map[int64]badRead{}
+	}
 	bad.times++
 	if bad.times < attempts {
+		s.badReads[offset] = bad
 		return delay(attemptPause), nil
 	}
-	bad.offset = offset
-	bad.failure = bad.again(cause, now)
+	s.badReads[offset] = badRead{failure: bad.again(cause, now)}
 	return nil, cause
 }
 

@@ -53,13 +53,14 @@ type Options struct {
 
 	// CacheBytes bounds the downloaded records; 0 is DefaultCacheBytes. Responses that are not sent yet take up to half as much again.
 	CacheBytes int64
-	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is DefaultIndexCacheBytes.
+	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is DefaultIndexCacheBytes. Segments that are
+	// being read may take three times as much.
 	IndexCacheBytes int64
 	// ReadAheadBytes is the most that is downloaded ahead of one consumer of one partition; 0 is a third of the cache, and a negative
 	// value is none.
 	ReadAheadBytes int64
-	// Threads returns how many downloads may run at once; nil is DefaultThreads. Twice as many segments may be opened besides. It is
-	// called under a lock, and must not block.
+	// Threads returns the number of Kafka's reader threads; nil is DefaultThreads. For each, two downloads may run at once, and two
+	// segments may be opened. It is called under a lock, and must not block.
 	Threads func() int
 
 	// MaxBytesPerSecond returns the quota of all remote reads of the broker. nil, or a value that is not positive, is no limit.
@@ -134,13 +135,20 @@ func (r *Reader) Close() {
 	r.running.Wait()
 	r.stopWatch()
 	r.lines.Close()
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.segments.byKey {
+		r.segments.evict(s)
+	}
 }
 
-func (r *Reader) threads() int {
+// concurrency returns how many jobs of each kind may run at once.
+func (r *Reader) concurrency() int {
 	if r.o.Threads == nil {
-		return DefaultThreads
+		return 2 * DefaultThreads
 	}
-	return max(1, r.o.Threads())
+	return 2 * max(1, r.o.Threads())
 }
 
 // sweepLater makes sure that a sweep follows. The caller holds mu.

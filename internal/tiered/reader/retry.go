@@ -17,7 +17,7 @@ const (
 	// attemptPause is the pause before the second attempt. It doubles for the third.
 	attemptPause = 50 * time.Millisecond
 
-	// A first attempt is given up if it has made no progress for stallTime, plus the time that its next step takes at
+	// A first attempt is given up if it has made no progress for stallTime for each request, plus the time of its bytes at
 	// slowestBytesPerSecond. Each further attempt gets twice as long, so that a very slow store is still read.
 	stallTime             = 15 * time.Second
 	slowestBytesPerSecond = 128 << 10
@@ -25,13 +25,20 @@ const (
 	// After a failure, reads get its error without a request for minBackoff. That doubles with each failure, up to maxBackoff.
 	minBackoff = 250 * time.Millisecond
 	maxBackoff = 4 * time.Second
+
+	// maxBadReads is how many offsets of a segment are remembered as bad.
+	maxBadReads = 16
 )
 
 var errStalled = errors.New("the store does not answer")
 
-// retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after each step, which has up to stepBytes.
-func retry(ctx context.Context, stepBytes int64, attempt func(ctx context.Context, progress func()) error) error {
-	patience := stallTime + time.Duration(stepBytes/slowestBytesPerSecond)*time.Second
+// patienceFor returns how long a first attempt may take for a step.
+func patienceFor(requests int, bytes int64) time.Duration {
+	return time.Duration(requests)*stallTime + time.Duration(bytes/slowestBytesPerSecond)*time.Second
+}
+
+// retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after each step.
+func retry(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	for i := 0; ; i++ {
 		err := attemptWithin(ctx, patience<<i, attempt)
 		isFinal := errors.Is(err, objstore.ErrRefused) || errors.Is(err, objstore.ErrNotFound)
@@ -75,11 +82,10 @@ func (f failure) again(err error, now time.Time) failure {
 	return failure{err: err, backoff: backoff, until: now.Add(backoff)}
 }
 
-// badRead remembers that a read has found a bad batch in a segment. The bytes are fetched again, up to attempts times. Only then
-// does the read fail, and only for its own offset: the other batches may be good.
+// badRead remembers that the read of an offset has found a bad batch. The bytes are fetched again, up to attempts times. Only then
+// does the read fail. Other offsets do not: their batches may be good.
 type badRead struct {
-	offset int64
-	times  int
+	times int
 	failure
 }
 

@@ -94,15 +94,7 @@ func (r *Reader) searchSegment(ctx context.Context, s tiered.Segment, search *ti
 
 // searchCached goes on with the search of a segment as far as it is in the cache.
 func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log.Pending, error) {
-	r.mu.Lock()
-	now := time.Now()
-	s := r.segments.get(described, now)
-	if err := s.badRead.current(now); err != nil && s.badRead.offset == search.from {
-		r.mu.Unlock()
-		return nil, err
-	}
-	c, pending, err := r.contentsOf(described, now)
-	r.mu.Unlock()
+	s, c, pending, err := r.beginSearch(described, search.from)
 	if c == nil {
 		return pending, err
 	}
@@ -114,7 +106,7 @@ func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now = time.Now()
+	now := time.Now()
 	w.spendPassed(start)
 	switch err {
 	case nil:
@@ -126,6 +118,22 @@ func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log
 		search.cursor = cursor{}
 		return r.foundBadBatch(w, search.from, err, now)
 	}
+}
+
+// beginSearch returns a segment and its contents, or else what a search from an offset waits for or fails with.
+func (r *Reader) beginSearch(described tiered.Segment, from int64) (*segment, *contents, log.Pending, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return nil, nil, nil, ErrClosed
+	}
+	now := time.Now()
+	s := r.segments.get(described, now)
+	if err := s.badReads[from].current(now); err != nil {
+		return nil, nil, nil, err
+	}
+	c, pending, err := r.contentsOf(described, nil, now)
+	return s, c, pending, err
 }
 
 func (search *timeSearch) walk(w *walk) error {

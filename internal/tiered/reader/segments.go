@@ -48,11 +48,11 @@ type segment struct {
 
 	opener *job           // queued or running
 	queued map[int64]*job // downloads that have not begun, by the first page that they need
-	jobs   int            // of both kinds, queued or running
+	jobs   int            // queued or running, that load something of it or for it
 
 	openFailure  failure
 	pageFailures map[int64]failure
-	badRead      badRead
+	badReads     map[int64]badRead // by offset
 
 	element *list.Element // nil once it is evicted
 	cost    int64
@@ -97,9 +97,9 @@ func (c *segmentCache) recount(s *segment) {
 	c.used += s.cost
 }
 
-// trim evicts segments until the cache is within its limit, and reports whether it is. It evicts only those that have not been
-// used for idle. Like a page, a segment also has a lease after a job has loaded something for it.
-func (c *segmentCache) trim(now time.Time, idle time.Duration) bool {
+// trim evicts segments until the cache is within its limit. It evicts only those that have not been used for idle.
+// Like a page, a segment also has a lease after a job has loaded something for it.
+func (c *segmentCache) trim(now time.Time, idle time.Duration) {
 	for element := c.byUse.Front(); element != nil && c.used > c.limit; {
 		s := element.Value.(*segment)
 		element = element.Next()
@@ -110,7 +110,6 @@ func (c *segmentCache) trim(now time.Time, idle time.Duration) bool {
 			c.evict(s)
 		}
 	}
-	return c.used <= c.limit
 }
 
 func (c *segmentCache) expire(now time.Time) {

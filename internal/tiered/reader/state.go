@@ -50,7 +50,7 @@ func (r *Reader) stateAt(ctx context.Context, p tiered.Partition, offset int64, 
 		return log.RemoteState{}, ctx.Err()
 	}
 	var state log.RemoteState
-	err = retry(ctx, maxRunBytes, func(ctx context.Context, _ func()) error {
+	err = retry(ctx, patienceFor(2, maxRunBytes), func(ctx context.Context, _ func()) error {
 		var err error
 		state, err = r.loadState(ctx, s)
 		return err

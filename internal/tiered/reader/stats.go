@@ -49,7 +49,7 @@ func (r *Reader) Stats() Stats {
 	r.mu.Lock()
 	stats := Stats{
 		Topics:          make(map[string]TopicStats, len(r.counters.topics)),
-		Threads:         r.threads(),
+		Threads:         r.concurrency(),
 		Downloading:     r.jobs.downloading,
 		Queued:          r.jobs.opens.length + r.jobs.downloads.length,
 		CacheBytes:      r.pages.used,
