@@ -76,6 +76,7 @@ func (r *sizedReader) Read(p []byte) (int, error) {
 	case err != nil && err != io.EOF:
 		r.err = fmt.Errorf("reading what is to be stored: %w", err)
 	case r.size >= 0 && r.read > r.size:
+		n -= int(r.read - r.size) // so that the error is next for a caller that reads exactly size bytes
 		r.err = fmt.Errorf("the object has more than the %d bytes that were announced", r.size)
 	case err == io.EOF && r.read < r.size:
 		r.err = fmt.Errorf("the object ends after %d of the %d bytes that were announced", r.read, r.size)

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// instanceTimeout limits the first request to the metadata service, which nobody answers outside of a cloud.
+// instanceTimeout limits each request to the metadata service, which nobody answers outside of a cloud.
 const instanceTimeout = 2 * time.Second
 
 // roleKeys is the answer of each of the services.
@@ -183,18 +183,24 @@ func (s *sources) fromInstance(ctx context.Context) (Keys, error) {
 		return Keys{}, s.instanceError(service, err)
 	}
 	roles := service + "/latest/meta-data/iam/security-credentials/"
-	answer, err := ask(ctx, s.Local, http.MethodGet, roles, header, "")
+	answer, err := s.askInstance(ctx, http.MethodGet, roles, header)
 	role, _, _ := strings.Cut(strings.TrimSpace(string(answer)), "\n")
 	if hasStatus(err, http.StatusNotFound) || err == nil && role == "" {
 		return Keys{}, notSetUp("the instance has no role")
 	}
 	if err == nil {
-		answer, err = ask(ctx, s.Local, http.MethodGet, roles+url.PathEscape(role), header, "")
+		answer, err = s.askInstance(ctx, http.MethodGet, roles+url.PathEscape(role), header)
 	}
 	if err != nil {
 		return Keys{}, s.instanceError(service, err)
 	}
 	return decodeKeys(answer, json.Unmarshal, fmt.Sprintf("the role %.64q of the instance", role))
+}
+
+func (s *sources) askInstance(ctx context.Context, method, address string, header http.Header) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, instanceTimeout)
+	defer cancel()
+	return ask(ctx, s.Local, method, address, header, "")
 }
 
 func (s *sources) metadataService() string {
@@ -210,14 +216,13 @@ func (s *sources) metadataService() string {
 // instanceSession returns the header for requests to the metadata service. It is empty for one that has no sessions (IMDSv1), or whose
 // answer to this request does not reach a container.
 func (s *sources) instanceSession(ctx context.Context, service string) (http.Header, error) {
-	ctx, cancel := context.WithTimeout(ctx, instanceTimeout)
-	defer cancel()
 	header := http.Header{"X-Aws-Ec2-Metadata-Token-Ttl-Seconds": {"60"}}
-	token, err := ask(ctx, s.Local, http.MethodPut, service+"/latest/api/token", header, "")
+	token, err := s.askInstance(ctx, http.MethodPut, service+"/latest/api/token", header)
 	if err == nil {
 		return http.Header{"X-Aws-Ec2-Metadata-Token": {string(token)}}, nil
 	}
-	noSessions := ctx.Err() != nil || hasStatus(err, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed)
+	noSessions := errors.Is(err, context.DeadlineExceeded) ||
+		hasStatus(err, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed)
 	if noSessions && !strings.EqualFold(s.env("AWS_EC2_METADATA_V1_DISABLED"), "true") {
 		return http.Header{}, nil
 	}

@@ -126,6 +126,9 @@ func (s *store) putInParts(ctx context.Context, key string, first []byte, source
 	var id string
 	err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
 		id, err = c.NewMultipartUpload(ctx, s.o.Bucket, key, minio.PutObjectOptions{StorageClass: s.o.StorageClass})
+		if err == nil && id == "" {
+			return fmt.Errorf("%w: the answer names no upload, so it is not one of S3; check the endpoint", objstore.ErrRefused)
+		}
 		return err
 	})
 	if err != nil {

@@ -3,12 +3,12 @@
 package seaweed
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +18,11 @@ import (
 	"gregor/test/kit"
 )
 
-// Server listens on the loopback address. It takes some seconds to start, so cases share one, and use different prefixes.
+// parts are the servers in the process. Each has two ports.
+var parts = []string{"s3", "master", "volume", "filer"}
+
+// Server listens on the loopback address. It takes about 17 s to start, nearly all of them idle. So cases share one and use
+// different prefixes, and their test runs in parallel with others.
 type Server struct {
 	Endpoint             string // http://127.0.0.1:PORT
 	Bucket               string // it exists
@@ -30,14 +34,15 @@ type Server struct {
 	ports []int
 }
 
-// Start starts a server with an empty bucket, and ends it with the test. It returns when the server has stored an object.
+// Start starts a server with an empty bucket, and ends it with the test. It returns when the server takes writes without a delay.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	s := &Server{Bucket: "bucket", Region: "us-east-1", AccessKey: "test-access-key", SecretKey: "test-secret-key", dir: t.TempDir()}
-	for range 4 {
+	for range parts {
 		s.ports = append(s.ports, kit.FreePort(t))
 	}
 	s.Endpoint = fmt.Sprintf("http://127.0.0.1:%d", s.ports[0])
+	t.Cleanup(s.removeSockets)
 	s.Restart(t)
 	return s
 }
@@ -59,7 +64,7 @@ func (s *Server) Restart(t testing.TB) {
 	t.Helper()
 	args := []string{"server", "-dir=" + s.dir, "-ip=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
 		"-master.volumeSizeLimitMB=64", "-volume.max=30", "-s3", "-s3.port.iceberg=0"}
-	for i, part := range []string{"s3", "master", "volume", "filer"} {
+	for i, part := range parts {
 		args = append(args, fmt.Sprintf("-%s.port=%d", part, s.ports[i]), fmt.Sprintf("-%s.port.grpc=%d", part, s.ports[i]+1))
 	}
 	cmd := exec.Command(program(t), args...)
@@ -85,9 +90,10 @@ func (s *Server) Restart(t testing.TB) {
 	})
 }
 
-// probe creates the bucket, and stores an object that is too large for SeaweedFS to keep in its directory of names.
+// probe creates the bucket, and writes twice. SeaweedFS takes the first write at once, and holds all further ones until its master has
+// run for 15 s.
 func (s *Server) probe(client *minio.Client) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
 	exists, err := client.BucketExists(ctx, s.Bucket)
 	if err == nil && !exists {
@@ -96,9 +102,10 @@ func (s *Server) probe(client *minio.Client) error {
 	if err != nil {
 		return err
 	}
-	content := make([]byte, 512<<10)
-	if _, err := client.PutObject(ctx, s.Bucket, "probe", bytes.NewReader(content), int64(len(content)), minio.PutObjectOptions{}); err != nil {
-		return err
+	for range 2 {
+		if _, err := client.PutObject(ctx, s.Bucket, "probe", strings.NewReader("x"), 1, minio.PutObjectOptions{}); err != nil {
+			return err
+		}
 	}
 	return client.RemoveObject(ctx, s.Bucket, "probe", minio.RemoveObjectOptions{})
 }
@@ -114,6 +121,14 @@ func program(t testing.TB) string {
 	}
 	t.Fatal("this test needs SeaweedFS: micromamba create -y -p ~/.cache/gregor/seaweedfs -c conda-forge seaweedfs")
 	return ""
+}
+
+// removeSockets removes the files that SeaweedFS leaves in /tmp when it is killed. They are named after its ports.
+func (s *Server) removeSockets() {
+	for i, part := range parts {
+		_ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-%d.sock", part, s.ports[i]))
+		_ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, s.ports[i]+1))
+	}
 }
 
 func (s *Server) endOfLog() string {
