@@ -242,6 +242,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A share group has given records up without a dead letter."
           description: "Create the dead-letter topic, or correct its ACLs or its max.message.bytes. The broker's log has the offsets of the records."
+      - alert: TieringMismatch
+        expr: gregor_problems{kind="tiering_mismatch"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A log has tiered storage, but its topic or its broker has not. Its remote records are kept but may not be served, and its local ones are not deleted."
+          description: "Configure tiered storage on the broker, and set remote.storage.enable=true for the topic. To give up the remote records instead, set remote.storage.enable=false and remote.log.delete.on.disable=true."
       - alert: NodeWaiting
         expr: gregor_problems{kind="node_waiting"} > 0
         for: 1m
@@ -445,3 +452,115 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The file with the server's messages cannot be rotated, so it grows without a limit."
           description: "Let the server's user create and rename files in LOG_DIR, and make room there. It tries again after a minute."
+      - alert: RemoteStoreUnusable
+        expr: gregor_problems{kind="remote_store_unusable"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The remote store has not passed the check at the start of the broker."
+          description: "Check the address of the store, the bucket and the credentials. They must allow to list, read, write and delete. The broker repeats the check by itself."
+      - alert: RemotePrefixNotOwned
+        expr: gregor_problems{kind="remote_prefix_not_owned"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Another cluster owns the prefix in the remote store, so this one copies nothing and deletes nothing there."
+          description: "Give this cluster a prefix of its own. If it replaces the other one, take the prefix over with gregor tiered restore."
+      - alert: RemoteBackupFailing
+        expr: gregor_problems{kind="remote_backup_failing"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The settings of topics and the offsets of groups are not saved in the remote store, so a restore would use older ones."
+          description: "Check that the store can be reached, and that all partitions and group coordinators have leaders."
+      - alert: RestoreUnfinished
+        expr: gregor_problems{kind="restore_unfinished"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The restore of a topic from the remote store has begun and has not ended, so retention does not work on it."
+          description: "Run gregor tiered restore --execute again. It goes on where it has stopped."
+      - alert: RemoteMetadataUnavailable
+        expr: gregor_problems{kind="remote_metadata_unavailable"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The broker cannot create or read __remote_log_metadata, so segments are not copied, and remote records may not be served."
+          description: "Start as many brokers as the topic has replicas, and check that its partitions have leaders. With ACLs, allow the brokers' principal to read and write the topic."
+      - alert: RemoteMetadataDamaged
+        expr: gregor_problems{kind="remote_metadata_damaged"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Records of __remote_log_metadata are lost or cannot be used, so the broker may not know all remote segments."
+          description: "Run gregor tiered check. Let only brokers write to the topic: Apache Kafka stops reading it at a record that it cannot decode. A restart of the broker ends the report."
+      - alert: RemoteReadFailed
+        expr: gregor_problems{kind="remote_read_failed"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The broker cannot read from the remote store, so consumers of old records wait."
+          description: "Check that the store is reachable from this broker, and that its credentials are valid. Reads continue by themselves."
+      - alert: RemoteRecordsUnreadable
+        expr: gregor_problems{kind="remote_records_unreadable"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Remote records are missing, damaged, or encrypted with a key that the broker lacks. Consumers cannot get past them."
+          description: "Run gregor tiered check. Put the objects back from an older version or a copy of the bucket, or configure the key pair. If that is not possible, give the records up with kafka-delete-records."
+      - alert: RemoteCopyFailing
+        expr: gregor_problems{kind="remote_copy_failing"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Segments cannot be copied to the remote store, so they stay on the local disks."
+          description: "Check the store, its credentials, and that __remote_log_metadata has enough replicas in sync. Watch the free space on the disks."
+      - alert: RemoteCopyBehind
+        expr: gregor_problems{kind="remote_copy_behind"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The copies to the remote store do not catch up, so the local disks hold more than the local retention says."
+          description: "This is normal for a while after tiering was switched on for a large topic. Otherwise raise remote.log.manager.copy.max.bytes.per.second or remote.log.manager.copier.thread.pool.size, or check the network to the store."
+      - alert: RemoteCopiesNotFound
+        expr: gregor_problems{kind="remote_copies_not_found"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A broker does not find segments in its store that were copied there, so it keeps its local segments and does not copy after them."
+          description: "Check that the store can be reached, and that all brokers have the same bucket and prefix. A directory must be one that all of them share."
+      - alert: RemoteDeletionFailing
+        expr: gregor_problems{kind="remote_deletion_failing"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Segments cannot be deleted from the remote store, so they outlast their retention or their topic."
+          description: "Check the store, and that its credentials allow to delete objects. The broker retries by itself."
+      - alert: RemoteRecordsMissing
+        expr: gregor_problems{kind="remote_records_missing"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Records of a log are neither local nor listed in __remote_log_metadata. Consumers and retention stop before them."
+          description: "Find out with gregor tiered check whether the store still has them. If they are lost, give them up with kafka-delete-records."
+      - alert: RemoteOtherHistory
+        expr: gregor_problems{kind="remote_other_history"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The remote store has records of a partition that its leader does not have, as after an unclean election."
+          description: "Consumers do not see them. If you need them, save their objects before retention.ms has passed for them, or the log start has passed their offsets. Then they are deleted."
+      - alert: RemoteEpochAhead
+        expr: gregor_problems{kind="remote_epoch_ahead"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The remote store has records of a later leader epoch than the leader's, so the leader neither copies nor deletes."
+          description: "Check that the broker reaches the controllers. If the metadata was restored from an older state, change the leader of the partition until its epoch is higher than that in the store."
+      - alert: RemoteTopicUnknown
+        expr: gregor_problems{kind="remote_topic_unknown"} > 0
+        for: 0s
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: The remote store has segments of a topic that does not exist. They are kept, because no broker has seen its deletion."
+          description: "Bring the topic back with gregor tiered restore, or look at its objects with gregor tiered check."

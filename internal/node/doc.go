@@ -15,7 +15,7 @@
 //	broker.go        wiring of the broker's server, its registration and its monitoring
 //	audit.go         wiring of the audit log
 //	balancer.go      wiring of automatic balancing
-//	tiered.go        wiring of tiered storage; tiered_links.go: between it and the replicas
+//	tiered.go        wiring of tiered storage; tiered_links.go: between it and the replicas; tiered_metrics.go: its figures
 //	publishers.go    which parts follow the metadata, and in which order
 //	problems.go      which parts say what is wrong with them
 //	hooks.go, embedded.go  for a cluster inside a Go program

@@ -70,7 +70,7 @@ func withQueries(panels []panel) (all []panel) {
 }
 
 func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
-	for _, path := range shippedDashboards {
+	for _, path := range append([]string{tieredDashboard}, shippedDashboards...) {
 		panels := readDashboard(t, path).Panels
 		for i, p := range panels {
 			if !slices.Contains([]string{"row", "stat", "table", "timeseries"}, p.Type) {
@@ -93,11 +93,11 @@ func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
 // A wrong name makes an alert silent. In a panel that shows "none" when all is well, it would look like good news.
 func TestDashboardsAndRulesUseOnlyMetricsThatANodeHas(t *testing.T) {
 	t.Parallel()
-	n := node{kit.Start(t, kit.Options{Ours: true, Extra: []string{anyPort}}), t}
-	await("/metrics", []node{n}, "^# TYPE gregor_open_transactions ")
+	n := node{kit.Start(t, withTiering(t)), t}
+	await("/metrics", []node{n}, "^# TYPE gregor_open_transactions ", "^# TYPE gregor_remote_cache_bytes ")
 	page := get(http.DefaultClient, n.url()+"/metrics")
 	name := regexp.MustCompile(`\b(?:gregor|kafka|process|jvm)_\w+`)
-	for _, path := range append([]string{configDir + "prometheus-alerts.yml", configDir + "prometheus-strimzi.yml"}, shippedDashboards...) {
+	for _, path := range append([]string{configDir + "prometheus-alerts.yml", configDir + "prometheus-strimzi.yml", tieredDashboard}, shippedDashboards...) {
 		for _, used := range name.FindAllString(readFile(t, path), -1) {
 			if strings.HasPrefix(used, "process_") && runtime.GOOS != "linux" {
 				continue

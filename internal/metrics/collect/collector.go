@@ -67,7 +67,7 @@ type Broker struct {
 	Shares       *share.Manager
 	Telemetry    *telemetry.Receiver
 	Send         share.SendFunc
-	Tiered       func() TieredStats // nil without tiered storage
+	Tiered       func() *TieredStats // returns nil without tiered storage
 }
 
 // Collector reads the metrics of a node. Calls of Collect must not overlap.
@@ -119,9 +119,8 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 		s.compaction()
 		s.scrubbing()
 		s.topics()
-		var tiered *TieredStats
-		if c.Broker.Tiered != nil {
-			tiered = new(c.Broker.Tiered())
+		tiered := c.Broker.Tiered()
+		if tiered != nil {
 			s.tiered(tiered)
 		}
 		s.groups(ctx)
