@@ -85,8 +85,11 @@ func TestALostAnswerRepeatsAnUpdateButNeverAnAdd(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		b := c.start(1)
 		c.change(func() { c.lose = 2 })
-		if err := b.Add(t.Context(), segment(0, tiered.CopyStarted)); err == nil || c.requests[kmsg.Produce] != 1 {
-			t.Fatalf("Add returns %v after %d requests, want an error after one", err, c.requests[kmsg.Produce])
+		err := b.Add(t.Context(), segment(0, tiered.CopyStarted))
+		var sent int
+		c.change(func() { sent = c.requests[kmsg.Produce] })
+		if err == nil || sent != 1 {
+			t.Fatalf("Add returns %v after %d requests, want an error after one", err, sent)
 		}
 		c.must(b.Update(t.Context(), segment(0, tiered.CopyFinished)))
 	})
