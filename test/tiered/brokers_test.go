@@ -35,7 +35,7 @@ func quotas(t *testing.T, c *cluster) {
 		t.Errorf("a remote read above the quota returns %d bytes and %v, want neither records nor an error", size, err)
 	}
 	p.awaitFetch(1, 2*someSegments-1)
-	if copied := p.offset(pendingUpload); copied > localStart+segmentBytes/valueBytes {
+	if copied := p.offset(pendingUpload); copied > localStart+perSegment {
 		t.Errorf("the copies have gone from %d to %d, want one segment at most", localStart, copied)
 	}
 
@@ -52,7 +52,7 @@ func followerFromLastTiered(t *testing.T, c *cluster) {
 	p.offload()
 	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
 	p.fill(someSegments)
-	copied := p.awaitOffset("the first offset to copy", pendingUpload, 2*someSegments-segmentBytes/valueBytes)
+	copied := p.awaitOffset("the first offset to copy", pendingUpload, 2*someSegments-perSegment)
 	c.configure(t, setting, "true")
 	p.reassign(2)
 	c.configure(t, setting, "false")
@@ -94,7 +94,7 @@ func uncleanElection(t *testing.T, c *cluster) {
 	})
 	p.records = survivors[:someSegments:someSegments]
 	p.began = p.began.Add(10 * time.Minute)
-	p.client = c.client(t, smallBatches(p.name)...)
+	p.newProducer()
 	c.broker(1).Restart(t)
 	p.offload()
 	p.wantRecordsFrom(0)

@@ -72,33 +72,31 @@ func localRetentionByTime(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-func retentionBySize(t *testing.T, c *cluster) {
-	const kept = 2 * segmentBytes
-	p := c.newTopic(t, "sized", firstTwo)
-	localStart := p.offload()
-	must(t, p.alter(fmt.Sprint("retention.bytes=", kept)))
-	// Less than one segment more than retention.bytes is left.
-	start := p.awaitOffset("the start", earliest, someSegments-(kept+segmentBytes)/valueBytes)
-	if left := (someSegments - start) * (valueBytes + 50); left < kept || start >= localStart {
-		t.Errorf("the log starts at %d, and has about %d bytes; want at least %d, some of them remote", start, left, kept)
-	}
-	p.awaitObjects("the expired segments are deleted", func(first int64) bool { return first == p.offset(earliest) })
-	p.wantRecordsFrom(p.offset(earliest))
+// wantExpiredBelow waits until the records below an offset have left the log and the bucket.
+func (p *topic) wantExpiredBelow(start int64) {
+	p.t.Helper()
+	p.awaitObjects("the expired segments are deleted", func(first int64) bool { return first == start })
+	p.wantOffset("the start", earliest, start)
+	p.wantRecordsFrom(start)
 }
 
+// retentionBySize: remote and local bytes count together, and a segment goes only if retention.bytes are left without it.
+func retentionBySize(t *testing.T, c *cluster) {
+	p := c.newTopic(t, "sized", firstTwo)
+	p.offload()
+	must(t, p.alter(fmt.Sprint("retention.bytes=", 2*segmentBytes)))
+	p.wantExpiredBelow(2 * perSegment)
+}
+
+// retentionByTime: a segment goes when its newest record is too old.
 func retentionByTime(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "aged", firstTwo)
-	p.began = time.Now().Add(-48 * time.Hour).Truncate(time.Second)
-	p.fill(someSegments / 2)
-	p.began = p.began.Add(47 * time.Hour)
+	p.began = p.began.Add(-48 * time.Hour)
+	p.fill(2*perSegment + 2)
+	p.began = p.began.Add(48 * time.Hour)
 	p.offload()
 	must(t, p.alter(fmt.Sprint("retention.ms=", (24*time.Hour).Milliseconds())))
-	start := p.awaitOffset("the start", earliest, someSegments/2-segmentBytes/valueBytes)
-	if start > someSegments/2 {
-		t.Errorf("the log starts at %d, and has lost records of the last hour", start)
-	}
-	p.awaitObjects("the expired segments are deleted", func(first int64) bool { return first == p.offset(earliest) })
-	p.wantRecordsFrom(p.offset(earliest))
+	p.wantExpiredBelow(2 * perSegment)
 }
 
 // copyLag: a segment is copied only when enough bytes follow it (KIP-1241).
@@ -111,7 +109,7 @@ func copyLag(t *testing.T, c *cluster) {
 		t.Errorf("offset %d is copied, although only about %d bytes follow it", copied, after)
 	}
 	must(t, p.alter("remote.copy.lag.ms=0"))
-	p.awaitOffset("the last copied offset", pendingUpload, 2*someSegments-segmentBytes/valueBytes)
+	p.awaitOffset("the last copied offset", pendingUpload, 2*someSegments-perSegment)
 }
 
 func deleteRecords(t *testing.T, c *cluster) {
@@ -130,7 +128,7 @@ func deleteRecords(t *testing.T, c *cluster) {
 			t.Errorf("broker %d answers a fetch of a deleted record with %v, want OFFSET_OUT_OF_RANGE", broker, err)
 		}
 	}
-	p.awaitObjects("only the first segment is deleted", func(first int64) bool { return first > 0 && first <= start })
+	p.awaitObjects("only the first segment is deleted", func(first int64) bool { return first == perSegment })
 }
 
 // switchOff: the two steps of KIP-950, and the way back.
@@ -235,7 +233,7 @@ func newReplica(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "reassigned", onlyFirst)
 	p.fill(2)
 	idle := p.records[0].ProducerID
-	p.client = c.client(t, smallBatches(p.name)...)
+	p.newProducer()
 	localStart := p.offload()
 	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
 	p.reassign(2)

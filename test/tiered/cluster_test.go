@@ -61,14 +61,14 @@ func (c *cluster) add(t *testing.T, brokers int, o kit.Options) {
 }
 
 // startWithOwnController starts three brokers that have the URL of the store, and a controller that knows nothing of it.
-func startWithOwnController(t *testing.T, s3 *seaweed.Server) *cluster {
-	c := &cluster{store: store{s3, "own-controller"}}
+func startWithOwnController(t *testing.T, s store) *cluster {
+	c := &cluster{store: s}
 	port := kit.FreePort(t)
 	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
 	kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
 		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port), "auto.leader.rebalance.enable=false")})
 	for range 3 {
-		c.add(t, 3, kit.Options{Env: s3.Env(), Extra: append(slices.Clone(quorum), "process.roles=broker", c.store.url())})
+		c.add(t, 3, kit.Options{Env: s.env(), Extra: append(slices.Clone(quorum), "process.roles=broker", c.store.url())})
 	}
 	c.awaitWhole(t)
 	return c
@@ -76,7 +76,7 @@ func startWithOwnController(t *testing.T, s3 *seaweed.Server) *cluster {
 
 // startOnZooKeeper starts two brokers with the settings of Aiven's plugin.
 func startOnZooKeeper(t *testing.T, s3 *seaweed.Server) *cluster {
-	c := &cluster{store: store{s3, "zookeeper"}}
+	c := &cluster{store: store{s3: s3, prefix: "zookeeper"}}
 	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
 	for range 2 {
 		c.add(t, 2, kit.Options{Extra: append(c.store.pluginSettings(), "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000")})
@@ -87,7 +87,7 @@ func startOnZooKeeper(t *testing.T, s3 *seaweed.Server) *cluster {
 
 // startSecured starts the two nodes of gregor secure, of which the first is also the controller.
 func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
-	c := &cluster{store: store{s3, "secured"}}
+	c := &cluster{store: store{s3: s3, prefix: "secured"}}
 	dir := filepath.Join(t.TempDir(), "secure")
 	data := t.TempDir()
 	kit.MustTool(t, "secure", "--dir", dir, "--data", data, "--port", fmt.Sprint(kit.FreePorts(t, 6)))

@@ -1,4 +1,4 @@
-// Package tiered tests tiered storage from outside: nodes as processes, Kafka's protocol and tools, and SeaweedFS as the store.
+// Package tiered tests tiered storage from outside: nodes as processes, Kafka's protocol and tools, and SeaweedFS or a directory as the store.
 //
 //	tiered_test.go   which case runs on which kind of cluster
 //	cluster_test.go  the clusters: with a controller of its own, on ZooKeeper, and with TLS and ACLs

@@ -15,7 +15,7 @@ import (
 // reads wait. Afterwards all is copied.
 func storeDown(t *testing.T, s3 *seaweed.Server) {
 	between := startProxy(t, s3)
-	c := &cluster{store: store{s3, "down"}}
+	c := &cluster{store: store{s3: s3, prefix: "down"}}
 	c.add(t, 1, kit.Options{Env: append(s3.Env(), "AWS_ENDPOINT_URL_S3="+between.endpoint), Extra: []string{c.store.url()}})
 	p := c.newTopic(t, "waiting", onlyFirst)
 	localStart := p.offload()

@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,13 +20,27 @@ import (
 	"gregor/test/kit/seaweed"
 )
 
-// store is the part of the bucket that one cluster uses.
+// store is the part of the bucket that one cluster uses, or a directory.
 type store struct {
 	s3     *seaweed.Server
 	prefix string // without a slash
+	dir    string // if there is no s3
 }
 
-func (s store) url() string { return "remote.log.storage.url=s3://" + s.s3.Bucket + "/" + s.prefix }
+// url returns the one setting that a broker needs, with env.
+func (s store) url() string {
+	if s.s3 == nil {
+		return "remote.log.storage.url=file://" + s.dir
+	}
+	return "remote.log.storage.url=s3://" + s.s3.Bucket + "/" + s.prefix
+}
+
+func (s store) env() []string {
+	if s.s3 == nil {
+		return nil
+	}
+	return s.s3.Env()
+}
 
 // pluginSettings names the store as Apache Kafka with Aiven's plugin does.
 func (s store) pluginSettings() []string {
@@ -47,6 +63,11 @@ func (s store) pluginSettings() []string {
 // keys lists the objects of a topic.
 func (s store) keys(t *testing.T, topic string) []string {
 	t.Helper()
+	if s.s3 == nil {
+		files, err := filepath.Glob(filepath.Join(s.dir, topic+"-*", "*", "*"))
+		must(t, err)
+		return slices.DeleteFunc(files, func(name string) bool { return strings.Contains(name, ".gregor-upload-") })
+	}
 	client, err := minio.New(strings.TrimPrefix(s.s3.Endpoint, "http://"),
 		&minio.Options{Creds: credentials.NewStaticV4(s.s3.AccessKey, s.s3.SecretKey, ""), Region: s.s3.Region})
 	must(t, err)

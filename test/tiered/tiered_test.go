@@ -14,7 +14,7 @@ func TestMain(m *testing.M) { kit.Main(m) }
 type testCase struct {
 	name string
 	run  func(*testing.T, *cluster)
-	// everywhere says that the gate runs it on each kind of cluster. The others depend on no controller and no login, and only the soak
+	// everywhere says that the gate runs it on each kind of cluster. The others depend on no store, controller or login, and only the soak
 	// repeats them.
 	everywhere bool
 }
@@ -40,47 +40,62 @@ var topicCases = []testCase{
 
 // clusterCases run one after the other, on three brokers.
 var clusterCases = []testCase{
-	{name: "quotas", run: quotas},
-	{name: "empty follower skips the copied records", run: followerFromLastTiered},
-	{name: "replace a broker", run: replaceBroker},
-	{name: "unclean election", run: uncleanElection},
-	{name: "restart", run: restartAll},
+	{"quotas", quotas, false},
+	{"empty follower skips the copied records", followerFromLastTiered, false},
+	{"replace a broker", replaceBroker, true},
+	{"unclean election", uncleanElection, false},
+	{"restart", restartAll, false},
 }
 
-// TestTieredStorage has all cases, because they share one SeaweedFS, which takes seconds to start.
-func TestTieredStorage(t *testing.T) {
+// TestOnADirectory runs all cases, in the time that SeaweedFS needs to start.
+func TestOnADirectory(t *testing.T) {
+	onlyOurs(t)
+	runCases(t, startWithOwnController(t, store{dir: t.TempDir()}), true)
+}
+
+// TestOnS3 has all cases that share one SeaweedFS.
+func TestOnS3(t *testing.T) {
+	onlyOurs(t)
+	s3 := seaweed.Start(t)
+	atOnce(t, map[string]func(*testing.T){
+		"own controller": func(t *testing.T) {
+			runCases(t, startWithOwnController(t, store{s3: s3, prefix: "own-controller"}), kit.Soak())
+		},
+		"ZooKeeper":           func(t *testing.T) { runCases(t, startOnZooKeeper(t, s3), kit.Soak()) },
+		"TLS and ACLs":        func(t *testing.T) { runCases(t, startSecured(t, s3), kit.Soak()) },
+		"store down":          func(t *testing.T) { storeDown(t, s3) },
+		"wrong bucket or key": func(t *testing.T) { wrongBucketOrKey(t, s3) },
+	})
+}
+
+func onlyOurs(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("Apache Kafka needs a plugin: see test/interop")
 	}
-	s3 := seaweed.Start(t)
-	inParallel := func(name string, test func(*testing.T, *seaweed.Server)) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, s3)
-		})
-	}
-	inParallel("own controller", func(t *testing.T, s3 *seaweed.Server) {
-		c := startWithOwnController(t, s3)
-		runTopicCases(t, c, true)
-		for _, each := range clusterCases {
-			if !t.Run(each.name, func(t *testing.T) { each.run(t, c) }) {
-				return
-			}
-		}
-	})
-	inParallel("ZooKeeper", func(t *testing.T, s3 *seaweed.Server) { runTopicCases(t, startOnZooKeeper(t, s3), kit.Soak()) })
-	inParallel("TLS and ACLs", func(t *testing.T, s3 *seaweed.Server) { runTopicCases(t, startSecured(t, s3), kit.Soak()) })
-	inParallel("store down", storeDown)
-	inParallel("wrong bucket or key", wrongBucketOrKey)
+	t.Parallel()
 }
 
-// runTopicCases waits for its cases. They mostly wait themselves, so they do not count for the limit of parallel tests.
-func runTopicCases(t *testing.T, c *cluster, all bool) {
-	var running sync.WaitGroup
+// runCases runs all cases that a cluster is large enough for, or only those that run everywhere.
+func runCases(t *testing.T, c *cluster, all bool) {
+	tests := map[string]func(*testing.T){}
 	for _, each := range topicCases {
 		if all || each.everywhere {
-			running.Go(func() { t.Run(each.name, func(t *testing.T) { each.run(t, c) }) })
+			tests[each.name] = func(t *testing.T) { each.run(t, c) }
 		}
+	}
+	atOnce(t, tests)
+	for _, each := range clusterCases {
+		if len(c.brokers) == 3 && (all || each.everywhere) && !t.Failed() {
+			t.Run(each.name, func(t *testing.T) { each.run(t, c) })
+		}
+	}
+}
+
+// atOnce runs subtests and waits for them. They mostly wait themselves, so they do not count for the limit of parallel tests.
+func atOnce(t *testing.T, tests map[string]func(*testing.T)) {
+	var running sync.WaitGroup
+	for name, test := range tests {
+		running.Go(func() { t.Run(name, test) })
 	}
 	running.Wait()
 }

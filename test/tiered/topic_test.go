@@ -31,6 +31,8 @@ const (
 const (
 	segmentBytes = 8192
 	valueBytes   = 500
+	// perSegment is how many records of fill a segment has.
+	perSegment = 14
 	// someSegments is how many records fill four segments and begin a fifth.
 	someSegments = 60
 )
@@ -54,10 +56,16 @@ func smallBatches(topic string) []kgo.Opt {
 // newTopic creates a topic with settings key=value. The first replica leads.
 func (c *cluster) newTopic(t *testing.T, name string, replicas []int32, settings ...string) *topic {
 	t.Helper()
-	p := &topic{t: t, c: c, name: name, client: c.client(t, smallBatches(name)...), began: time.Now().Add(-time.Hour).Truncate(time.Second)}
+	p := &topic{t: t, c: c, name: name, began: time.Now().Add(-time.Hour).Truncate(time.Second)}
+	p.newProducer()
 	p.admin = kadm.NewClient(p.client)
 	must(t, p.create(replicas, settings...))
 	return p
+}
+
+// newProducer lets fill go on with another producer id.
+func (p *topic) newProducer() {
+	p.client = p.c.client(p.t, append(smallBatches(p.name), kgo.ManualFlushing())...)
 }
 
 func (p *topic) create(replicas []int32, settings ...string) error {
@@ -108,10 +116,17 @@ func (p *topic) newRecords(n int, text string) []*kgo.Record {
 	return records
 }
 
+// fill writes batches of two records, one after the other. So the segments end at the same offsets in each run.
 func (p *topic) fill(n int) {
 	p.t.Helper()
 	records := p.newRecords(n, p.name)
-	kit.Produce(p.t, p.client, records...)
+	for batch := range slices.Chunk(records, 2) {
+		result := kgo.AbortingFirstErrPromise(p.client)
+		for _, r := range batch {
+			p.client.Produce(kit.Context(p.t), r, result.Promise())
+		}
+		must(p.t, errors.Join(p.client.Flush(kit.Context(p.t)), result.Err()))
+	}
 	p.records = append(p.records, records...)
 }
 
@@ -124,7 +139,7 @@ func (p *topic) offload() int64 {
 
 func (p *topic) awaitOffloaded() int64 {
 	p.t.Helper()
-	return p.awaitOffset("the local start", earliestLocal, p.offset(latest)-segmentBytes/valueBytes)
+	return p.awaitOffset("the local start", earliestLocal, p.offset(latest)-perSegment)
 }
 
 // lookUp asks the leader for an offset and its epoch.
