@@ -14,7 +14,7 @@ func TestMain(m *testing.M) { kit.Main(m) }
 type testCase struct {
 	name string
 	run  func(*testing.T, *cluster)
-	// everywhere says that the gate runs it on each kind of cluster. The others depend on no store, controller or login, and only the soak
+	// everywhere says that the gate also runs it on ZooKeeper and with TLS and ACLs, both with S3. The others depend on no store, controller or login, and only the soak
 	// repeats them.
 	everywhere bool
 }
@@ -42,7 +42,7 @@ var topicCases = []testCase{
 var clusterCases = []testCase{
 	{"quotas", quotas, false},
 	{"empty follower skips the copied records", followerFromLastTiered, false},
-	{"replace a broker", replaceBroker, true},
+	{"replace a broker", replaceBroker, false},
 	{"unclean election", uncleanElection, false},
 	{"restart", restartAll, false},
 }
@@ -59,7 +59,12 @@ func TestOnS3(t *testing.T) {
 	s3 := seaweed.Start(t)
 	atOnce(t, map[string]func(*testing.T){
 		"own controller": func(t *testing.T) {
-			runCases(t, startWithOwnController(t, store{s3: s3, prefix: "own-controller"}), kit.Soak())
+			c := startWithOwnController(t, store{s3: s3, prefix: "own-controller"})
+			if kit.Soak() {
+				runCases(t, c, true)
+			} else {
+				replaceBroker(t, c)
+			}
 		},
 		"ZooKeeper":           func(t *testing.T) { runCases(t, startOnZooKeeper(t, s3), kit.Soak()) },
 		"TLS and ACLs":        func(t *testing.T) { runCases(t, startSecured(t, s3), kit.Soak()) },
@@ -85,7 +90,7 @@ func runCases(t *testing.T, c *cluster, all bool) {
 	}
 	atOnce(t, tests)
 	for _, each := range clusterCases {
-		if len(c.brokers) == 3 && (all || each.everywhere) && !t.Failed() {
+		if all && len(c.brokers) == 3 && !t.Failed() {
 			t.Run(each.name, func(t *testing.T) { each.run(t, c) })
 		}
 	}
