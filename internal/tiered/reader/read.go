@@ -237,8 +237,12 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	defer r.mu.Unlock()
 	now := time.Now()
 	key := keyOf(rd.segment.Segment)
-	streamed := rd.cursor.streamed + selected.bytes
-	rd.stream.from = cursor{offset: rd.Offset, segment: key, place: selected.first, streamed: rd.cursor.streamed}
+	before := rd.cursor.streamed
+	if rd.cursor.segment == key { // a share group takes a part of each read, and begins the next one after that
+		before += max(selected.first.position-rd.cursor.place.position, 0)
+	}
+	streamed := before + selected.bytes
+	rd.stream.from = cursor{offset: rd.Offset, segment: key, place: selected.first, streamed: before}
 	rd.stream.to = cursor{offset: w.next, segment: key, place: w.place, streamed: streamed}
 	r.noteServed(rd, w.next, selected.bytes, now)
 	w.spendPassed(start)

@@ -213,6 +213,23 @@ func TestNewLeaderGoesOnInTheMiddleOfItsOwnSegment(t *testing.T) {
 	})
 }
 
+func TestNewLeaderCountsMoreAsCopiedWhenItsHighWatermarkRises(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, leader, follower := newPair(t)
+		produce(1, 2, leader)
+		follower.append(1, 20)
+		follower.log.SetHighWatermark(15)
+		pass(soon)
+		leader.b.stop()
+		follower.lead(2)
+		pass(soon)
+		follower.wantCopied(15)
+		follower.log.SetHighWatermark(20)
+		pass(soon)
+		follower.wantCopied(20)
+	})
+}
+
 func TestLongOutageOfTheStoreCostsFewRecords(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const partitions = 100
@@ -417,7 +434,7 @@ func TestTooMuchCustomMetadataStopsTheCopies(t *testing.T) {
 	})
 }
 
-func TestWorkBeginsWhenTheCatalogIsLoaded(t *testing.T) {
+func TestRecordsCountAsCopiedOnlyWhileTheCatalogIsLoaded(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, follower := newPair(t)
 		follower.b.failAt("View", errFailing)
@@ -428,6 +445,9 @@ func TestWorkBeginsWhenTheCatalogIsLoaded(t *testing.T) {
 		follower.b.setHook(nil)
 		pass(soon)
 		follower.wantCopied(10)
+		follower.b.failAt("View", errFailing)
+		pass(soon)
+		follower.wantCopied(0)
 	})
 }
 
