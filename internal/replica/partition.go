@@ -109,6 +109,14 @@ func (p *Partition) StartOffset() int64 {
 	return -1
 }
 
+// LocalStartOffset is where the records on the disk begin; -1 if the log's directory is offline.
+func (p *Partition) LocalStartOffset() int64 {
+	if l := p.log.Load(); l != nil {
+		return l.LocalStartOffset()
+	}
+	return -1
+}
+
 // NoEpoch means that the caller does not know the leader epoch, and that it is not checked.
 const NoEpoch int32 = -1
 

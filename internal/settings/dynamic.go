@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/health"
+	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 )
@@ -78,11 +79,20 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 	}
 }
 
+func hasCoordinator(broker *config.Values, topic string) bool {
+	_, found := broker.InternalTopics()[topic]
+	return found
+}
+
 // TopicConfig returns the settings of a topic with the broker's defaults that are in force.
 func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
 	if err == nil && topic == metadata.RemoteLogTopic {
 		keepForGood(c.Log)
+	}
+	// A coordinator loads its partition from the disk, and must not depend on the store. Kafka, too, ignores the setting here.
+	if err == nil && c.Log.Tiering.Enabled && hasCoordinator(p.live.Load(), topic) {
+		c.Log.Tiering = log.Tiering{}
 	}
 	if err == nil && p.cleanupStale.Load() {
 		c.Log = c.Log.Provisional()

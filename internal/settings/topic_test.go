@@ -40,3 +40,13 @@ func TestATieredTopicHasNoSettingsOnABrokerThatCannotServeIt(t *testing.T) {
 		t.Errorf("got %+v, %v", c.Log, err)
 	}
 }
+
+func TestTheTopicsOfCoordinatorsAreNeverTiered(t *testing.T) {
+	d := dynamicWith(t, map[string]string{config.StoreURLKey: "file:///bucket"})
+	for topic, want := range map[string]bool{"__share_group_state": false, "__consumer_offsets": false, "__own": true} {
+		c, err := d.TopicConfig(topic, map[string]string{config.TieredKey: "true"})
+		if err != nil || c.Log.Tiering.Enabled != want {
+			t.Errorf("%s: got %+v and %v, want tiering: %v", topic, c.Log, err, want)
+		}
+	}
+}

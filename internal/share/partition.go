@@ -38,6 +38,8 @@ type partition struct {
 	used         time.Time
 	polls        map[waker]struct{}
 	stopPending  func() bool // see wakeAfter; may be nil
+
+	remoteBytesUsed int // of the last remote read: see minRemoteBytes
 }
 
 // errStale drops a partition that the next request loads again.

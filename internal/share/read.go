@@ -76,6 +76,9 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		}
 		o := p.readOptions(offset, maxBytes, atLeastOne)
 		o.LeaderEpoch = p.leaderEpoch
+		if offset < p.replica.LocalStartOffset() {
+			o.MaxBytes = min(maxBytes, max(2*p.remoteBytesUsed, minRemoteBytes))
+		}
 		res, err := p.replica.Read(o)
 		if errors.Is(err, replica.ErrFencedEpoch) { // the replica wakes the poll when it has its new role
 			err = nil
@@ -90,6 +93,9 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 			return log.Slice{}, nil, err
 		}
 		extents, err := p.scan(g, &res, offset)
+		if res.Remote {
+			p.remoteBytesUsed = bytesUsed(res.Slice, extents)
+		}
 		if extents != nil {
 			return res.Slice, extents, nil
 		}
@@ -98,6 +104,21 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		}
 		previous = offset
 	}
+}
+
+// minRemoteBytes is the least that is asked of the remote tier.
+//
+// A consumer asks for 50 MB, and acquires a few hundred records. A local read is only a range of a file, but a remote one is checked,
+// copied and counted for the quota. So a partition asks for no more than twice of what it has used the last time.
+const minRemoteBytes = 64 << 10
+
+// bytesUsed returns how far a scan has come.
+func bytesUsed(slice log.Slice, acquired []extent) int {
+	if len(acquired) == 0 {
+		return slice.Len()
+	}
+	last := acquired[len(acquired)-1]
+	return int(last.at + last.size)
 }
 
 // wakeAfter has the polls woken when remote records have arrived. All polls want the first available record, so only the newest read

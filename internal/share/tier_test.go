@@ -20,6 +20,7 @@ type fakeTier struct {
 	arrive  func()
 	down    atomic.Bool
 	waiting atomic.Int64 // calls of Notify that are neither done nor stopped
+	asked   atomic.Int64 // MaxBytes of the last read
 }
 
 func (t *fakeTier) Notify(ready func()) func() bool {
@@ -37,7 +38,8 @@ func (t *fakeTier) Notify(ready func()) func() bool {
 	}
 }
 
-func (t *fakeTier) Read(*log.Log, log.RemoteRead) (log.RemoteRecords, error) {
+func (t *fakeTier) Read(_ *log.Log, q log.RemoteRead) (log.RemoteRecords, error) {
+	t.asked.Store(int64(q.MaxBytes))
 	switch {
 	case t.down.Load():
 		return log.RemoteRecords{}, record.ErrCorrupt
@@ -92,6 +94,7 @@ func TestPollGetsRemoteRecordsWhenTheyArrive(t *testing.T) {
 		poll.wantWaiting("while the records are on their way")
 		f.tier.arrive()
 		wantEqual(f, "the poll", poll.now("when they have arrived"), "0-2#1")
+		wantEqual(f, "the bytes that were asked for", f.tier.asked.Load(), minRemoteBytes)
 		a.wantFetch("3-4#1")
 	})
 }

@@ -34,18 +34,21 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		p.forgetFindings()
 		return false, nil
 	}
-	// Without the catalog the view is empty. Then the log keeps what it knows, and the first copy waits for the catalog.
-	copied := max(f.localStart, l.Copied())
+	copied := f.localStart
 	untrusted := noBroker
-	if viewErr == nil && f.mode != switchedOff {
+	if viewErr != nil || f.mode == switchedOff {
+		// What the log was told before may no longer hold: the catalog is read anew after it has lost records, and the segments of
+		// a topic that is switched off are gone when it is switched on again. A leader's copy then waits for the catalog.
+		l.SetCopied(-1, -1)
+	} else {
 		copied, untrusted = copiedEnd(f, t.trust.has)
 		setCopied(l, f, copied)
 	}
 	t.awaitTrust(id, untrusted)
+	if copied == f.highWatermark && copied > f.localStart {
+		p.awaited.Store(copied + 1) // the store may have more than this replica knows to be committed
+	}
 	if !f.role.Leads {
-		if copied == f.highWatermark && copied > f.localStart {
-			p.awaited.Store(copied + 1) // the store may have more than this follower has fetched
-		}
 		p.forgetFindings()
 		return false, nil
 	}
@@ -61,7 +64,7 @@ func setCopied(l *log.Log, f facts, end int64) {
 		l.SetCopied(end, f.lineage.EpochAt(end-1))
 	}
 	if l.Copied() > end {
-		l.SetCopied(f.lineage.Start, -1) // the log has refused that epoch, and must not keep the higher offset
+		l.SetCopied(-1, -1) // the log has refused that epoch, and must not keep the higher offset
 	}
 }
 
@@ -73,7 +76,7 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	}
 	next, due, err := nextSegment(l, f, copied)
 	if next.End > f.stable {
-		p.awaited.Store(next.End)
+		p.awaited.CompareAndSwap(0, next.End)
 	}
 	if due {
 		t.copies.add(p.id)
