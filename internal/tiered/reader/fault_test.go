@@ -175,6 +175,17 @@ func TestDamageIsReportedWithTheOffsetAfterIt(t *testing.T) {
 	})
 }
 
+func TestRecordsAreReadWithoutADamagedOffsetIndex(t *testing.T) {
+	withBothWriters(t, setup{}, func(w *world) {
+		l, s := w.transactional()
+		key := w.bucket.Keys(s).Indexes
+		indexes, _ := w.store.Bytes(key)
+		indexes[0] = 0xff
+		w.store.SetBytes(key, indexes)
+		l.expectCommitted(1)
+	})
+}
+
 func (w *world) wayOut(err error) (offset int64) {
 	_, advice, _ := strings.Cut(err.Error(), "; reading can go on at offset ")
 	if _, scanErr := fmt.Sscan(advice, &offset); scanErr != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/log"
+	"gregor/internal/logging"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )
@@ -49,15 +50,31 @@ func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	r.jobs.opening++
 	r.jobs.openingBytes += openingBytes(s)
 	r.running.Go(func() {
-		var loaded *contents
-		err := retry(r.ctx, patienceFor(2, openingBytes(s)), func(ctx context.Context, _ func()) error {
-			var err error
-			loaded, err = r.loadContents(ctx, s.Segment)
-			return err
-		})
+		loaded, err := r.open(s)
 		r.endOpen(j, loaded, err)
 	})
 	return true
+}
+
+// open loads the contents of a segment. Its offset and time indexes only save time, so it does without them if they stay damaged.
+func (r *Reader) open(s *segment) (*contents, error) {
+	var loaded *contents
+	load := func(wanted ...layout.Index) error {
+		return retry(r.ctx, patienceFor(2, openingBytes(s)), func(ctx context.Context, _ func()) error {
+			var err error
+			loaded, err = r.loadContents(ctx, s.Segment, wanted)
+			return err
+		})
+	}
+	err := load(layout.Offsets, layout.Times, layout.Transactions)
+	if !errors.Is(err, layout.ErrCorrupt) || load(layout.Transactions) != nil {
+		return loaded, err
+	}
+	if _, ok := r.lines.Allow(logging.Source{}, "remote index", s.Partition.String()); ok {
+		r.o.Log.Warn("an index of a remote segment is damaged, so each search in it begins at its first record",
+			"partition", s.Partition.String(), "error", err)
+	}
+	return loaded, nil
 }
 
 func (r *Reader) endOpen(j *job, loaded *contents, err error) {
@@ -85,8 +102,8 @@ func (r *Reader) endOpen(j *job, loaded *contents, err error) {
 	r.dispatch(now)
 }
 
-func (r *Reader) loadContents(ctx context.Context, s tiered.Segment) (*contents, error) {
-	opened, indexes, err := r.o.Bucket.Open(ctx, s, layout.Offsets, layout.Times, layout.Transactions)
+func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []layout.Index) (*contents, error) {
+	opened, indexes, err := r.o.Bucket.Open(ctx, s, wanted...)
 	if err != nil {
 		return nil, err
 	}
