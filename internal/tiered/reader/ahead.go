@@ -70,7 +70,7 @@ func (r *Reader) openAhead(s *segment, upTo, run int64, now time.Time) bool {
 	if s.opener != nil {
 		return true
 	}
-	if s.openFailure.current(now) != nil || !mayRunAhead(&r.jobs.opens, r.jobs.opening, r.concurrency()) {
+	if s.openFailure.current(now) != nil || !mayRunAhead(&r.jobs.opens, r.jobs.opening, 2*r.concurrency()) {
 		return false
 	}
 	j := newJob(s, now)

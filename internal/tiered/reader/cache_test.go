@@ -16,7 +16,12 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 	for _, c := range []struct {
 		segments int
 		layout   layout.Options
-	}{{segments: 1}, {segments: total >> 20}, {segments: 2, layout: layout.Options{Compress: true}}} {
+		start    time.Duration // for the first records, and for the window to grow
+	}{
+		{segments: 1, start: 200 * time.Millisecond},
+		{segments: total >> 20, start: 400 * time.Millisecond},
+		{segments: 2, start: 250 * time.Millisecond, layout: layout.Options{Compress: true}},
+	} {
 		run(t, setup{layout: c.layout}, func(w *world) {
 			l := w.newLog("t", 0)
 			l.fill(c.segments, total/c.segments/(64<<10), 65_000)
@@ -24,8 +29,7 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 			begin := time.Now()
 			l.mustConsume(0, 1<<20)
 
-			// The first records take three requests, and the window needs as many to grow.
-			want := 350*time.Millisecond + time.Duration(total)*time.Second/200e6
+			want := c.start + time.Duration(total)*time.Second/300e6
 			took := time.Since(begin)
 			requests := w.store.Count(objstore.OpGet) - 2*c.segments
 			downloaded := w.reader.Stats().DownloadedBytes

@@ -54,7 +54,7 @@ func TestAReadNeverWaitsAndItsDownloadOutlastsIt(t *testing.T) {
 func TestCloseDoesNotWaitForAStoreThatHangs(t *testing.T) {
 	run(t, setup{}, func(w *world) {
 		var logs []*testLog
-		for i := range int32(30) {
+		for i := range int32(50) {
 			logs = append(logs, w.newLog("t", i))
 			logs[i].fill(1, 1, 10)
 		}
@@ -78,7 +78,7 @@ func TestCloseDoesNotWaitForAStoreThatHangs(t *testing.T) {
 		begin := time.Now()
 		w.reader.Close()
 		for range cap(failed) {
-			if err := <-failed; err == nil || time.Since(begin) > 0 {
+			if err := <-failed; err == nil || time.Since(begin) > time.Millisecond {
 				w.t.Fatalf("a call has returned %v after %v", err, time.Since(begin))
 			}
 		}
@@ -183,6 +183,20 @@ func TestRecordsAreReadWithoutADamagedOffsetIndex(t *testing.T) {
 		indexes[0] = 0xff
 		w.store.SetBytes(key, indexes)
 		l.expectCommitted(1)
+	})
+}
+
+func TestAWrongIndexNeverMakesAReadSkipRecords(t *testing.T) {
+	run(t, setup{plugin: true}, func(w *world) {
+		l := w.newLog("t", 0)
+		l.write(6, 10, 0)
+		s, c, records := l.describe(0, l.end)
+		// The only entry says that the fifth batch ends at offset 3.
+		c.Indexes.Offsets = slices.Concat(c.Indexes.Offsets[:4], c.Indexes.Offsets[28:32])
+		l.store(s, c, records)
+		if got, _, err := l.read(l.query(4, 1000)); !errors.Is(err, layout.ErrCorrupt) {
+			w.t.Errorf("the read returns %d batches, %v", len(got), err)
+		}
 	})
 }
 

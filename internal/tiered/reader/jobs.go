@@ -178,7 +178,7 @@ func (r *Reader) dispatch(now time.Time) {
 	}
 	r.sweepLater()
 	most := r.concurrency()
-	opensWait := r.startQueued(&r.jobs.opens, now, func() bool { return r.jobs.opening < most }, r.startNeededOpen)
+	opensWait := r.startQueued(&r.jobs.opens, now, func() bool { return r.jobs.opening < 2*most }, r.startNeededOpen)
 	downloadsWait := r.startQueued(&r.jobs.downloads, now, func() bool { return r.jobs.downloading < most }, r.startNeededDownload)
 	if (opensWait || downloadsWait) && r.jobs.timer == nil {
 		r.jobs.timer = time.AfterFunc(retryInterval, func() {

@@ -103,6 +103,23 @@ func TestRecordsOfAnotherHistoryAreNeverServed(t *testing.T) {
 		l.endTransaction(7, true)
 		l.seal()
 		l.mustConsume(0, 1000)
+		l.expectCommitted(1)
+	})
+}
+
+func TestAnAbortInAnotherHistoryIsForgotten(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		l.write(1, 10, 7)
+		l.seal()
+		l.endTransaction(7, false)
+		l.seal()
+		l.expectCommitted(1000)
+
+		l.truncate(2)
+		l.elect(1)
+		l.endTransaction(7, true)
+		l.seal()
 		l.expectCommitted(1000)
 	})
 }

@@ -59,7 +59,7 @@ type Options struct {
 	// ReadAheadBytes is the most that is downloaded ahead of one consumer of one partition; 0 is half of the cache, and a negative
 	// value is none.
 	ReadAheadBytes int64
-	// Threads returns the number of Kafka's reader threads; nil is DefaultThreads. For each, two downloads may run at once, and two
+	// Threads returns the number of Kafka's reader threads; nil is DefaultThreads. For each, two downloads may run at once, and four
 	// segments may be opened. It is called under a lock, and must not block.
 	Threads func() int
 
@@ -143,7 +143,7 @@ func (r *Reader) Close() {
 	}
 }
 
-// concurrency returns how many jobs of each kind may run at once.
+// concurrency returns how many downloads may run at once. Twice as many segments may be opened, since that takes two requests.
 func (r *Reader) concurrency() int {
 	if r.o.Threads == nil {
 		return 2 * DefaultThreads

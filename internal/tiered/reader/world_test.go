@@ -281,6 +281,7 @@ func (l *testLog) read(q log.RemoteRead) ([]record.Batch, []log.AbortedTxn, erro
 		if err := await(ctx, got.Pending); err != nil {
 			l.w.t.Fatalf("the read of offset %d makes no progress", q.Offset)
 		}
+		time.Sleep(time.Nanosecond) // all jobs that end at this instant do so first
 	}
 }
 
