@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -30,6 +32,7 @@ type directory struct {
 	fs       vfs.FS
 	root     string
 	calls    chan struct{} // has an entry for each call that is in the file system
+	buffers  sync.Pool     // of *[copyBytes]byte
 	seenLock atomic.Bool   // the root has had the lock file
 }
 
@@ -130,6 +133,16 @@ func (d *directory) call(ctx context.Context, work func() error) error {
 		}
 		return work()
 	}))
+}
+
+// copy is io.Copy with a large buffer that is used again.
+func (d *directory) copy(sink io.Writer, source io.Reader) (int64, error) {
+	buffer, ok := d.buffers.Get().(*[copyBytes]byte)
+	if !ok {
+		buffer = new([copyBytes]byte)
+	}
+	defer d.buffers.Put(buffer)
+	return io.CopyBuffer(sink, source, buffer[:])
 }
 
 // explain adds to an error what was being done, and marks the errors that only an operator can end.

@@ -36,7 +36,7 @@ func (d *directory) Get(ctx context.Context, key string, offset, length int64) (
 		if length >= 0 {
 			rest = min(rest, length)
 		}
-		err = copyRange(sink, file, offset, rest)
+		err = d.copyRange(sink, file, offset, rest)
 		_ = file.Close()
 		return sink.CloseWithError(d.explain("reading", key, err))
 	})
@@ -75,9 +75,8 @@ func (d *directory) open(path string) (vfs.File, int64, error) {
 }
 
 // copyRange writes exactly length bytes of a file.
-func copyRange(sink io.Writer, file vfs.File, offset, length int64) error {
-	buffer := make([]byte, max(min(length, copyBytes), 1))
-	copied, err := io.CopyBuffer(sink, io.NewSectionReader(file, offset, length), buffer)
+func (d *directory) copyRange(sink io.Writer, file vfs.File, offset, length int64) error {
+	copied, err := d.copy(sink, io.NewSectionReader(file, offset, length))
 	if err == nil && copied < length {
 		return fmt.Errorf("the file has become shorter: %d of %d bytes were read", copied, length)
 	}

@@ -37,18 +37,11 @@ func (d *directory) Put(ctx context.Context, key string, body io.Reader, size in
 		if err := d.prepareRoot(); err != nil {
 			return err
 		}
-		return d.write(ctx, path, source, size)
+		return d.write(ctx, path, source)
 	})
-	_, err = io.CopyBuffer(sink, Sized(body, size), bufferFor(size))
+	_, err = d.copy(sink, Sized(body, size))
 	sink.CloseWithError(err)
 	return d.explain("writing", key, await(ctx, result))
-}
-
-func bufferFor(size int64) []byte {
-	if size < 0 || size >= copyBytes {
-		return make([]byte, copyBytes)
-	}
-	return make([]byte, size+1)
 }
 
 // prepareRoot checks the root before a write, and gives it the lock file.
@@ -75,13 +68,13 @@ func (d *directory) prepareRoot() error {
 }
 
 // write stores a file under another name, and renames it when it is complete and on disk.
-func (d *directory) write(ctx context.Context, path string, content io.Reader, size int64) error {
+func (d *directory) write(ctx context.Context, path string, content io.Reader) error {
 	upload := path + uploadInfix + rand.Text()[:16]
 	file, err := d.create(upload)
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyBuffer(io.NewOffsetWriter(file, 0), content, bufferFor(size))
+	_, err = d.copy(io.NewOffsetWriter(file, 0), content)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -221,7 +214,7 @@ func (d *directory) Swap(ctx context.Context, key string, content []byte, versio
 		if current != version {
 			return ErrChanged
 		}
-		return d.write(ctx, path, bytes.NewReader(content), int64(len(content)))
+		return d.write(ctx, path, bytes.NewReader(content))
 	}))
 	return d.explain("writing", key, err)
 }
