@@ -37,7 +37,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -146,14 +146,14 @@ $(FAULTS): build
 	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes
-# and an operator's mistakes, sim-groups with whole nodes and groups of all types, in PROCESSES processes. `make sim-mutants` makes
-# mistakes in the program, and looks whether the simulations find each within MUTANTS worlds.
+# and an operator's mistakes, sim-groups with whole nodes and groups of all types, sim-tiered with tiered storage, in PROCESSES
+# processes. `make sim-mutants` makes mistakes in the program, and looks whether the simulations find each within MUTANTS worlds.
 SEEDS     ?= 2000
 SEED      ?= $(or $(GREGOR_SEED),0)
 MUTANTS   ?= 300
 PROCESSES ?= $(shell getconf _NPROCESSORS_ONLN)
 
-sim: sim-replicas sim-nodes sim-groups
+sim: sim-replicas sim-nodes sim-groups sim-tiered
 
 sim-nodes:
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestSeeds$$|TestSame' -timeout 120m -nodes.exact \
@@ -163,6 +163,11 @@ sim-nodes:
 sim-groups: SEEDS = 200
 sim-groups:
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestGroups$$' -timeout 120m -nodes.exact \
+		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
+
+sim-tiered: SEEDS = 200
+sim-tiered:
+	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestTiered$$' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 sim-replicas:

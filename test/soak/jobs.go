@@ -35,6 +35,7 @@ var suites = []job{
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
 	{name: "sim-nodes", kind: "nodes", command: "make sim-nodes SEEDS=1000"},
 	{name: "sim-groups", kind: "nodes", command: "make sim-groups SEEDS=200"},
+	{name: "sim-tiered", kind: "nodes", command: "make sim-tiered SEEDS=200"},
 	{name: "sim-mutants", kind: "mutants", command: "make sim-mutants", once: true},
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }

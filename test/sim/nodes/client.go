@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -164,7 +165,7 @@ func (v view) leader(name partitionName) (addr string, epoch int32, err error) {
 	return v.brokers[p.Leader], p.LeaderEpoch, nil
 }
 
-// createTopic creates a topic that keeps its records for ever, and returns its id.
+// createTopic creates a topic that keeps its records for ever unless its settings say otherwise, and returns its id.
 func (c *client) createTopic(addr string, t *topic) ([16]byte, error) {
 	wanted := kmsg.NewCreateTopicsRequestTopic()
 	wanted.Topic = t.name
@@ -173,9 +174,10 @@ func (c *client) createTopic(addr string, t *topic) ([16]byte, error) {
 	for i, replicas := range t.replicas {
 		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
-	wanted.Configs = []kmsg.CreateTopicsRequestTopicConfig{
-		{Name: "retention.ms", Value: new("-1")},
-		{Name: "min.insync.replicas", Value: new(strconv.Itoa(t.minISR))},
+	settings := map[string]string{"retention.ms": "-1", "min.insync.replicas": strconv.Itoa(t.minISR)}
+	maps.Copy(settings, t.settings)
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		wanted.Configs = append(wanted.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(settings[key])})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -202,6 +204,11 @@ func (c *client) deleteTopic(addr, name string) error {
 
 // fetch returns the batches of a partition from an offset on, and its high watermark. Only the leader of that epoch answers.
 func (c *client) fetch(addr string, name partitionName, epoch int32, offset int64) (batches []byte, highWatermark int64, err error) {
+	return c.fetchWithin(addr, name, epoch, offset, 0)
+}
+
+// fetchWithin is fetch that waits for a first batch.
+func (c *client) fetchWithin(addr string, name partitionName, epoch int32, offset int64, wait time.Duration) ([]byte, int64, error) {
 	wanted := kmsg.NewFetchRequestTopicPartition()
 	wanted.Partition = name.index
 	wanted.CurrentLeaderEpoch = epoch
@@ -209,6 +216,8 @@ func (c *client) fetch(addr string, name partitionName, epoch int32, offset int6
 	wanted.PartitionMaxBytes = 1 << 20
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = 12
+	req.MaxWaitMillis = milliseconds(wait)
+	req.MinBytes = min(req.MaxWaitMillis, 1)
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: name.topic, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	resp, err := ask[*kmsg.FetchResponse](c, addr, req)
 	if err != nil {

@@ -1,4 +1,5 @@
-// Package nodes simulates clusters of whole nodes: with an operator who makes mistakes, or with groups of all types.
+// Package nodes simulates clusters of whole nodes: with an operator who makes mistakes, with groups of all types, or with tiered
+// storage.
 //
 // What runs is node.Start, from the text of a properties file on, and the ZooKeeper server. The network and the disks are in
 // memory, and the clock is that of testing/synctest. A seed chooses a layout and one or two mistakes. Clients write all the time.
@@ -41,6 +42,23 @@
 // The checks excuse only what a change of leader explains, and only for the brokers and topics that the operator has disturbed.
 //
 //	go test ./test/sim/nodes -run 'TestGroups$' -nodes.seeds=200 -nodes.processes=2
+//
+// # Tiered storage
+//
+// In the worlds of TestTiered the records leave the disks within seconds, for a store in memory. Four troubles follow each other. The
+// store is down, hangs, is slow, throttles, cuts bodies short, returns wrong bytes or loses answers. A broker is killed, loses its power
+// or is cut off at one step of a copy or a deletion. A replica is elected uncleanly, lost or moved. The operator switches tiering off,
+// starts a broker without the store or with another bucket, or removes checkpoints. These things must hold:
+//
+//   - Each record that is served is the one that was acknowledged at its offset, also while the store returns wrong bytes.
+//   - The log start passes only records that have expired or that the operator has deleted. Nothing above it is out of range.
+//   - No in-sync replica lacks a record that the store lacks, and none forgets a producer whose records are remote.
+//   - Writes, reads of local records and stops do not wait for the store.
+//   - When the faults have ended, all records leave the disks. The store loses what is below a log start, and all of a deleted topic.
+//
+// The last check excuses an object whose write has reached the store after its deletion. -nodes.mistakes takes the names of the troubles.
+//
+//	go test ./test/sim/nodes -run 'TestTiered$' -nodes.seeds=200 -nodes.processes=2 -nodes.mistakes=death-in-copy
 //
 // # Replay
 //
@@ -86,6 +104,11 @@
 //	groups_client.go      requests to coordinators
 //	groups_admin.go       resets and deletions; groups_refusals.go: requests that must change nothing
 //	groups_owners.go, groups_deliveries.go, groups_offsets.go: what must hold for partitions, records and offsets
+//
+//	tiered_world.go       a run with tiered storage: its settings, its topics and the table of troubles
+//	tiered_bucket.go      the store, its faults, and the trap for one request
+//	tiered_troubles.go    one function for each trouble
+//	tiered_checks.go      what must hold for records, disks and objects
 //
 // To add a mistake, write a function that makes it and then takes the way out, and give it a row in mistakes.go. Wrap each step
 // that may take a copy of a record in destroy, and blame the nodes that may refuse to start.

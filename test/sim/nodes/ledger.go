@@ -3,9 +3,11 @@ package nodes
 import (
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing/synctest"
+	"time"
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
@@ -17,6 +19,7 @@ type topic struct {
 	id       [16]byte
 	replicas [][]int32 // by partition
 	minISR   int
+	settings map[string]string // in addition to those that all topics have, or in their place
 }
 
 // ackedRecord is a record that a broker has acknowledged with acks=all.
@@ -24,6 +27,7 @@ type ackedRecord struct {
 	value      string // unique in a world
 	offset     int64
 	producerID int64
+	sentAt     time.Time
 	destroyed  bool // the operator or a power failure has destroyed its last copy
 }
 
@@ -142,7 +146,7 @@ func (w *world) copies(topics []*topic) map[string]bool {
 				}
 				for _, dir := range dirs {
 					if dir != m.unreadable || len(replicas) == 1 {
-						readLog(m.disk, path.Join(dir, name), values)
+						readLog(m.disk, path.Join(dir, name), w.firstOffset(m.disk, path.Join(dir, name)), values)
 					}
 				}
 			}
@@ -159,10 +163,24 @@ func subdirectories(disk *vfs.Mem, dir string) (dirs []string) {
 	return dirs
 }
 
-// readLog adds the values of a log, up to the first batch that is torn or does not follow the one before.
-func readLog(disk *vfs.Mem, dir string, values map[string]bool) {
+// firstOffset returns where the files of a log must begin: at 0, or with tiered storage at their first segment.
+func (w *world) firstOffset(disk *vfs.Mem, dir string) int64 {
+	if w.bucket == nil {
+		return 0
+	}
 	entries, _ := disk.ReadDir(dir)
-	next := int64(0)
+	for _, e := range entries {
+		if digits, ok := strings.CutSuffix(e.Name(), ".log"); ok {
+			base, _ := strconv.ParseInt(digits, 10, 64)
+			return base
+		}
+	}
+	return 0
+}
+
+// readLog adds the values of a log from its first offset on, up to the first batch that is torn or does not follow the one before.
+func readLog(disk *vfs.Mem, dir string, next int64, values map[string]bool) {
+	entries, _ := disk.ReadDir(dir)
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), ".log") {
 			continue

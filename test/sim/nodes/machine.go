@@ -44,6 +44,8 @@ type machine struct {
 	suspect atomic.Bool
 	// foreign means that the operator has made this node a cluster of its own. Clients and checks leave it alone.
 	foreign atomic.Bool
+	// wrongBucket means that the next process gets another bucket than the others have.
+	wrongBucket atomic.Bool
 }
 
 func newMachine(name string, id int32, number int) *machine {

@@ -101,7 +101,7 @@ func (b *bootstrapServers) newestImage() (newest *metadata.Image) {
 }
 
 // setSettings does what kafka-configs --alter --add-config does.
-func (w *moveWorld) setSettings(kind metadata.ConfigKind, name string, values map[string]string) {
+func (w *world) setSettings(kind metadata.ConfigKind, name string, values map[string]string) {
 	w.logf("set %s for the %v %q", describeSettings(values, nil), kind, name)
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(kind), ResourceName: name}
 	for _, key := range slices.Sorted(maps.Keys(values)) {

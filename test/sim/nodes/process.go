@@ -80,6 +80,7 @@ func (p *process) runNode(ctx context.Context, propertiesFile []byte, before tre
 		Logs:   logging.New(p, p.world.options.LogLevel),
 		Dial:   p.port.dial,
 		Now:    p.machine.now,
+		Store:  p.world.bucket.clientOf(p),
 		Hooks:  node.Hooks{Listen: p.port.listen, Disk: func(vfs.FS) vfs.FS { return p.disk }},
 	})
 	if err != nil {

@@ -48,13 +48,14 @@ func (p *producer) write(v view, name partitionName) error {
 	p.sent++
 	value := fmt.Sprintf("%s%d", p.name, p.sent)
 	destructions := p.world.ledger.destructionCount()
+	sentAt := time.Now()
 	offset, err := p.produce(addr, name, value)
 	if err != nil {
 		p.restart()
 		return fmt.Errorf("writing to %v: %w", name, err)
 	}
 	p.sequences[name]++
-	acked := &ackedRecord{value: value, offset: offset, producerID: p.id}
+	acked := &ackedRecord{value: value, offset: offset, producerID: p.id, sentAt: sentAt}
 	if !p.world.ledger.acknowledge(name, acked, destructions) {
 		return nil
 	}

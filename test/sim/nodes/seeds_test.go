@@ -38,7 +38,7 @@ func isSet(name string) (set bool) {
 }
 
 func optionsFromFlags(t *testing.T) Options {
-	o := Options{Mistakes: names(t, *onlyMistakes, MistakeNames()), Layouts: names(t, *onlyLayouts, LayoutNames())}
+	o := Options{Mistakes: names(t, *onlyMistakes, slices.Concat(MistakeNames(), TroubleNames())), Layouts: names(t, *onlyLayouts, LayoutNames())}
 	if *trace {
 		o.Trace = os.Stdout
 	}
@@ -83,6 +83,13 @@ func TestGroups(t *testing.T) {
 	o := optionsFromFlags(t)
 	o.Groups = true
 	checkSeeds(t, kit.Size(16, 200), o)
+}
+
+// TestTiered simulates worlds with tiered storage, whose store and brokers fail.
+func TestTiered(t *testing.T) {
+	o := optionsFromFlags(t)
+	o.Tiered = true
+	checkSeeds(t, kit.Size(8, 200), o)
 }
 
 // checkSeeds simulates so many worlds, unless the flags ask for others.
@@ -146,6 +153,9 @@ func replayCommand(seed uint64, o Options) string {
 	test := "TestSeeds"
 	if o.Groups {
 		test = "TestGroups"
+	}
+	if o.Tiered {
+		test = "TestTiered"
 	}
 	command := fmt.Sprintf("go test ./test/sim/nodes -run '%s$' -nodes.seed=%d", test, seed)
 	if *runtimeIsExact {

@@ -17,6 +17,7 @@ const patience = time.Minute
 // Options narrow down what a seed decides.
 type Options struct {
 	Groups   bool       // the world has groups and their members, and the operator makes no mistakes
+	Tiered   bool       // the world has tiered storage; its troubles take the place of the mistakes
 	Mistakes []string   // the names of the mistakes to choose from; empty: all
 	Layouts  []string   // the names of the layouts to choose from; empty: all
 	Trace    io.Writer  // gets the history while it happens; may be nil
@@ -49,6 +50,8 @@ type world struct {
 	client     *client   // the operator's
 	producer   *producer // the operator's
 	topicCount int
+
+	bucket *bucket // nil without tiered storage
 
 	ledger ledger
 	seen   observations
@@ -97,9 +100,12 @@ func (w *world) play(seed uint64, result *Result) {
 			panic(reason)
 		}
 	}()
-	if w.options.Groups {
+	switch {
+	case w.options.Groups:
 		w.playGroups(seed, result)
-	} else {
+	case w.options.Tiered:
+		w.playTiered(seed, result)
+	default:
 		w.playMistakes(seed, result)
 	}
 }

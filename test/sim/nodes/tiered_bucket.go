@@ -1,0 +1,187 @@
+package nodes
+
+import (
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	objects "gregor/internal/tiered/layout"
+)
+
+// bucket is the store of a world with tiered storage.
+type bucket struct {
+	objects *objstore.Memory // has no faults, and is for the checks
+	other   *objstore.Memory // what a broker with a wrong address reaches
+	layout  *objects.Bucket
+
+	mu        sync.Mutex
+	random    *rand.Rand
+	faults    faultSource
+	trap      *trap
+	writtenAt map[string]time.Time // when the last write of a key has arrived, or will
+	deletedAt map[string]time.Time // when the first deletion of a key has
+
+	segments map[string]tiered.Segment // by the key of the manifest; only the operator uses it
+}
+
+// faultSource draws the fault of a request. It is called with the lock of the bucket.
+type faultSource func(*rand.Rand, objstore.Request) objstore.Fault
+
+// trap waits for the next request of a kind, and tells the operator who has sent it.
+type trap struct {
+	op     objstore.Op
+	kind   objects.Kind
+	hold   chan struct{} // if not nil, the request waits until this is closed
+	caught chan *process
+}
+
+func newBucket(seed uint64) *bucket {
+	b := &bucket{
+		objects:   objstore.NewMemory(),
+		other:     objstore.NewMemory(),
+		random:    rand.New(rand.NewPCG(seed, 3)),
+		writtenAt: map[string]time.Time{},
+		deletedAt: map[string]time.Time{},
+		segments:  map[string]tiered.Segment{},
+	}
+	b.objects.SetPageSize(4)
+	b.layout = objects.New(b.objects, objects.Options{})
+	return b
+}
+
+// clientOf returns the store as a process sees it; nil in a world without one.
+func (b *bucket) clientOf(p *process) objstore.Store {
+	if b == nil {
+		return nil
+	}
+	if p.machine.wrongBucket.Load() {
+		return b.other.Client()
+	}
+	client := b.objects.Client()
+	client.SetFaults(func(r objstore.Request) objstore.Fault {
+		if t := b.springTrap(p, r); t != nil && t.hold != nil {
+			select {
+			case <-t.hold:
+			case <-p.killed.Done():
+			}
+		}
+		if p.ended.Load() {
+			return objstore.Fault{Err: objstore.ErrDown}
+		}
+		return b.faultOf(r)
+	})
+	return client
+}
+
+func (b *bucket) springTrap(p *process, r objstore.Request) *trap {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	t := b.trap
+	if t == nil || p.ended.Load() || r.Op != t.op {
+		return nil
+	}
+	for _, key := range append([]string{r.Key}, r.Keys...) {
+		if strings.HasSuffix(key, string(t.kind)) {
+			b.trap = nil
+			t.caught <- p
+			return t
+		}
+	}
+	return nil
+}
+
+func (b *bucket) faultOf(r objstore.Request) objstore.Fault {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var fault objstore.Fault
+	if b.faults != nil {
+		fault = b.faults(b.random, r)
+	}
+	fault.Delay += time.Duration(1+b.random.IntN(4)) * time.Millisecond
+	if fault.Hang || fault.Err != nil || fault.Cut {
+		return fault
+	}
+	arrives := time.Now().Add(fault.Delay + fault.Late)
+	if r.Op == objstore.OpPut {
+		b.writtenAt[r.Key] = arrives
+	}
+	for _, key := range r.Keys {
+		if b.deletedAt[key].IsZero() {
+			b.deletedAt[key] = arrives
+		}
+	}
+	return fault
+}
+
+func (b *bucket) setFaults(faults faultSource) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.faults = faults
+}
+
+func (b *bucket) setTrap(t *trap) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.trap = t
+}
+
+// keysOf returns the keys of a topic's objects. It leaves out those whose write has arrived after their deletion: no broker can
+// prevent that, and `gregor tiered check` is there to find them.
+func (b *bucket) keysOf(t *topic) (keys []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, key := range b.objects.Keys(b.layout.TopicPrefix(t.name, t.id)) {
+		if deleted := b.deletedAt[key]; deleted.IsZero() || b.writtenAt[key].Before(deleted) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// The ways in which a store fails.
+
+func everyRequest(fault objstore.Fault) faultSource {
+	return func(*rand.Rand, objstore.Request) objstore.Fault { return fault }
+}
+
+func slowAnswers(random *rand.Rand, _ objstore.Request) objstore.Fault {
+	return objstore.Fault{Delay: time.Duration(random.Int64N(int64(3 * time.Second)))}
+}
+
+func throttling(random *rand.Rand, _ objstore.Request) objstore.Fault {
+	if random.IntN(2) == 0 {
+		return objstore.Fault{Err: objstore.ErrThrottled}
+	}
+	return objstore.Fault{}
+}
+
+func cutBodies(random *rand.Rand, _ objstore.Request) objstore.Fault {
+	return objstore.Fault{Cut: random.IntN(3) == 0}
+}
+
+func wrongBytes(random *rand.Rand, _ objstore.Request) objstore.Fault {
+	// The first bytes of a batch have its offset, its length and its epoch, which its checksum does not cover.
+	return objstore.Fault{Corrupt: random.IntN(2) == 0, CorruptAt: random.IntN([]int{16, 4096}[random.IntN(2)])}
+}
+
+func lostAnswers(random *rand.Rand, _ objstore.Request) objstore.Fault {
+	if random.IntN(3) > 0 {
+		return objstore.Fault{}
+	}
+	return objstore.Fault{LoseAnswer: true, Late: time.Duration(random.IntN(3)) * 700 * time.Millisecond}
+}
+
+func allFaults(random *rand.Rand, r objstore.Request) objstore.Fault {
+	sources := []faultSource{slowAnswers, throttling, cutBodies, wrongBytes, lostAnswers}
+	return sources[random.IntN(len(sources))](random, r)
+}
+
+func rareFaults(random *rand.Rand, r objstore.Request) objstore.Fault {
+	if random.IntN(3) > 0 {
+		return objstore.Fault{}
+	}
+	return allFaults(random, r)
+}

@@ -1,0 +1,63 @@
+package nodes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/mutants"
+)
+
+// tieredMutation is a fault of tiered storage, the troubles in which it shows, and the check that must find it.
+type tieredMutation struct {
+	name     string
+	troubles string   // for -nodes.mistakes
+	findings []string // the failure has one of these texts
+	changes  []mutants.Change
+}
+
+var tieredMutations = []tieredMutation{
+	{"local retention does not wait for the copy", "store-down", []string{"deleted without a copy"},
+		change("log/remote_retention.go", "return max(floor(list, max(l.remote.copied.Load(), l.start.Load())), 0)", "return len(list) - 1")},
+	{"a copy is committed although its upload has failed", "store-faults", []string{"deleted without a copy", "does not serve its records"},
+		change("tiered/tasks/copy.go", "s.Custom, err = t.upload(ctx, s, source)", "s.Custom, _ = t.upload(ctx, s, source)")},
+	{"remote bytes are not checked", "store-faults", []string{"wrong bytes are served", "a wrong record is served"},
+		change("tiered/layout/records.go", "if r.o.trailer != nil && checksum(block) !=", "if false && checksum(block) !=")},
+	{"the segments of an unclean election's loser count", "unclean-election",
+		[]string{"a wrong record is served", "deleted without a copy", "records stay on a disk", "does not serve its records"},
+		change("tiered/catalog/lineage.go", "if ours != theirs {", "if false && ours != theirs {")},
+	{"a deletion counts as finished although the store has failed", "store-faults", []string{"objects stay in the store"},
+		change("tiered/tasks/delete.go", "err = t.o.Bucket.Delete(ctx, segments...)", "_ = t.o.Bucket.Delete(ctx, segments...)")},
+	{"a log starts at its first segment after a restart", "power-failure", []string{"the log start is too high"},
+		change("log/remote_start.go", "l.applyRemoteNote(note, list[0].base)", "l.start.Store(list[0].base)")},
+}
+
+func TestTieredMutationsFitTheSource(t *testing.T) {
+	for _, m := range tieredMutations {
+		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+}
+
+// TestMutantsOfTieredStorage builds the simulation with one fault at a time, and looks whether the right check fails. It takes minutes.
+func TestMutantsOfTieredStorage(t *testing.T) {
+	if *mutantWorlds == 0 {
+		t.Skip("needs -nodes.mutants=N")
+	}
+	for _, m := range tieredMutations {
+		t.Run(m.name, func(t *testing.T) {
+			out, _ := mutants.GoTestAll(t, moduleRoot, m.changes, "-run", "TestTiered$", "./test/sim/nodes", "-nodes.brief",
+				fmt.Sprint("-nodes.seeds=", *mutantWorlds), "-nodes.mistakes="+m.troubles)
+			found := failedCheck.FindString(out)
+			if found == "" {
+				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
+			}
+			if !slices.ContainsFunc(m.findings, func(text string) bool { return strings.Contains(found, text) }) {
+				t.Fatalf("got %q, want one of %q", found, m.findings)
+			}
+			t.Log(found)
+		})
+	}
+}
