@@ -11,7 +11,7 @@ public final class ByteBufferInputStream extends ByteArrayInputStream {
 
     private static byte[] rest(ByteBuffer buffer) {
         byte[] bytes = new byte[buffer.remaining()];
-        buffer.get(bytes);
+        buffer.duplicate().get(bytes); // the plugin asks the buffer for its size afterwards
         return bytes;
     }
 }
