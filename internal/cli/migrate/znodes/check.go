@@ -14,6 +14,7 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/standby"
+	"gregor/internal/tiered/setup"
 	"gregor/internal/words"
 )
 
@@ -28,6 +29,7 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 		c.problem("log.dirs", "%v", err)
 	}
 	r.checkTopicIDs(c)
+	r.checkStore(c)
 	for _, w := range r.warnings {
 		c.note(r.file, "%s", w)
 	}
@@ -43,6 +45,20 @@ func (r *run) check(ctx context.Context, clusterID string) (*conversion, error) 
 	}
 	r.say("Cluster %s has %s.", clusterID, c.summary())
 	return c, r.report(c)
+}
+
+// checkStore finds the settings of tiered storage with which gregor would not start. It does not ask the store anything.
+func (r *run) checkStore(c *conversion) {
+	if !r.settings.HasTiering() {
+		return
+	}
+	storage, err := setup.FromValues(r.settings, setup.Surroundings{FS: vfs.OS{}, Getenv: os.Getenv})
+	if err == nil {
+		err = storage.Store.Close()
+	}
+	if err != nil {
+		c.problem(r.file, "%v", err)
+	}
 }
 
 // checkTopicIDs finds logs that gregor would mark as stray. Tools before 2.8 drop the id when they write a topic's znode,

@@ -46,10 +46,10 @@ func (c *conversion) topicConfig(path, topic string, values map[string]string) {
 		c.note(path, "there is no such topic; its configuration is not carried over")
 		return
 	}
-	if v, err := config.Topic(c.settings, values); err != nil {
+	if config.IsTiered(values) && !c.settings.HasTiering() {
+		c.problem(path, "the topic uses tiered storage, but this properties file does not have %s=true; give the file of a running broker", config.TieringKey)
+	} else if _, err := config.Topic(c.settings, values); err != nil {
 		c.problem(path, "%v; change it with kafka-configs", err)
-	} else if v.Bool("remote.storage.enable") {
-		c.problem(path, "the topic uses tiered storage, which gregor does not have; copy it to a topic without, and delete it")
 	}
 	c.addConfig(path, config.ScopeTopic, metadata.ConfigResource{Kind: metadata.TopicConfig, Name: topic}, values)
 }
