@@ -62,7 +62,7 @@ var rules = []rule{
 		"it changes the ACLs of a cluster's znodes with the code that brokers use"},
 	{"internal/cli/configs", []string{"internal/auth/sasl", "internal/cli", "internal/config", "internal/controlplane", "internal/javahash", "internal/journal/zk"},
 		"with --zookeeper it writes what the controller reads, and checks it as the controller will"},
-	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/log/vfs", "internal/metadata", "internal/controlplane", "internal/standby"},
+	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/log/vfs", "internal/metadata", "internal/controlplane", "internal/standby", "internal/tiered/setup"},
 		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},
 	{"internal/cli/migrate", []string{"internal/balance", "internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
 		"a client of the cluster, which also knows what a node of this program would refuse"},
