@@ -1,0 +1,111 @@
+package interop
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/test/kit"
+)
+
+// TestTieredMixedCluster has gregor, and Apache Kafka with Aiven's plugin, in one cluster on one bucket. Each starts a follower
+// from the segments that the other has copied, serves them, copies more, and deletes them. Then gregor takes Apache Kafka's
+// directory over.
+func TestTieredMixedCluster(t *testing.T) {
+	t.Parallel()
+	t.Run("compressed and encrypted", func(t *testing.T) {
+		t.Parallel()
+		shareBucket(newTieredCluster(t, append(encryption(t), "rsm.config.compression.enabled=true")...), "gregor", "apache", false)
+	})
+	t.Run("plain under Apache Kafka's controller", func(t *testing.T) {
+		kit.SoakOnly(t)
+		t.Parallel()
+		shareBucket(newTieredCluster(t, "rsm.config.custom.metadata.fields.include=REMOTE_SIZE,OBJECT_PREFIX"), "apache", "gregor", true)
+	})
+}
+
+// shareBucket runs two programs on the nodes 1 and 2. readable says that the objects are neither compressed nor encrypted.
+func shareBucket(c *tieredCluster, first, second string, readable bool) {
+	t := c.t
+	c.nodes[1].start(first)
+	c.nodes[2].start(second)
+	c.awaitWhole()
+	topics := map[int32]*tieredTopic{1: c.createTopic("first", 1), 2: c.createTopic("second", 2)}
+	for _, p := range topics {
+		p.writeTransactions()
+	}
+	for broker, p := range topics {
+		p.awaitRemote(broker)
+		// The new replica gets no record: the leader has none.
+		c.assign(p.name, 3-broker)
+	}
+	handedOver := map[int32]int64{}
+	for broker, p := range topics {
+		// Apache Kafka deletes the producer snapshot that it has fetched, whoever has copied it: it has just made an empty one of that name.
+		if c.nodes[3-broker].program == "gregor" {
+			p.checkProducer()
+		}
+		p.checkServed()
+		handedOver[broker] = p.endOffset()
+		p.writeTransactions()
+	}
+	for broker, p := range topics {
+		p.awaitRemote(3 - broker)
+		p.checkServed()
+		p.checkObjects(readable)
+		p.deleteFirst(handedOver[broker])
+	}
+
+	changePrograms(c, topics)
+
+	c.ask("the topics are deleted", func(ctx context.Context, admin *kadm.Client) error {
+		_, err := admin.DeleteTopics(ctx, "first", "second")
+		return err
+	})
+	await(t, "the objects of the deleted topics are gone", func(context.Context) error {
+		if left := append(c.objects("first"), c.objects("second")...); len(left) > 0 {
+			return fmt.Errorf("the bucket has %v", left)
+		}
+		return nil
+	})
+}
+
+// changePrograms has gregor continue in the directories of Apache Kafka. In the soak Apache Kafka then continues in gregor's.
+func changePrograms(c *tieredCluster, topics map[int32]*tieredTopic) {
+	for _, program := range kit.Size([]string{"gregor"}, []string{"gregor", "apache"}) {
+		awaitTool(c.t, "No problem", "migrate", "check", "--bootstrap-server", c.addr(), "--to", program)
+		for id, m := range c.nodes {
+			if m.program == program {
+				continue
+			}
+			kit.MustTool(c.t, "migrate", "check", "--config", m.file())
+			m.stop(syscall.SIGTERM)
+			m.start(program)
+			c.awaitWhole()
+			topics[3-id].checkServed()
+		}
+	}
+}
+
+// checkObjects checks that the settings for compression and encryption had their effect.
+func (p *tieredTopic) checkObjects(readable bool) {
+	p.t.Helper()
+	var bytes int
+	var found bool
+	for _, path := range p.objects(p.name) {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		bytes += len(content)
+		found = found || strings.Contains(string(content), "tiered storage")
+	}
+	if compressed := bytes < len(p.all)*len(tieredText)/10; found != readable || compressed == readable {
+		p.t.Fatalf("the objects of %s have %d bytes, and show their text: %v", p.name, bytes, found)
+	}
+}

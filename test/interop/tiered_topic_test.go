@@ -1,0 +1,178 @@
+package interop
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/kit"
+)
+
+var quickMetadata = kgo.MetadataMinAge(50 * time.Millisecond)
+
+// tieredText is in every value. It can be compressed, and shows whether an object is encrypted.
+var tieredText = strings.Repeat("tiered storage ", 700)
+
+// tieredTopic is a topic with one partition that keeps no local record, and what was written to it.
+type tieredTopic struct {
+	*tieredCluster
+	name      string
+	producer  *kgo.Client
+	all       []*kgo.Record
+	committed []*kgo.Record
+	open      []*kgo.Record // of the running transaction
+	marks     []*kgo.Record // each is later than all records and markers before it
+}
+
+func (c *tieredCluster) createTopic(name string, broker int32) *tieredTopic {
+	awaitTool(c.t, "", "topics", "--bootstrap-server", c.addr(), "--create", "--if-not-exists", "--topic", name,
+		"--replica-assignment", fmt.Sprint(broker), "--config", "remote.storage.enable=true", "--config", "segment.bytes=1048576",
+		"--config", "local.retention.ms=1", "--config", "file.delete.delay.ms=0")
+	producer := kit.Client(c.t, c.addr(), quickMetadata, kgo.DefaultProduceTopic(name), kgo.TransactionalID(name),
+		kgo.TransactionTimeout(10*time.Minute), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(70_000))
+	return &tieredTopic{tieredCluster: c, name: name, producer: producer}
+}
+
+// write adds records to the running transaction, or to a new one. A hundred fill a segment.
+func (p *tieredTopic) write(n int) {
+	p.t.Helper()
+	if len(p.open) == 0 {
+		if err := p.producer.BeginTransaction(); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	later := time.Now().Add(2 * time.Millisecond).Truncate(time.Millisecond)
+	if len(p.all) > 0 && !later.After(p.all[len(p.all)-1].Timestamp) {
+		later = p.all[len(p.all)-1].Timestamp.Add(time.Millisecond)
+	}
+	var records []*kgo.Record
+	for i := len(p.all); len(records) < n; i++ {
+		records = append(records, &kgo.Record{Value: fmt.Append(nil, i, " ", tieredText), Timestamp: later})
+	}
+	kit.Produce(p.t, p.producer, records...)
+	if len(p.open) > 0 { // so the last marker was written before
+		p.marks = append(p.marks, records[0])
+	}
+	p.all = append(p.all, records...)
+	p.open = append(p.open, records...)
+}
+
+func (p *tieredTopic) end(how kgo.TransactionEndTry) {
+	p.t.Helper()
+	if err := p.producer.EndTransaction(kit.Context(p.t), how); err != nil {
+		p.t.Fatal(err)
+	}
+	if how == kgo.TryCommit {
+		p.committed = append(p.committed, p.open...)
+	}
+	p.open = nil
+}
+
+// writeTransactions writes one that is aborted in a later segment than it begins in, between two that are committed.
+func (p *tieredTopic) writeTransactions() {
+	p.t.Helper()
+	p.write(20)
+	p.end(kgo.TryCommit)
+	p.write(110)
+	p.write(10)
+	p.end(kgo.TryAbort)
+	p.write(20)
+	p.end(kgo.TryCommit)
+}
+
+// endOffset is the offset after the marker of the last transaction.
+func (p *tieredTopic) endOffset() int64 { return p.all[len(p.all)-1].Offset + 2 }
+
+// awaitRemote waits until a broker has deleted all its records.
+func (p *tieredTopic) awaitRemote(broker int32) {
+	p.t.Helper()
+	await(p.t, fmt.Sprintf("broker %d has no local record of %s", broker, p.name), func(context.Context) error {
+		first, err := p.firstLocalOffset(broker, p.name)
+		if err == nil && first != p.endOffset() {
+			err = fmt.Errorf("its first segment begins at %d, and the log ends at %d", first, p.endOffset())
+		}
+		return err
+	})
+}
+
+// awaitOffset waits until ListOffsets gives an answer for a timestamp, or for one of its special values.
+func (p *tieredTopic) awaitOffset(timestamp, want int64) {
+	p.t.Helper()
+	awaitTool(p.t, fmt.Sprintf(`(?m)^%s:0:%d$`, p.name, want), "get-offsets", "--bootstrap-server", p.addr(), "--topic", p.name, "--time", fmt.Sprint(timestamp))
+}
+
+// checkServed checks what the leader serves, once it has no local record.
+func (p *tieredTopic) checkServed() {
+	p.t.Helper()
+	p.awaitOffset(-2, p.all[0].Offset)
+	p.awaitOffset(-4, p.endOffset())
+	p.awaitOffset(-5, p.endOffset()-1)
+	for _, r := range p.marks {
+		p.awaitOffset(r.Timestamp.UnixMilli(), r.Offset)
+	}
+	last := p.endOffset() - 1
+	p.compare("all records", p.all, kit.ReadPartition(p.t, p.addr(), p.name, 0, last, quickMetadata))
+	p.compare("committed records", p.committed, kit.ReadPartition(p.t, p.addr(), p.name, 0, last, quickMetadata, kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+}
+
+func (p *tieredTopic) compare(what string, want, got []*kgo.Record) {
+	p.t.Helper()
+	if len(got) != len(want) {
+		p.t.Fatalf("%s of %s: got %d, want %d", what, p.name, len(got), len(want))
+	}
+	for i, r := range got {
+		if r.Offset != want[i].Offset || string(r.Value) != string(want[i].Value) || !r.Timestamp.Equal(want[i].Timestamp) {
+			p.t.Fatalf("%s of %s: got %.10q at offset %d, want %.10q at %d", what, p.name, r.Value, r.Offset, want[i].Value, want[i].Offset)
+		}
+	}
+}
+
+// checkProducer checks that the leader knows the producer, of which it has never had a record.
+func (p *tieredTopic) checkProducer() {
+	p.t.Helper()
+	last := p.all[len(p.all)-1]
+	p.ask("the leader knows the producer of "+p.name, func(ctx context.Context, admin *kadm.Client) error {
+		described, err := admin.DescribeProducers(ctx, kadm.TopicsSet{p.name: {0: {}}})
+		known := described.SortedProducers()
+		if err != nil || len(known) != 1 || known[0].ProducerID != last.ProducerID || known[0].ProducerEpoch < last.ProducerEpoch {
+			return fmt.Errorf("it knows %+v, %v", known, err)
+		}
+		return nil
+	})
+}
+
+// deleteFirst deletes the first records, up to where a segment of the bucket begins, and waits until their objects are gone.
+func (p *tieredTopic) deleteFirst(offset int64) {
+	p.t.Helper()
+	p.ask("records are deleted", func(ctx context.Context, admin *kadm.Client) error {
+		var offsets kadm.Offsets
+		offsets.AddOffset(p.name, 0, offset, -1)
+		resp, err := admin.DeleteRecords(ctx, offsets)
+		if err != nil {
+			return err
+		}
+		return resp.Error()
+	})
+	p.all = recordsFrom(p.all, offset)
+	p.committed = recordsFrom(p.committed, offset)
+	p.marks = recordsFrom(p.marks, offset)
+	await(p.t, "the objects of the deleted records of "+p.name+" are gone", func(context.Context) error {
+		objects := p.objects(p.name)
+		if len(objects) == 0 || !strings.HasPrefix(filepath.Base(objects[0]), fmt.Sprintf("%020d-", offset)) {
+			return fmt.Errorf("the bucket has %v", objects)
+		}
+		return nil
+	})
+}
+
+func recordsFrom(records []*kgo.Record, offset int64) []*kgo.Record {
+	for len(records) > 0 && records[0].Offset < offset {
+		records = records[1:]
+	}
+	return records
+}
