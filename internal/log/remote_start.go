@@ -55,13 +55,15 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	return nil
 }
 
-// startInKafkaFiles returns the lowest log start that the checkpoint or the leader epochs name; 0 without both.
+// startInKafkaFiles returns the log start by the checkpoint and the leader epochs; 0 without both. After a stop they agree, and the
+// lower one counts in case one is damaged. After a crash the checkpoint is older: the epochs lose their first entries only when the
+// start rises, and the records below them may be gone for good.
 func (l *Log) startInKafkaFiles() int64 {
 	epochs := l.epochs.entries()
 	switch {
 	case len(epochs) == 0:
 		return l.o.LogStartOffset
-	case !l.o.startCheckpointed && l.o.LogStartOffset == 0:
+	case !l.o.CleanShutdown, !l.o.startCheckpointed && l.o.LogStartOffset == 0:
 		return epochs[0].start
 	}
 	return min(l.o.LogStartOffset, epochs[0].start)
@@ -96,12 +98,14 @@ func (l *Log) trySaveSuspicion() error {
 func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 	epochs := l.epochs.entries()
 	start := note.start
-	if len(epochs) > 0 {
-		// Apache Kafka may have run since the note was written. Its two files have no checksums, so a higher start needs both.
+	switch {
+	case len(epochs) == 0:
+	case note.base < base: // Apache Kafka has run since the note was written, or the disk was full
+		start = min(max(start, l.startInKafkaFiles()), epochs[0].start)
+	case note.base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
+		start = min(max(start, l.o.LogStartOffset), epochs[0].start)
+	default: // Kafka's two files have no checksums, so a higher start than the note's needs both
 		start = max(start, min(l.o.LogStartOffset, epochs[0].start))
-		if note.base != base { // then it may also have truncated the log
-			start = min(start, epochs[0].start)
-		}
 	}
 	l.start.Store(start)
 

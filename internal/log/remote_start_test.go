@@ -252,3 +252,33 @@ func TestContinueAfterRefusesAWrongState(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashAfterTheStartHasRisenLeavesNoGapBeforeTheEpochs(t *testing.T) {
+	for name, c := range map[string]struct {
+		raise        func(*tieredNode)
+		start, local int64
+	}{
+		"switched off and on": {func(n *tieredNode) {
+			n.l.SetConfig(tieredConfig(switchedOff))
+			n.l.SetConfig(tieredConfig())
+		}, 4, 4},
+		"retention while it was off": {func(n *tieredNode) {
+			n.l.SetConfig(tieredConfig(switchedOff, func(cfg *Config) { cfg.RetentionBytes = 200 }))
+			n.retain()
+		}, 8, 8},
+		"by Apache Kafka": {func(n *tieredNode) {
+			n.must(n.l.SetStartOffset(3))
+			n.remove(tieredDir + "/" + remoteNoteFile)
+		}, 3, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().moveToRemote(4).settle()
+			c.raise(n)
+			n.must(n.disk.SyncDir(tieredDir))
+			n.losePower(n.disk.Crash(nil))
+			n.start()
+			n.l.SetConfig(tieredConfig())
+			n.wantStarts(c.start, c.local)
+		})
+	}
+}
