@@ -65,13 +65,13 @@ func (m *Manager) fallbackConfig(t *topic) TopicConfig {
 
 // setConfig replaces the configuration of the replica and of its log.
 func (p *Partition) setConfig(c *TopicConfig) {
+	defer p.noteTiered() // after the unlock
 	p.configMu.Lock()
 	defer p.configMu.Unlock()
 	p.config.Store(c)
 	if l := p.log.Load(); l != nil {
 		l.SetConfig(c.Log)
 	}
-	p.noteTiered()
 }
 
 // use sets the replica's log, and gives it the current configuration: that may have changed while the log was moved or created.
@@ -79,19 +79,19 @@ func (p *Partition) use(l *log.Log) {
 	if !p.manager.o.Inline {
 		l.OnFlushed(p.flushed)
 	}
+	defer p.noteTiered() // after the unlock
 	p.configMu.Lock()
 	defer p.configMu.Unlock()
 	l.SetConfig(p.config.Load().Log)
 	p.log.Store(l)
-	p.noteTiered()
 }
 
 // releaseLog leaves the replica without a log. That log no longer learns of changed settings, so it stops acting on the old ones.
 func (p *Partition) releaseLog() {
+	defer p.noteTiered() // after the unlock
 	p.configMu.Lock()
 	defer p.configMu.Unlock()
 	if l := p.log.Swap(nil); l != nil {
 		l.SetConfig(l.Config().Provisional())
 	}
-	p.noteTiered()
 }

@@ -34,6 +34,7 @@ var quickSettings = []string{
 	"remote.log.manager.task.retry.backoff.max.ms=200",
 	"replica.fetch.backoff.ms=200",
 	"auto.leader.rebalance.enable=false",
+	"web.listener=http://localhost:0",
 	"rlmm.config.remote.log.metadata.topic.num.partitions=3",
 	"offsets.topic.num.partitions=1",
 	"transaction.state.log.num.partitions=1",

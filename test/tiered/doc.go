@@ -5,6 +5,7 @@
 //	store_test.go    the bucket, and a proxy that takes it down
 //	topic_test.go    a topic with tiering, and what a client can learn about it
 //	cases_test.go    what needs only a topic of its own
+//	metrics_test.go  Kafka's metrics
 //	brokers_test.go  what needs the whole cluster: quotas, restarts, a replaced broker, an unclean election
 //	faults_test.go   a store that is down, a wrong bucket and a wrong key
 package tiered

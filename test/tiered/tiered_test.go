@@ -36,6 +36,7 @@ var topicCases = []testCase{
 	{"share group", shareGroup, true},
 	{"new replica", newReplica, true},
 	{"move between directories", moveBetweenDirectories, false},
+	{"metrics", metrics, false},
 }
 
 // clusterCases run one after the other, on three brokers.

@@ -1,0 +1,47 @@
+package tiered
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// awaitMetrics waits until a broker has metrics of the topic with values that match patterns.
+func (p *topic) awaitMetrics(broker int32, values map[string]string) {
+	p.t.Helper()
+	url := kit.AwaitMatch(p.t, p.c.broker(broker).Log, `(?s).*serving HTTP url=(\S+)`)[1]
+	scrape := func() string {
+		resp, err := http.Get(url + "/metrics")
+		must(p.t, err)
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		must(p.t, err)
+		return string(body)
+	}
+	for name, value := range values {
+		kit.AwaitMatch(p.t, scrape, fmt.Sprintf(`(?m)^kafka_server_brokertopicmetrics_%s\{topic=%q\} %s$`, name, p.name, value))
+	}
+}
+
+// metrics: a copy, a read, the start of a follower and a deletion are counted on the broker that does them.
+func metrics(t *testing.T, c *cluster) {
+	const positive = `[1-9]\d*`
+	p := c.newTopic(t, "counted", onlyFirst)
+	p.offload()
+	p.wantRecordsFrom(0)
+	p.awaitMetrics(1, map[string]string{
+		"remotecopyrequests_total": "4",
+		"remotecopybytes_total":    positive,
+		"remotecopylagsegments":    "0",
+		"remotelogsizebytes":       positive,
+		"remotelogmetadatacount":   "4",
+		"remotefetchbytes_total":   positive,
+	})
+	p.reassign(firstTwo...)
+	p.awaitMetrics(2, map[string]string{"buildremotelogauxstaterequests_total": positive})
+	must(t, p.alter(fmt.Sprint("retention.bytes=", 2*segmentBytes)))
+	p.awaitMetrics(1, map[string]string{"remotedeleterequests_total": "2", "remotelogmetadatacount": "2"})
+}
