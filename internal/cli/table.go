@@ -17,6 +17,7 @@ import (
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/storage"
+	"gregor/internal/cli/tiered"
 	"gregor/internal/cli/tokens"
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/topics"
@@ -66,6 +67,7 @@ func Commands() []tool.Command {
 		install.VersionCommand(),
 		install.LinksCommand(Scripts),
 		migrate.Command(),
+		tiered.Command(),
 	}
 }
 

@@ -20,8 +20,9 @@ func restoreKinds() []Description {
 	}, {
 		Kind:     RemotePrefixNotOwned,
 		Severity: Error,
-		Summary:  "Another cluster owns the prefix in the remote store, so this one copies nothing and deletes nothing there.",
-		Advice:   "Give this cluster a prefix of its own. If it replaces the other one, take the prefix over with gregor tiered restore.",
+		Summary:  "The cluster does not own its prefix in the remote store, so the broker copies nothing and deletes nothing there.",
+		Advice: "Check that all brokers have the same store, and that no other cluster has it. If this cluster replaces another one, " +
+			"run gregor tiered restore. gregor tiered claim takes the prefix over without restoring anything.",
 	}, {
 		Kind:     RemoteBackupFailing,
 		Severity: Warning,

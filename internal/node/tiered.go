@@ -15,10 +15,12 @@ import (
 	"gregor/internal/objstore"
 	"gregor/internal/settings"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/feed"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/reader"
+	"gregor/internal/tiered/resume"
 	"gregor/internal/tiered/setup"
 	"gregor/internal/tiered/tasks"
 	"gregor/internal/words"
@@ -39,10 +41,14 @@ type tiering struct {
 
 // tieredParts are the running parts of tiered storage.
 type tieredParts struct {
-	feed   *feed.Feed
-	guard  *owner.Guard
-	reader *reader.Reader
-	tasks  *tasks.Tasks
+	feed    *feed.Feed
+	guard   *owner.Guard
+	reader  *reader.Reader
+	tasks   *tasks.Tasks
+	backup  *backup.Writer
+	resumer *resume.Resumer
+
+	skipProducerIDs func(below int64)
 
 	stop       context.CancelFunc // ends the goroutines of background
 	background sync.WaitGroup
@@ -103,16 +109,19 @@ func (n *Node) startTiering() error {
 		return err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &tieredParts{stop: stop}
+	p := &tieredParts{stop: stop, skipProducerIDs: n.broker.server.SkipProducerIDsBelow}
 	p.feed = feed.New(n.feedOptions(plugins))
-	p.guard = owner.New(n.guardOptions())
+	p.guard = owner.New(n.guardOptions(p))
 	p.reader = reader.New(n.readerOptions(p))
 	p.tasks = tasks.New(n.taskOptions(p, plugins))
+	p.backup = backup.NewWriter(n.backupOptions(p))
+	p.resumer = resume.New(n.resumeOptions(p))
 	t.parts.Store(p)
 	// What has changed while the parts were made was passed to nobody.
 	p.feed.MetadataChanged()
 	p.tasks.Wake()
 	p.background.Go(func() { p.guard.Run(ctx) })
+	p.startBackup(ctx)
 	return nil
 }
 
@@ -134,15 +143,17 @@ func (n *Node) feedOptions(plugins *config.Values) feed.Options {
 	return o
 }
 
-func (n *Node) guardOptions() owner.Options {
+func (n *Node) guardOptions(p *tieredParts) owner.Options {
+	evidence := owner.Evidence{Bucket: n.tiering.bucket, Catalog: p.feed, Image: n.tiering.image.Load, Broker: n.NodeID()}
 	return owner.Options{
-		Store:   n.tiering.Store,
-		Prefix:  n.tiering.Layout.Prefix,
-		Cluster: n.owningCluster,
-		Broker:  n.NodeID(),
-		Lease:   min(owner.DefaultLease, n.live.Load().Millis("remote.log.manager.task.interval.ms")),
-		Log:     n.logs.Part("tiered"),
-		Board:   &n.problems,
+		Store:    n.tiering.Store,
+		Prefix:   n.tiering.Layout.Prefix,
+		Cluster:  n.owningCluster,
+		MayClaim: evidence.MayClaim,
+		Broker:   n.NodeID(),
+		Lease:    min(owner.DefaultLease, n.live.Load().Millis("remote.log.manager.task.interval.ms")),
+		Log:      n.logs.Part("tiered"),
+		Board:    &n.problems,
 	}
 }
 

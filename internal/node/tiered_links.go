@@ -54,6 +54,7 @@ func (t *tiering) StateAt(ctx context.Context, l *log.Log, offset int64, epoch i
 func (t *tiering) wake() {
 	if p := t.running(); p != nil {
 		p.tasks.Wake()
+		p.resumer.Wake()
 	}
 }
 
@@ -70,14 +71,14 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if t == nil {
 		return
 	}
-	t.image.Store(image)
+	before := t.image.Swap(image)
 	p := t.running()
 	if p == nil {
 		return
 	}
 	var deleted []metadata.UUID
 	for td := range delta.Topics() {
-		if td.Deleted() {
+		if td.Deleted() && givesUpSegments(before, td.Old) {
 			deleted = append(deleted, td.Old.ID)
 		}
 	}
@@ -85,6 +86,7 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 		p.tasks.TopicsDeleted(deleted...)
 	}
 	p.feed.MetadataChanged()
+	p.publishForBackup(delta, image)
 }
 
 // taskReplica is a replica as the tasks see it.

@@ -55,6 +55,15 @@ func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
 	}
 }
 
+// BackupInterval returns how often a broker saves topic settings and committed offsets in the store.
+func BackupInterval(v *config.Values) time.Duration {
+	const key = "remote.log.backup.interval.ms"
+	if v.Has(key) {
+		return v.Millis(key)
+	}
+	return max(v.Millis("remote.log.manager.task.interval.ms"), time.Second)
+}
+
 // RemoteReads returns the settings of the reader of remote records.
 func RemoteReads(live *config.Live) reader.Options {
 	v := live.Load()

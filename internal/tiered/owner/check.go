@@ -16,6 +16,8 @@ import (
 const (
 	firstPause   = 250 * time.Millisecond
 	longestPause = 30 * time.Second
+	// claimPatience is how long a broker that has started waits in silence for another one to claim the prefix.
+	claimPatience = 20 * time.Second
 )
 
 // Run checks the store, and says in the log and on the board why it cannot be used. It repeats the check until it passes. After
@@ -30,13 +32,15 @@ func (g *Guard) Run(ctx context.Context) {
 }
 
 func (g *Guard) checkUntilPassed(ctx context.Context) {
+	began := time.Now()
 	var logged time.Time
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		err := g.Check(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil || isForeign(err) || errors.Is(err, ErrClusterUnknown) {
+		isEarly := errors.Is(err, ErrNotYet) && time.Since(began) < claimPatience
+		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")
 		} else {
 			g.Board.Set(health.RemoteStoreUnusable, "", err.Error())

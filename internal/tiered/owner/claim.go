@@ -18,6 +18,15 @@ const Folder = "gregor/"
 // ClaimName follows the prefix in the key of the claim.
 const ClaimName = Folder + "owner.json"
 
+// ClustersFolder follows the prefix in the keys of the objects that each cluster has for itself: its backup, and these marks.
+const ClustersFolder = Folder + "clusters/"
+
+// Names of the objects with which a restore marks the cluster that it has made.
+const (
+	RestoredName = "restored"  // the cluster has taken the prefix over, so it may lack topics that were never deleted
+	ReadOnlyName = "read-only" // the cluster must not claim the prefix
+)
+
 const (
 	claimVersion = 1
 	// maxLease is the longest lease that a claim may have, and so the longest that a restore waits.
@@ -38,6 +47,11 @@ type Cluster struct {
 
 func (c Cluster) String() string {
 	return fmt.Sprintf("cluster %q (its __remote_log_metadata has the id %s)", c.ID, c.MetadataTopic)
+}
+
+// Key returns the key of one of the cluster's own objects.
+func (c Cluster) Key(prefix, name string) string {
+	return prefix + ClustersFolder + c.MetadataTopic.String() + "/" + name
 }
 
 // Claim says which cluster owns a prefix.

@@ -30,8 +30,10 @@ type Options struct {
 	Prefix string
 	// Cluster returns who this cluster is. Its MetadataTopic is zero while that topic does not exist.
 	Cluster func() Cluster
-	Broker  int32
-	Lease   time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
+	// MayClaim returns why a free prefix must not be claimed: see [Evidence]. With nil it always is.
+	MayClaim func(ctx context.Context, cluster Cluster) error
+	Broker   int32
+	Lease    time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
 
 	Log   *slog.Logger // may be nil
 	Board *health.Board
@@ -104,7 +106,7 @@ func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 	began := time.Now()
 	claim, err := Read(ctx, g.Store, g.Prefix)
 	if err == nil && claim.Free() {
-		claim, err = Replace(ctx, g.Store, g.Prefix, claim, cluster, g.Lease)
+		claim, err = g.claim(ctx, cluster)
 	}
 	if err == nil && claim.Cluster != cluster {
 		err = NotOwnedError(g.Store, g.Prefix, claim)
@@ -112,10 +114,22 @@ func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 	v := &verdict{cluster: cluster, err: err}
 	if err == nil {
 		v.expires = began.Add(min(g.Lease, claim.Lease))
+	} else if errors.Is(err, ErrNotYet) {
+		v.expires = time.Now().Add(min(g.Lease, firstPause))
 	} else {
 		v.expires = time.Now().Add(min(g.Lease, failureLease))
 	}
 	return v
+}
+
+func (g *Guard) claim(ctx context.Context, cluster Cluster) (Claim, error) {
+	if g.MayClaim != nil {
+		err := g.MayClaim(ctx, cluster)
+		if err != nil {
+			return Claim{}, err
+		}
+	}
+	return Replace(ctx, g.Store, g.Prefix, Claim{}, cluster, g.Lease)
 }
 
 // report tells the board and the log whether the prefix is somebody else's. A store that fails says nothing about that.
@@ -130,12 +144,17 @@ func (g *Guard) report(last, next *verdict) {
 	case isForeign(next.err):
 		g.Board.Set(health.RemotePrefixNotOwned, "", next.err.Error())
 		if !wasForeign {
-			g.Log.Error("this cluster neither copies to the remote store nor deletes there; give it a prefix of its own, "+
-				"or take this one over with gregor tiered restore", "error", next.err)
+			g.Log.Error("this cluster does not own its place in the remote store, so it neither copies nor deletes there; "+
+				"correct the address, or take the place over with gregor tiered restore or gregor tiered claim", "error", next.err)
 		}
 	}
 }
 
 func isForeign(err error) bool {
-	return errors.Is(err, ErrNotOwner) || errors.Is(err, ErrUnreadable)
+	return errors.Is(err, ErrNotOwner) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrOtherStore)
+}
+
+// IsRefusal reports whether an error of Allow means that the cluster is not the owner, rather than that the store has failed.
+func IsRefusal(err error) bool {
+	return isForeign(err) || errors.Is(err, ErrNotYet) || errors.Is(err, ErrClusterUnknown)
 }

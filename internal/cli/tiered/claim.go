@@ -1,0 +1,42 @@
+package tiered
+
+import (
+	"context"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/tiered/restore"
+)
+
+const forceHelp = "Take the prefix over even if its owner still runs. That cluster can then no longer copy or delete."
+
+func buildClaim(f *tool.Flags) tool.Action {
+	f.About = "Shows which cluster may write below the prefix, and makes this one that cluster with --execute. It restores nothing and deletes nothing.\n" +
+		"Brokers claim an unused prefix by themselves. This command is for one that another cluster has used, or whose objects are lost."
+	f.Examples = []string{
+		"gregor tiered claim --bootstrap-server localhost:9092",
+		"gregor tiered claim --bootstrap-server localhost:9092 --execute",
+	}
+	o := newOptions(f, "Take the prefix over.")
+	force := f.Switch("force", forceHelp)
+	return func(ctx context.Context, io tool.IO) error {
+		return o.run(ctx, io, func(s *session) error { return s.claim(ctx, o.execute.Seen(), force.Seen()) })
+	}
+}
+
+func (s *session) claim(ctx context.Context, execute, force bool) error {
+	s.say("Store: %s", place(s.bucket.Store().String(), s.bucket.Prefix()))
+	before, err := restore.Claim(ctx, s.cluster, s.bucket, execute, force, s.sayLine)
+	if err != nil {
+		return err
+	}
+	if before.Ours || !execute {
+		s.sayLine(before.Sentence())
+	}
+	if !before.Ours && !execute {
+		s.say("Nothing was changed. Add --execute to take the prefix over.")
+	}
+	return s.printJSON(struct {
+		OwnerBefore string `json:"ownerBefore"`
+		Owns        bool   `json:"owns"`
+	}{before.Claim.Cluster.ID, before.Ours || execute})
+}

@@ -1,0 +1,105 @@
+package tiered
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/restore"
+)
+
+// restoreFlags are the options of gregor tiered restore.
+type restoreFlags struct {
+	topics, localTopics, replicas, set *tool.Flag
+	withGaps, noOffsets                *tool.Flag
+	readOnly, force                    *tool.Flag
+}
+
+func buildRestore(f *tool.Flags) tool.Action {
+	f.About = "Makes the topics of a remote store again, in a new cluster whose brokers have that store. Each partition gets its records up to " +
+		"the last copied segment, under their old offsets, and groups get their committed offsets. No record is copied.\n" +
+		"Without --execute it says what would be restored and what is missing, and changes nothing. Start the clients afterwards."
+	f.Examples = []string{
+		"gregor tiered restore --bootstrap-server localhost:9092",
+		"gregor tiered restore --bootstrap-server localhost:9092 --config config/server.properties --execute",
+		"gregor tiered restore --bootstrap-server localhost:9092 --topic orders --read-only --replication-factor 1 --execute",
+	}
+	o := newOptions(f, "Restore, and return when clients can use the topics. After Ctrl-C or a crash, the same command goes on.")
+	flags := restoreFlags{
+		topics: f.String("topic", "name,...", "Restore only these topics, even if they were deleted. An id chooses among topics of one name. "+
+			"May be given several times.").Repeatable(),
+		localTopics: f.Switch("local-topics", "Also create the topics that had no tiered storage, with their settings and without records."),
+		replicas:    f.Int("replication-factor", "replicas", "Give each partition so many replicas, instead of as many as it had."),
+		set:         f.String("set", "key=value", "Give each topic this setting. May be given several times.").Repeatable(),
+		withGaps:    f.Switch("with-gaps", "Also restore the segments before a missing one. Consumers must be moved past each gap."),
+		noOffsets:   f.Switch("no-offsets", "Do not restore the offsets of groups."),
+		readOnly:    f.Switch("read-only", "Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
+		force:       f.Switch("force", forceHelp),
+	}
+	return func(ctx context.Context, io tool.IO) error {
+		settings, err := flags.options()
+		if err != nil {
+			return err
+		}
+		return o.run(ctx, io, func(s *session) error { return s.restore(ctx, settings, o.execute.Seen()) })
+	}
+}
+
+func (f restoreFlags) options() (restore.Options, error) {
+	o := restore.Options{
+		LocalTopics: f.localTopics.Seen(),
+		Settings:    map[string]string{},
+		WithGaps:    f.withGaps.Seen(),
+		NoOffsets:   f.noOffsets.Seen(),
+		ReadOnly:    f.readOnly.Seen(),
+		Force:       f.force.Seen(),
+	}
+	err := tool.Exclude(f.readOnly, f.force)
+	if err != nil {
+		return o, err
+	}
+	o.Topics, err = namesIn(f.topics)
+	if err != nil {
+		return o, err
+	}
+	if f.replicas.Seen() && (f.replicas.Int() < 1 || f.replicas.Int() > math.MaxInt16) {
+		return o, tool.Usagef("Option replication-factor is %d, but must be from 1 to the number of brokers", f.replicas.Int())
+	}
+	o.Replicas = int16(f.replicas.Int())
+	for _, pair := range f.set.Values() {
+		key, value, isPair := strings.Cut(pair, "=")
+		if !isPair || key == "" {
+			return o, tool.Usagef("Option set is %q, but must be key=value", pair)
+		}
+		if key == metadata.RestoreKey || key == "remote.storage.enable" {
+			return o, tool.Usagef("Option set cannot change %s", key)
+		}
+		o.Settings[key] = value
+	}
+	return o, nil
+}
+
+func (s *session) restore(ctx context.Context, o restore.Options, execute bool) error {
+	o.Say = s.sayLine
+	do := restore.Prepare
+	if execute {
+		do = restore.Execute
+	}
+	plan, err := do(ctx, s.cluster, s.bucket, o)
+	isRefused := errors.Is(err, restore.ErrObstacles)
+	if err != nil && !isRefused {
+		return err
+	}
+	if plan.Executed {
+		s.say("")
+	}
+	s.showPlan(plan)
+	err = s.printJSON(plan)
+	if err == nil && len(plan.Obstacles) > 0 {
+		return tool.Exit(1)
+	}
+	return err
+}

@@ -1,0 +1,177 @@
+package tiered
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"gregor/internal/balance/connect"
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	"gregor/internal/config"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/setup"
+)
+
+// Command is `gregor tiered`.
+func Command() tool.Command {
+	return tool.Family("tiered", "Check the remote store of tiered storage, or restore topics from it", commands)
+}
+
+func commands() []tool.Command {
+	return []tool.Command{
+		{Name: "tiered check", Summary: "List missing and orphaned objects", Build: buildCheck},
+		{Name: "tiered restore", Summary: "Make the topics of the store again, in a new cluster", Build: buildRestore},
+		{Name: "tiered claim", Summary: "Make a cluster the owner of its prefix, and restore nothing", Build: buildClaim},
+	}
+}
+
+// options are those that all commands have.
+type options struct {
+	flags      *tool.Flags
+	connection *client.Connection
+	config     *tool.Flag
+	url        *tool.Flag
+	execute    *tool.Flag
+}
+
+func newOptions(f *tool.Flags, executeHelp string) *options {
+	o := &options{flags: f, connection: client.NewConnection(f)}
+	o.connection.Bootstrap.Required()
+	o.config = f.String("config", "file", "The properties of a broker, for the store and its credentials. Without this option and --url, "+
+		"the brokers are asked where the store is, and the credentials come from the environment.")
+	o.url = f.String("url", "url", "The store, as in "+config.StoreURLKey+".")
+	o.execute = f.Switch("execute", executeHelp)
+	f.Output()
+	f.TakesWords()
+	return o
+}
+
+// session is one call of a command.
+type session struct {
+	cluster admin.Client
+	bucket  *layout.Bucket
+	text    io.Writer
+	json    io.Writer // nil without --output json
+}
+
+// run connects to the cluster and to the store, and calls do.
+func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) error) error {
+	// Other tools ignore such words. Here "--topic a b" would do only half of what the user means.
+	if len(o.flags.Rest) > 0 {
+		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
+	}
+	s := &session{text: streams.Out}
+	if streams.JSONOnly {
+		s.text = streams.Err
+		s.json = streams.Out
+	}
+	kafka, hangUp, err := o.connection.DialForLong(ctx, streams)
+	if err != nil {
+		return err
+	}
+	defer hangUp()
+	s.cluster = connect.Through(kafka)
+	storage, err := o.openStore(ctx, s.cluster)
+	if err != nil {
+		return err
+	}
+	defer storage.Store.Close()
+	s.bucket = layout.New(storage.Store, storage.Layout)
+	err = do(s)
+	if err != nil && ctx.Err() != nil {
+		return &tool.ExitError{Code: tool.Interrupted, Err: errors.New("Interrupted. The same command goes on where this one has stopped.")} //nolint:staticcheck // a sentence for the user
+	}
+	return err
+}
+
+func (o *options) openStore(ctx context.Context, cluster admin.Client) (setup.Storage, error) {
+	if !o.config.Seen() && !o.url.Seen() {
+		return storeOfBrokers(ctx, cluster)
+	}
+	props := map[string]string{}
+	if o.config.Seen() {
+		var err error
+		props, err = tool.LoadProperties(o.config.Value())
+		if err != nil {
+			return setup.Storage{}, err
+		}
+	}
+	if o.url.Seen() {
+		props[config.StoreURLKey] = o.url.Value()
+	}
+	return setup.FromProperties(props)
+}
+
+// storeOfBrokers opens the store that the brokers name.
+func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, error) {
+	const advice = "Give the properties of a broker with --config"
+	props, hidden, err := cluster.BrokerSettings(ctx)
+	if err != nil {
+		return setup.Storage{}, err
+	}
+	maps.DeleteFunc(props, func(key, _ string) bool { return key != config.StoreURLKey && !strings.HasPrefix(key, "rsm.config.") })
+	if len(props) == 0 {
+		return setup.Storage{}, errors.New("the brokers name no store: they have no tiered storage, or hide its settings. " + advice + ", or the store with --url")
+	}
+	// Without the brokers' key, the client would go on to whatever other credentials this machine has.
+	hasKey := slices.ContainsFunc(hidden, func(key string) bool { return strings.HasSuffix(key, ".secret.access.key") })
+	if hasKey && os.Getenv("AWS_SECRET_ACCESS_KEY") == "" {
+		return setup.Storage{}, errors.New("the brokers do not show their key for the store. " + advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	if hasKey {
+		delete(props, "rsm.config.storage.aws.access.key.id")
+	}
+	storage, err := setup.FromProperties(props)
+	if err != nil {
+		return setup.Storage{}, fmt.Errorf("the store that the brokers name cannot be used from here: %w. %s", err, advice)
+	}
+	return storage, nil
+}
+
+func (s *session) say(format string, args ...any) { fmt.Fprintf(s.text, format+"\n", args...) }
+
+func (s *session) sayLine(line string) { s.say("%s", line) }
+
+// sayAll prints a paragraph, if it has any line.
+func (s *session) sayAll(lines []string) {
+	if len(lines) > 0 {
+		s.say("\n%s", strings.Join(lines, "\n"))
+	}
+}
+
+func (s *session) printJSON(v any) error {
+	if s.json == nil {
+		return nil
+	}
+	return tool.PrintJSON(s.json, v)
+}
+
+// place names the store and the prefix.
+func place(store, prefix string) string {
+	if prefix == "" {
+		return store
+	}
+	return fmt.Sprintf("%s, prefix %s", store, prefix)
+}
+
+// namesIn returns the names in the values of an option, each of which may be a list.
+func namesIn(flag *tool.Flag) ([]string, error) {
+	var names []string
+	for _, list := range flag.Values() {
+		for name := range strings.SplitSeq(list, ",") {
+			name = strings.TrimSpace(name)
+			if name == "" {
+				return nil, tool.Usagef("Option %s is %q, but must name topics", flag.Name(), list)
+			}
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}

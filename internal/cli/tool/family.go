@@ -1,0 +1,51 @@
+package tool
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Family returns a command whose first word chooses one of its members. Their names begin with the name of the family and a space.
+func Family(name, summary string, members func() []Command) Command {
+	run := func(ctx context.Context, args []string, io IO) int { return runMember(ctx, name, members(), args, io) }
+	words := func() []string { return memberWords(name, members()) }
+	return Command{Name: name, Summary: summary, Run: run, Words: words}
+}
+
+func runMember(ctx context.Context, family string, members []Command, args []string, io IO) int {
+	out := io.Err
+	code := 1
+	if len(args) > 0 {
+		for _, c := range members {
+			if c.Name == family+" "+args[0] {
+				return c.Exec(ctx, args[1:], io)
+			}
+		}
+		if args[0] == "--help" || args[0] == "-h" {
+			out = io.Out
+			code = 0
+		} else {
+			fmt.Fprintf(out, "gregor %s has no command %q.\n", family, args[0])
+		}
+	}
+	fmt.Fprint(out, "Usage: one of these commands. Each has --help.\n\n")
+	for _, c := range members {
+		fmt.Fprintf(out, "  gregor %-18s %s\n", c.Name, c.Summary)
+	}
+	return code
+}
+
+// memberWords returns the commands and their options, for completion.
+func memberWords(family string, members []Command) []string {
+	var list []string
+	for _, c := range members {
+		list = append(list, strings.TrimPrefix(c.Name, family+" "))
+		for _, f := range c.Flags().All() {
+			list = append(list, "--"+f.Name())
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}

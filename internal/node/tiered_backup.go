@@ -1,0 +1,98 @@
+package node
+
+import (
+	"context"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/settings"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/backup/source"
+	"gregor/internal/tiered/resume"
+)
+
+// This file has the parts of a broker for the backup in the remote tier, and for a restore from it.
+
+func (n *Node) backupOptions(p *tieredParts) backup.Options {
+	parts := source.Broker{
+		ID:         n.NodeID(),
+		Image:      n.tiering.image.Load,
+		Settings:   n.live.Load,
+		Replicas:   n.broker.replicas,
+		Groups:     n.broker.groups,
+		ShareState: n.broker.shares.manager.State,
+	}
+	return backup.Options{
+		Store:    n.tiering.Store,
+		Prefix:   n.tiering.Layout.Prefix,
+		Broker:   n.NodeID(),
+		Interval: settings.BackupInterval(n.live.Load()),
+		Cluster:  n.owningCluster,
+		Allow:    p.guard.Allow,
+		Look:     parts.Look,
+		Log:      n.logs.Part("tiered"),
+		Board:    &n.problems,
+	}
+}
+
+func (n *Node) resumeOptions(p *tieredParts) resume.Options {
+	return resume.Options{
+		Image:   n.tiering.image.Load,
+		Waiting: n.leadersAwaitingRestore,
+		Catalog: p.feed,
+		StateAt: p.reader.StateAt,
+		Log:     n.logs.Part("tiered"),
+		Board:   &n.problems,
+	}
+}
+
+func (n *Node) leadersAwaitingRestore(topic *metadata.Topic) []resume.Leader {
+	var leaders []resume.Leader
+	for i, state := range topic.Partitions {
+		if state.Leader != n.NodeID() {
+			continue
+		}
+		p, err := n.broker.replicas.PartitionByID(topic.ID, int32(i))
+		if err != nil {
+			continue
+		}
+		epoch := p.Leadership().Epoch
+		l := p.Log()
+		if l != nil && p.AwaitsRestore() {
+			leaders = append(leaders, resume.Leader{Log: l, Continue: func(s log.RemoteState) error { return p.ContinueAfter(s, epoch) }})
+		}
+	}
+	return leaders
+}
+
+// startBackup starts the backup, and the leaders' part of a restore.
+func (p *tieredParts) startBackup(ctx context.Context) {
+	p.background.Go(func() { p.backup.Run(ctx) })
+	p.background.Go(func() { p.resumer.Run(ctx) })
+}
+
+// publishForBackup passes on the changes of topics.
+func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Image) {
+	for td := range delta.Topics() {
+		p.resumer.Wake()
+		if td.Created() || td.Deleted() || len(td.Old.Partitions) != len(td.New.Partitions) {
+			p.backup.Wake()
+		}
+		if restore, isRestoring := image.Restoring(td.Name()); isRestoring {
+			p.skipProducerIDs(restore.ProducerID)
+		}
+	}
+	for resource := range delta.Configs() {
+		if resource.Kind == metadata.TopicConfig {
+			p.resumer.Wake()
+			p.backup.Wake()
+		}
+	}
+}
+
+// givesUpSegments reports whether the deletion of a topic deletes its remote segments. That of a topic whose restore has not ended
+// only takes the restore back: they are the backup, and it can be restored again.
+func givesUpSegments(before *metadata.Image, topic *metadata.Topic) bool {
+	_, isRestoring := before.Restoring(topic.Name)
+	return !isRestoring
+}

@@ -1,0 +1,74 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/internal/tiered"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// AbortOpen aborts the transactions of a partition that began below an offset and are still open.
+func (c Client) AbortOpen(ctx context.Context, p tiered.Partition, below int64) error {
+	err := c.atLeader(ctx, p, func(leader int32) error {
+		producers, err := c.producers(ctx, leader, p)
+		if err != nil {
+			return err
+		}
+		for _, producer := range producers {
+			if producer.CurrentTxnStartOffset < 0 || producer.CurrentTxnStartOffset >= below {
+				continue
+			}
+			err := c.abort(ctx, leader, p, producer)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot abort the open transactions of %s: %w", p, err)
+	}
+	return nil
+}
+
+type activeProducer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
+
+func (c Client) producers(ctx context.Context, leader int32, p tiered.Partition) ([]activeProducer, error) {
+	req := kmsg.NewPtrDescribeProducersRequest()
+	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: p.Topic, Partitions: []int32{p.Index}}}
+	resp, err := send[*kmsg.DescribeProducersResponse](ctx, c, leader, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, passing{fmt.Errorf("broker %d has not answered for the partition", leader)}
+	}
+	result := resp.Topics[0].Partitions[0]
+	return result.ActiveProducers, answer(result.ErrorCode, result.ErrorMessage, "Read on topic "+p.Topic)
+}
+
+func (c Client) abort(ctx context.Context, leader int32, p tiered.Partition, producer activeProducer) error {
+	marker := kmsg.NewWriteTxnMarkersRequestMarker()
+	marker.ProducerID = producer.ProducerID
+	marker.ProducerEpoch = int16(producer.ProducerEpoch)
+	marker.CoordinatorEpoch = max(producer.CoordinatorEpoch, 0)
+	marker.Topics = []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: p.Topic, Partitions: []int32{p.Index}}}
+	req := kmsg.NewPtrWriteTxnMarkersRequest()
+	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{marker}
+	resp, err := send[*kmsg.WriteTxnMarkersResponse](ctx, c, leader, req)
+	if err != nil {
+		return err
+	}
+	for _, m := range resp.Markers {
+		for _, t := range m.Topics {
+			for _, result := range t.Partitions {
+				if result.ErrorCode != 0 {
+					return answer(result.ErrorCode, nil, "Alter on the cluster")
+				}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,247 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/record"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/owner"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	fetchBytes = 8 << 20
+	// batchBytes stays well below the default of max.message.bytes.
+	batchBytes    = 256 << 10
+	maxBatchBytes = 64 << 20
+	// toolBroker stands in the records for the broker that has written them.
+	toolBroker = -1
+)
+
+// Catalog is what __remote_log_metadata says, as far as it was read. One goroutine at a time may use it.
+type Catalog struct {
+	catalog.State
+	Cluster owner.Cluster
+	// Incomplete is not nil if records of the topic are gone or cannot be read. Then the store may have segments that the
+	// cluster has known, and that State lacks.
+	Incomplete error
+
+	client     Client
+	partitions []tiered.Partition
+	next       []int64
+}
+
+// OpenCatalog reads the catalog of a cluster.
+func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
+	who, n, err := client.Identify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &Catalog{Cluster: who, client: client, next: make([]int64, n)}
+	for i := range n {
+		c.partitions = append(c.partitions, tiered.Partition{Topic: tiered.MetadataTopic, TopicID: who.MetadataTopic, Index: i})
+	}
+	starts, err := client.Offsets(ctx, c.partitions, Earliest, Patience)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range c.partitions {
+		c.next[p.Index] = starts[p]
+		if starts[p] > 0 {
+			c.Incomplete = fmt.Errorf("the records of %s below offset %d were deleted", p, starts[p])
+		}
+	}
+	return c, c.Sync(ctx)
+}
+
+// Sync reads all records that were committed before the call.
+func (c *Catalog) Sync(ctx context.Context) error {
+	ends, err := c.client.Offsets(ctx, c.partitions, Latest, Patience)
+	if err != nil {
+		return err
+	}
+	for _, p := range c.partitions {
+		for c.next[p.Index] < ends[p] {
+			err := c.client.atLeader(ctx, p, func(leader int32) error { return c.fetch(ctx, leader, p) })
+			if err != nil {
+				return fmt.Errorf("cannot read %s at offset %d: %w", p, c.next[p.Index], err)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Catalog) fetch(ctx context.Context, leader int32, p tiered.Partition) error {
+	from := c.next[p.Index]
+	wanted := kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition = p.Index
+	wanted.FetchOffset = from
+	wanted.PartitionMaxBytes = fetchBytes
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID = -1
+	req.MaxBytes = fetchBytes
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: p.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	resp, err := send[*kmsg.FetchResponse](ctx, c.client, leader, req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, result := range t.Partitions {
+			err := answer(result.ErrorCode, nil, "Read on topic "+p.Topic)
+			if err == nil {
+				err = c.apply(p, result.RecordBatches)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	if c.next[p.Index] == from {
+		return passing{fmt.Errorf("broker %d returns no records", leader)}
+	}
+	return nil
+}
+
+func (c *Catalog) apply(p tiered.Partition, batches []byte) error {
+	for {
+		batch, rest, err := record.Next(batches)
+		if errors.Is(err, io.EOF) || errors.Is(err, record.ErrTruncated) {
+			return nil
+		}
+		if err == nil {
+			err = batch.CheckCRC()
+		}
+		if err != nil {
+			return passing{err}
+		}
+		if !batch.IsControl() {
+			c.applyBatch(p, batch)
+		}
+		c.next[p.Index] = max(c.next[p.Index], batch.LastOffset()+1)
+		batches = rest
+	}
+}
+
+// applyBatch skips the records that the brokers skip too.
+func (c *Catalog) applyBatch(p tiered.Partition, batch record.Batch) {
+	for r, err := range batch.RecordsWithin(maxBatchBytes) {
+		if err == nil && r.Offset < c.next[p.Index] {
+			continue
+		}
+		if err == nil {
+			err = c.applyRecord(p, r.Value)
+		}
+		if err != nil {
+			c.Incomplete = fmt.Errorf("%s has a record that cannot be used in the batch at offset %d: %w", p, batch.BaseOffset(), err)
+		}
+	}
+}
+
+func (c *Catalog) applyRecord(p tiered.Partition, value []byte) error {
+	r, err := catalog.Decode(value)
+	if err != nil {
+		return err
+	}
+	if home := c.homeOf(r.Segment.Partition); home != p {
+		return fmt.Errorf("it belongs in %s", home)
+	}
+	err = c.Apply(r)
+	if errors.Is(err, catalog.ErrIgnored) {
+		return nil
+	}
+	return err
+}
+
+func (c *Catalog) homeOf(p tiered.Partition) tiered.Partition {
+	return c.partitions[catalog.PartitionFor(p, int32(len(c.partitions)))]
+}
+
+// Record gives segments a state, and returns when that is committed and read. The state is CopyFinished, for segments that need not
+// be known yet, or DeleteStarted, after which brokers delete their objects.
+//
+// A batch may arrive twice. That does no harm: a segment is added and finished in one batch, and the addition of a finished
+// segment is ignored.
+func (c *Catalog) Record(ctx context.Context, segments []tiered.Segment, state tiered.State) error {
+	byHome := map[int32][]tiered.Segment{}
+	for _, s := range segments {
+		known, isKnown := c.View(s.Partition).Get(s.First, s.ID)
+		if !isKnown || known.State < state {
+			s.State = state
+			home := c.homeOf(s.Partition).Index
+			byHome[home] = append(byHome[home], s)
+		}
+	}
+	for _, home := range slices.Sorted(maps.Keys(byHome)) {
+		err := c.write(ctx, c.partitions[home], byHome[home])
+		if err != nil {
+			return fmt.Errorf("cannot write to %s: %w", c.partitions[home], err)
+		}
+	}
+	return c.Sync(ctx)
+}
+
+func (c *Catalog) write(ctx context.Context, p tiered.Partition, segments []tiered.Segment) error {
+	builder := record.NewBuilder(record.BuilderOptions{})
+	for i, s := range segments {
+		err := appendRecords(builder, s)
+		if err != nil {
+			return err
+		}
+		if builder.Len() < batchBytes && i < len(segments)-1 {
+			continue
+		}
+		batch := builder.Build()
+		err = c.client.atLeader(ctx, p, func(leader int32) error { return c.produce(ctx, leader, p, batch) })
+		if err != nil {
+			return err
+		}
+		builder.Reset(record.BuilderOptions{})
+	}
+	return nil
+}
+
+func appendRecords(builder *record.Builder, s tiered.Segment) error {
+	s.Broker = toolBroker
+	s.EventMs = time.Now().UnixMilli()
+	if s.State == tiered.CopyFinished {
+		added, err := catalog.EncodeAdd(s)
+		if err != nil {
+			return err
+		}
+		builder.Append(s.EventMs, nil, added)
+	}
+	updated, err := catalog.EncodeUpdate(s)
+	if err != nil {
+		return err
+	}
+	builder.Append(s.EventMs, nil, updated)
+	return nil
+}
+
+func (c *Catalog) produce(ctx context.Context, leader int32, p tiered.Partition, batch record.Batch) error {
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks = -1
+	req.TimeoutMillis = brokerTimeoutMs
+	req.Topics = []kmsg.ProduceRequestTopic{{
+		Topic:      p.Topic,
+		TopicID:    p.TopicID,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.Index, Records: batch}},
+	}}
+	resp, err := send[*kmsg.ProduceResponse](ctx, c.client, leader, req)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return passing{fmt.Errorf("broker %d has not answered for the partition", leader)}
+	}
+	result := resp.Topics[0].Partitions[0]
+	return answer(result.ErrorCode, result.ErrorMessage, "Write on topic "+p.Topic)
+}

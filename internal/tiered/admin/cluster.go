@@ -1,0 +1,240 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/owner"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The special timestamps of Offsets.
+const (
+	Latest        = -1
+	Earliest      = -2
+	EarliestLocal = -4
+)
+
+// startPatience is how long brokers that have just started may need to create __remote_log_metadata.
+const startPatience = 15 * time.Second
+
+// ErrNoTiering says that a cluster has no __remote_log_metadata.
+var ErrNoTiering = errors.New("the cluster has no topic " + tiered.MetadataTopic + ". Its brokers create that when they run with " +
+	"tiered storage, for example with remote.log.storage.url, and are enough for its replicas")
+
+// Cluster is what a broker says about its cluster.
+type Cluster struct {
+	ID      string
+	Brokers []int32           // that run
+	Topics  map[string]*Topic // those of the asked ones that exist
+}
+
+// Topic is a topic of a Cluster.
+type Topic struct {
+	ID      metadata.UUID
+	Leaders []int32 // by partition; -1 if there is none
+}
+
+// Describe returns the cluster with those of the named topics that exist. A topic that the user may not see is an error, so that it
+// never passes for one that does not exist. It tries once.
+func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.AllowAutoTopicCreation = false
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := send[*kmsg.MetadataResponse](ctx, c, AnyBroker, req)
+	if err != nil {
+		return nil, err
+	}
+	return clusterOf(resp)
+}
+
+// DescribeAll is Describe for all topics that the user may see.
+func (c Client) DescribeAll(ctx context.Context) (*Cluster, error) {
+	resp, err := send[*kmsg.MetadataResponse](ctx, c, AnyBroker, kmsg.NewPtrMetadataRequest())
+	if err != nil {
+		return nil, err
+	}
+	return clusterOf(resp)
+}
+
+func clusterOf(resp *kmsg.MetadataResponse) (*Cluster, error) {
+	cluster := &Cluster{Topics: map[string]*Topic{}}
+	if resp.ClusterID != nil {
+		cluster.ID = *resp.ClusterID
+	}
+	for _, b := range resp.Brokers {
+		cluster.Brokers = append(cluster.Brokers, b.NodeID)
+	}
+	for _, t := range resp.Topics {
+		if t.Topic == nil || t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code {
+			continue
+		}
+		err := answer(t.ErrorCode, nil, "Describe on topic "+*t.Topic)
+		if err != nil {
+			return nil, err
+		}
+		topic := &Topic{ID: t.TopicID, Leaders: make([]int32, len(t.Partitions))}
+		for _, p := range t.Partitions {
+			if p.Partition >= 0 && int(p.Partition) < len(topic.Leaders) {
+				topic.Leaders[p.Partition] = p.Leader
+			}
+		}
+		cluster.Topics[*t.Topic] = topic
+	}
+	return cluster, nil
+}
+
+// Has reports whether the cluster has the topic of a partition, under its id.
+func (c *Cluster) Has(p tiered.Partition) bool {
+	topic := c.Topics[p.Topic]
+	return topic != nil && topic.ID == p.TopicID
+}
+
+func (c *Cluster) leaderOf(p tiered.Partition) (int32, error) {
+	if !c.Has(p) || int(p.Index) >= len(c.Topics[p.Topic].Leaders) {
+		return 0, passing{fmt.Errorf("the cluster does not have %s", p)}
+	}
+	leader := c.Topics[p.Topic].Leaders[p.Index]
+	if leader < 0 {
+		return 0, passing{fmt.Errorf("%s has no leader", p)}
+	}
+	return leader, nil
+}
+
+// Identify returns who the cluster is to its store, and the number of partitions of its __remote_log_metadata.
+func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int32, err error) {
+	// The first request is not repeated: a wrong address or password does not pass.
+	_, err = c.Describe(ctx)
+	if err != nil {
+		return who, 0, err
+	}
+	err = retry(ctx, startPatience, func() error {
+		cluster, err := c.Describe(ctx, tiered.MetadataTopic)
+		if err != nil {
+			return err
+		}
+		topic := cluster.Topics[tiered.MetadataTopic]
+		if topic == nil || len(topic.Leaders) == 0 {
+			return passing{ErrNoTiering}
+		}
+		who = owner.Cluster{ID: cluster.ID, MetadataTopic: topic.ID}
+		partitions = int32(len(topic.Leaders))
+		return nil
+	})
+	return who, partitions, err
+}
+
+// atLeader repeats a request to the leader of a partition while its error may pass.
+func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(leader int32) error) error {
+	return retry(ctx, Patience, func() error {
+		cluster, err := c.Describe(ctx, p.Topic)
+		if err != nil {
+			return err
+		}
+		leader, err := cluster.leaderOf(p)
+		if err != nil {
+			return err
+		}
+		return attempt(leader)
+	})
+}
+
+// Offsets asks the leaders of partitions for an offset. It gives up when none has answered for the time of patience. With an error it
+// still returns the offsets that it has got.
+func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64, patience time.Duration) (map[tiered.Partition]int64, error) {
+	offsets := map[tiered.Partition]int64{}
+	for {
+		before := len(offsets)
+		err := retry(ctx, patience, func() error { return c.addOffsets(ctx, offsets, partitions, timestamp) })
+		if !IsPassing(err) || len(offsets) == before {
+			return offsets, err
+		}
+	}
+}
+
+func (c Client) addOffsets(ctx context.Context, offsets map[tiered.Partition]int64, partitions []tiered.Partition, timestamp int64) error {
+	var lacking []tiered.Partition
+	var names []string
+	for _, p := range partitions {
+		if _, has := offsets[p]; !has {
+			lacking = append(lacking, p)
+			names = append(names, p.Topic)
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	cluster, err := c.Describe(ctx, names...)
+	if err != nil {
+		return err
+	}
+	var failure error
+	led := map[int32][]tiered.Partition{}
+	for _, p := range lacking {
+		leader, err := cluster.leaderOf(p)
+		if err != nil {
+			failure = err
+			continue
+		}
+		led[leader] = append(led[leader], p)
+	}
+	for _, leader := range slices.Sorted(maps.Keys(led)) {
+		err := c.listOffsets(ctx, leader, led[leader], timestamp, offsets)
+		if err != nil {
+			failure = err
+		}
+	}
+	return failure
+}
+
+func (c Client) listOffsets(ctx context.Context, leader int32, partitions []tiered.Partition, timestamp int64, offsets map[tiered.Partition]int64) error {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = -1
+	req.TimeoutMillis = brokerTimeoutMs
+	ids := map[string]metadata.UUID{}
+	wanted := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
+	for _, p := range partitions {
+		one := kmsg.NewListOffsetsRequestTopicPartition()
+		one.Partition = p.Index
+		one.Timestamp = timestamp
+		wanted[p.Topic] = append(wanted[p.Topic], one)
+		ids[p.Topic] = p.TopicID
+	}
+	for _, topic := range slices.Sorted(maps.Keys(wanted)) {
+		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: wanted[topic]})
+	}
+	resp, err := send[*kmsg.ListOffsetsResponse](ctx, c, leader, req)
+	if err != nil {
+		return err
+	}
+	failures := map[tiered.Partition]error{}
+	for _, t := range resp.Topics {
+		for _, result := range t.Partitions {
+			p := tiered.Partition{Topic: t.Topic, TopicID: ids[t.Topic], Index: result.Partition}
+			failures[p] = answer(result.ErrorCode, nil, "Describe on topic "+t.Topic)
+			if failures[p] == nil && result.Offset >= 0 {
+				offsets[p] = result.Offset
+			}
+		}
+	}
+	for _, p := range partitions {
+		if failures[p] != nil {
+			return fmt.Errorf("broker %d does not tell the offsets of %s: %w", leader, p, failures[p])
+		}
+		if _, has := offsets[p]; !has {
+			return passing{fmt.Errorf("broker %d does not tell the offsets of %s", leader, p)}
+		}
+	}
+	return nil
+}

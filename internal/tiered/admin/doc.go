@@ -1,0 +1,9 @@
+// Package admin is how the tools of tiered storage see and change a cluster. It uses only Kafka's APIs.
+//
+//	client.go   requests, their errors, and retries
+//	cluster.go  brokers, topics, and the offsets of partitions
+//	catalog.go  reads and writes __remote_log_metadata
+//	topics.go   creates topics, and reads and removes settings
+//	groups.go   sets the offsets of groups
+//	abort.go    aborts open transactions
+package admin

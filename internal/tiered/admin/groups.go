@@ -1,0 +1,110 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/tiered"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ErrGroupActive says that the offsets of a group cannot be set from outside.
+var ErrGroupActive = errors.New("it has members")
+
+// GroupOffset is where a group is to go on in a partition.
+type GroupOffset struct {
+	Partition tiered.Partition
+	Offset    int64
+	Metadata  string
+}
+
+// SetOffsets commits offsets for a group, or sets the starts of a share group. The offsets of one topic follow each other.
+func (c Client) SetOffsets(ctx context.Context, group string, share bool, offsets []GroupOffset) error {
+	err := retry(ctx, Patience, func() error {
+		coordinator, err := c.findCoordinator(ctx, group)
+		if err != nil {
+			return err
+		}
+		if share {
+			return c.alterShareOffsets(ctx, coordinator, group, offsets)
+		}
+		return c.commit(ctx, coordinator, group, offsets)
+	})
+	for _, active := range []error{kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.NonEmptyGroup, kerr.StaleMemberEpoch} {
+		if errors.Is(err, active) {
+			return ErrGroupActive
+		}
+	}
+	return err
+}
+
+func (c Client) findCoordinator(ctx context.Context, group string) (int32, error) {
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKey = group
+	req.CoordinatorKeys = []string{group}
+	resp, err := send[*kmsg.FindCoordinatorResponse](ctx, c, AnyBroker, req)
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Coordinators) == 1 {
+		found := resp.Coordinators[0]
+		return found.NodeID, answer(found.ErrorCode, found.ErrorMessage, "Read on the group")
+	}
+	return resp.NodeID, answer(resp.ErrorCode, resp.ErrorMessage, "Read on the group")
+}
+
+func (c Client) commit(ctx context.Context, coordinator int32, group string, offsets []GroupOffset) error {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = group
+	req.Generation = -1
+	for i, o := range offsets {
+		if i == 0 || offsets[i-1].Partition.Topic != o.Partition.Topic {
+			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Partition.Topic, TopicID: o.Partition.TopicID})
+		}
+		// No leader epoch is committed: the old one may be of records that were not restored.
+		p := kmsg.NewOffsetCommitRequestTopicPartition()
+		p.Partition = o.Partition.Index
+		p.Offset = o.Offset
+		p.Metadata = &o.Metadata
+		topic := &req.Topics[len(req.Topics)-1]
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	resp, err := send[*kmsg.OffsetCommitResponse](ctx, c, coordinator, req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return answer(p.ErrorCode, nil, "Read on the group and on its topics")
+			}
+		}
+	}
+	return nil
+}
+
+func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group string, offsets []GroupOffset) error {
+	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	req.GroupID = group
+	for i, o := range offsets {
+		if i == 0 || offsets[i-1].Partition.Topic != o.Partition.Topic {
+			req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Partition.Topic})
+		}
+		topic := &req.Topics[len(req.Topics)-1]
+		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: o.Partition.Index, StartOffset: o.Offset})
+	}
+	resp, err := send[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, coordinator, req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return answer(p.ErrorCode, p.ErrorMessage, "Read on the group and on its topics")
+			}
+		}
+	}
+	return answer(resp.ErrorCode, resp.ErrorMessage, "Read on the group and on its topics")
+}

@@ -1,0 +1,158 @@
+package backup
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"gregor/internal/metadata"
+)
+
+const (
+	fileVersion = 1
+	// maxFileBytes limits an object before and after decompression. It is room for about five million committed offsets.
+	maxFileBytes = 512 << 20
+	// maxPartitions is the most that the controller creates for one topic at once.
+	maxPartitions = 1_000_000
+)
+
+// ErrUnreadable is wrapped by the error for an object that is no backup.
+var ErrUnreadable = errors.New("the backup cannot be read")
+
+// ID is the id of a topic, as text in JSON.
+type ID metadata.UUID
+
+// MarshalText implements encoding.TextMarshaler.
+func (id ID) MarshalText() ([]byte, error) { return []byte(metadata.UUID(id).String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (id *ID) UnmarshalText(text []byte) error {
+	parsed, err := metadata.ParseUUID(string(text))
+	*id = ID(parsed)
+	return err
+}
+
+// File is the object of one broker.
+type File struct {
+	Version    int       `json:"version"`
+	ClusterID  string    `json:"cluster_id"`
+	Broker     int32     `json:"broker"`
+	At         time.Time `json:"at"`
+	IntervalMs int64     `json:"interval_ms"` // after which the broker writes again, if it runs
+
+	MetadataOffset int64   `json:"metadata_offset"`
+	NextProducerID int64   `json:"next_producer_id"`
+	Topics         []Topic `json:"topics"`
+	Logs           []Log   `json:"logs"`
+	Shards         []Shard `json:"group_shards"`
+}
+
+// Topic is a topic, with or without tiered storage.
+type Topic struct {
+	Name       string            `json:"name"`
+	ID         ID                `json:"id"`
+	Partitions int32             `json:"partitions"`
+	Replicas   int16             `json:"replication_factor"`
+	Settings   map[string]string `json:"settings,omitempty"` // the topic's own
+	// Inherited has the values of [InheritedKeys] that the topic gets from the broker.
+	Inherited map[string]string `json:"inherited,omitempty"`
+	Tiered    bool              `json:"tiered,omitempty"`
+	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker found it gone
+}
+
+// InheritedKeys are the settings that decide which records are kept, and how safely. A new cluster may have other defaults for them.
+func InheritedKeys() []string {
+	return []string{"cleanup.policy", "retention.ms", "retention.bytes", "min.insync.replicas"}
+}
+
+// Log is a partition with tiered storage, as its leader saw it.
+type Log struct {
+	Topic       ID        `json:"topic"`
+	Partition   int32     `json:"partition"`
+	LeaderEpoch int32     `json:"leader_epoch"`
+	At          time.Time `json:"at"`
+	Start       int64     `json:"start"`
+	End         int64     `json:"end"` // the high watermark
+}
+
+// Shard has all groups of one partition of __consumer_offsets, as its leader saw them.
+type Shard struct {
+	Partition   int32     `json:"partition"`
+	LeaderEpoch int32     `json:"leader_epoch"`
+	At          time.Time `json:"at"`
+	Groups      []Group   `json:"groups,omitempty"`
+}
+
+// Group has the offsets of a group in topics with tiered storage.
+type Group struct {
+	ID      string   `json:"id"`
+	Share   bool     `json:"share,omitempty"` // it is a share group, and the offsets are the starts of its share partitions
+	Offsets []Offset `json:"offsets"`
+	// Unread says that the broker could not learn the offsets this time, so that those of its last object stay.
+	Unread bool `json:"-"`
+}
+
+// Offset is where a group goes on in a partition.
+type Offset struct {
+	Topic     ID     `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Metadata  []byte `json:"metadata,omitempty"` // bytes, because clients need not send UTF-8
+}
+
+// Encode returns the content of the object: JSON in gzip, which adds a checksum.
+func (f *File) Encode() ([]byte, error) {
+	var packed bytes.Buffer
+	packer := gzip.NewWriter(&packed)
+	text, err := json.Marshal(f)
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("the backup has %d bytes, and a restore reads at most %d", len(text), maxFileBytes)
+	}
+	_, err = packer.Write(text)
+	err = errors.Join(err, packer.Close())
+	return packed.Bytes(), err
+}
+
+// Decode reads the content of an object.
+func Decode(content []byte) (*File, error) {
+	f, err := decode(content)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %v", ErrUnreadable, err)
+	}
+	return f, nil
+}
+
+func decode(content []byte) (*File, error) {
+	unpacker, err := gzip.NewReader(bytes.NewReader(content))
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(io.LimitReader(unpacker, maxFileBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("it has more than %d bytes", maxFileBytes)
+	}
+	var f File
+	err = json.Unmarshal(text, &f)
+	if err != nil {
+		return nil, err
+	}
+	if f.Version != fileVersion {
+		return nil, fmt.Errorf("it has the version %d, and this program knows only %d", f.Version, fileVersion)
+	}
+	for _, t := range f.Topics {
+		if t.Partitions < 1 || t.Partitions > maxPartitions {
+			return nil, fmt.Errorf("topic %q has %d partitions", t.Name, t.Partitions)
+		}
+	}
+	return &f, nil
+}

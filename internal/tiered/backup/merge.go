@@ -1,0 +1,167 @@
+package backup
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/metadata"
+)
+
+// rivalWindow is how much older than the newest entry another one may be, and still win by its epoch or offset. Within it the time
+// does not count, because a broker that is cut off from the others goes on writing stale entries. Beyond it the epoch does not
+// count, because a cluster whose metadata was rebuilt may repeat epochs and offsets.
+const rivalWindow = time.Hour
+
+// Backup is what the objects of all brokers and clusters say together.
+type Backup struct {
+	At             time.Time // of the newest object; zero if there is none
+	NextProducerID int64
+	Topics         map[metadata.UUID]*Saved
+	// CompleteAt is the last time at which a cluster that knew every topic of the prefix has listed them. A topic that has older
+	// segments and is not in Topics had been deleted by then.
+	CompleteAt time.Time
+	Unreadable []error
+}
+
+// Saved is a topic as the last cluster that had it saw it.
+type Saved struct {
+	Topic
+	At     time.Time
+	Logs   map[int32]Log // by partition
+	Groups []Group       // by id, each with its offsets in this topic
+	// GroupsAt is the time of the oldest shard, or zero if there is none.
+	GroupsAt time.Time
+}
+
+// Merge returns what the objects say together.
+func Merge(clusters []*Cluster) *Backup {
+	b := &Backup{Topics: map[metadata.UUID]*Saved{}}
+	var written []*Cluster
+	for _, c := range clusters {
+		b.Unreadable = append(b.Unreadable, c.Unreadable...)
+		if len(c.Files) > 0 {
+			written = append(written, c)
+		}
+	}
+	// The clusters have owned the prefix one after the other.
+	slices.SortFunc(written, func(c, d *Cluster) int { return c.LastWritten().Compare(d.LastWritten()) })
+	for _, c := range written {
+		b.add(c)
+	}
+	return b
+}
+
+// LastWritten returns the time of the newest object, or zero.
+func (c *Cluster) LastWritten() time.Time {
+	var last time.Time
+	for _, f := range c.Files {
+		if f.At.After(last) {
+			last = f.At
+		}
+	}
+	return last
+}
+
+func (b *Backup) add(c *Cluster) {
+	b.At = c.LastWritten()
+	current := best(c.Files, func(f *File) (time.Time, int64) { return f.At, f.MetadataOffset })
+	if !c.Restored {
+		b.CompleteAt = current.At
+	}
+	topics := map[ID]*Saved{}
+	for _, f := range c.Files {
+		b.NextProducerID = max(b.NextProducerID, f.NextProducerID)
+		for _, t := range f.Topics {
+			// A topic that the current object lacks is gone, also if its broker has never seen it.
+			if t.Tiered && topics[t.ID] == nil {
+				t.Deleted = cmp.Or(t.Deleted, current.At)
+				topics[t.ID] = &Saved{Topic: t, At: f.At, Logs: map[int32]Log{}}
+			}
+		}
+	}
+	for _, t := range current.Topics {
+		topics[t.ID] = &Saved{Topic: t, At: current.At, Logs: map[int32]Log{}}
+	}
+	addLogs(topics, c.Files)
+	addGroups(topics, c.Files)
+	for id, saved := range topics {
+		earlier := b.Topics[metadata.UUID(id)]
+		// A cluster that has not finished restoring a topic knows less about it than the one before.
+		if earlier != nil && saved.Settings[metadata.RestoreKey] != "" {
+			continue
+		}
+		b.Topics[metadata.UUID(id)] = saved
+	}
+}
+
+func addLogs(topics map[ID]*Saved, files []*File) {
+	rivals := map[logKey][]Log{}
+	for _, f := range files {
+		for _, l := range f.Logs {
+			key := logKey{l.Topic, l.Partition}
+			rivals[key] = append(rivals[key], l)
+		}
+	}
+	for key, logs := range rivals {
+		if saved := topics[key.topic]; saved != nil {
+			saved.Logs[key.partition] = best(logs, func(l Log) (time.Time, int64) { return l.At, int64(l.LeaderEpoch) })
+		}
+	}
+}
+
+func addGroups(topics map[ID]*Saved, files []*File) {
+	rivals := map[int32][]Shard{}
+	for _, f := range files {
+		for _, s := range f.Shards {
+			rivals[s.Partition] = append(rivals[s.Partition], s)
+		}
+	}
+	var oldest time.Time
+	var groups []Group
+	for _, partition := range slices.Sorted(maps.Keys(rivals)) {
+		shard := best(rivals[partition], func(s Shard) (time.Time, int64) { return s.At, int64(s.LeaderEpoch) })
+		groups = append(groups, shard.Groups...)
+		if oldest.IsZero() || shard.At.Before(oldest) {
+			oldest = shard.At
+		}
+	}
+	slices.SortStableFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
+	for _, g := range groups {
+		for _, o := range g.Offsets {
+			if saved := topics[o.Topic]; saved != nil {
+				saved.addOffset(g, o)
+			}
+		}
+	}
+	for _, saved := range topics {
+		saved.GroupsAt = oldest
+	}
+}
+
+func (s *Saved) addOffset(g Group, o Offset) {
+	if len(s.Groups) == 0 || s.Groups[len(s.Groups)-1].ID != g.ID {
+		s.Groups = append(s.Groups, Group{ID: g.ID, Share: g.Share})
+	}
+	last := &s.Groups[len(s.Groups)-1]
+	last.Offsets = append(last.Offsets, o)
+}
+
+// best returns the entry with the highest rank among those within rivalWindow of the newest, and of those the newest.
+func best[T any](rivals []T, measure func(T) (at time.Time, rank int64)) T {
+	winner := slices.MaxFunc(rivals, func(a, b T) int {
+		atA, _ := measure(a)
+		atB, _ := measure(b)
+		return atA.Compare(atB)
+	})
+	newest, _ := measure(winner)
+	for _, rival := range rivals {
+		at, rank := measure(rival)
+		winnerAt, winnerRank := measure(winner)
+		if newest.Sub(at) <= rivalWindow && cmp.Or(cmp.Compare(rank, winnerRank), at.Compare(winnerAt)) > 0 {
+			winner = rival
+		}
+	}
+	return winner
+}

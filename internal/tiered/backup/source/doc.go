@@ -1,0 +1,5 @@
+// Package source reads what the backup in the remote tier needs from the parts of one broker.
+//
+//	source.go  the topics and the logs
+//	groups.go  the offsets of the groups
+package source

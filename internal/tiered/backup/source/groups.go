@@ -1,0 +1,180 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/backup"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	offsetsTopic = "__consumer_offsets"
+	// groupsAtOnce keeps each request to a coordinator short, so that the requests of clients get their turns in between.
+	groupsAtOnce = 32
+)
+
+// shards returns the groups that this broker coordinates. A shard is complete or left out, and the error says why one is.
+func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[string]backup.ID) ([]backup.Shard, error) {
+	offsets := image.Topic(offsetsTopic)
+	if offsets == nil {
+		return nil, nil
+	}
+	var shards []backup.Shard
+	var shareGroups [][]string // of each shard
+	var lacks error
+	for i, p := range offsets.Partitions {
+		if p.Leader != b.ID {
+			continue
+		}
+		shard := backup.Shard{Partition: int32(i), LeaderEpoch: p.LeaderEpoch, At: time.Now().UTC()}
+		shared, err := b.readShard(ctx, &shard, topics)
+		if err != nil {
+			lacks = fmt.Errorf("the groups of %s-%d cannot be read: %w", offsetsTopic, i, err)
+			continue
+		}
+		shards = append(shards, shard)
+		shareGroups = append(shareGroups, shared)
+	}
+	// Share groups come last, because only they may have to wait for another broker.
+	for i, ids := range shareGroups {
+		for _, id := range ids {
+			g, err := b.shareGroup(ctx, id, topics)
+			if err != nil {
+				lacks = fmt.Errorf("the offsets of share group %q cannot be read: %w", id, err)
+				g = backup.Group{ID: id, Share: true, Unread: true}
+			}
+			if len(g.Offsets) > 0 || g.Unread {
+				shards[i].Groups = append(shards[i].Groups, g)
+			}
+		}
+	}
+	return shards, lacks
+}
+
+// readShard adds the groups that commit offsets to a shard, and returns its share groups.
+func (b Broker) readShard(ctx context.Context, shard *backup.Shard, topics map[string]backup.ID) (shareGroups []string, err error) {
+	listed, err := await(ctx, func(done func([]kmsg.ListGroupsResponseGroup, error)) {
+		b.Groups.ListPartition(shard.Partition, done)
+	})
+	if err != nil {
+		return nil, err
+	}
+	var committing []string
+	for _, g := range listed {
+		if g.GroupType == group.Share.String() {
+			shareGroups = append(shareGroups, g.Group)
+		} else {
+			committing = append(committing, g.Group)
+		}
+	}
+	for ids := range slices.Chunk(committing, groupsAtOnce) {
+		groups, err := b.committed(ctx, ids, topics)
+		if err != nil {
+			return nil, err
+		}
+		shard.Groups = append(shard.Groups, groups...)
+	}
+	return shareGroups, nil
+}
+
+func (b Broker) committed(ctx context.Context, ids []string, topics map[string]backup.ID) ([]backup.Group, error) {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	for _, id := range ids {
+		wanted := kmsg.NewOffsetFetchRequestGroup()
+		wanted.Group = id
+		req.Groups = append(req.Groups, wanted)
+	}
+	resp, err := await(ctx, func(done func(*kmsg.OffsetFetchResponse, error)) {
+		b.Groups.OffsetFetch(group.Caller{Version: 9}, req, func(resp *kmsg.OffsetFetchResponse) { done(resp, nil) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	var groups []backup.Group
+	for _, answer := range resp.Groups {
+		if answer.ErrorCode != 0 && answer.ErrorCode != kerr.GroupIDNotFound.Code {
+			return nil, kerr.ErrorForCode(answer.ErrorCode)
+		}
+		offsets := offsetsIn(answer, topics)
+		if len(offsets) > 0 {
+			groups = append(groups, backup.Group{ID: answer.Group, Offsets: offsets})
+		}
+	}
+	return groups, nil
+}
+
+func offsetsIn(answer kmsg.OffsetFetchResponseGroup, topics map[string]backup.ID) []backup.Offset {
+	var offsets []backup.Offset
+	for _, t := range answer.Topics {
+		id, isTiered := topics[t.Topic]
+		for _, p := range t.Partitions {
+			if !isTiered || p.Offset < 0 {
+				continue
+			}
+			offset := backup.Offset{Topic: id, Partition: p.Partition, Offset: p.Offset}
+			if p.Metadata != nil {
+				offset.Metadata = []byte(*p.Metadata)
+			}
+			offsets = append(offsets, offset)
+		}
+	}
+	return offsets
+}
+
+func (b Broker) shareGroup(ctx context.Context, id string, topics map[string]backup.ID) (backup.Group, error) {
+	g := backup.Group{ID: id, Share: true}
+	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
+	resp, err := await(ctx, func(done func(kmsg.Response, error)) {
+		b.Groups.Describe(group.Share, id, req, func(resp kmsg.Response, refusal *kerr.Error) {
+			if refusal != nil {
+				done(nil, refusal)
+				return
+			}
+			done(resp, nil)
+		})
+	})
+	if err != nil {
+		return g, err
+	}
+	for _, t := range resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics {
+		if topics[t.Topic] != backup.ID(t.TopicID) {
+			continue
+		}
+		for _, p := range t.Partitions {
+			key := sharestate.Key{Group: id, TopicID: t.TopicID, Partition: p.Partition}
+			state := b.ShareState(ctx, sharestate.Event{Op: sharestate.Summarize, Key: key})
+			if state.Err != nil {
+				return g, state.Err
+			}
+			if state.StartOffset >= 0 {
+				g.Offsets = append(g.Offsets, backup.Offset{Topic: backup.ID(t.TopicID), Partition: p.Partition, Offset: state.StartOffset})
+			}
+		}
+	}
+	return g, nil
+}
+
+// await calls a function that answers through a callback, and waits for the answer.
+func await[T any](ctx context.Context, ask func(done func(T, error))) (T, error) {
+	type answer struct {
+		value T
+		err   error
+	}
+	answers := make(chan answer, 1)
+	ask(func(value T, err error) { answers <- answer{value, err} })
+	select {
+	case a := <-answers:
+		return a.value, a.err
+	case <-ctx.Done():
+		var none T
+		return none, ctx.Err()
+	}
+}

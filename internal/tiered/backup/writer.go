@@ -1,0 +1,161 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/health"
+	"gregor/internal/logging"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/owner"
+)
+
+const (
+	// shortestInterval is the time between two objects at least, however often topics change.
+	shortestInterval = time.Second
+	lookTimeout      = 20 * time.Second
+	writeTimeout     = 5 * time.Minute
+)
+
+// Options are what a Writer needs.
+type Options struct {
+	Store    objstore.Store
+	Prefix   string
+	Broker   int32
+	Interval time.Duration
+	Cluster  func() owner.Cluster
+	Allow    func(ctx context.Context) error // [owner.Guard.Allow]
+	Look     func(ctx context.Context) *Sight
+
+	Log   *slog.Logger // may be nil
+	Board *health.Board
+}
+
+// Writer writes the object of one broker.
+type Writer struct {
+	o    Options
+	wake chan struct{}
+
+	// Only Run uses these.
+	last    *File
+	lastKey string
+	logged  time.Time
+}
+
+// NewWriter returns a Writer. It starts nothing.
+func NewWriter(o Options) *Writer {
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	return &Writer{o: o, wake: make(chan struct{}, 1)}
+}
+
+// Wake asks for the next object before the interval has passed, because a topic has changed. It does not block.
+func (w *Writer) Wake() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run writes at each interval until ctx ends. It also writes if nothing has changed, because a restore tells by the time of the
+// object whether the cluster still runs.
+func (w *Writer) Run(ctx context.Context) {
+	pause := min(shortestInterval, w.o.Interval)
+	for {
+		due := time.Now().Add(w.o.Interval)
+		written, err := w.write(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		w.report(err)
+		if !written && w.last == nil {
+			// The first object is worth more requests: the claim may appear at any moment.
+			pause = min(2*pause, w.o.Interval)
+			due = time.Now().Add(pause / 2)
+		}
+		if !clock.Sleep(ctx, min(shortestInterval, w.o.Interval)) {
+			return
+		}
+		timer := time.NewTimer(time.Until(due))
+		select {
+		case <-timer.C:
+		case <-w.wake:
+		case <-ctx.Done():
+		}
+		timer.Stop()
+	}
+}
+
+func (w *Writer) report(err error) {
+	if owner.IsRefusal(err) {
+		err = nil // the guard reports that
+	}
+	w.o.Board.Track(health.RemoteBackupFailing, "", err)
+}
+
+func (w *Writer) write(ctx context.Context) (written bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	err = w.o.Allow(ctx)
+	if err != nil {
+		return false, err
+	}
+	key := w.o.Cluster().Key(w.o.Prefix, fileName(w.o.Broker))
+	err = w.readLast(ctx, key)
+	if err != nil {
+		return false, err
+	}
+
+	lookCtx, stopLooking := context.WithTimeout(ctx, min(lookTimeout, max(w.o.Interval/3, time.Second)))
+	sight := w.o.Look(lookCtx)
+	stopLooking()
+	sight.IntervalMs = w.o.Interval.Milliseconds()
+	// The new object counts as the last one even if the write fails: it may have been stored, and it lacks nothing of the old one.
+	w.last = next(w.last, sight)
+	content, err := w.last.Encode()
+	if err != nil {
+		return false, err
+	}
+
+	err = w.o.Allow(ctx)
+	if err != nil {
+		return false, err
+	}
+	err = w.o.Store.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
+	if err != nil {
+		err = fmt.Errorf("writing %s in %s: %w", key, w.o.Store, err)
+		w.warn(ctx, err)
+		return false, err
+	}
+	return true, sight.Lacks
+}
+
+func (w *Writer) warn(ctx context.Context, err error) {
+	if errors.Is(ctx.Err(), context.Canceled) || !w.logged.IsZero() && time.Since(w.logged) < logging.LimitInterval {
+		return
+	}
+	w.logged = time.Now()
+	w.o.Log.Warn("cannot save topic settings and committed offsets in the remote store, so a restore would use older ones", "error", err)
+}
+
+// readLast reads what an earlier process of this broker has written.
+func (w *Writer) readLast(ctx context.Context, key string) error {
+	if w.lastKey == key {
+		return nil
+	}
+	last, err := read(ctx, w.o.Store, key)
+	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, ErrUnreadable) {
+		last = &File{}
+	} else if err != nil {
+		return err
+	}
+	w.last = last
+	w.lastKey = key
+	return nil
+}

@@ -1,0 +1,285 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+	"gregor/internal/words"
+)
+
+// DefaultMinAge is the age below which an orphan is not deleted.
+const DefaultMinAge = time.Hour
+
+const segmentsAtOnce = 8
+
+// Options say what to check.
+type Options struct {
+	Topics []string // none: all
+	Verify bool     // read all objects
+
+	MinAge time.Duration
+	// UnknownTopics allows to delete the objects of topics that the cluster neither has nor is known to have deleted.
+	UnknownTopics bool
+}
+
+// Check is a check that has run.
+type Check struct {
+	Report
+	o       Options
+	client  admin.Client
+	bucket  *layout.Bucket
+	catalog *admin.Catalog
+
+	before  map[tiered.Partition]catalog.View // the catalog before the listing
+	listed  *inventory.Inventory
+	backup  *backup.Backup
+	cluster *admin.Cluster
+	logs    logs
+}
+
+// Run checks a cluster against its store, and changes nothing.
+//
+// The cluster copies and deletes meanwhile, so the catalog is read before and after the listing. A segment is in the catalog before
+// its first object is written, and is marked before its first object is deleted. So one that is finished both times had all its
+// objects throughout, and a listed object that the catalog has neither time is an orphan, or is gone by now.
+func Run(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*Check, error) {
+	c := &Check{o: o, client: client, bucket: bucket}
+	c.Report = Report{
+		Store:   bucket.Store().String(),
+		Prefix:  bucket.Prefix(),
+		Missing: []Fault{},
+		Damaged: []Fault{},
+		Gaps:    []Gap{},
+		Orphans: []Orphan{},
+		Notes:   []string{},
+	}
+	steps := []func(context.Context) error{
+		c.readCatalog, c.readStore, c.readLogs, c.readCatalogAgain, c.checkTopicNames, c.findGaps, c.checkSegments,
+	}
+	for _, step := range steps {
+		err := step(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+	c.findOrphans()
+	return c, nil
+}
+
+func (c *Check) note(format string, args ...any) {
+	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
+}
+
+func (c *Check) covers(topic string) bool {
+	return len(c.o.Topics) == 0 || slices.Contains(c.o.Topics, topic)
+}
+
+func (c *Check) readCatalog(ctx context.Context) (err error) {
+	c.catalog, err = admin.OpenCatalog(ctx, c.client)
+	if err != nil {
+		return err
+	}
+	c.before = map[tiered.Partition]catalog.View{}
+	for _, p := range c.catalog.Partitions() {
+		c.before[p] = c.catalog.View(p)
+	}
+	return nil
+}
+
+func (c *Check) readStore(ctx context.Context) (err error) {
+	c.listed, err = inventory.Take(ctx, c.bucket)
+	if err != nil {
+		return err
+	}
+	if c.listed.Others > 0 {
+		c.note("The prefix also has %s that no segment can have, such as %s. This command never deletes those.",
+			words.Count(c.listed.Others, "key"), c.listed.FirstOther)
+	}
+	err = c.checkOwner(ctx)
+	if owner.IsRefusal(err) {
+		c.NotOwner = err.Error()
+	} else if err != nil {
+		return err
+	}
+	c.backup, _, err = backup.Read(ctx, c.bucket.Store(), c.Prefix)
+	if err != nil {
+		return err
+	}
+	c.BackupAt = c.backup.At
+	for _, err := range c.backup.Unreadable {
+		c.note("A restore cannot use this object: %v.", err)
+	}
+	return nil
+}
+
+// checkOwner returns nil if the cluster owns the prefix. Unlike a broker it never claims it.
+func (c *Check) checkOwner(ctx context.Context) error {
+	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
+	switch {
+	case err != nil:
+		return err
+	case claim.Free():
+		return fmt.Errorf("%w: %s has no %s", owner.ErrNotYet, c.Store, c.Prefix+owner.ClaimName)
+	case claim.Cluster != c.catalog.Cluster:
+		return owner.NotOwnedError(c.bucket.Store(), c.Prefix, claim)
+	}
+	return nil
+}
+
+func (c *Check) readCatalogAgain(ctx context.Context) error {
+	err := c.catalog.Sync(ctx)
+	if err != nil {
+		return err
+	}
+	if c.catalog.Incomplete != nil {
+		c.note("The cluster may have forgotten segments: %v.", c.catalog.Incomplete)
+	}
+	// A topic that is created during the check must not look unknown, so the topics are read last.
+	names := slices.Clone(c.o.Topics)
+	for _, p := range c.partitions() {
+		names = append(names, p.Topic)
+	}
+	for _, stored := range c.listed.Segments {
+		if c.covers(stored.Partition.Topic) && (len(names) == 0 || names[len(names)-1] != stored.Partition.Topic) {
+			names = append(names, stored.Partition.Topic)
+		}
+	}
+	c.cluster, err = c.client.Describe(ctx, names...)
+	return err
+}
+
+// checkTopicNames keeps a misspelled name from passing for a sound topic.
+func (c *Check) checkTopicNames(context.Context) error {
+	for _, name := range c.o.Topics {
+		inStore := slices.ContainsFunc(c.listed.Segments, func(s *inventory.Stored) bool { return s.Partition.Topic == name })
+		inCatalog := slices.ContainsFunc(c.partitions(), func(p tiered.Partition) bool { return p.Topic == name })
+		if c.cluster.Topics[name] == nil && !inStore && !inCatalog {
+			return fmt.Errorf("neither the cluster nor the store has a topic %s", name)
+		}
+	}
+	return nil
+}
+
+// partitions returns those of the catalog that the check covers, in order.
+func (c *Check) partitions() []tiered.Partition {
+	all := slices.DeleteFunc(c.catalog.Partitions(), func(p tiered.Partition) bool { return !c.covers(p.Topic) })
+	slices.SortFunc(all, comparePartitions)
+	return all
+}
+
+func comparePartitions(a, b tiered.Partition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), slices.Compare(a.TopicID[:], b.TopicID[:]), cmp.Compare(a.Index, b.Index))
+}
+
+func isFinished(view catalog.View, s tiered.Segment) bool {
+	known, isKnown := view.Get(s.First, s.ID)
+	return isKnown && known.State == tiered.CopyFinished
+}
+
+// finding is what is wrong with one segment.
+type finding struct {
+	missing []string
+	damage  error
+}
+
+// checkSegments looks for the objects of the segments that logs need.
+func (c *Check) checkSegments(ctx context.Context) error {
+	var segments []tiered.Segment
+	for _, p := range c.partitions() {
+		if !c.cluster.Has(p) {
+			continue
+		}
+		for s := range c.catalog.View(p).All() {
+			if s.State == tiered.CopyFinished && isFinished(c.before[p], s) && s.Last >= c.logs.start[p] {
+				segments = append(segments, s)
+				c.Bytes += c.listed.Find(inventory.KeyOf(s)).Bytes()
+			}
+		}
+	}
+	c.Segments = len(segments)
+	findings := make([]finding, len(segments))
+	err := inventory.InParallel(ctx, len(segments), segmentsAtOnce, func(ctx context.Context, i int) (err error) {
+		findings[i], err = c.examine(ctx, segments[i])
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	// Reading may have taken hours, in which retention has gone on.
+	err = c.catalog.Sync(ctx)
+	if err != nil {
+		return err
+	}
+	for i, s := range segments {
+		c.record(s, findings[i])
+	}
+	return nil
+}
+
+func (c *Check) record(s tiered.Segment, f finding) {
+	fault := faultOf(s)
+	switch {
+	case f.missing == nil && f.damage == nil:
+		if c.o.Verify {
+			c.Verified++
+		}
+	case !isFinished(c.catalog.View(s.Partition), s):
+	case f.missing != nil:
+		fault.Keys = f.missing
+		c.Missing = append(c.Missing, fault)
+	default:
+		fault.Error = f.damage.Error()
+		c.Damaged = append(c.Damaged, fault)
+	}
+}
+
+func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err error) {
+	stored := c.listed.Find(inventory.KeyOf(s))
+	if keys := c.bucket.Keys(s); keys == c.bucket.Keys(stored.Segment()) {
+		_, f.missing = stored.Objects(c.bucket)
+	} else {
+		f.missing, err = c.lookFor(ctx, keys.All())
+	}
+	if err != nil || f.missing != nil || !c.o.Verify {
+		return f, err
+	}
+	err = inventory.Retry(ctx, func() error { return c.bucket.Verify(ctx, s) })
+	if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
+		return finding{damage: err}, nil
+	}
+	if err != nil {
+		return f, fmt.Errorf("cannot read the segment of %s at offset %d: %w", s.Partition, s.First, err)
+	}
+	return f, nil
+}
+
+// lookFor is for a segment whose custom metadata names keys outside the listing.
+func (c *Check) lookFor(ctx context.Context, keys []string) (missing []string, err error) {
+	for _, key := range keys {
+		err := inventory.Retry(ctx, func() error {
+			body, err := c.bucket.Store().Get(ctx, key, 0, 1)
+			if err != nil {
+				return err
+			}
+			return body.Close()
+		})
+		if errors.Is(err, objstore.ErrNotFound) {
+			missing = append(missing, key)
+		} else if err != nil {
+			return nil, fmt.Errorf("cannot read %s: %w", key, err)
+		}
+	}
+	return missing, nil
+}

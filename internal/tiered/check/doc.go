@@ -1,0 +1,7 @@
+// Package check compares the store with what a cluster knows of it, while the cluster runs: gregor tiered check.
+//
+//	report.go   what a check finds
+//	check.go    the order of its steps, and missing and damaged objects
+//	gaps.go     offsets that are neither local nor in a segment
+//	orphans.go  objects that no partition needs, which of them may go, and their deletion
+package check

@@ -1,0 +1,108 @@
+package check
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/catalog"
+)
+
+const (
+	tieredKey = "remote.storage.enable"
+	// leaderPatience is how long the check waits for a partition without a leader. It goes on without.
+	leaderPatience = 5 * time.Second
+)
+
+// logs is what the leaders say about the partitions with tiered storage.
+type logs struct {
+	partitions []tiered.Partition
+	localStart map[tiered.Partition]int64
+	start      map[tiered.Partition]int64
+	// doubt says why a partition may need records that the catalog lacks.
+	doubt map[tiered.Partition]string
+}
+
+// readLogs reads the local starts. That comes before the catalog, which then has the copies of all that was deleted locally.
+func (c *Check) readLogs(ctx context.Context) error {
+	cluster, err := c.client.DescribeAll(ctx)
+	if err != nil {
+		return err
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(cluster.Topics)), func(name string) bool { return !c.covers(name) })
+	settings, err := c.client.TopicSettings(ctx, names, tieredKey, metadata.RestoreKey)
+	if err != nil {
+		return err
+	}
+	c.logs.doubt = map[tiered.Partition]string{}
+	for _, name := range names {
+		if settings[name][tieredKey] != "true" {
+			continue
+		}
+		isRestoring := settings[name][metadata.RestoreKey] != ""
+		if isRestoring {
+			c.note("The restore of topic %s has not ended. Run gregor tiered restore --execute again.", name)
+		}
+		topic := cluster.Topics[name]
+		for i := range topic.Leaders {
+			p := tiered.Partition{Topic: name, TopicID: topic.ID, Index: int32(i)}
+			if isRestoring {
+				c.logs.doubt[p] = "its topic is being restored"
+			} else {
+				c.logs.partitions = append(c.logs.partitions, p)
+			}
+		}
+	}
+	c.logs.localStart, err = c.client.Offsets(ctx, c.logs.partitions, admin.EarliestLocal, leaderPatience)
+	if err != nil {
+		c.note("Not all partitions were searched for gaps: %v.", err)
+	}
+	return ctx.Err()
+}
+
+// findGaps reads the log starts. That comes after the catalog, because a leader raises its start before it deletes a segment.
+func (c *Check) findGaps(ctx context.Context) error {
+	answered := slices.SortedFunc(maps.Keys(c.logs.localStart), comparePartitions)
+	var err error
+	c.logs.start, err = c.client.Offsets(ctx, answered, admin.Earliest, leaderPatience)
+	if err != nil {
+		c.note("Not all partitions were searched for gaps: %v.", err)
+	}
+	for _, p := range c.logs.partitions {
+		start, hasAnswered := c.logs.start[p]
+		if !hasAnswered {
+			c.logs.doubt[p] = "its partition has no leader that answers"
+			continue
+		}
+		gaps := gapsIn(c.catalog.View(p), start, c.logs.localStart[p])
+		if len(gaps) > 0 {
+			c.logs.doubt[p] = "its partition has a gap, which it may fill"
+			c.Gaps = append(c.Gaps, gaps...)
+		}
+	}
+	return ctx.Err()
+}
+
+// gapsIn returns the offsets from start to below end that no finished segment has.
+func gapsIn(view catalog.View, start, end int64) []Gap {
+	p := view.Partition()
+	var gaps []Gap
+	next := start
+	addUpTo := func(offset int64) {
+		if offset > next {
+			gaps = append(gaps, Gap{Topic: p.Topic, Partition: p.Index, First: next, Last: offset - 1})
+		}
+	}
+	for s := range view.All() {
+		if s.State == tiered.CopyFinished {
+			addUpTo(min(s.First, end))
+			next = max(next, s.Last+1)
+		}
+	}
+	addUpTo(end)
+	return gaps
+}

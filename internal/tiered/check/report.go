@@ -1,0 +1,67 @@
+package check
+
+import (
+	"time"
+
+	"gregor/internal/tiered"
+)
+
+// Report is the result of a check.
+type Report struct {
+	Store  string `json:"store"`
+	Prefix string `json:"prefix"`
+	// NotOwner says why the cluster does not own the prefix. It is empty if it does.
+	NotOwner string    `json:"notOwner,omitempty"`
+	BackupAt time.Time `json:"backupAt,omitzero"` // when a broker last saved settings and offsets
+
+	Segments int   `json:"segments"` // whose copy has finished
+	Bytes    int64 `json:"bytes"`    // of their objects
+	Verified int   `json:"verified"` // how many of them were read
+
+	Missing []Fault  `json:"missing"`
+	Damaged []Fault  `json:"damaged"`
+	Gaps    []Gap    `json:"gaps"`
+	Orphans []Orphan `json:"orphans"`
+	Notes   []string `json:"notes"`
+}
+
+// IsSound reports whether all remote records can be read, as far as the check can tell.
+func (r *Report) IsSound() bool { return len(r.Missing)+len(r.Damaged)+len(r.Gaps) == 0 }
+
+// Fault is a segment that cannot be read.
+type Fault struct {
+	Topic     string   `json:"topic"`
+	Partition int32    `json:"partition"`
+	First     int64    `json:"firstOffset"`
+	Last      int64    `json:"lastOffset"`
+	Keys      []string `json:"keys,omitempty"`  // of the objects that are missing
+	Error     string   `json:"error,omitempty"` // what is damaged
+}
+
+func faultOf(s tiered.Segment) Fault {
+	return Fault{Topic: s.Partition.Topic, Partition: s.Partition.Index, First: s.First, Last: s.Last}
+}
+
+// Gap is a range of offsets that belongs to a log, is not on its leader's disk, and is in no segment that the cluster knows.
+type Gap struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	First     int64  `json:"firstOffset"`
+	Last      int64  `json:"lastOffset"`
+}
+
+// Orphan is a segment, or a part of one, that no partition of the cluster has.
+type Orphan struct {
+	Topic     string    `json:"topic"`
+	TopicID   string    `json:"topicId"`
+	Partition int32     `json:"partition"`
+	Keys      []string  `json:"keys"`
+	Bytes     int64     `json:"bytes"`
+	Modified  time.Time `json:"modified,omitzero"`
+	// Kept says why it must not be deleted. It is empty if it may.
+	Kept    string `json:"kept,omitempty"`
+	Deleted bool   `json:"deleted,omitempty"`
+
+	segment   tiered.Segment
+	inCatalog bool
+}

@@ -1,0 +1,5 @@
+// Package inventory lists the segments below a prefix of the store, for the tools.
+//
+//	inventory.go  the listing, by segment
+//	requests.go   makes many requests to the store, and repeats those that fail
+package inventory

@@ -1,0 +1,159 @@
+package inventory
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+)
+
+// Absent is the size of an object that the store does not have.
+const Absent = -1
+
+// Key names a segment.
+type Key struct {
+	Partition tiered.Partition
+	First     int64
+	ID        metadata.UUID
+}
+
+// KeyOf returns the key of a segment.
+func KeyOf(s tiered.Segment) Key { return Key{Partition: s.Partition, First: s.First, ID: s.ID} }
+
+// Segment returns a segment with what the key says of it.
+func (k Key) Segment() tiered.Segment {
+	return tiered.Segment{Partition: k.Partition, First: k.First, ID: k.ID}
+}
+
+// Stored is what the store has of a segment.
+type Stored struct {
+	Key
+	Log, Indexes, Manifest int64     // the sizes of its objects, or Absent
+	Modified               time.Time // of the newest one
+	// Foreign says that its keys also begin with the longer prefix of another cluster.
+	Foreign bool
+}
+
+// IsComplete reports whether all objects of the segment exist.
+func (s *Stored) IsComplete() bool {
+	return s.Log != Absent && s.Indexes != Absent && s.Manifest != Absent
+}
+
+// Bytes returns the size of the objects that exist.
+func (s *Stored) Bytes() int64 { return max(s.Log, 0) + max(s.Indexes, 0) + max(s.Manifest, 0) }
+
+// Objects returns the keys of the objects that exist, and of the others.
+func (s *Stored) Objects(bucket *layout.Bucket) (present, absent []string) {
+	sizes := []int64{s.Log, s.Indexes, s.Manifest}
+	for i, key := range bucket.Keys(s.Segment()).All() {
+		if sizes[i] == Absent {
+			absent = append(absent, key)
+		} else {
+			present = append(present, key)
+		}
+	}
+	return present, absent
+}
+
+// Inventory is a listing of a prefix. An object that was written or deleted meanwhile may be in it or not.
+type Inventory struct {
+	Segments []*Stored // in the order of their keys
+	// Others counts the objects that are neither parts of segments nor gregor's own, and FirstOther is the key of one.
+	Others     int
+	FirstOther string
+
+	byKey map[Key]*Stored
+}
+
+// Find returns what the store has of a segment, which may be nothing.
+func (inv *Inventory) Find(key Key) *Stored {
+	if stored := inv.byKey[key]; stored != nil {
+		return stored
+	}
+	return &Stored{Key: key, Log: Absent, Indexes: Absent, Manifest: Absent}
+}
+
+// Take lists the prefix of a bucket.
+func Take(ctx context.Context, bucket *layout.Bucket) (inv *Inventory, err error) {
+	err = Retry(ctx, func() error {
+		inv, err = take(ctx, bucket)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot list %s: %w", bucket.Store(), err)
+	}
+	return inv, nil
+}
+
+func take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
+	inv := &Inventory{byKey: map[Key]*Stored{}}
+	var otherPrefixes []string
+	var last tiered.Partition
+	for object, err := range bucket.Store().List(ctx, bucket.Prefix()) {
+		if err != nil {
+			return nil, err
+		}
+		s, kind, isSegment := bucket.ParseKey(object.Key)
+		if !isSegment {
+			inv.addOther(bucket, object.Key)
+			prefix, isClaim := strings.CutSuffix(object.Key, owner.ClaimName)
+			if isClaim && prefix != bucket.Prefix() {
+				otherPrefixes = append(otherPrefixes, prefix)
+			}
+			continue
+		}
+		// All segments of a partition share one copy of its name, instead of keeping a whole key each.
+		if s.Partition != last {
+			last = s.Partition
+		}
+		s.Partition = last
+		inv.add(KeyOf(s), kind, object.Size, object.Modified)
+	}
+	if len(otherPrefixes) > 0 {
+		inv.markForeign(bucket, otherPrefixes)
+	}
+	return inv, nil
+}
+
+func (inv *Inventory) addOther(bucket *layout.Bucket, key string) {
+	if strings.HasPrefix(key, bucket.Prefix()+owner.Folder) {
+		return
+	}
+	if inv.Others == 0 {
+		inv.FirstOther = key
+	}
+	inv.Others++
+}
+
+func (inv *Inventory) add(key Key, kind layout.Kind, size int64, modified time.Time) {
+	stored := inv.Find(key)
+	if inv.byKey[key] == nil {
+		inv.byKey[key] = stored
+		inv.Segments = append(inv.Segments, stored)
+	}
+	switch kind {
+	case layout.LogObject:
+		stored.Log = size
+	case layout.IndexesObject:
+		stored.Indexes = size
+	case layout.ManifestObject:
+		stored.Manifest = size
+	}
+	if modified.After(stored.Modified) {
+		stored.Modified = modified
+	}
+}
+
+// markForeign is for prefixes that do not end with a slash: below "prod", topic "a" of the prefix "prod2" looks like a topic "2a".
+func (inv *Inventory) markForeign(bucket *layout.Bucket, prefixes []string) {
+	for _, stored := range inv.Segments {
+		folder := bucket.TopicPrefix(stored.Partition.Topic, stored.Partition.TopicID)
+		stored.Foreign = slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(folder, prefix) })
+	}
+}

@@ -1,0 +1,130 @@
+package restore
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/inventory"
+)
+
+// clockSlack is how far the clocks of a broker and of the store may differ.
+const clockSlack = 15 * time.Minute
+
+// candidate is a topic that the store knows.
+type candidate struct {
+	name     string
+	id       metadata.UUID
+	saved    *backup.Saved                 // nil if no backup has it
+	stored   map[int32][]*inventory.Stored // its segments, by partition
+	modified time.Time                     // of its newest object
+}
+
+// candidatesOf returns the topics of the backup and of the listing, by name.
+func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
+	byID := map[metadata.UUID]*candidate{}
+	for id, saved := range b.Topics {
+		byID[id] = &candidate{name: saved.Name, id: id, saved: saved, stored: map[int32][]*inventory.Stored{}}
+	}
+	for _, stored := range listed.Segments {
+		p := stored.Partition
+		c := byID[p.TopicID]
+		if c == nil && (stored.Foreign || !stored.IsComplete()) {
+			continue
+		}
+		if c == nil {
+			c = &candidate{name: p.Topic, id: p.TopicID, stored: map[int32][]*inventory.Stored{}}
+			byID[p.TopicID] = c
+		}
+		if c.name != p.Topic {
+			continue
+		}
+		c.stored[p.Index] = append(c.stored[p.Index], stored)
+		if stored.Modified.After(c.modified) {
+			c.modified = stored.Modified
+		}
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b *candidate) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), slices.Compare(a.id[:], b.id[:]))
+	})
+}
+
+// wasDeleted reports whether the topic had been deleted, and its objects are only left over.
+func (c *candidate) wasDeleted(b *backup.Backup) bool {
+	if c.saved != nil {
+		return !c.saved.Deleted.IsZero()
+	}
+	return c.modified.Add(clockSlack).Before(b.CompleteAt)
+}
+
+// isLocal reports whether the topic had no tiered storage. If it has segments all the same, that was turned on after the last backup,
+// unless the settings say that it was turned off.
+func (c *candidate) isLocal() bool {
+	if c.saved == nil || c.saved.Tiered {
+		return false
+	}
+	return len(c.stored) == 0 || c.modified.Before(c.saved.At) && c.saved.Settings[deleteOnDisableKey] != ""
+}
+
+// lastSeen is the last time at which the topic is known to have existed.
+func (c *candidate) lastSeen() time.Time {
+	if c.saved != nil && c.saved.Deleted.IsZero() && c.saved.At.After(c.modified) {
+		return c.saved.At
+	}
+	return c.modified
+}
+
+// choose returns the topics to restore and those to skip, and the names in the options that the store does not know.
+func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate, skipped []Skipped, unknown []string) {
+	byName := map[string][]*candidate{}
+	known := map[string]bool{}
+	for _, c := range all {
+		known[c.name] = true
+		known[c.id.String()] = true
+		if len(o.Topics) == 0 || slices.Contains(o.Topics, c.name) || slices.Contains(o.Topics, c.id.String()) {
+			byName[c.name] = append(byName[c.name], c)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		newest := slices.MaxFunc(byName[name], func(x, y *candidate) int {
+			return cmp.Or(compareBools(!x.wasDeleted(b), !y.wasDeleted(b)), x.lastSeen().Compare(y.lastSeen()))
+		})
+		for _, c := range byName[name] {
+			reason := reasonToSkip(c, newest, b, o)
+			switch {
+			case reason == "":
+				chosen = append(chosen, c)
+			case reason != SkippedDeleted || len(c.stored) > 0 || len(o.Topics) > 0:
+				skipped = append(skipped, Skipped{Topic: c.name, ID: c.id.String(), Reason: reason})
+			}
+		}
+	}
+	unknown = slices.DeleteFunc(slices.Clone(o.Topics), func(name string) bool { return known[name] })
+	return chosen, skipped, unknown
+}
+
+func reasonToSkip(c, newest *candidate, b *backup.Backup, o Options) string {
+	isNamed := len(o.Topics) > 0
+	switch {
+	case c.wasDeleted(b) && (!isNamed || c != newest || len(c.stored) == 0):
+		return SkippedDeleted
+	case c != newest:
+		return SkippedOlder
+	case c.isLocal() && !isNamed && !o.LocalTopics:
+		return SkippedLocal
+	}
+	return ""
+}
+
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}

@@ -1,0 +1,17 @@
+// Package restore makes topics again from the remote store, in a cluster that does not have them: gregor tiered restore.
+//
+// A restore takes the prefix over, writes the segments to the catalog, and creates each topic with its old id and the setting
+// remote.log.restore. The leaders then continue after the last segments (package resume). When the offsets of the groups are
+// committed and open transactions are aborted, it removes the setting. Every step can be repeated, and the setting says which
+// topics are unfinished, so the restore keeps no state of its own.
+//
+//	plan.go       what a restore does, and what is missing afterwards
+//	survey.go     reads the store and the cluster
+//	choose.go     which topics are restored; pure
+//	segments.go   which segments make up a partition; pure
+//	partition.go  reads the manifests of a partition, and the indexes of its last segment
+//	settings.go   the settings of a new topic, and what its retention will delete
+//	groups.go     the offsets of groups; pure
+//	takeover.go   makes the cluster the owner of the prefix
+//	execute.go    the steps that change the cluster
+package restore

@@ -1,0 +1,198 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/words"
+)
+
+// changesAtOnce is the number of topics, groups or partitions that are changed at the same time.
+const changesAtOnce = 8
+
+// ErrObstacles says that a plan was not carried out. Plan.Obstacles has the reasons.
+var ErrObstacles = errors.New("nothing was restored")
+
+// Execute restores topics, and returns when clients can use them. It may be stopped at any point, and goes on when it is called
+// again. It may return a plan with an error.
+func Execute(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*Plan, error) {
+	r, err := newRestorer(ctx, client, bucket, o)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := r.makePlan(ctx)
+	if err != nil || len(plan.Topics)+len(plan.Obstacles) == 0 {
+		return plan, err
+	}
+	if r.ReadOnly {
+		err = r.noteTakeover(ctx, plan)
+	}
+	if err == nil && len(plan.Obstacles) == 0 {
+		plan, err = r.takePrefix(ctx, plan)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(plan.Obstacles) > 0 {
+		return plan, ErrObstacles
+	}
+	err = r.carryOut(ctx, plan)
+	plan.Executed = err == nil
+	return plan, err
+}
+
+// takePrefix returns the plan for what the store has afterwards: the former owner may have copied and deleted until now.
+func (r *restorer) takePrefix(ctx context.Context, plan *Plan) (*Plan, error) {
+	if r.ReadOnly {
+		return plan, r.place().stayReader(ctx)
+	}
+	changed, err := r.place().takeOver(ctx, r.Force)
+	if err != nil || !changed {
+		return plan, err
+	}
+	return r.makePlan(ctx)
+}
+
+func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
+	var segments []tiered.Segment
+	var partitions []*Partition
+	for _, t := range plan.Topics {
+		if t.Local {
+			continue
+		}
+		for _, p := range t.Partitions {
+			segments = append(segments, p.segments...)
+			partitions = append(partitions, p)
+		}
+	}
+	// A leader continues after what the catalog has when its topic appears. So all segments are committed first.
+	r.Say(fmt.Sprintf("Restoring %s with %s.", words.Count(len(plan.Topics), "topic"), words.Count(len(segments), "segment")))
+	err := r.catalog.Record(ctx, segments, tiered.CopyFinished)
+	if err != nil {
+		return err
+	}
+	err = r.createTopics(ctx, plan.Topics)
+	if err != nil {
+		return err
+	}
+	failures, waiting, err := r.commitOffsets(ctx, plan.Topics)
+	if err != nil {
+		return err
+	}
+	err = r.awaitLeaders(ctx, partitions)
+	if err != nil {
+		return err
+	}
+	err = r.abortTransactions(ctx, partitions)
+	if err != nil {
+		return err
+	}
+	done := slices.DeleteFunc(slices.Clone(plan.Topics), func(t *Topic) bool { return t.Local || waiting[t.Name] })
+	err = r.release(ctx, done)
+	if err != nil || len(failures) == 0 {
+		return err
+	}
+	return fmt.Errorf("the offsets of %s cannot be set. The first: %w. So the restore of %s has not ended. "+
+		"Stop the consumers and run the command again, or add --no-offsets",
+		words.Count(len(failures), "group"), failures[0], words.SomeNamed("topic", slices.Sorted(maps.Keys(waiting)), 10))
+}
+
+func (r *restorer) createTopics(ctx context.Context, topics []*Topic) error {
+	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) (err error) {
+		t := topics[i]
+		if !t.Begun {
+			err = r.client.Create(ctx, t.newTopic())
+		}
+		if err == nil && !t.Local {
+			err = r.client.AwaitTopic(ctx, t.Name, t.restore.TopicID)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot create topic %s: %w", t.Name, err)
+		}
+		return nil
+	})
+}
+
+// commitOffsets returns an error for each group that refuses its offsets, and the topics of those groups.
+func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures []error, waiting map[string]bool, err error) {
+	byID := map[string]*Group{}
+	for _, t := range topics {
+		for _, g := range t.Groups {
+			if byID[g.ID] == nil {
+				byID[g.ID] = &Group{ID: g.ID, Share: g.Share}
+			}
+			byID[g.ID].offsets = append(byID[g.ID].offsets, g.offsets...)
+		}
+	}
+	ids := slices.Sorted(maps.Keys(byID))
+	results := make([]error, len(ids))
+	err = inventory.InParallel(ctx, len(ids), changesAtOnce, func(ctx context.Context, i int) error {
+		g := byID[ids[i]]
+		results[i] = r.client.SetOffsets(ctx, g.ID, g.Share, g.offsets)
+		if admin.IsPassing(results[i]) {
+			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i]) // each other group would wait as long
+		}
+		return nil
+	})
+	waiting = map[string]bool{}
+	for i, failure := range results {
+		if failure == nil {
+			continue
+		}
+		failures = append(failures, fmt.Errorf("group %q: %w", ids[i], failure))
+		for _, o := range byID[ids[i]].offsets {
+			waiting[o.Partition.Topic] = true
+		}
+	}
+	return failures, waiting, err
+}
+
+// awaitLeaders returns when all partitions end where they should. A leader answers only when all in-sync replicas have continued.
+func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) error {
+	var names []tiered.Partition
+	for _, p := range partitions {
+		names = append(names, p.name)
+	}
+	ends, err := r.client.Offsets(ctx, names, admin.Latest, admin.Patience)
+	if err != nil {
+		return fmt.Errorf("the brokers have not taken the remote segments: %w. They need the same store as this command, and the key pairs of "+
+			"encrypted segments; their logs have the reason. Run the command again when that is put right", err)
+	}
+	for _, p := range partitions {
+		if ends[p.name] < p.End && p.Segments > 0 {
+			return fmt.Errorf("%s ends at offset %d instead of %d", p.name, ends[p.name], p.End)
+		}
+	}
+	return nil
+}
+
+// abortTransactions ends the transactions whose markers were lost. No coordinator knows them, so they would hold up consumers with
+// read_committed for ever. They may have been committed, but only an abort never shows records that must stay hidden.
+func (r *restorer) abortTransactions(ctx context.Context, partitions []*Partition) error {
+	return inventory.InParallel(ctx, len(partitions), changesAtOnce, func(ctx context.Context, i int) error {
+		p := partitions[i]
+		if p.OpenTransactions == 0 {
+			return nil
+		}
+		return r.client.AbortOpen(ctx, p.name, p.End)
+	})
+}
+
+// release opens topics to producers and to retention.
+func (r *restorer) release(ctx context.Context, topics []*Topic) error {
+	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
+		err := r.client.AlterTopic(ctx, topics[i].Name, r.Settings, metadata.RestoreKey)
+		if err != nil {
+			return fmt.Errorf("cannot end the restore of topic %s: %w", topics[i].Name, err)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,186 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/resume"
+	"gregor/internal/words"
+)
+
+// described is what the manifest of a segment says. It never changes, so it is read once.
+type described struct {
+	segment  tiered.Segment
+	unusable error
+}
+
+// isUnusable reports whether an error is about the segment, and not about the way to the store.
+func isUnusable(err error) bool {
+	return errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound)
+}
+
+// describe reads the manifest of a segment, and compares the sizes of its other objects with it.
+func describe(ctx context.Context, bucket *layout.Bucket, stored *inventory.Stored) (described, error) {
+	var m *layout.Manifest
+	err := inventory.Retry(ctx, func() (err error) {
+		m, err = bucket.Manifest(ctx, stored.Segment())
+		return err
+	})
+	keys := bucket.Keys(stored.Segment())
+	switch {
+	case isUnusable(err):
+		return described{unusable: err}, nil
+	case err != nil:
+		return described{}, fmt.Errorf("cannot read %s: %w", keys.Manifest, err)
+	case !m.Described:
+		return described{unusable: fmt.Errorf("%s is of an early version of Aiven's plugin, and lacks the offsets", keys.Manifest)}, nil
+	case stored.Log != m.LogBytes():
+		return described{unusable: fmt.Errorf("%s has %d bytes instead of %d", keys.Log, stored.Log, m.LogBytes())}, nil
+	case stored.Indexes < m.IndexBytes():
+		return described{unusable: fmt.Errorf("%s has %d bytes instead of %d", keys.Indexes, stored.Indexes, m.IndexBytes())}, nil
+	}
+	_, err = catalog.EncodeAdd(m.Segment)
+	if err != nil {
+		return described{unusable: fmt.Errorf("%s: %w", keys.Manifest, err)}, nil
+	}
+	return described{segment: m.Segment}, nil
+}
+
+// ending is the state after the last segment of a partition.
+type ending struct {
+	last      tiered.Segment
+	epochs    []log.EpochStart
+	producers []log.ProducerState
+}
+
+func readEnding(ctx context.Context, bucket *layout.Bucket, last tiered.Segment) (ending, error) {
+	e := ending{last: last}
+	name := bucket.Keys(last).Indexes
+	err := inventory.Retry(ctx, func() error {
+		_, indexes, err := bucket.Open(ctx, last, layout.Producers, layout.Epochs)
+		if err != nil {
+			return err
+		}
+		e.epochs, err = log.ParseEpochs(name, indexes.Epochs)
+		if err == nil {
+			e.producers, err = log.ParseProducers(name, indexes.Producers)
+		}
+		if err == nil && (catalog.Lineage{Epochs: e.epochs}).EpochAt(last.Last) != resume.LastEpoch(last) {
+			err = fmt.Errorf("the leader epochs in %s are not those of the segment", name)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %v", layout.ErrCorrupt, err)
+		}
+		return nil
+	})
+	return e, err
+}
+
+// partitionSource is what is known about an old partition.
+type partitionSource struct {
+	name     tiered.Partition
+	segments []tiered.Segment // that can be used
+	unusable []error
+	saved    *backup.Log  // nil if no backup has it
+	recorded catalog.View // what an earlier run has written to the catalog
+}
+
+// planPartition returns the partition that the store has, and notes about it.
+func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionSource, withGaps bool) (*Partition, []string, error) {
+	p := &Partition{Index: source.name.Index, Missing: Unknown, name: source.name, lastEpoch: -1, lastProducer: -1}
+	for _, s := range source.segments {
+		p.lastEpoch = max(p.lastEpoch, resume.LastEpoch(s))
+	}
+	if source.saved != nil {
+		p.lastEpoch = max(p.lastEpoch, source.saved.LeaderEpoch)
+		p.Start = max(source.saved.Start, 0)
+	}
+	p.End = p.Start
+
+	var notes []string
+	// The lineage that has won is that of the newest record: its leader was elected last.
+	slices.SortStableFunc(source.segments, resume.CompareNewest)
+	for len(source.segments) > 0 {
+		last := source.segments[len(source.segments)-1]
+		if last.Last < p.Start {
+			break
+		}
+		e, err := readEnding(ctx, bucket, last)
+		if err == nil {
+			notes = p.fill(source, e, withGaps)
+			break
+		}
+		if !isUnusable(err) {
+			return nil, nil, fmt.Errorf("cannot read the last segment of %s: %w", source.name, err)
+		}
+		source.unusable = append(source.unusable, err)
+		source.segments = source.segments[:len(source.segments)-1]
+	}
+	if len(source.unusable) > 0 {
+		notes = append(notes, fmt.Sprintf("%s has %s that cannot be used. The first reason: %v.",
+			p.name, words.Count(len(source.unusable), "segment"), source.unusable[0]))
+	}
+	if source.saved != nil {
+		p.Missing = max(source.saved.End-p.End, 0)
+		p.MissingBefore = max(p.Start-source.saved.Start, 0)
+	}
+	return p, notes, nil
+}
+
+// fill gives the partition the segments of the lineage that has an ending.
+func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes []string) {
+	lineage := catalog.Lineage{Epochs: e.epochs, Start: max(p.Start, e.epochs[0].Start), End: e.last.Last + 1}
+	c := chainOf(source.segments, e.last, lineage)
+	if rest, before := c.afterLastGap(); len(before) > 0 {
+		// Brokers delete the segments of the catalog below the log start. So those that an earlier run has taken stay in.
+		_, taken := source.recorded.Get(before[len(before)-1].First, before[len(before)-1].ID)
+		if withGaps || taken {
+			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s. A consumer waits at a gap until its offset is moved past it.",
+				p.name, words.Some(c.gaps, 5)))
+		} else {
+			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s, so it starts after them. --with-gaps also restores the %s before.",
+				p.name, c.gaps[len(c.gaps)-1], words.Count(len(before), "segment")))
+			c = rest
+		}
+	}
+	if c.foreign > 0 {
+		notes = append(notes, fmt.Sprintf("%s had lost %s in an unclean election. The store still has them, but they are not restored.",
+			p.name, words.Count(c.foreign, "offset")))
+	}
+
+	p.segments = c.segments
+	p.Segments = len(c.segments)
+	p.Gaps = c.gaps
+	p.naturalStart = max(c.segments[0].First, e.epochs[0].Start)
+	p.Start = max(p.naturalStart, lineage.Start)
+	if source.recorded.Len() > 0 {
+		p.naturalStart = min(p.naturalStart, max(source.recorded.At(0).First, e.epochs[0].Start))
+	}
+	p.End = lineage.End
+	if e.last.MaxTimestamp >= 0 && e.last.MaxTimestamp < maxTimestampMs {
+		p.Newest = time.UnixMilli(e.last.MaxTimestamp).UTC()
+	}
+	for _, s := range c.segments {
+		p.Bytes += s.Size
+	}
+	for _, producer := range e.producers {
+		p.lastProducer = max(p.lastProducer, producer.ProducerID)
+		if producer.CurrentTxnStartOffset >= 0 {
+			p.OpenTransactions++
+		}
+	}
+	return notes
+}
+
+// maxTimestampMs is the beginning of the year 10000. Producers choose timestamps, and JSON has no later time.
+const maxTimestampMs = 253402300800000

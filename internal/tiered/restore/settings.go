@@ -1,0 +1,222 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const (
+	tieredKey          = "remote.storage.enable"
+	deleteOnDisableKey = "remote.log.delete.on.disable"
+	retentionKey       = "retention.ms"
+	retentionBytesKey  = "retention.bytes"
+	minISRKey          = "min.insync.replicas"
+)
+
+// The old cluster may have had elections and new producers after its last backup. Their records are not in the store, but its clients
+// may still run: one that has seen a higher leader epoch ignores the metadata of the new cluster, and one with a producer id goes on
+// using it.
+const (
+	epochMargin    = 100
+	producerMargin = 10_000_000
+)
+
+// startsBytes is the room for the log starts in the value of a setting, which has at most 32,767 bytes.
+const startsBytes = 32_000
+
+// continueOld decides what the controller and the leaders must know about the old topic.
+func (r *restorer) continueOld(plan *Plan, t *Topic, id metadata.UUID) {
+	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}}
+	lastEpoch := int64(-1)
+	lastProducer := r.backup.NextProducerID
+	for _, p := range t.Partitions {
+		lastEpoch = max(lastEpoch, int64(p.lastEpoch))
+		lastProducer = max(lastProducer, p.lastProducer)
+	}
+	t.restore.LeaderEpoch = int32(min(lastEpoch+1+epochMargin, math.MaxInt32))
+	// Producers may make their ids up. No new producer gets one that is so high.
+	t.restore.ProducerID = min(lastProducer, metadata.MaxRestoreProducerID-producerMargin) + producerMargin
+
+	if lacking := t.fitStarts(); lacking > 0 {
+		plan.note("Topic %s has too many partitions for all their log starts. %d of them start with their first segment, or at 0.", t.Name, lacking)
+	}
+}
+
+// fitStarts returns the number of starts for which the setting has no room. Those that hide deleted records come first.
+func (t *Topic) fitStarts() (lacking int) {
+	room := startsBytes
+	hidingFirst := slices.Clone(t.Partitions)
+	slices.SortStableFunc(hidingFirst, func(a, b *Partition) int { return compareBools(a.Segments == 0, b.Segments == 0) })
+	for _, p := range hidingFirst {
+		if p.Start == p.naturalStart {
+			continue
+		}
+		room -= len(strconv.Itoa(int(p.Index))) + len(strconv.FormatInt(p.Start, 10)) + len("=,")
+		if room >= 0 {
+			t.restore.Starts[p.Index] = p.Start
+			continue
+		}
+		lacking++
+		p.Start = p.naturalStart
+		if p.Segments == 0 {
+			p.End = p.Start
+		}
+	}
+	return lacking
+}
+
+// newTopic returns the request for the topic.
+func (t *Topic) newTopic() admin.NewTopic {
+	settings := maps.Clone(t.Settings)
+	if !t.Local {
+		settings[metadata.RestoreKey] = t.restore.String()
+	}
+	return admin.NewTopic{Name: t.Name, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: settings}
+}
+
+// chooseSettings gives a topic its settings and its number of replicas, and asks the cluster whether it accepts them.
+func (r *restorer) chooseSettings(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved, brokers int) error {
+	t.Settings = ownSettings(t, saved)
+	maps.Copy(t.Settings, r.Settings)
+	t.Replicas = -1
+	if saved != nil {
+		t.Replicas = saved.Replicas
+	}
+	if r.Replicas > 0 {
+		t.Replicas = r.Replicas
+	}
+	if t.Begun {
+		return r.checkBegun(ctx, plan, t)
+	}
+	if int(t.Replicas) > brokers {
+		plan.obstacle("Topic %s needs %s, and the cluster has %d. Start more, or give a lower --replication-factor.",
+			t.Name, words.Count(int(t.Replicas), "broker"), brokers)
+		return nil
+	}
+	effective, err := r.validate(ctx, plan, t, saved)
+	if isRefusal(err) {
+		plan.obstacle("The cluster does not accept topic %s: %v", t.Name, err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	r.checkRetention(plan, t, effective[retentionKey])
+	return nil
+}
+
+func isRefusal(err error) bool {
+	code, isAnswer := errors.AsType[*kerr.Error](err)
+	return isAnswer && !code.Retriable
+}
+
+func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
+	// Without a backup nobody knows which records may go, so none does.
+	settings := map[string]string{retentionKey: "-1", retentionBytesKey: "-1", "cleanup.policy": "delete"}
+	if saved != nil {
+		settings = map[string]string{}
+		maps.Copy(settings, saved.Settings)
+	}
+	delete(settings, metadata.RestoreKey)
+	// These name brokers of the old cluster.
+	delete(settings, "leader.replication.throttled.replicas")
+	delete(settings, "follower.replication.throttled.replicas")
+	if !t.Local {
+		settings[tieredKey] = "true"
+	}
+	return settings
+}
+
+// validate returns the settings that the topic will have. Where it had a default of the old cluster that the new one lacks, it gets
+// the old value as its own: a shorter default for retention must not delete what was restored.
+func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved) (map[string]string, error) {
+	replicas, effective, err := r.client.Validate(ctx, t.newTopic())
+	if saved == nil || err != nil && !errors.Is(err, kerr.InvalidConfig) {
+		t.Replicas = replicas
+		return effective, err
+	}
+	var kept []string
+	for _, key := range backup.InheritedKeys() {
+		old, inherited := saved.Inherited[key]
+		_, isOwn := t.Settings[key]
+		isGivenUp := key == minISRKey && t.Replicas < saved.Replicas
+		if inherited && !isOwn && !isGivenUp && effective[key] != old {
+			t.Settings[key] = old
+			kept = append(kept, key+"="+old)
+		}
+	}
+	if len(kept) == 0 {
+		return effective, err
+	}
+	plan.note("Topic %s gets %s, because the old cluster had other defaults.", t.Name, words.Some(kept, len(kept)))
+	_, effective, err = r.client.Validate(ctx, t.newTopic())
+	return effective, err
+}
+
+// checkBegun is for a topic that exists. It keeps its settings, but for those of the options.
+func (r *restorer) checkBegun(ctx context.Context, plan *Plan, t *Topic) error {
+	retention, isSet := r.Settings[retentionKey]
+	if !isSet {
+		settings, err := r.client.TopicSettings(ctx, []string{t.Name}, retentionKey)
+		if err != nil {
+			return err
+		}
+		retention = settings[t.Name][retentionKey]
+	}
+	r.checkRetention(plan, t, retention)
+	return nil
+}
+
+// checkRetention tells which records have expired. Retention has gone on counting since the old cluster stopped, and the store may
+// have the only copy. So the restore of a topic that would lose most of its records needs the user's word.
+func (r *restorer) checkRetention(plan *Plan, t *Topic, retention string) {
+	retentionMs, err := strconv.ParseInt(retention, 10, 64)
+	if err != nil || retentionMs < 0 {
+		return
+	}
+	var all, expired int64
+	for _, p := range t.Partitions {
+		all += p.Offsets()
+		expired += p.offsetsOlderThan(time.Now().UnixMilli() - retentionMs)
+	}
+	_, isChosen := r.Settings[retentionKey]
+	switch {
+	case expired == 0:
+	case r.ReadOnly:
+		plan.note("%d of the %d offsets of topic %s are older than its retention.ms=%d, so this cluster will stop serving them. "+
+			"--set retention.ms=-1 keeps them.", expired, all, t.Name, retentionMs)
+	case expired > all/2 && !isChosen:
+		plan.obstacle("%d of the %d offsets of topic %s are older than its retention.ms, so the cluster would delete them from the store. "+
+			"Keep them with --set retention.ms=-1, or agree with --set retention.ms=%d.", expired, all, t.Name, retentionMs)
+	default:
+		plan.note("%d of the %d offsets of topic %s are older than its retention.ms=%d, so the cluster will delete them from the store. "+
+			"--set retention.ms=-1 keeps them.", expired, all, t.Name, retentionMs)
+	}
+}
+
+// offsetsOlderThan counts as retention does: from the start, up to the first segment that has a newer record.
+func (p *Partition) offsetsOlderThan(timestampMs int64) int64 {
+	var n int64
+	from := p.Start
+	for _, s := range p.segments {
+		if s.MaxTimestamp >= timestampMs {
+			break
+		}
+		end := min(s.Last+1, p.End)
+		n += max(end-max(from, s.First), 0)
+		from = max(from, end)
+	}
+	return n
+}

@@ -1,0 +1,283 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/words"
+)
+
+const (
+	requestsAtOnce = 32
+	// maxPartitions is more than a controller creates for one topic. It keeps a stray key from costing all memory.
+	maxPartitions = 100_000
+)
+
+// restorer is one run.
+type restorer struct {
+	Options
+	client  admin.Client
+	bucket  *layout.Bucket
+	catalog *admin.Catalog
+
+	manifests map[inventory.Key]described
+	backup    *backup.Backup
+}
+
+func newRestorer(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*restorer, error) {
+	if o.Say == nil {
+		o.Say = func(string) {}
+	}
+	catalog, err := admin.OpenCatalog(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	return &restorer{Options: o, client: client, bucket: bucket, catalog: catalog, manifests: map[inventory.Key]described{}}, nil
+}
+
+// Prepare returns what a restore would do, and changes nothing.
+func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*Plan, error) {
+	r, err := newRestorer(ctx, client, bucket, o)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := r.makePlan(ctx)
+	if err != nil || len(plan.Topics) == 0 {
+		return plan, err
+	}
+	return plan, r.noteTakeover(ctx, plan)
+}
+
+func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
+	listed, err := inventory.Take(ctx, r.bucket)
+	if err != nil {
+		return nil, err
+	}
+	r.backup, _, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
+	if err != nil {
+		return nil, err
+	}
+	plan := &Plan{
+		Store:     r.bucket.Store().String(),
+		Prefix:    r.bucket.Prefix(),
+		BackupAt:  r.backup.At,
+		Topics:    []*Topic{},
+		Notes:     []string{},
+		Obstacles: []string{},
+	}
+	for _, err := range r.backup.Unreadable {
+		plan.note("A part of the backup is damaged, so offsets of groups may be missing or old: %v.", err)
+	}
+	all := candidatesOf(r.backup, listed)
+	if len(all) == 0 {
+		return nil, nothingThere(plan, listed)
+	}
+	chosen, skipped, unknown := choose(all, r.backup, r.Options)
+	if len(unknown) > 0 {
+		return nil, fmt.Errorf("the store has no %s", words.Named("topic", unknown))
+	}
+	plan.Skipped = append([]Skipped{}, skipped...)
+	return plan, r.planTopics(ctx, plan, chosen)
+}
+
+func nothingThere(plan *Plan, listed *inventory.Inventory) error {
+	text := fmt.Sprintf("%s has no segment and no backup of a topic below the prefix %q", plan.Store, plan.Prefix)
+	if listed.Others > 0 {
+		return fmt.Errorf("%s. It has other keys, such as %s: check the prefix", text, listed.FirstOther)
+	}
+	return fmt.Errorf("%s: check the address of the store", text)
+}
+
+func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candidate) error {
+	var names []string
+	for _, c := range chosen {
+		names = append(names, c.name)
+	}
+	cluster, err := r.client.Describe(ctx, names...)
+	if err != nil {
+		return err
+	}
+	settings, err := r.client.TopicSettings(ctx, slices.Sorted(maps.Keys(cluster.Topics)), metadata.RestoreKey)
+	if err != nil {
+		return err
+	}
+	var due []*candidate
+	for _, c := range chosen {
+		existing := cluster.Topics[c.name]
+		switch {
+		case existing == nil && r.wasDeletedHere(c):
+			plan.Skipped = append(plan.Skipped, Skipped{Topic: c.name, ID: c.id.String(), Reason: SkippedDeleted + " in this cluster"})
+		case existing == nil, existing.ID == c.id && settings[c.name][metadata.RestoreKey] != "":
+			due = append(due, c)
+		case existing.ID == c.id || c.isLocal():
+			plan.Skipped = append(plan.Skipped, Skipped{Topic: c.name, ID: c.id.String(), Reason: SkippedExists})
+		default:
+			plan.obstacle("The cluster has another topic %s, which a client may have created by using it. "+
+				"Stop the clients and delete that topic, or name the topics to restore with --topic.", c.name)
+		}
+	}
+	err = r.readManifests(ctx, due)
+	if err != nil {
+		return err
+	}
+	err = r.addTopics(ctx, plan, due, cluster)
+	if err != nil {
+		return err
+	}
+	return r.settle(ctx, plan, due, cluster)
+}
+
+// wasDeletedHere reports whether the brokers delete the segments of a topic, so that they would also delete restored ones.
+func (r *restorer) wasDeletedHere(c *candidate) bool {
+	for index := range c.partitions() {
+		if r.catalog.View(c.partition(index)).PartitionDeleted() {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *candidate) partition(index int32) tiered.Partition {
+	return tiered.Partition{Topic: c.name, TopicID: c.id, Index: index}
+}
+
+// partitions returns their number. Some may have been added after the last backup.
+func (c *candidate) partitions() int32 {
+	n := int32(1)
+	if c.saved != nil {
+		n = c.saved.Partitions
+	}
+	for index := range c.stored {
+		if index < maxPartitions {
+			n = max(n, index+1)
+		}
+	}
+	return min(n, maxPartitions)
+}
+
+func (r *restorer) readManifests(ctx context.Context, topics []*candidate) error {
+	var unread []*inventory.Stored
+	for _, c := range topics {
+		for _, segments := range c.stored {
+			for _, stored := range segments {
+				if _, isRead := r.manifests[stored.Key]; !isRead && stored.IsComplete() && !c.isLocal() {
+					unread = append(unread, stored)
+				}
+			}
+		}
+	}
+	if len(unread) >= 10_000 {
+		r.Say(fmt.Sprintf("Reading the manifests of %d segments.", len(unread)))
+	}
+	results := make([]described, len(unread))
+	err := inventory.InParallel(ctx, len(unread), requestsAtOnce, func(ctx context.Context, i int) (err error) {
+		results[i], err = describe(ctx, r.bucket, unread[i])
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for i, stored := range unread {
+		r.manifests[stored.Key] = results[i]
+	}
+	return nil
+}
+
+// sourceOf returns what is known about a partition. Once its topic exists, the catalog says which segments it has.
+func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSource {
+	source := partitionSource{name: c.partition(index), recorded: r.catalog.View(c.partition(index))}
+	if c.saved != nil {
+		if saved, has := c.saved.Logs[index]; has {
+			source.saved = &saved
+		}
+	}
+	if begun {
+		source.segments = slices.Collect(source.recorded.All())
+		return source
+	}
+	for _, stored := range c.stored[index] {
+		d, isRead := r.manifests[stored.Key]
+		recorded, isRecorded := source.recorded.Get(stored.First, stored.ID)
+		switch {
+		case !isRead || !stored.IsComplete():
+		case isRecorded && recorded.State == tiered.DeleteStarted:
+		case d.unusable != nil:
+			source.unusable = append(source.unusable, d.unusable)
+		default:
+			source.segments = append(source.segments, d.segment)
+		}
+	}
+	return source
+}
+
+func (r *restorer) addTopics(ctx context.Context, plan *Plan, due []*candidate, cluster *admin.Cluster) error {
+	type job struct {
+		topic  *Topic
+		source partitionSource
+		notes  []string
+	}
+	var jobs []job
+	for _, c := range due {
+		t := &Topic{
+			Name:       c.name,
+			ID:         c.id.String(),
+			Local:      c.isLocal(),
+			Begun:      cluster.Topics[c.name] != nil,
+			Partitions: make([]*Partition, c.partitions()),
+			Groups:     []*Group{},
+		}
+		plan.Topics = append(plan.Topics, t)
+		for index := range c.partitions() {
+			jobs = append(jobs, job{topic: t, source: r.sourceOf(c, index, t.Begun)})
+		}
+	}
+	err := inventory.InParallel(ctx, len(jobs), requestsAtOnce, func(ctx context.Context, i int) (err error) {
+		j := &jobs[i]
+		if j.topic.Local {
+			j.source = partitionSource{name: j.source.name}
+		}
+		j.topic.Partitions[j.source.name.Index], j.notes, err = planPartition(ctx, r.bucket, j.source, r.WithGaps)
+		return err
+	})
+	if errors.Is(err, layout.ErrNoKey) {
+		return fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
+	}
+	for _, j := range jobs {
+		plan.Notes = append(plan.Notes, j.notes...)
+	}
+	return err
+}
+
+// settle gives the topics their settings and groups.
+func (r *restorer) settle(ctx context.Context, plan *Plan, due []*candidate, cluster *admin.Cluster) error {
+	var unsaved []string
+	for i, c := range due {
+		t := plan.Topics[i]
+		if c.saved == nil {
+			unsaved = append(unsaved, t.Name)
+		}
+		r.continueOld(plan, t, c.id)
+		err := r.chooseSettings(ctx, plan, t, c.saved, len(cluster.Brokers))
+		if err != nil {
+			return fmt.Errorf("topic %s: %w", t.Name, err)
+		}
+		if c.saved != nil && !t.Local && !r.NoOffsets {
+			t.Groups = groupsOf(t, c.saved.Groups)
+		}
+	}
+	if len(unsaved) > 0 {
+		plan.note("No backup has %s, so the settings and the offsets of groups are not known. "+
+			"Unless --set says otherwise, retention.ms and retention.bytes are -1: set them and local.retention.ms afterwards. "+
+			"Partitions after the last one that has a segment are not known either.", words.SomeNamed("topic", unsaved, 10))
+	}
+	return nil
+}

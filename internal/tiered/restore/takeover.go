@@ -1,0 +1,232 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+)
+
+const (
+	// writeSlack is how much later than its interval a broker that runs may write its backup.
+	writeSlack = 500 * time.Millisecond
+	// longestSilence limits the wait for an owner whose interval is very long.
+	longestSilence = 5 * time.Minute
+)
+
+// ErrOwnerRuns says that the prefix was not taken over.
+var ErrOwnerRuns = errors.New("the cluster that owns the prefix still runs")
+
+// Ownership is who owns a prefix, as a cluster sees it that wants it.
+type Ownership struct {
+	Claim      owner.Claim
+	Unreadable bool // the claim is damaged
+	Ours       bool
+	// LastSign is the time of the owner's last backup, or of its claim.
+	LastSign time.Time
+	// Silence is for how long the owner must write nothing more to count as stopped.
+	Silence time.Duration
+}
+
+// Sentence says who owns the prefix.
+func (o Ownership) Sentence() string {
+	switch {
+	case o.Ours:
+		return "This cluster owns the prefix."
+	case o.Unreadable:
+		return "The object that names the owner of the prefix is damaged. Make sure that no other cluster uses the prefix."
+	case o.Claim.Free():
+		return "No cluster has claimed the prefix. Apache Kafka never does, so make sure that none uses it any longer."
+	}
+	sentence := fmt.Sprintf("Cluster %s owns the prefix, and last wrote to it at %s.", o.Claim.Cluster.ID, o.LastSign.UTC().Format(time.RFC3339))
+	if o.Silence > 0 {
+		sentence += " It may still run."
+	}
+	return sentence
+}
+
+// place is a prefix, and the cluster that wants it.
+type place struct {
+	store   objstore.Store
+	prefix  string
+	cluster owner.Cluster
+	say     func(string)
+}
+
+func (r *restorer) place() place {
+	return place{store: r.bucket.Store(), prefix: r.bucket.Prefix(), cluster: r.catalog.Cluster, say: r.Say}
+}
+
+// Claim makes a cluster the owner of its prefix, and restores nothing. Without execute it only returns who owns it.
+func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, execute, force bool, say func(string)) (Ownership, error) {
+	cluster, _, err := client.Identify(ctx)
+	if err != nil {
+		return Ownership{}, err
+	}
+	p := place{store: bucket.Store(), prefix: bucket.Prefix(), cluster: cluster, say: say}
+	before, err := p.ownership(ctx)
+	if err != nil || !execute {
+		return before, err
+	}
+	_, err = p.takeOver(ctx, force)
+	return before, err
+}
+
+func (r *restorer) noteTakeover(ctx context.Context, plan *Plan) error {
+	o, err := r.place().ownership(ctx)
+	switch {
+	case err != nil:
+		return err
+	case o.Ours && r.ReadOnly:
+		plan.obstacle("This cluster owns the prefix, so it cannot only read it. Leave --read-only out.")
+	case r.ReadOnly:
+		plan.note("This cluster will only read the prefix. It copies no new records, and the owner's retention deletes what it serves.")
+	case !o.Ours:
+		plan.note("%s A restore takes it over; --read-only does not.", o.Sentence())
+	}
+	return nil
+}
+
+func (p place) ownership(ctx context.Context) (o Ownership, err error) {
+	err = inventory.Retry(ctx, func() (err error) {
+		o.Claim, err = owner.Read(ctx, p.store, p.prefix)
+		if errors.Is(err, owner.ErrUnreadable) {
+			return fmt.Errorf("%w: %w", layout.ErrCorrupt, err)
+		}
+		return err
+	})
+	o.Unreadable = errors.Is(err, owner.ErrUnreadable)
+	if err != nil && !o.Unreadable {
+		return o, err
+	}
+	o.Ours = o.Claim.Cluster == p.cluster
+	if o.Ours {
+		return o, nil
+	}
+	_, clusters, err := backup.Read(ctx, p.store, p.prefix)
+	if err != nil {
+		return o, err
+	}
+	// All other clusters count, because only an owner writes, and the claim may be damaged or gone.
+	o.LastSign = o.Claim.Since
+	var interval time.Duration
+	for _, c := range clusters {
+		for _, f := range c.Files {
+			if c.MetadataTopic != p.cluster.MetadataTopic && !f.At.Before(o.LastSign) {
+				o.LastSign = f.At
+				interval = time.Duration(f.IntervalMs) * time.Millisecond
+			}
+		}
+	}
+	if interval == 0 && !o.Claim.Free() {
+		interval = o.Claim.Lease // a new owner writes its first backup that soon
+	}
+	if interval > 0 {
+		silence := min(interval, longestSilence)*3/2 + writeSlack
+		o.Silence = min(max(silence-time.Since(o.LastSign), 0), silence)
+	}
+	return o, nil
+}
+
+// awaitSilence returns when the owner has missed its next backup, and an error as soon as it writes one.
+func (p place) awaitSilence(ctx context.Context, before Ownership) error {
+	if before.Silence > 2*time.Second {
+		p.say(fmt.Sprintf("Waiting %s to see whether cluster %s still runs.", before.Silence.Round(time.Second), before.Claim.Cluster.ID))
+	}
+	deadline := time.Now().Add(before.Silence)
+	for time.Now().Before(deadline) {
+		if !clock.Sleep(ctx, min(before.Silence/10+time.Millisecond, time.Until(deadline))) {
+			return ctx.Err()
+		}
+		now, err := p.ownership(ctx)
+		if err != nil {
+			return err
+		}
+		if now.LastSign.After(before.LastSign) {
+			return fmt.Errorf("%w: cluster %s has just written its backup. Stop it first. For a drill beside it, restore with --read-only. "+
+				"With --force it loses the prefix, and can no longer copy or delete", ErrOwnerRuns, now.Claim.Cluster.ID)
+		}
+	}
+	return nil
+}
+
+// takeOver returns when the cluster is the owner, and no broker of the former one begins another write or deletion. It reports whether
+// that was not so before the call.
+func (p place) takeOver(ctx context.Context, force bool) (changed bool, err error) {
+	o, err := p.ownership(ctx)
+	if err != nil {
+		return false, err
+	}
+	// The new claim has the lease of the old one, so a run that was killed while it waited can tell how long is left.
+	wait := min(o.Claim.Lease-time.Since(o.Claim.Since), o.Claim.Lease)
+	if !o.Ours {
+		wait = o.Claim.Lease
+		err = p.replace(ctx, o, force)
+		if err != nil {
+			return false, err
+		}
+		p.say("This cluster now owns the prefix.")
+	}
+	if wait > 0 && !clock.Sleep(ctx, wait) {
+		return false, ctx.Err()
+	}
+	return !o.Ours || wait > 0, nil
+}
+
+func (p place) replace(ctx context.Context, o Ownership, force bool) error {
+	if !force {
+		err := p.awaitSilence(ctx, o)
+		if err != nil {
+			return err
+		}
+	}
+	err := p.mark(ctx, owner.RestoredName, "This cluster has taken the prefix over from another one.\n")
+	if err != nil {
+		return err
+	}
+	lease := o.Claim.Lease
+	if o.Claim.Free() {
+		lease = owner.DefaultLease
+	}
+	var lost error
+	err = inventory.Retry(ctx, func() error {
+		_, err := owner.Replace(ctx, p.store, p.prefix, o.Claim, p.cluster, lease)
+		if errors.Is(err, owner.ErrNotOwner) {
+			lost = err
+			return nil
+		}
+		return err
+	})
+	return errors.Join(err, lost)
+}
+
+// stayReader keeps the brokers from claiming a free prefix, which they would take for theirs once the catalog has its segments.
+func (p place) stayReader(ctx context.Context) error {
+	o, err := p.ownership(ctx)
+	if err != nil || !o.Claim.Free() {
+		return err
+	}
+	err = p.mark(ctx, owner.ReadOnlyName, "This cluster was restored with --read-only, and does not claim the prefix.\n")
+	if err != nil {
+		return fmt.Errorf("%w. No cluster has claimed the prefix, and this object keeps the new one from doing so", err)
+	}
+	return nil
+}
+
+func (p place) mark(ctx context.Context, name, text string) error {
+	key := p.cluster.Key(p.prefix, name)
+	err := inventory.Retry(ctx, func() error { return p.store.Put(ctx, key, strings.NewReader(text), int64(len(text))) })
+	if err != nil {
+		return fmt.Errorf("cannot write %s in %s: %w", key, p.store, err)
+	}
+	return nil
+}
