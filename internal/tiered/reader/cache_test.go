@@ -122,15 +122,18 @@ func awaitAny(pending []log.Pending, limit time.Duration) {
 
 func TestMorePartitionsThanFitTakeTurns(t *testing.T) {
 	const cache = 6 << 20
+	chunks := layout.Options{Compress: true, ChunkSize: 1 << 20}
 	for name, c := range map[string]struct {
 		partitions, count, size int
 		pause                   time.Duration
 		layout                  layout.Options
+		percent                 int64 // of what is served may be downloaded
 	}{
-		"a thousand":      {partitions: 1000, count: 2, size: kit.Size(5000, 200_000), pause: 100 * time.Millisecond},
-		"large batches":   {partitions: kit.Size(8, 100), count: 3, size: 1_000_000},
-		"a slow consumer": {partitions: kit.Size(8, 100), count: 30, size: 100_000, pause: 5 * time.Second},
-		"chunks":          {partitions: kit.Size(8, 100), count: 30, size: 100_000, layout: layout.Options{Compress: true, ChunkSize: 1 << 20}},
+		"a thousand":        {partitions: 1000, count: 2, size: kit.Size(5000, 200_000), pause: 100 * time.Millisecond, percent: 100},
+		"large batches":     {partitions: kit.Size(8, 100), count: 3, size: 1_000_000, percent: 200},
+		"a slow consumer":   {partitions: kit.Size(8, 100), count: 30, size: 100_000, pause: 5 * time.Second, percent: 200},
+		"chunks":            {partitions: 8, count: 30, size: 100_000, layout: chunks, percent: 100},
+		"batches of chunks": {partitions: 3, count: 2, size: 2_500_000, layout: chunks, percent: 250},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, setup{layout: c.layout, reader: Options{CacheBytes: cache, IndexCacheBytes: 2 << 20}}, func(w *world) {
@@ -145,7 +148,7 @@ func TestMorePartitionsThanFitTakeTurns(t *testing.T) {
 				})
 				stats := w.reader.Stats()
 				served := stats.Topics["many"].FetchBytes
-				if stats.DownloadedBytes > 2*served {
+				if stats.DownloadedBytes > served*c.percent/100 {
 					w.t.Errorf("%d bytes were downloaded to serve %d, in %v", stats.DownloadedBytes, served, time.Since(begin))
 				}
 			})

@@ -55,7 +55,7 @@ func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool 
 		d.held = append(d.held, p)
 		heldBytes += p.cost
 	}
-	if !r.pages.makeRoom(bytes, heldBytes, now.Add(-lease)) {
+	if !r.pages.makeRoom(bytes, heldBytes, now, lease) {
 		for _, p := range d.held {
 			p.holders--
 		}
@@ -163,7 +163,7 @@ func (r *Reader) endDownload(d *download, err error) {
 		case p.dropped:
 		case p.loader == d.job:
 			r.pages.drop(p)
-		case p.loader == nil && !p.isSpent:
+		case p.in == &r.pages.unread:
 			r.pages.lease(p, now)
 		}
 	}

@@ -143,9 +143,15 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 		}
 	}
 	// The wait may be long, and the pages that are here are of no use without the others. If they kept their room, partitions that
-	// each have a part of a batch could fill the cache. The job takes back those that are left when it begins.
+	// each have a part of a batch could fill the cache. Only those that would cost a whole chunk again are spared for longer. The
+	// job takes back what is left when it begins.
 	for i := first; i < after; i++ {
-		if p := s.pages[i]; p != nil {
+		p := s.pages[i]
+		switch {
+		case p == nil:
+		case s.contents.ChunkSize() > pageSize:
+			r.pages.park(p, now)
+		default:
 			r.pages.spend(p)
 		}
 	}

@@ -34,9 +34,14 @@ type page struct {
 	holders int  // running jobs that keep it from being evicted
 	dropped bool // the cache has forgotten it
 
-	element *list.Element // in unread or spent, once it is loaded
-	isSpent bool
+	in      *pageList // nil until it is loaded
+	element *list.Element
 	leased  time.Time // when its lease began
+}
+
+type pageList struct {
+	list.List
+	bytes int64
 }
 
 // pageCache keeps the pages of all segments within a limit.
@@ -45,8 +50,9 @@ type pageCache struct {
 	used    int64 // by pages, also those that are being loaded, and by the buffers of downloads
 	buffers *bufferPool
 
-	unread list.List // pages that a consumer is expected to read, oldest lease first
-	spent  list.List // other pages, least recently used first
+	parked pageList // pages whose consumers wait for the following ones, oldest first
+	unread pageList // pages that a consumer is expected to read, oldest lease first
+	spent  pageList // other pages, least recently used first
 }
 
 // pagesOf returns the pages that have the bytes from one position up to another.
@@ -79,36 +85,41 @@ func (c *pageCache) fill(p *page, data *buffer, now time.Time) {
 
 // lease keeps a loaded page for a consumer that will read it.
 func (c *pageCache) lease(p *page, now time.Time) {
-	c.unlist(p)
-	p.isSpent = false
 	p.leased = now
-	p.element = c.unread.PushBack(p)
+	p.moveTo(&c.unread)
 }
 
 // spend lets anybody take the room of a loaded page. Until then it serves other consumers.
 func (c *pageCache) spend(p *page) {
-	if p.dropped {
-		return
-	}
-	c.unlist(p)
-	p.isSpent = true
-	p.element = c.spent.PushBack(p)
+	p.moveTo(&c.spent)
 }
 
-func (c *pageCache) unlist(p *page) {
-	switch {
-	case p.element == nil:
-	case p.isSpent:
-		c.spent.Remove(p.element)
-	default:
-		c.unread.Remove(p.element)
+// park keeps a loaded page that ends with the beginning of a batch, while its consumer waits for the rest. Such pages get at most
+// half of the cache, so that the rest can be loaded.
+func (c *pageCache) park(p *page, now time.Time) {
+	c.spend(p)
+	if c.parked.bytes+p.cost <= c.limit/2 {
+		p.leased = now
+		p.moveTo(&c.parked)
 	}
-	p.element = nil
+}
+
+// moveTo puts a page at the end of a list, or into none.
+func (p *page) moveTo(to *pageList) {
+	if p.in != nil {
+		p.in.Remove(p.element)
+		p.in.bytes -= p.cost
+	}
+	p.in = to
+	if to != nil {
+		p.element = to.PushBack(p)
+		to.bytes += p.cost
+	}
 }
 
 // drop removes a page from the cache. Reads that use it go on.
 func (c *pageCache) drop(p *page) {
-	c.unlist(p)
+	p.moveTo(nil)
 	delete(p.segment.pages, p.index)
 	p.dropped = true
 	c.used -= p.cost
@@ -122,22 +133,30 @@ func (c *pageCache) release(p *page) {
 	}
 }
 
-// makeRoom evicts pages until bytes more fit, and reports whether they do. It evicts an unread page only if its lease began at or
-// before a time. held is the cost of the pages that the caller holds itself. If the cache has nothing but these, anything fits: a
+// makeRoom evicts pages until bytes more fit, and reports whether they do. It evicts an unread page only if that was leased at least
+// lease ago. held is the cost of the pages that the caller holds itself. If the cache has nothing but these, anything fits: a
 // batch must be served even if it is larger than the cache.
-func (c *pageCache) makeRoom(bytes, held int64, leasedBy time.Time) bool {
+func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Duration) bool {
 	fits := func() bool { return c.used+bytes <= c.limit || c.used == held }
-	for _, pages := range []*list.List{&c.spent, &c.unread} {
-		for element := pages.Front(); element != nil && !fits(); {
-			p := element.Value.(*page)
-			element = element.Next()
-			if !p.isSpent && p.leased.After(leasedBy) {
-				break
-			}
-			if p.holders == 0 {
-				c.drop(p)
-			}
+	c.evict(&c.spent, func(*page) bool { return !fits() })
+	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
+	// Parked pages wait for jobs that are queued behind this one. So they must go if no wait can make enough room.
+	c.evict(&c.parked, func(p *page) bool {
+		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)
+	})
+	return fits()
+}
+
+// evict drops the first pages of a list as long as mustGo says so. It passes over those that a job holds.
+func (c *pageCache) evict(pages *pageList, mustGo func(*page) bool) {
+	for element := pages.Front(); element != nil; {
+		p := element.Value.(*page)
+		element = element.Next()
+		if !mustGo(p) {
+			return
+		}
+		if p.holders == 0 {
+			c.drop(p)
 		}
 	}
-	return fits()
 }
