@@ -40,7 +40,7 @@ type Call struct {
 	requestNo      int // the number of the request in a follower's session
 	parts          []part
 
-	began  time.Time     // zero unless the request has waited for the remote tier
+	began  *time.Time    // nil unless the request has waited for the remote tier
 	waited time.Duration // at least the timeouts of its long polls that have timed out
 
 	memory callMemory
@@ -92,7 +92,7 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		c.reply(found.answers)
 	default:
 		closeRecords(found.answers)
-		c.wait(c.maxWait, c.minBytes)
+		c.wait(c.maxWait, c.minBytes, nil)
 	}
 }
 

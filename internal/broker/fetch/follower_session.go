@@ -28,11 +28,11 @@ type followerSession struct {
 type followerPartition struct {
 	session     *session // nil: a client's session
 	replica     *replica.Partition
-	isChanged   bool // it is in the session's list of changed partitions
-	newPosition bool // the leader does not know the follower's latest position yet
-	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
-	positions   int  // the number of positions that the follower sent: it ignores an answer to an older one
-	requestNo   int  // the number of the request that sent the last position: an older request must not answer it
+	isChanged   bool  // it is in the session's list of changed partitions
+	newPosition bool  // the leader does not know the follower's latest position yet
+	recordsSent bool  // the follower got records or a diverging epoch, and has not sent a new position since
+	positions   int32 // the number of positions that the follower sent: it ignores an answer to an older one
+	requestNo   int   // the number of the request that sent the last position: an older request must not answer it
 }
 
 func (s *session) isFollower() bool { return s.service != nil }

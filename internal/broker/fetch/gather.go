@@ -58,17 +58,16 @@ func eachPosition(body *kmsg.FetchRequest, f func(partitionKey, position)) {
 	}
 }
 
-// part is one partition of a request.
+// part is one partition of a request. A request in a large session has thousands, so its size counts.
 type part struct {
-	key       partitionKey
-	replica   *replica.Partition // nil if err is set
-	err       error              // why the partition cannot be read; set before reading
-	options   replica.ReadOptions
-	inSession *sessionPartition // the session's entry; nil without a session
-	positions int               // the value of inSession.positions when the request was read
-	slice     log.Slice         // the records that were read
-	pending   log.Pending       // the last read found remote records on their way
-	tierError error             // the remote tier has failed; the request does not ask it again
+	key        partitionKey
+	replica    *replica.Partition // nil if the partition is unknown
+	err        error              // why the partition is not read: it is unknown, or the remote tier has failed
+	options    replica.ReadOptions
+	inSession  *sessionPartition // the session's entry; nil without a session
+	positions  int32             // the value of inSession.positions when the request was read
+	awaitsTier bool              // the last read found the records to be remote, and not at hand
+	slice      log.Slice         // the records that were read
 }
 
 // denied reports whether the client may not read the partition.

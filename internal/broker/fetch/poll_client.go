@@ -3,6 +3,7 @@ package fetch
 import (
 	"time"
 
+	"gregor/internal/log"
 	"gregor/internal/replica"
 )
 
@@ -11,27 +12,26 @@ import (
 // remote tier may go on with another poll.
 type clientPoll struct {
 	poll
-	call      *Call
-	waiters   []partWaiter // one for each of call.parts
-	minBytes  int64
-	available int64 // the readable bytes of all partitions; guarded by mu
-	timeout   time.Duration
+	call       *Call
+	waiters    []partWaiter // one for each of call.parts
+	minBytes   int64
+	available  int64 // the readable bytes of all partitions; guarded by mu
+	timeout    time.Duration
+	stopNotify []func() bool // one for each download that it waits for
 }
 
 // partWaiter waits on one partition. A Wake may still come when the poll has ended, so it uses nothing of part that a read changes.
 type partWaiter struct {
-	poll      *clientPoll
-	part      *part
-	available int64 // guarded by poll.mu
-	leader    int32
-	epoch     int32
-
-	awaitsTier bool        // the log has the records, but they cannot be read yet
-	stopNotify func() bool // nil unless they are on their way
+	poll       *clientPoll
+	part       *part
+	available  int64 // guarded by poll.mu
+	leader     int32
+	epoch      int32
+	awaitsTier bool // the log has the records, but they cannot be read yet
 }
 
 // wait starts a long poll.
-func (c *Call) wait(timeout time.Duration, minBytes int64) {
+func (c *Call) wait(timeout time.Duration, minBytes int64, pending []log.Pending) {
 	c.request.Release()
 	p := &clientPoll{call: c, waiters: make([]partWaiter, len(c.parts)), minBytes: minBytes, timeout: timeout}
 	for i := range p.waiters {
@@ -39,6 +39,9 @@ func (c *Call) wait(timeout time.Duration, minBytes int64) {
 		w.poll = p
 		w.part = &c.parts[i]
 		w.register()
+	}
+	for _, download := range pending {
+		p.stopNotify = append(p.stopNotify, download.Notify(func() { p.end(downloaded) }))
 	}
 	c.request.OnEnd(func() { p.end(closed) }, func() { p.end(draining) })
 	timer := c.service.AfterFunc(timeout, func() { p.end(timedOut) })
@@ -55,10 +58,7 @@ func (w *partWaiter) register() {
 		return
 	}
 	w.leader, w.epoch = partition.Leader()
-	w.awaitsTier = w.part.awaitsTier()
-	if w.part.pending != nil {
-		w.stopNotify = w.part.pending.Notify(func() { w.poll.end(downloaded) })
-	}
+	w.awaitsTier = w.part.awaitsTier
 	if w.poll.call.follower != nil {
 		partition.AddFollower(w)
 	} else {
@@ -68,9 +68,6 @@ func (w *partWaiter) register() {
 }
 
 func (w *partWaiter) unregister() {
-	if w.stopNotify != nil {
-		w.stopNotify()
-	}
 	partition := w.part.replica
 	switch {
 	case partition == nil:
@@ -124,6 +121,9 @@ func (p *clientPoll) end(why ending) {
 func (p *clientPoll) Run() {
 	for i := range p.waiters {
 		p.waiters[i].unregister()
+	}
+	for _, stop := range p.stopNotify {
+		stop()
 	}
 	c := p.call
 	if p.ending == closed {

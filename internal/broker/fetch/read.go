@@ -17,11 +17,11 @@ type reading struct {
 	ready   bool                  // the response must be sent at once
 	size    int                   // of the records
 	unknown int                   // partitions that do not exist for the client
-	pending int                   // partitions whose remote records are on their way
+	pending []log.Pending         // remote records that are on their way
 	failed  int                   // partitions for which the remote tier has failed
 }
 
-func (r *reading) awaitsTier() bool { return r.pending > 0 || r.failed > 0 }
+func (r *reading) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 }
 
 // read reads all partitions within the limits.
 func (c *Call) read() reading {
@@ -36,11 +36,11 @@ func (c *Call) read() reading {
 		answer := &found.answers[i]
 		*answer = emptyAnswer(p.key.partition)
 		switch {
-		case p.tierError != nil:
-			c.fail(p, answer, p.tierError)
-			found.failed++
 		case p.err == nil:
 			c.readPart(p, answer, &found)
+		case p.awaitsTier:
+			c.fail(p, answer, p.err)
+			found.failed++
 		case c.follower == nil && p.unknown():
 			c.fail(p, answer, p.err)
 			answer.Aborted = []wire.AbortedTransaction{}
@@ -51,7 +51,7 @@ func (c *Call) read() reading {
 		}
 	}
 	enough := int64(found.size) >= c.minBytes
-	if found.size == 0 && found.pending > 0 { // a client that asks for no bytes at least wants the remote records too
+	if found.size == 0 && len(found.pending) > 0 { // a client that asks for no bytes at least wants the remote records too
 		enough = false
 	}
 	nothingToWaitFor := found.unknown == len(c.parts) && !c.inFollowerSession()
@@ -65,20 +65,21 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
 	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-found.size, 0))
 	options.AtLeastOne = found.size == 0 // KIP-74
 	result, err := p.replica.Read(options)
-	p.pending = result.Pending
+	p.awaitsTier = result.Pending != nil
 	switch {
 	case err == nil:
 		c.fill(p, answer, &result)
 		found.size += result.Slice.Len()
 		if result.Pending != nil {
-			found.pending++
+			found.pending = append(found.pending, result.Pending)
 		}
 		remoteRecords := result.Remote && result.Slice.Len() > 0
 		if result.Diverging != nil || result.Preferred != nil || remoteRecords {
 			found.ready = true
 		}
 	case errors.Is(err, replica.ErrTierUnavailable):
-		p.tierError = err
+		p.err = err // the request does not ask again, so that its client learns of the failure
+		p.awaitsTier = true
 		c.fail(p, answer, err)
 		found.failed++
 	case errors.Is(err, replica.ErrMovedToTier):

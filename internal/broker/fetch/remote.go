@@ -14,32 +14,29 @@ import "time"
 // defaultRemoteWait is the default of remote.fetch.max.wait.ms.
 const defaultRemoteWait = 500 * time.Millisecond
 
-// awaitsTier reports whether the last read found the partition's records to be remote, and not at hand.
-func (p *part) awaitsTier() bool { return p.pending != nil || p.tierError != nil }
-
 // waitForTier lets a request wait whose last read has left partitions to the remote tier. It answers if the request has waited enough.
 //
 // The request waits no longer than RemoteWait. It waits beyond its own max.wait.ms only for records that are on their way, and only
 // while it has nothing else to send: Kafka answers a fetch of remote records with them, however short its wait.
 func (c *Call) waitForTier(found *reading) {
 	now := c.service.Now()
-	if c.began.IsZero() {
-		c.began = now.Add(-c.waited)
+	if c.began == nil {
+		c.began = new(now.Add(-c.waited))
 	}
-	c.waited = max(c.waited, now.Sub(c.began)) // the timers count too, so a clock that is set back cannot prolong the request
+	c.waited = max(c.waited, now.Sub(*c.began)) // the timers count too, so a clock that is set back cannot prolong the request
 	remoteLeft := c.service.RemoteWait() - c.waited
 	ownLeft := c.maxWait - c.waited
 	switch {
 	case remoteLeft <= 0:
-		if found.pending > 0 {
+		if len(found.pending) > 0 {
 			c.service.remoteExpired.Add(1)
 		}
 		c.reply(found.answers)
 	case ownLeft > 0:
 		closeRecords(found.answers)
-		c.wait(min(ownLeft, remoteLeft), max(c.minBytes, 1))
-	case found.size == 0 && found.pending > 0:
-		c.wait(remoteLeft, 1)
+		c.wait(min(ownLeft, remoteLeft), max(c.minBytes, 1), found.pending)
+	case found.size == 0 && len(found.pending) > 0:
+		c.wait(remoteLeft, 1, found.pending)
 	default:
 		c.reply(found.answers)
 	}
