@@ -37,7 +37,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -266,6 +266,12 @@ bench-parts:
 bench-zookeeper: export GREGOR_BINARY = build/gregor
 bench-zookeeper: build
 	GREGOR_COMPARE=1 $(GO) test ./bench/zookeeper -count=1 -v -timeout 30m -rounds 3 -seconds $(SECONDS)
+
+# Tiered storage on SeaweedFS and on a directory, beside Apache Kafka with Aiven's plugin. CASES=read measures one case, and
+# BENCHFLAGS=-apache=false leaves Apache Kafka out.
+bench-tiered: export GREGOR_BINARY = build/gregor
+bench-tiered: build
+	GREGOR_COMPARE=1 $(GO) test ./bench/tiered -count=1 -v -timeout 90m -run 'TestCompare/$(CASES)' -seconds $(SECONDS) $(BENCHFLAGS)
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
