@@ -78,6 +78,9 @@ func (e *Engine) warnOfOtherVoters() {
 
 func (s quorumState) write(fsys vfs.FS, dir string) error {
 	s.DataVersion = 0 // Apache Kafka refuses version 1 without a field that is not kept here
+	if s.CurrentVoters == nil {
+		s.CurrentVoters = []voter{} // Apache Kafka does not start with null
+	}
 	text, err := json.Marshal(s)
 	if err != nil {
 		return err
