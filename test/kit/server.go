@@ -191,6 +191,11 @@ func (s *Server) RestartAs(t testing.TB, binary string) error {
 	return nil
 }
 
+// Set adds properties for the next start, as key=value. They replace earlier ones.
+func (s *Server) Set(properties ...string) {
+	s.options.Extra = slices.Concat(s.options.Extra, properties)
+}
+
 // Kill ends the process at once, as a crash does, and waits for it.
 func (s *Server) Kill() {
 	if s.apache != nil {

@@ -97,6 +97,7 @@ func (s *survey) topics() kadm.TopicDetails {
 	s.check(err, m.Topics.Error())
 	s.say("cluster %s", m.Cluster)
 	delete(m.Topics, loadName)
+	delete(m.Topics, "__remote_log_metadata")
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
 		s.say("partition %s-%d of %s on %v", p.Topic, p.Partition, m.Topics[p.Topic].ID, p.Replicas)
 	})

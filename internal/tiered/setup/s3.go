@@ -42,6 +42,7 @@ func openS3(broker, plugins *config.Values, at location, getenv func(string) str
 			SessionToken: plugins.String("rsm.config.storage.aws.session.token"),
 			File:         plugins.String("rsm.config.storage.aws.credentials.file"),
 			Source:       source,
+			Property:     java,
 		},
 		Getenv:               getenv,
 		Handshake:            secure.Connect,
