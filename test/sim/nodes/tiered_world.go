@@ -91,7 +91,7 @@ func (w *world) playTiered(seed uint64, result *Result) {
 	w.goroutines.Go(func() { writer.keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
 	w.goroutines.Go(func() { t.keepReading(w.failed, rand.New(rand.NewPCG(seed, 4))) })
 	possible := slices.DeleteFunc(slices.Clone(troubles), func(t trouble) bool {
-		return len(w.options.Mistakes) == 0 && t.name == "wrong-bucket" || len(w.brokers()) < t.brokers || len(w.options.Mistakes) > 0 && !slices.Contains(w.options.Mistakes, t.name)
+		return len(w.brokers()) < t.brokers || len(w.options.Mistakes) > 0 && !slices.Contains(w.options.Mistakes, t.name)
 	})
 	for round := 0; round < 4 && len(possible) > 0; round++ {
 		next := pick(w, possible)
