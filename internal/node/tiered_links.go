@@ -64,9 +64,7 @@ func (t *tiering) catalogChanged(partition tiered.Partition) {
 	}
 }
 
-// Publish implements metadata.Publisher. The images of a running node continue one history, so a topic that one has and the next
-// lacks was deleted; the replicas delete its logs on the same evidence. The first image, which may lack a topic for other reasons,
-// has none before it.
+// Publish implements metadata.Publisher.
 func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if t == nil {
 		return
@@ -76,17 +74,24 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if p == nil {
 		return
 	}
+	p.tasks.TopicsDeleted(deletedTopics(before, delta)...)
+	p.feed.MetadataChanged()
+	p.publishForBackup(delta, image)
+}
+
+// deletedTopics returns the topics whose remote segments a change of the metadata gives up. It takes the record of a deletion, as
+// the replicas do for their logs. A snapshot only lacks a topic: it may have been restored, or rebuilt from an older copy.
+func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
+	if delta.FromSnapshot() {
+		return nil
+	}
 	var deleted []metadata.UUID
 	for td := range delta.Topics() {
 		if td.Deleted() && givesUpSegments(before, td.Old) {
 			deleted = append(deleted, td.Old.ID)
 		}
 	}
-	if len(deleted) > 0 {
-		p.tasks.TopicsDeleted(deleted...)
-	}
-	p.feed.MetadataChanged()
-	p.publishForBackup(delta, image)
+	return deleted
 }
 
 // taskReplica is a replica as the tasks see it.
