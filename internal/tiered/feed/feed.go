@@ -136,6 +136,18 @@ func (f *Feed) View(p tiered.Partition) (catalog.View, error) {
 	return s.state.View(p), nil
 }
 
+// Reachable returns an error while the partition of the topic that has the records of p has no leader, or cannot be read from it.
+// Sync and the writes would wait then. It never waits itself.
+func (f *Feed) Reachable(p tiered.Partition) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.shardOf(p)
+	if s == nil || s.failure == nil {
+		return nil
+	}
+	return fmt.Errorf("%s is not available: %w", s.name(), s.failure)
+}
+
 // shardOf returns nil while there is no topic. The caller holds mu.
 func (f *Feed) shardOf(p tiered.Partition) *shard {
 	if len(f.shards) == 0 {

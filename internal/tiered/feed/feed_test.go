@@ -103,11 +103,15 @@ func TestWritesWaitForALeaderAndEndWithTheTimeoutOrClose(t *testing.T) {
 		if err := b.Sync(t.Context(), orders); err == nil || !strings.Contains(err.Error(), "not available") {
 			t.Errorf("Sync without a leader returns %v", err)
 		}
+		if err := b.Reachable(orders); !errors.Is(err, errNoLeader) {
+			t.Errorf("Reachable without a leader returns %v", err)
+		}
 		result := make(chan error)
 		go func() { result <- b.Add(t.Context(), segment(0, tiered.CopyStarted)) }()
 		c.change(func() {})
 		c.change(func() { c.elect(2) })
 		c.must(<-result)
+		c.must(b.Reachable(orders))
 		c.expectProblems(b)
 
 		c.change(func() { c.elect(metadata.NoLeader) })
@@ -117,6 +121,19 @@ func TestWritesWaitForALeaderAndEndWithTheTimeoutOrClose(t *testing.T) {
 		b.Close()
 		if err := <-result; !errors.Is(err, ErrClosed) || time.Since(began) != 0 {
 			t.Errorf("got %v after %v, want ErrClosed at once", err, time.Since(began))
+		}
+	})
+}
+
+func TestAWriteDoesNotWaitForReplicasThatAreOutOfSync(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		b := c.start(1)
+		c.must(b.Add(t.Context(), segment(0, tiered.CopyStarted)))
+		c.change(func() { c.logs[home].fault = kerr.NotEnoughReplicas })
+		began := time.Now()
+		err := b.Update(t.Context(), segment(0, tiered.CopyFinished))
+		if !errors.Is(err, kerr.NotEnoughReplicas) || time.Since(began) != 0 {
+			t.Errorf("got %v after %v, want the refusal at once", err, time.Since(began))
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gregor/internal/clock"
-	"gregor/internal/health"
 	"gregor/internal/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -212,7 +211,7 @@ func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error
 
 func (r *fetcher) succeed(c *cursor) {
 	c.pause = backoff{}
-	r.f.problems.Clear(health.RemoteMetadataUnavailable, c.shard.name())
+	r.f.noteFailure(c.shard, nil)
 }
 
 func (r *fetcher) fail(ctx context.Context, c *cursor, err error) {
@@ -221,7 +220,7 @@ func (r *fetcher) fail(ctx context.Context, c *cursor, err error) {
 	}
 	c.phase = askingForEnd
 	c.retryAt = time.Now().Add(c.pause.next())
-	r.f.problems.Set(health.RemoteMetadataUnavailable, c.shard.name(), fmt.Sprintf("cannot read it from broker %d: %v", r.broker, err))
+	r.f.noteFailure(c.shard, fmt.Errorf("cannot read it from broker %d: %w", r.broker, err))
 	if errors.Is(err, kerr.TopicAuthorizationFailed) && !r.warned {
 		r.warned = true
 		r.f.o.Logger.Warn("this broker may not read the topic that lists the remote segments; allow the brokers' principal to read and write it",

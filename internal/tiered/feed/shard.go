@@ -18,7 +18,7 @@ const (
 )
 
 // shard is what is known of one partition of the topic. Its fetcher changes it under Feed.mu, and may read without the lock what
-// only it changes. That is all but leaderEpoch and the state, which View changes too.
+// only it changes. That is all but leaderEpoch, failure and the state, which View changes too.
 type shard struct {
 	index    int32
 	state    catalog.State
@@ -29,6 +29,7 @@ type shard struct {
 	leader      int32 // who has confirmed that the state is made of its records
 	leaderSince int32 // and in which epoch; noEpoch if nobody has
 	loaded      bool  // the end was reached once
+	failure     error // why it cannot be read now
 	skipped     int   // records that could not be used, since the start of the broker
 }
 
@@ -51,6 +52,14 @@ func (s *shard) name() string { return fmt.Sprintf("%s-%d", tiered.MetadataTopic
 
 // confirmed reports whether the present leader has confirmed the state. The caller holds Feed.mu.
 func (s *shard) confirmed() bool { return s.leaderSince != noEpoch && s.leaderSince == s.leaderEpoch }
+
+// noteFailure records why a shard cannot be read, or with nil that it can.
+func (f *Feed) noteFailure(s *shard, err error) {
+	f.mu.Lock()
+	s.failure = err
+	f.mu.Unlock()
+	f.problems.Track(health.RemoteMetadataUnavailable, s.name(), err)
+}
 
 // changes collects the partitions whose views have changed.
 type changes map[tiered.Partition]struct{}

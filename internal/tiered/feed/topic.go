@@ -84,7 +84,7 @@ func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
 	// The old fetchers end first, so that only one goroutine at a time changes a shard.
 	stopFetchers(fetchers, byLeader)
 	for _, led := range byLeader[metadata.NoLeader] {
-		f.problems.Track(health.RemoteMetadataUnavailable, f.shards[led.partition].name(), errNoLeader)
+		f.noteFailure(f.shards[led.partition], errNoLeader)
 	}
 	for broker, led := range byLeader {
 		if broker != metadata.NoLeader && fetchers[broker] == nil {

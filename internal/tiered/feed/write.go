@@ -135,14 +135,13 @@ func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]by
 	return f.awaitOffset(ctx, to, end)
 }
 
-// retry repeats try until it succeeds, a broker refuses for good, or ctx ends. It returns the error that says most.
+// retry repeats try until it succeeds, it fails in a way that lasts, or ctx ends. It returns the error that says most.
 func (f *Feed) retry(ctx context.Context, try func() error) error {
 	var pause backoff
 	var previous error
 	for {
 		err := try()
-		var refusal *kerr.Error
-		if err == nil || errors.As(err, &refusal) && !refusal.Retriable {
+		if err == nil || isLasting(err) {
 			return err
 		}
 		if ctx.Err() != nil && previous == nil {
@@ -155,6 +154,16 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 			return fmt.Errorf("%w; the last failure: %w", context.Cause(ctx), previous)
 		}
 	}
+}
+
+// isLasting reports whether a broker has refused for good, or until other brokers are back. The caller has better things to do
+// than to wait for that.
+func isLasting(err error) bool {
+	var refusal *kerr.Error
+	if !errors.As(err, &refusal) {
+		return false
+	}
+	return !refusal.Retriable || refusal == kerr.NotEnoughReplicas
 }
 
 // destination is the leader of the partition of the topic that has the records of some partition.

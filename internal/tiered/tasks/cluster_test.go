@@ -251,6 +251,8 @@ func (b *broker) View(id tiered.Partition) (catalog.View, error) {
 	return b.c.view(id), nil
 }
 
+func (b *broker) Reachable(tiered.Partition) error { return nil }
+
 func (b *broker) Sync(ctx context.Context, _ tiered.Partition) error { return b.at(ctx, "Sync") }
 
 func (b *broker) Partitions() (all []tiered.Partition) {

@@ -40,6 +40,9 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 	if !role.Leads {
 		return false, nil
 	}
+	if err := t.reachable(p.id); err != nil {
+		return false, err
+	}
 	if err := t.checkLeadership(ctx, p, role); err != nil {
 		return false, err
 	}
@@ -108,6 +111,8 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 	if err := t.quota.take(ctx, next.Size); err != nil {
 		return err
 	}
+	unused := next.Size
+	defer func() { t.quota.giveBack(unused) }()
 	source, err := l.OpenSegment(next.Base)
 	if err != nil {
 		return err
@@ -126,6 +131,7 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		t.abandon(s)
 		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
 	}
+	unused = 0
 	s.Custom, err = t.upload(ctx, s, source)
 	if err == nil && len(s.Custom) > t.o.MaxCustomBytes {
 		err = fmt.Errorf("the custom metadata of a segment has %d bytes, and %d are allowed; raise that limit, and restart the broker",

@@ -21,6 +21,9 @@ func (t *Tasks) deleteStep(ctx context.Context, id tiered.Partition) (more bool,
 }
 
 func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool, err error) {
+	if err := t.reachable(id); err != nil {
+		return false, err
+	}
 	abandoned := t.abandoned.of(id) // before the view is taken, so that the view has them
 	if err := t.synced(ctx, id); err != nil {
 		return false, fmt.Errorf("cannot read %s: %w", tiered.MetadataTopic, err)

@@ -38,6 +38,8 @@ type Role struct {
 type Catalog interface {
 	// View does not wait. It fails until this broker has loaded the records of the partition.
 	View(tiered.Partition) (catalog.View, error)
+	// Reachable does not wait. It fails while the calls below are known to wait in vain for this partition.
+	Reachable(tiered.Partition) error
 	// Sync returns when View shows all that was committed before the call.
 	Sync(context.Context, tiered.Partition) error
 	Partitions() []tiered.Partition

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/clock"
@@ -22,6 +23,7 @@ type copyQuota struct {
 	turn   chan struct{} // holds a token while a copy waits; the others wait for it in their order, and it guards the next two fields
 	used   float64       // bytes that were copied, less what the quota has allowed since
 	usedAt time.Time
+	unused atomic.Int64 // bytes that were given back, and are still in used
 
 	mu    sync.Mutex // a leaf
 	waits []quotaWait
@@ -57,8 +59,12 @@ func (q *copyQuota) take(ctx context.Context, size int64) error {
 	}
 }
 
+// giveBack takes back the bytes of a copy that has failed before its upload, so that its retries do not use up the quota.
+func (q *copyQuota) giveBack(size int64) { q.unused.Add(size) }
+
 // tryTake counts a segment and returns 0, or returns how long the quota is still exceeded.
 func (q *copyQuota) tryTake(size int64, now time.Time) time.Duration {
+	q.used -= float64(q.unused.Swap(0))
 	limit := float64(q.limit())
 	if limit <= 0 {
 		q.used = 0

@@ -151,7 +151,7 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 		if !leads && time.Since(last.since) < t.o.Interval {
 			continue
 		}
-		if !marked[id.TopicID] {
+		if !marked[id.TopicID] && t.reachable(id) == nil {
 			// The first mark does not wait in the queue of deletions, which a store that hangs holds up. If it fails, the deletion
 			// tries again and reports why.
 			_ = t.markDeleted(ctx, id)

@@ -213,6 +213,12 @@ func (t *Tasks) observe(p *partition, always bool) {
 	}
 }
 
+// reachable comes first in each step. Otherwise the partitions that one part of the catalog has would occupy all workers while
+// that part has no leader.
+func (t *Tasks) reachable(id tiered.Partition) error {
+	return t.o.Catalog.Reachable(id)
+}
+
 // synced returns when the catalog on this broker has all that was committed for a partition.
 func (t *Tasks) synced(ctx context.Context, id tiered.Partition) error {
 	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Sync(ctx, id) })
