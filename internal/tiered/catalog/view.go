@@ -181,7 +181,24 @@ func (v View) DeletedEnd(l Lineage) int64 {
 		end = min(end, deleted.end)
 		if end > start {
 			highest = max(highest, end)
+		} else if v.precedesEpochs(deleted, l) {
+			highest = max(highest, deleted.end)
 		}
 	}
 	return highest
+}
+
+// precedesEpochs reports whether deleted records are older than all that the lineage knows of. A crash of Apache Kafka leaves such a
+// log: it shortens the epochs at once, and stores the log start up to a minute later. A log that has lost its epochs looks the same,
+// so no finished segment may end below the deleted records.
+func (v View) precedesEpochs(deleted epochEnd, l Lineage) bool {
+	if len(l.Epochs) == 0 || deleted.epoch > l.Epochs[0].Epoch || deleted.end > l.Epochs[0].Start || deleted.end <= l.Start {
+		return false
+	}
+	precedes := true
+	v.reaching(l.Start, func(e *entry) bool {
+		precedes = e.state != tiered.CopyFinished || e.last >= deleted.end
+		return precedes && e.first < deleted.end
+	})
+	return precedes
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/log"
 	"gregor/internal/tiered"
 )
 
@@ -96,4 +97,21 @@ func TestOnlyFinishedSegmentsOfTheLineageCountAsDeleted(t *testing.T) {
 	expect("for an empty replica that was elected", Lineage{Epochs: epochs(3, 0), End: 100}, 0)
 	update(t, state, segment(4, 20, 29, 0, 20, 2, 25), whole...)
 	expect("after a segment with two epochs", l, 30)
+}
+
+func TestDeletionsCountForALogWhoseStartIsOlderThanItsEpochs(t *testing.T) {
+	state := &State{}
+	whole := []tiered.State{tiered.CopyStarted, tiered.CopyFinished, tiered.DeleteStarted, tiered.DeleteFinished}
+	update(t, state, segment(1, 0, 9, 1, 0), whole...)
+	update(t, state, segment(2, 10, 19, 2, 10), tiered.CopyStarted, tiered.CopyFinished)
+	for _, first := range [][]log.EpochStart{epochs(1, 10), epochs(2, 10), epochs(2, 15)} {
+		if got := state.View(orders).DeletedEnd(Lineage{Epochs: first, End: 100}); got != 10 {
+			t.Errorf("with the epochs %v: deleted below %d, want 10", first, got)
+		}
+	}
+	// The log has lost its epochs, and the deleted segment was of another lineage.
+	update(t, state, segment(3, 20, 29, 3, 20), whole...)
+	if got := state.View(orders).DeletedEnd(Lineage{Epochs: epochs(4, 50), End: 100}); got != 10 {
+		t.Errorf("deleted below %d, which would give up a finished segment; want 10", got)
+	}
 }
