@@ -53,6 +53,10 @@ type RemoteState struct {
 	End       int64        // the offset after the last remote record, where the local records begin
 	Epochs    []EpochStart // of the records below End
 	Producers []byte       // the producer snapshot at End
+
+	// LacksBelow is for the replica that drops its records: the remote tier lacks the one before this offset, and has all of its later
+	// ones. It is 0 if the remote tier lacks none.
+	LacksBelow int64
 }
 
 // RemoteRead asks for records below the local start of a log.

@@ -12,7 +12,17 @@ import (
 
 // positionAtHole returns the position that the log will have after truncateAtHole.
 func (f *follower) positionAtHole(l *log.Log, h log.Hole) position {
-	return position{h.From, l.EpochForOffset(h.From - 1), min(h.From, l.StartOffset()), f.dir}
+	end := endAtHole(l, h)
+	return position{end, l.EpochForOffset(end - 1), min(end, l.StartOffset()), f.dir}
+}
+
+// endAtHole returns where the log will end after truncateAtHole. Without its first local segment a log with a remote part ends at its
+// start. If it asked for the first missing record, it would append that after a gap, and take its remote records for local ones.
+func endAtHole(l *log.Log, h log.Hole) int64 {
+	if h.From < l.LocalStartOffset() {
+		return min(h.From, l.StartOffset())
+	}
+	return h.From
 }
 
 // truncateAtHole sets the records after a hole aside, if the log has one.
@@ -31,7 +41,7 @@ func (f *follower) truncateAtHole(l *log.Log) error {
 // skipHole is called when the leader no longer has the first record of a hole. If it has none of them, nothing needs to be copied.
 func (f *follower) skipHole(l *log.Log, leaderStart int64) error {
 	h, found := l.Hole()
-	if !found || leaderStart <= h.From {
+	if !found || leaderStart <= endAtHole(l, h) {
 		return nil
 	}
 	if leaderStart < h.To {

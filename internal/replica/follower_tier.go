@@ -129,8 +129,9 @@ func (f *follower) remoteState(ctx context.Context, at tierStart) (log.RemoteSta
 // its start would then be above the leader's.
 var errTierGivenUp = errors.New("the leader has remote records, but the topic's settings on this broker give them up")
 
-// replaceLog drops the local records. The leader has compared them with its own before it answered, so they are in the remote tier, or
-// below its log start. Only records after a hole were not compared, and are set aside.
+// replaceLog drops the local records. The leader has compared them with its own before it answered, so they should be in the remote
+// tier, or below its log start. They are set aside if the remote tier lacks some of them, for example because somebody has removed
+// segments of the leader before they were copied. So are the records after a hole, which were not compared.
 //
 // The segment may go on with records that an unclean election has lost. The next fetch names their epoch, so the leader has them
 // truncated: see shortenRemotePart.
@@ -147,6 +148,12 @@ func (f *follower) replaceLog(state log.RemoteState) error {
 		return err
 	}
 	end := l.EndOffset()
+	if state.LacksBelow > max(state.Start, l.LocalStartOffset()) {
+		reason := fmt.Sprintf("neither broker %d, the leader, nor the remote tier had the record at offset %d", f.leader, state.LacksBelow-1)
+		if err := l.TruncateAndKeep(l.StartOffset(), reason); err != nil {
+			return err
+		}
+	}
 	if err := l.ContinueAfter(state); err != nil {
 		return fmt.Errorf("continuing after the remote records: %w", err)
 	}

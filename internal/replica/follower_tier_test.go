@@ -255,3 +255,53 @@ func TestRecordsAfterAHoleAreSetAsideBeforeTheFollowerContinues(t *testing.T) {
 		t.Errorf("set aside: %+v, want the records after the hole", aside)
 	}
 }
+
+// Without its first local segment the log cannot end where that began, and it must not go on after a gap.
+func TestFollowerWithoutItsFirstLocalSegmentHasNoGap(t *testing.T) {
+	for _, leaderStart := range []int64{0, 2, 4, 6} {
+		t.Run(fmt.Sprint("the leader starts at ", leaderStart), func(t *testing.T) {
+			w, _ := offloadedWorld(t)
+			w.addBroker(2, "/d")
+			w.settle()
+			w.brokers[2].dirs.SetBrokerEpoch(1)
+			b := w.stop(2)
+			w.must(b.fs.Remove(fmt.Sprintf("/d/%s/%020d.log", log.PartitionDirName("t", 0), 4)))
+			w.must(w.partition(1, "t").RaiseStart(leaderStart, NoEpoch))
+			b.start()
+			w.wantHole(2, true)
+			w.settle()
+			w.wantHole(2, false)
+			w.wantOffsets(2, leaderStart, max(leaderStart, 4), 9)
+			w.wantRecords(2, leaderStart, 9)
+		})
+	}
+}
+
+func TestFollowerSetsAsideRecordsThatTheStoreLacks(t *testing.T) {
+	for name, c := range map[string]struct {
+		lacksBelow  int64
+		leaderStart int64
+		aside       int
+	}{
+		"it has all":                  {0, 0, 0},
+		"it lacks the first ones":     {2, 0, 1},
+		"the leader has deleted them": {2, 2, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := tieredWorld(t)
+			w.addBroker(2, "/d")
+			w.fillTo(1, 3)
+			w.settle()
+			w.publish(elect("t", 1, 1))
+			w.fillTo(1, 9)
+			w.offloadTo(1, 6)
+			w.tier.lacksBelow = c.lacksBelow
+			w.must(w.partition(1, "t").RaiseStart(c.leaderStart, NoEpoch))
+			w.settle()
+			w.wantOffsets(2, c.leaderStart, 6, 9)
+			if aside := w.brokers[2].setAside(); len(aside) != c.aside {
+				t.Errorf("set aside: %+v, want %d logs", aside, c.aside)
+			}
+		})
+	}
+}

@@ -17,8 +17,8 @@ type Tier interface {
 	// OffsetForTimestamp returns the first record below the local start with a timestamp at or after the given one; offset -1 if
 	// there is none.
 	OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (offset, found int64, epoch int32, err error)
-	// StateAt returns the state after the finished segment that has an offset in a leader epoch. l only names the partition, and
-	// the caller sets Start.
+	// StateAt returns the state after the finished segment that has an offset in a leader epoch. The caller sets Start. The records
+	// of l count only for LacksBelow.
 	StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error)
 }
 

@@ -19,6 +19,8 @@ type fakeTier struct {
 	err      error         // of every call
 	arrived  chan struct{} // not nil: the records are on their way until it is closed
 	onSearch func()        // is called by OffsetForTimestamp
+
+	lacksBelow int64 // for StateAt
 }
 
 type remoteSegment struct {
@@ -109,7 +111,7 @@ func (t *fakeTier) StateAt(ctx context.Context, _ *log.Log, offset int64, epoch 
 	}
 	for _, s := range t.segments {
 		if t.err == nil && s.has(offset, epoch) {
-			return log.RemoteState{End: s.end, Epochs: s.epochs, Producers: s.producers}, nil
+			return log.RemoteState{End: s.end, Epochs: s.epochs, Producers: s.producers, LacksBelow: t.lacksBelow}, nil
 		}
 	}
 	return log.RemoteState{}, errors.Join(t.err, fmt.Errorf("no segment has offset %d in epoch %d", offset, epoch))

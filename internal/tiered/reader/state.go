@@ -15,14 +15,14 @@ import (
 // concurrentStates is how many calls of StateAt read from the store at once. They do not wait behind the jobs of consumers.
 const concurrentStates = 16
 
-// StateAt returns what a replica needs to continue after the finished segment that has an offset in a leader epoch. l only names the
-// partition. The caller sets Start.
+// StateAt returns what a replica needs to continue after the finished segment that has an offset in a leader epoch. The caller sets
+// Start. The records of l count only for LacksBelow.
 func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.ctx, cancel)()
 
-	state, err := r.stateAt(ctx, tiered.PartitionOf(l), offset, epoch)
+	state, err := r.stateAt(ctx, l, offset, epoch)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	counts := r.counters.of(l.Topic())
@@ -33,9 +33,9 @@ func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-func (r *Reader) stateAt(ctx context.Context, p tiered.Partition, offset int64, epoch int32) (log.RemoteState, error) {
+func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
 	// A view that is behind may have a segment that is being deleted, or lack the one that the leader has just copied.
-	view, err := r.currentView(ctx, p)
+	view, err := r.currentView(ctx, tiered.PartitionOf(l))
 	if err != nil {
 		return log.RemoteState{}, err
 	}
@@ -55,7 +55,26 @@ func (r *Reader) stateAt(ctx context.Context, p tiered.Partition, offset int64, 
 		state, err = r.loadState(ctx, s)
 		return err
 	})
+	state.LacksBelow = lastGapEnd(view, l)
 	return state, err
+}
+
+// lastGapEnd returns the offset after the last local record that no finished segment has, and that was not deleted on purpose; 0 if
+// there is none.
+func lastGapEnd(view catalog.View, l tiered.Log) int64 {
+	lineage := catalog.LineageOf(l)
+	covered := max(l.LocalStartOffset(), view.DeletedEnd(lineage))
+	gapEnd := int64(0)
+	for s := range view.From(lineage, covered) {
+		if s.First > covered {
+			gapEnd = s.First
+		}
+		covered = max(covered, lineage.ValidEnd(s))
+	}
+	if covered < lineage.End {
+		return lineage.End
+	}
+	return gapEnd
 }
 
 func (r *Reader) loadState(ctx context.Context, s tiered.Segment) (log.RemoteState, error) {

@@ -1,0 +1,30 @@
+package reader
+
+import (
+	"testing"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+func TestStateSaysWhichLocalRecordsTheStoreLacks(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		l.write(4, 10, 0)
+		expect := func(when string, want int64) {
+			l.localEnd = 0
+			state, err := w.reader.StateAt(w.t.Context(), l, 3, 0)
+			if err != nil || state.LacksBelow != want {
+				w.t.Errorf("%s the store lacks the record before %d, %v; want %d", when, state.LacksBelow, err, want)
+			}
+		}
+		l.copyRange(2, 4)
+		expect("without the last segment", 8)
+		l.copyRange(4, 8)
+		expect("without the first segment", 2)
+		first := l.copyRange(0, 2)
+		expect("with all segments", 0)
+		w.record(catalog.UpdateSegment, first, tiered.DeleteStarted)
+		expect("after retention", 0)
+	})
+}
