@@ -133,6 +133,9 @@ func (p *cleanerPool) measure(l *Log, config CleanerConfig, now time.Time) (dirt
 		state.failure.Store(nil)
 		return dirtiness{}, false
 	}
+	if l.HasRemotePart() { // it would remove the tombstones of remote records
+		return dirtiness{}, false
+	}
 	// As in Kafka, compaction waits for a move to another directory. It could remove the tombstone of a value that is already copied.
 	if f := p.d.Future(l.Topic(), l.Partition()); f != nil && f.Err() == nil {
 		return dirtiness{}, false

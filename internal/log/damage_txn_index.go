@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -76,6 +77,12 @@ func (l *Log) verifyTxns(list []*segment, i int) error {
 		end = min(end, list[i+1].base)
 	}
 	txns, err := l.txnsOf(list[:i+1], end, snapshots)
+	if errors.Is(err, errRemoteProducersLost) {
+		if s.acceptTxnsWith(txns) {
+			return nil
+		}
+		err = nil
+	}
 	if record.IsBadBatch(err) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -92,11 +99,31 @@ func (l *Log) verifyTxns(list []*segment, i int) error {
 	return l.replaceTxns(s, txns, end)
 }
 
-// txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset.
+// acceptTxnsWith lets the index count as verified if it can be read, and has the markers of some aborted transactions.
+func (s *segment) acceptTxnsWith(txns []AbortedTxn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.gone || s.txn.load(s.fs, s.path(txnIndexSuffix), s.base) != nil {
+		return false
+	}
+	for _, txn := range txns {
+		i, found := slices.BinarySearchFunc(s.txn.list, txn.LastOffset, compareMarker)
+		if !found || s.txn.list[i].ProducerID != txn.ProducerID || s.txn.list[i].FirstOffset > txn.FirstOffset {
+			return false
+		}
+	}
+	s.txn.verified = true
+	return true
+}
+
+func compareMarker(txn AbortedTxn, offset int64) int { return cmp.Compare(txn.LastOffset, offset) }
+
+// txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset. With errRemoteProducersLost
+// it returns what the local batches say.
 func (l *Log) txnsOf(list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
 	s := list[len(list)-1]
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
-	if err != nil {
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
 	for _, before := range list[max(floor(list, from), 0):] {
@@ -110,11 +137,15 @@ func (l *Log) txnsOf(list []*segment, end int64, snapshots []int64) (txns []Abor
 			return nil, err
 		}
 	}
-	return txns, nil
+	return txns, err
 }
 
+// errRemoteProducersLost: only a snapshot knows the transactions that began in the remote part. An index that is rebuilt without it
+// would lack their aborts, and consumers would get their records.
+var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
+
 // producersAtOrBefore returns the state in the last intact snapshot at or below an offset, and the offset of that state. Without
-// such a snapshot it is the empty state at first.
+// such a snapshot it is the empty state at first. If the log has a remote part, that state comes with errRemoteProducersLost.
 func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producers, int64, error) {
 	ps := new(producers)
 	for _, at := range slices.Backward(snapshots) {
@@ -131,6 +162,9 @@ func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*prod
 		}
 	}
 	ps.reset(first)
+	if l.HasRemotePart() {
+		return ps, first, errRemoteProducersLost
+	}
 	return ps, first, nil
 }
 
@@ -147,7 +181,7 @@ func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
 	if err != nil && !errors.Is(err, ErrCorrupt) {
 		return err
 	}
-	n, _ := slices.BinarySearchFunc(x.list, end, func(t AbortedTxn, end int64) int { return int(min(max(t.LastOffset-end, -1), 1)) })
+	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
 	if err == nil && slices.Equal(x.list[:n], txns) {
 		x.verified = true
 		return nil

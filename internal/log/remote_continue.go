@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -39,7 +40,7 @@ func (l *Log) RemoteState() (RemoteState, error) {
 	}
 	base := (*l.segments.Load())[0].base
 	ps, _, err := l.producersAtOrBefore(base, base, l.snapshots)
-	if err != nil {
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return RemoteState{}, l.writeFailed(err)
 	}
 	return RemoteState{

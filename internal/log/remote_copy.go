@@ -131,11 +131,16 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err != nil {
 		return nil, err
 	}
+	// If a power failure took records that the remote tier has, the log would give their offsets to other records. With Apache Kafka's
+	// controller it may do so in the same leader epoch, and those would count as copied.
+	if err := l.Flush(sealed.End); err != nil {
+		return nil, err
+	}
 	epochs = before(epochs, sealed.End)
 	c := &SegmentCopy{SealedSegment: sealed, Epochs: epochStarts(epochsFrom(epochs, base))}
 	c.Indexes.Epochs = encodeEpochCheckpoint(epochs)
 	c.Indexes.Producers, err = l.snapshotAfter(list[:i+1], sealed.End, snapshots)
-	if err != nil {
+	if err != nil && !errors.Is(err, errRemoteProducersLost) { // waiting would not bring them back
 		return nil, err
 	}
 	// The copy is never compared with the records again, so it is done here even if the segment has no transaction index.
@@ -162,10 +167,11 @@ func (l *Log) noteBeforeCopy() error {
 }
 
 // snapshotAfter returns the producer snapshot at end, which is the end of the last of some segments. The file may be missing after
-// a crash or a compaction, or damaged. Then the state comes from an earlier snapshot and the batches after that.
+// a crash or a compaction, or damaged. Then the state comes from an earlier snapshot and the batches after that. With
+// errRemoteProducersLost it returns what the local batches say.
 func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]byte, error) {
 	ps, from, err := l.producersAtOrBefore(end, list[0].base, snapshots)
-	if err != nil {
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
 	if from < end {
@@ -176,7 +182,7 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 			}
 		}
 	}
-	return encodeSnapshot(ps.snapshot()), nil
+	return encodeSnapshot(ps.snapshot()), err
 }
 
 // checkAheadBytes is how many bytes checkedRecords checks at a time, rounded up to whole batches.

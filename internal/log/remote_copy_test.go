@@ -134,3 +134,14 @@ func TestSliceInMemoryIsReleasedOnce(t *testing.T) {
 		t.Fatalf("%d releases, want 2", released)
 	}
 }
+
+func TestCopiedRecordsOutlastAPowerFailure(t *testing.T) {
+	n := newTieredNode(t).fill()
+	_, _, err := copyOf(n.l, 2)
+	n.must(err)
+	n.losePower(n.disk.Crash(nil))
+	n.start()
+	if n.l == nil || n.l.EndOffset() < 4 {
+		t.Fatal("the log lacks records that the remote tier has")
+	}
+}

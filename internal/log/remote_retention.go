@@ -107,8 +107,8 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 		return err
 	}
 	b, err := l.snapshotAfter(list, end, snapshots)
-	if errors.Is(err, ErrCorrupt) {
-		return nil // the records are damaged too, and keeping them would not bring the producers back
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, errRemoteProducersLost) {
+		return nil // keeping the segments would not bring the producers back
 	}
 	if err != nil {
 		return err

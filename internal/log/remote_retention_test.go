@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 )
 
@@ -116,4 +117,50 @@ func TestLocalRetentionFreesAFullDisk(t *testing.T) {
 	n.start()
 	n.wantStarts(0, 8)
 	n.wantEpochs(filledEpochs)
+}
+
+// Only the snapshot at the local start knows of a transaction that began in the remote part.
+func TestAbortOfRemoteRecordsOutlastsLostSnapshots(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	n.stop()
+	for offset := int64(4); offset <= 11; offset++ {
+		n.remove(segmentPath(tieredDir, offset, snapshotSuffix))
+	}
+	n.start()
+	n.l.SetConfig(tieredConfig())
+	for _, localStart := range []int64{4, 6} {
+		n.moveToRemote(localStart)
+		aborted, err := n.l.LocalAborted(3, 4)
+		if len(aborted) != 1 || aborted[0].FirstOffset != 3 {
+			t.Fatalf("with the local start %d the aborted transactions are %v, %v; want the one from offset 3", localStart, aborted, err)
+		}
+	}
+}
+
+func TestLostTransactionIndexIsRebuiltWithoutSnapshots(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(2)
+	n.must(n.settle().l.removeSnapshots(func(int64) bool { return true }))
+	n.stop()
+	n.remove(segmentPath(tieredDir, 6, txnIndexSuffix))
+	n.start()
+	aborted, err := n.l.LocalAborted(3, 4)
+	if len(aborted) != 1 || aborted[0].FirstOffset != 3 {
+		t.Fatalf("the aborted transactions are %v, %v; want the one from offset 3", aborted, err)
+	}
+}
+
+// A change of the broker's log.cleanup.policy gives a topic both, although its own settings cannot.
+func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	_, err := n.l.AppendMarker(Marker{ProducerID: 7}, 5)
+	n.must(err)
+	n.l.SetHighWatermark(12)
+	n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.CleanupCompact = true }))
+	pool := cleanerPool{d: n.d}
+	if _, due := pool.measure(n.l, CleanerConfig{}, n.clock.now()); due {
+		t.Error("compaction may remove the tombstones of remote records")
+	}
+	if !n.has(health.TieringMismatch) {
+		t.Error("no problem says why the log grows")
+	}
 }

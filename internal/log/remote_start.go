@@ -265,6 +265,8 @@ func (l *Log) describeTieringMismatch() string {
 			l.StartOffset(), l.LocalStartOffset()-1)
 	case cfg.Tiering.Enabled && !l.o.Tiered:
 		return "the topic has remote.storage.enable, but this broker has no tiered storage"
+	case cfg.Tiering.Enabled && cfg.CleanupCompact:
+		return "the topic has remote.storage.enable, but compacted topics cannot be tiered; set its cleanup.policy to delete"
 	}
 	return ""
 }
