@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/test/kit"
+	"gregor/test/reference"
 )
 
 // tieredCluster is a node with the controller and a broker, which share one directory as their bucket. The properties files are
@@ -30,14 +31,24 @@ type tieredCluster struct {
 
 func newTieredCluster(t *testing.T, more ...string) *tieredCluster {
 	k := kafka(t)
+	c := &tieredCluster{t: t, bucket: t.TempDir(), nodes: map[int32]*machine{1: newMachine(t, k, 1), 2: newMachine(t, k, 2)}}
+	settings := slices.Concat(tieredSettings(t, k, c.bucket), more)
+	settings = append(settings, "controller.quorum.voters=1@"+c.nodes[1].controller(), "offsets.topic.replication.factor=1")
+	c.nodes[1].configure("broker,controller", settings...)
+	c.nodes[2].configure("broker", settings...)
+	for _, m := range c.nodes {
+		kit.MustTool(t, "storage", "format", "-t", migratedClusterID, "-c", m.file())
+	}
+	return c
+}
+
+// tieredSettings returns the settings of a broker with Aiven's plugin, which copies and deletes soon.
+func tieredSettings(t *testing.T, k *reference.Kafka, bucket string) []string {
 	plugin, err := k.Plugin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &tieredCluster{t: t, bucket: t.TempDir(), nodes: map[int32]*machine{1: newMachine(t, k, 1), 2: newMachine(t, k, 2)}}
-	settings := append([]string{
-		"controller.quorum.voters=1@" + c.nodes[1].controller(),
-		"offsets.topic.replication.factor=1",
+	return []string{
 		"transaction.state.log.replication.factor=2",
 		"transaction.state.log.min.isr=1",
 		"log.initial.task.delay.ms=100",
@@ -52,16 +63,10 @@ func newTieredCluster(t *testing.T, more ...string) *tieredCluster {
 		"rlmm.config.remote.log.metadata.topic.replication.factor=2",
 		"rlmm.config.remote.log.metadata.topic.min.isr=1",
 		"rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage",
-		"rsm.config.storage.root=" + c.bucket,
+		"rsm.config.storage.root=" + bucket,
 		"rsm.config.key.prefix=cluster/",
 		"rsm.config.chunk.size=100000",
-	}, more...)
-	c.nodes[1].configure("broker,controller", settings...)
-	c.nodes[2].configure("broker", settings...)
-	for _, m := range c.nodes {
-		kit.MustTool(t, "storage", "format", "-t", migratedClusterID, "-c", m.file())
 	}
-	return c
 }
 
 // encryption returns the settings of a new key pair.
