@@ -464,8 +464,8 @@ groups:
         for: 0s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: Another cluster owns the prefix in the remote store, so this one copies nothing and deletes nothing there."
-          description: "Give this cluster a prefix of its own. If it replaces the other one, take the prefix over with gregor tiered restore."
+          summary: "{{ $labels.instance }}: The cluster does not own its prefix in the remote store, so the broker copies nothing and deletes nothing there."
+          description: "Check that all brokers have the same store, and that no other cluster has it. If this cluster replaces another one, run gregor tiered restore. gregor tiered claim takes the prefix over without restoring anything."
       - alert: RemoteBackupFailing
         expr: gregor_problems{kind="remote_backup_failing"} > 0
         for: 0s

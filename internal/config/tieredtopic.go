@@ -10,6 +10,9 @@ import (
 // TieredKey turns tiered storage on for a topic.
 const TieredKey = "remote.storage.enable"
 
+// restoreKey is set while a topic is being restored. Kafka does not have it, so only such a topic shows it.
+const restoreKey = "remote.log.restore"
+
 // sameAsTotal is the value of local.retention.ms and local.retention.bytes that stands for retention.ms and retention.bytes.
 const sameAsTotal = -2
 

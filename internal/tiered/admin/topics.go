@@ -117,6 +117,7 @@ func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string,
 		resp, err = send[*kmsg.DescribeConfigsResponse](ctx, c, broker, req)
 		if err == nil && len(resp.Resources) == 1 {
 			r := resp.Resources[0]
+			r.Configs = slices.DeleteFunc(r.Configs, isDefault)
 			settings, hidden = settingsOf(r)
 			return settings, hidden, answer(r.ErrorCode, r.ErrorMessage, "DescribeConfigs on the cluster")
 		}
@@ -124,11 +125,14 @@ func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string,
 	return nil, nil, err
 }
 
+func isDefault(s kmsg.DescribeConfigsResponseResourceConfig) bool {
+	return s.Source == kmsg.ConfigSourceDefaultConfig
+}
+
 func settingsOf(r kmsg.DescribeConfigsResponseResource) (settings map[string]string, hidden []string) {
 	settings = map[string]string{}
 	for _, setting := range r.Configs {
 		switch {
-		case setting.Source == kmsg.ConfigSourceDefaultConfig:
 		case setting.Value != nil:
 			settings[setting.Name] = *setting.Value
 		case setting.IsSensitive:

@@ -31,8 +31,6 @@ type Saved struct {
 	At     time.Time
 	Logs   map[int32]Log // by partition
 	Groups []Group       // by id, each with its offsets in this topic
-	// GroupsAt is the time of the oldest shard, or zero if there is none.
-	GroupsAt time.Time
 }
 
 // Merge returns what the objects say together.
@@ -87,12 +85,10 @@ func (b *Backup) add(c *Cluster) {
 	addLogs(topics, c.Files)
 	addGroups(topics, c.Files)
 	for id, saved := range topics {
-		earlier := b.Topics[metadata.UUID(id)]
-		// A cluster that has not finished restoring a topic knows less about it than the one before.
-		if earlier != nil && saved.Settings[metadata.RestoreKey] != "" {
-			continue
+		// A cluster that has not finished restoring a topic knows less about it than the store does.
+		if saved.Settings[metadata.RestoreKey] == "" {
+			b.Topics[metadata.UUID(id)] = saved
 		}
-		b.Topics[metadata.UUID(id)] = saved
 	}
 }
 
@@ -118,14 +114,10 @@ func addGroups(topics map[ID]*Saved, files []*File) {
 			rivals[s.Partition] = append(rivals[s.Partition], s)
 		}
 	}
-	var oldest time.Time
 	var groups []Group
 	for _, partition := range slices.Sorted(maps.Keys(rivals)) {
 		shard := best(rivals[partition], func(s Shard) (time.Time, int64) { return s.At, int64(s.LeaderEpoch) })
 		groups = append(groups, shard.Groups...)
-		if oldest.IsZero() || shard.At.Before(oldest) {
-			oldest = shard.At
-		}
 	}
 	slices.SortStableFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	for _, g := range groups {
@@ -134,9 +126,6 @@ func addGroups(topics map[ID]*Saved, files []*File) {
 				saved.addOffset(g, o)
 			}
 		}
-	}
-	for _, saved := range topics {
-		saved.GroupsAt = oldest
 	}
 }
 

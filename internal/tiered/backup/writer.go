@@ -66,18 +66,18 @@ func (w *Writer) Wake() {
 // Run writes at each interval until ctx ends. It also writes if nothing has changed, because a restore tells by the time of the
 // object whether the cluster still runs.
 func (w *Writer) Run(ctx context.Context) {
-	pause := min(shortestInterval, w.o.Interval)
+	pause := shortestInterval
 	for {
 		due := time.Now().Add(w.o.Interval)
-		written, err := w.write(ctx)
+		err := w.write(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		w.report(err)
-		if !written && w.last == nil {
-			// The first object is worth more requests: the claim may appear at any moment.
+		// The first object does not wait for the interval: the cluster may become the owner at any moment.
+		if w.last == nil {
+			due = time.Now().Add(min(pause, w.o.Interval))
 			pause = min(2*pause, w.o.Interval)
-			due = time.Now().Add(pause / 2)
 		}
 		if !clock.Sleep(ctx, min(shortestInterval, w.o.Interval)) {
 			return
@@ -99,17 +99,17 @@ func (w *Writer) report(err error) {
 	w.o.Board.Track(health.RemoteBackupFailing, "", err)
 }
 
-func (w *Writer) write(ctx context.Context) (written bool, err error) {
+func (w *Writer) write(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	err = w.o.Allow(ctx)
+	err := w.o.Allow(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	key := w.o.Cluster().Key(w.o.Prefix, fileName(w.o.Broker))
 	err = w.readLast(ctx, key)
 	if err != nil {
-		return false, err
+		return err
 	}
 
 	lookCtx, stopLooking := context.WithTimeout(ctx, min(lookTimeout, max(w.o.Interval/3, time.Second)))
@@ -120,23 +120,23 @@ func (w *Writer) write(ctx context.Context) (written bool, err error) {
 	w.last = next(w.last, sight)
 	content, err := w.last.Encode()
 	if err != nil {
-		return false, err
+		return err
 	}
 
 	err = w.o.Allow(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	err = w.o.Store.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
 	if err != nil {
 		err = fmt.Errorf("writing %s in %s: %w", key, w.o.Store, err)
-		w.warn(ctx, err)
-		return false, err
+		w.logFailure(ctx, err)
+		return err
 	}
-	return true, sight.Lacks
+	return sight.Lacks
 }
 
-func (w *Writer) warn(ctx context.Context, err error) {
+func (w *Writer) logFailure(ctx context.Context, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) || !w.logged.IsZero() && time.Since(w.logged) < logging.LimitInterval {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/metadata"
@@ -40,7 +41,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 	}
 	c.logs.doubt = map[tiered.Partition]string{}
 	for _, name := range names {
-		if settings[name][tieredKey] != "true" {
+		if !strings.EqualFold(settings[name][tieredKey], "true") {
 			continue
 		}
 		isRestoring := settings[name][metadata.RestoreKey] != ""

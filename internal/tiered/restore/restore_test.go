@@ -1,0 +1,144 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
+)
+
+func segment(first, last int64, epoch int32) tiered.Segment {
+	return tiered.Segment{First: first, Last: last, MaxTimestamp: last, Epochs: []log.EpochStart{{Epoch: epoch, Start: first}}}
+}
+
+func TestChainCoversTheLineage(t *testing.T) {
+	epochs := []log.EpochStart{{Epoch: 0, Start: 0}, {Epoch: 2, Start: 25}}
+	last := segment(25, 39, 2)
+	for _, c := range []struct {
+		name   string
+		start  int64
+		others []tiered.Segment
+		want   string
+	}{
+		{"an election has cut a segment", 0, []tiered.Segment{segment(0, 19, 0), segment(20, 29, 0), segment(30, 49, 0)}, "[0 20 25] [] 25"},
+		{"a range was copied twice", 0, []tiered.Segment{segment(0, 9, 0), segment(0, 9, 0), segment(10, 24, 0), segment(5, 24, 0)}, "[0 5 25] [] 0"},
+		{"segments are below the start", 12, []tiered.Segment{segment(0, 9, 0), segment(10, 24, 0)}, "[10 25] [] 0"},
+		{"two segments are missing", 0, []tiered.Segment{segment(0, 4, 0), segment(10, 14, 0)}, "[0 10 25] [5 to 9 15 to 24] 0"},
+		{"only a loser has a range", 0, []tiered.Segment{segment(0, 9, 0), segment(10, 24, 1)}, "[0 25] [10 to 24] 15"},
+	} {
+		got := chainOf(append(c.others, last), last, catalog.Lineage{Epochs: epochs, Start: c.start, End: 40})
+		var firsts []int64
+		for _, s := range got.segments {
+			firsts = append(firsts, s.First)
+		}
+		if text := fmt.Sprint(firsts, got.gaps, got.foreign); text != c.want {
+			t.Errorf("%s: segments, gaps and lost offsets are %s, want %s", c.name, text, c.want)
+		}
+	}
+}
+
+func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
+	noon := time.Date(2000, 1, 1, 12, 0, 0, 0, time.UTC)
+	b := &backup.Backup{CompleteAt: noon}
+	var all []*candidate
+	add := func(name string, age time.Duration, saved *backup.Topic) *candidate {
+		c := &candidate{name: name, id: metadata.UUID{1: byte(len(all) + 1)}, modified: noon.Add(-age), stored: map[int32][]*inventory.Stored{0: nil}}
+		if saved != nil {
+			c.saved = &backup.Saved{Topic: *saved, At: noon}
+		}
+		all = append(all, c)
+		return c
+	}
+	add("deleted", 0, &backup.Topic{Tiered: true, Deleted: noon})
+	add("deleted-before-any-backup", time.Hour, nil)
+	add("newer-than-the-backup", -time.Second, nil)
+	add("switched-off", time.Hour, &backup.Topic{Settings: map[string]string{deleteOnDisableKey: "true"}})
+	add("switched-on-since", -time.Second, &backup.Topic{})
+	older := add("twice", 0, &backup.Topic{Tiered: true, Deleted: noon})
+	newer := add("twice", time.Hour, &backup.Topic{Tiered: true})
+
+	for _, c := range []struct {
+		topics []string
+		want   []*candidate
+	}{
+		{nil, []*candidate{all[2], all[4], newer}},
+		{[]string{"deleted", "twice"}, []*candidate{all[0], newer}},
+		{[]string{older.id.String()}, []*candidate{older}},
+	} {
+		chosen, skipped, _ := choose(all, b, Options{Topics: c.topics})
+		if !slices.Equal(chosen, c.want) {
+			t.Errorf("for the topics %q, %d are chosen instead of %d; skipped: %v", c.topics, len(chosen), len(c.want), skipped)
+		}
+	}
+}
+
+func TestRetentionThatWouldDeleteMostRecordsNeedsTheUsersWord(t *testing.T) {
+	fresh := segment(20, 29, 0)
+	fresh.MaxTimestamp = time.Now().UnixMilli()
+	for _, c := range []struct {
+		start     int64
+		o         Options
+		obstacles int
+	}{
+		{0, Options{}, 1},
+		{15, Options{}, 0},
+		{0, Options{Settings: map[string]string{retentionKey: "3600000"}}, 0},
+		{0, Options{ReadOnly: true}, 0},
+	} {
+		var plan Plan
+		topic := &Topic{Partitions: []*Partition{{Start: c.start, End: 30, segments: []tiered.Segment{segment(0, 19, 0), fresh}}}}
+		(&restorer{Options: c.o}).checkRetention(&plan, topic, "3600000")
+		if len(plan.Obstacles) != c.obstacles || len(plan.Notes) != 1-c.obstacles {
+			t.Errorf("from offset %d with %+v: obstacles %q and notes %q", c.start, c.o, plan.Obstacles, plan.Notes)
+		}
+	}
+}
+
+func TestTheStartsOfManyPartitionsFitIntoTheSetting(t *testing.T) {
+	topic := &Topic{}
+	for i := range int32(5000) {
+		topic.Partitions = append(topic.Partitions, &Partition{Index: i, Start: 1 << 40, End: 1 << 40})
+	}
+	topic.Partitions[4999].Segments = 1
+	var plan Plan
+	(&restorer{backup: &backup.Backup{}}).continueOld(&plan, topic, metadata.UUID{1: 1})
+	text := topic.restore.String()
+	parsed, err := metadata.ParseRestore(text)
+	if err != nil || len(text) > 32767 || len(plan.Notes) != 1 || parsed.Starts[4999] != 1<<40 {
+		t.Errorf("the setting has %d bytes and the start %d for deleted records, %v; notes: %q", len(text), parsed.Starts[4999], err, plan.Notes)
+	}
+}
+
+func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		store := objstore.NewMemory()
+		old := owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}
+		guard := owner.New(owner.Options{Store: store, Cluster: func() owner.Cluster { return old }})
+		if err := guard.Allow(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		p := place{store: store, cluster: owner.Cluster{MetadataTopic: metadata.UUID{1: 2}}, say: func(string) {}}
+		killed, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := p.takeOver(killed, true); err == nil {
+			t.Fatal("the takeover has ended within the lease")
+		}
+		_, err := p.takeOver(t.Context(), false)
+		time.Sleep(1)
+		if allowed := guard.Allow(t.Context()); err != nil || !errors.Is(allowed, owner.ErrNotOwner) {
+			t.Errorf("the takeover gives %v, and the former owner is told %v", err, allowed)
+		}
+	})
+}

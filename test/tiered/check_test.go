@@ -1,0 +1,85 @@
+package tiered
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/check"
+)
+
+// objectOf returns the file of the segment at an offset, in a store that is a directory.
+func objectOf(t *testing.T, p *topic, offset int, suffix string) string {
+	t.Helper()
+	for _, path := range p.c.store.keys(t, p.name) {
+		if strings.HasPrefix(filepath.Base(path), fmt.Sprintf("%020d", offset)) && strings.HasSuffix(path, suffix) {
+			return path
+		}
+	}
+	t.Fatalf("the store has no %s of %s at offset %d", suffix, p.name, offset)
+	return ""
+}
+
+func putObject(t *testing.T, path string, age time.Duration) string {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, []byte("left over"), 0o644))
+	must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-age)))
+	return path
+}
+
+func wantFiles(t *testing.T, exist bool, paths ...string) {
+	t.Helper()
+	for _, path := range paths {
+		if _, err := os.Stat(path); (err == nil) != exist {
+			t.Errorf("%s: %v, want it to exist: %v", path, err, exist)
+		}
+	}
+}
+
+func TestCheck(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()})
+	p := c.newTopic(t, "checked", onlyFirst)
+	p.offload()
+	c.tiered(t, 0, "check --verify", "4 segments read and found intact", "Missing segments: 0. Damaged: 0. Gaps: 0. Orphans: 0.")
+	c.tiered(t, 0, "claim", "This cluster owns the prefix.")
+	c.tiered(t, 1, "check --topic checkd", "has a topic checkd")
+	c.tiered(t, 1, "check --execute", "needs --delete-orphans")
+
+	folder := filepath.Dir(objectOf(t, p, 0, ".log"))
+	name := func() string { return fmt.Sprintf("%020d-%s.log", 7, metadata.NewUUID()) }
+	oldOrphan := putObject(t, filepath.Join(folder, name()), 2*time.Hour)
+	youngOrphan := putObject(t, filepath.Join(folder, name()), time.Minute)
+	ofUnknownTopic := putObject(t, filepath.Join(c.store.dir, "gone-"+metadata.NewUUID().String(), "0", name()), 2*time.Hour)
+	noSegment := putObject(t, filepath.Join(c.store.dir, "notes.txt"), 2*time.Hour)
+
+	c.tiered(t, 0, "check --delete-orphans", filepath.Base(oldOrphan), "Orphans: 3.", "--execute deletes 1 orphan", "notes.txt")
+	wantFiles(t, true, oldOrphan)
+	c.tiered(t, 0, "check --delete-orphans --execute", "Deleted 1 orphan")
+	wantFiles(t, false, oldOrphan)
+	wantFiles(t, true, youngOrphan, ofUnknownTopic)
+	c.tiered(t, 0, "check --delete-orphans --execute --unknown-topics", "Deleted 1 orphan")
+	wantFiles(t, false, ofUnknownTopic)
+	wantFiles(t, true, youngOrphan, noSegment)
+	p.wantRecordsFrom(0)
+
+	damaged := objectOf(t, p, 0, ".log")
+	content, err := os.ReadFile(damaged)
+	must(t, err)
+	content[len(content)/2]++
+	must(t, os.WriteFile(damaged, content, 0o644))
+	missing := objectOf(t, p, perSegment, ".indexes")
+	must(t, os.Remove(missing))
+	c.tiered(t, 1, "check", "missing  checked-0, offsets 14 to 27", filepath.Base(missing), "Damaged: 0.")
+	var report check.Report
+	must(t, json.Unmarshal([]byte(c.tiered(t, 1, "check --verify --output json --url "+c.store.dir)), &report))
+	if len(report.Missing) != 1 || len(report.Damaged) != 1 || report.Damaged[0].Last != perSegment-1 || report.Verified != 2 {
+		t.Errorf("the report is %+v, want the first segment damaged, the second missing, and two intact", report)
+	}
+}
