@@ -37,7 +37,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -96,7 +96,7 @@ packages: dist
 	GREGOR_PACKAGES=1 $(GO) test ./test/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
 
 # Tests that start a broker as a process start the one that was just built.
-test soak upgrade crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
+test soak upgrade s3 crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
 
 # Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
 # is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
@@ -120,6 +120,10 @@ vuln:
 # Upgrades from the released versions, which are built from git, and rollbacks and restores.
 upgrade: build
 	GREGOR_UPGRADE=1 $(GO) test ./test/upgrade -vet=off -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
+
+# The store and tiered storage against a real server for S3, SeaweedFS.
+s3: build
+	GREGOR_S3=1 $(GO) test ./internal/objstore/s3 ./test/tiered -vet=off -count=1 -run OnS3 -timeout 15m $(TESTFLAGS)
 
 # kill -9 during production, CRASHES times over.
 crash: build
@@ -271,7 +275,7 @@ bench-zookeeper: build
 # BENCHFLAGS=-apache=false leaves Apache Kafka out.
 bench-tiered: export GREGOR_BINARY = build/gregor
 bench-tiered: build
-	GREGOR_COMPARE=1 $(GO) test ./bench/tiered -count=1 -v -timeout 90m -run 'TestCompare/$(CASES)' -seconds $(SECONDS) $(BENCHFLAGS)
+	GREGOR_COMPARE=1 GREGOR_S3=1 $(GO) test ./bench/tiered -count=1 -v -timeout 90m -run 'TestCompare/$(CASES)' -seconds $(SECONDS) $(BENCHFLAGS)
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.

@@ -30,6 +30,7 @@ var suites = []job{
 	{name: "interop-clients", kind: "interop", command: "make interop-clients", narrow: narrowMake},
 	{name: "interop-answers", kind: "interop", command: "make interop-answers", narrow: narrowMake},
 	{name: "upgrade", kind: "releases", command: "make upgrade", narrow: narrowMake},
+	{name: "s3", kind: "interop", command: "make s3", narrow: narrowMake},
 	{name: "packages", kind: "releases", command: "make packages", narrow: narrowMake},
 	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},

@@ -288,8 +288,8 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	events.wantCommitted("early", 30)
 }
 
-// TestRestoreWithTLSAndACLs uses S3, and brokers that may only act as brokers.
-func TestRestoreWithTLSAndACLs(t *testing.T) {
+// TestRestoreOnS3WithTLSAndACLs uses S3, and brokers that may only act as brokers.
+func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 	kit.SoakOnly(t)
 	onlyOurs(t)
 	s3 := seaweed.Start(t)

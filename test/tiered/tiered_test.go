@@ -48,7 +48,7 @@ var clusterCases = []testCase{
 	{"restart", restartAll, false},
 }
 
-// TestOnADirectory runs all cases, in the time that SeaweedFS needs to start.
+// TestOnADirectory runs all cases.
 func TestOnADirectory(t *testing.T) {
 	onlyOurs(t)
 	runCases(t, startWithOwnController(t, store{dir: t.TempDir()}), true)

@@ -32,7 +32,7 @@ func open(t *testing.T, o Options) objstore.Store {
 	return s
 }
 
-func TestSeaweedFS(t *testing.T) {
+func TestOnS3OfSeaweedFS(t *testing.T) {
 	t.Parallel()
 	server := seaweed.Start(t)
 	keys := credentials.Options{AccessKey: server.AccessKey, SecretKey: server.SecretKey}

@@ -34,8 +34,15 @@ type Server struct {
 }
 
 // Start starts a server with an empty bucket, and ends it with the test. It returns when the server takes writes without a delay.
+// The test runs only in `make s3`, which chooses it by "OnS3" in its name, because `make test` needs nothing but Go.
 func Start(t testing.TB) *Server {
 	t.Helper()
+	if os.Getenv("GREGOR_S3") == "" {
+		if !strings.Contains(t.Name(), "OnS3") {
+			t.Fatal("make s3 would not run this test: put OnS3 into its name")
+		}
+		t.Skip("needs SeaweedFS: run make s3")
+	}
 	s := &Server{Bucket: "bucket", Region: "us-east-1", AccessKey: "test-access-key", SecretKey: "test-secret-key", dir: t.TempDir()}
 	for range parts {
 		s.ports = append(s.ports, kit.FreePort(t))
