@@ -265,6 +265,7 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	old.commit("early", 30)
 	lost.awaitBackup(t)
 	lost.crash()
+	lostAt := time.Now()
 
 	c := startSingle(t, s)
 	c.tiered(t, 0, "restore --set retention.ms=60000", "56 of the 56 offsets", "will delete them")
@@ -281,7 +282,12 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	c.crash()
 	c.broker(1).Restart(t)
 	c.tiered(t, 0, "check", "The restore of topic events has not ended")
-	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
+	c.awaitBackup(t)
+	var plan restore.Plan
+	must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --execute --output json")), &plan))
+	if !plan.Executed || !plan.Topics[0].Begun || plan.BackupAt.IsZero() || plan.BackupAt.After(lostAt) {
+		t.Errorf("the plan is %+v, want it to end what was begun, from a backup of before %v", plan, lostAt)
+	}
 	events := old.in(c, copiedEnd)
 	events.fill(2)
 	events.wantRecordsFrom(0)
@@ -313,4 +319,30 @@ func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 	restored.wantRecordsFrom(0)
 	restored.wantCommitted("readers", 30)
 	c.tiered(t, 0, "check --verify --config "+properties, "4 segments read")
+}
+
+// TestClaim: a cluster that is given the prefix of another one copies nothing until it has taken it over, and deletes nothing of the other.
+func TestClaim(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	former := startSingle(t, s)
+	old := former.newTopic(t, "old", onlyFirst)
+	old.offload()
+	objects := s.keys(t, old.name)
+
+	c := startSingle(t, s)
+	p := c.newTopic(t, "new", onlyFirst)
+	p.fill(someSegments)
+	c.tiered(t, 1, "claim --execute", "still runs")
+	if keys := s.keys(t, p.name); len(keys) > 0 {
+		t.Errorf("a cluster that is not the owner has copied %q", keys)
+	}
+	c.tiered(t, 0, "claim --execute --force", "now owns the prefix")
+	_, err := old.admin.DeleteTopic(kit.Context(t), old.name)
+	must(t, err)
+	p.awaitOffloaded()
+	c.tiered(t, 0, "check --delete-orphans --execute --older-than 0s", "Orphans: 4.")
+	if keys := s.keys(t, old.name); !slices.Equal(keys, objects) {
+		t.Errorf("the objects of the former owner are %q, want %q", keys, objects)
+	}
 }

@@ -16,7 +16,7 @@ const shownNames = 10
 func (s *session) showPlan(plan *restore.Plan) {
 	s.say("Store: %s", place(plan.Store, plan.Prefix))
 	if plan.BackupAt.IsZero() {
-		s.say("It has no backup of settings and offsets, only segments.")
+		s.say("It has no backup of the settings and offsets of these topics, only segments.")
 	} else {
 		s.say("Settings and offsets were last saved at %s.", timeText(plan.BackupAt))
 	}

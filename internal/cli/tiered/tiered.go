@@ -88,6 +88,9 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	if err != nil && ctx.Err() != nil {
 		return &tool.ExitError{Code: tool.Interrupted, Err: errors.New("Interrupted. The same command goes on where this one has stopped.")} //nolint:staticcheck // a sentence for the user
 	}
+	if errors.Is(err, layout.ErrNoKey) {
+		return fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
+	}
 	return err
 }
 
@@ -116,7 +119,7 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 	if err != nil {
 		return setup.Storage{}, err
 	}
-	maps.DeleteFunc(props, func(key, _ string) bool { return key != config.StoreURLKey && !strings.HasPrefix(key, "rsm.config.") })
+	maps.DeleteFunc(props, func(key, _ string) bool { return !namesStore(key) })
 	if len(props) == 0 {
 		return setup.Storage{}, errors.New("the brokers name no store: they have no tiered storage, or hide its settings. " + advice + ", or the store with --url")
 	}
@@ -133,6 +136,12 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 		return setup.Storage{}, fmt.Errorf("the store that the brokers name cannot be used from here: %w. %s", err, advice)
 	}
 	return storage, nil
+}
+
+// namesStore reports whether a setting says where the store is, or how to reach it. The others say how to write segments, or name key
+// pairs whose files the brokers do not show.
+func namesStore(key string) bool {
+	return key == config.StoreURLKey || key == "rsm.config.key.prefix" || strings.HasPrefix(key, "rsm.config.storage.")
 }
 
 func (s *session) say(format string, args ...any) { fmt.Fprintf(s.text, format+"\n", args...) }

@@ -32,7 +32,7 @@ const Unknown = -1
 type Plan struct {
 	Store  string `json:"store"`
 	Prefix string `json:"prefix"`
-	// BackupAt is when a broker last saved settings and offsets. It is zero if none has.
+	// BackupAt is when the settings and offsets of the topics were last saved. It is zero if they never were.
 	BackupAt time.Time `json:"backupAt,omitzero"`
 
 	Topics  []*Topic  `json:"topics"`

@@ -2,10 +2,10 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
@@ -125,6 +125,9 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 				"Stop the clients and delete that topic, or name the topics to restore with --topic.", c.name)
 		}
 	}
+	if len(due) > 0 {
+		plan.BackupAt = savedAt(due)
+	}
 	err = r.readManifests(ctx, due)
 	if err != nil {
 		return err
@@ -134,6 +137,25 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 		return err
 	}
 	return r.settle(ctx, plan, due, cluster)
+}
+
+// savedAt returns the time up to which the backup knows all of some topics, or zero if it has none of them. The newest object may be
+// of the new cluster, and says nothing about them.
+func savedAt(topics []*candidate) time.Time {
+	var times []time.Time
+	for _, c := range topics {
+		if c.saved == nil {
+			continue
+		}
+		times = append(times, c.saved.At)
+		for _, l := range c.saved.Logs {
+			times = append(times, l.At)
+		}
+	}
+	if len(times) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(times, time.Time.Compare)
 }
 
 // wasDeletedHere reports whether the brokers delete the segments of a topic, so that they would also delete restored ones.
@@ -248,9 +270,6 @@ func (r *restorer) addTopics(ctx context.Context, plan *Plan, due []*candidate, 
 		j.topic.Partitions[j.source.name.Index], j.notes, err = planPartition(ctx, r.bucket, j.source, r.WithGaps)
 		return err
 	})
-	if errors.Is(err, layout.ErrNoKey) {
-		return fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
-	}
 	for _, j := range jobs {
 		plan.Notes = append(plan.Notes, j.notes...)
 	}
