@@ -527,8 +527,8 @@ groups:
         for: 0s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: A broker does not find segments in its store that were copied there, so it keeps its local segments and does not copy after them."
-          description: "Check that the store can be reached, and that all brokers have the same bucket and prefix. A directory must be one that all of them share."
+          summary: "{{ $labels.instance }}: A broker does not find segments in its store that were copied there, so it keeps its local segments, and may not copy after them."
+          description: "Check that the store can be reached, and that all brokers have the same bucket and prefix. A directory must be one that all of them share. If the objects are gone for good, give up the remote records of the topic with remote.storage.enable=false and remote.log.delete.on.disable=true, and then switch tiered storage on again."
       - alert: RemoteDeletionFailing
         expr: gregor_problems{kind="remote_deletion_failing"} > 0
         for: 0s

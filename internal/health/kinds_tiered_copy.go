@@ -32,9 +32,10 @@ func copyKinds() []Description {
 		Kind:     RemoteCopiesNotFound,
 		Severity: Error,
 		Patience: 30 * time.Second,
-		Summary:  "A broker does not find segments in its store that were copied there, so it keeps its local segments and does not copy after them.",
+		Summary:  "A broker does not find segments in its store that were copied there, so it keeps its local segments, and may not copy after them.",
 		Advice: "Check that the store can be reached, and that all brokers have the same bucket and prefix. " +
-			"A directory must be one that all of them share.",
+			"A directory must be one that all of them share. If the objects are gone for good, give up the remote records of the topic " +
+			"with remote.storage.enable=false and remote.log.delete.on.disable=true, and then switch tiered storage on again.",
 	}, {
 		Kind:     RemoteDeletionFailing,
 		Severity: Warning,

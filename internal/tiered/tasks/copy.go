@@ -28,7 +28,7 @@ func (t *Tasks) copyStep(ctx context.Context, id tiered.Partition) (more bool, e
 		return false, nil
 	}
 	more, err = t.copyNext(ctx, p)
-	if err != nil && ctx.Err() == nil && t.mayLog("failed copies", id) {
+	if err != nil && ctx.Err() == nil && !isPassing(t.copies, id, err) && t.mayLog("failed copies", id) {
 		t.o.Log.Warn("cannot copy a segment to the remote store, so it stays on the local disk; the copy is retried",
 			"topic", id.Topic, "partition", id.Index, "error", err)
 	}
@@ -71,10 +71,10 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 		return false, err
 	}
 	err = t.copySegment(ctx, p, l, f, next)
-	if errors.Is(err, log.ErrOffsetOutOfRange) && l.LocalStartOffset() >= next.End {
+	if err != nil && l.LocalStartOffset() >= next.End {
 		return true, nil // its records were deleted meanwhile
 	}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && !isPassing(t.copies, p.id, err) {
 		t.counters.add(p.id.Topic, Counters{CopyErrors: 1})
 	}
 	return true, err

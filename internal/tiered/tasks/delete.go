@@ -13,7 +13,7 @@ import (
 // deleteStep deletes one batch of the segments of a partition. This broker need not have a replica of it.
 func (t *Tasks) deleteStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	more, err = t.deleteNext(ctx, id)
-	if err != nil && ctx.Err() == nil && t.mayLog("failed deletions", id) {
+	if err != nil && ctx.Err() == nil && !isPassing(t.deletions, id, err) && t.mayLog("failed deletions", id) {
 		t.o.Log.Warn("cannot delete segments from the remote store; the deletion is retried",
 			"topic", id.Topic, "partition", id.Index, "error", err)
 	}
@@ -42,7 +42,7 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	if len(due) == 0 && t.o.Catalog.Leads(id) {
 		due = t.forgottenDeletions(view)
 	}
-	if err := t.deleteSegments(ctx, view, withAbandoned(due, abandoned)); err != nil {
+	if err := t.deleteSegments(ctx, id, view, withAbandoned(due, abandoned)); err != nil {
 		return false, err
 	}
 	t.abandoned.remove(id, abandoned)
@@ -60,6 +60,11 @@ func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.Vi
 	if l == nil || !planDeletion(f).hasWork(f) {
 		return nil, nil
 	}
+	// Switching off deletes the copies of local segments too. The topic may be switched on again before the catalog shows that.
+	planned := f.mode
+	if planned == switchedOff {
+		p.givingUp.Store(true)
+	}
 	// A broker that is cut off from the controllers may still think that it leads, and have settings that were changed long ago:
 	// a short retention, or tiering switched off. It would delete what the real leader has copied. So the plan that counts is
 	// made with metadata that is newer than the view.
@@ -69,7 +74,7 @@ func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.Vi
 		}
 	}
 	f, l = t.readFacts(replica, view)
-	if l == nil {
+	if l == nil || f.mode != planned {
 		return nil, nil
 	}
 	plan := planDeletion(f)
@@ -77,11 +82,11 @@ func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.Vi
 		return plan.segments, nil
 	}
 	if err := replica.RaiseStart(plan.start, f.role.Epoch); err != nil {
-		return nil, fmt.Errorf("cannot raise the log start to %d: %w", plan.start, err)
+		return nil, fmt.Errorf("cannot raise the log start to %d: %w", plan.start, ofCluster(err))
 	}
 	t.o.Log.Info("raised the log start past remote segments", "topic", id.Topic, "partition", id.Index, "log_start", plan.start)
 	f, l = t.readFacts(replica, view)
-	if l == nil {
+	if l == nil || f.mode != planned {
 		return nil, nil
 	}
 	return planDeletion(f).segments, nil
@@ -90,11 +95,11 @@ func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.Vi
 // deleteSegments deletes segments in three steps, after each of which any broker can go on. No object goes before the catalog has
 // committed that its segment is being deleted, so no replica counts on a segment that is gone. Of the segments that are not in the
 // view, it deletes only the objects.
-func (t *Tasks) deleteSegments(ctx context.Context, view catalog.View, segments []tiered.Segment) error {
+func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view catalog.View, segments []tiered.Segment) error {
 	if len(segments) == 0 {
+		t.endGivingUp(id)
 		return nil
 	}
-	id := segments[0].Partition
 	var known, unmarked []tiered.Segment
 	for _, s := range segments {
 		recorded, found := view.Get(s.First, s.ID)
@@ -106,12 +111,15 @@ func (t *Tasks) deleteSegments(ctx context.Context, view catalog.View, segments 
 		}
 	}
 	if err := t.o.Guard.Allow(ctx); err != nil {
-		t.counters.add(id.Topic, Counters{DeleteErrors: 1})
+		if ctx.Err() == nil && !isPassing(t.deletions, id, err) {
+			t.counters.add(id.Topic, Counters{DeleteErrors: 1})
+		}
 		return err
 	}
 	if err := t.record(ctx, tiered.DeleteStarted, unmarked...); err != nil {
 		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
 	}
+	t.endGivingUp(id)
 	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(segments))})
 	err := t.o.Guard.Allow(ctx) // the catalog may have taken longer than the first answer holds
 	if err == nil {
@@ -129,6 +137,14 @@ func (t *Tasks) deleteSegments(ctx context.Context, view catalog.View, segments 
 	t.o.Log.Info("deleted segments from the remote store", "topic", id.Topic, "partition", id.Index, "segments", len(segments))
 	t.Changed(id)
 	return nil
+}
+
+// endGivingUp lets a replica count on the catalog again, which now shows all deletions that this broker has begun.
+func (t *Tasks) endGivingUp(id tiered.Partition) {
+	p := t.partition(id)
+	if p != nil && p.givingUp.Swap(false) {
+		t.Changed(id)
+	}
 }
 
 // withAbandoned adds the abandoned copies to a batch that lacks them.

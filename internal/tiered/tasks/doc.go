@@ -14,8 +14,10 @@
 //	delete.go        raises the log start, and deletes segments
 //	sweep.go         work without a replica: deleted topics, forgotten deletions, unfinished uploads
 //	trust.go         whether this broker has the same store as those that copied
+//	earlier.go       whether the store still has the copies from before the start of this process
 //	pool.go          queues of jobs, with their limits and retries
 //	quota.go         the limit of copied bytes
 //	stats.go         counters and figures for the metrics
+//	passing.go       which failures are reported only if they last
 //	problems.go      what the health board and the log are told
 package tasks

@@ -158,6 +158,17 @@ func (p *pool[K]) failures() map[K]failure {
 	return failed
 }
 
+// failingFor returns for how long the steps of a job have failed; 0 if the last one has not.
+func (p *pool[K]) failingFor(key K) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	j := p.jobs[key]
+	if j == nil || j.failure.count == 0 {
+		return 0
+	}
+	return time.Since(j.failure.since)
+}
+
 // idleShare returns the share of the workers that have nothing to do, from 0 to 1.
 func (p *pool[K]) idleShare() float64 {
 	p.mu.Lock()

@@ -36,13 +36,13 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	copied := f.localStart
 	untrusted := noBroker
-	if viewErr != nil || f.mode == switchedOff {
+	if viewErr != nil || f.mode == switchedOff || p.givingUp.Load() {
 		// What the log was told before may no longer hold: the catalog is read anew after it has lost records, and the segments of
 		// a topic that is switched off are gone when it is switched on again. A leader's copy then waits for the catalog.
 		l.SetCopied(-1, -1)
 	} else {
 		copied, untrusted = copiedEnd(f, t.trust.has)
-		setCopied(l, f, copied)
+		setCopied(l, f, t.confirmedEnd(p, f, copied))
 	}
 	t.awaitTrust(id, untrusted)
 	if copied == f.highWatermark && copied > f.localStart {

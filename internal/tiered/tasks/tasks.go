@@ -34,6 +34,9 @@ type Tasks struct {
 	deletions *pool[tiered.Partition]
 	probes    *pool[int32] // by broker
 
+	startedMs     int64
+	confirmations *pool[tiered.Partition] // of copies from before that time
+
 	quota     *copyQuota
 	pace      pace
 	outage    outage
@@ -51,6 +54,9 @@ type partition struct {
 	seen    observation  // by the loop, when it last queued a survey
 	awaited atomic.Int64 // a survey is due when the last stable offset has reached this; 0 if none is awaited
 	planDue atomic.Bool  // something has changed since the last plan of deletions
+
+	earlierFound atomic.Bool // the store has shown a copy from before the start of this process
+	givingUp     atomic.Bool // a deletion of all segments may be on its way to the catalog
 
 	plannedAt time.Time // only surveys use it
 	copier    copier    // only copies use it
@@ -87,6 +93,8 @@ func New(o Options) *Tasks {
 	t.copies = newPool(ctx, o.Copiers, o.Backoff, t.copyStep)
 	t.deletions = newPool(ctx, o.Expirers, o.Backoff, t.deleteStep)
 	t.probes = newPool(ctx, func() int { return probesAtOnce }, o.Backoff, t.probe)
+	t.startedMs = o.Now().UnixMilli()
+	t.confirmations = newPool(ctx, o.Copiers, o.Backoff, t.confirmEarlierCopy)
 	t.unwatch = o.Board.Watch(t.reportProblems)
 	t.loops.Go(func() { t.watchReplicas(ctx) })
 	t.loops.Go(func() { t.sweepCatalog(ctx) })
@@ -105,6 +113,7 @@ func (t *Tasks) Close() {
 	t.copies.close()
 	t.deletions.close()
 	t.probes.close()
+	t.confirmations.close()
 	t.logLimit.Close()
 }
 
@@ -182,6 +191,7 @@ func (t *Tasks) listReplicas() {
 		if listed[id] == nil {
 			t.copies.stop(id)
 			t.surveys.stop(id)
+			t.confirmations.stop(id)
 			t.trust.stopWaiting(id)
 		}
 	}
@@ -216,7 +226,7 @@ func (t *Tasks) observe(p *partition, always bool) {
 // reachable comes first in each step. Otherwise the partitions that one part of the catalog has would occupy all workers while
 // that part has no leader.
 func (t *Tasks) reachable(id tiered.Partition) error {
-	return t.o.Catalog.Reachable(id)
+	return ofCluster(t.o.Catalog.Reachable(id))
 }
 
 // synced returns when the catalog on this broker has all that was committed for a partition.
@@ -239,8 +249,9 @@ func (t *Tasks) record(ctx context.Context, state tiered.State, segments ...tier
 	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Update(ctx, updates...) })
 }
 
+// withTimeout makes a call that waits for the catalog or the controllers.
 func withTimeout(ctx context.Context, call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
-	return call(ctx)
+	return ofCluster(call(ctx))
 }
