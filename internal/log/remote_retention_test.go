@@ -164,3 +164,26 @@ func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 		t.Error("no problem says why the log grows")
 	}
 }
+
+// Local retention syncs files between its decision and the deletion, and holds no lock that keeps the settings.
+func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
+	for name, change := range map[string]func(*Log){
+		"of the settings": func(l *Log) {
+			l.SetConfig(tieredConfig(func(cfg *Config) { cfg.Tiering.LocalRetentionBytes = -1 }))
+		},
+		"of the copies": func(l *Log) { l.SetCopied(0, -1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().settle()
+			n.l.SetCopied(4, 1)
+			n.hook = func(_ vfs.Op, name string) error {
+				if name == segmentPath(tieredDir, 4, snapshotSuffix) {
+					change(n.l)
+				}
+				return nil
+			}
+			n.retain()
+			n.wantStarts(0, 0)
+		})
+	}
+}

@@ -104,6 +104,9 @@ func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 		start = min(max(start, l.startInKafkaFiles()), epochs[0].start)
 	case note.base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
 		start = min(max(start, l.o.LogStartOffset), epochs[0].start)
+	case epochs[0].start == base:
+		// A version without tiered storage may have run, which lets every log start at its first segment. If Apache Kafka has
+		// deleted all remote segments instead, the catalog says so, and the leader raises the start again.
 	default: // Kafka's two files have no checksums, so a higher start than the note's needs both
 		start = max(start, min(l.o.LogStartOffset, epochs[0].start))
 	}

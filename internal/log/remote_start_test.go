@@ -282,3 +282,18 @@ func TestCrashAfterTheStartHasRisenLeavesNoGapBeforeTheEpochs(t *testing.T) {
 		})
 	}
 }
+
+// A version without tiered storage lets the log begin with its first segment, and leaves the note alone.
+func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
+	for name, checkpoint := range map[string]string{"without a line": "0\n0\n", "with a line": "0\n1\nt 0 8\n"} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().moveToRemote(8)
+			n.stop()
+			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte(checkpoint), true))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+			n.start()
+			n.wantStarts(0, 8)
+			n.wantEpochs(filledEpochs)
+		})
+	}
+}

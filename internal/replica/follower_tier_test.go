@@ -305,3 +305,21 @@ func TestFollowerSetsAsideRecordsThatTheStoreLacks(t *testing.T) {
 		})
 	}
 }
+
+// The leader would count on records that the follower fetches now, and drops when the store has answered.
+func TestFollowerThatAwaitsTheTierFetchesNothingWhenItIsAddedAgain(t *testing.T) {
+	w := tieredWorld(t)
+	w.addBroker(2, "/d")
+	w.settle()
+	f := w.partition(2, "t").role.Load().follower
+	f.awaitsTier.Store(true)
+	w.brokers[2].manager.followers.tellAgain(f)
+	w.fillTo(1, 3)
+	w.fetch(2, 1)
+	w.wantOffsets(2, 0, 0, 0)
+
+	f.awaitsTier.Store(false)
+	w.clock = w.clock.Add(DefaultFetching().Backoff)
+	w.settle()
+	w.wantOffsets(2, 0, 0, 3)
+}
