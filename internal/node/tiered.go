@@ -150,6 +150,7 @@ func (n *Node) guardOptions(p *tieredParts) owner.Options {
 		Prefix:   n.tiering.Layout.Prefix,
 		Cluster:  n.owningCluster,
 		MayClaim: evidence.MayClaim,
+		Needed:   func() bool { return len(n.tieredTopics()) > 0 },
 		Broker:   n.NodeID(),
 		Lease:    min(owner.DefaultLease, n.live.Load().Millis("remote.log.manager.task.interval.ms")),
 		Log:      n.logs.Part("tiered"),

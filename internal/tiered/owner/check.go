@@ -39,7 +39,8 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		isEarly := errors.Is(err, ErrNotYet) && time.Since(began) < claimPatience
+		// While the brokers get the store one by one, the one that claims the prefix may be the last.
+		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimPatience || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")
 		} else {

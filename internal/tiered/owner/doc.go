@@ -1,6 +1,6 @@
 // Package owner decides which cluster may write and delete below a prefix of the store.
 //
-// One object, the claim, names that cluster. The first cluster that finds none writes it, and only a restore replaces it. A broker
+// One object, the claim, names that cluster. The first cluster that finds none writes it, and only a restore gives it to another. A broker
 // asks its [Guard] before each write and each deletion. Any cluster may read.
 //
 //	claim.go     the object, and how a restore replaces it

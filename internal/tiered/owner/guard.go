@@ -32,8 +32,10 @@ type Options struct {
 	Cluster func() Cluster
 	// MayClaim returns why a free prefix must not be claimed: see [Evidence]. With nil it always is.
 	MayClaim func(ctx context.Context, cluster Cluster) error
-	Broker   int32
-	Lease    time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
+	// Needed reports whether a topic has tiered storage. With nil one always has.
+	Needed func() bool
+	Broker int32
+	Lease  time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
 
 	Log   *slog.Logger // may be nil
 	Board *health.Board
@@ -42,8 +44,9 @@ type Options struct {
 // Guard tells a broker whether it may write and delete.
 type Guard struct {
 	Options
-	turn chan struct{} // holds a token while somebody reads the claim
-	last atomic.Pointer[verdict]
+	turn  chan struct{} // holds a token while somebody reads the claim
+	last  atomic.Pointer[verdict]
+	owned Cluster // who this cluster was when it last owned the prefix; the token guards it
 }
 
 // verdict is the result of one reading of the claim.
@@ -56,6 +59,9 @@ type verdict struct {
 // New returns a Guard. It does no I/O and starts nothing.
 func New(o Options) *Guard {
 	o.Lease = cmp.Or(o.Lease, DefaultLease)
+	if o.Needed == nil {
+		o.Needed = func() bool { return true }
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -108,11 +114,16 @@ func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 	if err == nil && claim.Free() {
 		claim, err = g.claim(ctx, cluster)
 	}
+	// This process has seen both topics, so the claim is its own cluster's. Scripts that delete all topics delete that one too.
+	if err == nil && claim.Cluster != cluster && claim.Cluster == g.owned && !g.owned.MetadataTopic.IsZero() {
+		claim, err = Replace(ctx, g.Store, g.Prefix, claim, cluster, g.Lease)
+	}
 	if err == nil && claim.Cluster != cluster {
 		err = NotOwnedError(g.Store, g.Prefix, claim)
 	}
 	v := &verdict{cluster: cluster, err: err}
 	if err == nil {
+		g.owned = cluster
 		v.expires = began.Add(min(g.Lease, claim.Lease))
 	} else if errors.Is(err, ErrNotYet) {
 		v.expires = time.Now().Add(min(g.Lease, firstPause))

@@ -1,0 +1,66 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/test/kit"
+)
+
+func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		store := objstore.NewMemory()
+		withTopic := func(id byte) Cluster { return Cluster{ID: "same", MetadataTopic: metadata.UUID{id}} }
+		cluster := withTopic(1)
+		g := New(Options{Store: store, Cluster: func() Cluster { return cluster }, Board: &health.Board{}})
+		for _, id := range []byte{1, 2} {
+			cluster = withTopic(id)
+			if err := g.Allow(t.Context()); err != nil {
+				t.Fatalf("with topic %d: %v", id, err)
+			}
+		}
+		claim, err := Read(t.Context(), store, "")
+		if err != nil || claim.Cluster != withTopic(2) {
+			t.Fatalf("the claim is %+v, %v; want that of the new topic", claim, err)
+		}
+
+		// It does not take back what a restore has taken over.
+		if _, err := Replace(t.Context(), store, "", claim, withTopic(3), time.Second); err != nil {
+			t.Fatal(err)
+		}
+		cluster = withTopic(4)
+		if err := g.Allow(t.Context()); !errors.Is(err, ErrNotOwner) {
+			t.Errorf("after a takeover Allow gives %v, want ErrNotOwner", err)
+		}
+	})
+}
+
+// While the brokers get the store one by one, the one that must claim the prefix may be the last.
+func TestAPrefixThatAnotherBrokerMustClaimIsAProblemOnlyWhenATopicNeedsIt(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		var needed atomic.Bool
+		g := New(Options{
+			Store:    objstore.NewMemory(),
+			Cluster:  func() Cluster { return Cluster{MetadataTopic: metadata.UUID{1}} },
+			MayClaim: func(context.Context, Cluster) error { return ErrNotYet },
+			Needed:   needed.Load,
+			Board:    &health.Board{},
+		})
+		go g.Run(t.Context())
+		time.Sleep(time.Hour)
+		if problems := g.Board.Problems(); len(problems) > 0 {
+			t.Errorf("without a tiered topic the problems are %+v", problems)
+		}
+		needed.Store(true)
+		time.Sleep(2 * longestPause)
+		if problems := g.Board.Problems(); len(problems) != 1 || problems[0].Kind != health.RemoteStoreUnusable {
+			t.Errorf("with a tiered topic the problems are %+v", problems)
+		}
+	})
+}
