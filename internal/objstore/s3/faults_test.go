@@ -413,20 +413,6 @@ func TestTheRegionIsFollowedUnlessItIsSet(t *testing.T) {
 	}
 }
 
-func TestTheBucketIsNamedInTheHostIfThatIsSet(t *testing.T) {
-	withMock(t, Options{Addressing: VirtualHost}, func(t *testing.T, s *store, m *mock) {
-		var got string
-		m.intercept = func(_ http.ResponseWriter, r *http.Request, _ int) bool {
-			got = r.Host + r.URL.Path
-			return false
-		}
-		must(t, put(t.Context(), s, "k", nil))
-		if got != "bucket.localhost/k" {
-			t.Errorf("got %s, want bucket.localhost/k", got)
-		}
-	})
-}
-
 func TestKeysThatExpireAreReplacedWithoutAnError(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys")
 	write := func(token string) {
@@ -448,5 +434,49 @@ func TestKeysThatExpireAreReplacedWithoutAnError(t *testing.T) {
 		}
 		valid = "3"
 		wantError(t, put(t.Context(), s, "k", nil), true, "the session token from the file "+file)
+	})
+}
+
+// The mock gets every connection, whatever its host is.
+func TestRequestsGoWhereAmazonsClientsSendThem(t *testing.T) {
+	for _, c := range []struct {
+		endpoint, bucket string
+		addressing       Addressing
+		want             string
+	}{
+		{"http://s3.amazonaws.com", "bucket", Automatic, "bucket.s3.eu-west-1.amazonaws.com/k"},
+		{"http://s3.dualstack.eu-west-1.amazonaws.com", "bucket", Automatic, "bucket.s3.dualstack.eu-west-1.amazonaws.com/k"},
+		{"http://s3.amazonaws.com", "Old_Name", Automatic, "s3.eu-west-1.amazonaws.com/Old_Name/k"},
+		{"http://127.0.0.1:1", "bucket", VirtualHost, "127.0.0.1:1/bucket/k"},
+		{"http://localhost", "with.dots", VirtualHost, "with.dots.localhost/k"},
+		{"https://localhost", "with.dots", VirtualHost, "localhost/with.dots/k"},
+		{"https://localhost", "bucket", VirtualHost, "bucket.localhost/k"},
+	} {
+		withMock(t, Options{Endpoint: c.endpoint, Bucket: c.bucket, Addressing: c.addressing, Region: "eu-west-1"}, func(t *testing.T, s *store, m *mock) {
+			var got string
+			m.intercept = func(_ http.ResponseWriter, r *http.Request, _ int) bool {
+				got = r.Host + r.URL.Path
+				return false
+			}
+			must(t, put(t.Context(), s, "k", nil))
+			if got != c.want {
+				t.Errorf("%s at %s: got %s, want %s", c.bucket, c.endpoint, got, c.want)
+			}
+		})
+	}
+}
+
+func TestAnErrorInAnAnswerWithTheStatus200IsNoSuccess(t *testing.T) {
+	withMock(t, Options{}, func(t *testing.T, s *store, m *mock) {
+		m.intercept = func(w http.ResponseWriter, r *http.Request, _ int) bool {
+			return r.Method == http.MethodPost && !r.URL.Query().Has("uploads") && refuse(w, 200, "InternalError")
+		}
+		wantError(t, put(t.Context(), s, "large", make([]byte, 2*testPartBytes)), false, "InternalError")
+		must(t, put(t.Context(), s, "k", nil))
+		must(t, s.Delete(t.Context(), "k", "l"))
+		_, _, err := s.Load(t.Context(), "k")
+		if !errors.Is(err, objstore.ErrNotFound) {
+			t.Errorf("reading a deleted object gives %v", err)
+		}
 	})
 }

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/hex"
@@ -43,8 +44,8 @@ type mockUpload struct {
 func startMock(t *testing.T, o Options) (*store, *mock) {
 	t.Helper()
 	m := &mock{pageSize: keysPerRequest, objects: map[string][]byte{}, uploads: map[string]*mockUpload{}}
-	o.Bucket = "bucket"
-	o.Endpoint = "http://localhost"
+	o.Bucket = cmp.Or(o.Bucket, "bucket")
+	o.Endpoint = cmp.Or(o.Endpoint, "http://localhost")
 	if o.Credentials.File == "" {
 		o.Credentials = credentials.Options{AccessKey: "access", SecretKey: "very-secret"}
 	}
@@ -53,6 +54,7 @@ func startMock(t *testing.T, o Options) (*store, *mock) {
 	must(t, err)
 	listener := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	ways.store.DialContext = listener.dial
+	ways.store.DialTLSContext = listener.dial
 	server := &http.Server{Handler: m}
 	go server.Serve(listener)
 	s, err := newStore(o, ways)

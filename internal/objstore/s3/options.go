@@ -3,11 +3,13 @@ package s3
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"net/url"
 	"regexp"
 	"strings"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"gregor/internal/auth/proxy"
@@ -34,7 +36,7 @@ type Addressing int
 const (
 	Automatic   Addressing = iota // VirtualHost for Amazon, Google and Aliyun, else PathStyle
 	PathStyle                     // https://host/bucket/key
-	VirtualHost                   // https://bucket.host/key
+	VirtualHost                   // https://bucket.host/key, if that can be the name of a host
 )
 
 // Options describe a bucket. Only Bucket is needed.
@@ -124,6 +126,21 @@ func parseEndpoint(text string) (*url.URL, error) {
 			endpoint.Scheme, endpoint.Host)
 	}
 	return &url.URL{Scheme: endpoint.Scheme, Host: endpoint.Host}, nil
+}
+
+// lookup returns where requests name the bucket. Amazon's SDK also uses the path where the host cannot have the name, so the settings
+// of Aiven's plugin may ask for VirtualHost there. A certificate for *.host does not cover a bucket with dots.
+func (o *Options) lookup(endpoint *url.URL) minio.BucketLookupType {
+	isLabel := s3utils.CheckValidBucketNameStrict(o.Bucket) == nil
+	lacksCertificate := endpoint.Scheme == "https" && strings.Contains(o.Bucket, ".")
+	isAddress := net.ParseIP(endpoint.Hostname()) != nil
+	switch {
+	case o.Addressing == PathStyle || !isLabel || lacksCertificate || isAddress:
+		return minio.BucketLookupPath
+	case o.Addressing == VirtualHost:
+		return minio.BucketLookupDNS
+	}
+	return minio.BucketLookupAuto
 }
 
 // firstRegion returns the region for the first request.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -112,26 +113,20 @@ func (s *store) clientFor(keys credentials.Keys) (*client, error) {
 	if s.client != nil && s.client.keys == keys && s.client.region == s.region {
 		return s.client, nil
 	}
-	lookup := minio.BucketLookupAuto
-	switch s.o.Addressing {
-	case PathStyle:
-		lookup = minio.BucketLookupPath
-	case VirtualHost:
-		lookup = minio.BucketLookupDNS
-	}
 	core, err := minio.NewCore(s.endpoint.Host, &minio.Options{
 		Creds:        signing.NewStaticV4(keys.Access, keys.Secret, keys.Token),
 		Secure:       s.endpoint.Scheme == "https",
 		Transport:    &stallWatch{next: s.transports.store, timeout: s.o.StallTimeout},
 		Region:       s.region,
-		BucketLookup: lookup,
+		BucketLookup: s.o.lookup(s.endpoint),
 		MaxRetries:   1,
 	})
 	if err != nil {
 		return nil, err
 	}
-	// Firewalls and VPC endpoints are set up for the names that Amazon's own clients use.
-	core.SetS3EnableDualstack(false)
+	// minio-go replaces the host of any endpoint at Amazon. Firewalls and VPC endpoints are set up for the names that Amazon's own
+	// clients use, but a network with only IPv6 needs the other ones.
+	core.SetS3EnableDualstack(strings.Contains(s.endpoint.Host, ".dualstack."))
 	s.client = &client{Core: core, keys: keys, region: s.region}
 	return s.client, nil
 }
