@@ -17,7 +17,7 @@ import (
 // KIP-405 earliest local from 8, KIP-1005 latest tiered from 9, KIP-1075 timeout from 10, KIP-1023 earliest pending
 // upload from 11).
 //
-// Only the search for a time in a log with a remote part needs the store. Workers do it (remote_searches.go). A partition whose search
+// Only the search for a time that remote records may have needs the store. Workers do it (remote_searches.go). A partition whose search
 // is not done in time gets REQUEST_TIMED_OUT, and the others keep their answers.
 //
 // Deviation: if the store fails, or too many requests wait for it, the error is KAFKA_STORAGE_ERROR, after which clients try again.
@@ -29,6 +29,7 @@ func (b *Broker) listOffsets(ctx context.Context, r *server.Request) {
 		r.Reply(resp)
 		return
 	}
+	r.Park() // while the store hangs, this request must not hold memory that producers need for theirs
 	ctx, cancel := context.WithTimeout(ctx, b.remoteSearchTimeout(req))
 	r.OnEnd(cancel, cancel)
 	b.searches.run(ctx, searches, func() {

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/log"
+	"gregor/internal/record"
 	"gregor/internal/replica"
 	"gregor/test/kit"
 
@@ -79,6 +80,9 @@ func TestSearchQueue(t *testing.T) {
 	})
 }
 
+// recentTime is after all records of a searchedTier.
+const recentTime = 1000
+
 // searchedTier finds offset 7 in partition 0, fails in partition 1, and hangs in the others.
 type searchedTier struct {
 	replica.Tier // for the methods that ListOffsets does not use
@@ -86,6 +90,12 @@ type searchedTier struct {
 }
 
 func (tier searchedTier) OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (int64, int64, int32, error) {
+	if timestamp >= recentTime {
+		return -1, -1, -1, nil
+	}
+	if ctx.Err() != nil {
+		return -1, -1, -1, ctx.Err()
+	}
 	switch l.Partition() {
 	case 0:
 		return 7, timestamp, 0, nil
@@ -111,9 +121,8 @@ func listByTime(version int16, timeoutMs int32, partitions ...int32) *kmsg.ListO
 	return req
 }
 
-func TestListOffsetsInTheRemoteTier(t *testing.T) {
-	tier := searchedTier{hangs: make(chan struct{}, 10)}
-	props := map[string]string{"remote.list.offsets.request.timeout.ms": "1"}
+// startTiered starts a broker with the topic "t". Its partitions 0 to 2 have 100 remote records, and 3 is empty.
+func startTiered(t *testing.T, tier replica.Tier, props map[string]string) *testBroker {
 	tb := startNode(t, testNode, props, func(o *replica.Options) { o.Tier = tier })
 	tb.publish(tb.registration)
 	tb.createTopic("t", 4)
@@ -132,6 +141,12 @@ func TestListOffsetsInTheRemoteTier(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	return tb
+}
+
+func TestListOffsetsInTheRemoteTier(t *testing.T) {
+	tier := searchedTier{hangs: make(chan struct{}, 10)}
+	tb := startTiered(t, tier, map[string]string{"remote.list.offsets.request.timeout.ms": "1"})
 	c := tb.dial()
 	expect := func(req *kmsg.ListOffsetsRequest, want string) {
 		t.Helper()
@@ -167,4 +182,31 @@ func TestListOffsetsInTheRemoteTier(t *testing.T) {
 	expect(listByTime(10, 1, 2, 3), "REQUEST_TIMED_OUT 0")
 	expect(listByTime(10, 0, 2, 3), "REQUEST_TIMED_OUT 0") // by the broker's setting
 	expect(listByTime(9, hour, 2, 3), "REQUEST_TIMED_OUT 0")
+}
+
+// A search that hangs takes the only worker and the only place in the queue, and its request has most of the memory for requests.
+func TestASearchThatHangsDelaysNoUseOfLocalRecords(t *testing.T) {
+	tier := searchedTier{hangs: make(chan struct{}, 1)}
+	tb := startTiered(t, tier, map[string]string{
+		"remote.log.reader.threads":           "1",
+		"remote.log.reader.max.pending.tasks": "1",
+		"queued.max.request.bytes":            "200000",
+		"socket.request.max.bytes":            "200000",
+	})
+	large := listByTime(10, 3_600_000, 2)
+	large.UnknownTags.Set(99, make([]byte, 150_000))
+	tb.dial().Send(large)
+	<-tier.hangs
+
+	c := tb.dial()
+	b := record.NewBuilder(record.BuilderOptions{})
+	b.Append(recentTime, nil, make([]byte, 150_000))
+	if p := c.produce(9, "t", 2, 1, b.Build()); p.ErrorCode != 0 {
+		t.Fatalf("the producer gets %+v", p)
+	}
+	recent := listByTime(10, 3_600_000, 2)
+	recent.Topics[0].Partitions[0].Timestamp = recentTime
+	if p := kit.Do[*kmsg.ListOffsetsResponse](c.Conn, recent).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.Offset != 100 {
+		t.Errorf("the search for a local record gets offset %d and error %d, want offset 100", p.Offset, p.ErrorCode)
+	}
 }

@@ -34,9 +34,9 @@ type OffsetInfo struct {
 var noOffset = OffsetInfo{-1, -1, -1}
 
 // ListOffset returns an offset for a time or for one of the special timestamps. epoch is the leader epoch of the caller, or
-// NoEpoch. It never waits: for a time in a log with a remote part it returns ErrNeedsTier.
+// NoEpoch. It never waits: for a time that remote records may have it returns ErrNeedsTier.
 func (p *Partition) ListOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
-	return p.listOffsetWith(timestamp, isolation, epoch, refuseRemoteSearch)
+	return p.listOffsetWith(timestamp, isolation, epoch, p.searchWithoutStore)
 }
 
 func (p *Partition) listOffsetWith(timestamp int64, isolation Isolation, epoch int32, remote remoteSearch) (OffsetInfo, error) {

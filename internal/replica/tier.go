@@ -15,7 +15,7 @@ type Tier interface {
 	// Read returns remote records, or says that they are on their way. It never waits.
 	Read(l *log.Log, q log.RemoteRead) (log.RemoteRecords, error)
 	// OffsetForTimestamp returns the first record below the local start with a timestamp at or after the given one; offset -1 if
-	// there is none.
+	// there is none. If ctx has ended, it asks the store nothing, and fails unless it knows that all those records are older.
 	OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (offset, found int64, epoch int32, err error)
 	// StateAt returns the state after the finished segment that has an offset in a leader epoch. The caller sets Start. The records
 	// of l count only for LacksBelow.

@@ -69,16 +69,25 @@ func awaitPending(ctx context.Context, pending log.Pending) error {
 
 // ListOffsetWaiting is ListOffset for a caller that may wait for the remote tier. It never returns ErrNeedsTier.
 func (p *Partition) ListOffsetWaiting(ctx context.Context, timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
-	return p.listOffsetWith(timestamp, isolation, epoch, func(l *log.Log) (OffsetInfo, error) {
+	return p.listOffsetWith(timestamp, isolation, epoch, func(l *log.Log, timestamp int64) (OffsetInfo, error) {
 		return p.searchRemote(ctx, l, timestamp)
 	})
 }
 
 // remoteSearch looks for a time in the remote part of a log.
-type remoteSearch func(l *log.Log) (OffsetInfo, error)
+type remoteSearch func(l *log.Log, timestamp int64) (OffsetInfo, error)
 
-// refuseRemoteSearch is the remoteSearch of a caller that must not wait.
-func refuseRemoteSearch(*log.Log) (OffsetInfo, error) { return noOffset, ErrNeedsTier }
+// searchWithoutStore is the remoteSearch of a caller that must not wait. It succeeds for a time after all remote records, so that
+// consumers of local records do not queue behind searches for which the store hangs.
+func (p *Partition) searchWithoutStore(l *log.Log, timestamp int64) (OffsetInfo, error) {
+	ended, end := context.WithCancel(context.Background())
+	end()
+	found, err := p.searchRemote(ended, l, timestamp)
+	if err != nil {
+		return noOffset, ErrNeedsTier
+	}
+	return found, nil
+}
 
 func (p *Partition) searchRemote(ctx context.Context, l *log.Log, timestamp int64) (OffsetInfo, error) {
 	tier, err := p.tier()
@@ -107,7 +116,7 @@ func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, e
 	if !l.HasRemotePart() || errors.Is(localErr, log.ErrClosed) {
 		return local, localErr
 	}
-	found, err := remote(l)
+	found, err := remote(l, timestamp)
 	if err != nil || found.Offset >= 0 {
 		return found, err
 	}

@@ -88,14 +88,14 @@ func (t *fakeTier) Read(l *log.Log, q log.RemoteRead) (log.RemoteRecords, error)
 	return log.RemoteRecords{}, fmt.Errorf("no segment has offset %d", q.Offset)
 }
 
-func (t *fakeTier) OffsetForTimestamp(_ context.Context, l *log.Log, timestamp int64) (int64, int64, int32, error) {
+func (t *fakeTier) OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (int64, int64, int32, error) {
 	localStart := l.LocalStartOffset()
 	if t.onSearch != nil {
 		t.onSearch()
 	}
 	for _, b := range t.lineage(l) {
 		if t.err == nil && b.BaseOffset() < localStart && b.MaxTimestamp() >= timestamp {
-			return b.BaseOffset(), b.MaxTimestamp(), b.LeaderEpoch(), nil
+			return b.BaseOffset(), b.MaxTimestamp(), b.LeaderEpoch(), ctx.Err()
 		}
 	}
 	return -1, -1, -1, t.err

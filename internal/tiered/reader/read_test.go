@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -270,5 +271,25 @@ func TestTheQuotaLimitsAllReadsOfTheBroker(t *testing.T) {
 		if rate < 0.8*limit || rate > 1.25*limit || stats.ThrottleTimes.Total() == 0 {
 			w.t.Errorf("%.0f bytes a second were read, with %d waits; want %d", rate, stats.ThrottleTimes.Total(), limit)
 		}
+	})
+}
+
+func TestASearchThatMayNotWaitAsksOnlyTheCatalog(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		l.fill(2, 3, 10)
+		ended, end := context.WithCancel(w.t.Context())
+		end()
+		if got, _, _, err := w.reader.OffsetForTimestamp(ended, l, timeOf(l.end)); got != -1 || err != nil {
+			w.t.Errorf("a time after all remote records has offset %d, %v", got, err)
+		}
+		if got, _, _, err := w.reader.OffsetForTimestamp(ended, l, timeOf(l.end-1)); !errors.Is(err, context.Canceled) {
+			w.t.Errorf("the time of a remote record has offset %d, %v", got, err)
+		}
+		time.Sleep(time.Minute)
+		if requests := w.store.Count(objstore.OpGet); requests != 0 {
+			w.t.Errorf("the store has got %d requests", requests)
+		}
+		w.expectProblems()
 	})
 }

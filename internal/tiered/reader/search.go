@@ -21,6 +21,8 @@ type timeSearch struct {
 
 // OffsetForTimestamp returns the first remote record, at or above the log start, with a timestamp at or after the given one. The
 // offset is -1 if there is none below the local start. It fails if the record may be in a segment that cannot be read.
+//
+// If ctx has ended, only the catalog is asked. That is enough for a time after all remote records.
 func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp int64) (offset, found int64, epoch int32, err error) {
 	search := &timeSearch{timestamp: timestamp, offset: -1, found: -1, epoch: -1}
 	for {
@@ -46,7 +48,7 @@ func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch
 	}
 	p := tiered.PartitionOf(l)
 	view, err := r.o.Catalog.View(p)
-	if err != nil {
+	if err != nil && ctx.Err() == nil {
 		view, err = r.currentView(ctx, p)
 	}
 	if err != nil {
@@ -80,6 +82,9 @@ func (r *Reader) currentView(ctx context.Context, p tiered.Partition) (catalog.V
 }
 
 func (r *Reader) searchSegment(ctx context.Context, s tiered.Segment, search *timeSearch) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	search.cursor = cursor{}
 	for {
 		pending, err := r.searchCached(s, search)
