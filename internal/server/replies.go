@@ -185,6 +185,13 @@ func (q *replyQueue) onEnd(id slotID, close, drain func()) {
 	}
 }
 
+// ahead returns how many responses are pending before a slot that is not finished.
+func (q *replyQueue) ahead(id slotID) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return int(id - min(id, q.first))
+}
+
 func (q *replyQueue) full() bool {
 	return int(q.next-q.first) >= maxPending || q.bytes > maxPendingBytes
 }

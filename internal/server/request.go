@@ -113,6 +113,9 @@ func (r *Request) OnEnd(closed, draining func()) { r.Conn.replies.onEnd(r.slot, 
 // must not block. The handler must still end the request.
 func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
 
+// Ahead returns how many earlier requests of the connection have responses that are not being written yet.
+func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }
+
 // Drop ends a request that gets no response (Produce with acks=0).
 func (r *Request) Drop() { r.finish(outgoing{}) }
 

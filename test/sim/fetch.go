@@ -110,6 +110,7 @@ func (r *fetchRequest) MayRead(bool, string, [16]byte) bool { return true }
 func (r *fetchRequest) MaxBytes(bool) int                   { return math.MaxInt32 }
 func (r *fetchRequest) Throttle(bool, int) (int32, bool)    { return 0, true }
 func (r *fetchRequest) AddLeaders(*wire.FetchResponse)      {}
+func (r *fetchRequest) Ahead() int                          { return 0 }
 func (r *fetchRequest) Release()                            {}
 func (r *fetchRequest) AllowBlocking()                      {}
 func (r *fetchRequest) OnEnd(closed, _ func())              { r.onClose = closed }

@@ -159,6 +159,7 @@ func (r *testRequest) MayRead(bool, string, [16]byte) bool { return true }
 func (r *testRequest) MaxBytes(bool) int                   { return testMaxBytes }
 func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, true }
 func (r *testRequest) AddLeaders(*wire.FetchResponse)      {}
+func (r *testRequest) Ahead() int                          { return 0 }
 func (r *testRequest) Release()                            {}
 func (r *testRequest) AllowBlocking()                      {}
 func (r *testRequest) Drop()                               { r.end("dropped") }

@@ -14,6 +14,11 @@ import "time"
 // defaultRemoteWait is the default of remote.fetch.max.wait.ms.
 const defaultRemoteWait = 500 * time.Millisecond
 
+// maxWaitingPerConnection is how many requests of a connection may wait for the remote tier. Each gets at least one batch in memory,
+// whether or not the client reads its responses. A request behind these is answered with what it has; its client cannot spin, because
+// that response is sent after theirs.
+const maxWaitingPerConnection = 8
+
 // waitForTier lets a request wait whose last read has left partitions to the remote tier. It answers if the request has waited enough.
 //
 // The request waits no longer than RemoteWait. It waits beyond its own max.wait.ms only for records that are on their way, and only
@@ -31,6 +36,8 @@ func (c *Call) waitForTier(found *reading) {
 		if len(found.pending) > 0 {
 			c.service.remoteExpired.Add(1)
 		}
+		c.reply(found.answers)
+	case c.request.Ahead() >= maxWaitingPerConnection:
 		c.reply(found.answers)
 	case ownLeft > 0:
 		closeRecords(found.answers)

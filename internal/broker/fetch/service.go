@@ -29,6 +29,8 @@ type Request interface {
 	// AddLeaders adds the current leaders for errors that send the client to another broker (KIP-951).
 	AddLeaders(*wire.FetchResponse)
 
+	// Ahead returns how many responses of the connection have to be sent before this one.
+	Ahead() int
 	// Release says that the body of the request is no longer needed.
 	Release()
 	// OnEnd registers functions that must not block: closed is called if the connection closes, draining if the server shuts down.

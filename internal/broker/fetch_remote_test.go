@@ -1,0 +1,60 @@
+package broker
+
+import (
+	"context"
+	"testing"
+
+	"gregor/internal/log"
+	"gregor/internal/replica"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// lateTier has its records when arrived has ended.
+type lateTier struct {
+	replica.Tier // for the methods that Fetch does not use
+	arrived      context.Context
+}
+
+func (tier lateTier) Read(*log.Log, log.RemoteRead) (log.RemoteRecords, error) {
+	if tier.arrived.Err() == nil {
+		return log.RemoteRecords{Pending: tier}, nil
+	}
+	return log.RemoteRecords{Slice: log.SliceOf(batch("remote"), nil)}, nil
+}
+
+func (tier lateTier) Notify(ready func()) func() bool { return context.AfterFunc(tier.arrived, ready) }
+
+// The server stops reading from a connection whose finished responses take too much memory. That does not limit requests which it has
+// read already, and which all get their records later.
+func TestFewFetchesOfAConnectionWaitForRemoteRecords(t *testing.T) {
+	const fetches = 100
+	arrived, arrive := context.WithCancel(t.Context())
+	defer arrive()
+	tb := startTiered(t, lateTier{arrived: arrived}, map[string]string{"remote.fetch.max.wait.ms": "3600000"})
+	c := tb.dial()
+	req := fetchRequest(12, "t", 0)
+	for range fetches {
+		c.Send(req)
+	}
+	last := c.Corr
+	c.Send(produceRequest(9, "t", 3, 1, batch("a")))
+	local, _ := tb.manager.Partition("t", 3)
+	kit.Until(t, "all requests are read", func() bool { return local.Log().HighWatermark() == 1 })
+
+	arrive()
+	served := 0
+	for corr := last - fetches + 1; corr <= last; corr++ {
+		p := c.Receive(req, corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		if p.ErrorCode != 0 {
+			t.Fatalf("a fetch gets error %d", p.ErrorCode)
+		}
+		if len(p.RecordBatches) > 0 {
+			served++
+		}
+	}
+	if served != 8 {
+		t.Errorf("%d responses have records, want 8", served)
+	}
+}
