@@ -52,6 +52,22 @@ func TestALookAtOneRecordDownloadsLittle(t *testing.T) {
 	})
 }
 
+func TestTheWayFromTheIndexToARecordCausesNoReadAhead(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		l.write(60, 100_000, 0)
+		s, c, records := l.describe(0, l.end)
+		c.Indexes.Offsets = nil
+		l.store(s, c, records)
+		l.localEnd = l.end
+		l.expectNext(36, must(l.read(l.query(36, 1))))
+		time.Sleep(time.Minute)
+		if downloaded := w.reader.Stats().DownloadedBytes; downloaded > 3*minRunBytes {
+			w.t.Errorf("%d bytes are downloaded for a batch in the second megabyte", downloaded)
+		}
+	})
+}
+
 // partitions returns logs that have the same batches, in one segment each.
 func (w *world) partitions(n, count, size int) []*testLog {
 	first := w.newLog("many", 0)

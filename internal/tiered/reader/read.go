@@ -238,7 +238,8 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	now := time.Now()
 	key := keyOf(rd.segment.Segment)
 	before := rd.cursor.streamed
-	if rd.cursor.segment == key { // a share group takes a part of each read, and begins the next one after that
+	// A share group takes a part of each read, and begins the next one after that. What a seek passes over does not count.
+	if rd.cursor.segment == key && rd.cursor.offset < rd.Offset {
 		before += max(selected.first.position-rd.cursor.place.position, 0)
 	}
 	streamed := before + selected.bytes
