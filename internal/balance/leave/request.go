@@ -10,6 +10,7 @@ import (
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
 	"gregor/internal/clock"
+	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,36 +26,15 @@ var errIncomplete = errors.New("the answer is incomplete")
 
 // ask sends a request, and gives up on a broker that does not answer.
 func ask[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, req kmsg.Request) (Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	resp, err := to.Request(ctx, req)
-	answer, ok := resp.(Response)
-	if err == nil && !ok {
-		err = errIncomplete
-	}
-	return answer, err
+	return request.Send[Response](ctx, to, requestTimeout, req)
 }
-
-// answerError is an error code with the message that came with it.
-type answerError struct {
-	code    error
-	message string
-}
-
-func (e *answerError) Error() string { return e.message }
-
-func (e *answerError) Unwrap() error { return e.code }
 
 // answer returns the error of a response. operation is the permission on the cluster that the request needs.
 func answer(operation string, code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	switch {
-	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+	if code == kerr.ClusterAuthorizationFailed.Code {
 		return &run.Denied{Operation: operation}
-	case err != nil && message != nil && *message != "":
-		return &answerError{code: err, message: *message}
 	}
-	return err
+	return request.ErrorOf(code, message)
 }
 
 // IsFinal reports whether an error is a decision, which another attempt would not change.

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"gregor/internal/request"
 )
 
 // Kafka's APIs have no lock, so runs agree through marks. Each writes a claim, and the first claim in the order of generation and id
@@ -74,10 +76,10 @@ func (k *marker) removeStamps() []edit {
 
 // await waits until a broker shows marks that meet a condition.
 func (k *marker) await(ctx context.Context, broker int32, patience time.Duration, isMet func(*marks) bool) error {
-	return retry(ctx, patience, func() error {
+	return request.Retry(ctx, patience, func() error {
 		found, err := k.client.brokerSettings(ctx, broker)
 		if err == nil && !isMet(parseMarks(found.shared)) {
-			return passing{errBehind}
+			return request.Passing(errBehind)
 		}
 		return err
 	})
@@ -93,14 +95,14 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 		}
 	}
 	displaced = len(edits) > 0
-	err = retry(ctx, lookPatience, func() error { return k.write(ctx, append(edits, setMark(k.claim.name()))...) })
+	err = request.Retry(ctx, lookPatience, func() error { return k.write(ctx, append(edits, setMark(k.claim.name()))...) })
 	if err != nil {
 		return false, err
 	}
 	deadline := time.Now().Add(claimPatience)
 	for {
 		var now *marks
-		err := retry(ctx, lookPatience, func() error {
+		err := request.Retry(ctx, lookPatience, func() error {
 			now, err = k.read(ctx)
 			return err
 		})
@@ -137,7 +139,7 @@ func (k *marker) removeRemains(ctx context.Context, stamps []stamp, claims []cla
 	if len(edits) == 0 {
 		return nil
 	}
-	return retry(ctx, lookPatience, func() error { return k.write(ctx, edits...) })
+	return request.Retry(ctx, lookPatience, func() error { return k.write(ctx, edits...) })
 }
 
 // hold returns the marks if the run still holds the cluster, and refuses later runs. Otherwise it returns ErrBusy if another run has

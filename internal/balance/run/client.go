@@ -2,12 +2,11 @@ package run
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"gregor/internal/clock"
+	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,59 +32,22 @@ const (
 	batchSize = 1000
 )
 
-// passing is an error that may be gone at the next attempt. The request may have had its effect.
-type passing struct{ error }
-
-func (p passing) Unwrap() error { return p.error }
-
-func isPassing(err error) bool { return errors.As(err, new(passing)) }
-
 // send sends a request to a broker, and returns its response.
 func send[Response kmsg.Response](ctx context.Context, client Client, broker int32, req kmsg.Request) (Response, error) {
 	timeout := oneBrokerTimeout
 	if broker == AnyBroker {
 		timeout = anyBrokerTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	resp, err := client(broker).Request(ctx, req)
-	typed, ok := resp.(Response)
-	if err != nil {
-		return typed, passing{err}
-	}
-	if !ok {
-		return typed, passing{fmt.Errorf("no answer to %s", kmsg.NameForKey(req.Key()))}
-	}
-	return typed, nil
+	return request.Send[Response](ctx, client(broker), timeout, req)
 }
 
 // answer turns an error code into an error. needs is the permission that the request needs.
 func answer(code int16, message *string, needs Denied) error {
-	err := kerr.ErrorForCode(code)
-	if err == nil {
-		return nil
-	}
 	if code == kerr.ClusterAuthorizationFailed.Code || code == kerr.TopicAuthorizationFailed.Code {
 		return &needs
 	}
-	if message != nil && *message != "" {
-		err = &explained{code: err, message: *message}
-	}
-	// Apache Kafka answers UNKNOWN_SERVER_ERROR if the controller changes while a broker forwards to it.
-	if kerr.IsRetriable(err) || code == kerr.UnknownServerError.Code {
-		return passing{err}
-	}
-	return err
+	return request.Answer(code, message)
 }
-
-// explained is an error code with the broker's own words.
-type explained struct {
-	code    error
-	message string
-}
-
-func (e *explained) Error() string { return e.message }
-func (e *explained) Unwrap() error { return e.code }
 
 // askEach calls ask for several brokers at once, and then use with each result, one at a time.
 func askEach[T any](brokers []int32, ask func(broker int32) (T, error), use func(broker int32, result T, err error)) {
@@ -113,19 +75,4 @@ func sleep(ctx context.Context, d time.Duration) error {
 		return ctx.Err()
 	}
 	return nil
-}
-
-// retry calls attempt until its error is not a passing one, or the time is up.
-func retry(ctx context.Context, limit time.Duration, attempt func() error) error {
-	deadline := time.Now().Add(limit)
-	for pause := shortestPause; ; pause = min(2*pause, time.Second) {
-		err := attempt()
-		if !isPassing(err) || !time.Now().Before(deadline) {
-			return err
-		}
-		err = sleep(ctx, pause)
-		if err != nil {
-			return err
-		}
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/balance/plan"
+	"gregor/internal/request"
 )
 
 // makeFirstPlan plans, and checks that the user may do all that.
@@ -26,7 +27,7 @@ func (r *runner) makeFirstPlan(ctx context.Context) error {
 		return nil
 	}
 	r.sayWarnings(next)
-	return retry(ctx, lookPatience, func() error { return Check(ctx, r.client, next, r.o) })
+	return request.Retry(ctx, lookPatience, func() error { return Check(ctx, r.client, next, r.o) })
 }
 
 func (r *runner) sayWarnings(next *plan.Plan) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/balance/plan"
+	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,7 +40,7 @@ func (r *runner) cancel(ctx context.Context) error {
 	}
 	if len(found.claims) > 0 {
 		// That run may be alive, and start moves until it notices. Its marks stay meanwhile, and end adopts them again.
-		err = retry(ctx, r.o.Patience, func() error { return r.takeBackAll(ctx) })
+		err = request.Retry(ctx, r.o.Patience, func() error { return r.takeBackAll(ctx) })
 		if err == nil {
 			err = sleep(ctx, r.o.Interval)
 		}
@@ -61,10 +62,10 @@ func (r *runner) end(ctx context.Context, cause error) error {
 		return cause
 	}
 	patience := r.o.Patience
-	if isPassing(cause) {
+	if request.IsPassing(cause) {
 		patience = 0 // it has been used up
 	}
-	err := retry(ctx, patience, func() error {
+	err := request.Retry(ctx, patience, func() error {
 		err := r.takeBackAll(ctx)
 		if err != nil {
 			return err
@@ -212,7 +213,7 @@ func (r *runner) stopBetweenDirs(ctx context.Context, m *move, f *facts) (stoppe
 		switch {
 		case err == nil:
 			stopped = true
-		case isPassing(err) || isDenied(err):
+		case request.IsPassing(err) || isDenied(err):
 			return false, err
 		default:
 			r.abandon(m, fmt.Sprintf("its directory %s on broker %d is cordoned", present, broker))
@@ -240,7 +241,7 @@ func (r *runner) cleanUp(ctx context.Context) error {
 		return err
 	}
 	if len(r.running) > 0 {
-		return passing{errors.New("another run has started a move")}
+		return request.Passing(errors.New("another run has started a move"))
 	}
 	err = r.unthrottleEnded(ctx, f)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/balance/plan"
+	"gregor/internal/request"
 )
 
 // shortestPause is the time between two looks right after something has happened. It doubles up to Options.Interval.
@@ -112,7 +113,7 @@ func (r *runner) claim(ctx context.Context, found *marks) error {
 		r.say("Another run has claimed the cluster. This one goes on if that has ended.")
 	}
 	displaced, err := r.marker.acquire(ctx, found)
-	isRefused := err != nil && !isPassing(err) && !errors.Is(err, ErrBusy) && ctx.Err() == nil
+	isRefused := err != nil && !request.IsPassing(err) && !errors.Is(err, ErrBusy) && ctx.Err() == nil
 	if isRefused && r.o.Throttle == 0 && found.isEmpty() {
 		r.doWithoutMarks(err)
 		return nil
@@ -147,7 +148,7 @@ func (r *runner) work(ctx context.Context) error {
 			return r.stop
 		case err == nil:
 			lastSuccess = time.Now()
-		case !isPassing(err):
+		case !request.IsPassing(err):
 			return err
 		case time.Since(lastSuccess) > r.o.Patience:
 			return fmt.Errorf("the cluster has not answered for %v: %w", r.o.Patience, err)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"gregor/internal/request"
 )
 
 // limiter sets and removes the throttle of a run. throttle.go decides how.
@@ -100,7 +102,7 @@ func (l *limiter) limitRates(ctx context.Context, moves []*move, up map[int32]bo
 		err := l.setRates(ctx, id, l.throttle)
 		// A broker that has just died must not hold up the moves of the others. If it is alive, it follows the rate of all brokers
 		// until the next look.
-		if err != nil && (id == allBrokers || !isPassing(err)) {
+		if err != nil && (id == allBrokers || !request.IsPassing(err)) {
 			return err
 		}
 		l.checked[id] = time.Now()
@@ -237,10 +239,10 @@ func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[
 	if err != nil {
 		return err
 	}
-	err = retry(ctx, unclearPatience, func() error {
+	err = request.Retry(ctx, unclearPatience, func() error {
 		edits, err := read()
 		if err == nil && len(edits) > 0 {
-			return passing{errBehind}
+			return request.Passing(errBehind)
 		}
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/balance/plan"
+	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -33,7 +34,7 @@ func (c Client) patientSurvey(ctx context.Context) (*survey, error) {
 		return nil, err
 	}
 	var s *survey
-	err = retry(ctx, lookPatience, func() error {
+	err = request.Retry(ctx, lookPatience, func() error {
 		s, err = c.survey(ctx)
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/record"
+	"gregor/internal/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
@@ -105,7 +106,7 @@ func (c *Catalog) fetch(ctx context.Context, leader int32, p tiered.Partition) e
 		}
 	}
 	if c.next[p.Index] == from {
-		return passing{fmt.Errorf("broker %d returns no records", leader)}
+		return request.Passing(fmt.Errorf("broker %d returns no records", leader))
 	}
 	return nil
 }
@@ -120,7 +121,7 @@ func (c *Catalog) apply(p tiered.Partition, batches []byte) error {
 			err = batch.CheckCRC()
 		}
 		if err != nil {
-			return passing{err}
+			return request.Passing(err)
 		}
 		if !batch.IsControl() {
 			c.applyBatch(p, batch)
@@ -240,7 +241,7 @@ func (c *Catalog) produce(ctx context.Context, leader int32, p tiered.Partition,
 		return err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return passing{fmt.Errorf("broker %d has not answered for the partition", leader)}
+		return request.Passing(fmt.Errorf("broker %d has not answered for the partition", leader))
 	}
 	result := resp.Topics[0].Partitions[0]
 	return answer(result.ErrorCode, result.ErrorMessage, "Write on topic "+p.Topic)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
 
@@ -103,11 +104,11 @@ func (c *Cluster) Has(p tiered.Partition) bool {
 
 func (c *Cluster) leaderOf(p tiered.Partition) (int32, error) {
 	if !c.Has(p) || int(p.Index) >= len(c.Topics[p.Topic].Leaders) {
-		return 0, passing{fmt.Errorf("the cluster does not have %s", p)}
+		return 0, request.Passing(fmt.Errorf("the cluster does not have %s", p))
 	}
 	leader := c.Topics[p.Topic].Leaders[p.Index]
 	if leader < 0 {
-		return 0, passing{fmt.Errorf("%s has no leader", p)}
+		return 0, request.Passing(fmt.Errorf("%s has no leader", p))
 	}
 	return leader, nil
 }
@@ -119,14 +120,14 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 	if err != nil {
 		return who, 0, err
 	}
-	err = retry(ctx, startPatience, func() error {
+	err = request.Retry(ctx, startPatience, func() error {
 		cluster, err := c.Describe(ctx, tiered.MetadataTopic)
 		if err != nil {
 			return err
 		}
 		topic := cluster.Topics[tiered.MetadataTopic]
 		if topic == nil || len(topic.Leaders) == 0 {
-			return passing{ErrNoTiering}
+			return request.Passing(ErrNoTiering)
 		}
 		who = owner.Cluster{ID: cluster.ID, MetadataTopic: topic.ID}
 		partitions = int32(len(topic.Leaders))
@@ -137,7 +138,7 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 
 // atLeader repeats a request to the leader of a partition while its error may pass.
 func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(leader int32) error) error {
-	return retry(ctx, Patience, func() error {
+	return request.Retry(ctx, Patience, func() error {
 		cluster, err := c.Describe(ctx, p.Topic)
 		if err != nil {
 			return err
@@ -156,8 +157,8 @@ func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, time
 	offsets := map[tiered.Partition]int64{}
 	for {
 		before := len(offsets)
-		err := retry(ctx, patience, func() error { return c.addOffsets(ctx, offsets, partitions, timestamp) })
-		if !IsPassing(err) || len(offsets) == before {
+		err := request.Retry(ctx, patience, func() error { return c.addOffsets(ctx, offsets, partitions, timestamp) })
+		if !request.IsPassing(err) || len(offsets) == before {
 			return offsets, err
 		}
 	}
@@ -233,7 +234,7 @@ func (c Client) listOffsets(ctx context.Context, leader int32, partitions []tier
 			return fmt.Errorf("broker %d does not tell the offsets of %s: %w", leader, p, failures[p])
 		}
 		if _, has := offsets[p]; !has {
-			return passing{fmt.Errorf("broker %d does not tell the offsets of %s", leader, p)}
+			return request.Passing(fmt.Errorf("broker %d does not tell the offsets of %s", leader, p))
 		}
 	}
 	return nil

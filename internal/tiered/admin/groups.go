@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"gregor/internal/request"
 	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,7 +23,7 @@ type GroupOffset struct {
 
 // SetOffsets commits offsets for a group, or sets the starts of a share group. The offsets of one topic follow each other.
 func (c Client) SetOffsets(ctx context.Context, group string, share bool, offsets []GroupOffset) error {
-	err := retry(ctx, Patience, func() error {
+	err := request.Retry(ctx, Patience, func() error {
 		coordinator, err := c.findCoordinator(ctx, group)
 		if err != nil {
 			return err

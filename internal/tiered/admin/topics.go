@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"gregor/internal/metadata"
+	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,7 +60,7 @@ func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) 
 	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}
 	req.TimeoutMillis = brokerTimeoutMs
 	req.ValidateOnly = validateOnly
-	err = retry(ctx, Patience, func() error {
+	err = request.Retry(ctx, Patience, func() error {
 		resp, err := send[*kmsg.CreateTopicsResponse](ctx, c, AnyBroker, req)
 		if err != nil {
 			return err
@@ -153,7 +154,7 @@ func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]str
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{resource}
-	return retry(ctx, Patience, func() error {
+	return request.Retry(ctx, Patience, func() error {
 		resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, AnyBroker, req)
 		if err != nil {
 			return err
@@ -167,13 +168,13 @@ func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]str
 
 // AwaitTopic returns when a broker knows a topic, and an error if that has another id.
 func (c Client) AwaitTopic(ctx context.Context, name string, id metadata.UUID) error {
-	return retry(ctx, Patience, func() error {
+	return request.Retry(ctx, Patience, func() error {
 		cluster, err := c.Describe(ctx, name)
 		switch {
 		case err != nil:
 			return err
 		case cluster.Topics[name] == nil:
-			return passing{errors.New("the brokers do not know it")}
+			return request.Passing(errors.New("the brokers do not know it"))
 		case cluster.Topics[name].ID != id:
 			return errors.New("somebody else has created it meanwhile. Stop the clients, delete that topic, and run the command again")
 		}

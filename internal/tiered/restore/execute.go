@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/inventory"
@@ -137,7 +138,7 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 	err = inventory.InParallel(ctx, len(ids), changesAtOnce, func(ctx context.Context, i int) error {
 		g := byID[ids[i]]
 		results[i] = r.client.SetOffsets(ctx, g.ID, g.Share, g.offsets)
-		if admin.IsPassing(results[i]) {
+		if request.IsPassing(results[i]) {
 			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i]) // each other group would wait as long
 		}
 		return nil
