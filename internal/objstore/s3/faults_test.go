@@ -472,11 +472,6 @@ func TestAnErrorInAnAnswerWithTheStatus200IsNoSuccess(t *testing.T) {
 			return r.Method == http.MethodPost && !r.URL.Query().Has("uploads") && refuse(w, 200, "InternalError")
 		}
 		wantError(t, put(t.Context(), s, "large", make([]byte, 2*testPartBytes)), false, "InternalError")
-		must(t, put(t.Context(), s, "k", nil))
-		must(t, s.Delete(t.Context(), "k", "l"))
-		_, _, err := s.Load(t.Context(), "k")
-		if !errors.Is(err, objstore.ErrNotFound) {
-			t.Errorf("reading a deleted object gives %v", err)
-		}
+		wantError(t, s.Delete(t.Context(), "k", "l"), false, "deleting")
 	})
 }
