@@ -53,6 +53,8 @@ type ReadResult struct {
 	// Remote says that the offset is below the local start, so that Available and IsReadable say nothing about it. It is also set with
 	// an error.
 	Remote bool
+	// MovedBack says that the leader now has a lower position for the follower that has read. It is also set with an error.
+	MovedBack bool
 }
 
 // EpochEnd is where the records of a leader epoch end.
@@ -116,7 +118,8 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	switch {
 	case o.Replica != nil:
 		if !o.Replica.Again {
-			if err := ld.fetched(o.Replica, o.LeaderEpoch, o.Offset, end); err != nil {
+			res.MovedBack, err = ld.fetched(o.Replica, o.LeaderEpoch, o.Offset, end)
+			if err != nil {
 				return res, err
 			}
 			res.HighWatermark = ld.log.HighWatermark() // this fetch may have raised it

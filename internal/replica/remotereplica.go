@@ -112,18 +112,19 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 
 // fetched updates the position of a follower, which has all records below offset. It raises the high watermark, answers
 // requests and extends the ISR before it returns.
-func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) error {
+func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (movedBack bool, err error) {
 	now := ld.p.manager.now()
 	ld.mu.Lock()
 	if ld.resigned {
 		ld.mu.Unlock()
-		return ld.p.errorf(ErrNotLeader)
+		return false, ld.p.errorf(ErrNotLeader)
 	}
 	r, err := ld.admit(f, epoch)
 	if err != nil {
 		ld.mu.Unlock()
-		return err
+		return false, err
 	}
+	movedBack = offset < r.endOffset
 	r.fetched(offset, end, now)
 	r.startOffset = max(r.startOffset, f.LogStartOffset)
 	r.brokerEpoch, r.dir = f.BrokerEpoch, f.Dir
@@ -132,7 +133,7 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) error 
 	ld.expand(now, &todo)
 	ld.mu.Unlock()
 	ld.do(&todo)
-	return nil
+	return movedBack, nil
 }
 
 // eligible reports whether a follower may be in the ISR: its broker is alive and not shutting down, it is the process that

@@ -54,12 +54,14 @@ var mutations = []mutation{
 		"if err != nil || !b.HasProducerID() {", "if err != nil || true {", ""},
 	{"do not sync a partition's log", "log/segment.go",
 		"if err := syncOpen(f); err != nil || !sealed {", "if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
+	{"a follower's session does not report new positions", "broker/fetch/follower.go",
+		"added.options.Replica.Again = !p.newPosition", "added.options.Replica.Again = true", ""},
 
 	// What the simulation found, undone.
 	{"found: leave what a crash left in memory there", "log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
-		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524848"},
+		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524872"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }

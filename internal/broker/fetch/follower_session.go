@@ -13,10 +13,11 @@ import (
 // maxSessionIdle is how long a follower's session is kept without requests. The follower can create another one.
 const maxSessionIdle = time.Minute
 
-// followerSession is the additional state of a follower's session. session.mu guards all fields but service.
+// followerSession is the additional state of a follower's session. session.mu guards all fields but the first two.
 type followerSession struct {
 	service     *Service // nil: a client's session
-	brokerEpoch int64    // the follower's broker epoch in its last request
+	followerID  int32
+	brokerEpoch int64 // the follower's broker epoch in its last request
 	changed     []*sessionPartition
 	parked      *followerPoll // the waiting long poll; nil if there is none
 	woken       bool          // since the last read, something happened that ends a long poll
@@ -38,10 +39,11 @@ type followerPartition struct {
 func (s *session) isFollower() bool { return s.service != nil }
 
 // follow makes a new session a follower's.
-func (s *session) follow(service *Service) {
+func (s *session) follow(service *Service, followerID int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.service = service
+	s.followerID = followerID
 	s.lastAsked = service.Now()
 	for p := s.ring.next; p != &s.ring; p = p.next {
 		s.watch(p)
@@ -125,6 +127,28 @@ func (s *session) checkBrokerEpoch(follower *replica.ReplicaRead) {
 		p.newPosition = true
 		p.requestNo = s.requestNo // an older request has the old epoch, so it must not report the positions
 		s.markChanged(p)
+	}
+}
+
+// reportAgainElsewhere has the other sessions of the follower report their positions in some partitions again.
+//
+// A request on a connection that the follower has given up may arrive after those of its next connection, and replace a newer position
+// with an old one. The follower sends no position for a partition in which it gets no records, so the leader would keep the old one: the
+// follower would leave the ISR, and with too few replicas in sync no record would ever come. Kafka reports all positions of a session
+// with each request. Here it is enough to do so when one was lowered.
+func (c *Call) reportAgainElsewhere(keys []partitionKey) {
+	for _, s := range c.service.sessions.all() {
+		if s == c.session || !s.isFollower() || s.followerID != c.follower.ID {
+			continue
+		}
+		s.mu.Lock()
+		for _, key := range keys {
+			if p := s.partitions[key]; p != nil {
+				p.newPosition = true
+				s.markChanged(p)
+			}
+		}
+		s.mu.Unlock()
 	}
 }
 

@@ -19,6 +19,8 @@ type reading struct {
 	unknown int                   // partitions that do not exist for the client
 	pending []log.Pending         // remote records that are on their way
 	failed  int                   // partitions for which the remote tier has failed
+
+	movedBack []partitionKey // partitions in which a follower has reported a lower position than before
 }
 
 func (r *reading) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 }
@@ -50,6 +52,9 @@ func (c *Call) read() reading {
 			found.ready = true
 		}
 	}
+	if found.movedBack != nil {
+		c.reportAgainElsewhere(found.movedBack)
+	}
 	enough := int64(found.size) >= c.minBytes
 	if found.size == 0 && len(found.pending) > 0 { // a client that asks for no bytes at least wants the remote records too
 		enough = false
@@ -66,6 +71,9 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
 	options.AtLeastOne = found.size == 0 // KIP-74
 	result, err := p.replica.Read(options)
 	p.awaitsTier = result.Pending != nil
+	if result.MovedBack {
+		found.movedBack = append(found.movedBack, p.key)
+	}
 	switch {
 	case err == nil:
 		c.fill(p, answer, &result)

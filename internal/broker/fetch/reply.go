@@ -112,7 +112,7 @@ func (c *Call) createSession(answers []wire.FetchPartition) int32 {
 		s.add(p)
 	}
 	if c.follower != nil {
-		s.follow(c.service)
+		s.follow(c.service, c.follower.ID)
 	}
 	return c.service.sessions.add(s)
 }

@@ -1,0 +1,38 @@
+package fetch
+
+import (
+	"testing"
+
+	"gregor/internal/replica"
+	"gregor/test/kit"
+)
+
+// A request of a connection that the follower has given up arrives late, with an old position. The follower's current session corrects
+// that with its next request, although it names no partition.
+func TestLateRequestDoesNotKeepAnOldPosition(t *testing.T) {
+	const otherFollower = 3
+	for _, late := range []string{"in the old session", "for a new session", "without a session"} {
+		kit.Bubble(t, func(t *testing.T) {
+			f := newFixture(t, 1, []int32{1, testFollower, otherFollower}, replica.Options{})
+			old := f.send(followerBody(0, initialEpoch, 0, 0)).session
+			f.produce(0)
+			current := f.send(followerBody(0, initialEpoch, 0, 1)).session
+			f.send(followerBody(current, 1, 0))
+			switch late {
+			case "in the old session":
+				f.send(followerBody(old, 1, 0, 0))
+			case "for a new session":
+				f.send(followerBody(0, initialEpoch, 0, 0))
+			default:
+				f.send(followerBody(0, finalEpoch, 0, 0))
+			}
+			f.send(followerBody(current, 2, 0))
+			other := followerBody(0, finalEpoch, 0, 1)
+			other.ReplicaState.ID = otherFollower
+			f.send(other)
+			if got := f.replica(0).Log().HighWatermark(); got != 1 {
+				t.Errorf("after a late request %s the high watermark is %d, although both followers have the record", late, got)
+			}
+		})
+	}
+}
