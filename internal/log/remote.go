@@ -1,6 +1,9 @@
 package log
 
-import "io"
+import (
+	"context"
+	"io"
+)
 
 // Tiering holds the settings of a topic for tiered storage. The zero value is a topic without it.
 type Tiering struct {
@@ -80,4 +83,16 @@ type Pending interface {
 	// Notify calls ready once, on a goroutine of its own, when the read is worth repeating. stop cancels that, and reports whether
 	// it came in time.
 	Notify(ready func()) (stop func() bool)
+}
+
+// Await waits until a remote read is worth repeating. The error is that of ctx.
+func Await(ctx context.Context, pending Pending) error {
+	ready := make(chan struct{})
+	stop := pending.Notify(func() { close(ready) })
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		stop()
+	}
+	return ctx.Err()
 }

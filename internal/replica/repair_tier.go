@@ -48,7 +48,7 @@ func (m *Manager) copiedRecords(ctx context.Context, l *log.Log, offset int64) (
 			got.Slice.Close()
 			return batches, err
 		}
-		if err := awaitPending(ctx, got.Pending); err != nil {
+		if err := log.Await(ctx, got.Pending); err != nil {
 			return nil, err
 		}
 	}

@@ -49,22 +49,10 @@ func (p *Partition) ReadWaiting(ctx context.Context, o ReadOptions) (ReadResult,
 		if err != nil || res.Pending == nil {
 			return res, err
 		}
-		if err := awaitPending(ctx, res.Pending); err != nil {
+		if err := log.Await(ctx, res.Pending); err != nil {
 			return ReadResult{}, fmt.Errorf("waiting for remote records of %s: %w", p.subject(), err)
 		}
 	}
-}
-
-// awaitPending waits until a remote read is worth repeating. The error is that of ctx.
-func awaitPending(ctx context.Context, pending log.Pending) error {
-	ready := make(chan struct{})
-	stop := pending.Notify(func() { close(ready) })
-	select {
-	case <-ready:
-	case <-ctx.Done():
-		stop()
-	}
-	return ctx.Err()
 }
 
 // ListOffsetWaiting is ListOffset for a caller that may wait for the remote tier. It never returns ErrNeedsTier.

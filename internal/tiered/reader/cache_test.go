@@ -201,7 +201,7 @@ func TestClientsThatDoNotReadTakeLittleAndStallNobody(t *testing.T) {
 		for len(unsent) < clients {
 			got, err := w.reader.Read(l, l.query(0, 50<<20))
 			if got.Pending != nil {
-				err = await(w.t.Context(), got.Pending)
+				err = log.Await(w.t.Context(), got.Pending)
 			} else {
 				unsent = append(unsent, got.Slice)
 			}

@@ -222,16 +222,3 @@ func (r *Reader) dropQueuedJobs() {
 		r.jobs.timer.Stop()
 	}
 }
-
-// await waits until a read is worth repeating.
-func await(ctx context.Context, pending log.Pending) error {
-	ready := make(chan struct{})
-	stop := pending.Notify(func() { close(ready) })
-	select {
-	case <-ready:
-		return ctx.Err()
-	case <-ctx.Done():
-		stop()
-		return ctx.Err()
-	}
-}

@@ -91,7 +91,7 @@ func (r *Reader) searchSegment(ctx context.Context, s tiered.Segment, search *ti
 		if pending == nil {
 			return err
 		}
-		if err := await(ctx, pending); err != nil {
+		if err := log.Await(ctx, pending); err != nil {
 			return err
 		}
 	}

@@ -278,7 +278,7 @@ func (l *testLog) read(q log.RemoteRead) ([]record.Batch, []log.AbortedTxn, erro
 		if got.Pending == nil {
 			return l.batchesOf(got.Slice), got.Aborted, err
 		}
-		if err := await(ctx, got.Pending); err != nil {
+		if err := log.Await(ctx, got.Pending); err != nil {
 			l.w.t.Fatalf("the read of offset %d makes no progress", q.Offset)
 		}
 		time.Sleep(time.Nanosecond) // all jobs that end at this instant do so first
