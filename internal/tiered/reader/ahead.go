@@ -101,6 +101,7 @@ func (r *Reader) downloadAhead(s *segment, from, upTo, run int64, now time.Time)
 		j.from = i * pageSize
 		j.upTo = j.from + 1
 		j.run = run
+		j.isAhead = true
 		if !r.startDownload(j, now, aheadLease) {
 			j.finish()
 			return

@@ -172,6 +172,38 @@ func TestMorePartitionsThanFitTakeTurns(t *testing.T) {
 	}
 }
 
+// The slow consumer also reads a busy local partition, so none of its fetches waits for a download.
+func TestASlowConsumerMakesProgressBesideOneThatFillsTheCache(t *testing.T) {
+	const pause = 5 * time.Second
+	run(t, setup{reader: Options{CacheBytes: minCacheBytes}}, func(w *world) {
+		many := w.partitions(8, 20, 100_000)
+		slow := w.newLog("slow", 0)
+		slow.fill(1, 10, 100_000)
+		w.store.SetLatency(50 * time.Millisecond)
+		var offset int64
+		var lastFetch time.Time
+		for begin := time.Now(); offset < slow.end; {
+			if time.Since(begin) > 6*pause {
+				w.t.Fatalf("after six fetches the slow consumer is at offset %d of %d", offset, slow.end)
+			}
+			w.fetchAll(many, func() {
+				time.Sleep(500 * time.Millisecond)
+				if time.Since(lastFetch) < pause {
+					return
+				}
+				lastFetch = time.Now()
+				got, err := w.reader.Read(slow, slow.query(offset, 1<<20))
+				if err != nil {
+					w.t.Fatal(err)
+				}
+				if got.Slice.Len() > 0 {
+					offset = slow.expectNext(offset, slow.batchesOf(got.Slice))
+				}
+			})
+		}
+	})
+}
+
 func TestAnotherTopicDoesNotWaitBehindManyPartitions(t *testing.T) {
 	run(t, setup{}, func(w *world) {
 		other := w.newLog("other", 0)

@@ -157,6 +157,9 @@ func (r *Reader) endDownload(d *download, err error) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	s := d.job.segment
+	// A consumer that gets local records with each fetch never waits for a download. If it fetches rarely, a lease would end each time
+	// before it is back.
+	isForSlowConsumer := s.lostUnread && !d.job.isAhead && d.job.waiters.Load() == 0
 	for _, p := range d.held {
 		p.holders--
 		switch {
@@ -165,6 +168,9 @@ func (r *Reader) endDownload(d *download, err error) {
 			r.pages.drop(p)
 		case p.in == &r.pages.unread:
 			r.pages.lease(p, now)
+			if isForSlowConsumer {
+				r.pages.park(p, now)
+			}
 		}
 	}
 	if err != nil {

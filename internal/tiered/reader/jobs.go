@@ -29,6 +29,7 @@ type job struct {
 
 	// A download needs the bytes from one position up to another, and takes run bytes if there is room.
 	from, upTo, run int64
+	isAhead         bool // no read has asked for the download
 	// then is called with mu held when a segment has been opened; nil if nothing follows.
 	then func(now time.Time)
 	// keeps are other segments whose reads wait for this one to be opened. They stay in the cache meanwhile.
@@ -147,12 +148,12 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 	// job takes back what is left when it begins.
 	for i := first; i < after; i++ {
 		p := s.pages[i]
-		switch {
-		case p == nil:
-		case s.contents.ChunkSize() > pageSize:
+		if p == nil {
+			continue
+		}
+		r.pages.spend(p)
+		if s.contents.ChunkSize() > pageSize {
 			r.pages.park(p, now)
-		default:
-			r.pages.spend(p)
 		}
 	}
 

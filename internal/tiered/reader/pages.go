@@ -50,7 +50,7 @@ type pageCache struct {
 	used    int64 // by pages, also those that are being loaded, and by the buffers of downloads
 	buffers *bufferPool
 
-	parked pageList // pages whose consumers wait for the following ones, oldest first
+	parked pageList // pages whose consumers wait for the following ones, or are slow to come back; oldest first
 	unread pageList // pages that a consumer is expected to read, oldest lease first
 	spent  pageList // other pages, least recently used first
 }
@@ -94,10 +94,9 @@ func (c *pageCache) spend(p *page) {
 	p.moveTo(&c.spent)
 }
 
-// park keeps a loaded page that ends with the beginning of a batch, while its consumer waits for the rest. Such pages get at most
-// half of the cache, so that the rest can be loaded.
+// park keeps a loaded page for longer than a lease, if there is room; otherwise it stays where it is. Parked pages get at most half
+// of the cache, so that others can be loaded.
 func (c *pageCache) park(p *page, now time.Time) {
-	c.spend(p)
 	if c.parked.bytes+p.cost <= c.limit/2 {
 		p.leased = now
 		p.moveTo(&c.parked)
@@ -155,8 +154,12 @@ func (c *pageCache) evict(pages *pageList, mustGo func(*page) bool) {
 		if !mustGo(p) {
 			return
 		}
-		if p.holders == 0 {
-			c.drop(p)
+		if p.holders > 0 {
+			continue
 		}
+		if pages == &c.unread {
+			p.segment.lostUnread = true
+		}
+		c.drop(p)
 	}
 }

@@ -45,6 +45,8 @@ type segment struct {
 	contents *contents // nil until it is opened
 	pages    map[int64]*page
 	later    laterAborts
+	// lostUnread says that a page was evicted before anybody had read it: its consumer may be slower than a lease.
+	lostUnread bool
 
 	opener *job           // queued or running
 	queued map[int64]*job // downloads that have not begun, by the first page that they need
