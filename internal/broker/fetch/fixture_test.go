@@ -140,8 +140,9 @@ func (f *fixture) sendOn(r *testRequest, body *kmsg.FetchRequest) *testRequest {
 
 // testRequest is a request of a sender who may do everything. To end it twice is a panic.
 type testRequest struct {
-	t    *testing.T
-	sent time.Time
+	t         *testing.T
+	sent      time.Time
+	overQuota bool
 	// onRegister is called when a long poll has registered closed and draining.
 	onRegister       func()
 	closed, draining func()
@@ -157,7 +158,7 @@ func (r *testRequest) Listener() string                    { return "PLAINTEXT" 
 func (r *testRequest) MayReplicate() bool                  { return true }
 func (r *testRequest) MayRead(bool, string, [16]byte) bool { return true }
 func (r *testRequest) MaxBytes(bool) int                   { return testMaxBytes }
-func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, true }
+func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, !r.overQuota }
 func (r *testRequest) AddLeaders(*wire.FetchResponse)      {}
 func (r *testRequest) Ahead() int                          { return 0 }
 func (r *testRequest) Release()                            {}

@@ -206,6 +206,14 @@ func TestRemotePartitionsTakeTurns(t *testing.T) {
 	})
 }
 
+// Records that stayed open would count against the memory for responses for ever.
+func TestRemoteRecordsThatTheQuotaHoldsBackAreClosed(t *testing.T) {
+	withTier(t, []int32{1}, func(f *fixture, tier *testTier) {
+		tier.progress(nil, 0, 1)
+		f.sendOn(&testRequest{overQuota: true}, fetchBody(time.Minute, 0, 0)).expect("", 0)
+	})
+}
+
 // A follower does not wait for the tier. It learns at once where the log starts.
 func TestFollowerBelowTheLocalStart(t *testing.T) {
 	withTier(t, []int32{1, testFollower}, func(f *fixture, _ *testTier) {

@@ -436,6 +436,41 @@ func TestTheManifestIsWrittenLastAndDeletedFirst(t *testing.T) {
 	}
 }
 
+func TestAnEncryptedSegmentShowsNoPlainTextAndRepeatsNoIV(t *testing.T) {
+	src := golden(t)
+	store := objstore.NewMemory()
+	b := New(store, optionsOf(t, "encrypted"))
+	src.upload(t, b)
+	o := expectStored(t, b, src)
+	records := object(t, store, o.keys.Log)
+	indexes := object(t, store, o.keys.Indexes)
+
+	plain := [][]byte{src.records, o.trailer.appendTo(nil, nil)[len(trailerMagic):]}
+	sealed := [][]byte{indexes[o.IndexBytes()+int64(len(trailerMagic)):]}
+	for _, i := range allIndexes {
+		plain = append(plain, *i.In(&src.indexes))
+		sealed = append(sealed, indexes[o.indexes[i].Position:])
+	}
+	for i := range o.chunks.count() {
+		sealed = append(sealed, records[o.chunks.storedStart(i):])
+	}
+
+	const pieceBytes = 8
+	stored := slices.Concat(records, indexes, object(t, store, o.keys.Manifest))
+	for piece := range slices.Chunk(slices.Concat(plain...), pieceBytes) {
+		if len(piece) == pieceBytes && bytes.Contains(stored, piece) {
+			t.Errorf("the objects show the plain bytes %x", piece)
+		}
+	}
+	ivs := map[string]bool{}
+	for _, text := range sealed {
+		ivs[string(text[:ivBytes])] = true
+	}
+	if len(ivs) != len(sealed) {
+		t.Errorf("%d encrypted parts have %d different IVs", len(sealed), len(ivs))
+	}
+}
+
 func TestNothingIsWrittenOrReadWithoutItsKeyPair(t *testing.T) {
 	src := golden(t)
 	pair := optionsOf(t, "encrypted").Keys["first"]
