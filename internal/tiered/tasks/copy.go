@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -118,6 +120,9 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		return err
 	}
 	defer source.Records.Close()
+	if source.Size == 0 {
+		source = withEmptyBatch(*source, f.lineage.EpochAt(source.End-1))
+	}
 	s := describeCopy(p.id, source)
 	s.Broker = t.o.Broker
 	s.EventMs = t.o.Now().UnixMilli()
@@ -155,6 +160,17 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		p.copier.uploaded = &s
 	}
 	return err
+}
+
+// withEmptyBatch gives a segment without bytes a batch without records, at its last offset. Apache Kafka's cleaner leaves such segments
+// in a topic that was compacted once. The store cannot hold one, and to leave it out would make a gap.
+func withEmptyBatch(source log.SegmentCopy, epoch int32) *log.SegmentCopy {
+	builder := record.NewBuilder(record.BuilderOptions{BaseOffset: source.End - 1, LeaderEpoch: epoch})
+	builder.ReachTo(source.End - 1)
+	batch := builder.Build()
+	source.Size = int64(len(batch))
+	source.Records = io.NopCloser(bytes.NewReader(batch))
+	return &source
 }
 
 // describeCopy returns a new try to copy a segment. Its id is new, so its objects never mix with those of an earlier try that

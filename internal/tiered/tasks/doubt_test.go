@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
@@ -124,4 +125,27 @@ func TestFailuresThatARestartOfAnotherBrokerCausesAreReportedOnlyIfTheyLast(t *t
 			}
 		})
 	}
+}
+
+func TestEmptySegmentThatKafkaHasCompactedDoesNotStopTheCopies(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c := newCluster(t)
+		b := c.addBroker()
+		r := b.addReplica(orders)
+		produce(1, 2, r)
+		b.stop()
+		r.check(r.log.Close())
+		b.replicas = nil
+		for _, suffix := range []string{".log", ".index", ".timeindex"} {
+			r.check(vfs.ReplaceFile(b.fs, "/orders-0/00000000000000000000"+suffix, nil, true))
+		}
+
+		r = b.addReplica(orders)
+		r.log.SetHighWatermark(r.log.EndOffset())
+		r.lead(1)
+		b.start()
+		pass(soon)
+		c.wantSegments("0-9", "10-19")
+		r.wantCopied(20)
+	})
 }
