@@ -346,3 +346,24 @@ func TestClaim(t *testing.T) {
 		t.Errorf("the objects of the former owner are %q, want %q", keys, objects)
 	}
 }
+
+// TestRestoreAfterADrill: what a drill has left must not pass for the restored topic when the old cluster is really lost.
+func TestRestoreAfterADrill(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	c := startSingle(t, s)
+	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
+	old.offload()
+	lost.newTopic(t, "later", onlyFirst)
+	lost.awaitBackup(t)
+	lost.crash()
+
+	c.tiered(t, 0, "restore --read-only", "newer segments of topic events")
+	c.tiered(t, 1, "restore --execute --topic later", "newer segments of topic events", "Nothing was restored")
+	c.tool(t, "topics", "--delete", "--topic", old.name)
+	c.tiered(t, 0, "restore --execute", "Restored 2 topics")
+	old.in(c, 2*copiedEnd).wantRecordsFrom(0)
+}

@@ -90,7 +90,12 @@ func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate,
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		newest := slices.MaxFunc(byName[name], func(x, y *candidate) int {
-			return cmp.Or(compareBools(!x.wasDeleted(b), !y.wasDeleted(b)), x.lastSeen().Compare(y.lastSeen()))
+			// A topic without records hides none that has some. A client may have created it in the new cluster, by using its name.
+			return cmp.Or(
+				compareBools(!x.wasDeleted(b), !y.wasDeleted(b)),
+				compareBools(!x.isLocal(), !y.isLocal()),
+				x.lastSeen().Compare(y.lastSeen()),
+			)
 		})
 		for _, c := range byName[name] {
 			reason := reasonToSkip(c, newest, b, o)
@@ -111,10 +116,10 @@ func reasonToSkip(c, newest *candidate, b *backup.Backup, o Options) string {
 	switch {
 	case c.wasDeleted(b) && (!isNamed || c != newest || len(c.stored) == 0):
 		return SkippedDeleted
+	case c.isLocal() && (c != newest || !isNamed && !o.LocalTopics):
+		return SkippedLocal
 	case c != newest:
 		return SkippedOlder
-	case c.isLocal() && !isNamed && !o.LocalTopics:
-		return SkippedLocal
 	}
 	return ""
 }

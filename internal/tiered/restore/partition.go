@@ -95,6 +95,11 @@ type partitionSource struct {
 	recorded catalog.View // what an earlier run has written to the catalog
 }
 
+// wasShorterAfter reports whether a later leader lacked records of a segment that had been copied by then.
+func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
+	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
+}
+
 // planPartition returns the partition that the store has, and notes about it.
 func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionSource, withGaps bool) (*Partition, []string, error) {
 	p := &Partition{Index: source.name.Index, Missing: Unknown, name: source.name, lastEpoch: -1, lastProducer: -1}
@@ -156,6 +161,11 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	if c.foreign > 0 {
 		notes = append(notes, fmt.Sprintf("%s had lost %s in an unclean election. The store still has them, but they are not restored.",
 			p.name, words.Count(c.foreign, "offset")))
+	}
+	if source.wasShorterAfter(e.last) {
+		notes = append(notes, fmt.Sprintf("%s ended at offset %d after an unclean election, and its new leader had copied nothing. "+
+			"The restore has the records from before that election, so the offsets of groups may name other records than they did.",
+			p.name, source.saved.End))
 	}
 
 	p.segments = c.segments

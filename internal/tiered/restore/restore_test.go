@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,12 +69,16 @@ func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
 	add("switched-on-since", -time.Second, &backup.Topic{})
 	older := add("twice", 0, &backup.Topic{Tiered: true, Deleted: noon})
 	newer := add("twice", time.Hour, &backup.Topic{Tiered: true})
+	// A client has created a topic in the new cluster, whose backup is newer.
+	hidden := add("used-too-early", time.Hour, &backup.Topic{Tiered: true})
+	hidden.saved.At = noon.Add(-time.Hour)
+	add("used-too-early", 0, &backup.Topic{}).stored = nil
 
 	for _, c := range []struct {
 		topics []string
 		want   []*candidate
 	}{
-		{nil, []*candidate{all[2], all[4], newer}},
+		{nil, []*candidate{all[2], all[4], newer, hidden}},
 		{[]string{"deleted", "twice"}, []*candidate{all[0], newer}},
 		{[]string{older.id.String()}, []*candidate{older}},
 	} {
@@ -141,4 +146,54 @@ func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
 			t.Errorf("the takeover gives %v, and the former owner is told %v", err, allowed)
 		}
 	})
+}
+
+func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		store := objstore.NewMemory()
+		old := func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: 1}} }
+		writer := backup.NewWriter(backup.Options{
+			Store:    store,
+			Interval: time.Hour,
+			Cluster:  old,
+			Allow:    owner.New(owner.Options{Store: store, Cluster: old}).Allow,
+			Look:     func(context.Context) *backup.Sight { return &backup.Sight{File: backup.File{At: time.Now()}} },
+		})
+		running, stop := context.WithCancel(t.Context())
+		defer stop()
+		go writer.Run(running)
+		time.Sleep(20 * time.Minute)
+
+		p := place{store: store, cluster: owner.Cluster{MetadataTopic: metadata.UUID{1: 2}}, say: func(string) {}}
+		_, err := p.takeOver(t.Context(), false)
+		if err == nil || !strings.Contains(err.Error(), "--force") {
+			t.Errorf("the takeover from a cluster that runs gives %v", err)
+		}
+		stop()
+		time.Sleep(69 * time.Minute)
+		_, err = p.takeOver(t.Context(), false)
+		if err != nil {
+			t.Errorf("the takeover from a cluster that has missed its backup gives %v", err)
+		}
+	})
+}
+
+func TestRecordsThatAnUncleanElectionHadLostAreNotRestoredSilently(t *testing.T) {
+	last := segment(0, 99, 0)
+	last.EventMs = 5000
+	for _, c := range []struct {
+		saved backup.Log
+		notes int
+	}{
+		{backup.Log{LeaderEpoch: 1, End: 40, At: time.UnixMilli(6000)}, 1},
+		{backup.Log{LeaderEpoch: 1, End: 40, At: time.UnixMilli(4000)}, 0},
+		{backup.Log{LeaderEpoch: 1, End: 100, At: time.UnixMilli(6000)}, 0},
+		{backup.Log{LeaderEpoch: 0, End: 40, At: time.UnixMilli(6000)}, 0},
+	} {
+		var p Partition
+		notes := p.fill(partitionSource{segments: []tiered.Segment{last}, saved: &c.saved}, ending{last: last, epochs: last.Epochs}, false)
+		if len(notes) != c.notes || p.End != 100 {
+			t.Errorf("with the backup %+v, the partition ends at %d and has the notes %q", c.saved, p.End, notes)
+		}
+	}
 }

@@ -86,6 +86,10 @@ func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("the store has no %s", words.Named("topic", unknown))
 	}
 	plan.Skipped = append([]Skipped{}, skipped...)
+	err = r.findOutdated(ctx, plan, all)
+	if err != nil {
+		return nil, err
+	}
 	return plan, r.planTopics(ctx, plan, chosen)
 }
 

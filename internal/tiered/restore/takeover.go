@@ -19,8 +19,10 @@ import (
 const (
 	// writeSlack is how much later than its interval a broker that runs may write its backup.
 	writeSlack = 500 * time.Millisecond
-	// longestSilence limits the wait for an owner whose interval is very long.
-	longestSilence = 5 * time.Minute
+	// longestSilence is the longest wait for an owner's next backup. Beyond it the user must say that the owner has stopped.
+	longestSilence = 10 * time.Minute
+	// longestIntervalMs keeps the interval in a backup from overflowing a duration.
+	longestIntervalMs = 365 * 24 * 3600 * 1000
 )
 
 // ErrOwnerRuns says that the prefix was not taken over.
@@ -123,7 +125,7 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 		for _, f := range c.Files {
 			if c.MetadataTopic != p.cluster.MetadataTopic && !f.At.Before(o.LastSign) {
 				o.LastSign = f.At
-				interval = time.Duration(f.IntervalMs) * time.Millisecond
+				interval = time.Duration(min(f.IntervalMs, longestIntervalMs)) * time.Millisecond
 			}
 		}
 	}
@@ -131,7 +133,7 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 		interval = o.Claim.Lease // a new owner writes its first backup that soon
 	}
 	if interval > 0 {
-		silence := min(interval, longestSilence)*3/2 + writeSlack
+		silence := interval*3/2 + writeSlack
 		o.Silence = min(max(silence-time.Since(o.LastSign), 0), silence)
 	}
 	return o, nil
@@ -139,6 +141,10 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 
 // awaitSilence returns when the owner has missed its next backup, and an error as soon as it writes one.
 func (p place) awaitSilence(ctx context.Context, before Ownership) error {
+	if before.Silence > longestSilence {
+		return fmt.Errorf("cluster %s owns the prefix, and writes its backups so rarely that it takes %s to see whether it still runs. "+
+			"Make sure that it has stopped, and add --force", before.Claim.Cluster.ID, before.Silence.Round(time.Minute))
+	}
 	if before.Silence > 2*time.Second {
 		p.say(fmt.Sprintf("Waiting %s to see whether cluster %s still runs.", before.Silence.Round(time.Second), before.Claim.Cluster.ID))
 	}
