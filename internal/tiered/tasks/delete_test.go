@@ -459,3 +459,18 @@ func TestDeletionOfATopicIsRecordedWhileAllExpirersHang(t *testing.T) {
 		c.wantSegments()
 	})
 }
+
+// After a drill the topic is deleted, and a moment later a restore takes the prefix over.
+func TestNoBrokerRemembersADeletionFromBeforeItsClusterOwnedThePrefix(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newRemotePair(t)
+		leader.b.failAt("Allow", owner.ErrNotOwner)
+		follower.b.failAt("Allow", owner.ErrNotOwner)
+		c.deleteTopic(leader.b, follower.b)
+		pass(time.Second)
+		leader.b.setHook(nil)
+		follower.b.setHook(nil)
+		pass(10 * interval)
+		c.wantSegments("0-9", "10-19", "20-29")
+	})
+}

@@ -36,6 +36,7 @@ type sweeper struct {
 	mu           sync.Mutex // a leaf
 	deleted      map[metadata.UUID]bool
 	deletedOrder []metadata.UUID
+	fresh        []metadata.UUID      // deleted since the last sweep
 	unknown      map[string]time.Time // since when topics have had segments, and neither exist nor are known to be deleted
 }
 
@@ -52,7 +53,22 @@ func (t *Tasks) TopicsDeleted(ids ...metadata.UUID) {
 		return
 	}
 	t.sweeper.noteDeleted(ids)
+	t.sweeper.noteFresh(ids)
 	signal(t.sweeper.wake)
+}
+
+func (s *sweeper) noteFresh(ids []metadata.UUID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fresh = append(s.fresh, ids...)
+}
+
+func (s *sweeper) takeFresh() []metadata.UUID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	fresh := s.fresh
+	s.fresh = nil
+	return fresh
 }
 
 func (s *sweeper) noteDeleted(ids []metadata.UUID) {
@@ -106,7 +122,7 @@ func (t *Tasks) isDeleted(id tiered.Partition, view catalog.View) bool {
 	return (view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o.TopicExists(id.TopicID)
 }
 
-// sweepCatalog looks at all partitions of the catalog at each interval, and when a topic was deleted. That takes no request.
+// sweepCatalog looks at all partitions of the catalog at each interval, and when a topic was deleted. Only deletions take requests.
 func (t *Tasks) sweepCatalog(ctx context.Context) {
 	interval := time.NewTicker(t.o.Interval)
 	defer interval.Stop()
@@ -124,6 +140,14 @@ func (t *Tasks) sweepCatalog(ctx context.Context) {
 
 // sweep queues the deletions that no leader will do. It gets and returns the partitions of deleted topics that have segments left.
 func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress) map[tiered.Partition]progress {
+	notOwner := sync.OnceValue(func() error { return t.notOwner(ctx) })
+	// A broker may come to markDeleted much later: when it steps in for another one, or when a restore has added the first
+	// segments. Its cluster may be the owner by then. So a cluster that only reads forgets its deletions at once.
+	for _, id := range t.sweeper.takeFresh() {
+		if notOwner() != nil {
+			t.sweeper.forgetDeleted(id)
+		}
+	}
 	views, marked := t.readCatalog()
 	deleting := map[tiered.Partition]progress{}
 	unknown := map[string]bool{}
@@ -154,7 +178,7 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 		if !marked[id.TopicID] && t.reachable(id) == nil {
 			// The first mark does not wait in the queue of deletions, which a store that hangs holds up. If it fails, the deletion
 			// tries again and reports why.
-			_ = t.markDeleted(ctx, id)
+			_ = t.markDeleted(ctx, id, notOwner())
 			marked[id.TopicID] = true
 		}
 		t.deletions.add(id)
@@ -185,13 +209,11 @@ func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bo
 // of the store.
 //
 // A cluster that only reads the prefix of another one has deleted its own topic, not that cluster's. If it recorded that, it would
-// delete the objects when it takes the prefix over. So it forgets the deletion, and returns owner.ErrNotOwner.
-func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition) error {
-	askCtx, cancel := context.WithTimeout(ctx, ownerTimeout)
-	defer cancel()
-	if err := t.o.Guard.Allow(askCtx); errors.Is(err, owner.ErrNotOwner) {
+// delete the objects when it takes the prefix over. So it forgets the deletion, and returns notOwner.
+func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner error) error {
+	if notOwner != nil {
 		t.sweeper.forgetDeleted(id.TopicID)
-		return err
+		return notOwner
 	}
 	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
 	if err != nil {
@@ -200,10 +222,21 @@ func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition) error {
 	return nil
 }
 
+// notOwner returns an error only if the store says that the prefix is another cluster's.
+func (t *Tasks) notOwner(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
+	defer cancel()
+	err := t.o.Guard.Allow(ctx)
+	if errors.Is(err, owner.ErrNotOwner) {
+		return err
+	}
+	return nil
+}
+
 // segmentsOfDeletedTopic returns the next segments of a deleted topic.
 func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
 	if view.Len() > 0 && !view.PartitionDeleted() {
-		if err := t.markDeleted(ctx, id); err != nil {
+		if err := t.markDeleted(ctx, id, t.notOwner(ctx)); err != nil {
 			return nil, err
 		}
 	}
