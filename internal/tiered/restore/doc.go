@@ -8,7 +8,7 @@
 //	plan.go       what a restore does, and what is missing afterwards
 //	survey.go     reads the store and the cluster
 //	choose.go     which topics are restored; pure
-//	outdated.go   topics that a drill has restored, and that have gone on in the store
+//	leftovers.go  what a drill has left in the cluster, and would cost records after a takeover
 //	segments.go   which segments make up a partition; pure
 //	partition.go  reads the manifests of a partition, and the indexes of its last segment
 //	settings.go   the settings of a new topic, and what its retention will delete

@@ -3,13 +3,13 @@ package restore
 import (
 	"context"
 
+	"gregor/internal/tiered/admin"
 	"gregor/internal/words"
 )
 
-// findOutdated reports the topics that this cluster has, and of which the owner of the prefix has copied more since. Such a topic
-// would pass for restored. After a takeover its new records would get the offsets of those segments, which would become orphans.
-// A takeover is of the whole prefix, so the topics that were not chosen count too.
-func (r *restorer) findOutdated(ctx context.Context, plan *Plan, all []*candidate) error {
+// checkLeftovers looks for what a cluster has done beside the owner of the prefix, as in a drill, and would cost records after a
+// takeover. That is of the whole prefix, so the topics that were not chosen count too.
+func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
 	o, err := r.place().ownership(ctx)
 	if err != nil || o.Ours {
 		return err
@@ -18,23 +18,36 @@ func (r *restorer) findOutdated(ctx context.Context, plan *Plan, all []*candidat
 	if err != nil {
 		return err
 	}
-	var names []string
+	r.reportLeftovers(plan, all, cluster)
+	return nil
+}
+
+func (r *restorer) reportLeftovers(plan *Plan, all []*candidate, cluster *admin.Cluster) {
+	var outdated, doomed []string
 	for _, c := range all {
-		if cluster.Has(c.partition(0)) && r.hasGoneOn(c) {
-			names = append(names, c.name)
+		exists := cluster.Has(c.partition(0))
+		// The topic would pass for restored. Its new records would get the offsets of the owner's segments, and make them orphans.
+		if exists && r.hasGoneOn(c) {
+			outdated = append(outdated, c.name)
 		}
-	}
-	if len(names) == 0 {
-		return nil
+		// Brokers record a deletion if the store does not answer who the owner is.
+		if !exists && len(c.stored) > 0 && !c.wasDeleted(r.backup) && r.wasDeletedHere(c) {
+			doomed = append(doomed, c.name)
+		}
 	}
 	report := plan.obstacle
 	if r.ReadOnly {
 		report = plan.note
 	}
-	report("The store has newer segments of %s than this cluster, for example after a restore with --read-only. "+
-		"To get them, first delete what this cluster has with gregor topics --delete. "+
-		"That leaves the store as it is, because the cluster does not own the prefix.", words.SomeNamed("topic", names, 10))
-	return nil
+	if len(outdated) > 0 {
+		report("The store has newer segments of %s than this cluster, for example after a restore with --read-only. "+
+			"To get them, first delete what this cluster has with gregor topics --delete. "+
+			"That leaves the store as it is, because the cluster does not own the prefix.", words.SomeNamed("topic", outdated, 10))
+	}
+	if len(doomed) > 0 {
+		report("This cluster has deleted %s, and would delete the objects if it owned the prefix. Restore into a new cluster.",
+			words.SomeNamed("topic", doomed, 10))
+	}
 }
 
 // hasGoneOn reports whether the store has a segment of a topic that begins after all those in the catalog.

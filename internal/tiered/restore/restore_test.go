@@ -13,6 +13,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"
@@ -195,5 +196,16 @@ func TestRecordsThatAnUncleanElectionHadLostAreNotRestoredSilently(t *testing.T)
 		if len(notes) != c.notes || p.End != 100 {
 			t.Errorf("with the backup %+v, the partition ends at %d and has the notes %q", c.saved, p.End, notes)
 		}
+	}
+}
+
+func TestAClusterThatWouldDeleteATopicOfTheOwnerDoesNotTakeOver(t *testing.T) {
+	c := &candidate{name: "events", id: metadata.UUID{1: 1}, stored: map[int32][]*inventory.Stored{0: nil}}
+	r := &restorer{catalog: &admin.Catalog{}, backup: &backup.Backup{}}
+	err := r.catalog.Apply(catalog.Record{Kind: catalog.DeletePartition, Segment: tiered.Segment{Partition: c.partition(0)}})
+	var plan Plan
+	r.reportLeftovers(&plan, []*candidate{c}, &admin.Cluster{})
+	if err != nil || len(plan.Obstacles) != 1 {
+		t.Errorf("got %v and the obstacles %q, want one", err, plan.Obstacles)
 	}
 }

@@ -86,7 +86,7 @@ func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("the store has no %s", words.Named("topic", unknown))
 	}
 	plan.Skipped = append([]Skipped{}, skipped...)
-	err = r.findOutdated(ctx, plan, all)
+	err = r.checkLeftovers(ctx, plan, all)
 	if err != nil {
 		return nil, err
 	}
