@@ -3,14 +3,19 @@ package tiered
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/check"
+	"gregor/test/kit"
 )
 
 // objectOf returns the file of the segment at an offset, in a store that is a directory.
@@ -81,5 +86,29 @@ func TestCheck(t *testing.T) {
 	must(t, json.Unmarshal([]byte(c.tiered(t, 1, "check --verify --output json --url "+c.store.dir)), &report))
 	if len(report.Missing) != 1 || len(report.Damaged) != 1 || report.Damaged[0].Last != perSegment-1 || report.Verified != 2 {
 		t.Errorf("the report is %+v, want the first segment damaged, the second missing, and two intact", report)
+	}
+}
+
+// TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile: the tool may run on another machine, which lacks that file.
+func TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile(t *testing.T) {
+	onlyOurs(t)
+	var signed atomic.Bool
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.Header.Get("Authorization"), "Credential=operator/") {
+			signed.Store(true)
+		}
+		http.Error(w, "<Error><Code>NoSuchBucket</Code></Error>", http.StatusNotFound)
+	}))
+	t.Cleanup(s3.Close)
+	c := &cluster{}
+	c.add(t, 1, kit.Options{Extra: []string{
+		"remote.log.storage.url=s3://bucket?endpoint=" + s3.URL,
+		"rsm.config.storage.aws.credentials.file=" + filepath.Join(t.TempDir(), "absent"),
+	}})
+	tool := exec.CommandContext(kit.Context(t), kit.Binary(t), "tiered", "check", "--bootstrap-server", c.seed())
+	tool.Env = []string{"AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true"}
+	output, _ := tool.CombinedOutput()
+	if !signed.Load() || !strings.Contains(string(output), "the bucket does not exist") {
+		t.Errorf("the tool has not asked the store with its own key:\n%s", output)
 	}
 }

@@ -125,11 +125,15 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 	}
 	// Without the brokers' key, the client would go on to whatever other credentials this machine has.
 	hasKey := slices.ContainsFunc(hidden, func(key string) bool { return strings.HasSuffix(key, ".secret.access.key") })
-	if hasKey && os.Getenv("AWS_SECRET_ACCESS_KEY") == "" {
+	hasOwnKey := os.Getenv("AWS_SECRET_ACCESS_KEY") != ""
+	if hasKey && !hasOwnKey {
 		return setup.Storage{}, errors.New("the brokers do not show their key for the store. " + advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
-	if hasKey {
+	// The file or the role from which the brokers get their keys is not on this machine.
+	if hasOwnKey {
 		delete(props, "rsm.config.storage.aws.access.key.id")
+		delete(props, "rsm.config.storage.aws.credentials.file")
+		delete(props, "rsm.config.storage.aws.credentials.provider.class")
 	}
 	storage, err := setup.FromProperties(props)
 	if err != nil {
