@@ -1,0 +1,67 @@
+package check
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
+	p := tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}
+	s := tiered.Segment{Partition: p, ID: metadata.UUID{1: 2}, Last: 9, Epochs: []log.EpochStart{{}}}
+	for _, c := range []struct {
+		name      string
+		writtenAt string // the prefix; the one that is checked is "x"
+		change    func(*Check)
+		deleted   bool
+	}{
+		{name: "an orphan", writtenAt: "x", deleted: true},
+		{name: "a cluster with a longer prefix", writtenAt: "x2"},
+		{name: "a cluster in a folder", writtenAt: "x/b/"},
+		{name: "a copy that began during the listing", writtenAt: "x", change: func(c *Check) {
+			must(t, c.catalog.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: s}))
+		}},
+		{name: "a catalog that lacks records", writtenAt: "x", change: func(c *Check) { c.catalog.Incomplete = errors.New("deleted") }},
+		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) { c.logs.doubt = map[tiered.Partition]string{p: "gap"} }},
+		{name: "another owner", writtenAt: "x", change: func(c *Check) { c.NotOwner = "another one" }},
+	} {
+		store := objstore.NewMemory()
+		keys := layout.New(store, layout.Options{Prefix: c.writtenAt}).Keys(s).All()
+		for _, key := range append(keys, c.writtenAt+owner.ClaimName) {
+			must(t, store.Put(t.Context(), key, strings.NewReader("v"), 1))
+		}
+		check := &Check{
+			o:       Options{UnknownTopics: true},
+			bucket:  layout.New(store, layout.Options{Prefix: "x"}),
+			catalog: &admin.Catalog{},
+			cluster: &admin.Cluster{Topics: map[string]*admin.Topic{p.Topic: {ID: p.TopicID}}},
+		}
+		var err error
+		check.listed, err = inventory.Take(t.Context(), check.bucket)
+		must(t, err)
+		if c.change != nil {
+			c.change(check)
+		}
+		check.findOrphans()
+		if deleted := len(check.Orphans) > 0 && check.Orphans[0].Kept == ""; deleted != c.deleted {
+			t.Errorf("%s: the orphans are %+v, want one to be deleted: %v", c.name, check.Orphans, c.deleted)
+		}
+	}
+}
