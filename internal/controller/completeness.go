@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 )
 
@@ -40,12 +41,15 @@ type replicaLog struct {
 	graceOver bool  // it was reported at least broker.session.timeout.ms ago
 	live      bool  // its broker may lead
 	filling   bool  // it is a new copy that may never have caught up: it replaces a lost log, or a reassignment adds it
+
+	epochs [logreport.MaxEpochs]logreport.EpochStart // the latest ones that have records
 }
 
 // hasMoreThan reports whether a log is more complete than another one.
 //
 // A log with a record of epoch e has all records that the leader of e had before it, and that leader had everything that was
-// committed earlier. So a later epoch wins against a longer log, whose tail was never committed. A log whose records were all
+// committed earlier. So a later epoch wins against a longer log, whose tail was not committed before e. A leader after e may
+// have committed that tail without a record of its own; the logs do not show that, but see isOverruled. A log whose records were all
 // deleted may not know its epoch; then only the offsets can be compared.
 func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	if l.lastEpoch != other.lastEpoch && l.lastEpoch >= 0 && other.lastEpoch >= 0 {
@@ -55,6 +59,19 @@ func (l replicaLog) hasMoreThan(other replicaLog) bool {
 		return l.holeEnd < other.holeEnd
 	}
 	return l.endOffset > other.endOffset
+}
+
+// contradicts reports whether a log is known to have a record of a later epoch at an offset where the other one has an earlier epoch.
+func (l replicaLog) contradicts(other replicaLog) bool {
+	if other.lastEpoch < 0 || l.lastEpoch <= other.lastEpoch {
+		return false
+	}
+	if l.endOffset <= other.endOffset {
+		return true
+	}
+	return slices.ContainsFunc(l.epochs[:], func(e logreport.EpochStart) bool {
+		return e.Epoch > other.lastEpoch && e.Offset < other.endOffset
+	})
 }
 
 // lacksRecordsOf reports whether the hole of a log may cover records that another one has.
@@ -103,12 +120,28 @@ func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	}
 }
 
-// electByReports returns the leader of a partition in recovery, or none if it must wait.
-func (c *partitionChange) electByReports() int32 {
+// trustedLastLeader returns the last leader if it is still a replica and stays in the record, or none.
+func (c *partitionChange) trustedLastLeader() int32 {
 	last := lastLeader(c.old)
 	if last == c.notLast || !slices.Contains(c.replicas, last) {
-		last = none
+		return none
 	}
+	return last
+}
+
+// isOverruled reports whether a log ends with records that the log of the last leader proves to be uncommitted.
+//
+// The last leader had all committed records. Where it has a record, another one at that offset was never committed, and neither was
+// anything after it, however late its epoch is. A log that only continues the last leader's is not overruled. Nor is one with records
+// that were not written before the last leader's epoch: then the metadata is older than the logs, and is wrong about who led last.
+func (c *partitionChange) isOverruled(l, lastLog replicaLog) bool {
+	lastLedEpoch := c.old.LeaderEpoch - 1 // at most: the loss of the leader began a new epoch
+	return lastLog.state == logPresent && l.lastEpoch < lastLedEpoch && l.contradicts(lastLog)
+}
+
+// electByReports returns the leader of a partition in recovery, or none if it must wait.
+func (c *partitionChange) electByReports() int32 {
+	last := c.trustedLastLeader()
 	var lastLog replicaLog
 	if last != none {
 		lastLog = c.logOf(last)
@@ -164,11 +197,16 @@ func (c *partitionChange) recordsAreSplit() bool {
 // mostComplete returns the candidate that has reported the most complete log, or none. Among equal logs it takes the first one
 // that can lead.
 func (c *partitionChange) mostComplete(candidate func(broker int32) bool) int32 {
+	var lastLog replicaLog
+	last := c.trustedLastLeader()
+	if last != none && candidate(last) {
+		lastLog = c.logOf(last)
+	}
 	best := none
 	var bestLog replicaLog
 	for _, id := range c.replicas {
 		l := c.logOf(id)
-		if l.state != logPresent || !candidate(id) {
+		if l.state != logPresent || !candidate(id) || c.isOverruled(l, lastLog) {
 			continue
 		}
 		if best == none || l.hasMoreThan(bestLog) || !bestLog.hasMoreThan(l) && !c.canLead(best) && c.canLead(id) {

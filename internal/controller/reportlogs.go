@@ -98,6 +98,7 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 		l.filling = r.State == logreport.Filling || slices.Contains(at.p.Adding, broker)
 		l.state, l.lastEpoch, l.endOffset = logPresent, r.LastEpoch, r.EndOffset
 		l.holeEnd = r.HoleEnd
+		l.epochs = r.Epochs
 		l.graceOver = e.nowMs-r.sinceMs >= e.config.Int64("broker.session.timeout.ms")
 	case r.State == logreport.Lost, at.p.Dir(broker).IsLostDir():
 		// A broker declares a damaged replica lost only while another one has all records, so nobody waits for it.

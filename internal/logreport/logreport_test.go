@@ -12,6 +12,7 @@ func example() *Request {
 	return &Request{BrokerID: 3, BrokerEpoch: 1 << 40, NextProducerID: 1 << 50, Logs: []Log{
 		{TopicID: [16]byte{1, 15: 2}, Partition: 7, LeaderEpoch: 9, State: Filling, LastEpoch: 4, HighestEpoch: 5, EndOffset: 1 << 33, HoleEnd: 1 << 32},
 		{State: Lost, LastEpoch: -1, HighestEpoch: -1},
+		{LastEpoch: 8, Epochs: [MaxEpochs]EpochStart{{8, 1 << 34}, {7, 30}, {5, 20}, {2, 10}}},
 	}}
 }
 
@@ -27,7 +28,7 @@ func TestEncoding(t *testing.T) {
 	} {
 		b := c.sent.AppendTo(nil)
 		for n := range len(b) {
-			if c.got.ReadFrom(b[:n]) == nil {
+			if c.got.ReadFrom(b[:n]) == nil && n != sizeWithoutEpochs(example()) {
 				t.Errorf("%d of %d bytes of %T were accepted", n, len(b), c.sent)
 			}
 		}
@@ -38,12 +39,33 @@ func TestEncoding(t *testing.T) {
 	}
 }
 
+// sizeWithoutEpochs is the size of a request as an older broker sends it.
+func sizeWithoutEpochs(r *Request) int { return headBytes + len(r.Logs)*logBytes }
+
+func TestRequestOfAnOlderBroker(t *testing.T) {
+	want := example()
+	b := want.AppendTo(nil)[:sizeWithoutEpochs(want)]
+	clear(want.Logs[2].Epochs[:])
+	got := new(Request)
+	err := got.ReadFrom(b)
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v and %v, want %+v", got, err, want)
+	}
+}
+
 func FuzzRequest(f *testing.F) {
 	f.Add(example().AppendTo(nil))
 	f.Add(bytes.Repeat([]byte{0xff}, 100))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var r Request
-		if r.ReadFrom(b) == nil && !bytes.HasPrefix(b, r.AppendTo(nil)) {
+		if r.ReadFrom(b) != nil {
+			return
+		}
+		again := r.AppendTo(nil)
+		if len(b) == sizeWithoutEpochs(&r) {
+			again = again[:len(b)]
+		}
+		if !bytes.HasPrefix(b, again) {
 			t.Errorf("%x is decoded as %+v", b, r)
 		}
 	})

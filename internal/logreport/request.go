@@ -40,6 +40,18 @@ type Log struct {
 	EndOffset    int64
 	// HoleEnd is the offset after the last record that is missing because the operator has removed segments; 0 if none is.
 	HoleEnd int64
+	// Epochs are the latest leader epochs that have records, the newest first. Unused entries are zero, and so are all of them in the
+	// report of an older broker.
+	Epochs [MaxEpochs]EpochStart
+}
+
+// MaxEpochs is how many leader epochs of a log are reported.
+const MaxEpochs = 4
+
+// EpochStart is the offset of the first record that a log has of a leader epoch.
+type EpochStart struct {
+	Epoch  int32
+	Offset int64
 }
 
 // Request is ReportLogs. Without logs it only asks for the controller's tenure.
@@ -79,10 +91,12 @@ func (r *Response) GetVersion() int16          { return r.Version }
 func (*Response) IsFlexible() bool             { return false }
 func (r *Response) RequestKind() kmsg.Request  { return &Request{Version: r.Version} }
 
-// The sizes of the encoded parts. All fields have a fixed size, and are in the order of their structs.
+// The sizes of the encoded parts. All fields have a fixed size, and are in the order of their structs. Only the
+// Epochs of all logs come together at the end, where an older controller ignores them.
 const (
 	headBytes     = 4 + 8 + 8 + 4
 	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8 + 8
+	epochBytes    = 4 + 8
 	responseBytes = 2 + 8
 )
 
@@ -103,6 +117,12 @@ func (r *Request) AppendTo(b []byte) []byte {
 		b = binary.BigEndian.AppendUint32(b, uint32(l.HighestEpoch))
 		b = binary.BigEndian.AppendUint64(b, uint64(l.EndOffset))
 		b = binary.BigEndian.AppendUint64(b, uint64(l.HoleEnd))
+	}
+	for _, l := range r.Logs {
+		for _, e := range l.Epochs {
+			b = binary.BigEndian.AppendUint32(b, uint32(e.Epoch))
+			b = binary.BigEndian.AppendUint64(b, uint64(e.Offset))
+		}
 	}
 	return b
 }
@@ -133,6 +153,26 @@ func (r *Request) ReadFrom(b []byte) error {
 			HoleEnd:      int64(binary.BigEndian.Uint64(b[41:])),
 		}
 		b = b[logBytes:]
+	}
+	return r.readEpochs(b)
+}
+
+// readEpochs decodes what follows the logs. An older broker sends nothing there.
+func (r *Request) readEpochs(b []byte) error {
+	if len(b) == 0 {
+		return nil
+	}
+	if len(b) < len(r.Logs)*MaxEpochs*epochBytes {
+		return errInvalid
+	}
+	for i := range r.Logs {
+		for j := range MaxEpochs {
+			r.Logs[i].Epochs[j] = EpochStart{
+				Epoch:  int32(binary.BigEndian.Uint32(b)),
+				Offset: int64(binary.BigEndian.Uint64(b[4:])),
+			}
+			b = b[epochBytes:]
+		}
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"gregor/internal/log"
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
@@ -52,11 +54,28 @@ func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 		r.HighestEpoch = l.LatestEpoch()
 		// A leader stores its epoch before it appends, so the latest epoch may have no record, and proves nothing.
 		r.LastEpoch = l.EpochForOffset(r.EndOffset - 1)
+		r.Epochs = latestEpochs(l, r.EndOffset)
 		if h, found := l.Hole(); found {
 			r.HoleEnd = h.To
 		}
 	}
 	return r
+}
+
+// latestEpochs returns the latest leader epochs that have records below end, the newest first.
+func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochStart {
+	var latest [logreport.MaxEpochs]logreport.EpochStart
+	count := 0
+	for _, e := range slices.Backward(l.Epochs()) {
+		if count == len(latest) {
+			break
+		}
+		if e.Start < end {
+			latest[count] = logreport.EpochStart{Epoch: e.Epoch, Offset: e.Start}
+			count++
+		}
+	}
+	return latest
 }
 
 // maxProducerIDGap is how far above the known ids a producer id in a log may be, and still count as one that a controller has given

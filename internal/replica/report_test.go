@@ -48,6 +48,26 @@ func (in *reportInbox) want(t *testing.T, want ...logreport.Log) {
 	in.logs = nil
 }
 
+// A report has the latest epochs with records, and where they start.
+func TestReportHasTheLatestEpochs(t *testing.T) {
+	w, _ := threeRecords(t)
+	for range 5 {
+		w.publish(elect("t", metadata.NoLeader))
+		w.publish(elect("t", 1))
+		w.settle()
+		w.produce(1, "t", AcksLeader, nil, "x")
+		w.settle()
+	}
+	w.publish(elect("t", 2))
+	w.settle()
+	p := w.partition(2, "t")
+	got := p.report(p.Log(), 11).Epochs
+	want := [...]logreport.EpochStart{{Epoch: 10, Offset: 7}, {Epoch: 8, Offset: 6}, {Epoch: 6, Offset: 5}, {Epoch: 4, Offset: 4}}
+	if got != want {
+		t.Errorf("epochs %v, want %v", got, want)
+	}
+}
+
 // A replica without a leader is reported once to each controller, and once for each registration. The report has the epoch of the
 // last record, not that of a leadership without records.
 func TestReplicaWithoutALeaderIsReported(t *testing.T) {

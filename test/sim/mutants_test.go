@@ -62,6 +62,8 @@ var mutations = []mutation{
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
 		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524872"},
+	{"found: a later epoch wins against the intact last leader", "controller/completeness.go",
+		" || c.isOverruled(l, lastLog) {", " || false && c.isOverruled(l, lastLog) {", "-sim.power=1; -sim.faults=fuse,demote; -sim.seed=1037902524930"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }

@@ -1,0 +1,59 @@
+package controller
+
+import (
+	"testing"
+
+	"gregor/internal/logreport"
+)
+
+// logOfEpochs returns the report of a log with these epochs, the newest first.
+func logOfEpochs(end int64, epochs ...logreport.EpochStart) logreport.Log {
+	l := logWith(epochs[0].Epoch, end)
+	copy(l.Epochs[:], epochs)
+	return l
+}
+
+// Broker 4 leads last, in epoch 3, and may have committed its 13 records of epoch 0 without writing one of its own. A log with a
+// later epoch wins only if it may have these records too.
+func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
+	from := func(epoch int32, offset int64) logreport.EpochStart {
+		return logreport.EpochStart{Epoch: epoch, Offset: offset}
+	}
+	for name, c := range map[string]struct {
+		other logreport.Log
+		want  int32
+	}{
+		"shorter":                       {logOfEpochs(12, from(1, 10)), 4},
+		"as long, from an older broker": {logWith(1, 13), 4},
+		"longer":                        {logOfEpochs(20, from(1, 12)), 4},
+		"longer by two epochs":          {logOfEpochs(20, from(2, 15), from(1, 10)), 4},
+		"a continuation":                {logOfEpochs(20, from(2, 15), from(1, 13)), 2},
+		"longer, from an older broker":  {logWith(1, 20), 2},
+		"newer than the metadata":       {logOfEpochs(12, from(4, 10)), 2},
+	} {
+		for way, elect := range map[string]func(*logsWorld){
+			"all have reported": func(w *logsWorld) {
+				w.start(1, restart{}, logWith(0, 10))
+				w.start(3, restart{}, logWith(0, 10))
+			},
+			"after the grace": func(w *logsWorld) { w.pass(sessionMs) },
+			"unclean election": func(w *logsWorld) {
+				err := w.force()
+				if err != nil {
+					w.t.Fatal(err)
+				}
+			},
+		} {
+			t.Run(name+"/"+way, func(t *testing.T) {
+				inEachCluster(t, func(w *logsWorld) {
+					w.create(1, 2, 3, 4)
+					w.kill(1, 2, 3, 4)
+					w.start(4, restart{intact: true}, logWith(0, 13))
+					w.start(2, restart{}, c.other)
+					elect(w)
+					w.wantLeader(c.want, way)
+				})
+			})
+		}
+	}
+}
