@@ -256,3 +256,20 @@ func TestAwaitedOffsetIsRewritten(t *testing.T) {
 	w.partition(1, "t").AwaitCommit(info.LastOffset, info.LeaderEpoch, func(err error) { got = err })
 	wantErr(t, "an offset of an older epoch that is committed now", got, ErrNotLeader)
 }
+
+// A leader has lost a record that its follower has, and has written a longer batch in its place, in the same epoch. The follower's
+// log then ends inside that batch.
+func TestFollowerWhoseLogEndsInsideABatchOfTheLeader(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.topic("t", 1, 2)
+	w.produce(1, "t", AcksLeader, nil, "a")
+	w.settle()
+	w.produce(1, "t", AcksLeader, nil, "lost")
+	w.fetch(2, 1)
+	w.same("t", []string{"a@0", "lost@0"}, 1, 2)
+	w.must(w.partition(1, "t").Log().TruncateTo(1))
+	w.produce(1, "t", AcksLeader, nil, "b", "c")
+	w.settle()
+	w.same("t", []string{"a@0", "b@0", "c@0"}, 1, 2)
+	w.isr("t", 1, 2)
+}
