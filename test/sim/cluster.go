@@ -29,6 +29,8 @@ type Options struct {
 	Every     time.Duration // between two of them, on average
 	Kinds     []fault
 	Trace     io.Writer
+
+	MetadataFuse bool // only writes to the metadata log burn a fuse; otherwise most of them are to partitions
 }
 
 // power says what is lost when a process ends.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"gregor/internal/log/vfs"
@@ -17,6 +18,8 @@ type disk struct {
 	kill  bool // die as a process does, not as a machine: what was written stays
 	quiet bool // the checkers are looking: the fuse does not burn
 	count int  // of changes
+
+	fuseDir string // only changes in this directory burn the fuse; empty: all do
 }
 
 // died is the panic that unwinds whatever the node was doing when its disk's fuse burnt down.
@@ -45,13 +48,13 @@ func (d *disk) after(power bool, rnd *rand.Rand) *disk {
 	return &disk{mem: mem, count: d.count}
 }
 
-// change is called before every change.
-func (d *disk) change() error {
+// change is called before every change of a file or a directory.
+func (d *disk) change(name string) error {
 	d.count++
 	if d.dead {
 		return fs.ErrClosed
 	}
-	if d.fuse > 0 && !d.quiet {
+	if d.fuse > 0 && !d.quiet && strings.HasPrefix(name, d.fuseDir) {
 		if d.fuse--; d.fuse == 0 {
 			d.dead = true
 			panic(died{d})
@@ -62,85 +65,87 @@ func (d *disk) change() error {
 
 type simFile struct {
 	vfs.File
-	d *disk
+	d    *disk
+	name string
 }
 
 func (f simFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.d.change(); err != nil {
+	if err := f.d.change(f.name); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(p, off)
 }
 
 func (f simFile) Truncate(size int64) error {
-	if err := f.d.change(); err != nil {
+	if err := f.d.change(f.name); err != nil {
 		return err
 	}
 	return f.File.Truncate(size)
 }
 
 func (f simFile) Sync() error {
-	if err := f.d.change(); err != nil {
+	if err := f.d.change(f.name); err != nil {
 		return err
 	}
 	return f.File.Sync()
 }
 
-func (d *disk) wrap(f vfs.File, err error) (vfs.File, error) {
+func (d *disk) wrap(name string, open func(string) (vfs.File, error)) (vfs.File, error) {
+	f, err := open(name)
 	if err != nil {
 		return nil, err
 	}
-	return simFile{f, d}, nil
+	return simFile{f, d, name}, nil
 }
 
-func (d *disk) Open(name string) (vfs.File, error) { return d.wrap(d.mem.Open(name)) }
+func (d *disk) Open(name string) (vfs.File, error) { return d.wrap(name, d.mem.Open) }
 
 func (d *disk) OpenWrite(name string) (vfs.File, error) {
-	if err := d.change(); err != nil {
+	if err := d.change(name); err != nil {
 		return nil, err
 	}
-	return d.wrap(d.mem.OpenWrite(name))
+	return d.wrap(name, d.mem.OpenWrite)
 }
 
-func (d *disk) Reopen(name string) (vfs.File, error) { return d.wrap(d.mem.Reopen(name)) }
+func (d *disk) Reopen(name string) (vfs.File, error) { return d.wrap(name, d.mem.Reopen) }
 
 func (d *disk) Create(name string) (vfs.File, error) {
-	if err := d.change(); err != nil {
+	if err := d.change(name); err != nil {
 		return nil, err
 	}
-	return d.wrap(d.mem.Create(name))
+	return d.wrap(name, d.mem.Create)
 }
 
 func (d *disk) Remove(name string) error {
-	if err := d.change(); err != nil {
+	if err := d.change(name); err != nil {
 		return err
 	}
 	return d.mem.Remove(name)
 }
 
 func (d *disk) RemoveAll(name string) error {
-	if err := d.change(); err != nil {
+	if err := d.change(name); err != nil {
 		return err
 	}
 	return d.mem.RemoveAll(name)
 }
 
 func (d *disk) Rename(oldName, newName string) error {
-	if err := d.change(); err != nil {
+	if err := d.change(newName); err != nil {
 		return err
 	}
 	return d.mem.Rename(oldName, newName)
 }
 
 func (d *disk) MkdirAll(name string) error {
-	if err := d.change(); err != nil {
+	if err := d.change(name); err != nil {
 		return err
 	}
 	return d.mem.MkdirAll(name)
 }
 
 func (d *disk) SyncDir(name string) error {
-	if err := d.change(); err != nil {
+	if err := d.change(name); err != nil {
 		return err
 	}
 	return d.mem.SyncDir(name)

@@ -71,6 +71,10 @@ func (c *cluster) fault(kind fault) {
 	case faultFuse:
 		n.disk.fuse = 1 + w.rnd.IntN(50)
 		n.disk.kill = w.chance(0.5)
+		if c.o.MetadataFuse {
+			n.disk.fuse = 1 + w.rnd.IntN(3)
+			n.disk.fuseDir = metaDir
+		}
 		w.after(w.between(0, time.Second)+back, func() {
 			n.disk.fuse = 0
 			n.start()

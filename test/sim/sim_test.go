@@ -18,6 +18,9 @@ var (
 	nodes = flag.Int("sim.nodes", 0, "how many nodes there are")
 	kinds = flag.String("sim.faults", "", "only these kinds of faults, separated by commas")
 	loses = flag.Int("sim.power", -1, "0: no machine loses power; 1: any does, with flushes; 2: one at a time, without")
+	late  = flag.Float64("sim.late", -1, "the share of messages that come when nobody waits for them any more")
+	every = flag.Duration("sim.every", 0, "the average time between two faults")
+	meta  = flag.Bool("sim.metafuse", false, "a node that dies while writing does so in its metadata log")
 	trace = flag.Bool("sim.trace", false, "print everything that happens")
 )
 
@@ -75,6 +78,13 @@ func focus(t *testing.T, o Options) Options {
 	if o.Power == powerLost {
 		o.MinISR = min(2, o.Replicas)
 	}
+	if *late >= 0 {
+		o.Late = *late
+	}
+	if *every > 0 {
+		o.Every = *every
+	}
+	o.MetadataFuse = *meta
 	if *kinds == "" {
 		return o
 	}
