@@ -20,6 +20,7 @@ type disk struct {
 	count int  // of changes
 
 	fuseDir string // only changes in this directory burn the fuse; empty: all do
+	diedAt  string // the file at whose change the fuse burnt down
 }
 
 // died is the panic that unwinds whatever the node was doing when its disk's fuse burnt down.
@@ -39,9 +40,13 @@ func newDisk(now func() time.Time) *disk {
 // after is the disk as the next process finds it.
 func (d *disk) after(power bool, rnd *rand.Rand) *disk {
 	mem := d.mem
-	if power {
+	switch {
+	case power && strings.HasPrefix(d.diedAt, metaDir):
+		// The metadata log tells a torn write from damage by whole sectors. No disk tears them, as Crash does.
+		mem = mem.CrashSectors(rnd)
+	case power:
 		mem = mem.Crash(rnd)
-	} else {
+	default:
 		mem.Kill()
 	}
 	d.dead = true
@@ -57,6 +62,7 @@ func (d *disk) change(name string) error {
 	if d.fuse > 0 && !d.quiet && strings.HasPrefix(name, d.fuseDir) {
 		if d.fuse--; d.fuse == 0 {
 			d.dead = true
+			d.diedAt = name
 			panic(died{d})
 		}
 	}
