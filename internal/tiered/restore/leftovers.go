@@ -2,8 +2,11 @@ package restore
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/catalog"
 	"gregor/internal/words"
 )
 
@@ -64,4 +67,22 @@ func (r *restorer) hasGoneOn(c *candidate) bool {
 		}
 	}
 	return false
+}
+
+// checkNothingDoomed refuses a claim without a restore, if the brokers would delete objects as soon as they own the prefix. Those are
+// the objects of the present owner, which this cluster has only read.
+func checkNothingDoomed(known *catalog.State) error {
+	var doomed []string
+	for _, p := range known.Partitions() {
+		view := known.View(p)
+		if view.PartitionDeleted() && view.Len() > 0 {
+			doomed = append(doomed, p.Topic)
+		}
+	}
+	if len(doomed) == 0 {
+		return nil
+	}
+	slices.Sort(doomed)
+	return fmt.Errorf("this cluster has deleted %s, and would delete the objects if it owned the prefix. Give it another prefix, "+
+		"or use a new cluster", words.SomeNamed("topic", slices.Compact(doomed), 10))
 }

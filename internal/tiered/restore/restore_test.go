@@ -209,3 +209,21 @@ func TestAClusterThatWouldDeleteATopicOfTheOwnerDoesNotTakeOver(t *testing.T) {
 		t.Errorf("got %v and the obstacles %q, want one", err, plan.Obstacles)
 	}
 }
+
+func TestAClusterThatWouldDeleteObjectsDoesNotClaim(t *testing.T) {
+	s := tiered.Segment{
+		Partition: tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}},
+		ID:        metadata.UUID{2: 2},
+		Epochs:    []log.EpochStart{{}},
+	}
+	var known catalog.State
+	for _, kind := range []catalog.Kind{catalog.AddSegment, catalog.DeletePartition} {
+		if err := known.Apply(catalog.Record{Kind: kind, Segment: s}); err != nil {
+			t.Fatal(err)
+		}
+		err := checkNothingDoomed(&known)
+		if (err != nil) != (kind == catalog.DeletePartition) {
+			t.Errorf("after a record of kind %v: %v", kind, err)
+		}
+	}
+}

@@ -79,6 +79,15 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, exec
 	if err != nil || !execute {
 		return before, err
 	}
+	if !before.Ours && !before.Claim.Free() {
+		known, err := admin.OpenCatalog(ctx, client)
+		if err != nil {
+			return before, err
+		}
+		if err := checkNothingDoomed(&known.State); err != nil {
+			return before, err
+		}
+	}
 	_, err = p.takeOver(ctx, force)
 	return before, err
 }
