@@ -27,7 +27,7 @@ import (
 )
 
 // ErrTieringOff is the error of a start without tiered storage, of a broker that has replicas with it.
-var ErrTieringOff = errors.New("You have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
+var ErrTieringOff = errors.New("you have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
 
 // tiering is the tiered storage of a broker. The replicas and the metadata know it from the beginning, but its parts start last,
 // because they are clients of the brokers.

@@ -23,8 +23,7 @@ func (r *Reader) runBytes(streamed int64) int64 {
 // readAhead begins the jobs for the bytes after a position in the segment of a read, and for the following segments. It begins none
 // while reads wait for theirs to begin. The caller holds mu.
 func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
-	// All windows together take half of the cache. Each may reach beyond its size by one run.
-	window := min(aheadFactor*streamed, r.o.ReadAheadBytes, r.o.CacheBytes/2/r.streams.active())
+	window := min(aheadFactor*streamed, r.o.ReadAheadBytes, r.windowShare())
 	run := r.runBytes(streamed)
 	if window < min(run/2, aheadFactor*streamed) || window <= 0 || r.closed {
 		return
@@ -49,6 +48,16 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 			return
 		}
 	}
+}
+
+// windowShare returns how much of the cache the read-ahead of one consumer may take. It may reach beyond that by one run. Several
+// consumers share half of the cache, so that there is room for all of those runs. The caller holds mu.
+func (r *Reader) windowShare() int64 {
+	consumers := r.streams.active()
+	if consumers == 1 {
+		return r.o.CacheBytes / 4 * 3
+	}
+	return r.o.CacheBytes / 2 / consumers
 }
 
 // segmentAfter returns the segment from which the consumer will read after s, unless it will read local records then.

@@ -56,7 +56,7 @@ type Options struct {
 	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is DefaultIndexCacheBytes. Segments that are
 	// being read may take three times as much.
 	IndexCacheBytes int64
-	// ReadAheadBytes is the most that is downloaded ahead of one consumer of one partition; 0 is half of the cache, and a negative
+	// ReadAheadBytes is the most that is downloaded ahead of one consumer of one partition; 0 is its share of the cache, and a negative
 	// value is none.
 	ReadAheadBytes int64
 	// Threads returns the number of Kafka's reader threads; nil is DefaultThreads. For each, two downloads may run at once, and four
@@ -102,7 +102,7 @@ type Reader struct {
 func New(o Options) *Reader {
 	o.CacheBytes = max(cmp.Or(o.CacheBytes, DefaultCacheBytes), minCacheBytes)
 	o.IndexCacheBytes = cmp.Or(o.IndexCacheBytes, DefaultIndexCacheBytes)
-	o.ReadAheadBytes = cmp.Or(o.ReadAheadBytes, o.CacheBytes/2)
+	o.ReadAheadBytes = cmp.Or(o.ReadAheadBytes, o.CacheBytes)
 	o.QuotaWindow = cmp.Or(o.QuotaWindow, quota.Window{Samples: 11, Width: time.Second})
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Reader{

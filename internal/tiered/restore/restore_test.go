@@ -142,7 +142,7 @@ func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
 			t.Fatal("the takeover has ended within the lease")
 		}
 		_, err := p.takeOver(t.Context(), false)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		if allowed := guard.Allow(t.Context()); err != nil || !errors.Is(allowed, owner.ErrNotOwner) {
 			t.Errorf("the takeover gives %v, and the former owner is told %v", err, allowed)
 		}
