@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,7 +20,7 @@ import (
 // downloaders is how many requests a plain download has under way.
 const downloaders = 8
 
-// measureReading has one consumer read one partition of 1 GB, with the limits of the Java client. The broker's cache holds an eighth of
+// measureReading has one consumer read one partition of 1 GB, with the limits of the Java client. The broker's cache holds a sixteenth of
 // that, and loses the beginning before the next round.
 func measureReading(t *testing.T, figures *table, s system) {
 	n := s.start(t)
@@ -40,7 +41,9 @@ func measureReading(t *testing.T, figures *table, s system) {
 	// The first round warms the store up, and Java.
 	figures.add(t, s, "plain parallel download, MB/s", goal{}, downloaded[1:]...)
 	figures.add(t, s, "one consumer, MB/s", goal{atLeast: 100}.onlyIf(s == gregorOnSlowS3), consumed[1:]...)
-	figures.add(t, s, "one consumer by the download", goal{atLeast: 0.8}.onlyIf(s == gregorOnS3), ratios(consumed, downloaded)[1:]...)
+	// A store without latency is limited by the processors. With two of them, store, broker and consumer take time from each other.
+	storeIsTheLimit := s == gregorOnSlowS3 || s == gregorOnS3 && runtime.NumCPU() > 2
+	figures.add(t, s, "one consumer by the download", goal{atLeast: 0.8}.onlyIf(storeIsTheLimit), ratios(consumed, downloaded)[1:]...)
 	figures.add(t, s, "one consumer: processor, s/GB", goal{}, cpu[1:]...)
 }
 

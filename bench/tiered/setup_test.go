@@ -100,7 +100,7 @@ func (s system) newBucket(t *testing.T) *bucket {
 // directorySettings gives Aiven's plugin the cache and the read-ahead that gregor has by default.
 func (s system) directorySettings(t *testing.T, dir string) []string {
 	if !s.apache {
-		return []string{"remote.log.storage.url=file://" + dir + "/" + prefix}
+		return []string{"remote.log.storage.url=" + filepath.Join(dir, prefix)}
 	}
 	kafka, err := reference.Fetch(t.Context(), reference.Version)
 	if err != nil {
