@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
@@ -144,7 +145,14 @@ func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
 // The name of a pod resolves only some time after its start. Its voter must not replace that name with one that follows from listeners.
 func TestStoredAddressThatAnswersLateIsKept(t *testing.T) {
 	t.Parallel()
+	t.Run("as the leader", func(t *testing.T) { checkLateAddressIsKept(t, 0) })
+	t.Run("as a follower", func(t *testing.T) { checkLateAddressIsKept(t, 1) })
+}
+
+// checkLateAddressIsKept lets the stored address of voter 0 answer late. Only one of the two voters can be elected.
+func checkLateAddressIsKept(t *testing.T, leader int) {
 	nodes := knownByLog(t, 2, 2)
+	nodes[1-leader].o.ElectionTimeout = time.Hour
 	late := nodes[0]
 	stored := late.voter().Endpoints[0]
 	second := journal.Endpoint{Name: "SECOND", Host: "127.0.0.1", Port: uint16(kit.FreePort(t))}
@@ -156,9 +164,11 @@ func TestStoredAddressThatAnswersLateIsKept(t *testing.T) {
 		}
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
-	late.startMember(t)
+	late.startWithoutCampaign(t)
 	kit.Until(t, "the voter looks for its stored address again", func() bool { return lookups.Load() > 2 })
-	nodes[1].startMember(t)
+	nodes[1].startWithoutCampaign(t)
+	nodes[leader].e.Campaign()
+	leaderOf(t, nodes[leader:leader+1])
 	kit.Eventually(t, func() error {
 		got := nodes[1].e.(*Member).Voters()[0].Endpoints
 		if want := []journal.Endpoint{stored, second}; !sameEndpoints(got, want) {

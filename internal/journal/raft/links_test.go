@@ -122,7 +122,12 @@ func (s *server) answer(e process, h wire.RequestHeader, body []byte) kmsg.Respo
 	case wire.ApiVersionsKey:
 		resp := kmsg.NewPtrApiVersionsResponse()
 		resp.SetVersion(h.Version)
-		resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: 1, MinVersion: 4, MaxVersion: 17}, {ApiKey: 18, MaxVersion: 4}, {ApiKey: 59, MaxVersion: 1}}
+		resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{
+			{ApiKey: 1, MinVersion: 4, MaxVersion: 17},
+			{ApiKey: 18, MaxVersion: 4},
+			{ApiKey: 59, MaxVersion: 1},
+			{ApiKey: 82},
+		}
 		return resp
 	case 1:
 		return s.fetch(e, h, body)
@@ -142,19 +147,45 @@ func (s *server) answer(e process, h wire.RequestHeader, body []byte) kmsg.Respo
 		return e.Handle(req)
 	case 59:
 		req := kmsg.NewPtrFetchSnapshotRequest()
-		req.SetVersion(h.Version)
-		body, err := wire.SkipTags(body)
-		if err == nil {
-			err = req.ReadFrom(body)
-		}
-		if err != nil || e == nil {
-			s.t.Error(err)
+		if !s.decode(req, h, body) || e == nil {
 			return nil
 		}
 		return fetchSnapshot(e, req)
+	case 82:
+		req := kmsg.NewPtrUpdateRaftVoterRequest()
+		if !s.decode(req, h, body) {
+			return nil
+		}
+		return s.updateVoter(e, req)
 	}
 	s.t.Errorf("request %d", h.Key)
 	return nil
+}
+
+// decode reads a request of a flexible version, and reports whether it is valid.
+func (s *server) decode(req kmsg.Request, h wire.RequestHeader, body []byte) bool {
+	req.SetVersion(h.Version)
+	body, err := wire.SkipTags(body)
+	if err == nil {
+		err = req.ReadFrom(body)
+	}
+	if err != nil {
+		s.t.Error(err)
+	}
+	return err == nil
+}
+
+// updateVoter has one code for all failures, because a voter tries again after each of them.
+func (s *server) updateVoter(e process, req *kmsg.UpdateRaftVoterRequest) kmsg.Response {
+	voter := journal.Voter{ID: req.VoterID, DirectoryID: req.VoterDirectoryID}
+	for _, at := range req.Listeners {
+		voter.Endpoints = append(voter.Endpoints, journal.Endpoint{Name: at.Name, Host: at.Host, Port: at.Port})
+	}
+	resp := req.ResponseKind().(*kmsg.UpdateRaftVoterResponse)
+	if e == nil || e.ChangeVoters(s.t.Context(), journal.VoterChange{Update: &voter}) != nil {
+		resp.ErrorCode = kerr.NotLeaderForPartition.Code
+	}
+	return resp
 }
 
 func fetchSnapshot(e process, req *kmsg.FetchSnapshotRequest) kmsg.Response {

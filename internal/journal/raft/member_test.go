@@ -15,6 +15,13 @@ import (
 // startMember starts a node that follows the log until it is made a voter.
 func (p *voterProcess) startMember(t *testing.T, bootstrap ...string) {
 	t.Helper()
+	p.startWithoutCampaign(t, bootstrap...)
+	p.e.Campaign()
+}
+
+// startWithoutCampaign starts a member that begins no election before its election timeout.
+func (p *voterProcess) startWithoutCampaign(t *testing.T, bootstrap ...string) {
+	t.Helper()
 	m, err := OpenMember(ObserverOptions{Options: p.o, Bootstrap: bootstrap, FetchWait: 100 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +34,6 @@ func (p *voterProcess) startMember(t *testing.T, bootstrap ...string) {
 	if err := m.Start(p.keeper); err != nil {
 		t.Fatal(err)
 	}
-	m.Campaign()
 }
 
 func (p *voterProcess) voter() journal.Voter {

@@ -23,16 +23,7 @@ import (
 // fetch answers an observer as a controller does.
 func (s *server) fetch(e process, h wire.RequestHeader, body []byte) kmsg.Response {
 	req := kmsg.NewPtrFetchRequest()
-	req.SetVersion(h.Version)
-	body, err := wire.SkipTags(body)
-	if err == nil {
-		err = req.ReadFrom(body)
-	}
-	if err != nil {
-		s.t.Error(err)
-		return nil
-	}
-	if e == nil {
+	if !s.decode(req, h, body) || e == nil {
 		return nil
 	}
 	asked := &req.Topics[0].Partitions[0]
