@@ -45,16 +45,16 @@ func (m *fetcher) askNext(d *followed, question fetchState) {
 	m.asking = append(m.asking, d)
 }
 
+// hasOpenQuestion reports whether a request of ask is in flight.
+func (m *fetcher) hasOpenQuestion() bool {
+	return slices.ContainsFunc(m.sent, func(s sentRequest) bool { return s.asked != nil })
+}
+
 // ask returns a request for all partitions with the same question as the one that has waited longest. One such request is in flight at
 // a time.
 func (m *fetcher) ask() kmsg.Request {
-	if len(m.asking) == 0 {
+	if len(m.asking) == 0 || m.hasOpenQuestion() {
 		return nil
-	}
-	for i := range m.sent {
-		if m.sent[i].asked != nil {
-			return nil
-		}
 	}
 	// Partitions that pause or were stopped meanwhile are skipped.
 	m.asking = slices.DeleteFunc(m.asking, func(d *followed) bool { return m.parts[d.key] != d || !d.state.isAsking() })

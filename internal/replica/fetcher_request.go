@@ -61,6 +61,11 @@ func (m *fetcher) fetch() kmsg.Request {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.manager.o.NodeID, m.manager.o.NodeID, m.manager.brokerEpoch()
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
+	// Answers come in order, so the next question would wait for the end of a long poll, while the leader's local start moves on. The
+	// fetcher cannot spin: this fetch is answered only after the open question.
+	if m.hasOpenQuestion() {
+		req.MaxWaitMillis = 0
+	}
 	req.SessionID, req.SessionEpoch = m.session, m.epoch
 	m.sequence++
 	at := make(map[metadata.UUID]int)

@@ -128,6 +128,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 13326, withoutMoves)
 	// A voter that had been a broker for a while did not recognize the leader of an idle quorum.
 	checkSeed(t, 16539, withoutMoves)
+	// A returning follower never reached the local part of a tiered log, because its questions waited behind long polls.
+	checkSeed(t, 371987660750, Options{Tiered: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
