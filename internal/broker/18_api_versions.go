@@ -33,6 +33,7 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 		if req.ClientSoftwareName == peer.SoftwareName {
 			peer.NoticeLoss(r.Conn.NetConn())
 			resp.UnknownTags.Set(peer.GregorTag, nil)
+			resp.UnknownTags.Set(peer.TieringTag, nil)
 			if n.table.Find(logreport.Key) != nil {
 				peer.Offer(resp, logreport.Key)
 			}

@@ -67,6 +67,7 @@ type Conn struct {
 	pool     wire.Pool
 	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
 	gregor   bool                   // the peer has sent GregorTag
+	tiering  bool                   // the peer has sent TieringTag
 	offers   []int16                // the private requests that the peer has offered
 
 	direct *direct // nil if only the writer may write; used only by the goroutine that has set writing

@@ -20,10 +20,25 @@ const SoftwareName = "gregor-node"
 // GregorTag is an empty tagged field by which an ApiVersions response tells another node that it comes from gregor.
 const GregorTag = 26482
 
+// TieringTag is an empty tagged field beside GregorTag. It says that the version has tiered storage, whether or not that is turned on.
+const TieringTag = 26491
+
 // HasGregorTag reports whether the answer to a request with SoftwareName has GregorTag.
-func HasGregorTag(resp *kmsg.ApiVersionsResponse) (has bool) {
-	resp.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == GregorTag })
+func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool { return hasTag(resp, GregorTag) }
+
+func hasTag(resp *kmsg.ApiVersionsResponse, wanted uint32) (has bool) {
+	resp.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == wanted })
 	return has
+}
+
+// LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without tiered storage. A gregor that is too
+// old for GregorTag does not offer CreateDelegationToken, which every broker of Apache Kafka with tiered storage does.
+func (c *Conn) LacksTiering() bool {
+	if c.gregor {
+		return !c.tiering
+	}
+	_, isApache := c.versions[int16(kmsg.CreateDelegationToken)]
+	return !isApache
 }
 
 // IsApacheController reports whether the peer is a controller of Apache Kafka. A gregor that is too old for GregorTag does not
@@ -53,6 +68,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 		return fmt.Errorf("ApiVersions: %w", err)
 	}
 	c.gregor = HasGregorTag(resp)
+	c.tiering = hasTag(resp, TieringTag)
 	c.offers = offered(resp)
 	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))
 	for _, k := range resp.ApiKeys {

@@ -26,6 +26,8 @@ type fetcher struct {
 	broker  int32
 	// startAfterTier has the log of a partition replaced as its tierStart says. The caller passes the result to continued.
 	startAfterTier func(*followed)
+	// leaderLacksTiering says that the broker runs a version without tiered storage: see fetcher_old_leader.go.
+	leaderLacksTiering bool
 
 	parts   map[partitionKey]*followed
 	byName  map[string]metadata.UUID // for responses that name topics

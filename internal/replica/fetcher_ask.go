@@ -222,6 +222,8 @@ func (m *fetcher) learnedEnd(d *followed, end int64, now time.Time) error {
 func (m *fetcher) learnedStart(d *followed, start int64, now time.Time) error {
 	d.tierStart = tierStart{logStart: start}
 	switch {
+	case m.distrustsStart(d, start):
+		return errLeaderLacksTiering
 	case d.f.skipsCopiedRecords(d.position):
 		m.askNext(d, fetchAskPending)
 	case d.movedToTier:

@@ -59,6 +59,9 @@ func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	if s.full {
 		m.began(r.SessionID)
 	}
+	if m.leaderLacksTiering {
+		m.each(s, r, m.keepOwnStart)
+	}
 	written := m.writeTogether(s, r)
 	m.each(s, r, func(d *followed, p *kmsg.FetchResponseTopicPartition) {
 		if err, ok := written[d]; ok {

@@ -363,6 +363,7 @@ func (l *fetchLoop) connect() bool {
 	}
 	l.remote = remote
 	l.generation++
+	l.machine.connected(remote.LacksTiering())
 	return true
 }
 

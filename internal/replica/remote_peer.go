@@ -23,4 +23,6 @@ func (r peerRemote) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchRespo
 
 func (r peerRemote) Send(req kmsg.Request, done func(kmsg.Response, error)) { r.c.Send(req, done) }
 
+func (r peerRemote) LacksTiering() bool { return r.c.LacksTiering() }
+
 func (r peerRemote) Close() { r.c.Close() }
