@@ -134,10 +134,15 @@ func (m *machine) alterResource(e env, resource metadata.ConfigResource, ops []k
 // request. Those of a broker are written even if the value is the same, so that the broker reloads files that they
 // point to (KAFKA-14136).
 func (m *machine) changeConfig(e env, resource metadata.ConfigResource, next map[string]string, named []string) ([]metadata.Record, *apiError) {
+	old := m.hard.image.Config(resource.Kind, resource.Name)
+	if resource.Kind == metadata.TopicConfig {
+		if err := applyRestoreChange(old, next); err != nil {
+			return nil, err
+		}
+	}
 	if err := m.checkResource(e, resource, next); err != nil {
 		return nil, err
 	}
-	old := m.hard.image.Config(resource.Kind, resource.Name)
 	keys := maps.Clone(old)
 	if keys == nil {
 		keys = map[string]string{}
@@ -193,9 +198,6 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 			return refuse(kerr.InvalidTopicException, "%v", nerr)
 		}
 		old := m.hard.image.Config(resource.Kind, resource.Name)
-		if refusal := checkRestoreChange(old, next); refusal != nil {
-			return refusal
-		}
 		if refusal := checkRemoteLogConfig(resource.Name, old, next); refusal != nil {
 			return refusal
 		}

@@ -46,11 +46,21 @@ func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []
 	}
 }
 
-// checkRestoreChange refuses every change of the setting but its removal: it only has a meaning for a new topic.
-func checkRestoreChange(old, next map[string]string) *apiError {
+// applyRestoreChange checks the next settings of a topic against its restore, and takes the setting out of them if they end that.
+//
+// A plain removal is refused, because any tool makes one that sets all settings of a topic. A partition that has not continued after its
+// remote records would then open at offset 0, its new segments would win against the old ones, and its deletion would delete both.
+func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]
-	if has && (!had || text != was) {
+	switch {
+	case had && (!has || !config.IsTiered(next)):
+		return refuse(kerr.InvalidConfig, "The topic is being restored, so it must keep %s and %s=true. "+
+			"End the restore with gregor tiered restore --execute, or take it back by deleting the topic, which leaves its remote segments.",
+			metadata.RestoreKey, config.TieredKey)
+	case text == metadata.RestoreDone:
+		delete(next, metadata.RestoreKey) // also if the request is repeated
+	case has && (!had || text != was):
 		return refuse(kerr.InvalidConfig, "%s can only be set when a topic is created. Use gregor tiered restore.", metadata.RestoreKey)
 	}
 	return nil

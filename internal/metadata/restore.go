@@ -13,6 +13,9 @@ import (
 // RestoreKey is the setting that a topic has from its creation by a restore from the remote tier until that has ended.
 const RestoreKey = "remote.log.restore"
 
+// RestoreDone is the value to which the restore sets RestoreKey when it has ended. The controller then removes the setting.
+const RestoreDone = "done"
+
 // Limits of a Restore. They leave the cluster half of all epochs and producer ids.
 const (
 	MaxRestoreEpoch      = math.MaxInt32 / 2

@@ -143,14 +143,11 @@ func settingsOf(r kmsg.DescribeConfigsResponseResource) (settings map[string]str
 	return settings, hidden
 }
 
-// AlterTopic sets settings of a topic, and removes others.
-func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]string, remove ...string) error {
+// AlterTopic sets some settings of a topic.
+func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]string) error {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(set[key])})
-	}
-	for _, key := range remove {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{resource}

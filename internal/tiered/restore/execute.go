@@ -189,8 +189,10 @@ func (r *restorer) abortTransactions(ctx context.Context, partitions []*Partitio
 
 // release opens topics to producers and to retention.
 func (r *restorer) release(ctx context.Context, topics []*Topic) error {
+	settings := map[string]string{metadata.RestoreKey: metadata.RestoreDone}
+	maps.Copy(settings, r.Settings)
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
-		err := r.client.AlterTopic(ctx, topics[i].Name, r.Settings, metadata.RestoreKey)
+		err := r.client.AlterTopic(ctx, topics[i].Name, settings)
 		if err != nil {
 			return fmt.Errorf("cannot end the restore of topic %s: %w", topics[i].Name, err)
 		}
