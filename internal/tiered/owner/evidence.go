@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"gregor/internal/logreport"
@@ -58,7 +59,10 @@ func (e Evidence) MayClaim(ctx context.Context, cluster Cluster) error {
 	}
 	manifests := e.sampleManifests()
 	if len(manifests) > 0 {
-		return e.findOne(ctx, manifests)
+		if err := e.findOne(ctx, manifests); err != nil {
+			return err
+		}
+		return e.checkLastWriter(ctx, cluster)
 	}
 	err = e.checkUnused(ctx)
 	if err != nil {
@@ -108,6 +112,27 @@ func (e Evidence) findOne(ctx context.Context, keys []string) error {
 		}
 	}
 	return fmt.Errorf("%w: %s has neither %s nor %s", ErrOtherStore, store, e.Bucket.Prefix()+ClaimName, keys[0])
+}
+
+// checkLastWriter returns an error if another cluster was the last to write its backup, which only an owner does. Somebody has then
+// removed that cluster's claim. This one knows the segments from a drill or from its own time as the owner, and would apply its own
+// retention and deletions to them.
+func (e Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
+	store := e.Bucket.Store()
+	prefix := e.Bucket.Prefix()
+	var newest objstore.Object
+	for object, err := range store.List(ctx, prefix+ClustersFolder) {
+		if err != nil {
+			return fmt.Errorf("listing %s: %w", store, err)
+		}
+		if path.Base(object.Key) != ReadOnlyName && !object.Modified.Before(newest.Modified) {
+			newest = object
+		}
+	}
+	if newest.Key != "" && !strings.HasPrefix(newest.Key, cluster.Key(prefix, "")) {
+		return fmt.Errorf("%w: %s has no %s, but another cluster has written %s", ErrNotOwner, store, prefix+ClaimName, newest.Key)
+	}
+	return nil
 }
 
 // checkUnused returns an error if the prefix has segments, and the cluster knows none of their topics.

@@ -137,7 +137,9 @@ func (*stateCatalog) Loaded(context.Context) error { return nil }
 
 func (c *stateCatalog) View(p tiered.Partition) (catalog.View, error) { return c.State.View(p), nil }
 
-func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
+func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) { kit.Bubble(t, checkEvidence) }
+
+func checkEvidence(t *testing.T) {
 	segment := tiered.Segment{
 		Partition: tiered.Partition{Topic: "t", TopicID: metadata.UUID{1: 7}},
 		ID:        metadata.UUID{1: 8},
@@ -148,6 +150,7 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 	for _, c := range []struct {
 		name                       string
 		inCatalog, inStore, reader bool
+		writers                    []Cluster // of the backups, the oldest first
 		broker                     int32
 		want                       error
 	}{
@@ -155,6 +158,9 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 		{name: "a wrong bucket", inCatalog: true, want: ErrOtherStore},
 		{name: "the prefix of another cluster", inStore: true, want: ErrNotOwner},
 		{name: "a drill", inCatalog: true, inStore: true, reader: true, want: ErrNotOwner},
+		{name: "a drill, after the claim was removed", inCatalog: true, inStore: true, writers: []Cluster{second}, want: ErrNotOwner},
+		{name: "a former owner, after the claim was removed", inCatalog: true, inStore: true, writers: []Cluster{first, second}, want: ErrNotOwner},
+		{name: "the owner, after the claim was removed", inCatalog: true, inStore: true, writers: []Cluster{second, first}},
 		{name: "a new cluster, and it is the turn of another broker", broker: 2, want: ErrNotYet},
 	} {
 		store := objstore.NewMemory()
@@ -171,6 +177,10 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 		}
 		if c.inStore {
 			store.SetBytes(e.Bucket.Keys(segment).Manifest, []byte("{}"))
+		}
+		for _, writer := range c.writers {
+			store.SetBytes(writer.Key("p/", "broker-1.json.gz"), nil)
+			time.Sleep(time.Second)
 		}
 		if c.reader {
 			store.SetBytes(first.Key("p/", ReadOnlyName), nil)
