@@ -81,7 +81,11 @@ func (s *session) showReport(r *check.Report) {
 	}
 	s.sayAll(r.Notes)
 	s.say("\nMissing segments: %d. Damaged: %d. Gaps: %d. Orphans: %d.", len(r.Missing), len(r.Damaged), len(r.Gaps), len(r.Orphans))
-	if !r.IsSound() {
+	switch {
+	case r.OrphansMayFillAGap():
+		s.say("Consumers wait at those offsets. The orphans may have their records, so delete none: " +
+			"gregor tiered restore serves them again in a new cluster.")
+	case !r.IsSound():
 		s.say("Consumers wait at those offsets. Put the objects back, or give the records up with kafka-delete-records.")
 	}
 	s.concludeOrphans(r.Orphans)

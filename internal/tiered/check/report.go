@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"time"
 
 	"gregor/internal/tiered"
@@ -27,6 +28,22 @@ type Report struct {
 
 // IsSound reports whether all remote records can be read, as far as the check can tell.
 func (r *Report) IsSound() bool { return len(r.Missing)+len(r.Damaged)+len(r.Gaps) == 0 }
+
+// OrphansMayFillAGap reports whether the store has a segment that the cluster does not know, and that begins in or before a gap.
+func (r *Report) OrphansMayFillAGap() bool {
+	lastMissing := map[tiered.Partition]int64{}
+	for _, gap := range r.Gaps {
+		p := tiered.Partition{Topic: gap.Topic, Index: gap.Partition}
+		lastMissing[p] = max(lastMissing[p], gap.Last)
+	}
+	return slices.ContainsFunc(r.Orphans, func(o Orphan) bool {
+		last, hasGap := lastMissing[tiered.Partition{Topic: o.Topic, Index: o.Partition}]
+		return hasGap && len(o.Keys) == objectsPerSegment && o.segment.First <= last
+	})
+}
+
+// objectsPerSegment counts the records, the indexes and the manifest.
+const objectsPerSegment = 3
 
 // Fault is a segment that cannot be read.
 type Fault struct {
