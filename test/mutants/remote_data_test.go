@@ -37,6 +37,27 @@ var remoteData = []mutation{{
 	pkg:  "internal/tiered/tasks",
 	test: "TestLeaderDiesAtEachStepOfADeletion",
 }, {
+	name: "a follower takes the start of an old leader",
+	file: "replica/fetcher_old_leader.go",
+	old:  "answer.LogStartOffset = d.start",
+	new:  "",
+	pkg:  "internal/replica",
+	test: "TestTieredFollowerTakesTheRecordsOfAnOldLeaderButNotItsStart",
+}, {
+	name: "a follower continues at the start of an old leader",
+	file: "replica/fetcher_ask.go",
+	old:  "case m.distrustsStart(d, start):",
+	new:  "case false:",
+	pkg:  "internal/replica",
+	test: "TestTieredFollowerDoesNotContinueAtTheStartOfAnOldLeader",
+}, {
+	name: "a restore starts above the segments of a drill",
+	file: "tiered/restore/partition.go",
+	old:  "slices.ContainsFunc(before, source.isRecorded)",
+	new:  "source.isRecorded(before[len(before)-1])",
+	pkg:  "internal/tiered/restore",
+	test: "TestSegmentsOfTheCatalogBeforeAGapStayInTheLog",
+}, {
 	name: "a topic that the metadata lacks counts as deleted",
 	file: "tiered/tasks/sweep.go",
 	old:  "(view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o",

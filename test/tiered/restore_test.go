@@ -240,10 +240,13 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	old.offload()
 	lost.crash()
 	must(t, os.RemoveAll(filepath.Join(s.dir, "gregor")))
-	must(t, os.Remove(objectOf(t, old, perSegment, ".log")))
+	missing := objectOf(t, old, perSegment, ".log")
+	away := filepath.Join(t.TempDir(), "away")
+	must(t, os.Rename(missing, away))
 
 	c := startSingle(t, s, "log.retention.ms=1000")
-	c.tiered(t, 0, "restore", "only segments", "lacks the offsets 14 to 27, so it starts after them", "No cluster has claimed")
+	c.tiered(t, 1, "restore --execute", "--with-gaps", "--after-gaps", "Nothing was restored")
+	c.tiered(t, 0, "restore --after-gaps", "only segments", "lacks the offsets 14 to 27, so it starts after them", "No cluster has claimed")
 	c.tiered(t, 1, "restore --execute --set retention.ms=soon", "does not accept topic events")
 	c.tiered(t, 0, "restore --execute --with-gaps", "Restored 1 topic")
 	events := old.in(c, copiedEnd)
@@ -251,7 +254,9 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	events.wantOffset("the end", latest, copiedEnd)
 	events.awaitFetch(1, 0)
 	events.awaitFetch(1, 2*perSegment)
-	c.tiered(t, 1, "check", "gap      events-0, offsets 14 to 27")
+	c.tiered(t, 1, "check", "gap      events-0, offsets 14 to 27", "give the records up")
+	must(t, os.Rename(away, missing))
+	c.tiered(t, 1, "check", "The orphans may have their records")
 }
 
 // TestRestoreGoesOnAfterAFailure: a restore that has not ended serves no producer, survives a restart and the deletion of its topic,
@@ -274,7 +279,13 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	member := c.client(t, kgo.ConsumerGroup("early"), kgo.ConsumeTopics(other.name))
 	must(t, member.PollFetches(kit.Context(t)).Err())
 	c.tiered(t, 1, "restore --execute", `group "early": it has members`)
-	_, err := other.admin.DeleteTopic(kit.Context(t), old.name)
+	onlyTiering := []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")}}
+	altered, err := other.admin.AlterTopicConfigsState(kit.Context(t), onlyTiering, old.name)
+	must(t, err)
+	if !strings.Contains(altered[0].ErrMessage, "is being restored") {
+		t.Errorf("a request that replaces all settings gets %+v, want it refused", altered[0])
+	}
+	_, err = other.admin.DeleteTopic(kit.Context(t), old.name)
 	must(t, err)
 	c.tiered(t, 1, "restore --execute", `group "early": it has members`)
 	member.Close()
@@ -319,51 +330,4 @@ func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 	restored.wantRecordsFrom(0)
 	restored.wantCommitted("readers", 30)
 	c.tiered(t, 0, "check --verify --config "+properties, "4 segments read")
-}
-
-// TestClaim: a cluster that is given the prefix of another one copies nothing until it has taken it over, and deletes nothing of the other.
-func TestClaim(t *testing.T) {
-	onlyOurs(t)
-	s := store{dir: t.TempDir()}
-	former := startSingle(t, s)
-	old := former.newTopic(t, "old", onlyFirst)
-	old.offload()
-	objects := s.keys(t, old.name)
-
-	c := startSingle(t, s)
-	p := c.newTopic(t, "new", onlyFirst)
-	p.fill(someSegments)
-	c.tiered(t, 1, "claim --execute", "still runs")
-	if keys := s.keys(t, p.name); len(keys) > 0 {
-		t.Errorf("a cluster that is not the owner has copied %q", keys)
-	}
-	c.tiered(t, 0, "claim --execute --force", "now owns the prefix")
-	_, err := old.admin.DeleteTopic(kit.Context(t), old.name)
-	must(t, err)
-	p.awaitOffloaded()
-	c.tiered(t, 0, "check --delete-orphans --execute --older-than 0s", "Orphans: 4.")
-	if keys := s.keys(t, old.name); !slices.Equal(keys, objects) {
-		t.Errorf("the objects of the former owner are %q, want %q", keys, objects)
-	}
-}
-
-// TestRestoreAfterADrill: what a drill has left must not pass for the restored topic when the old cluster is really lost.
-func TestRestoreAfterADrill(t *testing.T) {
-	onlyOurs(t)
-	s := store{dir: t.TempDir()}
-	lost := startSingle(t, s)
-	old := lost.newTopic(t, "events", onlyFirst)
-	old.offload()
-	c := startSingle(t, s)
-	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
-	old.offload()
-	lost.newTopic(t, "later", onlyFirst)
-	lost.awaitBackup(t)
-	lost.crash()
-
-	c.tiered(t, 0, "restore --read-only", "newer segments of topic events")
-	c.tiered(t, 1, "restore --execute --topic later", "newer segments of topic events", "Nothing was restored")
-	c.tool(t, "topics", "--delete", "--topic", old.name)
-	c.tiered(t, 0, "restore --execute", "Restored 2 topics")
-	old.in(c, 2*copiedEnd).wantRecordsFrom(0)
 }

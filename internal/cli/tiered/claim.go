@@ -10,7 +10,7 @@ import (
 const forceHelp = "Take the prefix over even if its owner still runs. That cluster can then no longer copy or delete."
 
 func buildClaim(f *tool.Flags) tool.Action {
-	f.About = "Shows which cluster may write below the prefix, and makes this one that cluster with --execute. It restores nothing and deletes nothing.\n" +
+	f.About = "Shows which cluster may write below the prefix, and makes this one that cluster with --execute. It restores nothing.\n" +
 		"Brokers claim an unused prefix by themselves. This command is for one that another cluster has used, or whose objects are lost."
 	f.Examples = []string{
 		"gregor tiered claim --bootstrap-server localhost:9092",
@@ -18,25 +18,29 @@ func buildClaim(f *tool.Flags) tool.Action {
 	}
 	o := newOptions(f, "Take the prefix over.")
 	force := f.Switch("force", forceHelp)
+	ownTopics := f.Switch("own-topics", "The topics that this cluster has in the store are its own, and not those of a drill. "+
+		"Their retention and their deletions then take effect there.")
 	return func(ctx context.Context, io tool.IO) error {
-		return o.run(ctx, io, func(s *session) error { return s.claim(ctx, o.execute.Seen(), force.Seen()) })
+		options := restore.ClaimOptions{Execute: o.execute.Seen(), Force: force.Seen(), OwnTopics: ownTopics.Seen()}
+		return o.run(ctx, io, func(s *session) error { return s.claim(ctx, options) })
 	}
 }
 
-func (s *session) claim(ctx context.Context, execute, force bool) error {
+func (s *session) claim(ctx context.Context, o restore.ClaimOptions) error {
+	o.Say = s.sayLine
 	s.say("Store: %s", place(s.bucket.Store().String(), s.bucket.Prefix()))
-	before, err := restore.Claim(ctx, s.cluster, s.bucket, execute, force, s.sayLine)
+	before, err := restore.Claim(ctx, s.cluster, s.bucket, o)
 	if err != nil {
 		return err
 	}
-	if before.Ours || !execute {
+	if before.Ours || !o.Execute {
 		s.sayLine(before.Sentence())
 	}
-	if !before.Ours && !execute {
+	if !before.Ours && !o.Execute {
 		s.say("Nothing was changed. Add --execute to take the prefix over.")
 	}
 	return s.printJSON(struct {
 		OwnerBefore string `json:"ownerBefore"`
 		Owns        bool   `json:"owns"`
-	}{before.Claim.Cluster.ID, before.Ours || execute})
+	}{before.Claim.Cluster.ID, before.Ours || o.Execute})
 }

@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -14,7 +15,7 @@ import (
 // restoreFlags are the options of gregor tiered restore.
 type restoreFlags struct {
 	topics, localTopics, replicas, set *tool.Flag
-	withGaps, noOffsets                *tool.Flag
+	withGaps, afterGaps, noOffsets     *tool.Flag
 	readOnly, force                    *tool.Flag
 }
 
@@ -35,6 +36,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 		replicas:    f.Int("replication-factor", "replicas", "Give each partition so many replicas, instead of as many as it had."),
 		set:         f.String("set", "key=value", "Give each topic this setting. May be given several times.").Repeatable(),
 		withGaps:    f.Switch("with-gaps", "Also restore the segments before a missing one. Consumers must be moved past each gap."),
+		afterGaps:   f.Switch("after-gaps", "Start each partition after its last missing segment, and give up the records before it."),
 		noOffsets:   f.Switch("no-offsets", "Do not restore the offsets of groups."),
 		readOnly:    f.Switch("read-only", "Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
 		force:       f.Switch("force", forceHelp),
@@ -53,11 +55,12 @@ func (f restoreFlags) options() (restore.Options, error) {
 		LocalTopics: f.localTopics.Seen(),
 		Settings:    map[string]string{},
 		WithGaps:    f.withGaps.Seen(),
+		AfterGaps:   f.afterGaps.Seen(),
 		NoOffsets:   f.noOffsets.Seen(),
 		ReadOnly:    f.readOnly.Seen(),
 		Force:       f.force.Seen(),
 	}
-	err := tool.Exclude(f.readOnly, f.force)
+	err := cmp.Or(tool.Exclude(f.readOnly, f.force), tool.Exclude(f.withGaps, f.afterGaps))
 	if err != nil {
 		return o, err
 	}

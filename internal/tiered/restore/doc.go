@@ -14,5 +14,6 @@
 //	settings.go   the settings of a new topic, and what its retention will delete
 //	groups.go     the offsets of groups; pure
 //	takeover.go   makes the cluster the owner of the prefix
+//	claim.go      a takeover without a restore
 //	execute.go    the steps that change the cluster
 package restore

@@ -2,55 +2,66 @@ package restore
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"slices"
 
-	"gregor/internal/tiered/admin"
-	"gregor/internal/tiered/catalog"
+	"gregor/internal/metadata"
 	"gregor/internal/words"
 )
 
-// checkLeftovers looks for what a cluster has done beside the owner of the prefix, as in a drill, and would cost records after a
-// takeover. That is of the whole prefix, so the topics that were not chosen count too.
-func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
-	o, err := r.place().ownership(ctx)
-	if err != nil || o.Ours {
-		return err
-	}
-	cluster, err := r.client.DescribeAll(ctx)
-	if err != nil {
-		return err
-	}
-	r.reportLeftovers(plan, all, cluster)
-	return nil
+// A cluster that does not own its prefix deletes nothing there, so an operator may do anything to the topics of a drill: let them expire,
+// delete their records, switch their tiering off. All of that takes effect in the store as soon as the cluster is the owner. Their new
+// records would also get the offsets of the segments that the owner has copied since, and make those orphans. So a cluster with such topics
+// does not take the prefix over. A takeover is of the whole prefix, so the topics that were not chosen count too.
+
+// shownTopics is how many topics a message names.
+const shownTopics = 10
+
+// leftovers are the names of the topics in the store that a cluster has used without owning the prefix.
+type leftovers struct {
+	used     []string // the cluster has them, and they are outdated or have been open to clients
+	outdated []string // those of them of which the store has newer segments
+	deleted  []string // the cluster has recorded their deletion, and the owner has not
 }
 
-func (r *restorer) reportLeftovers(plan *Plan, all []*candidate, cluster *admin.Cluster) {
-	var outdated, doomed []string
+// findLeftovers is for a cluster that does not own the prefix.
+func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
+	cluster, err := r.client.DescribeAll(ctx)
+	if err != nil {
+		return leftovers{}, err
+	}
+	existing := map[string]metadata.UUID{}
 	for _, c := range all {
-		exists := cluster.Has(c.partition(0))
-		// The topic would pass for restored. Its new records would get the offsets of the owner's segments, and make them orphans.
-		if exists && r.hasGoneOn(c) {
-			outdated = append(outdated, c.name)
-		}
-		// Brokers record a deletion if the store does not answer who the owner is.
-		if !exists && len(c.stored) > 0 && !c.wasDeleted(r.backup) && r.wasDeletedHere(c) {
-			doomed = append(doomed, c.name)
+		if cluster.Has(c.partition(0)) {
+			existing[c.name] = c.id
 		}
 	}
-	report := plan.obstacle
-	if r.ReadOnly {
-		report = plan.note
+	settings, err := r.client.TopicSettings(ctx, slices.Sorted(maps.Keys(existing)), metadata.RestoreKey)
+	if err != nil {
+		return leftovers{}, err
 	}
-	if len(outdated) > 0 {
-		report("The store has newer segments of %s than this cluster, for example after a restore with --read-only. "+
-			"To get them, first delete what this cluster has with gregor topics --delete. "+
-			"That leaves the store as it is, because the cluster does not own the prefix.", words.SomeNamed("topic", outdated, 10))
+	var left leftovers
+	for _, c := range all {
+		switch {
+		case existing[c.name] != c.id:
+			if r.wouldDelete(c) {
+				left.deleted = append(left.deleted, c.name)
+			}
+		case c.isLocal():
+		case r.hasGoneOn(c):
+			left.used = append(left.used, c.name)
+			left.outdated = append(left.outdated, c.name)
+		case settings[c.name][metadata.RestoreKey] == "":
+			left.used = append(left.used, c.name)
+		}
 	}
-	if len(doomed) > 0 {
-		report("This cluster has deleted %s, and would delete the objects if it owned the prefix. Restore into a new cluster.",
-			words.SomeNamed("topic", doomed, 10))
-	}
+	return left, nil
+}
+
+// wouldDelete reports whether the brokers would delete the objects of a topic that the owner has not deleted. They record the deletion
+// of a drill's topic if the store does not answer who the owner is.
+func (r *restorer) wouldDelete(c *candidate) bool {
+	return len(c.stored) > 0 && !c.wasDeleted(r.backup) && r.wasDeletedHere(c)
 }
 
 // hasGoneOn reports whether the store has a segment of a topic that begins after all those in the catalog.
@@ -69,20 +80,48 @@ func (r *restorer) hasGoneOn(c *candidate) bool {
 	return false
 }
 
-// checkNothingDoomed refuses a claim without a restore, if the brokers would delete objects as soon as they own the prefix. Those are
-// the objects of the present owner, which this cluster has only read.
-func checkNothingDoomed(known *catalog.State) error {
-	var doomed []string
-	for _, p := range known.Partitions() {
-		view := known.View(p)
-		if view.PartitionDeleted() && view.Len() > 0 {
-			doomed = append(doomed, p.Topic)
-		}
+// obstacles returns why the cluster must not take the prefix over, and what to do.
+func (l leftovers) obstacles() []string {
+	var reasons []string
+	if len(l.used) > 0 {
+		reasons = append(reasons, "This cluster has "+words.SomeNamed("topic", l.used, shownTopics)+" of the store, but does not own the prefix. "+
+			"As the owner it would delete from the store all that has expired or was deleted here. "+
+			"After a restore with --read-only, delete what that has restored with gregor topics --delete, and restore again. "+
+			"That leaves the store as it is.")
 	}
-	if len(doomed) == 0 {
-		return nil
+	if len(l.outdated) > 0 {
+		reasons = append(reasons, l.outdatedSentence()+" A takeover would make them orphans.")
 	}
-	slices.Sort(doomed)
-	return fmt.Errorf("this cluster has deleted %s, and would delete the objects if it owned the prefix. Give it another prefix, "+
-		"or use a new cluster", words.SomeNamed("topic", slices.Compact(doomed), 10))
+	if len(l.deleted) > 0 {
+		reasons = append(reasons, "This cluster has deleted "+words.SomeNamed("topic", l.deleted, shownTopics)+
+			", and would delete the objects if it owned the prefix. Restore into a new cluster.")
+	}
+	if len(reasons) > 0 {
+		reasons = append(reasons, "If this cluster wrote those records itself and has only lost its claim, delete nothing: "+
+			"run gregor tiered claim --own-topics --execute.")
+	}
+	return reasons
+}
+
+func (l leftovers) outdatedSentence() string {
+	return "The store has newer segments of " + words.SomeNamed("topic", l.outdated, shownTopics) + " than this cluster."
+}
+
+// checkLeftovers adds the leftovers to the plan of a restore.
+func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
+	o, err := r.place().ownership(ctx)
+	if err != nil || o.Ours {
+		return err
+	}
+	left, err := r.findLeftovers(ctx, all)
+	switch {
+	case err != nil:
+		return err
+	case !r.ReadOnly:
+		plan.Obstacles = append(plan.Obstacles, left.obstacles()...)
+	case len(left.outdated) > 0:
+		plan.note("%s To get them, first delete what this cluster has with gregor topics --delete. "+
+			"That leaves the store as it is, because the cluster does not own the prefix.", left.outdatedSentence())
+	}
+	return nil
 }

@@ -95,6 +95,11 @@ type partitionSource struct {
 	recorded catalog.View // what an earlier run has written to the catalog
 }
 
+func (s partitionSource) isRecorded(segment tiered.Segment) bool {
+	_, found := s.recorded.Get(segment.First, segment.ID)
+	return found
+}
+
 // wasShorterAfter reports whether a later leader lacked records of a segment that had been copied by then.
 func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
@@ -148,14 +153,14 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	c := chainOf(source.segments, e.last, lineage)
 	if rest, before := c.afterLastGap(); len(before) > 0 {
 		// Brokers delete the segments of the catalog below the log start. So those that an earlier run has taken stay in.
-		_, taken := source.recorded.Get(before[len(before)-1].First, before[len(before)-1].ID)
-		if withGaps || taken {
+		if withGaps || slices.ContainsFunc(before, source.isRecorded) {
 			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s. A consumer waits at a gap until its offset is moved past it.",
 				p.name, words.Some(c.gaps, 5)))
 		} else {
 			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s, so it starts after them. --with-gaps also restores the %s before.",
 				p.name, c.gaps[len(c.gaps)-1], words.Count(len(before), "segment")))
 			c = rest
+			p.startsAfterGap = true
 		}
 	}
 	if c.foreign > 0 {

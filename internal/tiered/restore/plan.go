@@ -17,6 +17,7 @@ type Options struct {
 	Replicas    int16             // 0: as many as each topic had
 	Settings    map[string]string // for each topic, over those that it had
 	WithGaps    bool              // segments before a missing one are restored too
+	AfterGaps   bool              // they are given up; without either option a gap is an obstacle
 	NoOffsets   bool              // the offsets of groups are not restored
 
 	ReadOnly bool // the prefix keeps its owner
@@ -101,11 +102,12 @@ type Partition struct {
 	// OpenTransactions have records below End, and their outcome is not in the store. They are aborted.
 	OpenTransactions int `json:"abortedTransactions"`
 
-	name         tiered.Partition
-	segments     []tiered.Segment // by offset
-	naturalStart int64            // where its leader starts if it is told nothing
-	lastEpoch    int32            // the highest that the old partition is known to have had
-	lastProducer int64            // the highest id in its last snapshot
+	name           tiered.Partition
+	segments       []tiered.Segment // by offset
+	naturalStart   int64            // where its leader starts if it is told nothing
+	startsAfterGap bool             // segments before a missing one are left out
+	lastEpoch      int32            // the highest that the old partition is known to have had
+	lastProducer   int64            // the highest id in its last snapshot
 }
 
 // Range is the offsets from First to Last, both included.

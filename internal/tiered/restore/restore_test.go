@@ -13,7 +13,6 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
-	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"
@@ -199,31 +198,20 @@ func TestRecordsThatAnUncleanElectionHadLostAreNotRestoredSilently(t *testing.T)
 	}
 }
 
-func TestAClusterThatWouldDeleteATopicOfTheOwnerDoesNotTakeOver(t *testing.T) {
-	c := &candidate{name: "events", id: metadata.UUID{1: 1}, stored: map[int32][]*inventory.Stored{0: nil}}
-	r := &restorer{catalog: &admin.Catalog{}, backup: &backup.Backup{}}
-	err := r.catalog.Apply(catalog.Record{Kind: catalog.DeletePartition, Segment: tiered.Segment{Partition: c.partition(0)}})
-	var plan Plan
-	r.reportLeftovers(&plan, []*candidate{c}, &admin.Cluster{})
-	if err != nil || len(plan.Obstacles) != 1 {
-		t.Errorf("got %v and the obstacles %q, want one", err, plan.Obstacles)
-	}
-}
-
-func TestAClusterThatWouldDeleteObjectsDoesNotClaim(t *testing.T) {
-	s := tiered.Segment{
-		Partition: tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}},
-		ID:        metadata.UUID{2: 2},
-		Epochs:    []log.EpochStart{{}},
-	}
+// Brokers delete what the catalog has below the log start, and a drill may have put only the oldest segments there.
+func TestSegmentsOfTheCatalogBeforeAGapStayInTheLog(t *testing.T) {
+	oldest := segment(0, 9, 0)
+	oldest.Partition = tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}
+	oldest.ID = metadata.UUID{2: 2}
 	var known catalog.State
-	for _, kind := range []catalog.Kind{catalog.AddSegment, catalog.DeletePartition} {
-		if err := known.Apply(catalog.Record{Kind: kind, Segment: s}); err != nil {
-			t.Fatal(err)
-		}
-		err := checkNothingDoomed(&known)
-		if (err != nil) != (kind == catalog.DeletePartition) {
-			t.Errorf("after a record of kind %v: %v", kind, err)
-		}
+	if err := known.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: oldest}); err != nil {
+		t.Fatal(err)
+	}
+	last := segment(30, 39, 0)
+	source := partitionSource{segments: []tiered.Segment{oldest, segment(10, 19, 0), last}, recorded: known.View(oldest.Partition)}
+	var p Partition
+	p.fill(source, ending{last: last, epochs: oldest.Epochs}, false)
+	if p.Start != 0 || p.Segments != 3 {
+		t.Errorf("the partition starts at %d with %d segments, want 0 with 3", p.Start, p.Segments)
 	}
 }

@@ -57,12 +57,18 @@ func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 	return plan, r.noteTakeover(ctx, plan)
 }
 
-func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
+// readStore lists the segments, and reads the backup into r.backup.
+func (r *restorer) readStore(ctx context.Context) (*inventory.Inventory, error) {
 	listed, err := inventory.Take(ctx, r.bucket)
 	if err != nil {
 		return nil, err
 	}
 	r.backup, _, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
+	return listed, err
+}
+
+func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
+	listed, err := r.readStore(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +146,24 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 	if err != nil {
 		return err
 	}
+	r.checkGaps(plan)
 	return r.settle(ctx, plan, due, cluster)
+}
+
+// checkGaps demands the user's word for giving up the segments before a gap. The next backup has the higher log start, so no later
+// restore finds them, even if the gap was only an unfinished copy of the bucket.
+func (r *restorer) checkGaps(plan *Plan) {
+	var shortened []string
+	for _, t := range plan.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return p.startsAfterGap }) {
+			shortened = append(shortened, t.Name)
+		}
+	}
+	if len(shortened) > 0 && !r.AfterGaps {
+		plan.obstacle("The store lacks segments in the middle of %s. If you can, put them back first. "+
+			"Otherwise keep the records before them with --with-gaps, or give those up with --after-gaps.",
+			words.SomeNamed("topic", shortened, shownTopics))
+	}
 }
 
 // savedAt returns the time up to which the backup knows all of some topics, or zero if it has none of them. The newest object may be

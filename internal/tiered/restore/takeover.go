@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/clock"
 	"gregor/internal/objstore"
-	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
@@ -66,30 +65,6 @@ type place struct {
 
 func (r *restorer) place() place {
 	return place{store: r.bucket.Store(), prefix: r.bucket.Prefix(), cluster: r.catalog.Cluster, say: r.Say}
-}
-
-// Claim makes a cluster the owner of its prefix, and restores nothing. Without execute it only returns who owns it.
-func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, execute, force bool, say func(string)) (Ownership, error) {
-	cluster, _, err := client.Identify(ctx)
-	if err != nil {
-		return Ownership{}, err
-	}
-	p := place{store: bucket.Store(), prefix: bucket.Prefix(), cluster: cluster, say: say}
-	before, err := p.ownership(ctx)
-	if err != nil || !execute {
-		return before, err
-	}
-	if !before.Ours && !before.Claim.Free() {
-		known, err := admin.OpenCatalog(ctx, client)
-		if err != nil {
-			return before, err
-		}
-		if err := checkNothingDoomed(&known.State); err != nil {
-			return before, err
-		}
-	}
-	_, err = p.takeOver(ctx, force)
-	return before, err
 }
 
 func (r *restorer) noteTakeover(ctx context.Context, plan *Plan) error {

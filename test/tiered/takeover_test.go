@@ -1,0 +1,135 @@
+package tiered
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
+)
+
+// TestClaim: a cluster that is given the prefix of another one copies nothing until it has taken it over, and deletes nothing of the other.
+func TestClaim(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	former := startSingle(t, s)
+	old := former.newTopic(t, "old", onlyFirst)
+	old.offload()
+	objects := s.keys(t, old.name)
+
+	c := startSingle(t, s)
+	p := c.newTopic(t, "new", onlyFirst)
+	p.fill(someSegments)
+	c.tiered(t, 1, "claim --execute", "still runs")
+	if keys := s.keys(t, p.name); len(keys) > 0 {
+		t.Errorf("a cluster that is not the owner has copied %q", keys)
+	}
+	c.tiered(t, 0, "claim --execute --force", "now owns the prefix")
+	_, err := old.admin.DeleteTopic(kit.Context(t), old.name)
+	must(t, err)
+	p.awaitOffloaded()
+	c.tiered(t, 0, "check --delete-orphans --execute --older-than 0s", "Orphans: 4.")
+	if keys := s.keys(t, old.name); !slices.Equal(keys, objects) {
+		t.Errorf("the objects of the former owner are %q, want %q", keys, objects)
+	}
+}
+
+// TestRestoreAfterADrill: what a drill has left must not pass for the restored topic when the old cluster is really lost.
+func TestRestoreAfterADrill(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	c := startSingle(t, s)
+	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
+	old.offload()
+	lost.newTopic(t, "later", onlyFirst)
+	lost.awaitBackup(t)
+	lost.crash()
+
+	c.tiered(t, 0, "restore --read-only", "newer segments of topic events")
+	c.tiered(t, 1, "restore --execute --topic later", "newer segments of topic events", "Nothing was restored")
+	c.tiered(t, 1, "claim --execute", "newer segments of topic events")
+	c.tool(t, "topics", "--delete", "--topic", old.name)
+	c.tiered(t, 0, "restore --execute", "Restored 2 topics")
+	old.in(c, 2*copiedEnd).wantRecordsFrom(0)
+}
+
+// TestDeletionsOfADrillNeverReachTheStore: they are harmless only while the cluster does not own the prefix.
+func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	lost.awaitBackup(t)
+	lost.crash()
+	c := startSingle(t, s)
+	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
+	var all kadm.Offsets
+	all.AddOffset(old.name, 0, copiedEnd, -1)
+	drilled := old.in(c, copiedEnd)
+	kit.Eventually(t, func() error {
+		deleted, err := drilled.admin.DeleteRecords(kit.Context(t), all)
+		return errors.Join(err, deleted.Error())
+	})
+
+	for _, takeover := range []string{"restore --execute --force", "claim", "claim --execute --force"} {
+		c.tiered(t, 1, takeover, "has topic events of the store", "gregor topics --delete")
+	}
+	c.tool(t, "topics", "--delete", "--topic", old.name)
+	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
+	old.in(c, copiedEnd).wantRecordsFrom(0)
+}
+
+// TestRecordedDeletionOfADrillsTopicPreventsATakeover uses a prefix without a claim, as Apache Kafka leaves it.
+func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	lost.crash()
+	must(t, os.RemoveAll(filepath.Join(s.dir, owner.Folder)))
+	c := startSingle(t, s)
+	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
+
+	// A broker that cannot tell who the owner is records the deletion.
+	must(t, c.broker(1).Stop())
+	claim := putObject(t, filepath.Join(s.dir, owner.ClaimName), 0)
+	c.broker(1).Restart(t)
+	c.tool(t, "topics", "--delete", "--topic", old.name)
+	kit.Eventually(t, func() error {
+		plan := kit.Tool(kit.Context(t), t, "", "tiered", "restore", "--bootstrap-server", c.seed())
+		if !strings.Contains(plan.Stdout, "has deleted topic events") {
+			return fmt.Errorf("the deletion is not recorded: %+v", plan)
+		}
+		return nil
+	})
+	must(t, os.Remove(claim))
+
+	c.tiered(t, 1, "restore --execute", "has deleted topic events")
+	c.tiered(t, 1, "claim --execute", "has deleted topic events")
+}
+
+// TestOwnerReplacesItsDamagedClaim: the store cannot tell its topics from those of a drill, so the user must.
+func TestOwnerReplacesItsDamagedClaim(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()})
+	p := c.newTopic(t, "events", onlyFirst)
+	p.offload()
+	putObject(t, filepath.Join(c.store.dir, owner.ClaimName), 0)
+
+	c.tiered(t, 1, "claim --execute", "is damaged", "--own-topics")
+	c.tiered(t, 0, "claim --execute --own-topics", "now owns the prefix")
+	p.offload()
+	p.wantRecordsFrom(0)
+}
