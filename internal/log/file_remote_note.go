@@ -12,7 +12,7 @@ import (
 //
 //	the crc32c of the other lines, in hex
 //	version (0), log start, base of the first segment, and whether the topic is known to have had tiered storage
-//	the leader epochs between these offsets, as in leader-epoch-checkpoint
+//	the leader epochs, as in leader-epoch-checkpoint; those of records that are not copied yet may be out of date
 type remoteNote struct {
 	start     int64
 	base      int64

@@ -62,8 +62,8 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 	if end > l.start.Load() && (lastEpoch < 0 || l.epochs.forOffset(end-1) != lastEpoch) {
 		return
 	}
-	if l.remote.copied.Swap(end) <= l.start.Load() && end > l.start.Load() && l.usable() == nil {
-		// A follower gets its note here, see noteBeforeCopy. An error has taken the log offline.
+	if l.remote.copied.Swap(end) < end && end > l.start.Load() && l.usable() == nil {
+		// A follower gets its note here, see noteBeforeCopy. Later it is written again only for a new epoch. An error has taken the log offline.
 		_ = l.writeFailed(l.trySaveRemoteNote())
 	}
 }

@@ -97,6 +97,11 @@ func (l *Log) trySaveSuspicion() error {
 // applyRemoteNote sets the log start, and the leader epochs below base, which is that of the first segment.
 func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 	epochs := l.epochs.entries()
+	if l.mayHaveRunWithoutTiering(note, base) {
+		l.start.Store(note.start)
+		l.epochs.publish(joinEpochs(before(note.epochs, epochs[0].start), epochs))
+		return
+	}
 	start := note.start
 	switch {
 	case len(epochs) == 0:
@@ -124,6 +129,33 @@ func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 		}
 	}
 	l.epochs.publish(merged)
+}
+
+// mayHaveRunWithoutTiering reports whether a version without tiered storage may have raised the start in Kafka's files since the note was
+// written. Such a version lets a log start at its first segment, and as a follower at that of its leader. It deletes the segments in between,
+// but those are in the remote tier.
+//
+// Apache Kafka leaves the same files when all remote records are deleted. Its stop also removes the lock file, which makes the directory
+// foreign. After its crash the start is too low until the leader finds the deletions in the catalog.
+func (l *Log) mayHaveRunWithoutTiering(note remoteNote, base int64) bool {
+	epochs := l.epochs.entries()
+	if !note.confirmed || l.o.foreign || note.base > base || len(epochs) == 0 {
+		return false
+	}
+	return epochs[0].start >= base && epochs[0].start > note.start
+}
+
+// joinEpochs returns the epochs of earlier records, followed by those of later ones, which must not be empty. If they disagree, the
+// later ones count.
+func joinEpochs(earlier, later []epochEntry) []epochEntry {
+	i := slices.IndexFunc(earlier, func(e epochEntry) bool { return e.epoch >= later[0].epoch })
+	switch {
+	case i < 0:
+		return slices.Concat(earlier, later)
+	case earlier[i].epoch == later[0].epoch:
+		return slices.Concat(earlier[:i+1], later[1:])
+	}
+	return slices.Concat(earlier[:i], later)
 }
 
 // saveRemoteNote brings the note up to date, if the log needs one. mu or structure is held, so the directory stays where it is.
@@ -158,10 +190,7 @@ func (l *Log) lowerRemoteNote() error {
 
 // writeRemoteNote writes the note unless the file has that content. noting is held.
 func (l *Log) writeRemoteNote(start, base int64) error {
-	note := remoteNote{start: start, base: base, confirmed: l.remote.confirmed.Load()}
-	if start < base {
-		note.epochs = before(l.epochs.entries(), base)
-	}
+	note := remoteNote{start: start, base: base, confirmed: l.remote.confirmed.Load(), epochs: l.epochs.entries()}
 	b := note.encode()
 	if bytes.Equal(b, l.remote.noted) {
 		return nil

@@ -297,3 +297,34 @@ func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 		})
 	}
 }
+
+// As a follower, that version takes the first local offset of its leader for the start, and deletes the segments below it.
+func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *testing.T) {
+	for name, c := range map[string]struct{ before, after int64 }{
+		"the segments are still there": {4, 4},
+		"the segments are deleted":     {4, 8},
+		"all records were local":       {0, 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill()
+			if c.before > 0 {
+				n.moveToRemote(c.before)
+			}
+			n.l.SetCopied(8, 3)
+			n.stop()
+			n.remove("/a/" + segmentListFile)
+			for base := c.before; base < c.after; base += 2 {
+				n.remove(segmentPath(tieredDir, base, logSuffix))
+			}
+			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), true))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+			for range 2 {
+				n.start()
+				n.l.SetConfig(tieredConfig())
+				n.wantStarts(0, c.after)
+				n.wantEpochs(filledEpochs)
+				n.stop()
+			}
+		})
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"gregor/test/kit"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -48,9 +49,9 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 	})
 }
 
-// TestRollbackOfOneBrokerCostsNoRemoteRecords lets a release lead a tiered partition by mistake. It says that the log starts with its
-// local records, and the next leader must not believe that.
-func TestRollbackOfOneBrokerCostsNoRemoteRecords(t *testing.T) {
+// TestRollbackCostsNoRemoteRecords lets a release lead a tiered partition by mistake. It says that the log starts with its local
+// records. A follower of this version must not believe that, nor one of that release when it is upgraded again.
+func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 	fromReleases(t, func(t *testing.T, old release) {
 		current := kit.Binary(t)
 		s := startCluster(t, old, false)
@@ -59,34 +60,47 @@ func TestRollbackOfOneBrokerCostsNoRemoteRecords(t *testing.T) {
 		for _, n := range s.nodes {
 			n.Set(tiering...)
 		}
+		s.nodes[1].Set("log.local.retention.bytes=-2") // so its local part begins below the leader's
 		s.start(current)
 		s.tool("topics", "--create --topic events --replica-assignment 1:2:3 --config remote.storage.enable=true")
 		producer := s.connect(kgo.DefaultProduceTopic("events"))
 		kit.Produce(t, producer, kgo.StringRecord("remote"))
 		s.awaitNothingLocal("events")
-		leadPreferred := func(wantStart string) {
-			t.Helper()
-			kit.Eventually(t, func() error {
-				kit.Tool(kit.Context(t), t, "", "leader-election", s.command("--election-type preferred --topic events --partition 0")...)
-				if state := s.tool("topics", "--describe --topic events"); !strings.Contains(state, "Leader: 1") {
-					return errors.New(state)
-				}
-				return nil
-			})
-			s.awaitStart("events", wantStart)
-		}
+		kit.Until(t, "the followers know of the copy", func() bool {
+			return hasFile(s.nodes[1], "events-0/gregor-remote-part", "true") && hasFile(s.nodes[2], "events-0/gregor-remote-part", "true")
+		})
 
 		s.replace(s.nodes[0], old.binary)
-		leadPreferred("1")
+		s.replace(s.nodes[1], old.binary)
+		s.elect("events", 1, 2, 3)
+		s.awaitStart("events", "1")
 		kit.Produce(t, producer, kgo.StringRecord("local")) // the followers get the start with it
-		must(t, s.nodes[0].Stop())
-		s.awaitStart("events", "0")
+		s.replace(s.nodes[1], current)
+		s.replace(s.nodes[0], current)
 
-		must(t, s.nodes[0].RestartAs(t, current))
-		leadPreferred("0")
+		for _, replicas := range [][]int32{{2, 3, 1}, {3, 1, 2}, {1, 2, 3}} {
+			s.elect("events", replicas...)
+			s.awaitStart("events", "0")
+		}
 		if got := s.tool("console-consumer", "--topic events --partition 0 --offset 0 --max-messages 2"); got != "remote\nlocal\n" {
 			t.Errorf("the topic has %q, want the remote record and the local one", got)
 		}
+	})
+}
+
+// elect gives the replicas of a topic's only partition a new order, and returns when the first one leads.
+func (s *site) elect(topic string, replicas ...int32) {
+	s.t.Helper()
+	admin := kadm.NewClient(s.connect())
+	defer admin.Close()
+	kit.Eventually(s.t, func() error {
+		ctx := kit.Context(s.t)
+		_, orderErr := admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
+		_, electErr := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
+		if state := s.tool("topics", "--describe --topic "+topic); !strings.Contains(state, fmt.Sprint("Leader: ", replicas[0])) {
+			return errors.Join(orderErr, electErr, errors.New(state))
+		}
+		return nil
 	})
 }
 
