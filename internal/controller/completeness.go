@@ -61,17 +61,21 @@ func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	return l.endOffset > other.endOffset
 }
 
-// contradicts reports whether a log is known to have a record of a later epoch at an offset where the other one has an earlier epoch.
+// contradicts reports whether a log ends in a later epoch than another one, and does not just continue it.
+//
+// Unused entries of epochs read as epoch 0. So a log whose records all come after the other one's end may count as contradicting it,
+// which costs nothing that the last leader has committed.
 func (l replicaLog) contradicts(other replicaLog) bool {
-	if other.lastEpoch < 0 || l.lastEpoch <= other.lastEpoch {
+	switch {
+	case other.lastEpoch < 0 || l.lastEpoch <= other.lastEpoch:
 		return false
-	}
-	if l.endOffset <= other.endOffset {
+	case l.endOffset <= other.endOffset:
 		return true
+	case l.epochs[0].Epoch != l.lastEpoch:
+		return false // an older broker does not report its epochs
 	}
-	return slices.ContainsFunc(l.epochs[:], func(e logreport.EpochStart) bool {
-		return e.Epoch > other.lastEpoch && e.Offset < other.endOffset
-	})
+	i := slices.IndexFunc(l.epochs[:], func(e logreport.EpochStart) bool { return e.Offset < other.endOffset })
+	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
 }
 
 // lacksRecordsOf reports whether the hole of a log may cover records that another one has.

@@ -57,3 +57,15 @@ func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
 		}
 	}
 }
+
+// The log of broker 3 begins its later epoch after the last leader's end. But it has epoch 0 where that leader has epoch 1.
+func TestLastLeaderOverrulesALogThatDiffersInAnEarlierEpoch(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2, 3, 4)
+		w.kill(1, 2, 3, 4)
+		w.start(4, restart{intact: true}, logOfEpochs(13, logreport.EpochStart{Epoch: 1, Offset: 10}))
+		w.start(3, restart{}, logOfEpochs(16, logreport.EpochStart{Epoch: 2, Offset: 15}))
+		w.pass(sessionMs)
+		w.wantLeader(4, "it has the committed records")
+	})
+}
