@@ -542,7 +542,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: Records of a log are neither local nor listed in __remote_log_metadata. Consumers and retention stop before them."
-          description: "Find out with gregor tiered check whether the store still has them. Then gregor tiered restore serves them again in a new cluster. If they are lost, give them up with kafka-delete-records."
+          description: "Find out with gregor tiered check whether the store still has them. Then a second cluster can read them after gregor tiered restore --read-only. If they are lost, give them up with kafka-delete-records."
       - alert: RemoteOtherHistory
         expr: gregor_problems{kind="remote_other_history"} > 0
         for: 0s

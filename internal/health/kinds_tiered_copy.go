@@ -47,8 +47,8 @@ func copyKinds() []Description {
 		Severity: Error,
 		Patience: 30 * time.Second,
 		Summary:  "Records of a log are neither local nor listed in __remote_log_metadata. Consumers and retention stop before them.",
-		Advice: "Find out with gregor tiered check whether the store still has them. Then gregor tiered restore serves them again " +
-			"in a new cluster. If they are lost, give them up with kafka-delete-records.",
+		Advice: "Find out with gregor tiered check whether the store still has them. Then a second cluster can read them " +
+			"after gregor tiered restore --read-only. If they are lost, give them up with kafka-delete-records.",
 	}, {
 		Kind:     RemoteOtherHistory,
 		Severity: Warning,

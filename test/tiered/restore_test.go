@@ -259,6 +259,32 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	c.tiered(t, 1, "check", "The orphans may have their records")
 }
 
+// TestRestoreWaitsForAnUnfinishedCopyOfTheBucket: segments that arrive after a restore would be lost.
+func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst, "retention.ms=-1")
+	old.offload()
+	lost.awaitBackup(t)
+	lost.crash()
+
+	c := startSingle(t, s)
+	away := filepath.Join(t.TempDir(), "away")
+	for offsets, path := range map[string]string{
+		"0 to 13":  objectOf(t, old, 0, ".rsm-manifest"),
+		"42 to 55": objectOf(t, old, copiedEnd-perSegment, ".log"),
+		"0 to 55":  filepath.Dir(objectOf(t, old, 0, ".log")),
+	} {
+		must(t, os.Rename(path, away))
+		c.tiered(t, 1, "restore --execute", "lacks the offsets "+offsets, "Nothing was restored")
+		c.tiered(t, 0, "restore --with-gaps", "lacks the offsets "+offsets)
+		must(t, os.Rename(away, path))
+	}
+	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
+	old.in(c, copiedEnd).wantRecordsFrom(0)
+}
+
 // TestRestoreGoesOnAfterAFailure: a restore that has not ended serves no producer, survives a restart and the deletion of its topic,
 // and ends when it is repeated.
 func TestRestoreGoesOnAfterAFailure(t *testing.T) {

@@ -57,7 +57,8 @@ func TestRestoreAfterADrill(t *testing.T) {
 
 	c.tiered(t, 0, "restore --read-only", "newer segments of topic events")
 	c.tiered(t, 1, "restore --execute --topic later", "newer segments of topic events", "Nothing was restored")
-	c.tiered(t, 1, "claim --execute", "newer segments of topic events")
+	c.tiered(t, 1, "claim --execute --own-topics", "newer segments of topic events")
+	c.tiered(t, 0, "claim --own-topics --give-up-segments", "Nothing was changed")
 	c.tool(t, "topics", "--delete", "--topic", old.name)
 	c.tiered(t, 0, "restore --execute", "Restored 2 topics")
 	old.in(c, 2*copiedEnd).wantRecordsFrom(0)
@@ -72,7 +73,7 @@ func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	old.offload()
 	lost.awaitBackup(t)
 	lost.crash()
-	c := startSingle(t, s)
+	c := startSingle(t, s, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
 	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
 	var all kadm.Offsets
 	all.AddOffset(old.name, 0, copiedEnd, -1)
@@ -83,8 +84,13 @@ func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	})
 
 	for _, takeover := range []string{"restore --execute --force", "claim", "claim --execute --force"} {
-		c.tiered(t, 1, takeover, "has topic events of the store", "gregor topics --delete")
+		c.tiered(t, 1, takeover, "has topic events of the store", "gregor topics --delete", "loses all records that were produced")
 	}
+	onlyForAnother := []string{"--allow-principal", "User:app", "--operation", "Read", "--topic", old.name}
+	c.tool(t, "acls", append(onlyForAnother, "--add")...)
+	c.tiered(t, 1, "claim --execute --force", "Describe on topic events")
+	c.tool(t, "acls", append(onlyForAnother, "--remove", "--force")...)
+
 	c.tool(t, "topics", "--delete", "--topic", old.name)
 	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
 	old.in(c, copiedEnd).wantRecordsFrom(0)
@@ -117,7 +123,7 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	must(t, os.Remove(claim))
 
 	c.tiered(t, 1, "restore --execute", "has deleted topic events")
-	c.tiered(t, 1, "claim --execute", "has deleted topic events")
+	c.tiered(t, 1, "claim --execute --own-topics", "has deleted topic events")
 }
 
 // TestOwnerReplacesItsDamagedClaim: the store cannot tell its topics from those of a drill, so the user must.

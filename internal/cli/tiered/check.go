@@ -83,8 +83,8 @@ func (s *session) showReport(r *check.Report) {
 	s.say("\nMissing segments: %d. Damaged: %d. Gaps: %d. Orphans: %d.", len(r.Missing), len(r.Damaged), len(r.Gaps), len(r.Orphans))
 	switch {
 	case r.OrphansMayFillAGap():
-		s.say("Consumers wait at those offsets. The orphans may have their records, so delete none: " +
-			"gregor tiered restore serves them again in a new cluster.")
+		s.say("Consumers wait at those offsets. The orphans may have their records, so delete none. " +
+			"Keep this cluster, and read them in a second one after gregor tiered restore --read-only.")
 	case !r.IsSound():
 		s.say("Consumers wait at those offsets. Put the objects back, or give the records up with kafka-delete-records.")
 	}

@@ -18,10 +18,12 @@ func buildClaim(f *tool.Flags) tool.Action {
 	}
 	o := newOptions(f, "Take the prefix over.")
 	force := f.Switch("force", forceHelp)
-	ownTopics := f.Switch("own-topics", "The topics that this cluster has in the store are its own, and not those of a drill. "+
+	ownTopics := f.Switch("own-topics", "Go on with the topics of the store that this cluster has. "+
 		"Their retention and their deletions then take effect there.")
+	giveUp := f.Switch("give-up-segments", "Lose the segments that another cluster has added to those topics, "+
+		"and those of the topics that this cluster has deleted.")
 	return func(ctx context.Context, io tool.IO) error {
-		options := restore.ClaimOptions{Execute: o.execute.Seen(), Force: force.Seen(), OwnTopics: ownTopics.Seen()}
+		options := restore.ClaimOptions{Execute: o.execute.Seen(), Force: force.Seen(), OwnTopics: ownTopics.Seen(), GiveUpSegments: giveUp.Seen()}
 		return o.run(ctx, io, func(s *session) error { return s.claim(ctx, options) })
 	}
 }

@@ -76,7 +76,8 @@ type Log struct {
 	LeaderEpoch int32     `json:"leader_epoch"`
 	At          time.Time `json:"at"`
 	Start       int64     `json:"start"`
-	End         int64     `json:"end"` // the high watermark
+	End         int64     `json:"end"`    // the high watermark
+	Copied      int64     `json:"copied"` // the store had the records from Start to below here
 }
 
 // Shard has all groups of one partition of __consumer_offsets, as its leader saw them.

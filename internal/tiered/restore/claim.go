@@ -13,8 +13,10 @@ import (
 type ClaimOptions struct {
 	Execute bool // without it nothing is changed
 	Force   bool // the prefix is taken over even if its owner runs
-	// OwnTopics is the user's word that the topics which the cluster has in the store are its own, and not those of a drill.
+	// OwnTopics is the user's word that the topics which the cluster has in the store go on as they are in the cluster.
 	OwnTopics bool
+	// GiveUpSegments is the user's word that the store may lose the newer segments of those, and the topics that the cluster has deleted.
+	GiveUpSegments bool
 
 	Say func(line string) // is told of each step
 }
@@ -30,8 +32,8 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	if err != nil {
 		return before, err
 	}
-	if !before.Ours && !o.OwnTopics {
-		obstacles, err := obstaclesToClaim(ctx, client, bucket)
+	if !before.Ours {
+		obstacles, err := obstaclesToClaim(ctx, client, bucket, o)
 		if err != nil {
 			return before, err
 		}
@@ -45,7 +47,7 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	return before, err
 }
 
-func obstaclesToClaim(ctx context.Context, client admin.Client, bucket *layout.Bucket) ([]string, error) {
+func obstaclesToClaim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o ClaimOptions) ([]string, error) {
 	r, err := newRestorer(ctx, client, bucket, Options{})
 	if err != nil {
 		return nil, err
@@ -55,5 +57,15 @@ func obstaclesToClaim(ctx context.Context, client admin.Client, bucket *layout.B
 		return nil, err
 	}
 	left, err := r.findLeftovers(ctx, candidatesOf(r.backup, listed))
-	return left.obstacles(), err
+	if err != nil {
+		return nil, err
+	}
+	if o.OwnTopics {
+		left.used = nil
+	}
+	if o.GiveUpSegments {
+		left.outdated = nil
+		left.deleted = nil
+	}
+	return left.obstacles(), nil
 }

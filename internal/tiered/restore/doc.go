@@ -11,6 +11,7 @@
 //	leftovers.go  what a drill has left in the cluster, and would cost records after a takeover
 //	segments.go   which segments make up a partition; pure
 //	partition.go  reads the manifests of a partition, and the indexes of its last segment
+//	gaps.go       segments that the store should have, and lacks
 //	settings.go   the settings of a new topic, and what its retention will delete
 //	groups.go     the offsets of groups; pure
 //	takeover.go   makes the cluster the owner of the prefix

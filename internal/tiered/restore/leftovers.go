@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -26,6 +27,16 @@ type leftovers struct {
 
 // findLeftovers is for a cluster that does not own the prefix.
 func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
+	// The list of all topics silently leaves out those that the user may not see. Asking for one by its name is an error then.
+	var recorded []string
+	for _, p := range r.catalog.Partitions() {
+		if r.catalog.View(p).Len() > 0 {
+			recorded = append(recorded, p.Topic)
+		}
+	}
+	if _, err := r.client.Describe(ctx, recorded...); err != nil {
+		return leftovers{}, fmt.Errorf("cannot tell which topics of the store this cluster has: %w", err)
+	}
 	cluster, err := r.client.DescribeAll(ctx)
 	if err != nil {
 		return leftovers{}, err
@@ -80,25 +91,29 @@ func (r *restorer) hasGoneOn(c *candidate) bool {
 	return false
 }
 
+// deletionAdvice says how to get rid of the topics of a drill.
+const deletionAdvice = "If this was only a drill with --read-only, delete what that has restored with gregor topics --delete, and restore again. " +
+	"That leaves the store as it is, but loses all records that were produced to those topics in this cluster."
+
 // obstacles returns why the cluster must not take the prefix over, and what to do.
 func (l leftovers) obstacles() []string {
 	var reasons []string
 	if len(l.used) > 0 {
-		reasons = append(reasons, "This cluster has "+words.SomeNamed("topic", l.used, shownTopics)+" of the store, but does not own the prefix. "+
-			"As the owner it would delete from the store all that has expired or was deleted here. "+
-			"After a restore with --read-only, delete what that has restored with gregor topics --delete, and restore again. "+
-			"That leaves the store as it is.")
+		reasons = append(reasons,
+			"This cluster has "+words.SomeNamed("topic", l.used, shownTopics)+" of the store, but does not own the prefix.",
+			deletionAdvice,
+			"To go on with the topics as they are here, check their retention, and run gregor tiered claim --own-topics --execute. "+
+				"All that has expired or was deleted here is then deleted from the store.")
 	}
 	if len(l.outdated) > 0 {
-		reasons = append(reasons, l.outdatedSentence()+" A takeover would make them orphans.")
+		reasons = append(reasons, l.outdatedSentence()+" A takeover would make them orphans, and use their offsets again.")
 	}
 	if len(l.deleted) > 0 {
 		reasons = append(reasons, "This cluster has deleted "+words.SomeNamed("topic", l.deleted, shownTopics)+
-			", and would delete the objects if it owned the prefix. Restore into a new cluster.")
+			", and would delete the objects if it owned the prefix.")
 	}
-	if len(reasons) > 0 {
-		reasons = append(reasons, "If this cluster wrote those records itself and has only lost its claim, delete nothing: "+
-			"run gregor tiered claim --own-topics --execute.")
+	if len(l.outdated)+len(l.deleted) > 0 {
+		reasons = append(reasons, "A restore into a new cluster keeps those segments. gregor tiered claim loses them, so it needs --give-up-segments.")
 	}
 	return reasons
 }
@@ -120,8 +135,7 @@ func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candid
 	case !r.ReadOnly:
 		plan.Obstacles = append(plan.Obstacles, left.obstacles()...)
 	case len(left.outdated) > 0:
-		plan.note("%s To get them, first delete what this cluster has with gregor topics --delete. "+
-			"That leaves the store as it is, because the cluster does not own the prefix.", left.outdatedSentence())
+		plan.note("%s %s", left.outdatedSentence(), deletionAdvice)
 	}
 	return nil
 }

@@ -57,14 +57,15 @@ func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 	return plan, r.noteTakeover(ctx, plan)
 }
 
-// readStore lists the segments, and reads the backup into r.backup.
+// readStore reads the backup into r.backup, and lists the segments. In this order the list has all that the backup says is copied,
+// also while the owner runs.
 func (r *restorer) readStore(ctx context.Context) (*inventory.Inventory, error) {
-	listed, err := inventory.Take(ctx, r.bucket)
+	var err error
+	r.backup, _, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
 	if err != nil {
 		return nil, err
 	}
-	r.backup, _, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
-	return listed, err
+	return inventory.Take(ctx, r.bucket)
 }
 
 func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
@@ -146,24 +147,8 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 	if err != nil {
 		return err
 	}
-	r.checkGaps(plan)
+	r.checkGaps(plan, due)
 	return r.settle(ctx, plan, due, cluster)
-}
-
-// checkGaps demands the user's word for giving up the segments before a gap. The next backup has the higher log start, so no later
-// restore finds them, even if the gap was only an unfinished copy of the bucket.
-func (r *restorer) checkGaps(plan *Plan) {
-	var shortened []string
-	for _, t := range plan.Topics {
-		if slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return p.startsAfterGap }) {
-			shortened = append(shortened, t.Name)
-		}
-	}
-	if len(shortened) > 0 && !r.AfterGaps {
-		plan.obstacle("The store lacks segments in the middle of %s. If you can, put them back first. "+
-			"Otherwise keep the records before them with --with-gaps, or give those up with --after-gaps.",
-			words.SomeNamed("topic", shortened, shownTopics))
-	}
 }
 
 // savedAt returns the time up to which the backup knows all of some topics, or zero if it has none of them. The newest object may be

@@ -123,6 +123,7 @@ func (b Broker) appendLogs(logs []backup.Log, topic *metadata.Topic, now time.Ti
 			At:          now,
 			Start:       log.StartOffset(),
 			End:         log.HighWatermark(),
+			Copied:      max(log.Copied(), log.LocalStartOffset()),
 		})
 	}
 	return logs

@@ -1,0 +1,59 @@
+package restore
+
+import (
+	"cmp"
+	"strings"
+
+	"gregor/internal/tiered/backup"
+	"gregor/internal/words"
+)
+
+// checkGaps demands the user's word for a restore from a store that lacks segments, as an unfinished copy of a bucket does. They cannot
+// be added afterwards: the next backup has the higher log start, and new records take the offsets of a missing end.
+func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
+	var incomplete []string
+	for i, t := range plan.Topics {
+		if t.Local || t.Begun {
+			continue
+		}
+		lacks := false
+		for _, p := range t.Partitions {
+			ends := p.missingEnds(due[i].saved)
+			for _, missing := range ends {
+				plan.note("%s lacks the offsets %s, although they had been copied.", p.name, missing)
+			}
+			lacks = lacks || p.startsAfterGap || len(ends) > 0
+		}
+		if lacks {
+			incomplete = append(incomplete, t.Name)
+		}
+	}
+	if len(incomplete) > 0 && !r.WithGaps && !r.AfterGaps {
+		plan.obstacle("The store lacks segments of %s. If you can, put them back first: they cannot be added after the restore. "+
+			"Otherwise restore all that is left with --with-gaps, or only what follows the last gap with --after-gaps.",
+			words.SomeNamed("topic", incomplete, shownTopics))
+	}
+}
+
+// missingEnds returns the offsets before and after the partition that the store had at the last backup. Those before it count only if
+// no retention can have deleted them since.
+func (p *Partition) missingEnds(saved *backup.Saved) []Range {
+	if saved == nil {
+		return nil
+	}
+	var missing []Range
+	if p.MissingBefore > 0 && !p.startsAfterGap && keepsForEver(saved) {
+		missing = append(missing, Range{First: p.Start - p.MissingBefore, Last: p.Start - 1})
+	}
+	if copied := saved.Logs[p.Index].Copied; p.End < copied {
+		missing = append(missing, Range{First: p.End, Last: copied - 1})
+	}
+	return missing
+}
+
+func keepsForEver(saved *backup.Saved) bool {
+	isUnlimited := func(key string) bool {
+		return strings.TrimSpace(cmp.Or(saved.Settings[key], saved.Inherited[key])) == "-1"
+	}
+	return isUnlimited(retentionKey) && isUnlimited(retentionBytesKey)
+}
