@@ -61,10 +61,7 @@ func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	return l.endOffset > other.endOffset
 }
 
-// contradicts reports whether a log ends in a later epoch than another one, and does not just continue it.
-//
-// Unused entries of epochs read as epoch 0. So a log whose records all come after the other one's end may count as contradicting it,
-// which costs nothing that the last leader has committed.
+// contradicts reports whether a log ends in a later epoch than another one, and is known not to continue it.
 func (l replicaLog) contradicts(other replicaLog) bool {
 	switch {
 	case other.lastEpoch < 0 || l.lastEpoch <= other.lastEpoch:
@@ -74,7 +71,7 @@ func (l replicaLog) contradicts(other replicaLog) bool {
 	case l.epochs[0].Epoch != l.lastEpoch:
 		return false // an older broker does not report its epochs
 	}
-	i := slices.IndexFunc(l.epochs[:], func(e logreport.EpochStart) bool { return e.Offset < other.endOffset })
+	i := slices.IndexFunc(l.epochs[:], func(e logreport.EpochStart) bool { return e.Epoch >= 0 && e.Offset < other.endOffset })
 	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
 }
 

@@ -9,6 +9,7 @@ import (
 // logOfEpochs returns the report of a log with these epochs, the newest first.
 func logOfEpochs(end int64, epochs ...logreport.EpochStart) logreport.Log {
 	l := logWith(epochs[0].Epoch, end)
+	l.Epochs = logreport.NoEpochs()
 	copy(l.Epochs[:], epochs)
 	return l
 }
@@ -64,8 +65,21 @@ func TestLastLeaderOverrulesALogThatDiffersInAnEarlierEpoch(t *testing.T) {
 		w.create(1, 2, 3, 4)
 		w.kill(1, 2, 3, 4)
 		w.start(4, restart{intact: true}, logOfEpochs(13, logreport.EpochStart{Epoch: 1, Offset: 10}))
-		w.start(3, restart{}, logOfEpochs(16, logreport.EpochStart{Epoch: 2, Offset: 15}))
+		w.start(3, restart{}, logOfEpochs(16, logreport.EpochStart{Epoch: 2, Offset: 15}, logreport.EpochStart{}))
 		w.pass(sessionMs)
 		w.wantLeader(4, "it has the committed records")
+	})
+}
+
+// With a replica that sends no reports, a last leader stays in the record although it has lost its last records.
+func TestLastLeaderDoesNotOverruleALogThatStartsAfterItsEnd(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.silent = []int32{1}
+		w.create(1, 2, 3, 4)
+		w.kill(1, 2, 3, 4)
+		w.start(4, restart{}, logOfEpochs(13, logreport.EpochStart{Epoch: 1, Offset: 10}))
+		w.start(3, restart{}, logOfEpochs(30, logreport.EpochStart{Epoch: 2, Offset: 15}))
+		w.start(2, restart{}, logOfEpochs(29, logreport.EpochStart{Epoch: 2, Offset: 15}))
+		w.wantLeader(3, "it has the committed records")
 	})
 }

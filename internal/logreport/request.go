@@ -40,8 +40,8 @@ type Log struct {
 	EndOffset    int64
 	// HoleEnd is the offset after the last record that is missing because the operator has removed segments; 0 if none is.
 	HoleEnd int64
-	// Epochs are the latest leader epochs that have records, the newest first. Unused entries are zero, and so are all of them in the
-	// report of an older broker.
+	// Epochs are the latest leader epochs that have records, the newest first. Unused entries have the epoch -1. All entries are zero
+	// in the report of an older broker.
 	Epochs [MaxEpochs]EpochStart
 }
 
@@ -52,6 +52,14 @@ const MaxEpochs = 4
 type EpochStart struct {
 	Epoch  int32
 	Offset int64
+}
+
+// NoEpochs returns a list of which all entries are unused.
+func NoEpochs() (unused [MaxEpochs]EpochStart) {
+	for i := range unused {
+		unused[i].Epoch = -1
+	}
+	return unused
 }
 
 // Request is ReportLogs. Without logs it only asks for the controller's tenure.

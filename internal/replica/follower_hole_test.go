@@ -83,7 +83,8 @@ func TestLogWithAHoleStaysUntilALeaderAnswers(t *testing.T) {
 	in := w.reportsOf(1)
 	w.publish(elect("t", metadata.NoLeader, 2))
 	w.settle()
-	in.want(t, logreport.Log{TopicID: id("t"), LeaderEpoch: w.truth.Partition("t", 0).LeaderEpoch, EndOffset: 8, HoleEnd: 4})
+	epoch := w.truth.Partition("t", 0).LeaderEpoch
+	in.want(t, logreport.Log{TopicID: id("t"), LeaderEpoch: epoch, EndOffset: 8, HoleEnd: 4, Epochs: onlyEpochZero()})
 	w.publish(electUncleanly("t", 1))
 	w.same("t", slices.Delete(all, 2, 4), 1)
 	w.wantHole(1, false)

@@ -64,7 +64,7 @@ func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 
 // latestEpochs returns the latest leader epochs that have records below end, the newest first.
 func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochStart {
-	var latest [logreport.MaxEpochs]logreport.EpochStart
+	latest := logreport.NoEpochs()
 	count := 0
 	for _, e := range slices.Backward(l.Epochs()) {
 		if count == len(latest) {

@@ -48,6 +48,13 @@ func (in *reportInbox) want(t *testing.T, want ...logreport.Log) {
 	in.logs = nil
 }
 
+// onlyEpochZero returns the epochs of a log that starts at offset 0, and has only records of the first leader.
+func onlyEpochZero() [logreport.MaxEpochs]logreport.EpochStart {
+	epochs := logreport.NoEpochs()
+	epochs[0].Epoch = 0
+	return epochs
+}
+
 // A report has the latest epochs with records, and where they start.
 func TestReportHasTheLatestEpochs(t *testing.T) {
 	w, _ := threeRecords(t)
@@ -80,7 +87,7 @@ func TestReplicaWithoutALeaderIsReported(t *testing.T) {
 	}
 	w.publish(elect("t", metadata.NoLeader))
 	w.settle()
-	report := logreport.Log{TopicID: id("t"), LeaderEpoch: 2, LastEpoch: 0, HighestEpoch: 1, EndOffset: 3}
+	report := logreport.Log{TopicID: id("t"), LeaderEpoch: 2, LastEpoch: 0, HighestEpoch: 1, EndOffset: 3, Epochs: onlyEpochZero()}
 	in.want(t, report)
 
 	in.answer.Tenure++
@@ -139,7 +146,7 @@ func TestLogAheadOfTheMetadata(t *testing.T) {
 	in := w.reportsOf(1)
 	w.publish(elect("t", 1))
 	w.settle()
-	in.want(t, logreport.Log{TopicID: id("t"), LeaderEpoch: 1, HighestEpoch: 9, EndOffset: 3})
+	in.want(t, logreport.Log{TopicID: id("t"), LeaderEpoch: 1, HighestEpoch: 9, EndOffset: 3, Epochs: onlyEpochZero()})
 	for _, broker := range []int32{1, 2} {
 		if r := w.partition(broker, "t").role.Load(); r.leader != nil || r.follower != nil || r.offline {
 			t.Fatalf("broker %d has the role %+v", broker, r)
