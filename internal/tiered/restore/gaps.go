@@ -30,7 +30,8 @@ func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
 	}
 	if len(incomplete) > 0 && !r.WithGaps && !r.AfterGaps {
 		plan.obstacle("The store lacks segments of %s. If you can, put them back first: they cannot be added after the restore. "+
-			"Otherwise restore all that is left with --with-gaps, or only what follows the last gap with --after-gaps.",
+			"Otherwise restore all that is left with --with-gaps, or only what follows the last gap with --after-gaps. "+
+			"If retention or kafka-delete-records has removed them since the last backup, --with-gaps loses nothing.",
 			words.SomeNamed("topic", incomplete, shownTopics))
 	}
 }
