@@ -22,6 +22,9 @@ func (l *Log) Close() error {
 		l.retireAll()
 		return err
 	}
+	if err := l.refreshRemoteNote(); err != nil {
+		l.slog.Warn("cannot write a file; the next start may show deleted records again", "dir", l.dir, "error", err)
+	}
 	if !l.pending() {
 		l.closed = true
 		l.mu.Unlock()

@@ -94,6 +94,9 @@ func Open(o Options) (*Log, error) {
 	if err == nil {
 		err = l.trySaveSuspicion()
 	}
+	if err == nil {
+		err = l.refreshRemoteNote()
+	}
 	if err != nil {
 		if list := l.segments.Load(); list != nil {
 			for _, s := range *list {

@@ -52,7 +52,7 @@ func (l *Log) load() error {
 	if err := l.findHole(list, names); err != nil {
 		return err
 	}
-	return l.recover(list, lost)
+	return l.recover(list, lost || l.remote.epochsIncomplete)
 }
 
 // takeNote removes the note of a log that has come back, or that a crash kept from being set aside. In the second case the

@@ -17,6 +17,8 @@ type remotePart struct {
 
 	noting sync.Mutex // guards noted and its file; taken after mu
 	noted  []byte     // the content of the note; nil if there is no file
+
+	epochsIncomplete bool // while the log is opened: the leader epochs of the local records must be rebuilt
 }
 
 // HasRemotePart reports whether the log has records that are only in the remote tier.

@@ -18,7 +18,7 @@ func (l *Log) deleteTiered() (int, error) {
 	}
 	list := *l.segments.Load()
 	if n == 0 && len(list) == 1 && !l.HasRemotePart() {
-		return 0, nil
+		return 0, l.writeFailed(l.refreshRemoteNote())
 	}
 	if n == 0 {
 		return 0, l.writeFailed(l.trySaveRemoteNote())
@@ -156,5 +156,8 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 			return err
 		}
 	}
-	return l.removeSnapshotFiles(snapshots)
+	if err := l.removeSnapshotFiles(snapshots); err != nil {
+		return err
+	}
+	return l.refreshRemoteNote() // a full disk may have room now
 }

@@ -96,12 +96,11 @@ func (l *Log) trySaveSuspicion() error {
 
 // applyRemoteNote sets the log start, and the leader epochs below base, which is that of the first segment.
 func (l *Log) applyRemoteNote(note remoteNote, base int64) {
-	epochs := l.epochs.entries()
 	if l.mayHaveRunWithoutTiering(note, base) {
-		l.start.Store(note.start)
-		l.epochs.publish(joinEpochs(before(note.epochs, epochs[0].start), epochs))
+		l.undoRaisedStart(note, base)
 		return
 	}
+	epochs := l.epochs.entries()
 	start := note.start
 	switch {
 	case len(epochs) == 0:
@@ -110,8 +109,8 @@ func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 	case note.base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
 		start = min(max(start, l.o.LogStartOffset), epochs[0].start)
 	case epochs[0].start == base:
-		// A version without tiered storage may have run, which lets every log start at its first segment. If Apache Kafka has
-		// deleted all remote segments instead, the catalog says so, and the leader raises the start again.
+		// The directory is foreign, but that alone gives up no records. If Apache Kafka has deleted all remote segments, the catalog
+		// says so, and the leader raises the start again.
 	default: // Kafka's two files have no checksums, so a higher start than the note's needs both
 		start = max(start, min(l.o.LogStartOffset, epochs[0].start))
 	}
@@ -129,33 +128,6 @@ func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 		}
 	}
 	l.epochs.publish(merged)
-}
-
-// mayHaveRunWithoutTiering reports whether a version without tiered storage may have raised the start in Kafka's files since the note was
-// written. Such a version lets a log start at its first segment, and as a follower at that of its leader. It deletes the segments in between,
-// but those are in the remote tier.
-//
-// Apache Kafka leaves the same files when all remote records are deleted. Its stop also removes the lock file, which makes the directory
-// foreign. After its crash the start is too low until the leader finds the deletions in the catalog.
-func (l *Log) mayHaveRunWithoutTiering(note remoteNote, base int64) bool {
-	epochs := l.epochs.entries()
-	if !note.confirmed || l.o.foreign || note.base > base || len(epochs) == 0 {
-		return false
-	}
-	return epochs[0].start >= base && epochs[0].start > note.start
-}
-
-// joinEpochs returns the epochs of earlier records, followed by those of later ones, which must not be empty. If they disagree, the
-// later ones count.
-func joinEpochs(earlier, later []epochEntry) []epochEntry {
-	i := slices.IndexFunc(earlier, func(e epochEntry) bool { return e.epoch >= later[0].epoch })
-	switch {
-	case i < 0:
-		return slices.Concat(earlier, later)
-	case earlier[i].epoch == later[0].epoch:
-		return slices.Concat(earlier[:i+1], later[1:])
-	}
-	return slices.Concat(earlier[:i], later)
 }
 
 // saveRemoteNote brings the note up to date, if the log needs one. mu or structure is held, so the directory stays where it is.
@@ -176,6 +148,22 @@ func (l *Log) trySaveRemoteNote() error {
 		return nil
 	}
 	return err
+}
+
+// refreshRemoteNote writes a note again whose start is below the log's, because the disk was full or Apache Kafka has run. The next
+// start would take that for the work of a version without tiered storage, and undo the deletion. mu or structure is held, or the log is
+// being opened.
+func (l *Log) refreshRemoteNote() error {
+	l.remote.noting.Lock()
+	noted := l.remote.noted
+	l.remote.noting.Unlock()
+	if noted == nil {
+		return nil
+	}
+	if note, err := decodeRemoteNote(remoteNoteFile, noted); err == nil && note.start < l.start.Load() {
+		return l.trySaveRemoteNote()
+	}
+	return nil
 }
 
 // lowerRemoteNote updates an existing note after a truncation, which may have lowered the log start. mu is held.

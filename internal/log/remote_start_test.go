@@ -77,13 +77,11 @@ func TestKafkasDirectoryWithoutCheckpointAndEpochsStartsAtZero(t *testing.T) {
 
 func TestStartThatKafkaHasRaisedCountsAboveAnOldNote(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
-	path := tieredDir + "/" + remoteNoteFile
-	old, err := readFile(n.disk, path)
-	n.must(err)
+	putBack := n.keepNote()
 	n.must(n.moveToRemote(8).l.SetStartOffset(6))
 	n.stop()
 	n.becomeKafkas()
-	n.must(vfs.WriteFile(n.disk, path, old, true))
+	putBack()
 	n.start()
 	n.wantStarts(6, 8)
 	n.wantEpochs("[{3 6} {4 8} {5 10}]")
@@ -327,4 +325,66 @@ func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *t
 			}
 		})
 	}
+}
+
+func TestRecordsThatWereDeletedOnAFullDiskStayDeleted(t *testing.T) {
+	for name, end := range map[string]func(*tieredNode){
+		"stop": func(n *tieredNode) { n.stop() },
+		"retention check and power failure": func(n *tieredNode) {
+			n.retain()
+			n.losePower(n.settle().disk.Crash(nil))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().moveToRemote(4).settle()
+			n.disk.SetLimit(1)
+			_, err := n.l.DeleteRecordsBefore(10)
+			n.must(err)
+			n.retain()
+			n.disk.SetLimit(1 << 40)
+			end(n)
+			n.start()
+			n.wantStarts(10, 10)
+		})
+	}
+}
+
+// keepNote returns a function that puts the present note back, as if another program had made the changes in between.
+func (n *tieredNode) keepNote() (putBack func()) {
+	path := tieredDir + "/" + remoteNoteFile
+	note, err := readFile(n.disk, path)
+	n.must(err)
+	return func() { n.must(vfs.WriteFile(n.disk, path, note, true)) }
+}
+
+func TestRemotePartThatKafkaHasDeletedStaysDeleted(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	putBack := n.keepNote()
+	n.must(n.l.SetStartOffset(9))
+	n.retain()
+	n.stop()
+	n.becomeKafkas()
+	putBack()
+	for range 2 {
+		n.start()
+		if got := n.l.StartOffset(); got != 9 {
+			t.Fatalf("the log starts at %d, want 9", got)
+		}
+		n.settle().disk.Kill()
+	}
+}
+
+// A missing epoch would let a follower pass that has other records in the one before.
+func TestEpochThatTheNoteLacksIsReadFromTheRecords(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	putBack := n.keepNote()
+	for _, epoch := range []int32{6, 7} {
+		_, err := n.l.AppendLeader(batchAt(testEpochMs, "x"), epoch, Client)
+		n.must(err)
+	}
+	n.must(n.l.SetStartOffset(12))
+	n.stop()
+	putBack()
+	n.start()
+	n.wantEpochs("[{0 0} {1 2} {2 4} {3 6} {4 8} {5 10} {6 11} {7 12}]")
 }
