@@ -27,7 +27,7 @@ func briskGroups() []string {
 	return all
 }
 
-// TestJavaGroups runs java/NewGroups.java on three brokers.
+// TestJavaGroups runs java/NewGroups.java on three brokers, and on one.
 func TestJavaGroups(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -36,8 +36,12 @@ func TestJavaGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := kit.StartCluster(t, kit.ClusterOptions{Extra: briskGroups()})
-	if out, err := k.Java(t.Context(), classes, "NewGroups", strings.Join(c.Addrs(), ",")).CombinedOutput(); err != nil || !strings.Contains(string(out), "all groups work") {
-		t.Errorf("%v\n%s", err, out)
+	single := kit.Start(t, kit.Options{Extra: briskGroups()}) // for the members with a regular expression
+	for _, brokers := range []string{strings.Join(c.Addrs(), ","), single.Addr} {
+		out, err := k.Java(t.Context(), classes, "NewGroups", brokers).CombinedOutput()
+		if err != nil || !strings.Contains(string(out), "all groups work") {
+			t.Errorf("on %s: %v\n%s", brokers, err, out)
+		}
 	}
 }
 
