@@ -106,7 +106,14 @@ func (w *tierWorld) dieInDeletion() {
 		return
 	}
 	t := pick(w.world, w.ledger.allTopics())
-	w.dieAt(objstore.OpDelete, kind, func() { w.deleteTieredTopic(t) })
+	w.dieAt(objstore.OpDelete, kind, func() {
+		w.deleteTieredTopic(t)
+		// The request in the trap may belong to an earlier deletion. A broker waits up to 2 s for a slow store before it records that
+		// the topic is deleted. If no broker outlives that, the objects stay, as the manual says.
+		if len(w.brokers()) == 1 {
+			w.pause(3 * time.Second)
+		}
+	})
 	w.createTieredTopic(w.newTieredTopic())
 }
 
