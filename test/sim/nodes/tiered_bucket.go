@@ -109,7 +109,7 @@ func (b *bucket) faultOf(r objstore.Request) objstore.Fault {
 		b.writtenAt[r.Key] = arrives
 	}
 	for _, key := range r.Keys {
-		if b.deletedAt[key].IsZero() {
+		if first := b.deletedAt[key]; first.IsZero() || arrives.Before(first) { // a later request may overtake a slow one
 			b.deletedAt[key] = arrives
 		}
 	}
