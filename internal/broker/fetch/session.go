@@ -142,8 +142,8 @@ func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool)
 		answer.ErrorCode != 0 ||
 		answer.Diverging != nil ||
 		answer.PreferredReadReplica >= 0
-	p.sentOnce = true
-	// An error sets both to -1, so that the first response after the error counts as a change.
+	// The first answer after an error is news whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
+	p.sentOnce = answer.ErrorCode == 0
 	p.highWatermark = answer.HighWatermark
 	p.logStartOffset = answer.LogStartOffset
 	return isNews

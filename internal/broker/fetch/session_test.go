@@ -1,0 +1,24 @@
+package fetch
+
+import (
+	"testing"
+
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// A replica on a new disk joins the ISR only after an answer without an error. If all records are remote, that answer has no records,
+// and the same offsets as the error before it.
+func TestFirstAnswerAfterAnErrorIsSent(t *testing.T) {
+	var p sessionPartition
+	answer := wire.FetchPartition{ErrorCode: kerr.OffsetMovedToTieredStorage.Code, HighWatermark: 16, PreferredReadReplica: -1}
+	p.noteAnswer(&answer)
+	answer.ErrorCode = 0
+	if !p.noteAnswer(&answer) {
+		t.Error("the first answer after the error is left out")
+	}
+	if p.noteAnswer(&answer) {
+		t.Error("the same answer is sent twice")
+	}
+}
