@@ -182,12 +182,22 @@ func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
 		return err
 	}
 	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
-	if err == nil && slices.Equal(x.list[:n], txns) {
+	// Entries from end on were appended during the search, unless the segment does not reach that far.
+	segmentEnd := l.next
+	list := *l.segments.Load()
+	if i := floor(list, s.base); i+1 < len(list) {
+		segmentEnd = list[i+1].base
+	}
+	appended := slices.DeleteFunc(slices.Clone(x.list[n:]), func(txn AbortedTxn) bool {
+		return txn.LastOffset < end || txn.LastOffset >= segmentEnd
+	})
+	txns = append(txns, appended...)
+	if err == nil && slices.Equal(x.list, txns) {
 		x.verified = true
 		return nil
 	}
-	l.slog.Warn("rebuilding a transaction index that does not match its segment", "file", path, "entries", n, "transactions", len(txns), "error", err)
-	x.list, x.loaded, x.verified = append(txns, x.list[n:]...), true, true
+	l.slog.Warn("rebuilding a transaction index that does not match its segment", "file", path, "entries", len(x.list), "transactions", len(txns), "error", err)
+	x.list, x.loaded, x.verified = txns, true, true
 	return x.replace(l.fs, path)
 }
 
