@@ -22,7 +22,7 @@ const shownTopics = 10
 type leftovers struct {
 	used     []string // the cluster has them, and they are outdated or have been open to clients
 	outdated []string // those of them of which the store has newer segments
-	deleted  []string // the cluster has recorded their deletion, and the owner has not
+	deleted  []string // the cluster has recorded their deletion
 }
 
 // findLeftovers is for a cluster that does not own the prefix.
@@ -69,10 +69,11 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	return left, nil
 }
 
-// wouldDelete reports whether the brokers would delete the objects of a topic that the owner has not deleted. They record the deletion
-// of a drill's topic if the store does not answer who the owner is.
+// wouldDelete reports whether the brokers would delete the objects of a topic after a takeover. They record the deletion of a drill's topic
+// if the store does not answer who the owner is. It does not matter whether the backup calls the topic deleted, because it also says that
+// of a topic that has vanished with lost metadata.
 func (r *restorer) wouldDelete(c *candidate) bool {
-	return len(c.stored) > 0 && !c.wasDeleted(r.backup) && r.wasDeletedHere(c)
+	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }
 
 // hasGoneOn reports whether the store has a segment of a topic that begins after all those in the catalog.

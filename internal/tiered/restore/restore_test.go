@@ -13,6 +13,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"
@@ -213,5 +214,19 @@ func TestSegmentsOfTheCatalogBeforeAGapStayInTheLog(t *testing.T) {
 	p.fill(source, ending{last: last, epochs: oldest.Epochs}, false)
 	if p.Start != 0 || p.Segments != 3 {
 		t.Errorf("the partition starts at %d with %d segments, want 0 with 3", p.Start, p.Segments)
+	}
+}
+
+// The backup also counts a topic as deleted that has vanished with lost metadata.
+func TestTheBackupDoesNotExcuseADeletionOfThisCluster(t *testing.T) {
+	c := &candidate{name: "events", id: metadata.UUID{1: 1}, stored: map[int32][]*inventory.Stored{0: nil}}
+	c.saved = &backup.Saved{Topic: backup.Topic{Deleted: time.Now()}}
+	r := &restorer{catalog: &admin.Catalog{}, backup: &backup.Backup{}}
+	if r.wouldDelete(c) {
+		t.Error("a cluster that has recorded no deletion is said to delete the objects")
+	}
+	err := r.catalog.Apply(catalog.Record{Kind: catalog.DeletePartition, Segment: tiered.Segment{Partition: c.partition(0)}})
+	if err != nil || !r.wouldDelete(c) {
+		t.Errorf("the recorded deletion is overlooked (%v)", err)
 	}
 }
