@@ -147,7 +147,11 @@ func (s *server) answer(e process, h wire.RequestHeader, body []byte) kmsg.Respo
 		return e.Handle(req)
 	case 59:
 		req := kmsg.NewPtrFetchSnapshotRequest()
-		if !s.decode(req, h, body) || e == nil {
+		if !s.decode(req, h, body) {
+			return nil
+		}
+		if e == nil {
+			s.t.Error("a node that has not started is asked for a snapshot")
 			return nil
 		}
 		return fetchSnapshot(e, req)

@@ -31,12 +31,12 @@ public final class NewGroups {
         configure(ConfigResource.Type.CLIENT_METRICS, "all", "metrics=*", "interval.ms=500");
         producer = new KafkaProducer<>(settings(), new StringSerializer(), new StringSerializer());
         replicas = (short) brokers.split(",").length;
-        if (replicas == 1) {
-            // A member with a regular expression asks any broker for its topics by their ids. If that broker does not know a new one yet,
-            // the client throws on the answer, which is the same as Apache Kafka's, and sends no more heartbeats. One broker cannot lag.
-            rebalance("uniform", true);
-        } else {
-            rebalance("range", false);
+        // A member with a regular expression asks any broker for its topics by their ids. If that broker does not know a new one yet,
+        // the client throws on the answer, which is the same as Apache Kafka's, and sends no more heartbeats. One broker cannot lag.
+        boolean oneBroker = replicas == 1;
+        rebalance("uniform", oneBroker);
+        rebalance("range", oneBroker);
+        if (!oneBroker) {
             staticMember();
             migration("RangeAssignor");
             migration("CooperativeStickyAssignor");
