@@ -48,8 +48,8 @@ func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []
 
 // applyRestoreChange checks the next settings of a topic against its restore, and takes the setting out of them if they end that.
 //
-// A plain removal is refused, because any tool makes one that sets all settings of a topic. A partition that has not continued after its
-// remote records would then open at offset 0, its new segments would win against the old ones, and its deletion would delete both.
+// A plain removal is refused, because a tool that replaces all settings of a topic makes one by accident. A partition that has not continued
+// after its remote records would then open at offset 0, its new segments would win against the old ones, and its deletion would delete both.
 func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]

@@ -182,7 +182,7 @@ func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
 		return err
 	}
 	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
-	// Entries from end on were appended during the search, unless the segment does not reach that far.
+	// Entries from end on were appended while the batches were read, and are kept. One beyond the end of the segment is damage.
 	segmentEnd := l.next
 	list := *l.segments.Load()
 	if i := floor(list, s.base); i+1 < len(list) {

@@ -27,7 +27,7 @@ func (l *Log) undoRaisedStart(note remoteNote, base int64) {
 	epochs := l.epochs.entries()
 	l.start.Store(note.start)
 	l.epochs.publish(joinEpochs(before(note.epochs, epochs[0].start), epochs))
-	// The note may lack the later ones of those. A follower with other records would pass then, so the local ones are read again.
+	// The note may lack recent epochs, and a missing epoch would hide a follower's divergence. So the local ones are read from the records.
 	l.remote.epochsIncomplete = epochs[0].start > base
 }
 

@@ -109,7 +109,7 @@ func (l *Log) applyRemoteNote(note remoteNote, base int64) {
 	case note.base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
 		start = min(max(start, l.o.LogStartOffset), epochs[0].start)
 	case epochs[0].start == base:
-		// The directory is foreign, but that alone gives up no records. If Apache Kafka has deleted all remote segments, the catalog
+		// Epochs that begin with the first segment prove no deletion. If Apache Kafka has deleted all remote segments, the catalog
 		// says so, and the leader raises the start again.
 	default: // Kafka's two files have no checksums, so a higher start than the note's needs both
 		start = max(start, min(l.o.LogStartOffset, epochs[0].start))

@@ -40,7 +40,7 @@ type sessionPartition struct {
 
 	highWatermark  int64
 	logStartOffset int64
-	sentOnce       bool
+	offsetsSent    bool // in an answer without an error
 
 	followerPartition
 }
@@ -132,7 +132,7 @@ func (s *session) unlink(p *sessionPartition) {
 
 // offsetsAreNews reports whether the client has not been told the offsets of this answer.
 func (p *sessionPartition) offsetsAreNews(answer *wire.FetchPartition) bool {
-	return !p.sentOnce || p.highWatermark != answer.HighWatermark || p.logStartOffset != answer.LogStartOffset
+	return !p.offsetsSent || p.highWatermark != answer.HighWatermark || p.logStartOffset != answer.LogStartOffset
 }
 
 // noteAnswer stores what an answer says, and reports whether an incremental response must contain it.
@@ -143,7 +143,7 @@ func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool)
 		answer.Diverging != nil ||
 		answer.PreferredReadReplica >= 0
 	// The first answer after an error is news whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
-	p.sentOnce = answer.ErrorCode == 0
+	p.offsetsSent = answer.ErrorCode == 0
 	p.highWatermark = answer.HighWatermark
 	p.logStartOffset = answer.LogStartOffset
 	return isNews

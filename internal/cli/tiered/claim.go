@@ -20,7 +20,7 @@ func buildClaim(f *tool.Flags) tool.Action {
 	force := f.Switch("force", forceHelp)
 	ownTopics := f.Switch("own-topics", "Go on with the topics of the store that this cluster has. "+
 		"Their retention and their deletions then take effect there.")
-	giveUp := f.Switch("give-up-segments", "Lose the segments that another cluster has added to those topics, "+
+	giveUp := f.Switch("give-up-segments", "Lose the segments that another cluster has added to this cluster's topics, "+
 		"and those of the topics that this cluster has deleted.")
 	return func(ctx context.Context, io tool.IO) error {
 		options := restore.ClaimOptions{Execute: o.execute.Seen(), Force: force.Seen(), OwnTopics: ownTopics.Seen(), GiveUpSegments: giveUp.Seen()}

@@ -103,7 +103,7 @@ func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
 	}
 	return fmt.Errorf("the offsets of %s cannot be set. The first: %w. So the restore of %s has not ended. "+
 		"Stop the consumers and run the command again, or add --no-offsets",
-		words.Count(len(failures), "group"), failures[0], words.SomeNamed("topic", slices.Sorted(maps.Keys(waiting)), 10))
+		words.Count(len(failures), "group"), failures[0], words.SomeNamed("topic", slices.Sorted(maps.Keys(waiting)), shownTopics))
 }
 
 func (r *restorer) createTopics(ctx context.Context, topics []*Topic) error {

@@ -3,8 +3,6 @@ package restore
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"gregor/internal/metadata"
 	"gregor/internal/words"
@@ -41,20 +39,20 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	if err != nil {
 		return leftovers{}, err
 	}
-	existing := map[string]metadata.UUID{}
+	var existing []string
 	for _, c := range all {
 		if cluster.Has(c.partition(0)) {
-			existing[c.name] = c.id
+			existing = append(existing, c.name)
 		}
 	}
-	settings, err := r.client.TopicSettings(ctx, slices.Sorted(maps.Keys(existing)), metadata.RestoreKey)
+	settings, err := r.client.TopicSettings(ctx, existing, metadata.RestoreKey)
 	if err != nil {
 		return leftovers{}, err
 	}
 	var left leftovers
 	for _, c := range all {
 		switch {
-		case existing[c.name] != c.id:
+		case !cluster.Has(c.partition(0)):
 			if r.wouldDelete(c) {
 				left.deleted = append(left.deleted, c.name)
 			}

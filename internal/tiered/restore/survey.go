@@ -308,7 +308,7 @@ func (r *restorer) settle(ctx context.Context, plan *Plan, due []*candidate, clu
 	if len(unsaved) > 0 {
 		plan.note("No backup has %s, so the settings and the offsets of groups are not known. "+
 			"Unless --set says otherwise, retention.ms and retention.bytes are -1: set them and local.retention.ms afterwards. "+
-			"Partitions after the last one that has a segment are not known either.", words.SomeNamed("topic", unsaved, 10))
+			"Partitions after the last one that has a segment are not known either.", words.SomeNamed("topic", unsaved, shownTopics))
 	}
 	return nil
 }
