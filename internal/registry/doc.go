@@ -1,0 +1,18 @@
+// Package registry is the schema registry. This package has only the words that its parts share.
+//
+//	schema/       what the formats have in common, and their limits
+//	avro/, protobuf/, jsonschema/  parse, print, compare, decode and encode; formats/ chooses among them
+//	jsontree/     JSON that keeps the order of its keys
+//	subjects/     the state machine over the topic _schemas
+//	store/        reads that topic on every broker, and writes it
+//	sequencer/    at the topic's leader: one writer at a time
+//	rest/         Confluent's REST API
+//	access/       logins, ACLs and the audit log
+//	service/      the settings and the port
+//	framing/      how a record names its schema
+//	validate/     refuses records whose schema is not registered
+//	client/, serde/  for tools and the console: a client of any registry, and records through it
+//
+//	caller.go     who may do what
+//	errors.go     why the state cannot be read or written
+package registry
