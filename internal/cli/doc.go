@@ -28,7 +28,7 @@
 //	zookeeper-shell                                                            internal/zookeeper/shell
 //
 // Shared by them: tool (options, output, errors), client (the connection to a cluster), input (files that people write), java
-// (formats of Java), process (child processes), screen (lines over a status), schema (records as JSON).
+// (formats of Java), process (child processes), screen (lines over a status).
 //
 //	table.go       the commands
 //	execute.go     the one binary: which command runs

@@ -6,22 +6,22 @@ import (
 	"io"
 	"slices"
 
-	"gregor/internal/cli/schema"
+	"gregor/internal/recordjson"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // schemaFormatter prints records of an internal topic as one JSON object each, in Kafka's form. It is the names of the
-// records that it prints, as package schema has them without Key or Value; it passes over all others.
+// records that it prints, as package recordjson has them without Key or Value; it passes over all others.
 type schemaFormatter []string
 
 func (f schemaFormatter) Write(w io.Writer, r *kgo.Record) error {
-	schemas := schema.Records()
+	schemas := recordjson.Records()
 	i := slices.IndexFunc(f, func(name string) bool { return schemas[name+"Key"].ID == recordType(r) })
 	if i < 0 {
 		return nil
 	}
-	key, err := schema.RecordJSON(schemas[f[i]+"Key"].Versions[0], r.Key[2:], nil)
+	key, err := recordjson.RecordJSON(schemas[f[i]+"Key"].Versions[0], r.Key[2:], nil)
 	if err != nil {
 		return fmt.Errorf("%s-%d offset %d: the key cannot be read: %w", r.Topic, r.Partition, r.Offset, err)
 	}
@@ -30,7 +30,7 @@ func (f schemaFormatter) Write(w io.Writer, r *kgo.Record) error {
 		if s == nil {
 			return "unknown", nil
 		}
-		value, err := schema.RecordJSON(s, r.Value[2:], nil)
+		value, err := recordjson.RecordJSON(s, r.Value[2:], nil)
 		return json.RawMessage(value), err
 	})
 }

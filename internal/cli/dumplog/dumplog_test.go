@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/cli/schema"
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/record"
+	"gregor/internal/recordjson"
 )
 
 func runDumpLog(t *testing.T, args ...string) (out, errs string, code int) {
@@ -263,12 +263,12 @@ func FuzzRecordJSON(f *testing.F) {
 	f.Add("ConsumerGroupMemberMetadataValue", []byte{0, 0, 1, 1, 1, 1, 0, 0, 0, 1, 0, 1, 0, 1, 0})
 	f.Add("TransactionLogValue", make([]byte, 40))
 	f.Fuzz(func(t *testing.T, name string, body []byte) {
-		s := schema.Records()[name]
+		s := recordjson.Records()[name]
 		if s == nil {
 			return
 		}
 		for version, v := range s.Versions {
-			text, err := schema.RecordJSON(v, body, nil)
+			text, err := recordjson.RecordJSON(v, body, nil)
 			if err == nil && !json.Valid([]byte(text)) {
 				t.Errorf("%s version %d: %s", name, version, text)
 			}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/cli/schema"
+	"gregor/internal/recordjson"
 )
 
 // printer prints what is found, in order: for every file begin, then
@@ -156,7 +156,7 @@ func (p *jsonPrinter) batchEnd() {
 func (p *jsonPrinter) entry(fields []dumpedField) {
 	p.item("entries")
 	for i, f := range fields {
-		p.w.WriteString([]string{"{", ","}[min(i, 1)] + schema.QuoteJSON(f.name) + ":")
+		p.w.WriteString([]string{"{", ","}[min(i, 1)] + recordjson.QuoteJSON(f.name) + ":")
 		p.put(f.value)
 	}
 	p.w.WriteByte('}')

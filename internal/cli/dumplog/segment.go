@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/cli/schema"
 	"gregor/internal/record"
+	"gregor/internal/recordjson"
 )
 
 // dumpedBatch is a batch, or a message of format 0 or 1, as it is printed.
@@ -259,14 +259,14 @@ func controlText(r record.Record) (string, error) {
 			continue
 		}
 		if len(r.Value) < 2 {
-			return "", fmt.Errorf("offset %d: %s: %w", r.Offset, c.schema, schema.ErrShortRecord)
+			return "", fmt.Errorf("offset %d: %s: %w", r.Offset, c.schema, recordjson.ErrShortRecord)
 		}
-		versions := schema.Records()[c.schema].Versions
+		versions := recordjson.Records()[c.schema].Versions
 		s := versions[int16(r.Value[0])<<8|int16(r.Value[1])]
 		if s == nil { // a later version: read as far as we know it
 			s = versions[int16(len(versions)-1)]
 		}
-		json, err := schema.RecordJSON(s, r.Value, nil)
+		json, err := recordjson.RecordJSON(s, r.Value, nil)
 		if err != nil {
 			return "", fmt.Errorf("offset %d: %s: %w", r.Offset, c.schema, err)
 		}

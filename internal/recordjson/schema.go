@@ -1,4 +1,4 @@
-package schema
+package recordjson
 
 import (
 	_ "embed"
@@ -10,7 +10,7 @@ import (
 // The records of the internal topics are decoded by description, not by types: they are only printed.
 //
 //go:embed records.txt
-var Descriptions string
+var descriptions string
 
 // Schema is one type: a primitive, an array or a struct.
 type Schema struct {
@@ -39,7 +39,7 @@ type RecordSchema struct {
 var Records = sync.OnceValue(func() map[string]*RecordSchema {
 	all := map[string]*RecordSchema{}
 	var current *RecordSchema
-	for _, line := range strings.Split(Descriptions, "\n") {
+	for _, line := range strings.Split(descriptions, "\n") {
 		words := strings.Fields(line)
 		switch {
 		case len(words) == 0 || words[0] == "#" || strings.HasPrefix(line, "#"):
