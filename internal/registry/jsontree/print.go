@@ -1,0 +1,104 @@
+package jsontree
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// Style is how a tree is printed. The zero Style is that of Jackson's default ObjectMapper.
+type Style struct {
+	SortKeys bool // at every depth, by CompareKeys
+	// BigDecimal keeps all digits of a number with a fraction or an exponent: 1.50 and 1E+3. Otherwise it is a double: 1.5 and 1000.0.
+	BigDecimal bool
+}
+
+// Print returns v without white space.
+func (v *Value) Print(style Style) string { return string(v.Append(nil, style)) }
+
+// Append appends what Print returns.
+func (v *Value) Append(out []byte, style Style) []byte {
+	switch v.Kind {
+	case Bool:
+		return strconv.AppendBool(out, v.Bool)
+	case Number:
+		return v.appendNumber(out, style)
+	case String:
+		return AppendString(out, v.Text)
+	case Array:
+		return v.appendArray(out, style)
+	case Object:
+		return v.appendObject(out, style)
+	}
+	return append(out, "null"...)
+}
+
+func (v *Value) appendArray(out []byte, style Style) []byte {
+	out = append(out, '[')
+	for i, item := range v.Items {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = item.Append(out, style)
+	}
+	return append(out, ']')
+}
+
+func (v *Value) appendObject(out []byte, style Style) []byte {
+	members := v.Members
+	if style.SortKeys {
+		members = Sorted(members)
+	}
+	out = append(out, '{')
+	for i, m := range members {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = AppendString(out, m.Key)
+		out = append(out, ':')
+		out = m.Value.Append(out, style)
+	}
+	return append(out, '}')
+}
+
+// AppendString appends s in quotes. It escapes only what JSON requires. Bytes that are not UTF-8 become U+FFFD.
+func AppendString(out []byte, s string) []byte {
+	const hex = "0123456789ABCDEF"
+	out = append(out, '"')
+	for _, r := range s {
+		if r >= ' ' && r != '"' && r != '\\' {
+			out = utf8.AppendRune(out, r)
+		} else if i := strings.IndexRune("\"\\\b\t\n\f\r", r); i >= 0 {
+			out = append(out, '\\', `"\btnfr`[i])
+		} else {
+			out = append(out, '\\', 'u', '0', '0', hex[r>>4], hex[r&15])
+		}
+	}
+	return append(out, '"')
+}
+
+// Sorted returns a copy of members in the order of CompareKeys.
+func Sorted(members []Member) []Member {
+	return slices.SortedFunc(slices.Values(members), func(a, b Member) int { return CompareKeys(a.Key, b.Key) })
+}
+
+// CompareKeys orders strings as Java does, by their UTF-16.
+func CompareKeys(a, b string) int {
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			return cmp.Compare(rankInUTF16(a[i]), rankInUTF16(b[i]))
+		}
+	}
+	return cmp.Compare(len(a), len(b))
+}
+
+// rankInUTF16 orders the bytes of UTF-8. The two encodings sort alike, except that UTF-16 has U+E000 to U+FFFF after the surrogate
+// pairs. Exactly these characters begin with the bytes EE and EF.
+func rankInUTF16(b byte) int {
+	if b == 0xEE || b == 0xEF {
+		return 0x100 + int(b)
+	}
+	return int(b)
+}

@@ -1,0 +1,133 @@
+package jsontree
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Kind is a type of JSON.
+type Kind uint8
+
+// The kinds.
+const (
+	Null Kind = iota
+	Bool
+	Number
+	String
+	Array
+	Object
+)
+
+// String returns the kind as a sentence names it.
+func (k Kind) String() string {
+	return [...]string{"null", "a boolean", "a number", "a string", "an array", "an object"}[k]
+}
+
+// Value is a node of a tree. Several goroutines may read it. A nil Value is one that is absent: Is, IsInteger and Get accept it.
+type Value struct {
+	Kind    Kind
+	Bool    bool
+	Text    string // the content of a String, or a Number as it was written
+	Items   []*Value
+	Members []Member // only Set and Delete may change the keys
+
+	positions map[string]int // in Members, once Set has found more than searchedMembers
+}
+
+// Member is a key of an object with its value.
+type Member struct {
+	Key   string
+	Value *Value
+}
+
+// searchedMembers is the size up to which a search in an object is cheaper than a map.
+const searchedMembers = 12
+
+// NewString returns a String.
+func NewString(s string) *Value { return &Value{Kind: String, Text: s} }
+
+// NewStrings returns an Array of Strings.
+func NewStrings(texts []string) *Value {
+	array := &Value{Kind: Array}
+	for _, s := range texts {
+		array.Items = append(array.Items, NewString(s))
+	}
+	return array
+}
+
+// Is reports whether v is present and has the kind.
+func (v *Value) Is(k Kind) bool { return v != nil && v.Kind == k }
+
+// IsInteger reports whether v is a number that is written with neither a fraction nor an exponent.
+func (v *Value) IsInteger() bool {
+	return v.Is(Number) && strings.TrimLeft(v.Text, "-0123456789") == ""
+}
+
+// Int returns v if it is an integer that fits into so many bits.
+func (v *Value) Int(bits int) (n int64, ok bool) {
+	if !v.Is(Number) {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(v.Text, 10, bits)
+	return n, err == nil
+}
+
+// Float returns the float64 that is nearest to a Number, which may be infinite.
+func (v *Value) Float() float64 {
+	f, _ := strconv.ParseFloat(v.Text, 64)
+	return f
+}
+
+// Get returns the value of a key in constant time, or nil if v is not an object with that key.
+func (v *Value) Get(key string) *Value {
+	if v == nil {
+		return nil
+	}
+	if i, ok := v.position(key); ok {
+		return v.Members[i].Value
+	}
+	return nil
+}
+
+// Set gives a key of an object its value. A key that is already there keeps its place.
+func (v *Value) Set(key string, value *Value) {
+	if i, ok := v.position(key); ok {
+		v.Members[i].Value = value
+		return
+	}
+	v.Members = append(v.Members, Member{key, value})
+	if v.positions == nil {
+		v.index()
+		return
+	}
+	v.positions[key] = len(v.Members) - 1
+}
+
+// Delete removes a key from an object, in linear time.
+func (v *Value) Delete(key string) {
+	if i, ok := v.position(key); ok {
+		v.Members = slices.Delete(v.Members, i, i+1)
+		v.index()
+	}
+}
+
+func (v *Value) position(key string) (int, bool) {
+	if v.positions != nil {
+		i, ok := v.positions[key]
+		return i, ok
+	}
+	i := slices.IndexFunc(v.Members, func(m Member) bool { return m.Key == key })
+	return i, i >= 0
+}
+
+func (v *Value) index() {
+	v.positions = nil
+	if len(v.Members) <= searchedMembers {
+		return
+	}
+	v.positions = make(map[string]int, len(v.Members))
+	for i, m := range v.Members {
+		v.positions[m.Key] = i
+	}
+}
