@@ -6,7 +6,11 @@ package framing
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
+	"fmt"
+	"strconv"
+	"strings"
 )
 
 // The headers that may name the schema. They come before a prefix of the data.
@@ -28,6 +32,27 @@ type Name struct {
 	ID     int32
 	GUID   [16]byte
 	IsGUID bool
+}
+
+// String is the id as a number, or the guid as a UUID.
+func (n Name) String() string {
+	if !n.IsGUID {
+		return strconv.Itoa(int(n.ID))
+	}
+	g := hex.EncodeToString(n.GUID[:])
+	return g[:8] + "-" + g[8:12] + "-" + g[12:16] + "-" + g[16:20] + "-" + g[20:]
+}
+
+// ParseName is the reverse of String.
+func ParseName(text string) (Name, error) {
+	if guid, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && len(guid) == 16 {
+		return Name{GUID: [16]byte(guid), IsGUID: true}, nil
+	}
+	id, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return Name{}, fmt.Errorf("%q is neither the id nor the guid of a schema", text)
+	}
+	return Name{ID: int32(id)}, nil
 }
 
 // Cut takes the name from the front of a key, a value or a header.

@@ -1,0 +1,116 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// Options say where a registry is, and how to log in.
+type Options struct {
+	// URLs are nodes of one registry. Each may have a path, and a user with a password.
+	URLs []string
+	// Transport is nil for http.DefaultTransport. The caller closes its connections.
+	Transport http.RoundTripper
+	// User and Password are for a Basic login. They win over those of a URL.
+	User, Password string
+	// Token is for a Bearer login, and wins over a Basic one. It is called for each request.
+	Token func(context.Context) (string, error)
+	// Header is added to each request.
+	Header http.Header
+	// Timeout limits one request to one URL. The default is 30 s.
+	Timeout time.Duration
+	// Retries is how often all URLs are tried again while none is available, each time after RetryWait.
+	Retries   int
+	RetryWait time.Duration
+}
+
+// Client is safe for concurrent use. It has no cache.
+type Client struct {
+	options Options
+	nodes   []node
+	current atomic.Int64 // the index of the node that answered last
+}
+
+type node struct {
+	url  string // without the user, so that errors may show it
+	user *url.Userinfo
+}
+
+// New checks the URLs. It does not connect.
+func New(o Options) (*Client, error) {
+	if len(o.URLs) == 0 {
+		return nil, errors.New("the schema registry has no URL")
+	}
+	if o.Transport == nil {
+		o.Transport = http.DefaultTransport
+	}
+	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
+	c := &Client{options: o}
+	for _, text := range o.URLs {
+		n, err := parseNode(strings.TrimSpace(text))
+		if err != nil {
+			return nil, err
+		}
+		if o.User != "" {
+			n.user = url.UserPassword(o.User, o.Password)
+		}
+		c.nodes = append(c.nodes, n)
+	}
+	return c, nil
+}
+
+// parseNode does not repeat a bad URL, which may have a password. After a password with "/", "?" or "#", the user would pass for the
+// host and the rest for a path, a query or a fragment.
+func parseNode(text string) (node, error) {
+	u, err := url.Parse(text)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if !isHTTP || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
+		return node{}, errors.New("the URL of a schema registry must look like http://host:8081 or https://user:password@host:8081, with %XX for special characters in a password")
+	}
+	user := u.User
+	u.User = nil
+	return node{url: strings.TrimRight(u.String(), "/"), user: user}, nil
+}
+
+// do sends a request until a node is available, or the retries are used up.
+func (c *Client) do(ctx context.Context, r request, answer any) error {
+	for retries := 0; ; retries++ {
+		err := c.tryNodes(ctx, r, answer)
+		if !r.mayRepeat(err) || retries >= c.options.Retries {
+			return err
+		}
+		select {
+		case <-time.After(c.options.RetryWait):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (c *Client) tryNodes(ctx context.Context, r request, answer any) error {
+	var failures []error
+	first := int(c.current.Load())
+	for i := range c.nodes {
+		index := (first + i) % len(c.nodes)
+		err := c.exchange(ctx, c.nodes[index], r, answer)
+		if err != nil && ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if !errors.Is(err, ErrUnavailable) {
+			c.current.Store(int64(index))
+			return err
+		}
+		if !r.mayRepeat(err) {
+			return fmt.Errorf("%w; it may have made the deletion, so look before you repeat it", err)
+		}
+		failures = append(failures, err)
+	}
+	return errors.Join(failures...)
+}

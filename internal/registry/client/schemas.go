@@ -1,0 +1,179 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"gregor/internal/registry/framing"
+	"gregor/internal/registry/schema"
+)
+
+// Numbers that stand for versions.
+const (
+	Latest      = -1
+	AllVersions = 0 // for Check and Delete
+)
+
+// Schema is what a registry gives an id.
+type Schema struct {
+	Type       schema.Type     `json:"schemaType,omitempty"` // never empty in an answer
+	Text       string          `json:"schema"`
+	References []Reference     `json:"references,omitempty"`
+	Metadata   json.RawMessage `json:"metadata,omitempty"`
+	RuleSet    json.RawMessage `json:"ruleSet,omitempty"`
+}
+
+// Reference says where a schema is that another one calls Name.
+type Reference struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject"`
+	Version int    `json:"version"`
+}
+
+// Version is a registered schema. Older registries leave out what they do not know, such as the guid.
+type Version struct {
+	Subject     string `json:"subject,omitempty"`
+	Version     int    `json:"version,omitempty"`
+	ID          int32  `json:"id"`
+	GUID        string `json:"guid,omitempty"`
+	TimestampMs int64  `json:"ts,omitempty"`
+	Deleted     bool   `json:"deleted,omitempty"`
+	Schema
+}
+
+// Verdict says whether a schema is compatible, and why not.
+type Verdict struct {
+	Compatible bool     `json:"is_compatible"`
+	Messages   []string `json:"messages,omitempty"`
+}
+
+// Subjects lists those that begin with prefix. With deleted, here and below, the soft-deleted ones count too.
+func (c *Client) Subjects(ctx context.Context, prefix string, deleted bool) ([]string, error) {
+	query := flag("deleted", deleted)
+	if prefix != "" {
+		query.Set("subjectPrefix", prefix)
+	}
+	return ask[[]string](ctx, c, get(query, "subjects"))
+}
+
+// Versions lists the versions of a subject.
+func (c *Client) Versions(ctx context.Context, subject string, deleted bool) ([]int, error) {
+	return ask[[]int](ctx, c, get(flag("deleted", deleted), "subjects", subject, "versions"))
+}
+
+// Version returns one version, or the Latest.
+func (c *Client) Version(ctx context.Context, subject string, version int, deleted bool) (Version, error) {
+	return c.askVersion(ctx, get(flag("deleted", deleted), "subjects", subject, "versions", segment(version)))
+}
+
+// ReferencedBy lists the ids of the schemas that refer to a version.
+func (c *Client) ReferencedBy(ctx context.Context, subject string, version int) ([]int32, error) {
+	return ask[[]int32](ctx, c, get(nil, "subjects", subject, "versions", segment(version), "referencedby"))
+}
+
+// Named returns the schema of an id or a guid. Each context counts its own ids; subject helps to find the context, and may be empty.
+func (c *Client) Named(ctx context.Context, name framing.Name, subject string) (Version, error) {
+	if name.IsGUID {
+		return c.byGUID(ctx, name.String())
+	}
+	query := url.Values{}
+	if subject != "" {
+		query.Set("subject", subject)
+	}
+	v, err := c.askVersion(ctx, get(query, "schemas", "ids", name.String()))
+	v.ID = name.ID
+	return v, err
+}
+
+// byGUID goes by way of an id. The direct answer lacks the id, and the context in which the references are.
+func (c *Client) byGUID(ctx context.Context, guid string) (Version, error) {
+	type place struct {
+		Context string `json:"context"`
+		ID      int32  `json:"id"`
+	}
+	places, err := ask[[]place](ctx, c, get(nil, "schemas", "guids", guid, "ids"))
+	if err != nil {
+		return Version{}, err
+	}
+	for _, p := range places {
+		v, err := c.Named(ctx, framing.Name{ID: p.ID}, ":"+p.Context+":")
+		if err == nil && v.GUID == guid { // a context in the URL can turn the id into that of another schema
+			return v, nil
+		}
+	}
+	return c.askVersion(ctx, get(nil, "schemas", "guids", guid))
+}
+
+// Register makes s a version of the subject, unless it is one. The result has the metadata and rules that the registry has added.
+func (c *Client) Register(ctx context.Context, subject string, s Schema, normalize bool) (Version, error) {
+	v, err := c.askVersion(ctx, request{http.MethodPost, []string{"subjects", subject, "versions"}, flag("normalize", normalize), s})
+	if err == nil && v.Text == "" { // older registries answer only with the id
+		v, err = c.Named(ctx, framing.Name{ID: v.ID}, subject)
+	}
+	v.Subject = subject
+	return v, err
+}
+
+// Lookup finds s among the versions of the subject.
+func (c *Client) Lookup(ctx context.Context, subject string, s Schema, normalize bool) (Version, error) {
+	return c.askVersion(ctx, request{http.MethodPost, []string{"subjects", subject}, flag("normalize", normalize), s})
+}
+
+// Check compares s with one version. With AllVersions it checks what Register would.
+func (c *Client) Check(ctx context.Context, subject string, version int, s Schema, normalize bool) (Verdict, error) {
+	path := []string{"compatibility", "subjects", subject, "versions"}
+	if version != AllVersions {
+		path = append(path, segment(version))
+	}
+	query := flag("normalize", normalize)
+	query.Set("verbose", "true")
+	return ask[Verdict](ctx, c, request{http.MethodPost, path, query, s})
+}
+
+// Delete deletes one version or AllVersions, and returns their numbers. A permanent deletion must follow a soft one.
+func (c *Client) Delete(ctx context.Context, subject string, version int, permanent bool) ([]int, error) {
+	r := request{method: http.MethodDelete, path: []string{"subjects", subject}, query: flag("permanent", permanent)}
+	if version == AllVersions {
+		return ask[[]int](ctx, c, r)
+	}
+	r.path = append(r.path, "versions", segment(version))
+	deleted, err := ask[int](ctx, c, r)
+	if err != nil {
+		return nil, err
+	}
+	return []int{deleted}, nil
+}
+
+func (c *Client) askVersion(ctx context.Context, r request) (Version, error) {
+	v, err := ask[Version](ctx, c, r)
+	v.Type = cmp.Or(v.Type, schema.Avro)
+	return v, err
+}
+
+func ask[T any](ctx context.Context, c *Client, r request) (answer T, err error) {
+	err = c.do(ctx, r, &answer)
+	return answer, err
+}
+
+func get(query url.Values, path ...string) request {
+	return request{method: http.MethodGet, path: path, query: query}
+}
+
+// flag leaves a false one out, so that the subject's own setting counts.
+func flag(name string, on bool) url.Values {
+	if on {
+		return url.Values{name: {"true"}}
+	}
+	return url.Values{}
+}
+
+func segment(version int) string {
+	if version == Latest {
+		return "latest"
+	}
+	return strconv.Itoa(version)
+}
