@@ -41,7 +41,7 @@ func (v *Values) listenerWarning(name string) string {
 	if err != nil || !strings.HasPrefix(strings.ToLower(name), prefix) || !IsAboutSecurity(name) {
 		return ""
 	}
-	known := slices.Concat(ls.Broker, ls.Controller, []Listener{v.ControllerListener()})
+	known := slices.Concat(ls.Broker, ls.Controller, []Listener{v.ControllerListener()}, v.httpsListeners())
 	slices.SortStableFunc(known, func(a, b Listener) int { return len(b.Name) - len(a.Name) })
 	simple := strings.NewReplacer("_", ".", "-", ".")
 	for _, l := range known {

@@ -169,19 +169,27 @@ func (v *Values) listenersInUse() []Listener {
 	if ls, err := v.Listeners(); err == nil {
 		all = slices.Concat(all, ls.Broker, ls.Controller)
 	}
-	if v.servesHTTPS() {
-		all = append(all, Listener{Name: WebListener, Protocol: "SSL"})
-	}
-	return all
+	return append(all, v.httpsListeners()...)
 }
 
-// WebListener is the name under which the HTTP ports have their settings of TLS.
-const WebListener = "WEB"
+// The names under which the HTTP ports have their settings of TLS.
+const (
+	WebListener      = "WEB"
+	RegistryListener = "REGISTRY"
+)
 
-func (v *Values) servesHTTPS() bool {
-	return slices.ContainsFunc([]string{"web.listener", "web.console.listener"}, func(key string) bool {
-		return strings.HasPrefix(strings.ToLower(v.String(key)), "https:")
-	})
+func (v *Values) httpsListeners() (all []Listener) {
+	isHTTPS := func(key string) bool {
+		address, _ := v.Text(key)
+		return strings.HasPrefix(strings.ToLower(trim(address)), "https:")
+	}
+	if isHTTPS("web.listener") || isHTTPS("web.console.listener") {
+		all = append(all, Listener{Name: WebListener, Protocol: "SSL"})
+	}
+	if isHTTPS("schema.registry.listener") && v.Roles().Broker {
+		all = append(all, Listener{Name: RegistryListener, Protocol: "SSL"})
+	}
+	return all
 }
 
 // uses reports whether a security setting has an effect on this node.
