@@ -237,7 +237,7 @@ func refuseJava(o jvm.Option, why string) error {
 // javaUses returns what a broker with these settings does.
 func (v *Values) javaUses() Uses {
 	uses := UsesServer
-	if v.servesHTTPS() || v.HasTiering() {
+	if len(v.httpsListeners()) > 0 || v.HasTiering() {
 		uses |= UsesTLS
 	}
 	if v.OnZooKeeper() {
