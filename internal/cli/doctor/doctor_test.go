@@ -6,7 +6,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io/fs"
-	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -15,11 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/cli/tooltest"
-	"gregor/internal/health"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/cli/tooltest"
+	"gregor/internal/doctor"
+	"gregor/internal/health"
 )
 
 // startBroker starts a healthy broker with this web.listener. change, if not nil, gets each response.
@@ -61,9 +61,9 @@ func startWeb(t *testing.T, pages http.HandlerFunc) string {
 func expect(t *testing.T, wantCode int, want, addr string, args ...string) {
 	t.Helper()
 	code, out, errs := tooltest.Run(t, Command(), "", append(args, "--bootstrap-server", addr, "--interval-ms", "1", "--output", "json")...)
-	var r report
+	var r doctor.Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != wantCode || notOK(r) != want {
-		t.Errorf("want exit code %d and %q, got %d (%v)\n%s%s", wantCode, want, code, err, r.text(), errs)
+		t.Errorf("want exit code %d and %q, got %d (%v)\n%s%s", wantCode, want, code, err, text(r.Lines()), errs)
 	}
 }
 
@@ -119,16 +119,6 @@ func TestHTTPS(t *testing.T) {
 	expect(t, 0, "", addr, "--command-config", filepath.Join(dir, "client"))
 }
 
-func TestWebAddress(t *testing.T) {
-	for setting, want := range map[string]string{
-		"http://:81": "http://[::1]:81", "https://other.invalid:81/path": "https://[::1]:81", "ftp://h:81": "", "http://h": "", "": "",
-	} {
-		if got, _ := webAddress(&broker{Host: "::1", settings: settings{"web.listener": setting}}); got != want {
-			t.Errorf("%q gives %q, want %q", setting, got, want)
-		}
-	}
-}
-
 func TestSilence(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -136,12 +126,8 @@ func TestSilence(t *testing.T) {
 	}
 	defer l.Close()
 	code, out, errs := tooltest.Run(t, Command(), "", "--bootstrap-server", l.Addr().String(), "--timeout-ms", "50")
-	if code != 1 || out != "" || !strings.Contains(errs, errSilent.Error()) {
+	if code != 1 || out != "" || !strings.Contains(errs, "no answer within --timeout-ms") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
-	}
-	s := &site{base: "http://" + l.Addr().String(), timeout: 50 * time.Millisecond, transport: &http.Transport{}}
-	if _, _, err := s.get(t.Context(), "/health"); err == nil || !strings.Contains(err.Error(), errSilent.Error()) {
-		t.Errorf("a silent HTTP listener gives %v", err)
 	}
 }
 
@@ -171,13 +157,12 @@ func TestBundle(t *testing.T) {
 	}
 }
 
-func FuzzMetric(f *testing.F) {
-	for _, page := range []string{"m 1.5 1000\n", "m NaN", "m +Inf", "m ", "m -1"} {
-		f.Add([]byte(page))
-	}
-	f.Fuzz(func(t *testing.T, page []byte) {
-		if n, err := metric(page, "m"); err == nil && (n <= 0 || math.IsNaN(n) || math.IsInf(n, 0)) {
-			t.Errorf("%q gives %v", page, n)
+func notOK(r doctor.Report) string {
+	var checks []string
+	for _, c := range r.Checks {
+		if c.Status != doctor.StatusOK {
+			checks = append(checks, c.Name+" "+string(c.Status))
 		}
-	})
+	}
+	return strings.Join(checks, ", ")
 }

@@ -5,10 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/auth/tls"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/doctor"
 	"gregor/internal/words"
 )
 
@@ -68,46 +73,56 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 	if _, err := os.Lstat(o.bundle.Value()); o.bundle.Seen() && err == nil {
 		return tool.Usagef("%s exists. Remove it, or give --bundle another name.", o.bundle.Value())
 	}
-	c := &collector{
-		props: props, forBundle: o.bundle.Seen(), progress: io.Err,
-		interval: time.Duration(o.interval.Int()) * time.Millisecond,
-		timeout:  time.Duration(o.timeout.Int()) * time.Millisecond,
-	}
-	f, err := c.collect(ctx, seeds)
+	r, err := doctor.Run(ctx, doctor.Options{
+		Seeds: seeds,
+		Connect: func(address string, options ...kgo.Opt) (*kgo.Client, error) {
+			return client.NewProbe(address, props, options...)
+		},
+		TLS:               func() (*tls.Client, error) { return client.TLS(props) },
+		Explain:           explain,
+		Interval:          time.Duration(o.interval.Int()) * time.Millisecond,
+		Timeout:           time.Duration(o.timeout.Int()) * time.Millisecond,
+		CheckCertificates: strings.HasSuffix(strings.ToUpper(strings.TrimSpace(props["security.protocol"])), "SSL"),
+		ForBundle:         o.bundle.Seen(),
+		Progress:          io.Err,
+	})
 	if ctx.Err() != nil {
 		return tool.Exit(tool.Interrupted)
+	}
+	if silent, ok := errors.AsType[*doctor.NoBrokerError](err); ok {
+		return noBroker(silent)
 	}
 	if err != nil {
 		return err
 	}
-	r := judge(f)
+	fitAdvice(r)
 	if o.JSON() {
 		err = tool.PrintJSON(io.Out, r)
 	} else {
-		_, err = fmt.Fprint(io.Out, r.text())
+		_, err = fmt.Fprint(io.Out, text(r.Lines()))
 	}
 	if o.bundle.Seen() {
-		if failed := saveBundle(o.bundle.Value(), f, r); failed != nil {
+		if failed := saveBundle(o.bundle.Value(), r); failed != nil {
 			return errors.Join(err, fmt.Errorf("cannot write the bundle: %w", failed))
 		}
 		fmt.Fprintf(io.Err, "Wrote %s. It names hosts, topics, groups and users: read it before you share it.\n", o.bundle.Value())
-		if n := len(missingFromBundle(f)); n > 0 {
+		if n := len(r.Bundle.Missing); n > 0 {
 			fmt.Fprintf(io.Err, "It lacks %s. Its missing.txt says why.\n", words.Count(n, "part"))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return tool.Exit(r.exitCode(o.strict.Seen()))
+	return tool.Exit(exitCode(r, o.strict.Seen()))
 }
 
-func (r report) exitCode(strict bool) int {
+func exitCode(r doctor.Report, strict bool) int {
 	switch {
-	case r.findings(statusError) > 0:
+	case r.Count(doctor.StatusError) > 0:
 		return exitError
-	case r.findings(statusWarning) > 0:
+	case r.Count(doctor.StatusWarning) > 0:
 		return exitWarning
-	case strict && r.incomplete() > 0:
+	case strict && r.Incomplete() > 0:
 		return exitNotChecked
 	}
 	return 0

@@ -1,88 +1,49 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
+	"gregor/internal/doctor"
 )
 
-// maxListed is how many names a line has. JSON has all that a finding affects.
-const maxListed = 5
-
-func (r report) text() string {
+// text ends each line, and escapes its control characters.
+func text(lines []string) string {
 	var out strings.Builder
-	line := func(format string, args ...any) { out.WriteString(tool.Cell(fmt.Sprintf(format, args...)) + "\n") }
-	line("Cluster %s: %s, %s", r.ClusterID, words.Count(r.Brokers, "broker"), words.Count(r.Topics, "topic"))
-	line("")
-	for _, c := range r.Checks {
-		line("%-20s %s", c.Name, c.Status)
-		if c.Name == checkTiered {
-			for _, lag := range firstLines(r.CopyLags) {
-				line("    %s", lag)
-			}
-		}
-		for _, f := range c.Findings {
-			line("    %s: %s", f.Severity, f.Problem)
-			for _, affected := range affectedLines(c.Name, f.Affected) {
-				line("        Affected: %s", affected)
-			}
-			line("        What to do: %s", f.Advice)
-		}
-		for _, reason := range c.NotChecked {
-			line("    not checked: %s", reason)
-		}
+	for _, line := range lines {
+		out.WriteString(tool.Cell(line) + "\n")
 	}
-	line("")
-	summary := "No problems found."
-	if errors, warnings := r.findings(statusError), r.findings(statusWarning); errors+warnings > 0 {
-		summary = fmt.Sprintf("%s, %s.", words.Count(errors, "error"), words.Count(warnings, "warning"))
-	} else if r.incomplete() > 0 {
-		summary = "No problems in what was checked."
-	}
-	if n := r.incomplete(); n > 0 {
-		summary += fmt.Sprintf(" %d of %d checks could not run, or only in part.", n, len(r.Checks))
-	}
-	line("%s", summary)
 	return out.String()
 }
 
-// affectedLines puts names on one line. Each problem of a node has a line of its own, because it comes with its cause.
-func affectedLines(check string, affected []string) []string {
-	switch {
-	case len(affected) == 0:
-		return nil
-	case check != checkProblems:
-		return []string{some(affected)}
+// fitAdvice names the commands of this installation in the findings about a single thing.
+func fitAdvice(r doctor.Report) {
+	for _, check := range r.Checks {
+		for i, f := range check.Findings {
+			if len(f.Affected) == 0 {
+				check.Findings[i].Advice = tool.Advice(f.Advice)
+			}
+		}
 	}
-	return firstLines(affected)
 }
 
-// firstLines gives each of the first items a line.
-func firstLines[T any](items []T) []string {
-	var lines []string
-	for _, item := range items[:min(len(items), maxListed)] {
-		lines = append(lines, fmt.Sprint(item))
-	}
-	if len(items) > maxListed {
-		lines = append(lines, "and more, which --output json lists")
-	}
-	return lines
+func noBroker(e *doctor.NoBrokerError) error {
+	const head = "No broker answered, so nothing was checked. Start the brokers, or correct --bootstrap-server and --command-config.\n"
+	return errors.New(head + strings.TrimSuffix(text(e.Lines), "\n"))
 }
 
-func some(names []string) string { return words.Some(names, maxListed) }
-
-// roughly writes a duration in one unit.
-func roughly(seconds float64) string {
-	const minute, hour, day = 60, 3600, 86400
-	switch {
-	case seconds >= 2*day:
-		return words.Count(int(seconds/day), "day")
-	case seconds >= 2*hour:
-		return words.Count(int(seconds/hour), "hour")
-	case seconds >= 2*minute:
-		return words.Count(int(seconds/minute), "minute")
+// explain says in one line, without a full stop, why a request failed.
+func explain(err error) string {
+	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
+		return tool.Cause(e.Last).Error()
 	}
-	return words.Count(int(seconds), "second")
+	if e, ok := errors.AsType[*kerr.Error](err); ok && strings.HasSuffix(e.Message, "AUTHORIZATION_FAILED") {
+		return fmt.Sprintf("no permission (%s). Give --command-config a user with more rights", e.Message)
+	}
+	return strings.TrimSuffix(strings.ReplaceAll(tool.Explain(err), "\n", " "), ".")
 }

@@ -9,14 +9,14 @@ func judgeListeners(f *facts) (found findings) {
 	owners := map[string]int32{}
 	for _, b := range f.Brokers {
 		if b.Unreachable != "" {
-			found.add(statusError, fmt.Sprintf("Broker %d cannot be reached at %s: %s.", b.ID, b.Address, b.Unreachable),
+			found.add(StatusError, fmt.Sprintf("Broker %d cannot be reached at %s: %s.", b.ID, b.Address, b.Unreachable),
 				"Start the broker. If it runs, check the firewall, and that its advertised.listeners has an address that clients can reach.")
 		}
 		if b.Fenced {
 			continue
 		}
 		if other, taken := owners[b.Address]; taken {
-			found.add(statusError, fmt.Sprintf("Brokers %d and %d both advertise %s.", other, b.ID, b.Address),
+			found.add(StatusError, fmt.Sprintf("Brokers %d and %d both advertise %s.", other, b.ID, b.Address),
 				"Give each broker its own address in advertised.listeners.")
 		}
 		owners[b.Address] = b.ID
@@ -27,7 +27,7 @@ func judgeListeners(f *facts) (found findings) {
 func judgeFenced(f *facts) (found findings) {
 	for _, b := range f.Brokers {
 		if b.Fenced {
-			found.add(statusWarning, fmt.Sprintf("Broker %d is fenced: it leads no partitions, and clients do not see it.", b.ID),
+			found.add(StatusWarning, fmt.Sprintf("Broker %d is fenced: it leads no partitions, and clients do not see it.", b.ID),
 				"Start it. If it runs, read its log: it may be recovering, or cannot reach the controllers. "+
 					"If it is gone for good, move its replicas, then run kafka-cluster.sh unregister.")
 		}
@@ -41,7 +41,7 @@ func judgeQuorum(f *facts) (found findings) {
 		return nil
 	}
 	if q.Leader < 0 {
-		found.add(statusError, "No active controller answered. Without one, no leader is elected and no topic can change.",
+		found.add(StatusError, "No active controller answered. Without one, no leader is elected and no topic can change.",
 			"Start a majority of the controllers. If they run, ask them with kafka-metadata-quorum.sh --bootstrap-controller HOST:PORT describe --status.")
 		return found
 	}
@@ -56,10 +56,10 @@ func judgeQuorum(f *facts) (found findings) {
 		}
 	}
 	n := len(q.Voters)
-	found.addFor(behind, statusWarning, fmt.Sprintf("Only %d of %d controllers are up to date, and the quorum needs %d.", n-len(behind), n, n/2+1),
+	found.addFor(behind, StatusWarning, fmt.Sprintf("Only %d of %d controllers are up to date, and the quorum needs %d.", n-len(behind), n, n/2+1),
 		"Start those that are behind, or check their network and disks. Stop no other controller until they have caught up.")
 	if n > 0 && n%2 == 0 {
-		found.add(statusNote, fmt.Sprintf("%d controllers survive no more failures than %d.", n, n-1),
+		found.add(StatusNote, fmt.Sprintf("%d controllers survive no more failures than %d.", n, n-1),
 			"Add or remove one with kafka-metadata-quorum.sh.")
 	}
 	return found

@@ -44,7 +44,7 @@ func (c *collector) balance(ctx context.Context, visits []*visit) error {
 		return &connection{failed: errors.New("a broker has started meanwhile")}
 	}
 
-	looking, cancel := context.WithTimeout(ctx, lookTimeouts*c.timeout)
+	looking, cancel := context.WithTimeout(ctx, lookTimeouts*c.Timeout)
 	defer cancel()
 	cluster, err := run.Look(looking, client)
 	if err != nil {
@@ -74,7 +74,7 @@ func (c *collector) sampleMoves(ctx context.Context, client run.Client) (samples
 	select {
 	case <-ctx.Done():
 		return samples, ctx.Err()
-	case <-time.After(c.interval):
+	case <-time.After(c.Interval):
 	}
 	samples[1], err = run.Running(ctx, client)
 	return samples, err

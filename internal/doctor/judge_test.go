@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	"gregor/internal/health"
 )
 
 const nowMs = 1_000_000_000
@@ -22,7 +23,7 @@ func healthy() *facts {
 		f.Brokers = append(f.Brokers, b)
 		f.Quorum.Voters = append(f.Quorum.Voters, voter{ID: id, CaughtUpMs: nowMs})
 	}
-	f.Brokers[0].ends = map[client.TopicPartition]int64{at("t", 0): 10}
+	f.Brokers[0].ends = map[TopicPartition]int64{at("t", 0): 10}
 	f.Topics = []*topic{{Name: "t", settings: settings{"min.insync.replicas": "2"}, Partitions: []partition{{at("t", 0), 1, []int32{1, 2, 3}, []int32{1, 2, 3}}}}}
 	return f
 }
@@ -55,7 +56,7 @@ func TestJudge(t *testing.T) {
 		b.Samples[1].Open = b.Samples[0].Open
 	}
 	coordinate := func(ageMs int64) {
-		f.Brokers[1].Transactions = []transaction{{"x", 7, nowMs - ageMs, 60_000, []client.TopicPartition{at("t", 0)}}}
+		f.Brokers[1].Transactions = []transaction{{"x", 7, nowMs - ageMs, 60_000, []TopicPartition{at("t", 0)}}}
 	}
 	for _, test := range []struct {
 		name   string
@@ -135,12 +136,44 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func notOK(r report) string {
+func notOK(r Report) string {
 	var list []string
 	for _, c := range r.Checks {
-		if c.Status != statusOK {
+		if c.Status != StatusOK {
 			list = append(list, c.Name+" "+string(c.Status))
 		}
 	}
 	return strings.Join(list, ", ")
+}
+
+// text is the report as the command prints it.
+func (r Report) text() (text string) {
+	for _, line := range r.Lines() {
+		text += tool.Cell(line) + "\n"
+	}
+	return text
+}
+
+func TestEveryKindIsAFinding(t *testing.T) {
+	for _, d := range health.Kinds() {
+		tally := health.Tally{Kind: d.Kind, Count: 1, Examples: []health.Example{{Subject: "orders-0", Detail: "the cause", AgeSeconds: 7200}}}
+		found := judgeProblems(&facts{Brokers: []*broker{{ID: 3, Problems: []health.Tally{tally}}}})
+		if len(found) != 1 || found[0].Advice != d.Advice || string(found[0].Severity) != string(d.Severity) {
+			t.Fatalf("%s gives %+v", d.Kind, found)
+		}
+		if want := "broker 3, orders-0, for 2 hours: the cause"; found[0].Affected[0] != want {
+			t.Errorf("%s affects %q, want %q", d.Kind, found[0].Affected, want)
+		}
+	}
+}
+
+func TestFindingsNameExactlyTheirPartitions(t *testing.T) {
+	f := healthy()
+	f.Topics[0].Partitions = append(f.Topics[0].Partitions, partition{at("t", 1), -1, []int32{1}, nil}, partition{at("t", 2), 1, []int32{1, 2}, []int32{1}})
+	f.Brokers[0].Problems = []health.Tally{{Kind: "new", Count: 2, Examples: []health.Example{{Subject: "t-0"}, {Subject: "/data/disk-1"}}}}
+	for index, found := range []findings{judgeProblems(f), judgeOffline(f), judgeReplicas(f)} {
+		if got, want := found[0].Targets.Partitions, at("t", int32(index)); len(got) != 1 || got[0] != want {
+			t.Errorf("%q means %v, want %v", found[0].Problem, got, want)
+		}
+	}
 }

@@ -4,22 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"time"
-
-	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // collector gathers the facts of one run.
 type collector struct {
-	props             map[string]string
-	interval, timeout time.Duration
-	forBundle         bool
-	progress          io.Writer
+	Options
 
 	failedSeeds []string
 
@@ -42,7 +36,7 @@ func (c *collector) missed(subject string, err error, checks ...string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, check := range checks {
-		c.facts.gaps = append(c.facts.gaps, gap{check, subject, explain(err)})
+		c.facts.gaps = append(c.facts.gaps, gap{check, subject, c.Explain(err)})
 	}
 	return true
 }
@@ -62,7 +56,7 @@ func together[T any](items []T, do func(T)) {
 
 // collect fails only if no bootstrap address answers, or ctx ends.
 func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error) {
-	c.facts.Time, c.facts.interval = time.Now(), c.interval
+	c.facts.Time, c.facts.interval = time.Now(), c.Interval
 	first, metadata, err := c.bootstrap(ctx, seeds)
 	if err != nil {
 		return nil, err
@@ -91,8 +85,12 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	// A transaction that is open in both samples was open now, so its coordinator must list it.
 	together(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
 
-	fmt.Fprintf(c.progress, "Watching the cluster for %s.\n", c.interval)
-	watched := time.After(c.interval)
+	if c.Early != nil {
+		together(visits, func(v *visit) { v.failed(v.problems(ctx), checkProblems) })
+		c.Early(judge(&c.facts))
+	}
+	fmt.Fprintf(c.Progress, "Watching the cluster for %s.\n", c.Interval)
+	watched := time.After(c.Interval)
 	var planning sync.WaitGroup
 	defer planning.Wait()
 	planning.Go(func() { c.missed("", c.balance(ctx, visits), checkBalance) })
@@ -136,16 +134,17 @@ func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *conne
 	if first != nil {
 		return first, metadata, nil
 	}
-	text := "No broker answered, so nothing was checked. Start the brokers, or correct --bootstrap-server and --command-config."
+	failure := &NoBrokerError{}
 	answers := c.askAddresses(ctx, seeds)
 	for i, a := range attempts {
-		why := tool.Cell(explain(a.err))
+		why := []string{c.Explain(a.err)}
 		if nodes := answers[seeds[i]]; len(nodes) > 0 {
 			why = whyNoBroker(nodes[0])
 		}
-		text += fmt.Sprintf("\n  %s: %s", seeds[i], why)
+		why[0] = fmt.Sprintf("  %s: %s", seeds[i], why[0])
+		failure.Lines = append(failure.Lines, why...)
 	}
-	return nil, nil, errors.New(text)
+	return nil, nil, failure
 }
 
 // probe finds out whether the advertised address leads to this cluster.
@@ -158,7 +157,7 @@ func (v *visit) probe(ctx context.Context) {
 		err = fmt.Errorf("a broker of another cluster, %q, answers there", *resp.ClusterID)
 	}
 	if err != nil {
-		v.broker.Unreachable = explain(err)
+		v.broker.Unreachable = v.Explain(err)
 		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkDisks, checkTiered, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
 	}
 }

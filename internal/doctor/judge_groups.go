@@ -6,12 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/words"
 )
 
 func judgeGroups(f *facts) (found findings) {
-	ends := map[client.TopicPartition]int64{}
+	ends := map[TopicPartition]int64{}
 	first, second := map[string]*group{}, map[string]*group{}
 	for _, b := range f.Brokers {
 		maps.Copy(ends, b.ends)
@@ -24,35 +23,36 @@ func judgeGroups(f *facts) (found findings) {
 		if before == nil {
 			continue
 		}
-		severity := statusWarning
+		severity := StatusWarning
 		if f.interval <= g.usualPause() {
-			severity = statusNote
+			severity = StatusNote
 		}
 		title := fmt.Sprintf("Group %q (%s)", name, g.Type)
 		stuck := standing(before, g, ends)
 		switch {
 		case g.State == "Empty":
-			if len(stuck) > 0 {
+			if len(stuck.lines) > 0 {
 				idle = append(idle, name)
 			}
 		case before.State == "Empty": // it has just started
 		case before.State == "NotReady" && g.State == "NotReady":
-			found.add(statusWarning, title+" is not ready, so it gets no tasks.",
+			found.addForGroup(name, StatusWarning, title+" is not ready, so it gets no tasks.",
 				"Check that its source topics exist and have matching numbers of partitions. The application's log has the reason.")
 		case before.rebalancing() && g.rebalancing():
-			found.add(severity, fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
+			found.addForGroup(name, severity, fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
 				fmt.Sprintf("Look for a member that restarts or exceeds max.poll.interval.ms: %s --describe --members.", g.script()))
 		default:
-			found.addFor(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.", title, words.Count(len(stuck), "partition"), f.interval),
+			stuck.Groups = []string{name}
+			found.addAbout(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.", title, words.Count(len(stuck.lines), "partition"), f.interval),
 				fmt.Sprintf("Find the member with %s --describe, and read its log. If it commits seldom, use a longer --interval-ms.", g.script()))
 		}
 	}
-	found.addFor(idle, statusNote, "Groups without members have unread records.", "Start their consumers, or delete the groups that are no longer used.")
+	found.addAbout(affected{idle, Targets{Groups: idle}}, StatusNote, "Groups without members have unread records.", "Start their consumers, or delete the groups that are no longer used.")
 	return found
 }
 
 // standing lists the partitions in which records waited, and the group's offset stayed the same.
-func standing(before, after *group, ends map[client.TopicPartition]int64) (stuck []string) {
+func standing(before, after *group, ends map[TopicPartition]int64) (stuck affected) {
 	was := map[position]bool{}
 	for _, p := range before.Positions {
 		was[p] = true
@@ -63,10 +63,10 @@ func standing(before, after *group, ends map[client.TopicPartition]int64) (stuck
 		}
 		// A lag of 1 may be the marker of a transaction, which many consumers never commit.
 		if lag := ends[p.TopicPartition] - p.Offset; was[p] && lag > 1 {
-			stuck = append(stuck, fmt.Sprintf("%s (lag %d)", p.TopicPartition, lag))
+			stuck.addPartition(p.TopicPartition, fmt.Sprintf(" (lag %d)", lag))
 		}
 	}
-	slices.Sort(stuck)
+	slices.Sort(stuck.lines)
 	return stuck
 }
 

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/words"
 )
 
@@ -52,28 +51,28 @@ func (b *broker) notCopiedBytes(l tieredLog) int64 {
 
 // judgeTiered gives only notes, because a moment does not tell whether a backlog lasts. Brokers know that, and report it as a problem.
 func judgeTiered(f *facts) (found findings) {
-	var behind, kept []string
+	var behind, kept affected
 	for _, b := range f.Brokers {
 		for _, l := range b.Tiered {
 			if f.topic(l.Topic).copiesAreBehind(b.notCopiedBytes(l)) {
-				behind = append(behind, fmt.Sprintf("%s-%d (about %s)", l.Topic, l.Partition, words.Size(b.notCopiedBytes(l))))
+				behind.addPartition(l.TopicPartition, fmt.Sprintf(" (about %s)", words.Size(b.notCopiedBytes(l))))
 			}
 		}
 		sizes := b.Samples[1].tieredBytes
 		for _, p := range slices.SortedFunc(maps.Keys(sizes), comparePartitions) {
 			if sizes[p] >= b.Samples[0].tieredBytes[p] && f.topic(p.Topic).exceedsLocalRetention(b.Samples[0].tieredBytes[p]) {
-				kept = append(kept, fmt.Sprintf("%s-%d on %s (%s)", p.Topic, p.Partition, b, words.Size(sizes[p])))
+				kept.addPartition(p, fmt.Sprintf(" on %s (%s)", b, words.Size(sizes[p])))
 			}
 		}
 	}
-	found.addFor(behind, statusNote, "More than two segments of a partition wait for their copy to the remote store.",
+	found.addAbout(behind, StatusNote, "More than two segments of a partition wait for their copy to the remote store.",
 		"If this lasts, check that the brokers reach the store, and that remote.log.manager.copy.max.bytes.per.second is high enough.")
-	found.addFor(kept, statusNote, "Replicas keep more on their disks than local.retention.bytes allows.",
+	found.addAbout(kept, StatusNote, "Replicas keep more on their disks than local.retention.bytes allows.",
 		"A segment is deleted when it is copied, at the next check of retention. If this lasts longer than log.retention.check.interval.ms, look at the copy lag.")
 	return found
 }
 
-func comparePartitions(a, b client.TopicPartition) int {
+func comparePartitions(a, b TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 

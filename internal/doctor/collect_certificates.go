@@ -4,21 +4,19 @@ import (
 	"context"
 	cryptotls "crypto/tls"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/auth/tls"
-	"gregor/internal/cli/client"
 	"gregor/internal/health"
 )
 
 // certificates looks at the certificates as a client sees them: those that the brokers show, and those of --command-config. That needs
 // no permission, and works with Apache Kafka too. It leaves out what a broker has reported itself.
 func (c *collector) certificates(ctx context.Context, visits []*visit) {
-	if !strings.HasSuffix(strings.ToUpper(strings.TrimSpace(c.props["security.protocol"])), "SSL") {
+	if !c.CheckCertificates {
 		return
 	}
-	own, err := client.TLS(c.props)
+	own, err := c.TLS()
 	if c.missed("", err, checkProblems) {
 		return
 	}

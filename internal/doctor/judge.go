@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"gregor/internal/cli/tool"
 )
 
 // The names of the checks. Scripts rely on them.
@@ -30,58 +28,75 @@ const (
 	inBundle = "bundle" // not a check: its gaps are what a bundle lacks
 )
 
-type status string
+// Status is the severity of a finding, or the outcome of a check.
+type Status string
 
+// The statuses.
 const (
-	statusOK         status = "ok"
-	statusNote       status = "note" // may well be intended
-	statusNotChecked status = "not checked"
-	statusWarning    status = "warning" // a risk, or something that needs a look
-	statusError      status = "error"   // clients fail now, or are about to
+	StatusOK         Status = "ok"
+	StatusNote       Status = "note" // may well be intended
+	StatusNotChecked Status = "not checked"
+	StatusWarning    Status = "warning" // a risk, or something that needs a look
+	StatusError      Status = "error"   // clients fail now, or are about to
 )
 
-func (s status) rank() int {
-	return slices.Index([]status{statusOK, statusNote, statusNotChecked, statusWarning, statusError}, s)
+// Rank is higher for what is more urgent.
+func (s Status) Rank() int {
+	return slices.Index([]Status{StatusOK, StatusNote, StatusNotChecked, StatusWarning, StatusError}, s)
 }
 
-type report struct {
+// Report is the outcome of all checks.
+type Report struct {
 	ClusterID string    `json:"clusterId"`
 	Brokers   int       `json:"brokers"`
 	Topics    int       `json:"topics"`
-	Checks    []result  `json:"checks"`
+	Checks    []Result  `json:"checks"`
 	CopyLags  []copyLag `json:"copyLag,omitempty"`
+	Bundle    *Bundle   `json:"-"` // nil without Options.ForBundle
 }
 
-type result struct {
+// Result is the outcome of one check.
+type Result struct {
 	Name       string    `json:"name"`
-	Status     status    `json:"status"`
-	Findings   []finding `json:"findings"`
+	Status     Status    `json:"status"`
+	Findings   []Finding `json:"findings"`
 	NotChecked []string  `json:"notChecked"`
 }
 
-// finding is a problem, and what to do. Advice has no names from the cluster, because people paste it into a shell.
-type finding struct {
-	Severity status   `json:"severity"`
+// Finding is a problem, and what to do. Advice has no names from the cluster, because people paste it into a shell.
+type Finding struct {
+	Severity Status   `json:"severity"`
 	Problem  string   `json:"problem"`
 	Affected []string `json:"affected,omitempty"`
 	Advice   string   `json:"advice"`
+	Targets  Targets  `json:"-"`
 }
 
-type findings []finding
+type findings []Finding
 
-func (all *findings) add(severity status, problem, advice string) {
-	*all = append(*all, finding{Severity: severity, Problem: problem, Advice: tool.Advice(advice)})
+func (all *findings) add(severity Status, problem, advice string) {
+	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice})
 }
 
 // addFor adds one finding for all that is affected, or none if nothing is.
-func (all *findings) addFor(affected []string, severity status, problem, advice string) {
-	if len(affected) > 0 {
-		*all = append(*all, finding{severity, problem, affected, advice})
+func (all *findings) addFor(lines []string, severity Status, problem, advice string) {
+	all.addAbout(affected{lines: lines}, severity, problem, advice)
+}
+
+// addAbout is addFor with targets.
+func (all *findings) addAbout(a affected, severity Status, problem, advice string) {
+	if len(a.lines) > 0 {
+		*all = append(*all, Finding{severity, problem, a.lines, advice, a.Targets})
 	}
 }
 
-func judge(f *facts) report {
-	r := report{ClusterID: f.ClusterID, Brokers: len(f.Brokers), Topics: len(f.Topics), CopyLags: copyLags(f)}
+// addForGroup adds a finding whose problem names a group.
+func (all *findings) addForGroup(name string, severity Status, problem, advice string) {
+	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice, Targets: Targets{Groups: []string{name}}})
+}
+
+func judge(f *facts) Report {
+	r := Report{ClusterID: f.ClusterID, Brokers: len(f.Brokers), Topics: len(f.Topics), CopyLags: copyLags(f)}
 	for _, check := range []struct {
 		name  string
 		judge func(*facts) findings
@@ -106,12 +121,12 @@ func judge(f *facts) report {
 		if check.name == checkTiered && !slices.ContainsFunc(f.Topics, (*topic).tiered) {
 			continue
 		}
-		c := result{check.name, statusOK, append([]finding{}, check.judge(f)...), gapsOf(f, check.name)}
-		slices.SortStableFunc(c.Findings, func(a, b finding) int { return b.Severity.rank() - a.Severity.rank() })
+		c := Result{check.name, StatusOK, append([]Finding{}, check.judge(f)...), gapsOf(f, check.name)}
+		slices.SortStableFunc(c.Findings, func(a, b Finding) int { return b.Severity.Rank() - a.Severity.Rank() })
 		if len(c.NotChecked) > 0 {
-			c.Status = statusNotChecked
+			c.Status = StatusNotChecked
 		}
-		if len(c.Findings) > 0 && c.Findings[0].Severity.rank() > c.Status.rank() {
+		if len(c.Findings) > 0 && c.Findings[0].Severity.Rank() > c.Status.Rank() {
 			c.Status = c.Findings[0].Severity
 		}
 		r.Checks = append(r.Checks, c)
@@ -137,8 +152,8 @@ func gapsOf(f *facts, check string) []string {
 	return lines
 }
 
-// findings counts those of one severity.
-func (r report) findings(severity status) (n int) {
+// Count counts the findings of one severity.
+func (r Report) Count(severity Status) (n int) {
 	for _, c := range r.Checks {
 		for _, f := range c.Findings {
 			if f.Severity == severity {
@@ -149,8 +164,8 @@ func (r report) findings(severity status) (n int) {
 	return n
 }
 
-// incomplete counts the checks with gaps.
-func (r report) incomplete() (n int) {
+// Incomplete counts the checks with gaps.
+func (r Report) Incomplete() (n int) {
 	for _, c := range r.Checks {
 		if len(c.NotChecked) > 0 {
 			n++

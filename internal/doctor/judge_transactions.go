@@ -3,8 +3,6 @@ package doctor
 import (
 	"fmt"
 	"slices"
-
-	"gregor/internal/cli/client"
 )
 
 const (
@@ -21,9 +19,9 @@ func judgeTransactions(f *facts) (found findings) {
 			}
 		}
 	}
-	found.addFor(overdue, statusWarning, "Transactions are past their timeout, and their coordinator has not ended them.",
+	found.addAbout(affected{overdue, Targets{Transactions: overdue}}, StatusWarning, "Transactions are past their timeout, and their coordinator has not ended them.",
 		"Check that their partitions (kafka-transactions.sh describe) and __transaction_state have leaders and enough in-sync replicas.")
-	found.addFor(hanging(f), statusError, "Transactions hang: no coordinator knows them, and consumers with read_committed cannot pass them.",
+	found.addAbout(hanging(f), StatusError, "Transactions hang: no coordinator knows them, and consumers with read_committed cannot pass them.",
 		"Confirm with kafka-transactions.sh find-hanging, as a user that may describe all transactional ids. "+
 			"Then run kafka-transactions.sh abort --topic TOPIC --partition N --start-offset OFFSET.")
 	return found
@@ -31,16 +29,16 @@ func judgeTransactions(f *facts) (found findings) {
 
 // hanging lists old transactions that are open in a partition and unknown to the coordinators. Age alone proves nothing,
 // because producers choose their timestamps.
-func hanging(f *facts) (list []string) {
+func hanging(f *facts) (list affected) {
 	for _, t := range f.Topics {
 		if t.Name == "__transaction_state" && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
-			return nil // a coordinator is missing, which is a gap
+			return affected{} // a coordinator is missing, which is a gap
 		}
 	}
-	known := map[int64][]client.TopicPartition{}
+	known := map[int64][]TopicPartition{}
 	for _, b := range f.Brokers {
 		if b.Transactions == nil && !b.Fenced {
-			return nil // likewise
+			return affected{} // likewise
 		}
 		for _, t := range b.Transactions {
 			known[t.ProducerID] = append(known[t.ProducerID], t.Partitions...)
@@ -53,7 +51,7 @@ func hanging(f *facts) (list []string) {
 		}
 		for _, o := range b.Samples[1].Open {
 			if f.timeOnMs(b)-o.LastWriteMs > limitMs && !slices.Contains(known[o.ProducerID], o.TopicPartition) && slices.Contains(b.Samples[0].Open, o) {
-				list = append(list, fmt.Sprintf("%s (producer %d, start offset %d)", o.TopicPartition, o.ProducerID, o.StartOffset))
+				list.addPartition(o.TopicPartition, fmt.Sprintf(" (producer %d, start offset %d)", o.ProducerID, o.StartOffset))
 			}
 		}
 	}

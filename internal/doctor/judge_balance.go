@@ -36,14 +36,14 @@ func judgeBalance(f *facts) (found findings) {
 		}
 	}
 	uneven := describeKind(health.Tally{Kind: health.Imbalance})
-	found.addFor(off, statusWarning, uneven.Summary, uneven.Advice)
+	found.addFor(off, StatusWarning, uneven.Summary, uneven.Advice)
 
 	if f.interval >= minMoveInterval {
-		found.addFor(stalled(b.running), statusWarning, fmt.Sprintf("Reassignments have come no closer to their end in %s.", f.interval),
+		found.addAbout(stalled(b.running), StatusWarning, fmt.Sprintf("Reassignments have come no closer to their end in %s.", f.interval),
 			describeKind(health.Tally{Kind: health.MoveStalled}).Advice)
 	}
 	if len(b.running[0]) == 0 {
-		found.addFor(throttledTopics(f), statusNote, "Topics have the throttles of a reassignment, but none is running. They slow down replicas that catch up.",
+		found.addAbout(affectedTopics(throttledTopics(f)), StatusNote, "Topics have the throttles of a reassignment, but none is running. They slow down replicas that catch up.",
 			"gregor balance --bootstrap-server HOST:PORT --cancel removes its own, and kafka-reassign-partitions --verify those of that tool.")
 	}
 	return found
@@ -68,21 +68,21 @@ func differs(has, share, least int64) bool {
 }
 
 // stalled lists the moves if none of them has ended or has less left to copy. They share their throttles, so a single one may wait.
-func stalled(samples [2][]run.Move) []string {
+func stalled(samples [2][]run.Move) affected {
 	later := map[string]run.Move{}
 	for _, m := range samples[1] {
 		later[at(m.Topic, m.Partition).String()] = m
 	}
-	var names []string
+	var moves affected
 	for _, m := range samples[0] {
 		name := at(m.Topic, m.Partition).String()
 		now, running := later[name]
 		if !running || now.Bytes-now.Copied < m.Bytes-m.Copied {
-			return nil
+			return affected{}
 		}
-		names = append(names, fmt.Sprintf("%s (%s left)", name, words.Size(now.Bytes-now.Copied)))
+		moves.addPartition(at(m.Topic, m.Partition), fmt.Sprintf(" (%s left)", words.Size(now.Bytes-now.Copied)))
 	}
-	return names
+	return moves
 }
 
 // throttledTopics lists the topics that throttle single replicas. A star is an operator's choice for all times.

@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
-	"gregor/internal/cli/client"
-	"gregor/internal/cli/tool"
 	"gregor/internal/words"
 )
 
@@ -47,7 +45,7 @@ func (v *visit) web(ctx context.Context) {
 		return
 	}
 	// A transport without a client follows no redirects, and this one uses no proxy.
-	s := &site{base: base, timeout: v.timeout, transport: &http.Transport{DialTLSContext: v.dialTLS}}
+	s := &site{base: base, timeout: v.Timeout, transport: &http.Transport{DialTLSContext: v.dialTLS}}
 	defer s.transport.CloseIdleConnections()
 	b.refusals, b.pages = map[string]string{}, map[string][]byte{}
 	for _, path := range []string{"/health", "/ready"} {
@@ -63,7 +61,7 @@ func (v *visit) web(ctx context.Context) {
 		v.readMetrics(body, asked, time.Now())
 		b.pages["metrics.txt"] = body
 	}
-	if !v.forBundle {
+	if !v.ForBundle {
 		return
 	}
 	// Not /debug/pprof/cmdline: a command line may have passwords.
@@ -106,7 +104,7 @@ func metric(page []byte, name string) (float64, error) {
 
 // dialTLS connects with the ssl.* settings of --command-config.
 func (v *visit) dialTLS(ctx context.Context, _, address string) (net.Conn, error) {
-	config, err := client.TLS(v.props)
+	config, err := v.TLS()
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +112,7 @@ func (v *visit) dialTLS(ctx context.Context, _, address string) (net.Conn, error
 }
 
 func (v *visit) connectTLS(ctx context.Context, config *tls.Client, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, v.timeout) // a dial outlives its request
+	ctx, cancel := context.WithTimeout(ctx, v.Timeout) // a dial outlives its request
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -156,7 +154,10 @@ func (s *site) get(ctx context.Context, path string) (body []byte, code int, err
 		if ctx.Err() != nil {
 			err = errSilent
 		}
-		s.failed = fmt.Errorf("%s: %v. Check web.listener, and for https the ssl.* settings of --command-config", s.base, tool.Cause(err))
+		for errors.Unwrap(err) != nil {
+			err = errors.Unwrap(err)
+		}
+		s.failed = fmt.Errorf("%s: %v. Check web.listener, and for https the ssl.* settings of --command-config", s.base, err)
 		return nil, 0, s.failed
 	case len(body) > maxPageBytes:
 		return nil, 0, fmt.Errorf("%s is larger than %s", path, words.Size(maxPageBytes))

@@ -3,17 +3,15 @@ package doctor
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"gregor/internal/cli/tool"
-	"gregor/internal/health"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/health"
 )
 
 // lastTry limits the question to an address that has failed before.
@@ -118,15 +116,15 @@ func (c *collector) addNodes(nodes []health.Node) {
 }
 
 // whyNoBroker says what the node at a bootstrap address does in place of serving clients.
-func whyNoBroker(self health.Node) string {
-	text := fmt.Sprintf("%s runs there, but does not serve clients", tool.Cell(self.String()))
+func whyNoBroker(self health.Node) []string {
+	lines := []string{self.String() + " runs there, but does not serve clients"}
 	for _, t := range self.Problems {
 		d := describeKind(t)
-		text += "\n    " + tool.Cell(d.Summary)
+		lines = append(lines, "    "+d.Summary)
 		for _, line := range examplesOf(self.String(), t) {
-			text += "\n      " + tool.Cell(line)
+			lines = append(lines, "      "+line)
 		}
-		text += "\n      " + strings.TrimSpace(d.Advice)
+		lines = append(lines, "      "+strings.TrimSpace(d.Advice))
 	}
-	return text
+	return lines
 }

@@ -11,16 +11,21 @@ import (
 // judgeProblems has one finding for each kind of problem that any node reports.
 func judgeProblems(f *facts) (found findings) {
 	var kinds []health.Tally
-	affected := map[health.Kind][]string{}
+	byKind := map[health.Kind]*affected{}
 	add := func(node string, problems []health.Tally) {
 		for _, t := range problems {
 			if t.Kind == health.Imbalance && f.balance != nil { // a broker only counts replicas; the plan also knows their sizes
 				continue
 			}
-			if affected[t.Kind] == nil {
+			if byKind[t.Kind] == nil {
+				byKind[t.Kind] = &affected{}
 				kinds = append(kinds, t)
 			}
-			affected[t.Kind] = append(affected[t.Kind], examplesOf(node, t)...)
+			a := byKind[t.Kind]
+			a.lines = append(a.lines, examplesOf(node, t)...)
+			for _, e := range t.Examples {
+				a.addSubject(f, t.Kind, e.Subject)
+			}
 		}
 	}
 	for _, b := range f.Brokers {
@@ -32,7 +37,7 @@ func judgeProblems(f *facts) (found findings) {
 	add("--command-config", f.OwnProblems)
 	for _, t := range kinds {
 		d := describeKind(t)
-		found.addFor(affected[t.Kind], statusOf(d.Severity), d.Summary, d.Advice)
+		found.addAbout(*byKind[t.Kind], statusOf(d.Severity), d.Summary, d.Advice)
 	}
 	return found
 }
@@ -46,14 +51,14 @@ func describeKind(t health.Tally) health.Description {
 	return health.Description{Severity: t.Severity, Summary: t.Summary, Advice: "The node is newer than this program. Run the doctor of its version."}
 }
 
-func statusOf(severity health.Severity) status {
+func statusOf(severity health.Severity) Status {
 	switch severity {
 	case health.Note:
-		return statusNote
+		return StatusNote
 	case health.Error:
-		return statusError
+		return StatusError
 	}
-	return statusWarning
+	return StatusWarning
 }
 
 // examplesOf has a line for each example, such as "broker 1, orders-0, for 3 hours: offsets 5 to 9". It has at least one line.

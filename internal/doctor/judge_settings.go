@@ -26,13 +26,14 @@ func (f *facts) brokersWith(match func(settings) bool) (names []string) {
 	return names
 }
 
-func (f *facts) topicsWith(match func(settings) bool) (names []string) {
+func (f *facts) topicsWith(match func(settings) bool) affected {
+	var names []string
 	for _, t := range f.Topics {
 		if t.settings != nil && match(t.settings) {
 			names = append(names, t.Name)
 		}
 	}
-	return names
+	return affectedTopics(names)
 }
 
 func brokerContradictions(f *facts) (found findings) {
@@ -46,7 +47,7 @@ func brokerContradictions(f *facts) (found findings) {
 		{"broker.heartbeat.interval.ms", "broker.session.timeout.ms", "a broker is fenced between its heartbeats"},
 		{"group.min.session.timeout.ms", "group.max.session.timeout.ms", "nobody can join a classic group"},
 	} {
-		found.addFor(f.brokersWith(func(s settings) bool { return s.above(rule.low, rule.high) }), statusWarning,
+		found.addFor(f.brokersWith(func(s settings) bool { return s.above(rule.low, rule.high) }), StatusWarning,
 			fmt.Sprintf("%s is above %s: %s.", rule.low, rule.high, rule.cost), fmt.Sprintf("Lower %s, or raise %s.", rule.low, rule.high))
 	}
 	return found
@@ -66,7 +67,7 @@ func tooManyReplicas(f *facts) (found findings) {
 			n, _ := s.number(rule.setting)
 			return n > int64(len(f.Brokers))
 		})
-		found.addFor(affected, statusWarning, fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", rule.setting, len(f.Brokers), rule.user),
+		found.addFor(affected, StatusWarning, fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", rule.setting, len(f.Brokers), rule.user),
 			fmt.Sprintf("Start more brokers, or lower %s.", rule.setting))
 	}
 	return found
@@ -89,7 +90,7 @@ func brokerDifferences(f *facts) (found findings) {
 			}
 		}
 		if len(values) > 1 {
-			found.addFor(affected, statusWarning, name+" differs between brokers.", "Give it the same value on all brokers.")
+			found.addFor(affected, StatusWarning, name+" differs between brokers.", "Give it the same value on all brokers.")
 		}
 	}
 	var noRack []string
@@ -99,23 +100,23 @@ func brokerDifferences(f *facts) (found findings) {
 		}
 	}
 	if len(noRack) < len(f.Brokers) {
-		found.addFor(noRack, statusWarning, "Some brokers have no rack: replicas may not be spread over racks.", "Set broker.rack on all brokers, or on none.")
+		found.addFor(noRack, StatusWarning, "Some brokers have no rack: replicas may not be spread over racks.", "Set broker.rack on all brokers, or on none.")
 	}
 	return found
 }
 
 func topicContradictions(f *facts) (found findings) {
-	found.addFor(f.topicsWith(func(s settings) bool {
+	found.addAbout(f.topicsWith(func(s settings) bool {
 		need, _ := s.number("min.insync.replicas")
 		return need > 1 && s["unclean.leader.election.enable"] == "true"
-	}), statusWarning, "min.insync.replicas asks for durability, but unclean.leader.election.enable allows the loss of acknowledged records.",
+	}), StatusWarning, "min.insync.replicas asks for durability, but unclean.leader.election.enable allows the loss of acknowledged records.",
 		"Set unclean.leader.election.enable=false with kafka-configs.sh.")
-	found.addFor(f.topicsWith(func(s settings) bool { return s.above("max.message.bytes", "segment.bytes") }),
-		statusNote, "max.message.bytes is above segment.bytes: a batch that is larger than a segment is refused.",
+	found.addAbout(f.topicsWith(func(s settings) bool { return s.above("max.message.bytes", "segment.bytes") }),
+		StatusNote, "max.message.bytes is above segment.bytes: a batch that is larger than a segment is refused.",
 		"Raise segment.bytes, or lower max.message.bytes.")
-	found.addFor(f.topicsWith(func(s settings) bool {
+	found.addAbout(f.topicsWith(func(s settings) bool {
 		return strings.Contains(s["cleanup.policy"], "delete") && s.above("segment.bytes", "retention.bytes")
-	}), statusNote, "segment.bytes is above retention.bytes: only whole segments are deleted, so partitions outgrow the limit.",
+	}), StatusNote, "segment.bytes is above retention.bytes: only whole segments are deleted, so partitions outgrow the limit.",
 		"Lower segment.bytes to a fraction of retention.bytes.")
 	return found
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/internal/cli/client"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -47,8 +45,8 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 	slices.SortFunc(f.Topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-func at(topic string, partition int32) client.TopicPartition {
-	return client.TopicPartition{Topic: topic, Partition: partition}
+func at(topic string, partition int32) TopicPartition {
+	return TopicPartition{Topic: topic, Partition: partition}
 }
 
 // addBroker returns the broker with this id, and adds it if it is new.

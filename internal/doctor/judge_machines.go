@@ -24,9 +24,9 @@ const (
 func judgeHealth(f *facts) (found findings) {
 	for _, b := range f.Brokers {
 		if why, refused := b.refusals["/health"]; refused {
-			found.add(statusError, fmt.Sprintf("Broker %d is not healthy: %q.", b.ID, why), "Read its log, remove the cause, and restart it.")
+			found.add(StatusError, fmt.Sprintf("Broker %d is not healthy: %q.", b.ID, why), "Read its log, remove the cause, and restart it.")
 		} else if why, refused := b.refusals["/ready"]; refused {
-			found.add(statusWarning, fmt.Sprintf("Broker %d is not ready: %q.", b.ID, why), "Restart no other node until it is ready. If that takes long, read its log.")
+			found.add(StatusWarning, fmt.Sprintf("Broker %d is not ready: %q.", b.ID, why), "Restart no other node until it is ready. If that takes long, read its log.")
 		}
 	}
 	return found
@@ -53,7 +53,7 @@ func judgeDisks(f *facts) (found findings) {
 
 func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	if d.Offline {
-		found.add(statusError, fmt.Sprintf("Directory %q of %s is offline.", d.Path, b), "Repair or replace the disk, and restart the broker.")
+		found.add(StatusError, fmt.Sprintf("Directory %q of %s is offline.", d.Path, b), "Repair or replace the disk, and restart the broker.")
 	}
 	if d.Offline || d.TotalBytes <= 0 {
 		return found
@@ -68,11 +68,11 @@ func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	const advice = "Lower retention.ms or retention.bytes of the largest topics (kafka-log-dirs.sh --describe), move partitions, or add space."
 	switch {
 	case share < diskErrorShare:
-		found.add(statusError, problem, advice)
+		found.add(StatusError, problem, advice)
 	case share < diskWarningShare || fullWithin(diskWarningTime):
-		found.add(statusWarning, problem, advice)
+		found.add(StatusWarning, problem, advice)
 	case fullWithin(diskNoteTime):
-		found.add(statusNote, problem, advice)
+		found.add(StatusNote, problem, advice)
 	}
 	return found
 }
@@ -96,9 +96,9 @@ func judgeClocks(f *facts) (found findings) {
 	}
 	const advice = "Synchronize the clocks with NTP. Timestamps, retention and the expiry of tokens depend on them."
 	if d := fast.clock.atLeast - slow.clock.atMost; d > maxClockDifference {
-		found.add(statusWarning, fmt.Sprintf("The clock of %s is %s ahead of that of %s.", fast, roughly(d.Seconds()), slow), advice)
+		found.add(StatusWarning, fmt.Sprintf("The clock of %s is %s ahead of that of %s.", fast, roughly(d.Seconds()), slow), advice)
 	} else if d := max(fast.clock.atLeast, -slow.clock.atMost); d > maxClockDifference {
-		found.add(statusNote, fmt.Sprintf("The clock of this machine differs from the cluster's by %s.", roughly(d.Seconds())), advice)
+		found.add(StatusNote, fmt.Sprintf("The clock of this machine differs from the cluster's by %s.", roughly(d.Seconds())), advice)
 	}
 	return found
 }
@@ -113,11 +113,11 @@ func judgeFiles(f *facts) (found findings) {
 		problem := fmt.Sprintf("Broker %d has %.0f of at most %.0f files open.", b.ID, use.open, use.limit)
 		switch {
 		case use.open >= filesErrorShare*use.limit:
-			found.add(statusError, problem, advice)
+			found.add(StatusError, problem, advice)
 		case use.open >= filesWarningShare*use.limit:
-			found.add(statusWarning, problem, advice)
+			found.add(StatusWarning, problem, advice)
 		case use.limit < lowFileLimit:
-			found.add(statusNote, problem+" The limit is low for many clients or partitions.", advice)
+			found.add(StatusNote, problem+" The limit is low for many clients or partitions.", advice)
 		}
 	}
 	return found

@@ -3,17 +3,12 @@ package doctor
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 
-	"gregor/internal/cli/client"
-	"gregor/internal/cli/tool"
-	"gregor/internal/health"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/health"
 )
 
 var (
@@ -31,9 +26,9 @@ type connection struct {
 
 // connect connects with the first request, which also reports invalid client settings.
 func (c *collector) connect(address string) *connection {
-	overhead := min(c.timeout+time.Second, 15*time.Minute) // later than our deadline, up to the limit of kgo
-	cl, err := client.NewProbe(address, c.props, kgo.RequestTimeoutOverhead(overhead), kgo.SoftwareNameAndVersion(health.DoctorSoftware, "1"))
-	return &connection{client: cl, timeout: c.timeout, failed: err}
+	overhead := min(c.Timeout+time.Second, 15*time.Minute) // later than our deadline, up to the limit of kgo
+	cl, err := c.Connect(address, kgo.RequestTimeoutOverhead(overhead), kgo.SoftwareNameAndVersion(health.DoctorSoftware, "1"))
+	return &connection{client: cl, timeout: c.Timeout, failed: err}
 }
 
 func (c *connection) close() {
@@ -56,15 +51,4 @@ func (c *connection) Request(ctx context.Context, req kmsg.Request) (kmsg.Respon
 		return nil, errSilent
 	}
 	return resp, err
-}
-
-// explain says in one line, without a full stop, why a request failed.
-func explain(err error) string {
-	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
-		return tool.Cause(e.Last).Error()
-	}
-	if e, ok := errors.AsType[*kerr.Error](err); ok && strings.HasSuffix(e.Message, "AUTHORIZATION_FAILED") {
-		return fmt.Sprintf("no permission (%s). Give --command-config a user with more rights", e.Message)
-	}
-	return strings.TrimSuffix(strings.ReplaceAll(tool.Explain(err), "\n", " "), ".")
 }
