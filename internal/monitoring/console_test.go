@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -48,6 +49,8 @@ func TestUnsafeConsoleIsRefused(t *testing.T) {
 		{"open", "https://broker.invalid:1", "PLAINTEXT", "lets in everybody"},
 		{"open", "http://localhost:1", "SASL_PLAINTEXT", "has no password"},
 		{"open", "http://localhost:1", "OTHER", "no advertised listener"},
+		{"open", "http://:1", "PLAINTEXT", "web.console=insecure"},
+		{"insecure", "http://:1", "SASL_PLAINTEXT", "has no password"},
 		{"login", "http://0.0.0.0:1", "SASL_PLAINTEXT", "unencrypted"},
 		{"login", "https://:1", "plaintext", "has no SASL"},
 	} {
@@ -57,6 +60,25 @@ func TestUnsafeConsoleIsRefused(t *testing.T) {
 		}
 		if _, err := h.newConsole(v); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
+func TestInsecureConsoleChecksNamesOnEveryAddress(t *testing.T) {
+	h := newListener(t, map[string]string{
+		"log.dirs": t.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", "web.console": "insecure", "web.listener": "http://:1",
+		"web.allowed.hosts": "ours.invalid",
+	})
+	c, err := h.newConsole(h.o.Live.Load())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for host, want := range map[string]int{"localhost": 200, "192.0.2.1": 200, "ours.invalid": 200, "rebound.invalid": 403} {
+		w := httptest.NewRecorder()
+		c.ServeHTTP(w, httptest.NewRequest("GET", "http://"+host+"/static/console.css", nil))
+		if w.Code != want {
+			t.Errorf("%s gets status %d, want %d", host, w.Code, want)
 		}
 	}
 }

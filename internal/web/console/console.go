@@ -19,10 +19,12 @@ type Options struct {
 	Dial cluster.Dialer // must not show a certificate or log in
 	// Mechanisms are tried in order for a login; see PasswordMechanisms. Without any, the console is open to all who reach it.
 	Mechanisms []string
-	HTTPS      bool
-	Node       pages.Node
-	Audit      *audit.Log // nil: off
-	Logger     *slog.Logger
+	// InsecureHost, if not nil, opens a console without login to other machines. It reports whether a request has an allowed host name.
+	InsecureHost func(*http.Request) bool
+	HTTPS        bool
+	Node         pages.Node
+	Audit        *audit.Log // nil: off
+	Logger       *slog.Logger
 }
 
 // Console serves the pages.

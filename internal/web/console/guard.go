@@ -34,7 +34,9 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case c.ctx.Err() != nil:
 		http.Error(w, "The broker is stopping.", http.StatusServiceUnavailable)
 	// With DNS rebinding another site's name leads here, and to the browser its requests are of the same origin.
-	case c.open != nil && !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
+	case c.o.InsecureHost != nil && !c.o.InsecureHost(r):
+		http.Error(w, "The console does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.", http.StatusForbidden)
+	case c.open != nil && c.o.InsecureHost == nil && !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
 		http.Error(w, "A console without login answers only as localhost. Use that name, or set web.console=login.", http.StatusForbidden)
 	case c.origins.Check(r) != nil || embedded(r):
 		http.Error(w, "This request comes from another site. Open the console itself.", http.StatusForbidden)

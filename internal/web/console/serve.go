@@ -49,6 +49,9 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 	page := pages.Frame(c.routes, route, req.Query.Get("done"))
 	page.User = s.user
+	if c.o.InsecureHost != nil {
+		page.Banner = "This console has no login (web.console=insecure). Everybody who reaches it can do all that you can do here."
+	}
 	err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
 	if refused != nil {
 		page.Refill(r.PostForm)

@@ -34,6 +34,7 @@ func (p *Page) header() g.Node {
 
 func (p *Page) main() g.Node {
 	return h.Main(h.ID("main"), h.TabIndex("-1"), g.If(len(p.Menu) == 0, h.Class("narrow")),
+		g.If(p.Banner != "", h.P(h.Class("message warn banner"), g.Text(p.Banner))),
 		h.Div(h.Class("title"),
 			h.H1(line(p.Title, 300)),
 			g.If(p.Live(), g.Group{

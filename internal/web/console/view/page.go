@@ -11,6 +11,7 @@ type Page struct {
 	Title      string
 	Menu, Tabs []Link
 	User       string // who is logged in
+	Banner     string // a warning above every page
 	Done       string // what the last action did
 	Problem    string
 	Sections   []Section
