@@ -1,0 +1,108 @@
+package jsonschema
+
+import (
+	"slices"
+	"strconv"
+)
+
+// differentKinds passes a writer that has become one of several alternatives, and a reader that is one of the writer's conditions.
+func (k *check) differentKinds(r, w *node) {
+	if k.acceptsAnyPart(r) && slices.ContainsFunc(r.parts, func(part *node) bool { return k.covers(part, w) }) {
+		return
+	}
+	if meetsAllParts(w) && slices.ContainsFunc(w.parts, func(part *node) bool { return k.covers(r, part) }) {
+		return
+	}
+	k.refuseType(r, w)
+}
+
+// acceptsAnyPart reports whether it is enough for a document to fit one of the parts.
+func (k *check) acceptsAnyPart(n *node) bool {
+	return n.kind == kindAnyOf || n.kind == kindOneOf && k.policy != exact || n.kind.isCombined() && len(n.parts) == 1
+}
+
+func meetsAllParts(n *node) bool {
+	return n.kind == kindAllOf || n.kind.isCombined() && len(n.parts) == 1
+}
+
+// combinations gives each part its own partner. A proof could use a partner twice, but Confluent does not.
+func (k *check) combinations(r, w *node) {
+	switch {
+	case !mayReplace(r, w):
+		k.refuse("COMBINED_TYPE_CHANGED", nil, "has %s where the %s one has %s", r, k.Writer, w)
+	case r.kind == kindOneOf && !k.acceptsAnyPart(r):
+		k.sameBranches(r, w)
+	default:
+		k.pairParts(r, w)
+	}
+}
+
+func mayReplace(r, w *node) bool {
+	return r.kind == w.kind || r.kind == kindAnyOf || r.kind == kindOneOf && len(w.parts) == 1 || len(r.parts) == 1 && meetsAllParts(w)
+}
+
+// sameBranches is the exact rule for oneOf, where a new or wider branch can take documents away.
+func (k *check) sameBranches(r, w *node) {
+	m := k.match(len(r.parts), len(w.parts), func(i, j int) bool { return k.equivalent(r.parts[i], w.parts[j]) })
+	if m.size < max(len(r.parts), len(w.parts)) {
+		k.refuse("COMBINED_TYPE_SUBSCHEMAS_CHANGED", nil, "has other branches than the %s one", k.Writer)
+	}
+}
+
+func (k *check) pairParts(r, w *node) {
+	readers, writers := k.distinctParts(r), k.distinctParts(w)
+	switch {
+	case r.kind == kindAllOf && len(readers) > len(writers):
+		k.refuse("PRODUCT_TYPE_EXTENDED", nil, "has more conditions (%s) than the %s one (%s)", r, k.Writer, w)
+	case w.kind != kindAllOf && len(readers) < len(writers):
+		k.refuse("SUM_TYPE_NARROWED", nil, "has fewer alternatives (%s) than the %s one (%s)", r, k.Writer, w)
+	case w.kind == kindAllOf && r.kind != kindAllOf && min(len(readers), len(writers)) == 0:
+		k.refuseType(r, w)
+	}
+	m := k.match(len(readers), len(writers), func(i, j int) bool { return k.covers(r.parts[readers[i]], w.parts[writers[j]]) })
+	if m.size == min(len(readers), len(writers)) {
+		return
+	}
+	k.refuse("COMBINED_TYPE_SUBSCHEMAS_CHANGED", nil, "has parts (%s) that do not accept all that those of the %s one do", r, k.Writer)
+
+	// Parts of one kind that are left over are most likely two versions of the same. Their differences name the property.
+	for i, j := range m.leftOver {
+		reader, writer := r.parts[readers[i]], w.parts[writers[j]]
+		switch {
+		case reader.resolved().kind != writer.resolved().kind:
+		case w.implicit:
+			k.require(reader, writer)
+		default:
+			k.require(reader, writer, w.kind.String(), strconv.Itoa(writers[j]))
+		}
+	}
+}
+
+// distinctParts returns the indexes of the parts that do not repeat an earlier one.
+func (k *check) distinctParts(n *node) []int {
+	indexes, known := k.distinct[n]
+	if known {
+		return indexes
+	}
+	seen := map[string]bool{}
+	for i, part := range n.parts {
+		key := strconv.Itoa(i)
+		if !n.implicit {
+			key = chargedCanonical(part.source, k.Budget)
+		}
+		if !seen[key] {
+			seen[key] = true
+			indexes = append(indexes, i)
+		}
+	}
+	k.distinct[n] = indexes
+	return indexes
+}
+
+func (k *check) conditionals(r, w *node) {
+	if !k.equivalent(r.parts[0], w.parts[0]) {
+		k.refuse("COMBINED_TYPE_SUBSCHEMAS_CHANGED", at("if"), "has another condition than the %s one", k.Writer)
+	}
+	k.require(r.parts[1], w.parts[1], "then")
+	k.require(r.parts[2], w.parts[2], "else")
+}

@@ -1,0 +1,184 @@
+package jsonschema
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+// compiler makes the nodes of a text and its imports. It goes on after an error as if the keyword were absent.
+type compiler struct {
+	index
+	stored   bool
+	budget   *schema.Budget // for what is not linear in the text: patterns and addresses
+	nodes    map[*jsontree.Value]*node
+	patterns map[string]*pattern
+	refs     []reference
+	err      error // the first
+}
+
+func newCompiler(stored bool) *compiler {
+	return &compiler{
+		index:    index{resources: map[string]*resource{}, around: map[*jsontree.Value]*resource{}},
+		stored:   stored,
+		budget:   schema.NewBudget(),
+		nodes:    map[*jsontree.Value]*node{},
+		patterns: map[string]*pattern{},
+	}
+}
+
+func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
+	c := newCompiler(source.Stored)
+	if err := c.addDocuments(tree, source.Imports); err != nil {
+		return nil, err
+	}
+	root := c.node(tree, c.documents[0].draft)
+	c.link()
+	if c.budget.Err() != nil && !c.stored {
+		return nil, fmt.Errorf("%w: its patterns and addresses cost too much to read; use fewer or shorter ones", schema.ErrTooLarge)
+	}
+	return root, c.err
+}
+
+// fail notes what is wrong with a value. A stored schema is taken as it is.
+func (c *compiler) fail(at *jsontree.Value, format string, args ...any) {
+	if c.err != nil || c.stored {
+		return
+	}
+	for _, d := range c.documents {
+		if path, ok := pathTo(at, d.root); ok {
+			c.err = fmt.Errorf("%s%s %s", d.name, pointer(path), fmt.Sprintf(format, args...))
+		}
+	}
+}
+
+// node compiles a schema once. It follows no reference, so it recurses only as deep as the text is.
+func (c *compiler) node(v *jsontree.Value, d draft) *node {
+	if n := c.nodes[v]; n != nil {
+		return n
+	}
+	n := &node{kind: kindAnything, source: v}
+	switch {
+	case !isSchema(v):
+		c.fail(v, "must be a schema (an object or a boolean), but is %s", v.Kind)
+	case v.Kind == jsontree.Object:
+		n = keywords{c, v, d}.whole()
+	case !v.Bool:
+		n.kind = kindNothing
+	}
+	c.nodes[v] = n
+	return n
+}
+
+func (k keywords) newNode(of kind, parts ...*node) *node {
+	return &node{kind: of, source: k.source, parts: parts, steps: len(parts)}
+}
+
+func (k keywords) whole() *node {
+	k.checkAnnotations()
+	refs := k.references()
+	if len(refs) > 0 && k.draft < draft2020 {
+		return refs[0] // These drafts ignore what stands beside a $ref.
+	}
+	for _, definition := range k.members("$defs") {
+		k.node(definition.Value, k.draft)
+	}
+	n := k.join(slices.Concat(k.types(), k.enumerations(), refs, k.applicators()))
+	n.unevaluatedItems = k.schema("unevaluatedItems")
+	n.unevaluatedProperties = k.schema("unevaluatedProperties")
+	setWhole(n, n)
+
+	// Confluent sees no default beside a $ref, and in the newer drafts none that is null.
+	value := k.get("default")
+	n.hasDefault = value != nil && n.kind != kindRef && (k.draft < draft2020 || value.Kind != jsontree.Null)
+	return n
+}
+
+func (k keywords) join(parts []*node) *node {
+	switch len(parts) {
+	case 0:
+		return k.newNode(kindAnything)
+	case 1:
+		return parts[0]
+	}
+	n := k.newNode(kindAllOf, parts...)
+	n.implicit = true
+	return n
+}
+
+func setWhole(n, whole *node) {
+	switch {
+	case n.kind == kindArray:
+		n.array.whole = whole
+	case n.kind == kindObject:
+		n.object.whole = whole
+	case n.implicit:
+		for _, part := range n.parts {
+			setWhole(part, whole)
+		}
+	}
+}
+
+func (k keywords) checkAnnotations() {
+	for _, keyword := range []string{"$schema", k.draft.idKeyword(), "title", "description", "format"} {
+		k.ofKind(keyword, jsontree.String)
+	}
+	for _, keyword := range []string{"readOnly", "writeOnly", "deprecated"} {
+		k.ofKind(keyword, jsontree.Bool)
+	}
+}
+
+func (k keywords) references() []*node {
+	var nodes []*node
+	for _, keyword := range []string{"$ref", "$dynamicRef", "$recursiveRef"} {
+		if address := k.ofKind(keyword, jsontree.String); address != nil {
+			n := k.newNode(kindRef)
+			n.steps = lookupSteps(address.Text)
+			k.refs = append(k.refs, reference{n, keyword, address})
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+func (k keywords) enumerations() []*node {
+	var nodes []*node
+	if value := k.get("const"); value != nil {
+		nodes = append(nodes, k.enumeration(kindConst, value))
+	}
+	if values := k.ofKind("enum", jsontree.Array); values != nil {
+		nodes = append(nodes, k.enumeration(kindEnum, values.Items...))
+	}
+	return nodes
+}
+
+func (k keywords) enumeration(of kind, values ...*jsontree.Value) *node {
+	n := k.newNode(of)
+	for _, value := range values {
+		n.values.add(canonical(value), value)
+	}
+	n.steps = n.values.steps()
+	return n
+}
+
+func (k keywords) applicators() []*node {
+	var nodes []*node
+	for _, of := range []kind{kindAllOf, kindAnyOf, kindOneOf} {
+		if parts := k.schemas(of.String()); parts != nil {
+			nodes = append(nodes, k.newNode(of, parts...))
+		}
+	}
+	if operand := k.schema("not"); operand != nil {
+		nodes = append(nodes, k.newNode(kindNot, operand))
+	}
+	then := k.schema("then")
+	otherwise := k.schema("else")
+	if condition := k.schema("if"); condition != nil {
+		anything := &node{kind: kindAnything}
+		nodes = append(nodes, k.newNode(kindConditional, condition, cmp.Or(then, anything), cmp.Or(otherwise, anything)))
+	}
+	return nodes
+}

@@ -1,0 +1,94 @@
+package jsonschema
+
+import (
+	"cmp"
+	"math/big"
+	"strconv"
+	"strings"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+// decimal is sign * digits * 10^exponent. The power is never computed, so 1e999999999 costs as little as 1.
+type decimal struct {
+	text     string
+	sign     int
+	digits   string // with no 0 at either end
+	exponent int
+}
+
+func parseDecimal(text string) decimal {
+	mantissa, power, _ := strings.Cut(strings.ToLower(text), "e")
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	padded := strings.TrimLeft(whole+fraction, "-0")
+	if padded == "" {
+		return decimal{text: text}
+	}
+	d := decimal{text: text, sign: 1, digits: strings.TrimRight(padded, "0")}
+	if text[0] == '-' {
+		d.sign = -1
+	}
+	d.exponent, _ = strconv.Atoi(cmp.Or(power, "0")) // jsontree allows nine digits
+	d.exponent += len(padded) - len(d.digits) - len(fraction)
+	return d
+}
+
+func (d *decimal) String() string { return d.text }
+
+func (d *decimal) isInteger() bool { return d.exponent >= 0 }
+
+func (d *decimal) compare(other *decimal) int {
+	if d.sign != other.sign {
+		return cmp.Compare(d.sign, other.sign)
+	}
+	magnitude := cmp.Compare(len(d.digits)+d.exponent, len(other.digits)+other.exponent)
+	return d.sign * cmp.Or(magnitude, strings.Compare(d.digits, other.digits))
+}
+
+func (d *decimal) isMultipleOf(unit *decimal, budget *schema.Budget) bool {
+	if d.sign == 0 {
+		return true
+	}
+	if d.exponent < unit.exponent || !budget.Spend(10+len(d.digits)+len(unit.digits)) {
+		return false
+	}
+	// Each further zero adds only a factor 2 and a factor 5, and a number of n digits has fewer than 4n of either.
+	zeros := min(d.exponent-unit.exponent, 4*len(unit.digits))
+	dividend, _ := new(big.Int).SetString(d.digits+strings.Repeat("0", zeros), 10)
+	divisor, _ := new(big.Int).SetString(unit.digits, 10)
+	return dividend != nil && divisor != nil && dividend.Rem(dividend, divisor).Sign() == 0
+}
+
+// canonical returns a text that two values share if JSON Schema calls them equal, as it does 1 and 1.0.
+func canonical(v *jsontree.Value) string { return string(appendCanonical(nil, v)) }
+
+// chargedCanonical is canonical for callers that may ask again and again.
+func chargedCanonical(v *jsontree.Value, budget *schema.Budget) string {
+	text := canonical(v)
+	budget.Spend(1 + len(text)/4)
+	return text
+}
+
+func appendCanonical(out []byte, v *jsontree.Value) []byte {
+	switch v.Kind {
+	case jsontree.Number:
+		d := parseDecimal(v.Text)
+		out = append(out, "-0+"[d.sign+1])
+		out = append(out, d.digits...)
+		return strconv.AppendInt(append(out, 'e'), int64(d.exponent), 10)
+	case jsontree.Array:
+		out = append(out, '[')
+		for _, item := range v.Items {
+			out = append(appendCanonical(out, item), ',')
+		}
+		return append(out, ']')
+	case jsontree.Object:
+		out = append(out, '{')
+		for _, m := range jsontree.Sorted(v.Members) {
+			out = appendCanonical(jsontree.AppendString(out, m.Key), m.Value)
+		}
+		return append(out, '}')
+	}
+	return v.Append(out, jsontree.Style{})
+}

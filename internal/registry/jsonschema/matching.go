@@ -1,0 +1,71 @@
+package jsonschema
+
+import "slices"
+
+const unmatched = -1
+
+// matching pairs as many readers and writers as possible, by augmenting paths. It asks whether two fit only when it must, and begins
+// behind the last partner. So long lists that are nearly the same take linear work.
+type matching struct {
+	fits     func(reader, writer int) bool
+	writerOf []int
+	readerOf []int
+	next     int // the reader to try first
+	size     int
+}
+
+func (k *check) match(readers, writers int, fits func(reader, writer int) bool) *matching {
+	m := &matching{fits: fits, writerOf: slices.Repeat([]int{unmatched}, readers), readerOf: slices.Repeat([]int{unmatched}, writers)}
+	for writer := 0; writer < writers && m.size < readers; writer++ {
+		m.place(writer, k)
+	}
+	return m
+}
+
+// place searches breadth first for a chain of writers that can each move on to another reader.
+func (m *matching) place(writer int, k *check) {
+	wantedBy := map[int]int{}
+	for queue := []int{writer}; len(queue) > 0; queue = queue[1:] {
+		for offset := range m.writerOf {
+			if !k.Budget.Spend(1) || k.finished() {
+				return
+			}
+			reader := (m.next + offset) % len(m.writerOf)
+			if _, seen := wantedBy[reader]; seen || !m.fits(reader, queue[0]) {
+				continue
+			}
+			wantedBy[reader] = queue[0]
+			if m.writerOf[reader] == unmatched {
+				m.shift(reader, wantedBy)
+				return
+			}
+			queue = append(queue, m.writerOf[reader])
+		}
+	}
+}
+
+// shift gives a free reader to the writer that wants it, which frees the reader before it in the chain.
+func (m *matching) shift(free int, wantedBy map[int]int) {
+	m.size++
+	m.next = free + 1
+	for free != unmatched {
+		writer := wantedBy[free]
+		m.writerOf[free] = writer
+		free, m.readerOf[writer] = m.readerOf[writer], free
+	}
+}
+
+// leftOver pairs those without a partner in their order.
+func (m *matching) leftOver(yield func(reader, writer int) bool) {
+	reader := 0
+	for writer, partner := range m.readerOf {
+		if partner != unmatched {
+			continue
+		}
+		ahead := slices.Index(m.writerOf[reader:], unmatched)
+		if ahead < 0 || !yield(reader+ahead, writer) {
+			return
+		}
+		reader += ahead + 1
+	}
+}

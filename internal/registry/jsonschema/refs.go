@@ -1,0 +1,201 @@
+package jsonschema
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+// index has all that a reference can find. An address is only a key in it.
+type index struct {
+	documents []*resource // the text, and then its imports
+	resources map[string]*resource
+	around    map[*jsontree.Value]*resource // for the value of each $ref
+}
+
+// resource is a text, or a schema in it that has an $id.
+type resource struct {
+	name     string // of an import
+	address  string
+	root     *jsontree.Value
+	anchors  table[*jsontree.Value]
+	draft    draft
+	document *resource
+}
+
+type reference struct {
+	node    *node
+	keyword string
+	address *jsontree.Value
+}
+
+// unnamedAddress is the address of a text without an $id.
+const unnamedAddress = "schema://registry/"
+
+func (c *compiler) addDocuments(tree *jsontree.Value, imports []schema.Import) error {
+	main := &resource{address: unnamedAddress, root: tree, draft: draftOf(tree, draft7)}
+	c.addDocument(main)
+	for _, imported := range imports {
+		root, err := readSchema(imported.Text)
+		if err != nil {
+			return fmt.Errorf("the reference %s: %w", imported.Name, err)
+		}
+		address := c.absolute(main.address, imported.Name)
+		c.addDocument(&resource{name: imported.Name, address: address, root: root, draft: draftOf(root, main.draft)})
+	}
+	return nil
+}
+
+func (c *compiler) addDocument(d *resource) {
+	d.document = d
+	c.documents = append(c.documents, d)
+	c.resources[d.address] = d
+	c.scan(d.root, d)
+}
+
+// absolute resolves an address, and drops its fragment. One that is no URL stands for itself.
+func (c *compiler) absolute(base, address string) string {
+	address, _, _ = strings.Cut(address, "#")
+	if !c.budget.Spend(len(base) + len(address)) {
+		return address
+	}
+	resolved, err := url.Parse(base)
+	if err == nil {
+		resolved, err = resolved.Parse(address)
+	}
+	if err != nil {
+		return address
+	}
+	return resolved.String()
+}
+
+// scan finds ids and anchors. It also looks below unknown keywords, where people keep schemas (components/schemas).
+func (c *compiler) scan(v *jsontree.Value, in *resource) {
+	for _, item := range v.Items {
+		c.scan(item, in)
+	}
+	in = c.identify(v, in)
+	for _, m := range v.Members {
+		switch m.Key {
+		case "const", "enum", "default", "examples":
+		case "$ref", "$dynamicRef", "$recursiveRef":
+			c.around[m.Value] = in
+		case "$anchor", "$dynamicAnchor":
+			in.anchors.add(m.Value.Text, v)
+		case "properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas":
+			for _, named := range m.Value.Members {
+				c.scan(named.Value, in)
+			}
+		default:
+			c.scan(m.Value, in)
+		}
+	}
+}
+
+// identify notes the $id of v, and returns the resource to which its keywords belong.
+func (c *compiler) identify(v *jsontree.Value, in *resource) *resource {
+	address, anchor, _ := strings.Cut(textOf(v, in.draft.idKeyword()), "#")
+	hiddenByRef := in.draft < draft2020 && v.Get("$ref") != nil && v != in.root
+	if address != "" && !hiddenByRef {
+		address = c.absolute(in.address, address)
+		if v != in.root {
+			in = &resource{root: v, draft: in.draft, document: in.document}
+		}
+		in.address = address
+		c.resources[address] = cmp.Or(c.resources[address], in)
+	}
+	if anchor != "" {
+		in.anchors.add(anchor, v)
+	}
+	return in
+}
+
+// link gives each reference its target. Compiling a target may add references.
+func (c *compiler) link() {
+	for i := 0; i < len(c.refs); i++ {
+		ref := c.refs[i]
+		if target := c.target(ref); target != nil {
+			ref.node.parts = []*node{target}
+		} else {
+			c.fail(ref.address, "is %.200q, which is neither in this schema nor in its references; files and URLs are never read, so "+
+				"correct it, or register that schema and list it under references", ref.address.Text)
+		}
+	}
+	for _, ref := range c.refs {
+		shorten(ref.node)
+	}
+}
+
+// shorten makes all references of a chain lead to its end. It unlinks each as it passes, so a cycle ends too, and stays unlinked.
+func shorten(n *node) {
+	var chain []*node
+	for n.kind == kindRef && n.parts != nil {
+		next := n.parts[0]
+		n.parts = nil
+		chain = append(chain, n)
+		n = next
+	}
+	for _, ref := range chain {
+		if ref != n {
+			ref.parts = []*node{n}
+		}
+	}
+}
+
+func (c *compiler) target(ref reference) *node {
+	main := c.documents[0]
+	address, fragment, _ := strings.Cut(ref.address.Text, "#")
+	if unescaped, err := url.PathUnescape(fragment); err == nil {
+		fragment = unescaped
+	}
+	in := cmp.Or(c.around[ref.address], main)
+	if address != "" {
+		// The names of all imports are relative to the text, also of those that only another import needs.
+		in = cmp.Or(c.resources[c.absolute(in.address, address)], c.resources[c.absolute(main.address, address)])
+	}
+	if in == nil {
+		return metaschema(ref.address.Text)
+	}
+	v := in.find(fragment)
+	if v == nil && in.draft < draft2020 {
+		v = in.document.find(fragment) // Generators give every property an $id, and still mean the definitions of the text.
+	}
+	if v == nil {
+		return nil
+	}
+	// Of the schemas through which a document may come to a dynamic reference, only the outermost is known beforehand.
+	if outer := main.find(fragment); ref.isDynamicAt(v, fragment) && ref.isDynamicAt(outer, fragment) {
+		return c.node(outer, main.draft)
+	}
+	return c.node(v, in.draft)
+}
+
+func (ref reference) isDynamicAt(v *jsontree.Value, fragment string) bool {
+	if ref.keyword == "$recursiveRef" {
+		anchor := v.Get("$recursiveAnchor")
+		return anchor != nil && anchor.Bool
+	}
+	return ref.keyword == "$dynamicRef" && fragment != "" && textOf(v, "$dynamicAnchor") == fragment
+}
+
+func (r *resource) find(fragment string) *jsontree.Value {
+	v := cmp.Or(follow(r.root, fragment), r.anchors.byName[fragment])
+	if name, ok := strings.CutPrefix(fragment, "/$defs/"); ok && v == nil {
+		return follow(r.root, "/definitions/"+name) // as in Confluent
+	}
+	return v
+}
+
+// metaschema stands in for the schema of a draft, with any object or boolean. It is nil for other addresses.
+func metaschema(address string) *node {
+	if _, ok := draftAt(address); !ok {
+		return nil
+	}
+	source := &jsontree.Value{Kind: jsontree.Object}
+	source.Set("type", jsontree.NewStrings([]string{"object", "boolean"}))
+	return newCompiler(false).node(source, draft7)
+}

@@ -1,0 +1,112 @@
+package jsonschema
+
+import (
+	"fmt"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+type parsed struct {
+	text string
+	root *node
+}
+
+// Parse reads a schema with its imports. Like Confluent, it checks the type of each keyword, and not the whole metaschema.
+func Parse(source schema.Source) (schema.Parsed, error) {
+	tree, err := readSchema(source.Text)
+	if err != nil {
+		return nil, err
+	}
+	text := compact(tree)
+	if text != source.Text {
+		// Printing changes some numbers, such as NaN. What is stored must be what was checked.
+		tree, err = readSchema(text)
+		if err != nil {
+			return nil, err
+		}
+	}
+	root, err := compile(tree, source)
+	if err != nil {
+		return nil, err
+	}
+	return &parsed{text: text, root: root}, nil
+}
+
+func readSchema(text string) (*jsontree.Value, error) {
+	tree, err := jsontree.Parse(text, jsontree.Syntax{NonFinite: true, Trailing: true})
+	if err != nil {
+		return nil, err
+	}
+	if !isSchema(tree) {
+		return nil, fmt.Errorf("a JSON schema must be an object or a boolean, but this is %s", tree.Kind)
+	}
+	return tree, nil
+}
+
+func isSchema(v *jsontree.Value) bool { return v.Is(jsontree.Object) || v.Is(jsontree.Bool) }
+
+func compact(v *jsontree.Value) string { return v.Print(jsontree.Style{BigDecimal: true}) }
+
+// textOf returns the value of a key if that is a string.
+func textOf(object *jsontree.Value, key string) string {
+	if v := object.Get(key); v.Is(jsontree.String) {
+		return v.Text
+	}
+	return ""
+}
+
+func (p *parsed) Type() schema.Type { return schema.JSON }
+
+func (p *parsed) Name() string { return textOf(p.root.source, "title") }
+
+func (p *parsed) Text() string { return p.text }
+
+func (p *parsed) Normalized() (string, error) {
+	return p.root.source.Print(jsontree.Style{BigDecimal: true, SortKeys: true}), nil
+}
+
+func (p *parsed) Formatted(string) (string, bool, error) { return "", false, nil }
+
+// Decode does not validate: a record that does not fit its schema is the one that somebody needs to see.
+func (p *parsed) Decode(data []byte, _ []int) ([]byte, error) {
+	document, err := readDocument(data)
+	if err != nil {
+		return nil, err
+	}
+	return printDocument(document)
+}
+
+func (p *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
+	document, err := readDocument(json)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := validate(p.root, document); err != nil {
+		return nil, nil, err
+	}
+	data, err := printDocument(document)
+	return data, nil, err
+}
+
+func readDocument(json []byte) (*jsontree.Value, error) {
+	if err := checkSize(json); err != nil {
+		return nil, err
+	}
+	return jsontree.Parse(string(json), jsontree.Syntax{})
+}
+
+func printDocument(document *jsontree.Value) ([]byte, error) {
+	json := document.Append(nil, jsontree.Style{BigDecimal: true})
+	if err := checkSize(json); err != nil {
+		return nil, err
+	}
+	return json, nil
+}
+
+func checkSize(json []byte) error {
+	if len(json) > schema.MaxDecodedBytes {
+		return fmt.Errorf("the document has %d bytes, and the limit is %d", len(json), schema.MaxDecodedBytes)
+	}
+	return nil
+}
