@@ -1,0 +1,213 @@
+package subjects
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Record is a record of the topic. A nil Value is a tombstone. Decisions fill only Key and Value.
+type Record struct {
+	Key, Value          []byte
+	Offset, TimestampMs int64
+}
+
+var errIDInUse = errors.New("its id belongs to another schema")
+
+// Machine applies records. It is for one goroutine.
+type Machine struct {
+	state    *State
+	snapshot *State // nil after a change
+
+	// These are reused for each record.
+	key         keyFields
+	value       schemaValue
+	standardKey []byte
+}
+
+// NewMachine returns the machine of an empty topic.
+func NewMachine() *Machine { return &Machine{state: newState()} }
+
+// State returns an immutable snapshot, in constant time.
+func (m *Machine) State() *State {
+	if m.snapshot == nil {
+		m.snapshot = m.state.clone()
+	}
+	return m.snapshot
+}
+
+// ReserveIDsOf retires the ids that old knew and this machine does not. It is for a log that has lost records.
+func (m *Machine) ReserveIDsOf(old *State) {
+	m.snapshot = nil
+	for _, v := range old.byID.ascend(idKey{}) {
+		m.state.reserve(v.contextID(), v.GUID)
+	}
+	for id, guid := range old.retired.ascend(contextID{}) {
+		m.state.reserve(id, *guid)
+	}
+}
+
+// Apply applies the next record, and keeps no reference to its bytes. An error says why it was skipped.
+func (m *Machine) Apply(r Record) error {
+	m.snapshot = nil
+	err := m.apply(r)
+	if err == nil {
+		return nil
+	}
+	m.state.counts.Skipped++
+	if id, ok := salvageID(r.Value); ok && (m.key.Kind == kindSchema || m.key.Kind == "") {
+		m.state.reserve(contextID{ContextOf(Canonical(m.key.Subject)), id}, GUID{})
+	}
+	return err
+}
+
+func (m *Machine) apply(r Record) error {
+	e, err := m.decodeKey(r.Key)
+	if err != nil {
+		return fmt.Errorf("invalid key: %w", err)
+	}
+	if e.kind == kindNoop {
+		return nil
+	}
+	hasOtherKeys := m.rememberKey(e, r)
+	if r.Value == nil {
+		m.applyTombstone(e, hasOtherKeys)
+		return nil
+	}
+	if m.key.Seq != nil && *m.key.Seq != r.Offset {
+		return nil // A node of Redpanda has lost a race, and written again. Its tombstones repeat old keys, so they always count.
+	}
+	if err := m.applyValue(e, r); err != nil {
+		// Compaction would put this record in the place of the good one, or before the rightful owner of its id.
+		if m.state.has(e) || errors.Is(err, errIDInUse) {
+			m.state.unsettled.set(e, true)
+		}
+		return fmt.Errorf("invalid %s record of %.200q: %w", e.kind, e.scope, err)
+	}
+	if !hasOtherKeys {
+		m.state.unsettled.delete(e)
+	}
+	return nil
+}
+
+func (m *Machine) decodeKey(key []byte) (entry, error) {
+	m.key = keyFields{}
+	if err := decode(key, &m.key); err != nil {
+		return entry{}, err
+	}
+	return m.key.entry()
+}
+
+// rememberKey maintains State.keys, and reports whether the entry has a value under another key than that of r.
+func (m *Machine) rememberKey(e entry, r Record) (hasOtherKeys bool) {
+	m.standardKey = e.appendKey(m.standardKey[:0])
+	keys := m.state.keys.get(e)
+	if keys == nil && bytes.Equal(r.Key, m.standardKey) {
+		return false
+	}
+	if keys == nil && (m.state.has(e) || m.state.unsettled.get(e)) {
+		keys = []string{string(m.standardKey)}
+	}
+	if i := slices.Index(keys, string(r.Key)); i >= 0 {
+		keys = slices.Concat(keys[:i], keys[i+1:])
+	}
+	hasOtherKeys = len(keys) > 0
+	if r.Value != nil {
+		keys = append(keys, string(r.Key)) // Snapshots may share the array, but never look beyond their length.
+	}
+	if len(keys) == 0 {
+		m.state.keys.delete(e)
+	} else {
+		m.state.keys.set(e, keys)
+	}
+	return hasOtherKeys
+}
+
+func (m *Machine) applyTombstone(e entry, hasOtherKeys bool) {
+	switch e.kind {
+	case kindDeleteSubject, kindClearSubject:
+		return
+	case kindSchema:
+		m.state.remove(m.state.Version(e.scope, e.version, All))
+	default:
+		m.state.settings.delete(e)
+	}
+	if hasOtherKeys {
+		m.state.unsettled.set(e, true)
+	} else {
+		m.state.unsettled.delete(e)
+	}
+}
+
+func (m *Machine) applyValue(e entry, r Record) error {
+	switch e.kind {
+	case kindSchema:
+		v, err := decodeVersion(e, r, &m.value)
+		if err != nil {
+			return err
+		}
+		return m.state.put(v)
+	case kindDeleteSubject:
+		return m.deleteSubject(e.scope, r.Value)
+	case kindClearSubject:
+		return m.clearScope(e.scope, r.Value)
+	}
+	s, err := decodeSetting(e, r.Value)
+	if err == nil {
+		m.state.settings.set(e, s)
+	}
+	return err
+}
+
+func (m *Machine) deleteSubject(subject string, b []byte) error {
+	var value deleteSubjectValue
+	if err := decode(b, &value); err != nil {
+		return err
+	}
+	var upTo int32
+	switch {
+	case value.Retired != nil:
+		return m.retire(value.Retired)
+	case m.key.Seq != nil:
+		upTo = math.MaxInt32 // Redpanda means all versions, and may name none.
+	case value.Version == nil:
+		return errors.New("it lacks the version")
+	default:
+		upTo = *value.Version
+	}
+	for v := range m.state.Versions(subject, Live) {
+		if v.Number > upTo {
+			break
+		}
+		m.state.unlink(v)
+		m.state.link(v.SoftDeleted())
+	}
+	return nil
+}
+
+func (m *Machine) retire(value *retiredValue) error {
+	context, isContext := ContextNamed(value.Context)
+	guid, isGUID := ParseGUID(value.GUID)
+	if !isContext || !isGUID || value.ID < 0 {
+		return errors.New("the context, the id or the guid that it retires is invalid")
+	}
+	id := contextID{context, value.ID}
+	m.state.retired.set(id, &guid)
+	m.state.unrecorded.delete(id)
+	return nil
+}
+
+// clearScope drops the soft-deleted versions. Older registries wrote no tombstones for them, so they would return as soon as a
+// DELETE_SUBJECT or CLEAR_SUBJECT record is compacted away.
+func (m *Machine) clearScope(scope string, b []byte) error {
+	if err := decode(b, &struct{}{}); err != nil {
+		return err
+	}
+	for v := range m.state.VersionsInScope(scope, Deleted) {
+		m.state.remove(v)
+		m.state.unsettled.set(v.entry(), true)
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package subjects
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"gregor/internal/registry/schema"
+)
+
+type schemaValue struct {
+	Subject string         `json:"subject"`
+	Version int32          `json:"version"`
+	ID      *int32         `json:"id"`
+	Type    schema.Type    `json:"schemaType,omitempty"`
+	Text    string         `json:"schema"`
+	Deleted bool           `json:"deleted"`
+	Others  jsontext.Value `json:",embed"`
+}
+
+type configValue struct {
+	Subject string `json:"subject,omitempty"`
+	Config
+	Others jsontext.Value `json:",embed"`
+}
+
+type modeValue struct {
+	Subject string         `json:"subject,omitempty"`
+	Mode    Mode           `json:"mode"`
+	Others  jsontext.Value `json:",embed"`
+}
+
+type contextValue struct {
+	Tenant  string `json:"tenant"`
+	Context string `json:"context"`
+}
+
+// deleteSubjectValue soft-deletes the versions up to Version, or retires an id.
+//
+// A record that retires an id names a subject in GlobalContext, which can have no versions. Confluent's reader ignores the unknown
+// field, finds no version 1 to delete, and shows such a record in no answer.
+type deleteSubjectValue struct {
+	Subject string        `json:"subject"`
+	Version *int32        `json:"version"`
+	Retired *retiredValue `json:"retired,omitzero"`
+}
+
+type retiredValue struct {
+	Context string `json:"context"`
+	ID      int32  `json:"id"`
+	GUID    string `json:"guid"`
+}
+
+func decode(b []byte, into any) error {
+	return json.Unmarshal(b, into, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+}
+
+func encode(value any) []byte {
+	b, err := json.Marshal(value, json.Deterministic(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if err != nil {
+		panic(fmt.Sprintf("a %T cannot be encoded: %v", value, err))
+	}
+	return b
+}
+
+// decodeVersion overwrites value, which is an argument only to spare an allocation for each record.
+func decodeVersion(e entry, r Record, value *schemaValue) (*Version, error) {
+	*value = schemaValue{}
+	if err := decode(r.Value, value); err != nil {
+		return nil, err
+	}
+	if value.ID == nil || *value.ID < 0 || value.Text == "" {
+		return nil, errors.New("it lacks the id or the schema")
+	}
+	v := &Version{Subject: e.scope, Number: e.version, ID: *value.ID, TimestampMs: r.TimestampMs, Deleted: value.Deleted, others: string(value.Others)}
+	v.Type = cmp.Or(value.Type, schema.Avro)
+	v.Text = value.Text
+	if v.others != "" {
+		var others struct {
+			Attachments
+			MD5 []byte `json:"md5"` // the guid from before the metadata was encrypted
+		}
+		if err := decode(value.Others, &others); err != nil {
+			return nil, err
+		}
+		others.Tidy()
+		v.Attachments = others.Attachments
+		copy(v.GUID[:], others.MD5)
+	}
+	if v.GUID == (GUID{}) {
+		v.GUID = v.Sum()
+	}
+	return v, nil
+}
+
+func encodeVersion(v *Version) []byte {
+	value := schemaValue{Subject: v.Subject, Version: v.Number, ID: &v.ID, Text: v.Text, Deleted: v.Deleted, Others: jsontext.Value(v.others)}
+	if v.Type != schema.Avro {
+		value.Type = v.Type
+	}
+	if v.others == "" {
+		value.Others = encode(v.Attachments)
+	}
+	return encode(value)
+}
+
+// salvageID returns the id in a damaged value, if it comes before the JSON breaks off.
+func salvageID(b []byte) (id int32, ok bool) {
+	var value struct {
+		ID int32 `json:"id"`
+	}
+	_ = decode(b, &value) // It keeps what it has read before an error.
+	return value.ID, value.ID > 0
+}
+
+// setting is the value of a CONFIG, MODE or CONTEXT record.
+type setting struct {
+	raw    string
+	others jsontext.Value // the unknown fields
+	config Config
+	alias  string // the canonical form of config.Alias
+	mode   Mode
+}
+
+func decodeSetting(e entry, b []byte) (*setting, error) {
+	s := &setting{raw: string(b)}
+	switch e.kind {
+	case kindConfig:
+		return s, s.decodeConfig(e.scope, b)
+	case kindMode:
+		return s, s.decodeMode(b)
+	}
+	return s, decode(b, &contextValue{})
+}
+
+func (s *setting) decodeConfig(scope string, b []byte) error {
+	var value configValue
+	if err := decode(b, &value); err != nil {
+		return err
+	}
+	value.Tidy()
+	if value.Level != "" && !value.Level.Valid() {
+		return fmt.Errorf("the compatibility level %.40q is unknown", value.Level)
+	}
+	s.config = value.Config
+	s.others = value.Others
+	if value.Alias != "" && !IsContext(scope) {
+		s.alias = Qualify(value.Alias, scope)
+	}
+	return nil
+}
+
+func (s *setting) decodeMode(b []byte) error {
+	var value modeValue
+	if err := decode(b, &value); err != nil {
+		return err
+	}
+	if !value.Mode.Valid() {
+		return fmt.Errorf("the mode %.40q is unknown", value.Mode)
+	}
+	s.mode = value.Mode
+	s.others = value.Others
+	return nil
+}
