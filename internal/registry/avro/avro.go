@@ -1,0 +1,64 @@
+package avro
+
+import (
+	"fmt"
+	"strings"
+
+	"gregor/internal/registry/schema"
+)
+
+type parsed struct {
+	root *node
+	// imported has the top type of each import. The text refers to these by name. If it uses a type that is nested in an import, it
+	// repeats the definition, as Confluent's text does.
+	imported []*node
+	text     string
+}
+
+// Parse reads a schema. The text may use all named types of the imports, whatever the imports are called.
+func Parse(source schema.Source) (schema.Parsed, error) {
+	p := parser{named: map[name]*node{}, allowConflicts: source.Stored}
+	s := &parsed{}
+	for _, imported := range source.Imports {
+		root, err := p.document(imported.Text, true)
+		if err != nil {
+			return nil, fmt.Errorf("in the reference %.100q: %w", imported.Name, err)
+		}
+		s.imported = append(s.imported, root)
+	}
+	var err error
+	s.root, err = p.document(source.Text, source.Stored)
+	if err != nil {
+		return nil, err
+	}
+	s.text, err = newPrinter(s.imported).text(s.root)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *parsed) Type() schema.Type { return schema.Avro }
+
+func (s *parsed) Name() string {
+	if s.root.kind != kindRecord {
+		return ""
+	}
+	return s.root.name.String()
+}
+
+func (s *parsed) Text() string { return s.text }
+
+func (s *parsed) Normalized() (string, error) {
+	p := newPrinter(s.imported)
+	p.normalize = true
+	return p.text(s.root)
+}
+
+func (s *parsed) Formatted(format string) (string, bool, error) {
+	if !strings.EqualFold(format, "resolved") {
+		return "", false, nil
+	}
+	text, err := newPrinter(nil).text(s.root)
+	return text, true, err
+}

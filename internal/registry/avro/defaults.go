@@ -1,0 +1,115 @@
+package avro
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+// bytesPerStep is how much text is read or written in one step of a schema.Budget.
+const bytesPerStep = 8
+
+// unquoteNumber reads a default in quotes of a float or a double as the number. It returns any other default as it is.
+func unquoteNumber(typ *node, v *jsontree.Value) *jsontree.Value {
+	if !typ.kind.isFloating() || !v.Is(jsontree.String) {
+		return v
+	}
+	text := strings.TrimSpace(v.Text)
+	f, err := strconv.ParseFloat(strings.TrimRight(text, "fFdD"), 64)
+	if err != nil || !isFinite(f) && !namesNonFinite(strings.TrimPrefix(text, "+")) {
+		return v
+	}
+	return newFloat(f, 64)
+}
+
+func newFloat(f float64, bits int) *jsontree.Value {
+	return &jsontree.Value{Kind: jsontree.Number, Text: strings.Trim(string(jsontree.AppendFloat(nil, f, bits)), `"`)}
+}
+
+func isFinite(f float64) bool { return !math.IsNaN(f) && !math.IsInf(f, 0) }
+
+func namesNonFinite(text string) bool {
+	return text == "NaN" || text == "Infinity" || text == "-Infinity"
+}
+
+// takes reports whether JSON of this kind can be a value of k, which is not a union.
+func (k kind) takes(json jsontree.Kind) bool {
+	switch k {
+	case kindNull:
+		return json == jsontree.Null
+	case kindBoolean:
+		return json == jsontree.Bool
+	case kindInt, kindLong, kindFloat, kindDouble:
+		return json == jsontree.Number
+	case kindArray:
+		return json == jsontree.Array
+	case kindMap, kindRecord:
+		return json == jsontree.Object
+	}
+	return json == jsontree.String
+}
+
+func checkDefaults(records []*node) error {
+	c := defaultChecker{budget: schema.NewBudget()}
+	for _, record := range records {
+		for _, f := range record.fields {
+			if f.defaultValue == nil || c.fits(f.typ, f.defaultValue, 0) {
+				continue
+			}
+			if c.exhausted {
+				return fmt.Errorf("%s: field %q: the default contains itself, or is too costly to check; make it simpler", record, f.name)
+			}
+			written := f.defaultValue.Print(jsontree.Style{BigDecimal: true})
+			return fmt.Errorf("%s: field %q: the default %.100s is not a value of the field's type, %s", record, f.name, written, f.typ)
+		}
+	}
+	return nil
+}
+
+// defaultChecker has Java's rules, which are laxer than those for data: any string is a symbol or a fixed, and a record may have
+// unknown fields. A field that is left out has its own default, so a short default may be endless or of exponential size.
+type defaultChecker struct {
+	budget    *schema.Budget
+	exhausted bool
+}
+
+func (c *defaultChecker) fits(n *node, v *jsontree.Value, depth int) bool {
+	if v == nil || c.exhausted {
+		return false
+	}
+	if depth > schema.MaxDepth || !c.budget.Spend(1+len(v.Text)/bytesPerStep) {
+		c.exhausted = true
+		return false
+	}
+	if n.kind == kindUnion {
+		return slices.ContainsFunc(n.branches, func(branch *node) bool { return c.fits(branch, v, depth) })
+	}
+	return n.kind.takes(v.Kind) && c.contentFits(n, v, depth+1)
+}
+
+func (c *defaultChecker) contentFits(n *node, v *jsontree.Value, depth int) bool {
+	switch n.kind {
+	case kindInt, kindLong:
+		_, ok := v.Int(n.kind.bits())
+		return ok
+	case kindFloat, kindDouble:
+		return isFinite(v.Float()) || namesNonFinite(v.Text)
+	case kindArray:
+		return all(v.Items, func(item *jsontree.Value) bool { return c.fits(n.element, item, depth) })
+	case kindMap:
+		return all(v.Members, func(m jsontree.Member) bool { return c.fits(n.element, m.Value, depth) })
+	case kindRecord:
+		return all(n.fields, func(f *field) bool { return c.fits(f.typ, cmp.Or(v.Get(f.name), f.defaultValue), depth) })
+	}
+	return true
+}
+
+func all[T any](items []T, holds func(T) bool) bool {
+	return !slices.ContainsFunc(items, func(item T) bool { return !holds(item) })
+}

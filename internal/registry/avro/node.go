@@ -1,0 +1,116 @@
+package avro
+
+import "gregor/internal/registry/jsontree"
+
+type kind uint8
+
+const (
+	kindUndefined kind = iota // a name that is used before its definition; only the parser sees it
+	kindNull
+	kindBoolean
+	kindInt
+	kindLong
+	kindFloat
+	kindDouble
+	kindBytes
+	kindString
+	kindArray
+	kindMap
+	kindUnion
+	kindRecord
+	kindEnum
+	kindFixed
+)
+
+var kindWords = [...]string{
+	"", "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map", "union", "record", "enum", "fixed",
+}
+
+func kindOf(word string) kind {
+	for k, w := range kindWords {
+		if w == word {
+			return kind(k)
+		}
+	}
+	return kindUndefined
+}
+
+func (k kind) String() string     { return kindWords[k] }
+func (k kind) isPrimitive() bool  { return kindNull <= k && k <= kindString }
+func (k kind) isNumber() bool     { return kindInt <= k && k <= kindDouble }
+func (k kind) isFloating() bool   { return k == kindFloat || k == kindDouble }
+func (k kind) isByteString() bool { return k == kindBytes || k == kindString }
+func (k kind) isNamed() bool      { return k >= kindRecord }
+
+// bits returns the size of a number.
+func (k kind) bits() int {
+	if k == kindInt || k == kindFloat {
+		return 32
+	}
+	return 64
+}
+
+// elementKey returns the attribute that has the type of the elements of an array or a map.
+func (k kind) elementKey() string {
+	if k == kindArray {
+		return "items"
+	}
+	return "values"
+}
+
+// node is a type. All uses of a named type share one node.
+type node struct {
+	kind    kind
+	isError bool // a record that is declared as "error"
+	name    name // a type that is not named has the word of its kind, which stands for it in a union
+	aliases []name
+	annotations
+
+	element       *node // of an array or a map
+	branches      []*node
+	fields        []*field
+	symbols       []string
+	defaultSymbol *jsontree.Value
+	size          int // of a fixed
+
+	positions       map[string]int // in fields or symbols
+	branchPositions map[name]int
+}
+
+type field struct {
+	name         string
+	aliases      []string
+	typ          *node
+	defaultValue *jsontree.Value
+	order        string // empty for ascending
+	annotations
+}
+
+// annotations have no effect on the data.
+type annotations struct {
+	doc        *jsontree.Value
+	properties *jsontree.Value // an object, or nil if there are none
+}
+
+func unnamed(k kind) *node { return &node{kind: k, name: name{simple: k.String()}} }
+
+// field returns a field of a record, or nil.
+func (n *node) field(name string) *field {
+	if i, ok := n.positions[name]; ok {
+		return n.fields[i]
+	}
+	return nil
+}
+
+// String returns the type as a sentence names it.
+func (n *node) String() string {
+	if n.kind.isNamed() {
+		return n.kind.String() + " " + n.name.String()
+	}
+	return n.kind.String()
+}
+
+func (n *node) hasSymbol(symbol string) bool {
+	_, ok := n.positions[symbol]
+	return ok
+}

@@ -1,0 +1,154 @@
+package avro
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"unicode"
+
+	"gregor/internal/registry/jsontree"
+)
+
+// normalized returns a copy with its own attributes in normal form. The printer does the same for the types and fields inside.
+func (n *node) normalized() *node {
+	normal := *n
+	normal.isError = false
+	if n.doc != nil && n.doc.Text == "" {
+		normal.doc = nil
+	}
+	normal.aliases = slices.SortedFunc(slices.Values(n.aliases), compareNames)
+	normal.properties = newObject()
+	for _, key := range n.leadingProperties() {
+		normal.properties.Set(key, n.properties.Get(key))
+	}
+	setAll(normal.properties, normalValue(nil, n.properties))
+	return &normal
+}
+
+func (f *field) normalized() *field {
+	normal := *f
+	normal.aliases = slices.SortedFunc(slices.Values(f.aliases), jsontree.CompareKeys)
+	normal.properties = normalValue(nil, f.properties)
+	normal.defaultValue = normalValue(f.typ, f.defaultValue)
+	if f.losesDefault() {
+		normal.defaultValue = nil
+	}
+	return &normal
+}
+
+func compareNames(a, b name) int {
+	if a.space == b.space {
+		return strings.Compare(a.simple, b.simple)
+	}
+	return strings.Compare(a.String(), b.String())
+}
+
+// losesDefault reports whether Confluent's normal form lacks the default: a string or a number that is not of a union's first type.
+// A normalized schema that was taken over from Confluent is only found again if ours lacks it too.
+func (f *field) losesDefault() bool {
+	v := f.defaultValue
+	if !v.Is(jsontree.String) && !v.Is(jsontree.Number) {
+		return false
+	}
+	k := f.typ.firstBranch().kind
+	return !k.takes(v.Kind) || k.isNumber() && !k.isFloating() && !v.IsInteger()
+}
+
+// firstBranch returns n itself if it has no branches.
+func (n *node) firstBranch() *node {
+	if n == nil || len(n.branches) == 0 {
+		return n
+	}
+	return n.branches[0]
+}
+
+// normalValue sorts the keys of objects, and gives numbers and bytes the form of their type. Both arguments may be nil.
+func normalValue(typ *node, v *jsontree.Value) *jsontree.Value {
+	typ = typ.firstBranch()
+	switch {
+	case v.Is(jsontree.Array):
+		return arrayOf(v.Items, func(item *jsontree.Value) *jsontree.Value { return normalValue(typ.inner(""), item) })
+	case v.Is(jsontree.Object):
+		object := newObject()
+		for _, m := range jsontree.Sorted(v.Members) {
+			object.Set(m.Key, normalValue(typ.inner(m.Key), m.Value))
+		}
+		return object
+	case v == nil || typ == nil || !typ.kind.takes(v.Kind):
+		return v
+	case typ.kind == kindDouble:
+		return newFloat(v.Float(), 64)
+	case typ.kind == kindFloat:
+		return newFloat(float64(float32(v.Float())), 32)
+	case typ.kind == kindBytes || typ.kind == kindFixed:
+		return jsontree.NewString(strings.Map(toLatin1, v.Text))
+	}
+	return v
+}
+
+// inner returns the type of a record's field or of the elements, or nil.
+func (n *node) inner(key string) *node {
+	switch {
+	case n == nil:
+		return nil
+	case n.kind == kindRecord && n.field(key) != nil:
+		return n.field(key).typ
+	}
+	return n.element
+}
+
+func toLatin1(r rune) rune {
+	if r > unicode.MaxLatin1 {
+		return '?'
+	}
+	return r
+}
+
+// leadingProperties returns the keys that come before the sorted ones: those of a logical type that Java takes for valid.
+func (n *node) leadingProperties() []string {
+	logical := optionalString(n.properties, "logicalType")
+	if logical == nil || !n.allowsLogicalType(logical.Text) {
+		return nil
+	}
+	if logical.Text != "decimal" {
+		return []string{"logicalType"}
+	}
+	if scale, _ := n.properties.Get("scale").Int(32); scale == 0 {
+		return []string{"logicalType", "precision"}
+	}
+	return []string{"logicalType", "precision", "scale"}
+}
+
+func (n *node) allowsLogicalType(logical string) bool {
+	for _, key := range [...]string{"avro.java.string", "java-class", "java-key-class", "java-element-class"} {
+		if optionalString(n.properties, key) != nil {
+			return false
+		}
+	}
+	switch logical {
+	case "date", "time-millis":
+		return n.kind == kindInt
+	case "time-micros", "timestamp-millis", "timestamp-micros", "timestamp-nanos",
+		"local-timestamp-millis", "local-timestamp-micros", "local-timestamp-nanos":
+		return n.kind == kindLong
+	case "uuid":
+		return n.kind == kindString || n.size == 16
+	case "duration":
+		return n.size == 12
+	case "big-decimal":
+		return n.kind == kindBytes
+	case "decimal":
+		return n.allowsDecimal()
+	}
+	return false
+}
+
+func (n *node) allowsDecimal() bool {
+	precision, hasPrecision := n.properties.Get("precision").Int(32)
+	scale, hasScale := n.properties.Get("scale").Int(32)
+	if !hasPrecision || !hasScale && n.properties.Get("scale") != nil {
+		return false
+	}
+	hasRoom := n.kind == kindBytes || float64(precision) <= math.Log10(2)*(8*float64(n.size)-1)
+	return hasRoom && precision > 0 && 0 <= scale && scale <= precision
+}

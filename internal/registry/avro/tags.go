@@ -1,0 +1,149 @@
+package avro
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+const tagsKey = "confluent:tags"
+
+// Tags includes those of the imported records that the schema uses.
+func (s *parsed) Tags() []schema.Tagged {
+	var tagged []schema.Tagged
+	for _, record := range recordsOf(s.root, nil) {
+		if tags := tagsOf(record.properties); len(tags) > 0 {
+			tagged = append(tagged, schema.Tagged{Path: record.name.String(), Tags: tags})
+		}
+		for _, f := range record.fields {
+			if tags := tagsOf(f.properties); len(tags) > 0 {
+				tagged = append(tagged, schema.Tagged{Path: record.name.String() + "." + f.name, IsField: true, Tags: tags})
+			}
+		}
+	}
+	return tagged
+}
+
+func (s *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
+	records := indexRecords(recordsOf(s.root, s.imported))
+	added, err := records.group(add)
+	if err != nil {
+		return "", err
+	}
+	removed, err := records.group(remove)
+	if err != nil {
+		return "", err
+	}
+	p := newPrinter(s.imported)
+	p.newProperties = map[*annotations]*jsontree.Value{}
+	for a := range added {
+		p.newProperties[a] = retag(a.properties, added[a], nil)
+	}
+	for a := range removed {
+		p.newProperties[a] = retag(a.properties, added[a], removed[a])
+	}
+	return p.text(s.root)
+}
+
+// recordsOf returns the records that root leads to without entering a skipped type, the nearest first.
+func recordsOf(root *node, skipped []*node) []*node {
+	seen := setOf(skipped)
+	var records []*node
+	for queue := []*node{root}; len(queue) > 0; queue = queue[1:] {
+		n := queue[0]
+		if n == nil || n.kind.isPrimitive() || seen[n] {
+			continue
+		}
+		seen[n] = true
+		if n.kind == kindRecord {
+			records = append(records, n)
+		}
+		queue = append(queue, n.element)
+		queue = append(queue, n.branches...)
+		for _, f := range n.fields {
+			queue = append(queue, f.typ)
+		}
+	}
+	return records
+}
+
+// recordIndex has each record under its full name, and the nearest one also without its namespace.
+type recordIndex map[name]*node
+
+func indexRecords(records []*node) recordIndex {
+	index := recordIndex{}
+	for _, record := range records {
+		index[record.name] = record
+		if short := (name{simple: record.name.simple}); index[short] == nil {
+			index[short] = record
+		}
+	}
+	return index
+}
+
+// group joins the tags that are for the same record or field.
+func (index recordIndex) group(entities []schema.Tagged) (map[*annotations][]string, error) {
+	tags := map[*annotations][]string{}
+	for _, entity := range entities {
+		a := index.find(entity)
+		if a == nil {
+			return nil, fmt.Errorf("the schema defines nothing at the path %.200q; write RECORD for sr_record, and RECORD.FIELD for sr_field", entity.Path)
+		}
+		tags[a] = append(tags[a], entity.Tags...)
+	}
+	return tags, nil
+}
+
+func (index recordIndex) find(entity schema.Tagged) *annotations {
+	path := nameIn("", strings.TrimPrefix(entity.Path, "."))
+	if !entity.IsField {
+		if record := index[path]; record != nil {
+			return &record.annotations
+		}
+		return nil
+	}
+	if record := index[nameIn("", path.space)]; record != nil && record.field(path.simple) != nil {
+		return &record.field(path.simple).annotations
+	}
+	return nil
+}
+
+func tagsOf(properties *jsontree.Value) []string {
+	array := properties.Get(tagsKey)
+	if array == nil {
+		return nil
+	}
+	var tags []string
+	for _, item := range array.Items {
+		if item.Is(jsontree.String) {
+			tags = append(tags, item.Text)
+		}
+	}
+	return distinct(tags)
+}
+
+// retag returns a copy of properties with other tags.
+func retag(properties *jsontree.Value, add, remove []string) *jsontree.Value {
+	removed := setOf(remove)
+	tags := distinct(append(tagsOf(properties), add...))
+	tags = slices.DeleteFunc(tags, func(tag string) bool { return removed[tag] })
+	changed := newObject()
+	setAll(changed, properties)
+	if len(tags) == 0 {
+		changed.Delete(tagsKey)
+	} else {
+		changed.Set(tagsKey, jsontree.NewStrings(tags))
+	}
+	return changed
+}
+
+func setOf[T comparable](items []T) map[T]bool {
+	set := make(map[T]bool, len(items))
+	for _, item := range items {
+		set[item] = true
+	}
+	return set
+}
