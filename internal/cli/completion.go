@@ -55,7 +55,7 @@ func scriptCompletion(w io.Writer, template string, commands []tool.Command) err
 	var names []string
 	for _, c := range commands {
 		if c.Script != "" {
-			names = append(names, c.Script+".sh")
+			names = append(names, c.ScriptFile())
 		}
 	}
 	_, err := io.WriteString(w, strings.ReplaceAll(template, "SCRIPTS", strings.Join(names, " ")))

@@ -7,7 +7,7 @@
 //	kafka-consumer-groups, kafka-share-groups, kafka-streams-groups,
 //	kafka-groups                                                               groups
 //	kafka-console-producer, kafka-console-consumer,
-//	kafka-console-share-consumer                                               console
+//	kafka-console-share-consumer, kafka-avro-console-* and the like            console
 //	kafka-configs, kafka-client-metrics                                        configs
 //	kafka-reassign-partitions, kafka-leader-election, kafka-log-dirs           replicas
 //	kafka-cluster, kafka-metadata-quorum, kafka-features,
@@ -23,6 +23,7 @@
 //	gregor doctor                                                              doctor
 //	gregor balance, gregor decommission                                        balance
 //	gregor recover                                                             recover
+//	gregor schemas                                                             schemas
 //	gregor tutorial                                                            tutorial
 //	zookeeper-security-migration                                               zkadmin
 //	zookeeper-shell                                                            internal/zookeeper/shell

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/cli/perf"
 	"gregor/internal/cli/recover"
 	"gregor/internal/cli/replicas"
+	"gregor/internal/cli/schemas"
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/storage"
@@ -68,6 +69,7 @@ func Commands() []tool.Command {
 		install.LinksCommand(Scripts),
 		migrate.Command(),
 		tiered.Command(),
+		schemas.Command(),
 	}
 }
 
@@ -90,7 +92,7 @@ func ServerCommands(serve func()) []tool.Command {
 func Scripts() (names []string) {
 	for _, c := range append(ServerCommands(nil), Commands()...) {
 		if c.Script != "" {
-			names = append(names, c.Script+".sh")
+			names = append(names, c.ScriptFile())
 		}
 	}
 	return names

@@ -15,6 +15,7 @@
 //	groupprotocol.go   group.protocol and the assignors
 //	share.go           a share consumer's settings
 //	producer.go        a producer's settings; partitioner.go: partitioner.class
+//	registry.go        the client of a schema registry; registry_login.go: its login
 //	topics.go          the topics of a cluster, topic ids
 //	topicpartition.go  a partition by its topic and number
 package client

@@ -50,8 +50,7 @@ func saslMechanism(props map[string]string) (kgosasl.Mechanism, error) {
 // credentialError says that the identity provider gives no token, or Kerberos no ticket.
 type credentialError struct{ error }
 
-// bearer logs in with a token of an identity provider. It gets a new one before the session ends.
-func bearer(props map[string]string) (kgosasl.Mechanism, error) {
+func tokenSource(props map[string]string) (*oauth.Source, error) {
 	modules, where, err := modules(props)
 	if err != nil {
 		return nil, err
@@ -68,6 +67,15 @@ func bearer(props map[string]string) (kgosasl.Mechanism, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", where, err)
+	}
+	return tokens, nil
+}
+
+// bearer logs in with a token of an identity provider. It gets a new one before the session ends.
+func bearer(props map[string]string) (kgosasl.Mechanism, error) {
+	tokens, err := tokenSource(props)
+	if err != nil {
+		return nil, err
 	}
 	return kgooauth.Oauth(func(ctx context.Context) (kgooauth.Auth, error) {
 		token, err := tokens.Token(ctx)

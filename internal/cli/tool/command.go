@@ -39,6 +39,8 @@ type Command struct {
 	Name    string // as in `gregor topics`
 	Script  string // as in `kafka-topics.sh`, without .sh; "" if Kafka has no such script
 	Summary string // one line, for the list of commands
+	// NoSuffix is set for a script of Confluent, whose file has no .sh.
+	NoSuffix bool
 
 	// Build declares the flags and returns the action. Nil if Run is set.
 	Build func(f *Flags) Action
@@ -49,6 +51,14 @@ type Command struct {
 	// Run is for a command that reads its arguments by itself. Words are its options, for completion.
 	Run   func(ctx context.Context, args []string, io IO) int
 	Words func() []string
+}
+
+// ScriptFile is the name of the script's file.
+func (c Command) ScriptFile() string {
+	if c.NoSuffix {
+		return c.Script
+	}
+	return c.Script + ".sh"
 }
 
 // Flags returns the command's flags, declared and not parsed, or nil if the command reads its arguments by itself.

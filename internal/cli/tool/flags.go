@@ -83,6 +83,14 @@ func (f *Flags) String(name, arg, help string) *Flag {
 	return f.add(&Flag{Names: []string{name}, Arg: arg, Help: help})
 }
 
+// OwnVersion gives --version a value and another meaning, for a tool whose things have versions.
+func (f *Flags) OwnVersion(arg, help string) *Flag {
+	flag := f.byName["version"]
+	flag.Arg = arg
+	flag.Help = help
+	return flag
+}
+
 // Int declares an option whose value is a 32-bit number.
 func (f *Flags) Int(name, arg, help string) *Flag {
 	return f.add(&Flag{Names: []string{name}, Arg: arg, Help: help, kind: intKind})
@@ -236,7 +244,7 @@ func (f *Flags) Parse(args []string) error {
 	switch {
 	case f.byName["help"].Seen():
 		return ErrHelp
-	case f.byName["version"].Seen():
+	case f.byName["version"].Seen() && f.byName["version"].Arg == "":
 		return ErrVersion
 	}
 	if err := f.checkRepeated(); err != nil {

@@ -58,7 +58,7 @@ func (f *Flags) printOptions(w io.Writer) {
 
 func (f *Flags) toolName() string {
 	if f.command.Script != "" {
-		return Advice(f.command.Script + ".sh")
+		return Advice(f.command.ScriptFile())
 	}
 	return "gregor " + f.command.Name
 }

@@ -45,7 +45,7 @@ const hidden = "[hidden]"
 // MayHaveSecret reports whether an argument sets a password, a key or a login configuration.
 func MayHaveSecret(word string) bool {
 	word = strings.ToLower(word)
-	return slices.ContainsFunc([]string{"password=", "secret=", "passphrase=", "keystore.key=", "secret.key=", "jaas.config="}, func(s string) bool { return strings.Contains(word, s) })
+	return slices.ContainsFunc([]string{"password=", "secret=", "passphrase=", "keystore.key=", "secret.key=", "jaas.config=", "user.info=", "auth.token=", "registry.url="}, func(s string) bool { return strings.Contains(word, s) })
 }
 
 // HideSecret returns an argument for a message: without its value if that may have a secret.
@@ -55,6 +55,17 @@ func HideSecret(word string) string {
 	}
 	name, _, _ := strings.Cut(word, "=")
 	return name + "=" + hidden
+}
+
+// Below returns the properties that begin with a prefix, without it.
+func Below(props map[string]string, prefix string) map[string]string {
+	below := map[string]string{}
+	for key, value := range props {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			below[rest] = value
+		}
+	}
+	return below
 }
 
 // Merge lays the later maps over the earlier ones.

@@ -94,12 +94,11 @@ func (c *Client) do(ctx context.Context, r request, answer any) error {
 	}
 }
 
-func (c *Client) tryNodes(ctx context.Context, r request, answer any) error {
-	var failures []error
+func (c *Client) tryNodes(ctx context.Context, r request, answer any) (err error) {
 	first := int(c.current.Load())
 	for i := range c.nodes {
 		index := (first + i) % len(c.nodes)
-		err := c.exchange(ctx, c.nodes[index], r, answer)
+		err = c.exchange(ctx, c.nodes[index], r, answer)
 		if err != nil && ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -110,7 +109,9 @@ func (c *Client) tryNodes(ctx context.Context, r request, answer any) error {
 		if !r.mayRepeat(err) {
 			return fmt.Errorf("%w; it may have made the deletion, so look before you repeat it", err)
 		}
-		failures = append(failures, err)
 	}
-	return errors.Join(failures...)
+	if len(c.nodes) > 1 {
+		return fmt.Errorf("all %d URLs have failed; %w", len(c.nodes), err)
+	}
+	return err
 }

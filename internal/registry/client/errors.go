@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 )
@@ -48,8 +49,15 @@ func Status(err error) int {
 // IsNotFound reports whether the registry lacks what was asked for.
 func IsNotFound(err error) bool { return Status(err) == http.StatusNotFound }
 
+// errNotReached is an ErrUnavailable of a request that was never sent.
+var errNotReached = fmt.Errorf("%w", ErrUnavailable)
+
+// unavailable keeps only the text of the cause. A tool would take a network error for one of its brokers.
 func (n node) unavailable(cause error) error {
-	return fmt.Errorf("%w at %s: %w", ErrUnavailable, n.url, cause)
+	if network, ok := errors.AsType[*net.OpError](cause); ok && network.Op == "dial" {
+		return fmt.Errorf("%w at %s: %v; check the URL, and that the registry runs (schema.registry.listener)", errNotReached, n.url, network.Err)
+	}
+	return fmt.Errorf("%w at %s: %v", ErrUnavailable, n.url, cause)
 }
 
 // refusal never shows a body that is not the registry's: the error page of a proxy may repeat the request's headers.

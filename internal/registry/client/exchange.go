@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,9 +27,7 @@ type request struct {
 
 // mayRepeat is false for a deletion that may have arrived: a second one of "latest" would take another version.
 func (r request) mayRepeat(err error) bool {
-	network, ok := errors.AsType[*net.OpError](err)
-	wasNotSent := ok && network.Op == "dial"
-	return errors.Is(err, ErrUnavailable) && (r.method != http.MethodDelete || wasNotSent)
+	return errors.Is(err, errNotReached) || errors.Is(err, ErrUnavailable) && r.method != http.MethodDelete
 }
 
 // target refuses the names with which a server or a proxy would take the path for another one.
@@ -58,7 +55,7 @@ func (c *Client) exchange(ctx context.Context, n node, r request, answer any) er
 	}
 	status, body, err := c.roundTrip(req)
 	switch {
-	case errors.Is(err, context.DeadlineExceeded):
+	case err != nil && ctx.Err() != nil:
 		return n.unavailable(fmt.Errorf("no answer came within %v", c.options.Timeout))
 	case err != nil:
 		return n.unavailable(err)

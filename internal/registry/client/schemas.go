@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -176,4 +177,16 @@ func segment(version int) string {
 		return "latest"
 	}
 	return strconv.Itoa(version)
+}
+
+// ParseVersion reads a number or "latest". It never returns AllVersions.
+func ParseVersion(text string) (int, error) {
+	if text == "latest" {
+		return Latest, nil
+	}
+	version, err := strconv.Atoi(text)
+	if err != nil || version < 1 && version != Latest {
+		return 0, fmt.Errorf("%q is not a version; give a number from 1 on, or latest", text)
+	}
+	return version, nil
 }

@@ -1,0 +1,105 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"gregor/internal/auth/oauth"
+	"gregor/internal/auth/tls"
+	"gregor/internal/cli/tool"
+	registry "gregor/internal/registry/client"
+)
+
+const (
+	basicSourceKey  = "basic.auth.credentials.source"
+	bearerSourceKey = "bearer.auth.credentials.source"
+	userInfoKey     = "basic.auth.user.info"
+	tokenKey        = "bearer.auth.token"
+)
+
+// addLogin also uses a password or token whose source is not named. Confluent's client would ignore it, and not log in.
+func (s registrySettings) addLogin(o *registry.Options) (err error) {
+	o.User, o.Password, err = s.basicLogin()
+	if err != nil {
+		return err
+	}
+	o.Token, err = s.bearerLogin()
+	if err == nil && o.Token != nil && o.User != "" {
+		return errors.New("the registry takes one login, but both basic.auth.* and bearer.auth.* are set; remove one of them")
+	}
+	return err
+}
+
+func (s registrySettings) basicLogin() (user, password string, err error) {
+	switch source := s[basicSourceKey]; {
+	case source == "URL", source == "" && s[userInfoKey] == "":
+		return "", "", nil
+	case source == "USER_INFO", source == "":
+		user, password, ok := strings.Cut(s[userInfoKey], ":")
+		if !ok || user == "" {
+			return "", "", fmt.Errorf("%s must be USER:PASSWORD", userInfoKey)
+		}
+		return user, password, nil
+	case source == "SASL_INHERIT":
+		c, err := credentials(s)
+		return c.User, c.Password, err
+	default:
+		return "", "", fmt.Errorf("%s is %q, but must be USER_INFO, URL or SASL_INHERIT", basicSourceKey, source)
+	}
+}
+
+func (s registrySettings) bearerLogin() (func(context.Context) (string, error), error) {
+	var tokens *oauth.Source
+	var err error
+	switch source := s[bearerSourceKey]; {
+	case source == "" && len(tool.Below(s, "bearer.auth.")) == 0:
+		return nil, nil
+	case source == "STATIC_TOKEN", source == "":
+		if s[tokenKey] == "" {
+			return nil, fmt.Errorf("%s is not set; set it, or %s=OAUTHBEARER", tokenKey, bearerSourceKey)
+		}
+		return func(context.Context) (string, error) { return s[tokenKey], nil }, nil
+	case source == "OAUTHBEARER":
+		tokens, err = s.ownTokens()
+	case source == "SASL_OAUTHBEARER_INHERIT":
+		tokens, err = tokenSource(s.inKafkasNames())
+	default:
+		err = fmt.Errorf("%s is %q, but must be STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT", bearerSourceKey, source)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return tokens.Token, nil
+}
+
+// ownTokens reaches the identity provider with the registry's settings of TLS.
+func (s registrySettings) ownTokens() (*oauth.Source, error) {
+	for _, key := range []string{"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret"} {
+		if s[key] == "" {
+			return nil, fmt.Errorf("%s=OAUTHBEARER needs %s", bearerSourceKey, key)
+		}
+	}
+	own := registrySettings{}
+	for key, value := range s {
+		if !strings.HasPrefix(key, "sasl.") {
+			own[key] = value
+		}
+	}
+	return oauth.NewSource(oauth.Settings(tls.Properties(own.inKafkasNames())), own)
+}
+
+func (s registrySettings) inKafkasNames() map[string]string {
+	props := tool.Merge(s)
+	for ours, kafkas := range map[string]string{
+		"bearer.auth.issuer.endpoint.url": "sasl.oauthbearer.token.endpoint.url",
+		"bearer.auth.client.id":           "sasl.oauthbearer.client.credentials.client.id",
+		"bearer.auth.client.secret":       "sasl.oauthbearer.client.credentials.client.secret",
+		"bearer.auth.scope":               "sasl.oauthbearer.scope",
+	} {
+		props[kafkas] = cmp.Or(s[ours], s[kafkas])
+	}
+	return props
+}
