@@ -10,5 +10,6 @@
 //	security.go  TLS of the listeners, and of connections to other nodes
 //	nodes.go     TLS of the listeners at which nodes connect to each other
 //	login.go     how clients log in here, and how this node logs in at others
+//	http.go      the ports for HTTP: their addresses, TLS, and the names that they answer under
 //	problems.go  what is wrong with all that
 package listeners

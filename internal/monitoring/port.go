@@ -1,16 +1,9 @@
 package monitoring
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"net"
-	"net/url"
-	"slices"
-	"strconv"
-	"strings"
 
-	"gregor/internal/auth/tls"
 	"gregor/internal/config"
 	"gregor/internal/web"
 )
@@ -23,51 +16,22 @@ const (
 
 // openPort opens the address in one of those settings, and serves it with these options. It also returns the address that it has got.
 func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (server *web.Server, address string, err error) {
-	v := h.o.Live.Load()
-	text := v.String(key)
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || strings.TrimSuffix(text, "/") != u.Scheme+"://"+u.Host {
-		return nil, "", fmt.Errorf("%s=%s: write it as http://HOST:PORT or https://HOST:PORT; without a host it listens on all addresses", key, text)
-	}
-	if u.Scheme == "https" {
-		// With SASL_SSL only listener.name.web.ssl.client.auth asks clients for certificates.
-		l := config.Listener{Name: config.WebListener, Protocol: "SASL_SSL", Host: u.Hostname()}
-		l.Port, _ = strconv.Atoi(u.Port())
-		if err := h.prepareTLS(l); err != nil {
-			return nil, "", fmt.Errorf("%s: %w", key, err)
-		}
-		o.TLS = h.o.Listeners.Security.Server(l).HTTPS()
-		o.Blocked = func() bool { return h.o.Live.Blocked(l.Name) }
-	}
-	port, err := new(net.ListenConfig).Listen(ctx, "tcp", u.Host)
+	port, err := h.o.Listeners.PrepareHTTP(key, config.WebListener)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot open %s=%s: %w; choose another port", key, text, err)
+		return nil, "", err
 	}
-	if o.TLS != nil {
-		port = tls.PortForHTTPS(port)
+	socket, err := port.Open(ctx, func(ctx context.Context, addr string) (net.Listener, error) {
+		return new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	})
+	if err != nil {
+		return nil, "", err
 	}
-	bound := port.Addr().(*net.TCPAddr)
-	if allowed := v.List("web.allowed.hosts"); len(allowed) > 0 || bound.IP.IsLoopback() {
-		o.Hosts = append(slices.Clone(allowed), u.Hostname())
-		for _, l := range slices.Concat(h.o.Listeners.Configured.Advertised, h.o.Listeners.Advertised()) { // the doctor asks under these names, which no other site has
-			o.Hosts = append(o.Hosts, l.Host)
-		}
+	if port.TLS != nil {
+		o.TLS = port.TLS.HTTPS()
+		o.Blocked = port.Blocked
 	}
+	o.Hosts = port.Hosts(h.o.Live.Load().List("web.allowed.hosts"))
 	o.Logger = h.o.Logger
 	o.Problems = h.o.Problems
-	address = u.Scheme + "://" + net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), strconv.Itoa(bound.Port))
-	return web.Serve(port, o), address, nil
-}
-
-// prepareTLS reads the settings of TLS, which both ports share.
-func (h *Listener) prepareTLS(l config.Listener) error {
-	set := h.o.Listeners
-	named := func(other config.Listener) bool { return other.Name == l.Name }
-	if slices.ContainsFunc(slices.Concat(set.Configured.Broker, set.Configured.Controller), named) {
-		return fmt.Errorf("https uses the settings listener.name.web.*, so no other listener may be named %s; rename it", l.Name)
-	}
-	if set.Security.Server(l) != nil {
-		return nil
-	}
-	return set.Security.Prepare(l)
+	return web.Serve(socket, o), port.URL(), nil
 }

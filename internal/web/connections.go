@@ -1,67 +1,93 @@
 package web
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
 	"sync"
 )
 
-// connections keeps the number of connections at maxConnections, by closing an old one for each new one. If new ones had to wait
+// connections keeps the number of connections at a limit, by closing an old one for each new one. If new ones had to wait
 // instead, any 100 clients could make the health checks fail, and a supervisor would restart a healthy node.
 type connections struct {
+	limit int
+
 	mu      sync.Mutex
 	open    map[net.Conn]*connection
 	changes uint64 // counts the changes of all connections, as a clock
 }
 
+// maxCandidates bounds the work for a new connection. Of more connections than these, a random part is compared.
+const maxCandidates = 128
+
+func newConnections(limit int) *connections {
+	return &connections{limit: limit, open: map[net.Conn]*connection{}}
+}
+
 type connection struct {
+	cancel  context.CancelFunc // ends its requests
 	host    string
 	idle    bool   // it is between two requests
 	changed uint64 // when it was accepted, or its last request began or ended
 }
 
-// track is the server's ConnState function. The server calls it with each new connection before it accepts the next.
-func (c *connections) track(conn net.Conn, state http.ConnState) {
-	excess := c.note(conn, state)
+// accept is the server's ConnContext function. The server calls it with each new connection before it accepts the next.
+func (c *connections) accept(ctx context.Context, conn net.Conn) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	excess := c.add(conn, cancel)
 	if secure, ok := excess.(*tls.Conn); ok {
 		excess = secure.NetConn() // the Close of TLS waits for a client that does not read
 	}
 	if excess != nil {
 		_ = excess.Close()
 	}
+	return ctx
 }
 
-// note returns the connection to close, or nil.
-func (c *connections) note(conn net.Conn, state http.ConnState) (excess net.Conn) {
+// add returns the connection to close, or nil.
+func (c *connections) add(conn net.Conn, cancel context.CancelFunc) (excess net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.changes++
-	switch state {
-	case http.StateNew:
-		if len(c.open) >= maxConnections {
-			excess = c.leastNeeded()
-			delete(c.open, excess)
-		}
-		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		c.open[conn] = &connection{host: host, changed: c.changes}
-	case http.StateActive, http.StateIdle:
-		if known := c.open[conn]; known != nil {
-			known.idle = state == http.StateIdle
-			known.changed = c.changes
-		}
-	default:
+	if len(c.open) >= c.limit {
+		excess = c.leastNeeded()
+		c.open[excess].cancel() // a request that has not read its body would not notice the end of its connection
+		delete(c.open, excess)
+	}
+	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	c.open[conn] = &connection{cancel: cancel, host: host, changed: c.changes}
+	return excess
+}
+
+// note is the server's ConnState function.
+func (c *connections) note(conn net.Conn, state http.ConnState) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.open[conn]
+	if known == nil {
+		return
+	}
+	c.changes++
+	known.idle = state == http.StateIdle
+	known.changed = c.changes
+	if state == http.StateClosed || state == http.StateHijacked {
+		known.cancel()
 		delete(c.open, conn)
 	}
-	return excess
 }
 
 // leastNeeded chooses among the connections of the host that has the most, so that one host cannot push out the others. It takes an
 // idle one if there is any, and the one that has not changed for longest.
 func (c *connections) leastNeeded() (chosen net.Conn) {
 	count := map[string]int{}
-	for _, it := range c.open {
+	candidates := make([]net.Conn, 0, maxCandidates)
+	for conn, it := range c.open {
 		count[it.host]++
+		candidates = append(candidates, conn)
+		if len(candidates) == maxCandidates {
+			break
+		}
 	}
 	before := func(a, b *connection) bool {
 		switch {
@@ -72,8 +98,8 @@ func (c *connections) leastNeeded() (chosen net.Conn) {
 		}
 		return a.changed < b.changed
 	}
-	for conn, it := range c.open {
-		if chosen == nil || before(it, c.open[chosen]) {
+	for _, conn := range candidates {
+		if chosen == nil || before(c.open[conn], c.open[chosen]) {
 			chosen = conn
 		}
 	}

@@ -22,10 +22,10 @@ type remote struct {
 func (r *remote) RemoteAddr() net.Addr { return &net.TCPAddr{IP: r.host} }
 
 func TestWhichConnectionMakesRoom(t *testing.T) {
-	all := &connections{open: map[net.Conn]*connection{}}
+	all := newConnections(maxConnections)
 	accept := func(host byte, states ...http.ConnState) (conn, closed net.Conn) {
 		conn = &remote{host: net.IPv4(192, 0, 2, host)}
-		closed = all.note(conn, http.StateNew)
+		closed = all.add(conn, func() {})
 		for _, state := range states {
 			all.note(conn, state)
 		}
@@ -56,6 +56,19 @@ func TestWhichConnectionMakesRoom(t *testing.T) {
 	}
 }
 
+func TestOneHostCannotPushOthersOutOfThousandsOfConnections(t *testing.T) {
+	const limit = 2000
+	all := newConnections(limit)
+	other := &remote{host: net.IPv4(192, 0, 2, 1)}
+	all.add(other, func() { t.Error("the only connection of another host is closed") })
+	for range 2 * limit {
+		all.add(&remote{host: net.IPv4(192, 0, 2, 2)}, func() {})
+	}
+	if len(all.open) != limit {
+		t.Errorf("%d connections, want %d", len(all.open), limit)
+	}
+}
+
 // closable is a connection that notes its Close, and can do nothing else.
 type closable struct {
 	remote
@@ -71,10 +84,13 @@ func TestExcessConnectionIsClosed(t *testing.T) {
 	socket := new(closable)
 	for _, oldest := range []net.Conn{socket, tls.Server(socket, nil)} {
 		socket.closed = false
-		all := &connections{open: map[net.Conn]*connection{}}
-		all.track(oldest, http.StateNew)
+		all := newConnections(maxConnections)
+		ctx := all.accept(t.Context(), oldest)
 		for range maxConnections {
-			all.track(new(remote), http.StateNew)
+			all.accept(t.Context(), new(remote))
+		}
+		if ctx.Err() == nil {
+			t.Error("the requests of the oldest connection go on")
 		}
 		if !socket.closed {
 			t.Errorf("the oldest connection, a %T, is still open", oldest)

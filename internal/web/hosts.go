@@ -8,14 +8,22 @@ import (
 	"strings"
 )
 
-// checkHost refuses requests whose Host header is a name that is not allowed. With DNS rebinding the name of another site leads to this
-// listener, and a browser lets that site read the answers. Addresses and localhost cannot be rebound, so they always work.
+// AllowsHost reports whether the Host header of a request has a name that is allowed. With DNS rebinding the name of another site leads to
+// this listener, and a browser lets that site read the answers. Addresses and localhost cannot be rebound, so they always work.
+func AllowsHost(allowed []string, r *http.Request) bool {
+	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
+	is := func(name string) bool { return strings.EqualFold(name, host) }
+	if host == "" || is("localhost") || slices.ContainsFunc(allowed, is) {
+		return true
+	}
+	_, err := netip.ParseAddr(host)
+	return err == nil
+}
+
+// checkHost refuses the requests that AllowsHost does not allow.
 func checkHost(allowed []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
-		_, notAddress := netip.ParseAddr(host)
-		is := func(name string) bool { return strings.EqualFold(name, host) }
-		if notAddress != nil && host != "" && !is("localhost") && !slices.ContainsFunc(allowed, is) {
+		if !AllowsHost(allowed, r) {
 			text(w, http.StatusForbidden, "This listener does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.")
 			return
 		}

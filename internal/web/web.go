@@ -5,13 +5,13 @@
 //	/debug/          profiles and the last log lines, if they are enabled (debug.go)
 //	all other paths  the console, if it is enabled (package console)
 //
+// port.go runs an HTTP server, also for the schema registry.
 // connections.go limits the connections, and hosts.go the names under which the listener answers.
 package web
 
 import (
 	"context"
 	"crypto/tls"
-	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -62,10 +62,9 @@ const (
 // Server serves one listener.
 type Server struct {
 	o       Options
-	http    http.Server
+	port    *Port
 	console atomic.Pointer[Console]
 	pages   chan struct{}
-	served  chan struct{}
 
 	scraping sync.Mutex
 	closed   bool // guarded by scraping
@@ -73,27 +72,16 @@ type Server struct {
 
 // Serve starts to answer. The caller must call Close.
 func Serve(l net.Listener, o Options) *Server {
-	s := &Server{o: o, pages: make(chan struct{}, maxPages), served: make(chan struct{})}
-	open := &connections{open: map[net.Conn]*connection{}}
-	s.http = http.Server{
-		Handler: s.routes(), ConnState: open.track,
+	s := &Server{o: o, pages: make(chan struct{}, maxPages)}
+	server := &http.Server{
+		Handler:           s.routes(),
 		ReadHeaderTimeout: ioTimeout, ReadTimeout: ioTimeout, IdleTimeout: ioTimeout, MaxHeaderBytes: 128 << 10,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxStreams, WriteByteTimeout: ioTimeout,
 			MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 128 << 10, MaxReceiveBufferPerStream: 64 << 10,
 		},
-		ErrorLog: log.New(errorLog{o.Logger}, "", 0),
 	}
-	if o.TLS != nil {
-		l = tls.NewListener(l, o.TLS) // outermost, because package http speaks HTTP/2 only with a *tls.Conn
-	}
-	go func() {
-		defer close(s.served)
-		if err := s.http.Serve(l); err != http.ErrServerClosed {
-			o.Problems.Set(health.ListenerUnavailable, "HTTP listener "+l.Addr().String(), err.Error()+"; restart the node")
-			o.Logger.Error("the HTTP listener has failed; restart the node to get metrics and health checks again", "error", err.Error())
-		}
-	}()
+	s.port = ServePort(l, server, PortOptions{TLS: o.TLS, MaxConnections: maxConnections, Logger: o.Logger, Problems: o.Problems})
 	return s
 }
 
@@ -158,9 +146,8 @@ func (s *Server) Drain() {
 
 // Close closes the listener and all connections.
 func (s *Server) Close() {
-	_ = s.http.Close()
+	s.port.Close()
 	s.Drain()
-	<-s.served
 }
 
 func (s *Server) other(w http.ResponseWriter, r *http.Request) {
