@@ -74,7 +74,10 @@ func (a *Authorizer) Authorize(c Client, op kmsg.ACLOperation, kind kmsg.ACLReso
 	if index == nil {
 		return Reason{loading: true}
 	}
-	d := index.Decide(c, op, kind, name)
+	return a.judge(index.Decide(c, op, kind, name))
+}
+
+func (a *Authorizer) judge(d Decision) Reason {
 	return Reason{Allowed: d.Allows() || !d.Guarded && a.allowUnguarded, Decision: d}
 }
 

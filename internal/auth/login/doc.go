@@ -8,5 +8,6 @@
 //	oauth.go     the settings of OAUTHBEARER
 //	shared.go    what all servers of a node share: the keys of identity providers, and the Kerberos logins that they have seen
 //	tokens.go    logins with delegation tokens
+//	password.go  passwords that arrive as they are, over HTTP
 //	client.go    how this node logs in at other nodes
 package login

@@ -101,13 +101,19 @@ func (s *Shared) Attach(name string, l *Listener) {
 		s.faults.Clear(health.LoginUnavailable, subject) // the listener has just read its keytab
 		l.kerberos.OnKeytab(func(err error) { s.faults.Track(health.LoginUnavailable, subject, err) })
 	}
-	l.checkToken = func(token string) (string, int64, error) {
-		checker := s.current()[name]
-		if checker == nil {
-			return "", 0, errors.New("the listener has no valid settings for OAUTHBEARER")
-		}
-		return checker.Check(token)
+	l.checkToken = func(token string) (string, int64, error) { return s.CheckToken(name, token, true) }
+}
+
+// CheckToken is the [sasl.TokenCheck] of a listener. Without allowUnsigned it refuses all tokens if the listener checks no signatures.
+func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user string, expiresMs int64, err error) {
+	checker := s.current()[listener]
+	switch {
+	case checker == nil:
+		return "", 0, errors.New("the listener has no valid settings for OAUTHBEARER")
+	case checker.Unsecured() && !allowUnsigned:
+		return "", 0, fmt.Errorf("listener %s checks no signatures, so its tokens do not count here; set sasl.oauthbearer.jwks.endpoint.url", listener)
 	}
+	return checker.Check(token)
 }
 
 // current returns the checkers for the settings that are in force. Nobody changes the map.

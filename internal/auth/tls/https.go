@@ -1,10 +1,13 @@
 package tls
 
 import (
+	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"slices"
 	"strings"
+	"time"
 )
 
 // HTTPS returns the configuration for an HTTP server. It offers HTTP/2, and follows changes of the settings and stores.
@@ -21,6 +24,22 @@ func (s *Server) HTTPS() *tls.Config {
 		}
 		return config, nil
 	}}
+}
+
+// HTTP1 is HTTPS without HTTP/2.
+func (s *Server) HTTP1() *tls.Config { return s.outer }
+
+// VerifyClient checks the certificates of a client as a handshake with this server would now. The client must have proved, in a
+// handshake with any server, that it has the key of the first one.
+func (s *Server) VerifyClient(ctx context.Context, certs []*x509.Certificate) error {
+	s.refresh(time.Now())
+	_, err := s.current.Load().verifier.verify(ctx, peer{certs: certs, keyUsage: x509.KeyUsageDigitalSignature})
+	return err
+}
+
+// UserOf applies ssl.principal.mapping.rules to a verified certificate.
+func (s *Server) UserOf(cert *x509.Certificate) (string, error) {
+	return s.current.Load().rules.Name(cert)
 }
 
 // PortForHTTPS wraps the TCP listener of an HTTP server that uses [Server.HTTPS]. Without it, a handshake with a second ClientHello

@@ -84,7 +84,7 @@ func (c *Conn) Authenticate(ctx context.Context) (principal string, err error) {
 	if c.userFromLogin {
 		return "", nil
 	}
-	name, err := c.server.current.Load().rules.Name(certs[0])
+	name, err := c.server.UserOf(certs[0])
 	if err != nil {
 		const reason = "its certificate names no user; add a rule for it to ssl.principal.mapping.rules"
 		return "", &clientError{shortName(certs[0].RawSubject), refuse(reason, "%v", err)}
