@@ -1,0 +1,108 @@
+package access
+
+import (
+	"errors"
+	"net/netip"
+
+	"gregor/internal/audit"
+	"gregor/internal/auth/acl"
+	"gregor/internal/config"
+	"gregor/internal/health"
+	"gregor/internal/logging"
+	"gregor/internal/registry"
+)
+
+// requestName stands where the denials of the broker have the name of an API.
+const requestName = "SchemaRegistry"
+
+// reportPolicy says what an operator must know about a new policy.
+func (g *Guard) reportPolicy(old, next *policy) {
+	g.o.Problems.Track(health.ListenerUnavailable, "schema registry", next.err)
+	if next.err != nil && old.err == nil {
+		g.o.Logger.Error("the schema registry refuses all requests, because it cannot check logins", "error", next.err.Error())
+	}
+	if next.anonymous && next.secured && !old.secured {
+		g.o.Problems.Set(health.DoubtfulSetting, authenticationKey, "the cluster is secured, but its schema registry lets everybody in as "+anonymous)
+		g.o.Logger.Warn("the cluster is secured, but its schema registry lets everybody in as User:ANONYMOUS; remove schema.registry.authentication=optional to ask for logins")
+	}
+}
+
+func (c *caller) auditClient() audit.Client {
+	client := audit.Client{Principal: c.Principal, Token: c.token, Address: c.Addr.String(), Port: int(c.port), Listener: config.RegistryListener}
+	if token := c.guard.o.Image().DelegationToken(c.token); token != nil {
+		client.TokenRequester = token.Requester
+	}
+	return client
+}
+
+func auditResource(subject string) audit.Resource {
+	if subject == registry.Whole {
+		return audit.Resource{Type: "cluster", Name: acl.ClusterName}
+	}
+	return audit.Resource{Type: "subject", Name: audit.Clip(subject)}
+}
+
+func (c *caller) loggedIn(mechanism string) {
+	if log := c.guard.o.Audit; log != nil {
+		log.Login(audit.Event{Result: audit.Success, Client: c.auditClient(), Mechanism: mechanism})
+	}
+}
+
+func (c *caller) loginFailed(mechanism, claimed string, err error) {
+	g, host := c.guard, c.Addr.String()
+	if times, ok := g.logLimit.Allow(logging.SourceOf("", host), "failed logins", host+" "+mechanism+" "+claimed); ok {
+		g.o.Logger.Warn("login failed", "address", netip.AddrPortFrom(c.Addr, c.port).String(), "listener", config.RegistryListener,
+			"occurrences", times, "user", audit.Clip(claimed), "mechanism", mechanism, "error", audit.Clip(err.Error()))
+	}
+	if g.o.Audit != nil {
+		g.o.Audit.Login(audit.Event{Result: audit.Failed, Client: c.auditClient(), Mechanism: mechanism, Claimed: claimed, Reason: err.Error()})
+	}
+}
+
+// denied writes one line and one event a minute for each client, operation and subject.
+func (c *caller) denied(operation, subject string, reason acl.Reason) {
+	g, host, resource := c.guard, c.Addr.String(), auditResource(subject)
+	source := logging.SourceOf(c.Principal, host)
+	class := "denials of " + operation + " in " + requestName
+	text := host + " " + subject
+	if times, ok := g.logLimit.Allow(source, class, text); ok {
+		g.o.Denials.Info("denied", "principal", c.Principal, "host", host, "operation", operation,
+			"resource", resource.Type+":"+resource.Name, "request", requestName, "reason", reason.String(), "times", times)
+	}
+	if g.o.Audit == nil {
+		return
+	}
+	if times, ok := g.o.Audit.MayDeny(source, class, text); ok {
+		g.o.Audit.Denial(audit.Event{
+			Client: c.auditClient(), Request: requestName, Operation: operation, Reason: reason.String(), Times: times,
+			Resources: []audit.Resource{resource},
+		})
+	}
+}
+
+// Changed leaves out the message of an error, which may quote a schema.
+func (c *caller) Changed(change registry.Change) {
+	log := c.guard.o.Audit
+	if log == nil {
+		return
+	}
+	resource := auditResource(change.Subject)
+	resource.Result = resultOf(change.Err)
+	resource.Values = map[string]string{}
+	for name, value := range change.Details {
+		resource.Values[name] = audit.Clip(value)
+	}
+	log.Change(audit.Event{Client: c.auditClient(), Request: change.Action, Resources: []audit.Resource{resource}}, false)
+}
+
+func resultOf(err error) audit.Result {
+	switch {
+	case err == nil:
+		return audit.Success
+	case errors.Is(err, errDenied):
+		return audit.Denied
+	case errors.Is(err, registry.ErrTimeout):
+		return audit.Unknown
+	}
+	return audit.Failed
+}

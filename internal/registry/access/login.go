@@ -1,0 +1,187 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/auth/tls"
+	"gregor/internal/config"
+	"gregor/internal/logging"
+)
+
+// The mechanisms, as the audit log names them.
+const (
+	basic       = "Basic"
+	bearer      = "Bearer"
+	certificate = "SSL"
+)
+
+const anonymous = "User:ANONYMOUS"
+
+// recheckAfter is how long a token or a certificate counts after its key was withdrawn or it was revoked.
+const recheckAfter = 10 * time.Second
+
+var errNoLogin = errors.New("the request has no login")
+
+// attempt is the login of one request.
+type attempt struct {
+	*caller
+	policy  *policy
+	request *http.Request
+
+	mechanism string
+	claimed   string // who the client says it is
+}
+
+// logIn sets the principal of a caller. Wrong credentials are refused also where none are needed. They are ignored only if there is
+// nothing to check them with, so that an application can keep its settings for a broker without users.
+func (c *caller) logIn(p *policy, r *http.Request) error {
+	a := attempt{caller: c, policy: p, request: r}
+	found, err := a.prove()
+	switch {
+	case err == nil:
+		c.Principal, c.token = found.principal, found.token
+		if found.first {
+			c.loggedIn(a.mechanism)
+		}
+	case errors.Is(err, errNoLogin) && p.anonymous:
+		c.Principal = anonymous
+		return nil
+	case errors.Is(err, errNoLogin): // many clients send their password only when they are asked for it
+	default:
+		c.loginFailed(a.mechanism, a.claimed, err)
+		pause(r.Context(), p.values.Millis("connection.failed.authentication.delay.ms"))
+	}
+	return err
+}
+
+func (a *attempt) prove() (found proof, err error) {
+	p := a.policy
+	if a.hasCertificate() {
+		// The handshake has done the same, but a connection may outlast its certificate.
+		found, err = a.checkCertificate(p.own)
+		if err != nil {
+			return found, err
+		}
+	}
+	header := a.request.Header.Get("Authorization")
+	switch {
+	case header != "" && p.sasl != nil:
+		return a.checkHeader(header)
+	case !a.hasCertificate() || p.certificates == nil:
+		return proof{}, errNoLogin
+	case *p.certificates != p.own:
+		found, err = a.checkCertificate(*p.certificates)
+	}
+	if err == nil && found.principal == "" {
+		err = errors.New("the certificate names no user; add a rule for it to ssl.principal.mapping.rules")
+	}
+	return found, err
+}
+
+func (a *attempt) checkHeader(header string) (proof, error) {
+	if a.policy.needsCertificate {
+		if _, err := a.checkCertificate(*a.policy.sasl); err != nil {
+			return proof{}, err
+		}
+	}
+	if name, password, ok := a.request.BasicAuth(); ok {
+		return a.checkPassword(name, password)
+	}
+	scheme, token, _ := strings.Cut(header, " ")
+	if strings.EqualFold(scheme, bearer) {
+		return a.checkToken(strings.TrimSpace(token))
+	}
+	a.mechanism = ""
+	return proof{}, errors.New("the header Authorization is neither valid Basic nor Bearer")
+}
+
+// checkPassword hashes a password only if this address has not proved it since the user last changed.
+func (a *attempt) checkPassword(name, password string) (proof, error) {
+	a.mechanism, a.claimed = basic, name
+	logins, proofs := a.policy.logins, a.guard.proofs
+	key := proofs.key(a.Addr, basic, name, password)
+	// The version is taken first. If the password changes during the check, the proof has the old version, and is never used again.
+	under := conditions{password: logins.PasswordVersion(name)}
+	found, ok := proofs.find(key, under)
+	if ok {
+		return found, nil
+	}
+	source := logging.SourceOf("", a.Addr.String()).Address
+	err := a.guard.turns.take(a.request.Context(), source, name, func() (err error) {
+		found, err = proofs.findOrMake(key, under, func() (proof, error) {
+			user, terms, err := logins.CheckPassword(name, password)
+			return passwordProof(name, user, terms), err
+		})
+		return err
+	})
+	return found, err
+}
+
+func passwordProof(name, user string, terms sasl.Terms) proof {
+	p := proof{principal: "User:" + user}
+	if terms.Token {
+		p.token = strings.Clone(name) // without the password, which is behind it in memory
+		p.until = time.UnixMilli(terms.ExpiresMs)
+	}
+	return p
+}
+
+func (a *attempt) checkToken(token string) (proof, error) {
+	a.mechanism = bearer
+	p, proofs := a.policy, a.guard.proofs
+	return proofs.findOrMake(proofs.key(a.Addr, bearer, "", token), conditions{policy: p}, func() (proof, error) {
+		user, expiresMs, err := a.guard.o.Listeners.Logins.CheckToken(p.sasl.Name, token, p.unsignedTokens)
+		if err != nil {
+			return proof{}, err
+		}
+		a.claimed = user
+		left := time.Until(time.UnixMilli(expiresMs))
+		if left <= 0 {
+			return proof{}, errors.New("the token has expired")
+		}
+		return proof{principal: "User:" + user, until: time.Now().Add(min(left, recheckAfter))}, nil
+	})
+}
+
+func (a *attempt) hasCertificate() bool {
+	return a.request.TLS != nil && len(a.request.TLS.PeerCertificates) > 0
+}
+
+// checkCertificate judges the client's certificate by the trust store, the revocation lists and the rules of a listener. Those of the
+// registry's port may be wider. The proof has no principal if no rule fits.
+func (a *attempt) checkCertificate(l config.Listener) (proof, error) {
+	a.mechanism = certificate
+	if !a.hasCertificate() {
+		return proof{}, fmt.Errorf("the users of listener %s need a certificate", l.Name)
+	}
+	certs, proofs := a.request.TLS.PeerCertificates, a.guard.proofs
+	key := proofs.key(a.Addr, certificate, l.Name, string(certs[0].Raw))
+	return proofs.findOrMake(key, conditions{policy: a.policy}, func() (proof, error) {
+		a.claimed = tls.DN(certs[0].RawSubject)
+		server := a.guard.o.Listeners.Security.Server(l)
+		if server == nil {
+			return proof{}, fmt.Errorf("listener %s is not open yet", l.Name)
+		}
+		if err := server.VerifyClient(a.request.Context(), certs); err != nil {
+			return proof{}, fmt.Errorf("listener %s does not accept the certificate: %w", l.Name, err)
+		}
+		made := proof{until: time.Now().Add(recheckAfter)}
+		if user, err := server.UserOf(certs[0]); err == nil {
+			made.principal = "User:" + user
+		}
+		return made, nil
+	})
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,63 @@
+package access
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/listeners"
+)
+
+const (
+	authenticationKey = "schema.registry.authentication"
+	listenersKey      = "schema.registry.authentication.listeners"
+	plaintextKey      = "schema.registry.allow.plaintext.logins"
+
+	// ownPrefix begins the settings of TLS for the port of the registry.
+	ownPrefix = "listener.name.registry."
+)
+
+// Check returns why a registry at the port own must not start with these settings.
+func Check(v *config.Values, own config.Listener) error {
+	unknown := v.Extra()
+	for _, name := range slices.Sorted(maps.Keys(unknown)) {
+		if why := whyIneffective(name, own); why != "" && strings.TrimSpace(unknown[name]) != "" {
+			return fmt.Errorf("%s would have no effect on the schema registry: %s", name, why)
+		}
+	}
+	return readPolicy(v, own, false).err
+}
+
+// whyIneffective judges a name that is not in the table of settings. It returns "" unless the name may be meant to protect the registry.
+// A warning is not enough for those: the port would be more open than its owner thinks.
+func whyIneffective(name string, own config.Listener) string {
+	const instead = "use " + authenticationKey + " for logins, " + ownPrefix + "ssl.* for TLS, and ACLs for permissions"
+	if key, ok := strings.CutPrefix(name, ownPrefix); ok {
+		switch {
+		case !strings.HasPrefix(key, "ssl.") || config.Lookup(config.ScopeBroker, key) == nil:
+			return "only Kafka's settings ssl.* can follow that prefix; logins are those of " + listenersKey
+		case !listeners.UsesTLS(own):
+			return "use https in schema.registry.listener, or remove the setting"
+		}
+		return ""
+	}
+	plain := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(name))
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(plain, prefix) }
+	switch {
+	case slices.ContainsFunc(confluentProtections, hasPrefix):
+		return "it is a setting of Confluent's registry; " + instead
+	case plain == "schema.registry.url": // of clients
+		return ""
+	case slices.ContainsFunc([]string{"schema.registry.", "listener.name.schema.registry.", ownPrefix}, hasPrefix):
+		return "there is no such setting. Correct or remove it; " + instead
+	}
+	return ""
+}
+
+// confluentProtections begin the names of the settings with which Confluent's registry keeps clients out.
+var confluentProtections = []string{
+	"authentication.method", "authentication.realm", "authentication.roles", "ssl.client.authentication", "resource.extension.class",
+	"rest.servlet.initializor.classes", "confluent.schema.registry.auth", "confluent.schema.registry.acl",
+}
