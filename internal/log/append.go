@@ -24,6 +24,12 @@ func (l *Log) AppendGuarded(records []byte, leaderEpoch int32, origin Origin, gu
 	return l.appendLeader(records, leaderEpoch, appendOptions{origin: origin, guard: guard})
 }
 
+// AppendAt is AppendGuarded for batches of a client that must get a certain offset. The error is ErrUnexpectedOffset if the log ends
+// elsewhere.
+func (l *Log) AppendAt(records []byte, leaderEpoch int32, offset int64) (AppendInfo, error) {
+	return l.appendLeader(records, leaderEpoch, appendOptions{origin: Client, at: &offset})
+}
+
 func (l *Log) appendLeader(records []byte, leaderEpoch int32, t appendOptions) (AppendInfo, error) {
 	cfg := l.config.Load()
 	nowMs := l.now().UnixMilli()
@@ -43,6 +49,10 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, t appendOptions) (
 	if err := l.usable(); err != nil {
 		l.mu.Unlock()
 		return AppendInfo{}, err
+	}
+	if end := l.next; t.at != nil && *t.at != end {
+		l.mu.Unlock()
+		return AppendInfo{}, fmt.Errorf("%w: the batch is for offset %d, but the log ends at %d", ErrUnexpectedOffset, *t.at, end)
 	}
 	stamped := cfg.LogAppendTime
 	cfg = l.config.Load()
@@ -68,6 +78,26 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, t appendOptions) (
 		info.LogAppendTimeMs = nowMs
 	}
 	return l.finishLeader(info, cfg)
+}
+
+// RefuseUnlessDuplicate answers a client's batch that must not be appended. If the log has it already, the answer is that of the first
+// time: its producer must not be told that it failed. The errors of an invalid batch come before refusal.
+func (l *Log) RefuseUnlessDuplicate(batch []byte, refusal error) (AppendInfo, error) {
+	cfg := l.config.Load()
+	if _, err := l.prepare(batch, cfg, Client, l.now().UnixMilli()); err != nil {
+		return AppendInfo{}, err
+	}
+	l.mu.Lock()
+	if err := l.usable(); err != nil {
+		l.mu.Unlock()
+		return AppendInfo{}, err
+	}
+	dup, found := l.findDuplicate(batch, Client)
+	l.mu.Unlock()
+	if !found {
+		return AppendInfo{}, refusal
+	}
+	return l.answerDuplicate(AppendInfo{LogAppendTimeMs: -1}, dup, cfg)
 }
 
 // AppendFollower appends batches of another replica's log. Offsets and epochs stay as they are. Errors: ErrUnexpectedOffset if

@@ -48,7 +48,8 @@ var (
 	// ErrCoordinatorFenced: a marker of a coordinator that has been replaced (TRANSACTION_COORDINATOR_FENCED).
 	ErrCoordinatorFenced = errors.New("transaction coordinator fenced")
 
-	// ErrUnexpectedOffset: batches for a follower start below its log end, or a future log does not end where its log does.
+	// ErrUnexpectedOffset: batches for a follower start below its log end, a future log does not end where its log does, or a log
+	// does not end where AppendAt expects it to.
 	ErrUnexpectedOffset = errors.New("unexpected offset")
 
 	// ErrDirOffline: the log directory failed and is not used until a restart (KAFKA_STORAGE_ERROR).

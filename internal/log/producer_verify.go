@@ -84,7 +84,8 @@ func (l *Log) takeVerifications(closed *Log) {
 type appendOptions struct {
 	origin             Origin
 	guard              Guard
-	transactionVersion int8 // of a marker
+	transactionVersion int8   // of a marker
+	at                 *int64 // where the log must end; nil: anywhere
 }
 
 // checkVerified refuses a transactional batch that the coordinator may not know of. p is the producer's state before the

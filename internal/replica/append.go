@@ -31,6 +31,16 @@ func (p *Partition) AppendGuarded(records []byte, acks int16, epoch int32, origi
 	return p.append(acks, epoch, appending{records: records, origin: origin, guard: guard})
 }
 
+// RefuseUnlessDuplicate is Append for a client's batch that must not be written: see [log.Log.RefuseUnlessDuplicate].
+func (p *Partition) RefuseUnlessDuplicate(batch []byte, acks int16, refusal error) (Appended, error) {
+	return p.append(acks, NoEpoch, appending{records: batch, refusal: refusal})
+}
+
+// AppendAt is Append with acks=all, for a batch that must get a certain offset. It can also return log.ErrUnexpectedOffset.
+func (p *Partition) AppendAt(batch []byte, epoch int32, offset int64) (Appended, error) {
+	return p.append(AcksAll, epoch, appending{records: batch, at: &offset})
+}
+
 // AppendMarker ends a producer's transaction in this partition, with acks=all. The last stable offset moves when the marker is
 // committed, see [Partition.AwaitCommit]. Errors: log.ErrInvalidProducerEpoch, log.ErrCoordinatorFenced, those of Append.
 func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
@@ -43,11 +53,19 @@ type appending struct {
 	origin  log.Origin
 	guard   log.Guard
 	marker  *log.Marker
+	at      *int64 // where the log must end; nil: anywhere
+	refusal error
 }
 
 func (a *appending) to(ld *leader) (log.AppendInfo, error) {
 	if a.marker != nil {
 		return ld.log.AppendMarker(*a.marker, ld.epoch)
+	}
+	if a.refusal != nil {
+		return ld.log.load().RefuseUnlessDuplicate(a.records, a.refusal)
+	}
+	if a.at != nil {
+		return ld.log.load().AppendAt(a.records, ld.epoch, *a.at)
 	}
 	return ld.log.AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
 }
