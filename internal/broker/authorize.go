@@ -70,6 +70,11 @@ func (n *authorizingNode) TopicName(byID bool, name string, id [16]byte) string 
 	return (*node)(n).topicName(byID, name, id)
 }
 
+func (n *authorizingNode) SchemaRegistry() (topic, group string) {
+	v := n.config.Load()
+	return v.String("schema.registry.topic"), v.String("schema.registry.group.id")
+}
+
 // LogDenial writes one line a minute for each client, operation and resource, and likewise one event of the audit log.
 //
 // Each request and operation is a class with a share of its own, and so are the topics that exist. So a client cannot hide a denial

@@ -35,3 +35,11 @@ func (v *Values) InternalTopics() map[string]InternalTopic {
 		}},
 	}
 }
+
+// SchemasReplicationFactor returns the replication factor with which the topic of the schema registry is created.
+func (v *Values) SchemasReplicationFactor() int16 {
+	if v.Has("schema.registry.topic.replication.factor") {
+		return int16(v.Int("schema.registry.topic.replication.factor"))
+	}
+	return int16(v.Int("offsets.topic.replication.factor"))
+}

@@ -33,5 +33,5 @@ type Description struct {
 
 // Kinds returns all kinds.
 func Kinds() []Description {
-	return slices.Concat(storageKinds(), tieredLogKinds(), nodeKinds(), balanceKinds(), automaticKinds(), processKinds(), restoreKinds(), catalogKinds(), remoteReadKinds(), copyKinds())
+	return slices.Concat(storageKinds(), tieredLogKinds(), nodeKinds(), balanceKinds(), automaticKinds(), processKinds(), restoreKinds(), catalogKinds(), remoteReadKinds(), copyKinds(), registryKinds())
 }

@@ -9,6 +9,8 @@ import (
 	"gregor/internal/membership"
 	"gregor/internal/metrics/collect"
 	"gregor/internal/monitoring"
+	"gregor/internal/registry/sequencer"
+	"gregor/internal/registry/store"
 	"gregor/internal/replica"
 	"gregor/internal/settings"
 	"path/filepath"
@@ -24,6 +26,9 @@ type brokerParts struct {
 	groupSettings *settings.Groups
 	transactions  *interbroker.Transactions
 	shares        *shares
+	sequencer     *sequencer.Sequencer
+	schemas       *store.Store
+	closeSchemas  func()
 	server        *broker.Broker
 	balancer      *auto.Balancer
 	ready         chan struct{} // closed when server may serve clients
@@ -56,6 +61,7 @@ func (n *Node) newBroker() {
 		Groups:     n.broker.groups,
 		Txns:       n.broker.transactions.Service,
 		Shares:     n.broker.shares.manager,
+		Private:    []broker.PrivateAPI{n.appendSchemasAPI()},
 
 		KRaftVersion:  n.plane.Controller().KRaftVersion,
 		CheckSecurity: n.listeners.Check,
@@ -78,7 +84,7 @@ func (n *Node) monitoredParts() monitoring.Parts {
 		parts.Broker = &collect.Broker{
 			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
 			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
-			Tiered: n.tieredStats,
+			Tiered: n.tieredStats, Schemas: b.schemas,
 		}
 	}
 	return parts

@@ -189,6 +189,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	n.openTransactions()
 	n.newReplicas()
 	n.openShares()
+	n.newSchemas()
 	n.newBroker()
 	n.watchBroker()
 	n.newBalancer()

@@ -61,6 +61,7 @@ func (n *Node) closeBroker(ctx context.Context) error {
 	n.plane.BrokerStopping(ctx)
 	err := b.server.Close(ctx)
 	n.listeners.CloseBroker()
+	b.closeSchemas()
 	n.audit.CloseTopic(ctx)
 	if alone {
 		b.registration.Close(ctx)

@@ -13,6 +13,8 @@ type ClusterOptions struct {
 	Nodes int      // 0: three
 	Dirs  int      // log directories of each node: DIR/0, DIR/1, ...; 0: one, DIR itself
 	Extra []string // key=value lines of every node's configuration
+	// Own returns the lines that only one node has. It is called in the order of the nodes, and may be nil.
+	Own func(id int32) []string
 	// ZooKeeper is zookeeper.connect: the metadata is there, and no node has a listener of controllers.
 	ZooKeeper string
 	Binary    string // another version of ours; empty: [Binary]
@@ -74,6 +76,9 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 			options[i].Extra = append(options[i].Extra, "log.dirs="+strings.Join(dirs, ","))
 		}
 		options[i].Extra = append(options[i].Extra, o.Extra...)
+		if o.Own != nil {
+			options[i].Extra = append(options[i].Extra, o.Own(int32(i+1))...)
+		}
 		options[i].Binary = o.Binary
 		wg.Go(func() { c.Nodes[i], errs[i] = start(t, options[i]) })
 	}

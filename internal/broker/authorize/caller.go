@@ -18,6 +18,8 @@ type Node interface {
 	Image() *metadata.Image
 	// TopicName returns the name of a topic that a request names, by id or by name; "" for an id that does not exist.
 	TopicName(byID bool, name string, id [16]byte) string
+	// SchemaRegistry returns schema.registry.topic and schema.registry.group.id.
+	SchemaRegistry() (topic, group string)
 	// LogDenial is called when a client was denied something that it asked for by name.
 	LogDenial(c Caller, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string, reason acl.Reason)
 }
@@ -46,22 +48,31 @@ func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 	if reason.Allowed {
 		return true
 	}
-	if kind == kmsg.ACLResourceTypeTopic && name == tiered.MetadataTopic && !reason.Denies() && c.followsRemoteMetadata() {
+	if !reason.Denies() && c.isWorkOfBrokers(kind, name) && c.isBroker() {
 		return true
 	}
 	c.Node.LogDenial(c, op, kind, name, reason)
 	return false
 }
 
-// followsRemoteMetadata reports whether a broker reads or writes records. Brokers use the topic of tiered storage as clients do, and
-// need only ClusterAction for all else that they do together. It takes an ACL that allows it: where everybody may use a cluster
-// without ACLs, the ACLs of the topic would otherwise protect nothing.
-func (c Caller) followsRemoteMetadata() bool {
+// isWorkOfBrokers reports whether brokers send this request to each other as clients would, for tiered storage or the schema registry.
+func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
+	schemasTopic, registryGroup := c.Node.SchemaRegistry()
 	switch kmsg.Key(c.Key) {
-	case kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets:
-		return c.Authorizer.Authorize(c.Client, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allows()
+	case kmsg.Produce:
+		return kind == kmsg.ACLResourceTypeTopic && name == tiered.MetadataTopic
+	case kmsg.Fetch, kmsg.ListOffsets:
+		return kind == kmsg.ACLResourceTypeTopic && (name == tiered.MetadataTopic || name == schemasTopic)
+	case kmsg.DescribeGroups:
+		return kind == kmsg.ACLResourceTypeGroup && name == registryGroup
 	}
 	return false
+}
+
+// isBroker reports whether the client has ClusterAction, which is all that brokers need for what else they do together. It takes an ACL
+// that allows it: where everybody may use a cluster without ACLs, the ACLs of a topic would otherwise protect nothing.
+func (c Caller) isBroker() bool {
+	return c.Authorizer.Authorize(c.Client, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allows()
 }
 
 // Sees is May for what a client did not ask for by name: a list leaves out what is denied, and the log does not mention it.

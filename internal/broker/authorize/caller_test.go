@@ -14,7 +14,9 @@ type silentNode struct{ Node }
 
 func (silentNode) LogDenial(Caller, kmsg.ACLOperation, kmsg.ACLResourceType, string, acl.Reason) {}
 
-func TestClusterActionLetsABrokerReadAndWriteTheTopicOfTieredStorage(t *testing.T) {
+func (silentNode) SchemaRegistry() (topic, group string) { return "_schemas", "schema-registry" }
+
+func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *testing.T) {
 	entry := func(principal string, permission kmsg.ACLPermissionType, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) metadata.Record {
 		return &metadata.AccessControlEntryRecord{
 			ID: metadata.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
@@ -38,6 +40,9 @@ func TestClusterActionLetsABrokerReadAndWriteTheTopicOfTieredStorage(t *testing.
 		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, tiered.MetadataTopic, true},
 		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, tiered.MetadataTopic, true},
 		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, tiered.MetadataTopic, false},
+		"fetch schemas":       {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", true},
+		"produce schemas":     {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "_schemas", false},
+		"schemas of others":   {nil, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", false},
 		"another topic":       {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "orders", false},
 		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, tiered.MetadataTopic, false},
 		"no ClusterAction":    {nil, false, kmsg.Produce, write, tiered.MetadataTopic, false},

@@ -29,6 +29,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/metrics"
+	"gregor/internal/registry/store"
 	"gregor/internal/replica"
 	"gregor/internal/server"
 	"gregor/internal/share"
@@ -68,6 +69,7 @@ type Broker struct {
 	Telemetry    *telemetry.Receiver
 	Send         share.SendFunc
 	Tiered       func() *TieredStats // returns nil without tiered storage
+	Schemas      *store.Store
 }
 
 // Collector reads the metrics of a node. Calls of Collect must not overlap.
@@ -130,6 +132,7 @@ func (c *Collector) Collect(ctx context.Context, page *metrics.Page) {
 			s.tieredPartitions(tiered)
 		}
 		s.clients()
+		s.schemas()
 	}
 	s.leaderlessPartitions()
 	s.Gauge("gregor_metrics_dropped_series", "Series that this page lacks because of metrics.max.series.").Int("", int64(s.dropped))

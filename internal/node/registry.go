@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+
+	"gregor/internal/broker"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/registry/sequencer"
+	"gregor/internal/registry/store"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// newSchemas creates the store of the schema registry, and the sequencer. Every broker has both, because any may lead the topic of the
+// schemas or validate records. They do nothing until they are asked.
+func (n *Node) newSchemas() {
+	b := &n.broker
+	v := n.live.Load()
+	topic := v.String("schema.registry.topic")
+	b.sequencer = sequencer.New(topic, func(id metadata.UUID) (sequencer.Partition, error) { return b.replicas.PartitionByID(id, 0) })
+	reads := n.brokerDialer().Links("schemas", n.logs.Part("broker"))
+	writes := n.brokerDialer().Links("schemas", n.logs.Part("broker"))
+	b.schemas = store.New(store.Options{
+		NodeID:            n.NodeID(),
+		Topic:             topic,
+		ReplicationFactor: v.SchemasReplicationFactor(),
+		Group:             v.String("schema.registry.group.id"),
+		Image:             n.Image,
+		Broker: func(id int32) store.Broker {
+			if id == n.NodeID() {
+				return store.Local{Replicas: b.replicas, Groups: b.groups, Sequencer: b.sequencer}
+			}
+			return store.Remote{Reads: reads.To(id), Writes: writes.To(id)}
+		},
+		Create:        n.createOwnTopic,
+		CleanupPolicy: func() ([]string, error) { return n.cleanupPolicy(topic) },
+		Problems:      &n.problems,
+		Logger:        n.logs.Part("registry"),
+	})
+	b.closeSchemas = func() {
+		b.schemas.Close()
+		reads.Close()
+		writes.Close()
+	}
+}
+
+func (n *Node) cleanupPolicy(topic string) ([]string, error) {
+	v, err := config.Topic(n.live.Load(), n.Image().Config(metadata.TopicConfig, topic))
+	if err != nil {
+		return nil, err
+	}
+	return v.List("cleanup.policy"), nil
+}
+
+// appendSchemasAPI serves the sequencer on a worker, because it blocks. A server without workers is closing its connections.
+func (n *Node) appendSchemasAPI() broker.PrivateAPI {
+	return broker.PrivateAPI{
+		New: func() kmsg.Request { return new(sequencer.Request) },
+		Serve: func(ctx context.Context, req kmsg.Request, reply func(kmsg.Response)) {
+			if !n.broker.server.Server().Start(func() { reply(n.broker.sequencer.Serve(ctx, req.(*sequencer.Request))) }) {
+				reply(sequencer.Stopping())
+			}
+		},
+	}
+}

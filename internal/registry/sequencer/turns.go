@@ -1,0 +1,63 @@
+package sequencer
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// longestTurn is how long the others wait for a broker that has died in its turn.
+const longestTurn = time.Second
+
+// turns gives brokers their turns in the order in which they ask. Without it the leader's own broker would win every race.
+type turns struct {
+	taken chan struct{} // has a value during a turn; a channel serves its senders in order
+
+	mu      sync.Mutex
+	current *turn
+}
+
+type turn struct {
+	broker int32
+	lapse  *time.Timer
+}
+
+func newTurns() *turns { return &turns{taken: make(chan struct{}, 1)} }
+
+// await returns when it is a broker's turn.
+func (t *turns) await(ctx context.Context, broker int32) error {
+	t.end(t.of(broker)) // it has not got the answer to its last request
+	select {
+	case t.taken <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	begun := &turn{broker: broker}
+	begun.lapse = time.AfterFunc(longestTurn, func() { t.end(begun) })
+	t.current = begun
+	return nil
+}
+
+// of returns the current turn if it is a broker's, and otherwise nil.
+func (t *turns) of(broker int32) *turn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.current == nil || t.current.broker != broker {
+		return nil
+	}
+	return t.current
+}
+
+// end ends a turn, unless it is nil or over.
+func (t *turns) end(ended *turn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if ended == nil || ended != t.current {
+		return
+	}
+	ended.lapse.Stop()
+	t.current = nil
+	<-t.taken
+}

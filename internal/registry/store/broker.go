@@ -1,0 +1,56 @@
+package store
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/metadata"
+	"gregor/internal/registry/sequencer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// readBytes limits one read, except that its first batch is whole.
+const readBytes = 1 << 20
+
+// errDiverged says that the leader lacks records that were read from an earlier one.
+var errDiverged = errors.New("the leader lacks records that this broker has read")
+
+// Leadership is partition 0 of the topic in one leader epoch. A broker refuses requests for another epoch. The zero value says that
+// there is no topic.
+type Leadership struct {
+	Topic   string
+	TopicID metadata.UUID
+	Leader  int32
+	Epoch   int32
+}
+
+// Position is how far a log has been read.
+type Position struct {
+	Offset    int64
+	LastEpoch int32 // of the batch before Offset, or replica.NoEpoch
+}
+
+// Broker is this broker or another.
+type Broker interface {
+	// ListOffset takes replica.EarliestTimestamp or replica.LatestTimestamp. A new leader refuses the latter until it knows all that
+	// was committed before it (KIP-207).
+	ListOffset(ctx context.Context, of Leadership, timestamp int64) (int64, error)
+	// Read returns committed batches, of which the last may be cut. It does not wait for new ones. Its errors include errDiverged
+	// and kerr.OffsetOutOfRange.
+	Read(ctx context.Context, of Leadership, from Position) ([]byte, error)
+	Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error)
+	DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error)
+}
+
+// await starts something that calls done once, and waits for that or for the end of ctx.
+func await[T any](ctx context.Context, start func(done func(T))) (result T, err error) {
+	results := make(chan T, 1)
+	start(func(value T) { results <- value })
+	select {
+	case result = <-results:
+		return result, nil
+	case <-ctx.Done():
+		return result, ctx.Err()
+	}
+}

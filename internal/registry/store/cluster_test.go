@@ -1,0 +1,271 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/health"
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+	"gregor/internal/registry/framing"
+	"gregor/internal/registry/sequencer"
+	"gregor/internal/registry/subjects"
+	"gregor/internal/replica"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	testTopic = "_schemas"
+	latency   = time.Millisecond // of each answer
+)
+
+// cluster is the controller, the group coordinator and the topic's leader, with the real sequencer.
+type cluster struct {
+	t         *testing.T
+	sequencer *sequencer.Sequencer
+
+	mu        sync.Mutex
+	image     *metadata.Image
+	frozen    map[int32]*metadata.Image // of brokers whose metadata lags
+	batches   []record.Batch
+	end       int64
+	epoch     int32
+	policy    string
+	members   int
+	down      bool
+	commitErr error
+	requests  int
+	// beforeAppend runs once, before the next append of the sequencer.
+	beforeAppend func()
+}
+
+func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
+	kit.Bubble(t, func(t *testing.T) {
+		c := &cluster{t: t, image: metadata.NewImage("c"), frozen: map[int32]*metadata.Image{}, policy: "compact"}
+		c.sequencer = sequencer.New(testTopic, func(metadata.UUID) (sequencer.Partition, error) { return c, nil })
+		c.addTopic(group.Topic)
+		test(t, c)
+	})
+}
+
+func (c *cluster) locked(change func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change()
+}
+
+func (c *cluster) publish(records ...metadata.Record) {
+	delta := metadata.NewDelta(c.image)
+	for _, r := range records {
+		if err := delta.Apply(r); err != nil {
+			c.t.Error(err)
+		}
+	}
+	c.image = delta.Image(c.image.Offset()+1, 0)
+}
+
+func (c *cluster) partition(id metadata.UUID, index int32) metadata.Record {
+	p := metadata.Partition{Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderEpoch: c.epoch}
+	return p.Record(id, index)
+}
+
+func (c *cluster) addTopic(name string) {
+	id := metadata.NewUUID()
+	c.publish(&metadata.TopicRecord{Name: name, TopicID: id}, c.partition(id, 0))
+}
+
+// elect begins a leader epoch in which the log ends at an offset.
+func (c *cluster) elect(end int64) {
+	c.epoch++
+	c.end = end
+	c.batches = slices.DeleteFunc(c.batches, func(b record.Batch) bool { return b.BaseOffset() >= end })
+	c.publish(c.partition(c.image.Topic(testTopic).ID, 0))
+}
+
+// produce appends as any client could.
+func (c *cluster) produce(records ...subjects.Record) {
+	b, _ := batchOf(records, time.Now())
+	c.add(b)
+}
+
+func (c *cluster) add(b record.Batch) {
+	b.SetBaseOffset(c.end)
+	b.SetLeaderEpoch(c.epoch)
+	c.batches = append(c.batches, b)
+	c.end = b.NextOffset()
+}
+
+func (c *cluster) Topic() string { return testTopic }
+
+func (c *cluster) AppendAt(batch []byte, epoch int32, offset int64) (replica.Appended, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.beforeAppend != nil {
+		c.beforeAppend()
+		c.beforeAppend = nil
+	}
+	switch {
+	case epoch != c.epoch:
+		return replica.Appended{}, kerr.FencedLeaderEpoch
+	case offset != c.end:
+		return replica.Appended{}, log.ErrUnexpectedOffset
+	}
+	c.add(batch)
+	return replica.Appended{}, nil
+}
+
+func (c *cluster) AwaitCommit(_ int64, _ int32, done func(error)) func() bool {
+	c.locked(func() { done(c.commitErr) })
+	return nil
+}
+
+// answer serves a request at once, and takes its time to deliver the answer.
+func (c *cluster) answer(of Leadership, serve func() error) error {
+	defer time.Sleep(latency)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.requests++
+	switch {
+	case c.down:
+		return errors.New("connection refused")
+	case of.Epoch != c.epoch:
+		return kerr.FencedLeaderEpoch
+	}
+	return serve()
+}
+
+func (c *cluster) ListOffset(_ context.Context, of Leadership, timestamp int64) (offset int64, err error) {
+	err = c.answer(of, func() error {
+		if timestamp == replica.LatestTimestamp {
+			offset = c.end
+		}
+		return nil
+	})
+	return offset, err
+}
+
+func (c *cluster) Read(_ context.Context, of Leadership, from Position) (batches []byte, err error) {
+	err = c.answer(of, func() error {
+		for _, b := range c.batches {
+			if b.BaseOffset() >= from.Offset {
+				batches = append(batches, b...)
+			} else if b.LeaderEpoch() > from.LastEpoch {
+				return errDiverged
+			}
+		}
+		return nil
+	})
+	return batches, err
+}
+
+func (c *cluster) Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error) {
+	defer time.Sleep(latency)
+	return c.sequencer.Serve(ctx, req), nil
+}
+
+func (c *cluster) DescribeGroups(context.Context, *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	members := make([]kmsg.DescribeGroupsResponseGroupMember, c.members)
+	return &kmsg.DescribeGroupsResponse{Groups: []kmsg.DescribeGroupsResponseGroup{{Members: members}}}, nil
+}
+
+func (c *cluster) create(_ context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.requests++
+	var result kmsg.CreateTopicsResponseTopic
+	if c.image.Topic(testTopic) != nil {
+		result.ErrorCode = kerr.TopicAlreadyExists.Code
+	} else if !req.ValidateOnly {
+		c.addTopic(testTopic)
+	}
+	done(&kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{result}})
+}
+
+// broker is a store with its problems.
+type broker struct {
+	*Store
+	t     *testing.T
+	board health.Board
+}
+
+func (c *cluster) broker(id int32) *broker {
+	b := &broker{t: c.t}
+	b.Store = New(Options{
+		NodeID: id, Topic: testTopic, ReplicationFactor: 1, Group: "schema-registry",
+		Image: func() *metadata.Image {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if old := c.frozen[id]; old != nil {
+				return old
+			}
+			return c.image
+		},
+		CleanupPolicy: func() ([]string, error) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return []string{c.policy}, nil
+		},
+		Broker: func(int32) Broker { return c }, Create: c.create, Problems: &b.board, Logger: slog.New(slog.DiscardHandler),
+	})
+	c.t.Cleanup(b.Close)
+	return b
+}
+
+func (b *broker) limited() context.Context {
+	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)
+	b.t.Cleanup(cancel)
+	return ctx
+}
+
+func (b *broker) current() *subjects.State {
+	b.t.Helper()
+	state, err := b.Current(b.limited())
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return state
+}
+
+// register gives a subject the next id, by the count of the versions.
+func (b *broker) register(subject string) (id int, err error) {
+	_, err = b.Write(b.limited(), func(s *subjects.State) (subjects.Decision, error) {
+		id = s.Counts().Versions + 1
+		return subjects.Decision{Records: []subjects.Record{schemaRecord(subject, id)}, OnlyNewID: true}, nil
+	})
+	return id, err
+}
+
+func (b *broker) mustRegister(subject string, want int) {
+	b.t.Helper()
+	if id, err := b.register(subject); err != nil || id != want {
+		b.t.Fatalf("subject %s got the id %d and the error %v, want the id %d", subject, id, err, want)
+	}
+}
+
+func tombstone(subject string) subjects.Record {
+	return subjects.Record{Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":%q,"version":1,"magic":1}`, subject)}
+}
+
+func schemaRecord(subject string, id int) subjects.Record {
+	r := tombstone(subject)
+	text := fmt.Sprintf(`{"type":"fixed","name":%q,"size":1}`, subject)
+	r.Value = fmt.Appendf(nil, `{"subject":%q,"version":1,"id":%d,"schema":%q,"deleted":false}`, subject, id, text)
+	return r
+}
+
+func has(s *subjects.State, subject string, id int) bool {
+	return s.Registered(subject, framing.Name{ID: int32(id)})
+}

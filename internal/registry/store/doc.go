@@ -1,0 +1,13 @@
+// Package store keeps the state of the registry on one broker. It reads the topic _schemas from its leader into the state machine of
+// package subjects, and has package sequencer append decisions there. Decision 34 has the reasons.
+//
+// It reads in rounds: it asks the leader where the committed records end, and reads up to there. All callers that wait share the next
+// round. A Store does nothing until it is first asked. The caller must Close it.
+//
+//	store.go    what the other parts ask, and how new the answer is
+//	rounds.go   the goroutine that runs the rounds
+//	reader.go   from the leader's batches to a state
+//	write.go    from a decision to a committed batch
+//	topic.go    the topic's creation and settings, and other registries on it
+//	broker.go   what the store asks of a broker; local.go: of its own; remote.go: of another
+package store

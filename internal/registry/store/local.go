@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/log"
+	"gregor/internal/registry/sequencer"
+	"gregor/internal/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Local is the store's own [Broker]. It uses no connection: a single broker in a container often cannot reach its advertised address.
+type Local struct {
+	Replicas  *replica.Manager
+	Groups    *group.Service
+	Sequencer *sequencer.Sequencer
+}
+
+// ListOffset implements [Broker].
+func (l Local) ListOffset(_ context.Context, of Leadership, timestamp int64) (int64, error) {
+	partition, err := l.Replicas.PartitionByID(of.TopicID, 0)
+	if err != nil {
+		return 0, err
+	}
+	found, err := partition.ListOffset(timestamp, replica.ReadUncommitted, of.Epoch)
+	return found.Offset, err
+}
+
+// Read implements [Broker].
+func (l Local) Read(ctx context.Context, of Leadership, from Position) ([]byte, error) {
+	partition, err := l.Replicas.PartitionByID(of.TopicID, 0)
+	if err != nil {
+		return nil, err
+	}
+	result, err := partition.ReadWaiting(ctx, replica.ReadOptions{
+		Offset: from.Offset, LastFetchedEpoch: from.LastEpoch, LeaderEpoch: of.Epoch, MaxBytes: readBytes, AtLeastOne: true,
+	})
+	defer result.Slice.Close()
+	switch {
+	case errors.Is(err, log.ErrOffsetOutOfRange):
+		return nil, kerr.OffsetOutOfRange
+	case err != nil:
+		return nil, err
+	case result.Diverging != nil:
+		return nil, errDiverged
+	}
+	return result.Slice.Bytes()
+}
+
+// Sequence implements [Broker].
+func (l Local) Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error) {
+	return l.Sequencer.Serve(ctx, req), nil
+}
+
+// DescribeGroups implements [Broker].
+func (l Local) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
+	return await(ctx, func(done func(*kmsg.DescribeGroupsResponse)) { l.Groups.DescribeGroups(group.Caller{}, req, done) })
+}

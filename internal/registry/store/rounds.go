@@ -1,0 +1,86 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/health"
+	"gregor/internal/metadata"
+)
+
+const (
+	// idleInterval is the time between rounds that nobody has asked for. They keep the state fit for an outage.
+	idleInterval = time.Second
+	// The pause after a failed round doubles from the first to the longest.
+	firstPause   = 5 * time.Millisecond
+	longestPause = 250 * time.Millisecond
+)
+
+func (s *Store) run() {
+	r := &reader{topic: s.o.Topic, problems: s.o.Problems, log: s.o.Logger}
+	idle := time.NewTicker(idleInterval)
+	defer idle.Stop()
+	s.repeatRound(r)
+	for {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-s.wanted:
+			s.repeatRound(r)
+		case <-idle.C:
+			s.o.Problems.Track(health.SchemasTopicUnfit, s.o.Topic, s.checkTopic())
+			// To confirm that there is still no topic would take a request to the controller.
+			if s.leadership().exists() || s.view.Load().leadership.exists() {
+				s.repeatRound(r)
+			}
+		}
+	}
+}
+
+// repeatRound returns when a round has succeeded, or the store is closed.
+func (s *Store) repeatRound(r *reader) {
+	since := time.Now()
+	s.silence.Store(&silence{since: since})
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		err := s.round(r)
+		s.o.Problems.Track(health.SchemasUnavailable, s.o.Topic, err)
+		if err == nil {
+			return
+		}
+		s.silence.Store(&silence{since: since, cause: err})
+		if !clock.Sleep(s.ctx, pause) {
+			return
+		}
+	}
+}
+
+func (s *Store) round(r *reader) error {
+	v := &view{round: s.rounds.Add(1), began: time.Now(), leadership: s.leadership(), replaced: make(chan struct{})}
+	if err := s.catchUp(r, v.leadership); err != nil {
+		return err
+	}
+	v.state = r.state
+	v.end = r.position.Offset
+	s.silence.Store(nil)
+	close(s.view.Swap(v).replaced)
+	return nil
+}
+
+func (s *Store) catchUp(r *reader, l Leadership) error {
+	if !l.exists() {
+		if err := s.confirmNoTopic(s.ctx); err != nil {
+			return err
+		}
+		r.noTopic()
+		return nil
+	}
+	if l.Leader == metadata.NoLeader {
+		return errors.New("partition " + l.Topic + "-0 is offline; start its replicas")
+	}
+	if err := r.catchUp(s.ctx, s.o.Broker(l.Leader), l); err != nil {
+		return fmt.Errorf("cannot read %s from broker %d: %w", l.Topic, l.Leader, err)
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/group"
+	"gregor/internal/metadata"
+	"gregor/internal/registry"
+	"gregor/internal/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const controllerTimeout = 5 * time.Second
+
+// NewTopic returns the topic as the registry creates it. Producers use an id as soon as they have it, so a schema must be at least as
+// safe as any record: it is on the disks before it is acknowledged, whatever the defaults of the cluster are.
+func NewTopic(name string, replicationFactor int16) kmsg.CreateTopicsRequestTopic {
+	minInSync := "1"
+	if replicationFactor >= 3 {
+		minInSync = "2"
+	}
+	return kmsg.CreateTopicsRequestTopic{
+		Topic: name, NumPartitions: 1, ReplicationFactor: replicationFactor,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{
+			{Name: "cleanup.policy", Value: new("compact")},
+			{Name: "flush.messages", Value: new("1")},
+			{Name: "max.message.bytes", Value: new("8388608")},
+			{Name: "min.insync.replicas", Value: &minInSync},
+			{Name: "unclean.leader.election.enable", Value: new("false")},
+		},
+	}
+}
+
+func (l Leadership) exists() bool { return l != Leadership{} }
+
+func (s *Store) leadership() Leadership {
+	topic := s.o.Image().Topic(s.o.Topic)
+	if topic == nil || len(topic.Partitions) == 0 {
+		return Leadership{}
+	}
+	return Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: topic.Partitions[0].Leader, Epoch: topic.Partitions[0].LeaderEpoch}
+}
+
+// confirmNoTopic asks the controller. Another broker may have created the topic and acknowledged a schema, while the metadata is
+// still on its way here.
+func (s *Store) confirmNoTopic(ctx context.Context) error {
+	err := s.askController(ctx, &kmsg.CreateTopicsRequest{ValidateOnly: true, Topics: []kmsg.CreateTopicsRequestTopic{NewTopic(s.o.Topic, 1)}})
+	if err != nil {
+		return fmt.Errorf("this broker does not know topic %s, and the controller does not confirm that there is none: %w", s.o.Topic, err)
+	}
+	return nil
+}
+
+func (s *Store) createTopic(ctx context.Context) error {
+	err := s.askController(ctx, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{NewTopic(s.o.Topic, s.o.ReplicationFactor)}})
+	if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
+		return nil
+	}
+	return fmt.Errorf("cannot create topic %s with %d replicas (schema.registry.topic.replication.factor): %w", s.o.Topic, s.o.ReplicationFactor, err)
+}
+
+func (s *Store) askController(ctx context.Context, req *kmsg.CreateTopicsRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	req.Version = 7
+	req.TimeoutMillis = int32(controllerTimeout.Milliseconds())
+	answer, err := await(ctx, func(done func(kmsg.Response)) { s.o.Create(ctx, req, done) })
+	if err != nil {
+		return request.Passing(err)
+	}
+	resp, ok := answer.(*kmsg.CreateTopicsResponse)
+	if !ok || len(resp.Topics) != 1 {
+		return request.Passing(errNoAnswer)
+	}
+	return request.Answer(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+// checkTopic says why a schema would not be safe in the topic, which somebody else may have created.
+func (s *Store) checkTopic() error {
+	topic := s.o.Image().Topic(s.o.Topic)
+	if topic == nil {
+		return nil
+	}
+	if len(topic.Partitions) > 1 {
+		return fmt.Errorf("topic %s has %d partitions, and a registry reads only the first; copy its records into a topic with one partition, "+
+			"and name that in schema.registry.topic", topic.Name, len(topic.Partitions))
+	}
+	policy, err := s.o.CleanupPolicy()
+	if err != nil {
+		return fmt.Errorf("the settings of topic %s: %w", topic.Name, err)
+	}
+	if slices.Contains(policy, "delete") {
+		return fmt.Errorf("topic %s has cleanup.policy=%s, so retention would delete schemas; set cleanup.policy=compact with kafka-configs",
+			topic.Name, strings.Join(policy, ","))
+	}
+	return nil
+}
+
+// checkAlone refuses while the group of Confluent's registry or of Karapace has members.
+//
+// It must come after the round that a decision is based on, and before the append. Such a registry joins the group, writes a NOOP
+// and reads up to it, and only then decides. If it joins after this check, its NOOP either comes after our batch, which it then reads,
+// or before, and then the leader refuses our batch.
+func (s *Store) checkAlone(ctx context.Context) error {
+	members, err := s.groupMembers(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot tell whether another registry is active in group %s: %w", s.o.Group, err)
+	}
+	if len(members) > 0 {
+		return fmt.Errorf("%w: group %s has a member at %s, so this registry only reads. Send changes to the other one, or stop it",
+			registry.ErrOtherRegistry, s.o.Group, strings.TrimPrefix(members[0].ClientHost, "/"))
+	}
+	return nil
+}
+
+func (s *Store) groupMembers(ctx context.Context) ([]kmsg.DescribeGroupsResponseGroupMember, error) {
+	offsets := s.o.Image().Topic(group.Topic)
+	if offsets == nil || len(offsets.Partitions) == 0 {
+		return nil, nil
+	}
+	leader := offsets.Partitions[coordinator.PartitionOf(s.o.Group, int32(len(offsets.Partitions)))].Leader
+	if leader == metadata.NoLeader {
+		return nil, request.Passing(kerr.CoordinatorNotAvailable)
+	}
+	resp, err := s.o.Broker(leader).DescribeGroups(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{s.o.Group}})
+	switch {
+	case err != nil:
+		return nil, request.Passing(err)
+	case len(resp.Groups) != 1:
+		return nil, request.Passing(kerr.CoordinatorNotAvailable)
+	case resp.Groups[0].ErrorCode == kerr.GroupIDNotFound.Code:
+		return nil, nil
+	}
+	return resp.Groups[0].Members, request.Answer(resp.Groups[0].ErrorCode, nil)
+}
