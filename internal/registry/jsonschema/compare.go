@@ -11,7 +11,7 @@ import (
 // more than Confluent does, so that a subject can move between the two registries: {"enum":[1,2]} does not cover {"const":1}. Where
 // Confluent overlooks a keyword (if, contains, patternProperties, propertyNames, an added type, an unlisted required name), they say no.
 //
-// In this file and its like, r is the reader and w is the writer.
+// In all rules, r is the reader and w is the writer.
 
 // policy says which changes pass although the reader may refuse a document.
 type policy uint8
@@ -69,6 +69,7 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	}
 	r, w := p.root, writer.(*parsed).root
 	if !top.require(r, w) && len(c.sentences) == 0 {
+		// In a cycle, each question may have left the explanation to the next.
 		top.refuseType(r.resolved(), w.resolved())
 	}
 	if err := how.Budget.Err(); err != nil {

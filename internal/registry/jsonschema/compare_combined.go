@@ -32,6 +32,7 @@ func (k *check) combinations(r, w *node) {
 		k.refuse("COMBINED_TYPE_CHANGED", nil, "has %s where the %s one has %s", r, k.Writer, w)
 	case r.kind == kindOneOf && !k.acceptsAnyPart(r):
 		k.sameBranches(r, w)
+	case k.becameAlternative(r, w):
 	default:
 		k.pairParts(r, w)
 	}
@@ -39,6 +40,15 @@ func (k *check) combinations(r, w *node) {
 
 func mayReplace(r, w *node) bool {
 	return r.kind == w.kind || r.kind == kindAnyOf || r.kind == kindOneOf && len(w.parts) == 1 || len(r.parts) == 1 && meetsAllParts(w)
+}
+
+// becameAlternative passes a schema of several parts that is now in an anyOf, such as a string with an enum that may now be null.
+// Confluent passes that only in the newer drafts.
+func (k *check) becameAlternative(r, w *node) bool {
+	if r.draft < draft2020 || r.kind != kindAnyOf || w.kind != kindAllOf {
+		return false
+	}
+	return slices.ContainsFunc(r.parts, func(part *node) bool { return part.isImplicitAllOf() && k.covers(part, w) })
 }
 
 // sameBranches is the exact rule for oneOf, where a new or wider branch can take documents away.
@@ -53,9 +63,9 @@ func (k *check) pairParts(r, w *node) {
 	readers, writers := k.distinctParts(r), k.distinctParts(w)
 	switch {
 	case r.kind == kindAllOf && len(readers) > len(writers):
-		k.refuse("PRODUCT_TYPE_EXTENDED", nil, "has more conditions (%s) than the %s one (%s)", r, k.Writer, w)
+		k.refuse("PRODUCT_TYPE_EXTENDED", nil, "has more conditions than the %s one: %d (%s) instead of %d", k.Writer, len(readers), r, len(writers))
 	case w.kind != kindAllOf && len(readers) < len(writers):
-		k.refuse("SUM_TYPE_NARROWED", nil, "has fewer alternatives (%s) than the %s one (%s)", r, k.Writer, w)
+		k.refuse("SUM_TYPE_NARROWED", nil, "has fewer alternatives than the %s one: %d (%s) instead of %d", k.Writer, len(readers), r, len(writers))
 	case w.kind == kindAllOf && r.kind != kindAllOf && min(len(readers), len(writers)) == 0:
 		k.refuseType(r, w)
 	}
@@ -64,7 +74,10 @@ func (k *check) pairParts(r, w *node) {
 		return
 	}
 	k.refuse("COMBINED_TYPE_SUBSCHEMAS_CHANGED", nil, "has parts (%s) that do not accept all that those of the %s one do", r, k.Writer)
-
+	if r.isImplicitAllOf() && w.isImplicitAllOf() {
+		k.explainByKind(r, w)
+		return
+	}
 	// Parts of one kind that are left over are most likely two versions of the same. Their differences name the property.
 	for i, j := range m.leftOver {
 		reader, writer := r.parts[readers[i]], w.parts[writers[j]]
@@ -74,6 +87,14 @@ func (k *check) pairParts(r, w *node) {
 			k.require(reader, writer)
 		default:
 			k.require(reader, writer, w.kind.String(), strconv.Itoa(writers[j]))
+		}
+	}
+}
+
+func (k *check) explainByKind(r, w *node) {
+	for _, writer := range w.parts {
+		if i := slices.IndexFunc(r.parts, writer.hasKindOf); i >= 0 {
+			k.require(r.parts[i], writer)
 		}
 	}
 }

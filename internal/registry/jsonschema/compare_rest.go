@@ -100,9 +100,12 @@ func canEvaluate(n *node) bool {
 
 // counterparts finds for each subschema of w the one that r has in its place, which must cover it.
 func (k *check) counterparts(r, w *node, own bool) (pairs [][2]*node, ok bool) {
+	if w.kind == kindConditional && !k.equivalent(r.parts[0], w.parts[0]) {
+		return nil, false
+	}
 	for i, part := range w.parts {
 		if w.implicit && !(i < len(r.parts) && r.parts[i].kind == part.kind) {
-			i = slices.IndexFunc(r.parts, func(n *node) bool { return n.kind == part.kind })
+			i = slices.IndexFunc(r.parts, part.hasKindOf)
 		}
 		if i >= 0 && i < len(r.parts) {
 			pairs = append(pairs, [2]*node{r.parts[i], part})

@@ -74,7 +74,7 @@ func (c *compiler) node(v *jsontree.Value, d draft) *node {
 }
 
 func (k keywords) newNode(of kind, parts ...*node) *node {
-	return &node{kind: of, source: k.source, parts: parts, steps: len(parts)}
+	return &node{kind: of, draft: k.draft, source: k.source, parts: parts, steps: len(parts)}
 }
 
 func (k keywords) whole() *node {

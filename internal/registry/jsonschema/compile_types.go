@@ -120,8 +120,9 @@ func (k keywords) arrayRules() *arrayRules {
 	case k.draft == draft2020 && items.Is(jsontree.Bool):
 		rules.tuple = []*node{}
 		rules.additional = k.schema("items")
-	default:
+	case items != nil:
 		rules.items = k.schema("items")
+		rules.additional = nil
 	}
 	if rules.items == nil && rules.additional == nil {
 		rules.unevaluated = k.schema("unevaluatedItems")

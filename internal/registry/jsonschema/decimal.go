@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"cmp"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -66,7 +67,7 @@ func canonical(v *jsontree.Value) string { return string(appendCanonical(nil, v)
 // chargedCanonical is canonical for callers that may ask again and again.
 func chargedCanonical(v *jsontree.Value, budget *schema.Budget) string {
 	text := canonical(v)
-	budget.Spend(1 + len(text)/4)
+	budget.Spend(1 + len(text)/2)
 	return text
 }
 
@@ -85,7 +86,9 @@ func appendCanonical(out []byte, v *jsontree.Value) []byte {
 		return append(out, ']')
 	case jsontree.Object:
 		out = append(out, '{')
-		for _, m := range jsontree.Sorted(v.Members) {
+		members := slices.Clone(v.Members)
+		slices.SortFunc(members, func(a, b jsontree.Member) int { return strings.Compare(a.Key, b.Key) })
+		for _, m := range members {
 			out = appendCanonical(jsontree.AppendString(out, m.Key), m.Value)
 		}
 		return append(out, '}')

@@ -40,6 +40,7 @@ const maxNesting = 10_000
 // Confluent's verdicts depend on this division: for it, {"type":"string","enum":["a"]} has two parts.
 type node struct {
 	kind       kind
+	draft      draft
 	typed      bool // values of other types are refused, as they are not by {"minimum":1}
 	implicit   bool
 	hasDefault bool
@@ -70,6 +71,10 @@ func (n *node) resolved() *node {
 }
 
 func (n *node) is(k kind) bool { return n != nil && n.kind == k }
+
+func (n *node) hasKindOf(other *node) bool { return n.kind == other.kind }
+
+func (n *node) isImplicitAllOf() bool { return n.implicit && n.kind == kindAllOf }
 
 // restricts reports whether a keyword is present and is not true.
 func (n *node) restricts() bool {

@@ -55,10 +55,10 @@ func (p *pattern) compileLinear() *javaregex.Pattern {
 }
 
 // readingSteps estimates the work of javaregex. It sorts a class again for each member, and turns a Unicode property into hundreds of
-// ranges. With the flag u or U it may go through all characters for each class or escape.
+// ranges and a $ into three lookarounds. With the flag u or U it may go through all characters for each class or escape.
 func readingSteps(text string) int {
 	properties := strings.Count(text, `\p`) + strings.Count(text, `\P`)
-	steps := 1000 + 20*len(text) + len(text)*len(text)/64 + 10_000*properties
+	steps := 1000 + 20*len(text) + len(text)*len(text)/64 + 30_000*properties + 500*strings.Count(text, "$")
 	if properties > 0 {
 		steps += 200 * len(text)
 	}

@@ -1,11 +1,15 @@
 package jsonschema
 
 import (
+	"bytes"
 	"fmt"
 
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
 )
+
+// maxValues limits the tree of a document, in which each value takes about 100 bytes.
+const maxValues = 1_000_000
 
 type parsed struct {
 	text string
@@ -74,19 +78,27 @@ func (p *parsed) Decode(data []byte, _ []int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return printDocument(document)
+	json := document.Append(nil, jsontree.Style{BigDecimal: true})
+	if err := checkSize(json); err != nil {
+		return nil, err
+	}
+	return json, nil
 }
 
+// Encode validates the compact text, because that is what consumers get.
 func (p *parsed) Encode(json []byte, _ string) ([]byte, []int, error) {
-	document, err := readDocument(json)
+	data, err := p.Decode(json, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	document, err := readDocument(data)
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := validate(p.root, document); err != nil {
 		return nil, nil, err
 	}
-	data, err := printDocument(document)
-	return data, nil, err
+	return data, nil, nil
 }
 
 func readDocument(json []byte) (*jsontree.Value, error) {
@@ -96,17 +108,12 @@ func readDocument(json []byte) (*jsontree.Value, error) {
 	return jsontree.Parse(string(json), jsontree.Syntax{})
 }
 
-func printDocument(document *jsontree.Value) ([]byte, error) {
-	json := document.Append(nil, jsontree.Style{BigDecimal: true})
-	if err := checkSize(json); err != nil {
-		return nil, err
-	}
-	return json, nil
-}
-
 func checkSize(json []byte) error {
 	if len(json) > schema.MaxDecodedBytes {
 		return fmt.Errorf("the document has %d bytes, and the limit is %d", len(json), schema.MaxDecodedBytes)
+	}
+	if bytes.Count(json, []byte(","))+bytes.Count(json, []byte("["))+bytes.Count(json, []byte("{")) > maxValues {
+		return fmt.Errorf("the document has more than %d values, counted by its commas and opening brackets", maxValues)
 	}
 	return nil
 }

@@ -1,0 +1,87 @@
+package jsonschema
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"gregor/internal/registry/schema"
+	"gregor/test/kit"
+)
+
+// repeated joins n copies of a text, in which THIS and NEXT are the number of the copy and of the next one.
+func repeated(n int, text string) string {
+	copies := make([]string, n)
+	for i := range copies {
+		copies[i] = strings.ReplaceAll(strings.ReplaceAll(text, "THIS", strconv.Itoa(i)), "NEXT", strconv.Itoa(i+1))
+	}
+	return strings.Join(copies, ",")
+}
+
+// chain has n definitions that each refer to the next as REF, and then the last.
+func chain(n int, link, last string) string {
+	link = strings.ReplaceAll(link, "REF", `{"$ref":"#/d/NEXT"}`)
+	return `{"$ref":"#/d/0","d":[` + repeated(n, link) + "," + last + "]}"
+}
+
+func TestLargeComparisonsEndWithAVerdictOrAtTheBudget(t *testing.T) {
+	const costly = "too costly"
+	for _, c := range []struct {
+		name, text string // X is 2 in the old schema, and 1 in the new one
+		sentences  int
+		err        string
+	}{
+		{"references that double", chain(100, `{"properties":{"a":REF,"b":REF}}`, `{"maximum":X}`), 1, ""},
+		{"a long chain", chain(20_000, `REF`, `{"maximum":X}`), 1, ""},
+		{"a long cycle", chain(20_000, `REF`, `{"$ref":"#"}`), 0, ""},
+		{"a deep chain", chain(maxNesting, `{"items":REF}`, `{"maximum":X}`), 0, costly},
+		{"a wide oneOf with one change", `{"oneOf":[{"minimum":X},` + repeated(5000, `{"const":THIS}`) + `]}`, 0, ""},
+		{"a wide oneOf that is all new", `{"oneOf":[` + repeated(5000, `{"const":THIS.X}`) + `]}`, 0, costly},
+		{"a huge enum", `{"enum":[` + repeated(50_000, `THIS`) + `,-X]}`, 1, ""},
+		{"huge numbers", `{"maximum":Xe999999999,"multipleOf":Xe-999999999}`, 1, ""},
+		{"many changes", `{"properties":{` + repeated(1000, `"THIS":{"maximum":X}`) + `}}`, schema.MaxMessages, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			got, err := compare(mustParse(t, strings.ReplaceAll(c.text, "X", "1")), mustParse(t, strings.ReplaceAll(c.text, "X", "2")), false)
+			wantError(t, c.name, err, c.err)
+			if len(got) != c.sentences {
+				t.Errorf("got %d sentences, want %d", len(got), c.sentences)
+			}
+		})
+	}
+}
+
+func TestCostlySchemasAreRefused(t *testing.T) {
+	for _, c := range [][3]string{
+		{"deep", strings.Repeat(`{"not":`, 100_000), "nested more than"},
+		{"a long pattern", `{"pattern":"` + strings.Repeat("[", 100_000) + `"}`, "the limit is 16384"},
+		{"large classes", `{"pattern":"` + strings.Repeat(`\\p{L}`, 3000) + `"}`, "cost too much"},
+		{"folded classes", `{"pattern":"(?iu)` + strings.Repeat(`[ -\\x{10FFFF}]`, 100) + `"}`, "cost too much"},
+		{"many patterns", `{"anyOf":[` + repeated(1000, `{"pattern":"(aTHIS){1000}"}`) + `]}`, "cost too much"},
+		{"a long address", `{"$id":"` + strings.Repeat("a", 100_000) + `/","anyOf":[` + repeated(10_000, `{"$id":"THIS"}`) + `]}`, "cost too much"},
+	} {
+		_, err := Parse(schema.Source{Text: c[1]})
+		wantError(t, c[0], err, c[2])
+	}
+}
+
+func TestCostlyValidationsEnd(t *testing.T) {
+	for _, c := range [][2]string{
+		{`{"$ref":"#"}`, "leads to no schema"},
+		{`{"not":{"$ref":"#"}}`, "a part of itself"},
+		{chain(100, `{"anyOf":[REF,REF]}`, `{}`), "too much work"},
+		{`{"pattern":"^(a|aa)+$"}`, "does not match"},
+	} {
+		wantError(t, c[0], encodeError(mustParse(t, c[0]), `"`+strings.Repeat("a", 100)+`!"`), c[1])
+	}
+}
+
+// A match ends only at the time limit of javaregex, which is too long for the gate.
+func TestEndlessBacktrackingEnds(t *testing.T) {
+	kit.SoakOnly(t)
+	p := mustParse(t, `{"patternProperties":{"^(?=a)(a|aa)+$":{}}}`)
+	properties := "{" + repeated(1000, `"`+strings.Repeat("a", 100)+`THIS":{}`) + "}"
+	wantError(t, "validating", encodeError(p, properties), "too much work")
+	_, err := compare(p, mustParse(t, `{"properties":`+properties+"}"), false)
+	wantError(t, "comparing", err, "too costly")
+}
