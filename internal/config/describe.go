@@ -100,7 +100,7 @@ func (v *Values) Describe() []Entry {
 	var entries []Entry
 	for _, k := range Keys(v.scope) {
 		own, set := v.source[k.Name]
-		if k.Internal && (!set || k.Name != restoreKey) {
+		if k.Internal && (!set || k.Name != restoreKey) || k.Own && !set {
 			continue
 		}
 		e := k.entry(v)

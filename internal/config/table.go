@@ -36,6 +36,7 @@ var tables = sync.OnceValue(func() [4]table {
 		{"broker-authorizer.tsv", ScopeBroker},
 		{"broker-plugins.tsv", ScopeBroker},
 		{"topic.tsv", ScopeTopic},
+		{"topic-own.tsv", ScopeTopic},
 		{"group.tsv", ScopeGroup},
 		{"client-metrics.tsv", ScopeClientMetrics},
 	} {
@@ -53,7 +54,7 @@ var tables = sync.OnceValue(func() [4]table {
 		}
 		for _, k := range keys {
 			k.Removed = f.file == "broker-removed.tsv"
-			k.Own = slices.Contains([]string{"broker-own.tsv", "broker-authorizer.tsv", "broker-plugins.tsv"}, f.file)
+			k.Own = slices.Contains([]string{"broker-own.tsv", "broker-authorizer.tsv", "broker-plugins.tsv", "topic-own.tsv"}, f.file)
 			t.byName[k.Name] = k
 			t.keys = append(t.keys, k)
 		}

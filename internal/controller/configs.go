@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -204,6 +205,9 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 		err = config.ValidateTopicChange(m.topicDefaults(e.config, next), old, next)
 		if err == nil && m.hard.image.Topic(resource.Name) == nil {
 			return refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", resource.Name)
+		}
+		if err == nil {
+			return cmp.Or(m.checkSchemasCleanup(resource.Name, old, next), m.checkValidation(e.config, resource.Name, old, next))
 		}
 	case metadata.BrokerConfig:
 		if resource.Name != "" {

@@ -51,6 +51,9 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 	if err := checkRemoteLogGrowth(t.Topic); err != nil {
 		return nil, err
 	}
+	if err := m.guardSchemas(t.Topic, kerr.InvalidPartitions, "cannot get more partitions"); err != nil {
+		return nil, err
+	}
 	have := len(topic.Partitions)
 	more := int(t.Count) - have
 	switch {

@@ -87,6 +87,9 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	if err != nil {
 		return err
 	}
+	if err := b.checkNewSchemasTopic(t.Topic, len(partitions), configs); err != nil {
+		return err
+	}
 	effective, cerr := config.Topic(b.config, configs)
 	if cerr != nil {
 		return configError(cerr)
@@ -157,7 +160,7 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 	if err := config.ValidateTopic(b.topicDefaults(b.config, configs), configs); err != nil {
 		return nil, configError(err)
 	}
-	return configs, nil
+	return configs, b.checkValidation(b.config, t.Topic, nil, configs)
 }
 
 // assign returns the partitions of a new topic.

@@ -95,6 +95,10 @@ func (d *topicDeletion) remove(topic *metadata.Topic) {
 		d.answer(&topic.Name, topic.ID, err)
 		return
 	}
+	if err := d.guardSchemas(topic.Name, kerr.PolicyViolation, "cannot be deleted"); err != nil {
+		d.answer(&topic.Name, topic.ID, err)
+		return
+	}
 	if err := d.quota.take(len(topic.Partitions)); err != nil {
 		d.answer(&topic.Name, topic.ID, err)
 		return

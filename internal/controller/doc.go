@@ -29,6 +29,7 @@
 //	createtopics.go, createpartitions.go, deletetopics.go  topics
 //	configs.go, features.go, elr.go                        configurations, feature levels
 //	tiered.go                                              guards __remote_log_metadata
+//	schemas.go                                             guards _schemas, and checks where schemas can be validated
 //	restore.go                                             a new topic that continues an old one in the remote tier
 //	quotas.go, quotahosts.go, scram.go, acls.go            client quotas, users, ACLs
 //	mutationquota.go                                       the quota on new and deleted partitions

@@ -34,7 +34,8 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 		record.BrokerEpoch = m.nextOffset() + int64(len(records))
 	}
 	resp.BrokerEpoch = record.BrokerEpoch
-	return decision{records: append(records, record), splittable: true, reply: resp}
+	records = append(records, record)
+	return decision{records: append(records, m.keepSchemasCompacted(e, req)...), splittable: true, reply: resp}
 }
 
 // brokerStart is what a registration says about the logs of its broker.

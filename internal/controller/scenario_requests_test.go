@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,6 +36,13 @@ func (s *scenario) registration(d *datadriven.TestData) kmsg.Request {
 			r.Max = int16(number(d, "max-metadata-version", int64(r.Max)))
 		}
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+	}
+	if flagged(d, "schemas") { // the lines are properties of the broker
+		broker, _, err := config.ParseBroker(pairs(d.Input))
+		if err != nil {
+			panic(err)
+		}
+		usage.Announce(req, broker)
 	}
 	return req
 }

@@ -14,6 +14,7 @@
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them
 //	uuid.go, validname.go                    Kafka's ids, valid topic names
+//	schema_validation.go                     the settings of a topic whose records must name a registered schema
 //	restore.go                               the setting of a topic that is being restored
 package metadata
 

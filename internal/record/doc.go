@@ -13,6 +13,7 @@
 // Where things are:
 //
 //	batch.go, records.go, record.go, varint.go                         reading a batch, and the records inside
+//	fields.go                                                          the fields of all records, in bounded memory
 //	scanner.go                                                         the batches of a file
 //	builder.go, control.go, control_quorum.go, emptied.go              writing batches
 //	validate.go, renumber.go, recompress.go                            batches that producers send

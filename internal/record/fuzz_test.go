@@ -93,6 +93,7 @@ func FuzzValidate(f *testing.F) {
 		if err := failure(b.Records()); err != nil {
 			t.Fatal("valid, but:", err)
 		}
+		compareFields(t, b, 7)
 		for _, c := range []Codec{None, LZ4} {
 			n, err := b.Recompress(c, 0)
 			if err != nil {

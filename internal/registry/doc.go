@@ -11,6 +11,7 @@
 //	service/      the settings and the port
 //	framing/      how a record names its schema
 //	validate/     refuses records whose schema is not registered
+//	usage/        tells from the metadata whether the topic is in use
 //	client/, serde/  for tools and the console: a client of any registry, and records through it
 //
 //	caller.go     who may do what

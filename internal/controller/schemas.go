@@ -1,0 +1,99 @@
+package controller
+
+import (
+	"slices"
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The topic _schemas is the only copy of the schemas. Without it no record that names one can be read, and new schemas get the old
+// ids. The functions here refuse the slips that lead to that, but only while brokers use the topic.
+
+const cleanupPolicyKey = "cleanup.policy"
+
+// guardSchemas refuses a change if the topic has the cluster's schemas. rule continues a sentence that begins with the topic.
+func (m *machine) guardSchemas(topic string, code *kerr.Error, rule string) *apiError {
+	use := usage.Of(m.hard.image, topic)
+	if use == nil {
+		return nil
+	}
+	return refuse(code, "%s %s: %s. If they are lost, records become unreadable and ids are given again. To give them up, first %s.",
+		topic, rule, use.Cause, use.WayOut)
+}
+
+func (m *machine) checkNewSchemasTopic(topic string, partitions int, overrides map[string]string) *apiError {
+	const rule = "must be created with 1 partition and cleanup.policy=compact"
+	switch {
+	case partitions != 1:
+		return m.guardSchemas(topic, kerr.InvalidPartitions, rule)
+	case !isOnlyCompacted(overrides):
+		return m.guardSchemas(topic, kerr.InvalidConfig, rule)
+	}
+	return nil
+}
+
+// checkSchemasCleanup lets a topic that was not compacted before keep its settings: gregor recover makes one that retains everything.
+func (m *machine) checkSchemasCleanup(topic string, old, next map[string]string) *apiError {
+	changes := func(key string) bool { return old[key] != next[key] }
+	if isOnlyCompacted(next) || !slices.ContainsFunc([]string{cleanupPolicyKey, "retention.ms", "retention.bytes"}, changes) {
+		return nil
+	}
+	return m.guardSchemas(topic, kerr.InvalidConfig, "must have cleanup.policy=compact")
+}
+
+// isOnlyCompacted ignores the default of the brokers, which can change without a request about the topic.
+func isOnlyCompacted(overrides map[string]string) bool {
+	return strings.TrimSpace(overrides[cleanupPolicyKey]) == "compact"
+}
+
+// keepSchemasCompacted makes compaction a setting of the topic that a registering broker serves, if only a default gives it so far. It
+// never starts compaction: schema.registry.topic may name the wrong topic.
+func (m *machine) keepSchemasCompacted(e env, req *kmsg.BrokerRegistrationRequest) []metadata.Record {
+	topic := usage.ServedTopic(req)
+	_, isSet := m.hard.image.Config(metadata.TopicConfig, topic)[cleanupPolicyKey]
+	if isSet || m.hard.image.Topic(topic) == nil || !slices.Equal(e.config.List("log.cleanup.policy"), []string{"compact"}) {
+		return nil
+	}
+	return []metadata.Record{
+		&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: cleanupPolicyKey, Value: new("compact")},
+	}
+}
+
+// checkValidation refuses to turn schema validation on where it would not be honoured. It can always be turned off.
+func (m *machine) checkValidation(broker *config.Values, topic string, old, next map[string]string) *apiError {
+	wanted := metadata.ValidationOf(topic, next)
+	if wanted == nil {
+		return nil
+	}
+	if isWrittenByBrokers(broker, topic, next) {
+		return refuse(kerr.InvalidConfig, "Topic %s cannot have schema validation: brokers write records without a schema to it.", topic)
+	}
+	if !validatesMore(wanted, metadata.ValidationOf(topic, old)) {
+		return nil
+	}
+	source, err := usage.ValidationSource(m.hard.image)
+	if err != nil {
+		return refuse(kerr.InvalidConfig, "Schema validation cannot be turned on: %v.", err)
+	}
+	if topic == source {
+		return refuse(kerr.InvalidConfig, "Topic %s cannot have schema validation: it has the schemas themselves. Set it on the topics that use them.", topic)
+	}
+	return nil
+}
+
+func validatesMore(next, old *metadata.Validation) bool {
+	isOn := func(r metadata.SubjectRule) bool { return r.Strategy != metadata.NotValidated }
+	return old == nil || isOn(next.Key) && !isOn(old.Key) || isOn(next.Value) && !isOn(old.Value)
+}
+
+func isWrittenByBrokers(broker *config.Values, topic string, overrides map[string]string) bool {
+	_, hasCoordinator := broker.InternalTopics()[topic]
+	hasDeadLetters := strings.EqualFold(strings.TrimSpace(overrides["errors.deadletterqueue.group.enable"]), "true")
+	return hasCoordinator || hasDeadLetters || topic == metadata.RemoteLogTopic
+}

@@ -1,0 +1,73 @@
+package record
+
+import "fmt"
+
+// Field is a part of a record.
+type Field int8
+
+// The fields, in their order. A record has any number of headers.
+const (
+	KeyField Field = iota
+	ValueField
+	HeaderKeyField
+	HeaderValueField
+	EndOfRecord // has no bytes
+)
+
+// VisitFields calls visit with the first frontBytes of each field of each record, or with nil for null. The bytes are valid only during
+// the call. Unlike with [Batch.Records], the memory depends neither on the size of a record nor on the number of its headers, so it
+// suits batches from the network. The errors are those of Records.
+func (b Batch) VisitFields(frontBytes int, visit func(f Field, front []byte)) error {
+	s, err := openSource(b.Codec(), b.Payload(), MaxDecompressedBytes)
+	if err != nil {
+		return b.at(err)
+	}
+	w := walker{s: s}
+	defer w.s.close()
+	for i := range b.NumRecords() {
+		w.visitRecord(frontBytes, visit)
+		if w.err != nil {
+			return b.at(fmt.Errorf("record %d of %d: %w", i, b.NumRecords(), w.err))
+		}
+		visit(EndOfRecord, nil)
+	}
+	return b.checkEnd(&w.s)
+}
+
+func (w *walker) visitRecord(frontBytes int, visit func(Field, []byte)) {
+	w.left, _, w.err = w.s.varlong(maxVarint)
+	w.skip(1)            // attributes
+	w.number(maxVarlong) // timestamp
+	w.number(maxVarint)  // offset
+	w.visitField(KeyField, frontBytes, visit)
+	w.visitField(ValueField, frontBytes, visit)
+	for headers := w.number(maxVarint); headers > 0 && w.err == nil; headers-- {
+		w.visitField(HeaderKeyField, frontBytes, visit)
+		w.visitField(HeaderValueField, frontBytes, visit)
+	}
+	if w.left != 0 {
+		w.fail(invalidf("record has invalid field lengths"))
+	}
+}
+
+func (w *walker) visitField(f Field, frontBytes int, visit func(Field, []byte)) {
+	size := w.number(maxVarint)
+	switch {
+	case w.err != nil:
+		return
+	case size == -1:
+		visit(f, nil)
+		return
+	case size < 0 || size > w.left:
+		w.fail(invalidf("field of %d bytes, but only %d are left in the record", size, w.left))
+		return
+	}
+	front, err := w.s.take(int(min(size, int64(frontBytes))))
+	if err != nil {
+		w.fail(err)
+		return
+	}
+	visit(f, front)
+	w.left -= int64(len(front))
+	w.skip(size - int64(len(front)))
+}

@@ -1,0 +1,135 @@
+// Package usage tells from the metadata how a cluster uses the topic of its schemas.
+//
+// The registry is turned on in the properties of some brokers, which controllers and other brokers cannot read. So a broker says in its
+// registration which topic it serves, and which it can validate against, as supported features whose names end with the topic. They are
+// never finalized, and their range includes level 0, so every controller stores them, also an older one or one of Apache Kafka. A
+// registration outlasts its process, so the topic stays in use while those brokers are down.
+package usage
+
+import (
+	"fmt"
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	servesPrefix    = "gregor.schema.registry."
+	validatesPrefix = "gregor.schema.validation."
+)
+
+// OtherRegistryKey names the registry against which Confluent Server validates. This program asks no other registry, and the same id
+// may mean another schema there. So a broker with this setting does not validate against its own.
+const OtherRegistryKey = "confluent.schema.registry.url"
+
+// NamesOtherRegistry reports whether a broker has [OtherRegistryKey].
+func NamesOtherRegistry(broker *config.Values) bool {
+	url, _ := broker.Text(OtherRegistryKey)
+	return strings.TrimSpace(url) != ""
+}
+
+// Announce adds to a registration what a broker with these settings does.
+func Announce(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
+	add := func(prefix string) {
+		name := prefix + broker.String("schema.registry.topic")
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
+	}
+	if broker.String("schema.registry.listener") != "" {
+		add(servesPrefix)
+	}
+	if !NamesOtherRegistry(broker) {
+		add(validatesPrefix)
+	}
+}
+
+// IsAnnouncement reports whether [Announce] has added a feature.
+func IsAnnouncement(feature string) bool {
+	return strings.HasPrefix(feature, servesPrefix) || strings.HasPrefix(feature, validatesPrefix)
+}
+
+// ServedTopic returns the topic of the registry that a registering broker serves, or "".
+func ServedTopic(req *kmsg.BrokerRegistrationRequest) string {
+	for _, f := range req.Features {
+		if topic, ok := strings.CutPrefix(f.Name, servesPrefix); ok {
+			return topic
+		}
+	}
+	return ""
+}
+
+// Use is why a topic must keep its schemas. Both fields are parts of a sentence.
+type Use struct {
+	Cause  string
+	WayOut string
+}
+
+// Of returns nil unless a broker serves a registry from the topic, or another topic is validated against it. The topic need not exist.
+func Of(image *metadata.Image, topic string) *Use {
+	if b := announcer(image, servesPrefix+topic); b != nil {
+		return &Use{
+			Cause:  fmt.Sprintf("the schema registry of broker %d keeps its schemas there", b.ID),
+			WayOut: "restart all brokers without schema.registry.listener, and unregister those that are gone",
+		}
+	}
+	if announcer(image, validatesPrefix+topic) == nil {
+		return nil
+	}
+	if validated := ValidatedTopic(image); validated != "" {
+		return &Use{
+			Cause:  fmt.Sprintf("the records of topic %s are validated against its schemas", validated),
+			WayOut: "turn schema validation off for all topics",
+		}
+	}
+	return nil
+}
+
+func announcer(image *metadata.Image, feature string) *metadata.Broker {
+	for b := range image.Brokers() {
+		if b.Features[feature].Max > 0 {
+			return b
+		}
+	}
+	return nil
+}
+
+// ValidatedTopic returns a topic with schema validation, or "".
+func ValidatedTopic(image *metadata.Image) string {
+	for resource, overrides := range image.Configs() {
+		if resource.Kind == metadata.TopicConfig && metadata.ValidationOf(resource.Name, overrides) != nil {
+			return resource.Name
+		}
+	}
+	return ""
+}
+
+// ValidationSource returns the topic against which all brokers validate, or why there is none. All registered brokers count, because any
+// of them may get a replica.
+func ValidationSource(image *metadata.Image) (topic string, err error) {
+	for b := range image.Brokers() {
+		own := sourceOf(b)
+		if own == "" {
+			return "", fmt.Errorf("broker %d runs Apache Kafka or an older release, or has %s, which is not supported. "+
+				"Upgrade it, remove that setting, or unregister the broker if it is gone", b.ID, OtherRegistryKey)
+		}
+		if topic != "" && own != topic {
+			return "", fmt.Errorf("broker %d has schema.registry.topic=%s, and others have %s. Give all brokers the same", b.ID, own, topic)
+		}
+		topic = own
+	}
+	if image.Topic(topic) == nil && announcer(image, servesPrefix+topic) == nil {
+		return "", fmt.Errorf("the cluster has no schema registry, and no topic %s. Set schema.registry.listener on a broker", topic)
+	}
+	return topic, nil
+}
+
+func sourceOf(b *metadata.Broker) string {
+	for feature := range b.Features {
+		if topic, ok := strings.CutPrefix(feature, validatesPrefix); ok {
+			return topic
+		}
+	}
+	return ""
+}
