@@ -31,6 +31,7 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.timeout = time.Duration(max(p.TimeoutMillis, 0)) * time.Millisecond
 	p.uncommitted.Store(1) // one for this function, so that the request is not answered before all partitions are handled
 	p.unwritten.Store(1)
+	p.caughtUp = false
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
 	if p.postponing = r.MayPostpone() && p.TransactionID == nil; !p.postponing {
 		r.Conn.RunPostponed() // earlier batches come first
@@ -85,7 +86,13 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
-	w := produced{p, part, batch, t, in, out}
+	var refusal error
+	if err == nil {
+		if rules := part.Config().Validation; rules != nil {
+			refusal = p.validate(rules, batch)
+		}
+	}
+	w := produced{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
 		p.request.Conn.RunPostponed() // sequenceGaps needs the results in order
@@ -116,6 +123,10 @@ func (w produced) write(guard log.Guard) {
 	p := w.request
 	if err := p.gaps().check(p.key(w.topic, w.in), w.batch); err != nil {
 		p.fail(w.topic, w.in, w.out, err)
+		return
+	}
+	if w.refusal != nil {
+		w.refuse()
 		return
 	}
 	w.written(w.part.AppendGuarded(w.batch, p.Acks, replica.NoEpoch, log.Client, guard))

@@ -10,6 +10,8 @@ import (
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
+	"gregor/internal/registry/sequencer"
+	"gregor/internal/registry/usage"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,9 +36,7 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 			peer.NoticeLoss(r.Conn.NetConn())
 			resp.UnknownTags.Set(peer.GregorTag, nil)
 			resp.UnknownTags.Set(peer.TieringTag, nil)
-			if n.table.Find(logreport.Key) != nil {
-				peer.Offer(resp, logreport.Key)
-			}
+			peer.Offer(resp, slices.DeleteFunc([]int16{logreport.Key, sequencer.Key}, func(key int16) bool { return n.table.Find(key) == nil })...)
 		}
 	}
 	resp.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(n.table.Public()))
@@ -78,7 +78,7 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 		supported = self.Features
 	}
 	for _, name := range slices.Sorted(maps.Keys(supported)) {
-		if name == logreport.Feature { // it is for controllers, and has no level to choose
+		if name == logreport.Feature || usage.IsAnnouncement(name) { // it is for controllers, and has no level to choose
 			continue
 		}
 		f := kmsg.NewApiVersionsResponseSupportedFeature()

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,6 +55,8 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	case err != nil:
 	case protocol.IsInternal(topic), topic == metadata.RemoteLogTopic:
 		err = kerr.InvalidTopicException
+	case usage.Of(b.image(), topic) != nil: // also if the topic of the schemas is not compacted
+		err = kerr.PolicyViolation
 	default:
 		d.open.Add(1)
 		part.DeleteRecords(in.Offset, time.Until(d.deadline), func(low int64, err error) {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,6 +56,9 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 
 // onDemandTopic returns the request for a topic that is created on demand.
 func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
+	if usage.Of(b.image(), name) != nil {
+		return b.schemasTopic(name)
+	}
 	v := b.config.Load()
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = name

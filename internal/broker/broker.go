@@ -22,6 +22,8 @@ import (
 	"gregor/internal/server"
 	"gregor/internal/share"
 	"gregor/internal/telemetry"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion, CheckSecurity, ControlPlane,
@@ -40,6 +42,10 @@ type Options struct {
 	Txns       *txn.Service
 	Shares     *share.Manager
 	Private    []PrivateAPI
+	// Validator serves the topics with schema validation.
+	Validator Validator
+	// SchemasTopic returns the request with which the schema registry creates its topic.
+	SchemasTopic func(name string) kmsg.CreateTopicsRequestTopic
 	// KRaftVersion returns the level of the feature kraft.version; nil: 0.
 	KRaftVersion func() int16
 	// CheckSecurity returns an error if the open listeners cannot work with a changed configuration. nil: no check.
@@ -72,6 +78,9 @@ type Broker struct {
 	shares   *share.Manager
 	problems *health.Board
 
+	validator    Validator
+	schemasTopic func(name string) kmsg.CreateTopicsRequestTopic
+
 	fetches     *fetch.Service
 	searches    searchQueue
 	producerIDs producerIDs
@@ -96,6 +105,7 @@ func New(o Options) *Broker {
 		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares, problems: o.Problems,
 	}
 	b.askNodes = o.AskNodes
+	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())
 	b.telemetry.Clock = clock.New(b.now, nil)

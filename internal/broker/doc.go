@@ -12,6 +12,7 @@
 //
 //	produce_together.go                          one write for small requests that arrive at once
 //	produce_state.go, sequence_gaps.go           a Produce request, and the batches after a refused one
+//	produce_schemas.go                           topics whose records must name a registered schema
 //	remote_searches.go                           the searches of ListOffsets in tiered storage
 //	quotas.go                                    what clients may use
 //

@@ -30,6 +30,7 @@ type produceState struct {
 	counted     time.Time         // when the quota saw it
 	room        float64           // bytes that the quota allows after this request
 	postponing  bool              // its batches are written together with those of the next requests
+	caughtUp    bool              // with the schema registry, since the request arrived
 	shared      bool              // a callback may still use it after the response, so it must not be reused
 
 	mu    sync.Mutex // guards waits, timer, and resp.Brokers until all is written

@@ -30,6 +30,7 @@ type produced struct {
 	topic   *kmsg.ProduceRequestTopic
 	in      *kmsg.ProduceRequestTopicPartition
 	out     *kmsg.ProduceResponseTopicPartition
+	refusal error // of schema validation
 }
 
 // postpone leaves the batch to together.Run.
@@ -84,7 +85,7 @@ func (t *together) writeJoined() bool {
 	first := t.same[0]
 	t.joined = t.joined[:0]
 	for _, w := range t.same {
-		if w.request.Acks != first.request.Acks || t.conn.gaps.open.Load() > 0 || len(w.batch) > maxJoinedBatch {
+		if w.request.Acks != first.request.Acks || t.conn.gaps.open.Load() > 0 || len(w.batch) > maxJoinedBatch || w.refusal != nil {
 			return false
 		}
 		t.joined = append(t.joined, w.batch...)

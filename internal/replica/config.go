@@ -33,7 +33,8 @@ func (m *Manager) Reconfigure() {
 }
 
 func (m *Manager) setConfig(t *topic, image *metadata.Image) {
-	c, err := m.o.TopicConfig(t.name, image.Config(metadata.TopicConfig, t.name))
+	overrides := image.Config(metadata.TopicConfig, t.name)
+	c, err := m.o.TopicConfig(t.name, overrides)
 	if err != nil {
 		m.logger.Error("invalid topic configuration; keeping the previous one, without retention and compaction until it is corrected",
 			"topic", t.name, "error", err.Error())
@@ -43,6 +44,7 @@ func (m *Manager) setConfig(t *topic, image *metadata.Image) {
 	} else {
 		t.invalid.Store(nil)
 	}
+	c.Validation = metadata.ValidationOf(t.name, overrides)
 	t.config = &c
 	for _, p := range t.partitions {
 		if p != nil {

@@ -27,6 +27,9 @@ type TopicConfig struct {
 
 	// Restoring says that the topic is being restored from the remote tier: see [Partition.ContinueAfter].
 	Restoring bool
+
+	// Validation is nil unless records must name a registered schema. The Manager sets it, also if other settings are invalid.
+	Validation *metadata.Validation
 }
 
 // Logs holds the logs of this broker's partitions: [log.Dirs].

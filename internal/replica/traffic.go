@@ -6,6 +6,8 @@ import "sync/atomic"
 type Traffic struct {
 	Produces, RecordsIn, BytesIn, FailedProduces      atomic.Int64
 	Fetches, BytesOut, ReplicatedBytes, FailedFetches atomic.Int64
+
+	UnregisteredRecords atomic.Int64 // that schema validation has refused
 }
 
 // Traffic returns the counters of the partition's topic.

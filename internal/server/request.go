@@ -134,6 +134,18 @@ func (r *Request) Park() kmsg.Request {
 	return body
 }
 
+// HoldConn runs wait, during which the connection's next requests are not read. It is for a handler whose work must come before theirs,
+// and that rarely waits, and not for long. Earlier requests are finished and answered meanwhile, and the time counts for no quota. Only
+// the handler itself may call it, while nothing else can end the request.
+func (r *Request) HoldConn(wait func()) {
+	r.Conn.flush()
+	began := time.Now()
+	wait()
+	if r.work != nil {
+		r.work.began = r.work.began.Add(time.Since(began))
+	}
+}
+
 // Size returns the length of the request in bytes, without its length prefix. It is 0 after Release.
 func (r *Request) Size() int { return len(r.frame.Bytes) }
 

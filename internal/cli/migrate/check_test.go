@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -53,6 +54,16 @@ func TestFindings(t *testing.T) {
 		var out bytes.Buffer
 		if r.print(&out); !strings.Contains(out.String(), c.want) || len(r.Problems)+len(r.Warnings) != min(len(c.want), 1) {
 			t.Errorf("want only %q:\n%s", c.want, &out)
+		}
+	}
+}
+
+func TestSchemaValidationKeepsAClusterFromApacheKafka(t *testing.T) {
+	for value, want := range map[string]bool{"true": true, "false": false} {
+		setting := kmsg.DescribeConfigsResponseResourceConfig{Name: "confluent.value.schema.validation", Value: &value}
+		text, problem := goal{to: apache}.judgeSetting(config.ScopeTopic, setting)
+		if problem != want {
+			t.Errorf("%s: %q is a problem: %v, want %v", value, text, problem, want)
 		}
 	}
 }

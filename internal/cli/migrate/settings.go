@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -123,6 +124,8 @@ func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseRes
 		k = config.Lookup(scope, rest)
 	}
 	switch {
+	case g.to == apache && value != nil && metadata.ValidationOf("", map[string]string{name: *value}) != nil:
+		return "Apache Kafka would accept records without a schema; delete " + name + " first", true
 	case g.to == apache && k != nil && k.Own:
 		return "Apache Kafka ignores " + name, false
 	case g.to == apache:

@@ -31,11 +31,15 @@ func (s *scrape) topics() {
 		add("totalproducerequests", "Partitions in Produce requests."), add("failedproducerequests", "Partitions in Produce requests that got an error."),
 		add("totalfetchrequests", "Partitions in Fetch requests."), add("failedfetchrequests", "Partitions in Fetch requests that got an error."),
 	}
+	unregistered := s.Counter("gregor_schema_validation_refused_records_total", "Records of the batches that schema validation has refused.")
 	for _, p := range slices.CompactFunc(s.replicas(), func(a, b *replica.Partition) bool { return a.Topic() == b.Topic() }) {
 		if t, l := p.Traffic(), metrics.Label("topic", p.Topic()); s.admit(len(families)) {
 			for i, n := range []*atomic.Int64{&t.RecordsIn, &t.BytesIn, &t.BytesOut, &t.ReplicatedBytes, &t.Produces, &t.FailedProduces, &t.Fetches, &t.FailedFetches} {
 				families[i].Int(l, n.Load())
 			}
+		}
+		if p.Config().Validation != nil && s.admit(1) {
+			unregistered.Int(metrics.Label("topic", p.Topic()), p.Traffic().UnregisteredRecords.Load())
 		}
 	}
 }
