@@ -52,6 +52,9 @@ func TestACLs(t *testing.T) {
 		{"--remove --topic orders --resource-pattern-type match --force", "", ""},
 		{"--list", "", "Current ACLs for resource `" + billed + "`:\n" + acl("User:bob", "*", "READ", "ALLOW") + "\n" +
 			"Current ACLs for resource `" + tx + "`:\n" + ann("WRITE") + ann("DESCRIBE") + "\n"},
+		{"--add --allow-principal User:ann --subject common --subject * --operation Read", "",
+			"Adding ACLs for resource `ResourcePattern(resourceType=TOPIC, name=:subject:common, patternType=LITERAL)`: \n " + ann("READ") + "\n" +
+				"Adding ACLs for resource `ResourcePattern(resourceType=TOPIC, name=:subject:, patternType=PREFIXED)`: \n " + ann("READ") + "\n"},
 	} {
 		args := append([]string{"--bootstrap-server", broker.Addr()}, strings.Fields(c.args)...)
 		if code, out, errs := tooltest.Run(t, Command(), c.stdin, args...); code != 0 || out != c.want {
@@ -59,13 +62,14 @@ func TestACLs(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"--add --topic t":                                                         "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
-		"--add --allow-principal ann --topic t":                                   "Error while executing ACL command: expected a string in format principalType:principalName but got ann",
-		"--add --allow-principal User:ann":                                        "You must provide at least one resource",
-		"--add --allow-principal User:ann --topic t --operation ClusterAction":    "ResourceType TOPIC only supports operations [READ",
-		"--add --allow-principal User:ann --topic t --operation Nonsense":         "ResourceType TOPIC only supports operations [READ",
-		"--add --allow-principal User:ann --topic t --resource-pattern-type any":  "A '--resource-pattern-type' value of 'ANY' is not valid when adding acls.",
-		"--list --resource-pattern-type blah":                                     "Cannot parse argument 'blah' of option resource-pattern-type",
+		"--add --topic t":                                                        "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
+		"--add --allow-principal ann --topic t":                                  "Error while executing ACL command: expected a string in format principalType:principalName but got ann",
+		"--add --allow-principal User:ann":                                       "You must provide at least one resource",
+		"--add --allow-principal User:ann --topic t --operation ClusterAction":   "ResourceType TOPIC only supports operations [READ",
+		"--add --allow-principal User:ann --topic t --operation Nonsense":        "ResourceType TOPIC only supports operations [READ",
+		"--add --allow-principal User:ann --topic t --resource-pattern-type any": "A '--resource-pattern-type' value of 'ANY' is not valid when adding acls.",
+		"--list --resource-pattern-type blah":                                    "Cannot parse argument 'blah' of option resource-pattern-type",
+		"--list --subject :.: --resource-pattern-type prefixed":                  "--subject needs a name",
 		"--list --add":                                                            "Command must include exactly one action: --list, --add, --remove.",
 		"--list --allow-principal User:ann":                                       "--allow-principal",
 		"--add --producer --allow-principal User:ann":                             "With --producer you must specify a --topic",

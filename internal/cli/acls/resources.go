@@ -114,6 +114,15 @@ func (f *options) patterns() ([]pattern, error) {
 			}
 		}
 	}
+	for _, name := range f.subject.Values() {
+		p := subjectPattern(name, t)
+		if p.name == acl.SubjectPrefix && !strings.Contains(name, "*") { // as a prefix it would fit all subjects
+			return nil, tool.Usagef("--subject needs a name, or '*' for all subjects")
+		}
+		if !slices.Contains(all, p) {
+			all = append(all, p)
+		}
+	}
 	if t == kmsg.ACLResourcePatternTypeLiteral && (f.cluster.Seen() || f.idempotent.Seen()) {
 		all = append(all, theCluster)
 	}
