@@ -1,0 +1,125 @@
+package serde
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"gregor/internal/registry/client"
+	"gregor/internal/registry/framing"
+	"gregor/internal/registry/schema"
+)
+
+// ErrNoSchema says that a key or value names no schema.
+var ErrNoSchema = errors.New("it does not begin with the id of a schema (unknown magic byte), and no header names one")
+
+// Serde is safe for concurrent use. It keeps what its client was allowed to read, so users with different rights must not share one.
+type Serde struct {
+	client *client.Client
+	cache  *cache
+}
+
+// New returns a Serde with an empty cache.
+func New(c *client.Client) *Serde { return &Serde{client: c, cache: newCache()} }
+
+// Header has the fields of a record's header in Kafka's clients.
+type Header = struct {
+	Key   string
+	Value []byte
+}
+
+// Part is the key or the value of a record.
+type Part struct {
+	Subject string // helps to find the context of an id
+	Data    []byte
+	Header  []byte // the value of the header that names the schema, or nil
+}
+
+// Key returns the key of a record as a Part.
+func Key[H ~Header](topic string, key []byte, headers []H) Part {
+	return Part{topic + "-key", key, lastHeader(headers, framing.KeyHeader)}
+}
+
+// Value returns the value of a record as a Part.
+func Value[H ~Header](topic string, value []byte, headers []H) Part {
+	return Part{topic + "-value", value, lastHeader(headers, framing.ValueHeader)}
+}
+
+func lastHeader[H ~Header](headers []H, key string) (value []byte) {
+	for _, h := range headers {
+		if Header(h).Key == key {
+			value = Header(h).Value
+		}
+	}
+	return value
+}
+
+// Decoded is a key or value as one line of JSON.
+type Decoded struct {
+	JSON []byte
+	Type schema.Type
+	Name framing.Name // as the record has it
+	// Subject and Version are one place of the schema, if the registry names one.
+	Subject string
+	Version int
+}
+
+// Decode returns ErrNoSchema for null, and for data without an id. For an unknown id, client.IsNotFound is true of the error.
+func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
+	framed := p.Data
+	if p.Header != nil {
+		framed = p.Header
+	}
+	name, rest, ok := framing.Cut(framed)
+	if !ok || p.Data == nil || name.ID < 0 {
+		return Decoded{}, ErrNoSchema
+	}
+	found := s.find(ctx, cacheKey{name, p.Subject})
+	if found.err != nil {
+		return Decoded{Name: name}, fmt.Errorf("schema %v: %w", name, found.err)
+	}
+	json, err := decode(found.parsed, p, rest)
+	if err != nil {
+		err = fmt.Errorf("the data does not fit schema %v: %w", name, err)
+	}
+	return Decoded{json, found.parsed.Type(), name, found.subject, found.version}, err
+}
+
+// decode gets the rest of the data or of the header, after the name.
+func decode(parsed schema.Parsed, p Part, rest []byte) (json []byte, err error) {
+	var indexes []int
+	if parsed.Type() == schema.Protobuf {
+		indexes, rest, err = framing.CutIndexes(rest)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if p.Header != nil {
+		rest = p.Data
+	}
+	return parsed.Decode(rest, indexes)
+}
+
+func (s *Serde) find(ctx context.Context, key cacheKey) entry {
+	if found, ok := s.cache.get(key); ok {
+		return found
+	}
+	found := s.fetch(ctx, key)
+	if ctx.Err() == nil { // that one caller has given up says nothing to the next
+		s.cache.put(key, found)
+	}
+	return found
+}
+
+func (s *Serde) fetch(ctx context.Context, key cacheKey) entry {
+	v, err := s.client.Named(ctx, key.name, key.subject)
+	if err == nil {
+		err = checkReadable(v.Schema)
+	}
+	if err != nil {
+		return entry{err: err}
+	}
+	parsed, sizeBytes, err := s.parse(ctx, cmp.Or(v.Subject, key.subject), v.Schema)
+	return entry{parsed: parsed, subject: v.Subject, version: v.Version, sizeBytes: sizeBytes, err: err}
+}

@@ -1,0 +1,77 @@
+package serde
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"gregor/internal/registry/client"
+	"gregor/internal/registry/formats"
+	"gregor/internal/registry/schema"
+)
+
+// Parse fetches what a schema refers to, and parses it. The references are in the context of subject.
+func (s *Serde) Parse(ctx context.Context, subject string, given client.Schema) (schema.Parsed, error) {
+	parsed, _, err := s.parse(ctx, subject, given)
+	return parsed, err
+}
+
+func (s *Serde) parse(ctx context.Context, subject string, given client.Schema) (parsed schema.Parsed, sizeBytes int, err error) {
+	r := resolver{client: s.client, seen: map[string]bool{}, sizeBytes: len(given.Text)}
+	if err := r.resolve(ctx, subject, given.References); err != nil {
+		return nil, 0, err
+	}
+	parsed, err = formats.Parse(given.Type, schema.Source{Text: given.Text, Imports: r.imports, Stored: true})
+	return parsed, r.sizeBytes, err
+}
+
+// resolver fetches each name once, and at most MaxImports of them. So it also ends if a registry answers with a cycle or an endless chain.
+type resolver struct {
+	client    *client.Client
+	seen      map[string]bool
+	imports   []schema.Import
+	sizeBytes int
+}
+
+func (r *resolver) resolve(ctx context.Context, referrer string, references []client.Reference) error {
+	for _, ref := range references {
+		if r.seen[ref.Name] {
+			continue
+		}
+		r.seen[ref.Name] = true
+		subject := inContextOf(referrer, ref.Subject)
+		v, err := r.client.Version(ctx, subject, ref.Version, ref.Version != client.Latest)
+		if err != nil {
+			return fmt.Errorf("reference %s to version %d of %s: %w", ref.Name, ref.Version, subject, err)
+		}
+		if err := r.count(v.Schema); err != nil {
+			return err
+		}
+		if err := r.resolve(ctx, subject, v.References); err != nil {
+			return err
+		}
+		r.imports = append(r.imports, schema.Import{Name: ref.Name, Text: v.Text})
+	}
+	return nil
+}
+
+func (r *resolver) count(s client.Schema) error {
+	r.sizeBytes += len(s.Text)
+	for _, ref := range s.References {
+		r.sizeBytes += len(ref.Name) + len(ref.Subject)
+	}
+	if max(len(r.seen), len(s.References)) > schema.MaxImports || r.sizeBytes > schema.MaxTotalBytes {
+		return fmt.Errorf("%w: it refers to more than %d schemas or %d MB", schema.ErrTooLarge, schema.MaxImports, schema.MaxTotalBytes>>20)
+	}
+	return nil
+}
+
+// inContextOf gives a subject without a context that of the referrer, which is written ":.context:subject".
+func inContextOf(referrer, subject string) string {
+	rest, hasContext := strings.CutPrefix(referrer, ":.")
+	if !hasContext || strings.HasPrefix(subject, ":.") {
+		return subject
+	}
+	name, _, _ := strings.Cut(rest, ":")
+	return ":." + name + ":" + subject
+}

@@ -1,0 +1,149 @@
+package serde
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/registry/client"
+	"gregor/internal/registry/framing"
+	"gregor/internal/registry/schema"
+)
+
+// foreignRegistry gives answers that gregor's would not. A version without a text is one that it lacks.
+type foreignRegistry struct {
+	answer   func(path string) client.Version
+	requests int
+}
+
+func (f *foreignRegistry) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+	f.requests++
+	w := httptest.NewRecorder()
+	v := f.answer(r.URL.Path)
+	if v.Text == "" {
+		http.Error(w, `{"error_code":40403}`, http.StatusNotFound)
+		return w.Result(), nil
+	}
+	err := json.NewEncoder(w).Encode(v)
+	return w.Result(), err
+}
+
+func serdeOn(t *testing.T, answer func(path string) client.Version) (*Serde, *foreignRegistry) {
+	f := &foreignRegistry{answer: answer}
+	c, err := client.New(client.Options{URLs: []string{"http://registry.invalid"}, Transport: f})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return New(c), f
+}
+
+func avro(text string, references ...client.Reference) client.Version {
+	return client.Version{ID: 1, Schema: client.Schema{Type: schema.Avro, Text: text, References: references}}
+}
+
+// one is the number 1, or the second symbol of an enum, with schema 1.
+func one() Part { return Value[Header]("t", []byte{0, 0, 0, 0, 1, 2}, nil) }
+
+func TestUnknownIDIsRememberedBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var registered client.Version
+		s, registry := serdeOn(t, func(string) client.Version { return registered })
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := s.Decode(cancelled, one()); !errors.Is(err, context.Canceled) {
+			t.Fatalf("got %v, want the context's error", err)
+		}
+		for range 3 {
+			if _, err := s.Decode(t.Context(), one()); !client.IsNotFound(err) || registry.requests != 1 {
+				t.Fatalf("got %v after %d requests, want one that finds nothing", err, registry.requests)
+			}
+		}
+		registered = avro(`"int"`)
+		for range 3 {
+			<-time.After(failureLifetime)
+			if got, err := s.Decode(t.Context(), one()); string(got.JSON) != "1" || registry.requests != 2 {
+				t.Fatalf("got %s, %v after %d requests, want 1 after 2", got.JSON, err, registry.requests)
+			}
+		}
+	})
+}
+
+func TestCacheIsBoundedByItsBytes(t *testing.T) {
+	c := newCache()
+	for i := range int32(20) {
+		c.put(cacheKey{name: framing.Name{ID: i / 2}}, entry{sizeBytes: maxCacheBytes / 4})
+	}
+	if c.entries.Len() != 4 || c.sizeBytes != maxCacheBytes {
+		t.Errorf("it has %d entries of %d bytes, want 4 of %d", c.entries.Len(), c.sizeBytes, maxCacheBytes)
+	}
+}
+
+func TestReferencesAreInTheContextOfTheirSchemaAndMayFormACycle(t *testing.T) {
+	ref := client.Reference{Name: "E", Subject: "e", Version: 3}
+	top := avro(`{"type":"record","name":"R","fields":[{"name":"e","type":"E"}]}`, ref)
+	top.Subject = ":.shop:t-value"
+	answers := map[string]client.Version{
+		"/schemas/ids/1":                top,
+		"/subjects/:.shop:e/versions/3": avro(`{"type":"enum","name":"E","symbols":["A","B"]}`, ref),
+	}
+	s, _ := serdeOn(t, func(path string) client.Version { return answers[path] })
+	if got, err := s.Decode(t.Context(), one()); string(got.JSON) != `{"e":"B"}` {
+		t.Errorf("got %s, %v; want the symbol B", got.JSON, err)
+	}
+}
+
+func TestEndlessChainOfReferencesIsRefused(t *testing.T) {
+	links := 0
+	s, _ := serdeOn(t, func(string) client.Version {
+		links++
+		return avro(`"int"`, client.Reference{Name: fmt.Sprint(links), Subject: "s", Version: links})
+	})
+	if _, err := s.Decode(t.Context(), one()); !errors.Is(err, schema.ErrTooLarge) {
+		t.Errorf("got %v, want ErrTooLarge", err)
+	}
+}
+
+func TestRulesAreNeverLeftOutSilently(t *testing.T) {
+	for _, test := range []struct {
+		rules              string
+		writable, readable bool
+	}{
+		{`{"domainRules":[{"type":"ENCRYPT","mode":"WRITEREAD"}]}`, false, true},
+		{`{"domainRules":[{"type":"CEL"}]}`, false, true},
+		{`{"encodingRules":[{"type":"ENCRYPT_PAYLOAD","mode":"WRITEREAD"}]}`, false, false},
+		{`{"domainRules":{}}`, false, false},
+		{`{"domainRules":[{"mode":"WRITE","disabled":true},{"mode":"READ"}],"migrationRules":[{"mode":"UPGRADE"}]}`, true, true},
+	} {
+		v := avro(`"int"`)
+		v.RuleSet = []byte(test.rules)
+		s, _ := serdeOn(t, func(string) client.Version { return v })
+		_, writing := s.Encoder(t.Context(), v, EncoderOptions{})
+		_, reading := s.Decode(t.Context(), one())
+		if (writing == nil) != test.writable || (reading == nil) != test.readable {
+			t.Errorf("%+v: writing gives %v, reading %v", test, writing, reading)
+		}
+	}
+}
+
+func TestEmptyMessageWithAHeaderIsNoTombstone(t *testing.T) {
+	s, _ := serdeOn(t, nil)
+	v := client.Version{GUID: strings.Repeat("61", 16), Schema: client.Schema{Type: schema.Protobuf, Text: "message A {} message B {}"}}
+	e, err := s.Encoder(t.Context(), v, EncoderOptions{Message: "B", InHeader: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, header, err := e.Encode([]byte("{}"))
+	if want := "\x01aaaaaaaaaaaaaaaa\x02\x02"; err != nil || data == nil || len(data) > 0 || string(header) != want {
+		t.Errorf("got %#v, %q, %v; want empty data and %q", data, header, err, want)
+	}
+}
