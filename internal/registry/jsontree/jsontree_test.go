@@ -39,6 +39,7 @@ func TestAnErrorSaysWhatIsWrongAndWhere(t *testing.T) {
 		{`1 // c`, "column 3: expected the end"},
 		{`NaN`, "column 1: expected a value"},
 		{`["\x"]`, "column 2: invalid"},
+		{"[" + strings.Repeat("5e-324,", maxLongExponents+1), "three or more digits"},
 		{`1e1234567890`, "an exponent must have"},
 		{strings.Repeat("1", maxNumberLength+1), "a number has more than"},
 		{strings.Repeat("[", schema.MaxDepth+1), "nested more than"},

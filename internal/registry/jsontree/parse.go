@@ -31,9 +31,10 @@ func Parse(text string, syntax Syntax) (*Value, error) {
 }
 
 type parser struct {
-	text   string
-	at     int
-	syntax Syntax
+	text          string
+	at            int
+	syntax        Syntax
+	longExponents int
 }
 
 // value reads a value that has depth objects and arrays around it.

@@ -9,6 +9,8 @@ import (
 const (
 	maxNumberLength   = 1000 // Jackson's limit
 	maxExponentDigits = 9    // the exponent of a BigDecimal has 32 bits
+	// maxLongExponents limits numbers such as 5e-324, for which strconv takes a thousand times longer than for others.
+	maxLongExponents = 10_000
 )
 
 // restOfString reads what follows an opening quote.
@@ -59,11 +61,22 @@ func (p *parser) skipNumber() error {
 	if !p.take("e") && !p.take("E") {
 		return nil
 	}
+	return p.skipExponent()
+}
+
+func (p *parser) skipExponent() error {
 	if !p.take("+") {
 		p.take("-")
 	}
-	if digits := p.takeDigits(); digits == 0 || digits > maxExponentDigits {
+	digits := p.takeDigits()
+	if digits == 0 || digits > maxExponentDigits {
 		return p.errorf("an exponent must have 1 to %d digits", maxExponentDigits)
+	}
+	if digits > 2 {
+		p.longExponents++
+	}
+	if p.longExponents > maxLongExponents {
+		return p.errorf("more than %d numbers have an exponent of three or more digits", maxLongExponents)
 	}
 	return nil
 }
