@@ -98,8 +98,6 @@ func (c *defaultChecker) contentFits(n *node, v *jsontree.Value, depth int) bool
 	case kindInt, kindLong:
 		_, ok := v.Int(n.kind.bits())
 		return ok
-	case kindFloat, kindDouble:
-		return isFinite(v.Float()) || namesNonFinite(v.Text)
 	case kindArray:
 		return all(v.Items, func(item *jsontree.Value) bool { return c.fits(n.element, item, depth) })
 	case kindMap:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -13,8 +14,12 @@ import (
 	"gregor/internal/words"
 )
 
-// stepsPerMisfit is the price of a branch that was tried in vain.
-const stepsPerMisfit = 10
+const (
+	stepsPerMisfit = 10 // a branch that was tried in vain
+	// strconv takes a thousand times longer for some numbers, such as 5e-324. They have an exponent, or very many digits.
+	stepsPerSlowNumber = 200
+	longestQuickNumber = 30
+)
 
 // Encode reads Avro's JSON encoding. Beyond that, a field with a default may be left out, and the value of a union needs no wrapper if
 // it fits only one branch.
@@ -53,7 +58,7 @@ type place struct {
 func (at place) inside() place { return place{at.depth + 1, at.inDefault} }
 
 func (e *encoder) value(n *node, v *jsontree.Value, at place) error {
-	if at.depth > schema.MaxDepth || len(e.out) > schema.MaxDecodedBytes || !e.budget.Spend(1+len(v.Text)/bytesPerStep) {
+	if at.depth > schema.MaxDepth || len(e.out) > schema.MaxDecodedBytes || !e.budget.Spend(stepsFor(v)) {
 		e.exhausted = true
 		return misfitf("the value is too large, too deep or too costly to encode; write out defaults, and wrap the values of unions")
 	}
@@ -82,6 +87,14 @@ func (e *encoder) value(n *node, v *jsontree.Value, at place) error {
 		return e.record(n, v, at.inside())
 	}
 	return nil
+}
+
+func stepsFor(v *jsontree.Value) int {
+	steps := 1 + len(v.Text)/bytesPerStep
+	if v.Is(jsontree.Number) && (len(v.Text) > longestQuickNumber || strings.ContainsAny(v.Text, "eE")) {
+		steps += stepsPerSlowNumber
+	}
+	return steps
 }
 
 func (k kind) takesData(v *jsontree.Value) bool {

@@ -17,16 +17,20 @@ func (p *parser) reference(text, space string) *node {
 	if k := kindOf(text); k.isPrimitive() {
 		return unnamed(k)
 	}
-	full := nameIn(space, text)
-	for _, candidate := range [...]name{full, {simple: text}} {
-		if n := p.named[candidate]; n != nil && n.kind != kindUndefined {
-			return n
-		}
+	n := p.nodeFor(nameIn(space, text))
+	if n.kind != kindUndefined {
+		return n
 	}
-	n := p.nodeFor(full)
+	// Java then tries the name without a namespace; since 1.12, only among the definitions that have ended.
+	if plain := p.named[name{simple: text}]; plain != nil && plain.kind != kindUndefined && (p.stored || !plain.isOpen()) {
+		return plain
+	}
 	p.usedEarly = append(p.usedEarly, n)
 	return n
 }
+
+// isOpen reports whether the parser is inside the definition of a record.
+func (n *node) isOpen() bool { return len(n.fields) > 0 && n.fields[len(n.fields)-1] == nil }
 
 func (p *parser) nodeFor(full name) *node {
 	if p.named[full] == nil {
@@ -129,6 +133,7 @@ func (p *parser) place(n *node, what, text string, position int) error {
 // sameDefinition ignores docs, aliases and the default of an enum, as Java does.
 func sameDefinition(a, b *node) bool {
 	return a.kind == b.kind &&
+		!a.isOpen() &&
 		a.size == b.size &&
 		sameJSON(a.properties, b.properties) &&
 		slices.Equal(a.symbols, b.symbols) &&
@@ -142,10 +147,8 @@ func sameType(a, b *node) bool {
 	return a == b || a.kind != kindUndefined && !a.kind.isNamed() && sameDefinition(a, b)
 }
 
-// sameField is false for a field that is not read yet: a record cannot equal one that is defined inside it.
 func sameField(a, b *field) bool {
-	return a != nil &&
-		a.name == b.name &&
+	return a.name == b.name &&
 		a.order == b.order &&
 		sameType(a.typ, b.typ) &&
 		sameJSON(a.defaultValue, b.defaultValue) &&
@@ -156,6 +159,6 @@ func sameJSON(a, b *jsontree.Value) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	sorted := jsontree.Style{SortKeys: true}
+	sorted := jsontree.Style{SortKeys: true, BigDecimal: true}
 	return a.Print(sorted) == b.Print(sorted)
 }
