@@ -97,7 +97,7 @@ func fits(n ast.Node) bool {
 // TestScriptsAreInBin: packages get their links from bin/, and `gregor links` from the table.
 func TestScriptsAreInBin(t *testing.T) {
 	t.Chdir("../../bin")
-	files, err := filepath.Glob("*.sh")
+	files, err := filepath.Glob("*-*")
 	if want := slices.Sorted(slices.Values(Scripts())); err != nil || !slices.Equal(files, want) {
 		t.Errorf("bin/ has %v (%v), want %v", files, err, want)
 	}

@@ -68,7 +68,9 @@ func (s *source) contents(home tree, staging string) (all files.Contents, _ erro
 		}
 	}
 	for _, f := range home.only("bin") {
-		add(files.TypeSymlink, "../lib/gregor/bin/gregor", "/usr/"+f.path, 0o777)
+		if !isConfluents(f.path) { // Confluent's package has those in /usr/bin, and both must be installed for a takeover
+			add(files.TypeSymlink, "../lib/gregor/bin/gregor", "/usr/"+f.path, 0o777)
+		}
 	}
 	for _, unit := range []string{"gregor.service", "gregor-zookeeper.service"} {
 		add(files.TypeFile, linuxFiles+unit, "/usr/lib/systemd/system/"+unit, 0o644)

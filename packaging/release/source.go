@@ -86,11 +86,16 @@ func (s *source) compile(arch string) (gregor, shell program, err error) {
 func (s *source) programs(gregor program) tree {
 	t := tree{{path: "bin/gregor", mode: 0o755, data: gregor.data}}
 	for _, script := range s.files.only("bin") {
-		if strings.HasSuffix(script.path, ".sh") {
+		if strings.HasSuffix(script.path, ".sh") || isConfluents(script.path) {
 			t = append(t, link(script.path, "gregor"))
 		}
 	}
 	return t
+}
+
+// isConfluents is true of the tools that have the names of Confluent's, such as bin/kafka-avro-console-consumer.
+func isConfluents(path string) bool {
+	return strings.HasPrefix(path, "bin/kafka-") && !strings.HasSuffix(path, ".sh")
 }
 
 func goCommand() string { return cmp.Or(os.Getenv("GO"), "go") }

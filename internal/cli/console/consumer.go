@@ -133,7 +133,7 @@ func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error
 	}
 	for r := range fetches.RecordsAll() {
 		if err := c.format(out, r); err != nil {
-			if !c.skipErrors {
+			if !c.skips(err) {
 				return err
 			}
 			fmt.Fprintf(c.io.Err, "ERROR Error processing message, skipping this message: %v\n", err)
@@ -141,6 +141,10 @@ func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error
 		c.positions.printed(r)
 	}
 	return c.flush(out)
+}
+
+func (c *consoleConsumer) skips(err error) bool {
+	return c.skipErrors && !errors.Is(err, errNotSkipped)
 }
 
 // checkErrors returns the first error of a poll that a retry cannot cure, and warns of the others.
@@ -236,7 +240,7 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	c, err := f.newConsumer(io, props)
+	c, err := f.newConsumer(ctx, io, props)
 	if err != nil {
 		return err
 	}

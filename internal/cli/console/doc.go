@@ -1,6 +1,7 @@
 // Package console is kafka-console-producer, kafka-console-consumer and kafka-console-share-consumer.
 //
-// All three first wait for their topic, in topic.go.
+// All three first wait for their topic, in topic.go. With a schema registry they also have the names of Confluent's tools, in
+// registry.go.
 //
 // The producer:
 //
@@ -8,6 +9,8 @@
 //	producer.go          sending
 //	producer_lines.go    a line of input as a record
 //	producer_mark.go     a byte-order mark in front of the first line
+//	producer_registry.go keys and values of JSON, encoded with a schema
+//	producer_schema.go   which schema that is
 //
 // The consumer:
 //

@@ -79,6 +79,7 @@ type defaultFormatter struct {
 	timestamp, partition, offset, delivery, epoch, headers, key, value bool
 	keySeparator, lineSeparator, headersSeparator, null                string
 	keyFrom, valueFrom, headerFrom                                     deserializer
+	keySchemas, valueSchemas                                           *schemaColumn // nil without a registry
 }
 
 func newDefaultFormatter(props map[string]string) (*defaultFormatter, error) {
@@ -164,15 +165,19 @@ func (f *defaultFormatter) Write(w io.Writer, r *kgo.Record) error {
 		}
 	}
 	for _, column := range []struct {
-		print bool
-		from  deserializer
-		bytes []byte
-	}{{f.key, f.keyFrom, r.Key}, {f.value, f.valueFrom, r.Value}} {
+		print   bool
+		from    deserializer
+		schemas *schemaColumn
+		bytes   []byte
+	}{{f.key, f.keyFrom, f.keySchemas, r.Key}, {f.value, f.valueFrom, f.valueSchemas, r.Value}} {
 		if !column.print {
 			continue
 		}
 		next()
 		text, err := f.field(column.from, column.bytes)
+		if column.schemas != nil {
+			text, err = column.schemas.text(r, f.null)
+		}
 		if err != nil {
 			return err
 		}

@@ -23,8 +23,9 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if _, err := client.ParseBootstrap(f.connection.Bootstrap.Value()); err != nil {
 		return tool.Usagef("%v", err)
 	}
-	switch f.reader.Value() {
-	case "org.apache.kafka.tools.LineMessageReader", "kafka.tools.ConsoleProducer$LineMessageReader":
+	switch class := f.reader.Value(); {
+	case class == "org.apache.kafka.tools.LineMessageReader", class == "kafka.tools.ConsoleProducer$LineMessageReader":
+	case typeOfClass(readerClass, class) != "":
 	default:
 		return fmt.Errorf("--line-reader %s: a Java class cannot be loaded here; leave the option out to read line by line", f.reader.Value())
 	}
@@ -40,15 +41,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	readerProps := map[string]string{}
-	if f.readerConfig.Seen() {
-		if readerProps, err = tool.LoadProperties(f.readerConfig.Value()); err != nil {
-			return err
-		}
-	}
-	readerProps = tool.Merge(readerProps, tool.KeyValues(f.readerProperty.Values()))
-	tool.WarnNotBoolean(io.Err, readerProps, "parse.key", "parse.headers", "ignore.error")
-	reader, err := newLineReader(&markWarner{Reader: io.In, log: io.Err}, f.topic.Value(), readerProps, prompter(io))
+	reader, err := f.newReader(ctx, io, props)
 	if err != nil {
 		return err
 	}
@@ -61,6 +54,36 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	defer client.Close()
 	p := &consoleProducer{Client: client, io: io, sync: f.sync.Seen(), maxBlock: maxBlock}
 	return p.run(ctx, f.topic.Value(), reader)
+}
+
+// recordReader returns the records of the input, and then io.EOF.
+type recordReader interface {
+	Next() (*kgo.Record, error)
+}
+
+func (f *producerFlags) newReader(ctx context.Context, io tool.IO, ofClient map[string]string) (recordReader, error) {
+	var props map[string]string
+	if f.readerConfig.Seen() {
+		var err error
+		props, err = tool.LoadProperties(f.readerConfig.Value())
+		if err != nil {
+			return nil, err
+		}
+	}
+	props = tool.Merge(props, tool.KeyValues(f.readerProperty.Values()))
+	tool.WarnNotBoolean(io.Err, props, "parse.key", "parse.headers", "ignore.error")
+	kind := typeOfClass(readerClass, f.reader.Value())
+	if _, hasRegistry := props[client.RegistryURLKey]; kind == "" && !hasRegistry {
+		if len(tool.Below(props, "value.schema")) > 0 {
+			fmt.Fprintf(io.Err, "WARN The lines are sent as they are, in spite of the schema. Add --reader-property %s=URL.\n", client.RegistryURLKey)
+		}
+		return newLineReader(&markWarner{Reader: io.In, log: io.Err}, f.topic.Value(), props, prompter(io))
+	}
+	lines, err := newLineReader(&markRemover{in: io.In}, f.topic.Value(), props, prompter(io))
+	if err != nil {
+		return nil, err
+	}
+	return newEncodingReader(ctx, lines, kind, withClientSettings(ofClient, props), io.Err)
 }
 
 // prompter prints Kafka's prompt if the tool runs in a terminal.
@@ -80,7 +103,7 @@ type consoleProducer struct {
 	mu sync.Mutex // guards io.Err
 }
 
-func (p *consoleProducer) run(ctx context.Context, topic string, reader *lineReader) error {
+func (p *consoleProducer) run(ctx context.Context, topic string, reader recordReader) error {
 	type line struct {
 		record *kgo.Record
 		err    error

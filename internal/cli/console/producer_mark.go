@@ -1,9 +1,13 @@
 package console
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
+	"strings"
+
+	"gregor/internal/cli/input"
 )
 
 // markWarner passes on what it reads, and warns if that begins with a byte-order mark. Editors and PowerShell write one, and
@@ -26,4 +30,39 @@ func (w *markWarner) Read(p []byte) (int, error) {
 		}
 	}
 	return n, err
+}
+
+// markRemover is for input that is known to be text. It drops a byte-order mark, and turns UTF-16 into UTF-8.
+type markRemover struct {
+	in, text io.Reader
+}
+
+func (r *markRemover) Read(p []byte) (n int, err error) {
+	if r.text == nil {
+		r.text, err = withoutMark(bufio.NewReader(r.in))
+		if err != nil {
+			return 0, err
+		}
+	}
+	return r.text.Read(p)
+}
+
+// withoutMark waits for no more than the first character, unless the input is UTF-16, which nobody types.
+func withoutMark(in *bufio.Reader) (io.Reader, error) {
+	first, err := in.Peek(1)
+	if err != nil {
+		return nil, err
+	}
+	if first[0] == 0xff || first[0] == 0xfe {
+		data, err := io.ReadAll(in)
+		if err != nil {
+			return nil, err
+		}
+		text, err := input.DecodeText(data)
+		return strings.NewReader(text), err
+	}
+	if character, _, _ := in.ReadRune(); character != '\ufeff' {
+		return in, in.UnreadRune()
+	}
+	return in, nil
 }

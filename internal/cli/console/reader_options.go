@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"strings"
 
 	"gregor/internal/cli/client"
@@ -22,8 +23,8 @@ func (f *readerFlags) declareCommon() {
 	f.timeout = f.Long("timeout-ms", "ms", "Stop when no record arrives for this long.")
 	f.property = f.String("command-property", "key=value", "A setting of the consumer. It wins over --command-config. May be repeated.").Repeatable()
 	f.Alias(f.property, "consumer-property")
-	f.formatter = f.String("formatter", "class", "How to print a record: "+formatterNames+" of org.apache.kafka.tools.consumer.").Default("org.apache.kafka.tools.consumer.DefaultMessageFormatter")
-	f.formatterProperty = f.String("formatter-property", "key=value", "What to print. May be repeated.\nprint.timestamp, print.partition, print.offset, print.delivery, print.headers, print.key, print.value=true|false,\nkey.separator, line.separator, headers.separator, null.literal,\nkey.deserializer, value.deserializer, headers.deserializer=class").Repeatable()
+	f.formatter = f.String("formatter", "class", "How to print a record: "+formatterNames+" of org.apache.kafka.tools.consumer, or Confluent's formatter for Avro, Protobuf or JSON Schema.").Default("org.apache.kafka.tools.consumer.DefaultMessageFormatter")
+	f.formatterProperty = f.String("formatter-property", "key=value", "What to print. May be repeated.\nprint.timestamp, print.partition, print.offset, print.delivery, print.headers, print.key, print.value=true|false,\nkey.separator, line.separator, headers.separator, null.literal,\nkey.deserializer, value.deserializer, headers.deserializer=class\nTo decode with a registry: schema.registry.url, print.schema.ids, schema.id.separator, basic.auth.user.info, schema.registry.ssl.*").Repeatable()
 	f.Alias(f.formatterProperty, "property")
 	f.formatterConfig = f.String("formatter-config", "file", "A properties file with what --formatter-property can say.")
 	f.keyDeserializer = f.String("key-deserializer", "class", "The form of keys, for example org.apache.kafka.common.serialization.LongDeserializer.")
@@ -51,7 +52,7 @@ func (f *readerFlags) settings() (props map[string]string, group string, err err
 	return props, group, err
 }
 
-func (f *readerFlags) formatterFor(io tool.IO) (formatter, error) {
+func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, ofClient map[string]string) (formatter, error) {
 	fromFile := map[string]string{}
 	if f.formatterConfig.Seen() {
 		var err error
@@ -65,12 +66,13 @@ func (f *readerFlags) formatterFor(io tool.IO) (formatter, error) {
 			classes[key] = flag.Value()
 		}
 	}
-	return newFormatter(f.formatter.Value(), tool.Merge(fromFile, classes, tool.KeyValues(f.formatterProperty.Values())), io.Err)
+	props := tool.Merge(fromFile, classes, tool.KeyValues(f.formatterProperty.Values()))
+	return newRegistryFormatter(ctx, f.formatter.Value(), props, ofClient, io.Err)
 }
 
 // newConsumer makes a consumer. The caller sets its print, and connects it.
-func (f *readerFlags) newConsumer(io tool.IO, props map[string]string) (*consoleConsumer, error) {
-	print, err := f.formatterFor(io)
+func (f *readerFlags) newConsumer(ctx context.Context, io tool.IO, props map[string]string) (*consoleConsumer, error) {
+	print, err := f.formatterFor(ctx, io, props)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func (f *shareFlags) run(ctx context.Context, io tool.IO) error {
 	}
 	props["group.id"] = cmp.Or(group, shareConsumerName)
 	props["client.id"] = cmp.Or(props["client.id"], shareConsumerName)
-	c, err := f.newConsumer(io, props)
+	c, err := f.newConsumer(ctx, io, props)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *shareConsumer) printAndAcknowledge(fetches kgo.Fetches, out *bufio.Writ
 			outcomes = append(outcomes, s.printed)
 		case out.Flush() != nil: // the output has failed, not the record
 			failed = err
-		case s.skipErrors:
+		case s.skips(err):
 			fmt.Fprintf(s.io.Err, "ERROR Error processing message, rejecting this message: %v\n", err)
 			outcomes = append(outcomes, kgo.AckReject)
 		default:

@@ -43,6 +43,9 @@ func runLinks(dir string, names []string, remove bool, io tool.IO) error {
 	if remove {
 		change, done = unlink, "Removed"
 	}
+	if !remove {
+		names = withoutConfluents(program, dir, names, io)
+	}
 	n, err := change(program, dir, names)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; run this as the owner of the directory, or give another one with --dir", err)
@@ -51,6 +54,19 @@ func runLinks(dir string, names []string, remove bool, io tool.IO) error {
 		fmt.Fprintf(io.Out, "%s %d link%s in %s.\n", done, n, tool.Plural(n), dir)
 	}
 	return err
+}
+
+// withoutConfluents leaves out the names without .sh that are taken: Confluent's tools may be installed in the same directory.
+func withoutConfluents(program, dir string, names []string, io tool.IO) (free []string) {
+	for _, name := range names {
+		file := filepath.Join(dir, name)
+		if _, err := os.Lstat(file); err == nil && filepath.Ext(name) == "" && !tool.SameFile(file, program) {
+			fmt.Fprintf(io.Err, "WARN %s is another program, and stays. Use gregor %s.\n", file, name)
+			continue
+		}
+		free = append(free, name)
+	}
+	return free
 }
 
 // Link creates the missing links to a program in dir, and returns their number. If another file has one of the names, it creates none.

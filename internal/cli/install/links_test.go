@@ -10,10 +10,11 @@ import (
 )
 
 func TestLinks(t *testing.T) {
-	dir := tooltest.WriteFiles(t, map[string]string{"foreign.sh": "kept"})
+	dir := tooltest.WriteFiles(t, map[string]string{"foreign.sh": "kept", "confluents": "kept"})
 	for _, step := range []struct{ names, option, want string }{
 		{"a.sh foreign.sh", "", "foreign.sh exists and is not a link to this program"},
 		{"a.sh", "", "Created 1 link in"},
+		{"a.sh confluents", "", "confluents is another program, and stays"},
 		{"a.sh b.sh c.sh", "", "Created 2 links in"},
 		{"a.sh b.sh foreign.sh missing.sh", "--remove", "Removed 2 links in"},
 	} {

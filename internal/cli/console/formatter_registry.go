@@ -1,0 +1,122 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	registry "gregor/internal/registry/client"
+	"gregor/internal/registry/serde"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// errNotSkipped marks a failure that is not the record's. To skip for it would commit or reject every record without printing one.
+var errNotSkipped = errors.New("the record stays unread")
+
+// newRegistryFormatter is newFormatter with Confluent's formatters and deserializers, and with schema.registry.url.
+func newRegistryFormatter(ctx context.Context, class string, props, ofClient map[string]string, log io.Writer) (formatter, error) {
+	isConfluents := typeOfClass(formatterClass, class) != ""
+	if isConfluents {
+		class = "DefaultMessageFormatter"
+	}
+	plain := tool.Merge(props)
+	columns := map[string]*schemaColumn{}
+	for _, side := range []string{"key", "value"} {
+		key := side + ".deserializer"
+		isNamed := typeOfClass(deserializerClass, props[key]) != ""
+		needsSchema := isNamed || isConfluents && (side == "value" || props[key] == "")
+		mayHaveSchema := props[key] == "" && props[client.RegistryURLKey] != ""
+		if !needsSchema && !mayHaveSchema {
+			continue
+		}
+		delete(plain, key)
+		own := tool.Merge(props, tool.Below(props, key+"."))
+		column, err := newSchemaColumn(ctx, side, needsSchema, withClientSettings(ofClient, own), log)
+		if err != nil {
+			return nil, err
+		}
+		columns[side] = column
+	}
+	f, err := newFormatter(class, plain, log)
+	if withColumns, ok := f.(interface {
+		decodeWith(key, value *schemaColumn)
+	}); ok && err == nil {
+		withColumns.decodeWith(columns["key"], columns["value"])
+	}
+	return f, err
+}
+
+func (f *defaultFormatter) decodeWith(key, value *schemaColumn) {
+	f.keySchemas = key
+	f.valueSchemas = value
+}
+
+// schemaColumn prints keys or values as JSON.
+type schemaColumn struct {
+	side        string // key or value
+	decode      func(serde.Part) (serde.Decoded, error)
+	needsSchema bool // otherwise data without a known schema is printed as it is
+	printID     bool
+	idSeparator string
+}
+
+func newSchemaColumn(ctx context.Context, side string, needsSchema bool, props map[string]string, log io.Writer) (*schemaColumn, error) {
+	if err := checkSupported(props); err != nil {
+		return nil, err
+	}
+	connection, err := client.Registry(props, log)
+	if err != nil {
+		return nil, err
+	}
+	schemas := serde.New(connection)
+	c := &schemaColumn{side: side, needsSchema: needsSchema, idSeparator: "\t"}
+	c.decode = func(p serde.Part) (serde.Decoded, error) { return schemas.Decode(ctx, p) }
+	if separator, ok := props["schema.id.separator"]; ok {
+		c.idSeparator = separator
+	}
+	c.printID, err = boolean(props, "print.schema.ids", false)
+	return c, err
+}
+
+func (c *schemaColumn) text(r *kgo.Record, null string) ([]byte, error) {
+	part := serde.Value(r.Topic, r.Value, r.Headers)
+	if c.side == "key" {
+		part = serde.Key(r.Topic, r.Key, r.Headers)
+	}
+	if part.Data == nil {
+		return c.withID([]byte(null), null), nil
+	}
+	decoded, err := c.decode(part)
+	switch {
+	case err == nil:
+		return c.withID(decoded.JSON, decoded.Name.String()), nil
+	case !c.needsSchema && (errors.Is(err, serde.ErrNoSchema) || registry.IsNotFound(err)):
+		return c.withID(part.Data, null), nil
+	}
+	return nil, c.explain(err)
+}
+
+func (c *schemaColumn) withID(text []byte, id string) []byte {
+	if !c.printID {
+		return text
+	}
+	return fmt.Appendf(nil, "%s%s%s", text, c.idSeparator, id)
+}
+
+func (c *schemaColumn) explain(err error) error {
+	text := fmt.Sprintf("the %s cannot be decoded: %s", c.side, client.ExplainRegistry(err))
+	switch status := registry.Status(err); {
+	case errors.Is(err, context.Canceled):
+		return errors.Join(err, errNotSkipped)
+	case errors.Is(err, registry.ErrUnavailable), status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return fmt.Errorf("%w, because %s", errNotSkipped, text)
+	case errors.Is(err, serde.ErrNoSchema) && c.side == "key":
+		text += ". For keys of text add --key-deserializer org.apache.kafka.common.serialization.StringDeserializer"
+	}
+	return errors.New(text)
+}

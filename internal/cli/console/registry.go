@@ -1,0 +1,135 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	"gregor/internal/registry/schema"
+)
+
+// Format is a type of schemas, with Confluent's names for it.
+type Format struct {
+	kind       schema.Type
+	title      string // in sentences
+	word       string // in the names of tools
+	subpackage string // of its Java classes
+	class      string // in the names of those
+	extension  string
+}
+
+// The formats.
+var (
+	Avro       = Format{schema.Avro, "Avro", "avro", "", "Avro", ".avsc"}
+	Protobuf   = Format{schema.Protobuf, "Protobuf", "protobuf", "protobuf.", "Protobuf", ".proto"}
+	JSONSchema = Format{schema.JSON, "JSON Schema", "json-schema", "json.", "JsonSchema", ".json"}
+)
+
+// The patterns of Confluent's classes.
+const (
+	readerClass       = "io.confluent.kafka.formatter.%s%sMessageReader"
+	formatterClass    = "io.confluent.kafka.formatter.%s%sMessageFormatter"
+	serializerClass   = "io.confluent.kafka.serializers.%sKafka%sSerializer"
+	deserializerClass = "io.confluent.kafka.serializers.%sKafka%sDeserializer"
+)
+
+func (f Format) className(pattern string) string { return fmt.Sprintf(pattern, f.subpackage, f.class) }
+
+// typeOfClass is "" unless the class is one of Confluent's.
+func typeOfClass(pattern, class string) schema.Type {
+	for _, f := range []Format{Avro, Protobuf, JSONSchema} {
+		if f.className(pattern) == strings.TrimSpace(class) {
+			return f.kind
+		}
+	}
+	return ""
+}
+
+// ProducerCommand is the console producer with another default for --line-reader.
+func (f Format) ProducerCommand() tool.Command {
+	c := f.command("producer", "Encode each line of JSON with "+f.title+", and send it to a topic.")
+	c.Build = func(flags *tool.Flags) tool.Action {
+		action := buildConsoleProducer(flags)
+		flags.Lookup("line-reader").Default(f.className(readerClass))
+		flags.About = c.Summary + "\nWithout a schema among the properties it uses the latest one of the subject TOPIC-value."
+		flags.Examples = examples(c,
+			"--property value.schema.file=order"+f.extension,
+			"--property schema.registry.url=http://registry:8081 --property value.schema.id=7",
+			"--property parse.key=true --property key.serializer=org.apache.kafka.common.serialization.StringSerializer")
+		return action
+	}
+	return c
+}
+
+// ConsumerCommand is the console consumer with another default for --formatter.
+func (f Format) ConsumerCommand() tool.Command {
+	c := f.command("consumer", "Print records that were encoded with "+f.title+" as JSON.")
+	c.Build = func(flags *tool.Flags) tool.Action {
+		action := buildConsoleConsumer(flags)
+		flags.Lookup("formatter").Default(f.className(formatterClass))
+		flags.About = c.Summary
+		flags.Examples = examples(c,
+			"--from-beginning",
+			"--property schema.registry.url=http://registry:8081 --property print.schema.ids=true",
+			"--property print.key=true --key-deserializer org.apache.kafka.common.serialization.StringDeserializer")
+		return action
+	}
+	return c
+}
+
+func (f Format) command(role, summary string) tool.Command {
+	name := f.word + "-console-" + role
+	return tool.Command{Name: name, Script: "kafka-" + name, NoSuffix: true, Summary: summary, Raw: true}
+}
+
+func examples(c tool.Command, options ...string) (lines []string) {
+	for _, option := range options {
+		lines = append(lines, c.Script+" --bootstrap-server localhost:9092 --topic orders "+option)
+	}
+	return lines
+}
+
+// withClientSettings lays the properties of a reader or formatter over those of the Kafka client, whose file often has the registry's
+// settings too. If that file is about another registry, its login is not sent to this one.
+func withClientSettings(ofClient, own map[string]string) map[string]string {
+	inherited := tool.Merge(ofClient)
+	theirURL, ownURL := ofClient[client.RegistryURLKey], own[client.RegistryURLKey]
+	prefixes := []string{"sasl.", "config.providers"}
+	if theirURL == "" || ownURL == "" || theirURL == ownURL {
+		prefixes = append(prefixes, client.RegistryPrefix, "basic.auth.", "bearer.auth.")
+	}
+	maps.DeleteFunc(inherited, func(key, _ string) bool {
+		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	})
+	return tool.Merge(inherited, own)
+}
+
+// checkSupported refuses the settings of Confluent's serializers whose effect these tools lack.
+func checkSupported(props map[string]string) error {
+	if props["use.latest.with.metadata"] != "" {
+		return errors.New("use.latest.with.metadata is not supported; a producer can choose its schema with value.schema.version")
+	}
+	if preserve, _ := boolean(props, "preserve.json.field.name", false); preserve {
+		return errors.New("preserve.json.field.name is not supported; remove it to get the JSON names of the fields, such as orderId for order_id")
+	}
+	if class := props["context.name.strategy"]; class != "" && class != "io.confluent.kafka.serializers.context.NullContextNameStrategy" {
+		return errors.New("context.name.strategy is a Java class that cannot be loaded here; end schema.registry.url with /contexts/.NAME")
+	}
+	return nil
+}
+
+// boolean refuses other words than true and false, as Confluent's serializers do.
+func boolean(props map[string]string, key string, fallback bool) (bool, error) {
+	text, isSet := props[key]
+	switch word := strings.ToLower(strings.TrimSpace(text)); {
+	case !isSet:
+		return fallback, nil
+	case word == "true", word == "false":
+		return word == "true", nil
+	}
+	return false, fmt.Errorf("%s is %q, but must be true or false", key, text)
+}
