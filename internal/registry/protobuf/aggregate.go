@@ -1,0 +1,118 @@
+package protobuf
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/internal/registry/schema"
+)
+
+// readAggregate turns a message of descriptor.proto into the text format, with the fields in the order in which they are declared.
+func (r *wireReader) readAggregate(m *message, parts []datum, depth int) (value, error) {
+	found, err := r.split(m, parts, depth)
+	if err != nil {
+		return value{}, err
+	}
+	result := aggregate()
+	for _, f := range m.fields {
+		values := valuesOf(found, f.number)
+		if len(values) == 0 {
+			continue
+		}
+		read := r.readSingle
+		if f.isRepeated() {
+			read = r.readList
+		}
+		v, err := read(f, values, depth)
+		if err != nil {
+			return value{}, err
+		}
+		if v.isPresent() {
+			result.add(f.name, v)
+		}
+	}
+	return result, nil
+}
+
+func (r *wireReader) readList(f *field, values []datum, depth int) (value, error) {
+	var items []value
+	for one := range slices.Chunk(values, 1) {
+		item, err := r.readSingle(f, one, depth)
+		if err != nil {
+			return value{}, err
+		}
+		items = append(items, item.elements()...)
+	}
+	return list(items), nil
+}
+
+// readSingle returns an absent value for an unknown enum constant.
+func (r *wireReader) readSingle(f *field, values []datum, depth int) (value, error) {
+	switch d := lastOf(values); {
+	case f.body() != nil:
+		return r.readAggregate(f.body(), values, depth+1)
+	case !f.isPackable():
+		return quoted(string(d.bytes)), nil
+	case f.typ.enum == nil:
+		return word(f.typ.scalar().formatInteger(d.raw)), nil
+	case f.typ.enum.constantOf(d) != nil:
+		return word(f.typ.enum.constantOf(d).name), nil
+	}
+	return value{}, nil
+}
+
+func (e *enum) constantOf(d datum) *constant { return e.byNumber[int(int32(d.raw))] }
+
+// aggregateWriter is the reverse of readAggregate. It counts its work, because a descriptor repeats what a text has once: full names,
+// and the options of a list of ranges.
+type aggregateWriter struct {
+	work int
+}
+
+func (w *aggregateWriter) isFull() bool { return w.work > schema.MaxTotalBytes }
+
+func writeAggregate(m *message, v value) ([]byte, error) {
+	var w aggregateWriter
+	data := w.message(m, v)
+	if w.isFull() {
+		return nil, fmt.Errorf("%w: its descriptor has more than %d bytes", schema.ErrTooLarge, schema.MaxTotalBytes)
+	}
+	return data, nil
+}
+
+// message takes a repeated field as a list or as a repeated key. It leaves out what does not fit, since nobody has checked the options.
+func (w *aggregateWriter) message(m *message, v value) []byte {
+	var all []datum
+	for _, e := range v.entries {
+		if w.isFull() {
+			return nil
+		}
+		w.work += 1 + len(e.key)/16
+		s := m.layout().byName[e.key]
+		for _, item := range e.value.elements() {
+			w.work += 1 + len(item.text)
+			if d, ok := w.datum(s, item); ok {
+				all = append(all, d)
+			}
+		}
+	}
+	sortByNumber(all)
+	var out []byte
+	for _, d := range all {
+		out = d.slot.appendTo(out, d)
+	}
+	return out
+}
+
+func (w *aggregateWriter) datum(s *slot, v value) (d datum, ok bool) {
+	switch {
+	case s == nil:
+		return datum{}, false
+	case s.body() != nil:
+		return datum{slot: s, bytes: w.message(s.body(), v)}, v.kind == aggregateValue
+	case !s.isPackable():
+		return datum{slot: s, bytes: []byte(v.text)}, v.isScalar() && (v.text != "" || !s.omitsZero)
+	}
+	raw, ok := s.typ.parse(v.text, 0)
+	return datum{slot: s, raw: raw}, ok
+}

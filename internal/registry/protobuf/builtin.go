@@ -1,0 +1,34 @@
+package protobuf
+
+import (
+	_ "embed"
+	"fmt"
+	"strings"
+	"sync"
+)
+
+//go:embed builtin.txt
+var builtinText string
+
+// builtinSymbols are parsed at their first use, and never change.
+var builtinSymbols = sync.OnceValue(parseBuiltin)
+
+func parseBuiltin() *symbols {
+	var files []*file
+	for _, section := range strings.Split(builtinText, "\n== ")[1:] {
+		path, text, _ := strings.Cut(section, "\n")
+		f, err := parseText(text)
+		if err != nil {
+			panic(fmt.Sprintf("builtin.txt: %s: %v", path, err))
+		}
+		f.path = path
+		f.isBuiltin = true
+		files = append(files, f)
+	}
+	return link(files, nil).symbols
+}
+
+// googleMessage returns a built-in message of the package google.protobuf.
+func googleMessage(name string) *message { return builtinSymbols().types[googlePrefix+name].message }
+
+const googlePrefix = ".google.protobuf."

@@ -1,0 +1,185 @@
+package protobuf
+
+import (
+	"fmt"
+
+	"gregor/internal/registry/schema"
+)
+
+// comparer gives Confluent's verdicts, also where they overlook a loss of data. TestConfluentAcceptsSomeLossyChanges lists those.
+// Messages are matched by their names, and fields by their numbers.
+type comparer struct {
+	schema.Comparison
+	sentences []string
+	seen      map[messagePair]bool
+	// queue has the pairs that fields lead to in other files. They are not compared by recursion, because a chain of them may be long.
+	queue []usedPair
+}
+
+type messagePair struct {
+	reader, writer *message
+}
+
+// usedPair is a pair of messages, with the first field that has them as its type.
+type usedPair struct {
+	messagePair
+	by place
+}
+
+// place names a field in a sentence.
+type place struct {
+	in    *message
+	field *field
+}
+
+func (p place) String() string {
+	return fmt.Sprintf("%s.%.200s (number %d)", p.in, p.field.name, p.field.number)
+}
+
+func (p *parsed) Incompatibilities(writer schema.Parsed, comparison schema.Comparison) ([]string, error) {
+	r, w := p.file, writer.(*parsed).file
+	c := &comparer{Comparison: comparison, seen: map[messagePair]bool{}}
+	if r.pkg != w.pkg {
+		c.refuse("PACKAGE_CHANGED", "the package is %q in the %s schema, but %q in the %s schema", r.pkg, c.Reader, w.pkg, c.Writer)
+	}
+	c.scopes(&r.scope, &w.scope)
+	for i := 0; i < len(c.queue); i++ {
+		used := c.queue[i]
+		before := len(c.sentences)
+		c.messages(used.reader, used.writer)
+		if len(c.sentences) > before {
+			c.refuse("FIELD_NAMED_TYPE_CHANGED", "the field %s has the type %s, whose definition in the %s schema cannot read that in the %s schema",
+				used.by, used.reader, c.Reader, c.Writer)
+		}
+	}
+	if err := c.Budget.Err(); err != nil {
+		return nil, err
+	}
+	return c.sentences, nil
+}
+
+func (c *comparer) refuse(errorType, format string, args ...any) {
+	if len(c.sentences) < schema.MaxMessages {
+		c.sentences = append(c.sentences, errorType+": "+fmt.Sprintf(format, args...))
+	}
+}
+
+// afford pays for indexing and matching what is directly in a scope.
+func (c *comparer) afford(declarations int) bool {
+	const stepsEach = 4
+	return len(c.sentences) < schema.MaxMessages && c.Budget.Spend(stepsEach*(1+declarations))
+}
+
+// indexBy lets the last of several items with one key count, as Confluent does.
+func indexBy[K comparable, T any](items []T, key func(T) K) map[K]T {
+	index := make(map[K]T, len(items))
+	for _, item := range items {
+		index[key(item)] = item
+	}
+	return index
+}
+
+func byNumber(fields []*field) map[int]*field {
+	return indexBy(fields, func(f *field) int { return f.number })
+}
+
+func (c *comparer) scopes(r, w *scope) {
+	if !c.afford(len(r.messages) + len(w.messages)) {
+		return
+	}
+	name := func(m *message) string { return m.name }
+	readers, writers := indexBy(r.messages, name), indexBy(w.messages, name)
+	for _, written := range w.messages {
+		switch read := readers[written.name]; {
+		case writers[written.name] != written:
+		case read != nil:
+			c.messages(read, written)
+		case !written.isMapEntry:
+			c.refuse("MESSAGE_REMOVED", "the message %s of the %s schema is missing in the %s schema", written, c.Writer, c.Reader)
+		}
+	}
+}
+
+func (c *comparer) messages(r, w *message) {
+	pair := messagePair{r, w}
+	if r == w || c.seen[pair] || !c.afford(0) || !c.afford(r.size()+w.size()) {
+		return
+	}
+	c.seen[pair] = true
+	writers := byNumber(w.fields)
+	c.movesIntoOneofs(r, w, writers)
+	c.oneofs(r, w)
+	c.plainFields(r, w, writers)
+	c.scopes(&r.scope, &w.scope)
+}
+
+func (m *message) size() int { return len(m.oneofs) + len(m.allFields()) }
+
+// movesIntoOneofs refuses a oneof of the reader of which the writer may set two fields. It deletes the moved fields from plain.
+func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
+	wasInOneof := map[int]bool{}
+	for _, o := range w.oneofs {
+		for _, f := range o.fields {
+			wasInOneof[f.number] = true
+		}
+	}
+	for _, o := range r.oneofs {
+		var moved, stayed []place
+		for _, f := range o.fields {
+			if plain[f.number] != nil {
+				moved = append(moved, place{r, f})
+				delete(plain, f.number)
+			} else if wasInOneof[f.number] {
+				stayed = append(stayed, place{r, f})
+			}
+		}
+		const format = "the fields %s and %s share the oneof %.200s in the %s schema, but the %s schema can set both"
+		switch {
+		case len(moved) > 1:
+			c.refuse("MULTIPLE_FIELDS_MOVED_TO_ONEOF", format, moved[0], moved[1], o.name, c.Reader, c.Writer)
+		case len(moved) == 1 && len(stayed) > 0:
+			c.refuse("FIELD_MOVED_TO_EXISTING_ONEOF", format, moved[0], stayed[0], o.name, c.Reader, c.Writer)
+		}
+	}
+}
+
+// oneofs compares those that both messages have.
+func (c *comparer) oneofs(r, w *message) {
+	name := func(o *oneof) string { return o.name }
+	readOneofs, writtenOneofs := indexBy(r.oneofs, name), indexBy(w.oneofs, name)
+	for _, o := range w.oneofs {
+		if readOneofs[o.name] == nil || writtenOneofs[o.name] != o {
+			continue
+		}
+		readers, writers := byNumber(readOneofs[o.name].fields), byNumber(o.fields)
+		for _, written := range o.fields {
+			switch read := readers[written.number]; {
+			case writers[written.number] != written:
+			case read != nil:
+				c.fields(place{r, read}, written)
+			default:
+				c.refuse("ONEOF_FIELD_REMOVED", "the field %s is in the oneof %.200s in the %s schema, but not in the %s schema",
+					place{w, written}, o.name, c.Writer, c.Reader)
+			}
+		}
+	}
+}
+
+func (c *comparer) plainFields(r, w *message, writers map[int]*field) {
+	const format = "the required field %s of the %s schema is missing in the %s schema"
+	readers := byNumber(r.fields)
+	for _, read := range r.fields {
+		switch written := writers[read.number]; {
+		case readers[read.number] != read:
+		case written != nil:
+			c.fields(place{r, read}, written)
+		case read.label == required:
+			c.refuse("REQUIRED_FIELD_ADDED", format, place{r, read}, c.Reader, c.Writer)
+		}
+	}
+	for _, written := range w.fields {
+		if written.label == required && writers[written.number] == written && readers[written.number] == nil {
+			c.refuse("REQUIRED_FIELD_REMOVED", format, place{w, written}, c.Writer, c.Reader)
+		}
+	}
+}

@@ -1,0 +1,241 @@
+package protobuf
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// descriptorWriter describes a file as Confluent does: it is called "default", labels and names are as they were written, and the
+// fields of oneofs come first. It deviates where a client could not load that descriptor or read the data with it: see typeName, and
+// the maps and groups in message.
+type descriptorWriter struct {
+	file        *file
+	usedBuiltin []string // the paths of the built-in files whose types it uses
+}
+
+func (p *parsed) serialized() (string, error) {
+	w := descriptorWriter{file: p.file}
+	d := named("default", "FileOptions", p.file.options)
+	if p.file.pkg != "" {
+		d.add("package", quoted(p.file.pkg))
+	}
+	if p.file.syntax != "" {
+		d.add("syntax", quoted(p.file.syntax))
+	}
+	w.addScope(&d, "message_type", &p.file.scope)
+	d.add("service", list(convert(p.file.services, w.service)))
+	w.addDependencies(&d, p.symbols)
+	data, err := writeAggregate(googleMessage("FileDescriptorProto"), d)
+	return base64.StdEncoding.EncodeToString(data), err
+}
+
+// addDependencies leaves out the imports that no reference supplies, and adds the built-in files that are used without an import.
+func (w *descriptorWriter) addDependencies(d *value, known *symbols) {
+	paths := distinct(slices.Concat(w.file.imports, w.file.publicImports, w.usedBuiltin), itself)
+	paths = slices.DeleteFunc(paths, func(path string) bool { return known.imported(path) == nil })
+	public := indexBy(w.file.publicImports, itself)
+	for i, path := range paths {
+		d.add("dependency", quoted(path))
+		if _, isPublic := public[path]; isPublic {
+			d.add("public_dependency", integer(i))
+		}
+	}
+}
+
+// named begins the description of anything with a name and options.
+func named(name, optionsType string, all options) value {
+	d := aggregate(entry{"name", quoted(name)})
+	if described := describeOptions(optionsType, all); len(described.entries) > 0 {
+		d.add("options", described)
+	}
+	return d
+}
+
+// describeOptions keeps the options that builtin.txt declares in the given message.
+func describeOptions(optionsType string, all options) value {
+	d := aggregate()
+	for _, same := range groupBy(all, func(o option) string { return strings.TrimPrefix(o.name, ".") }) {
+		switch s := googleMessage(optionsType).layout().byName[strings.TrimPrefix(same[0].name, ".")]; {
+		case s == nil:
+		case s.isRepeated():
+			for _, o := range same {
+				d.add(s.name, o.value)
+			}
+		default:
+			d.add(s.name, options(same).merged())
+		}
+	}
+	return d
+}
+
+func (w *descriptorWriter) addScope(d *value, messagesKey string, s *scope) {
+	d.add(messagesKey, list(convert(s.messages, w.message)))
+	d.add("enum_type", list(convert(s.enums, describeEnum)))
+	for _, e := range s.extends {
+		for _, f := range e.fields {
+			extension := w.field(f)
+			extension.add("extendee", w.typeName(&e.extendee))
+			d.add("extension", extension)
+		}
+	}
+}
+
+// message puts the entries of maps and the bodies of groups after the declared messages, which so keep their indexes.
+func (w *descriptorWriter) message(m *message) value {
+	d := named(m.name, "MessageOptions", m.options)
+	w.addScope(&d, "nested_type", &m.scope)
+	oneofIndexes := map[*oneof]int{}
+	for _, f := range m.allFields() {
+		described := w.field(f)
+		o := f.oneof
+		if f.label == optional && w.file.syntax == proto3 {
+			o = &oneof{name: "_" + f.name}
+			described.add("proto3_optional", word("true"))
+		}
+		if o != nil {
+			described.add("oneof_index", integer(declareOneof(&d, oneofIndexes, o)))
+		}
+		d.add("field", described)
+		if f.isGroup || f.keyType != "" {
+			d.add("nested_type", w.message(f.body()))
+		}
+	}
+	addReserved(&d, m.reserved, exclusiveEnd)
+	for _, r := range m.extensions {
+		shared := describeOptions("ExtensionRangeOptions", r.options)
+		for _, s := range r.spans {
+			described := describeSpan(s, exclusiveEnd)
+			described.add("options", shared)
+			d.add("extension_range", described)
+		}
+	}
+	return d
+}
+
+// declareOneof adds a oneof to the description of its message unless it is there, and returns its index.
+func declareOneof(d *value, indexes map[*oneof]int, o *oneof) int {
+	index, isDeclared := indexes[o]
+	if !isDeclared {
+		index = len(indexes)
+		indexes[o] = index
+		d.add("oneof_decl", aggregate(entry{"name", quoted(o.name)}, entry{"options", describeOptions("OneofOptions", o.options)}))
+	}
+	return index
+}
+
+func (w *descriptorWriter) field(f *field) value {
+	d := named(f.name, "FieldOptions", f.options)
+	d.add("number", integer(f.number))
+	d.add("label", describeLabel(f))
+	d.add("type", describeType(f))
+	switch {
+	case f.keyType != "":
+		d.add("type_name", quoted(f.entry.name))
+	case f.typ.file == w.file:
+		d.add("type_name", quoted(f.typ.written))
+	case !isScalar(f.typ.written):
+		d.add("type_name", w.typeName(&f.typ))
+	}
+	d.add("default_value", describeDefault(f))
+	d.add("json_name", f.options.get("json_name"))
+	return d
+}
+
+// typeName makes a relative name full. Confluent's JavaScript client resolves one only in a field, and only within its file.
+func (w *descriptorWriter) typeName(t *typeName) value {
+	if t.file != nil && t.file.isBuiltin {
+		w.usedBuiltin = append(w.usedBuiltin, t.file.path)
+	}
+	if t.file == nil || t.written == t.fullName[1:] {
+		return quoted(t.written)
+	}
+	return quoted(t.fullName)
+}
+
+func describeLabel(f *field) value {
+	switch {
+	case f.isRepeated():
+		return word("LABEL_REPEATED")
+	case f.label == required:
+		return word("LABEL_REQUIRED")
+	case f.label == optional || f.oneof != nil:
+		return word("LABEL_OPTIONAL")
+	}
+	return value{}
+}
+
+func describeType(f *field) value {
+	switch {
+	case f.isGroup:
+		return word("TYPE_GROUP")
+	case f.body() != nil:
+		return word("TYPE_MESSAGE")
+	case f.typ.enum != nil:
+		return word("TYPE_ENUM")
+	case isScalar(f.typ.written):
+		return word("TYPE_" + strings.ToUpper(f.typ.written))
+	}
+	return value{}
+}
+
+// describeDefault writes integers in decimal and bytes with escapes, as descriptor.proto demands.
+func describeDefault(f *field) value {
+	v := f.options.get("default")
+	switch s := f.typ.scalar(); {
+	case v.isPresent() && f.typ.written == "bytes":
+		var escaped []byte
+		for _, c := range defaultBytes(v.text) {
+			if c < ' ' || c > '~' || c == '\\' || c == '"' {
+				escaped = fmt.Appendf(escaped, `\%03o`, c)
+			} else {
+				escaped = append(escaped, c)
+			}
+		}
+		return quoted(string(escaped))
+	case isNumber(v.text) && f.isPackable() && !s.isFloat():
+		return quoted(normalizeNumber(v.text))
+	}
+	return v
+}
+
+func describeSpan(s span, pastLast int) value {
+	return aggregate(entry{"start", integer(s.first)}, entry{"end", integer(s.last + pastLast)})
+}
+
+func addReserved(d *value, all []*ranges, pastLast int) {
+	for _, r := range all {
+		for _, s := range r.spans {
+			if s.isName {
+				d.add("reserved_name", quoted(s.name))
+			} else {
+				d.add("reserved_range", describeSpan(s, pastLast))
+			}
+		}
+	}
+}
+
+func describeEnum(e *enum) value {
+	d := named(e.name, "EnumOptions", e.options)
+	for _, c := range e.constants {
+		described := named(c.name, "EnumValueOptions", c.options)
+		described.add("number", integer(c.number))
+		d.add("value", described)
+	}
+	addReserved(&d, e.reserved, inclusiveEnd)
+	return d
+}
+
+func (w *descriptorWriter) service(s *service) value {
+	d := named(s.name, "ServiceOptions", s.options)
+	for _, m := range s.methods {
+		described := named(m.name, "MethodOptions", m.options)
+		described.add("input_type", w.typeName(&m.request.typ))
+		described.add("output_type", w.typeName(&m.response.typ))
+		described.add("client_streaming", word(fmt.Sprint(m.request.isStream)))
+		described.add("server_streaming", word(fmt.Sprint(m.response.isStream)))
+		d.add("method", described)
+	}
+	return d
+}

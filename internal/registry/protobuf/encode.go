@@ -1,0 +1,207 @@
+package protobuf
+
+import (
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
+)
+
+// encoder reads Protobuf's JSON, and writes the fields in the order of their numbers. It keeps its first error.
+type encoder struct {
+	symbols *symbols
+	path    []string // the keys and indexes that lead to the current value
+	depth   int
+	err     error
+}
+
+func (p *parsed) Encode(json []byte, message string) (data []byte, indexes []int, err error) {
+	m, indexes, err := p.messageNamed(message)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(json) > schema.MaxDecodedBytes {
+		return nil, nil, fmt.Errorf("the record has more than %d bytes as JSON", schema.MaxDecodedBytes)
+	}
+	document, err := jsontree.Parse(string(json), jsontree.Syntax{NonFinite: true})
+	if err != nil {
+		return nil, nil, fmt.Errorf("the record is not JSON: %w", err)
+	}
+	e := encoder{symbols: p.symbols, path: []string{m.String()}}
+	data = e.message(m, document)
+	if e.err != nil {
+		return nil, nil, e.err
+	}
+	if data == nil {
+		data = []byte{} // An empty message is not a tombstone.
+	}
+	return data, indexes, nil
+}
+
+func (e *encoder) failf(format string, args ...any) {
+	if e.err == nil {
+		e.err = fmt.Errorf("%.500s: %w", strings.Join(e.path, "."), fmt.Errorf(format, args...))
+	}
+}
+
+func (e *encoder) failExpecting(what any, found *jsontree.Value) {
+	if e.err == nil {
+		e.failf("expected %v, but found %.60s", what, found.Print(jsontree.Style{BigDecimal: true}))
+	}
+}
+
+func (e *encoder) expect(kind jsontree.Kind, v *jsontree.Value) {
+	if !v.Is(kind) {
+		e.failExpecting(kind, v)
+	}
+}
+
+// at calls encode for the value under a key or an index, unless there has been an error.
+func (e *encoder) at(step string, encode func()) {
+	if e.err == nil {
+		e.path = append(e.path, step)
+		encode()
+		e.path = e.path[:len(e.path)-1]
+	}
+}
+
+func (e *encoder) message(m *message, v *jsontree.Value) []byte {
+	e.depth++
+	defer func() { e.depth-- }()
+	if e.depth > schema.MaxDepth {
+		e.failf("the data is nested deeper than %d levels", schema.MaxDepth)
+	}
+	if special := wellKnown(m); special != nil {
+		return e.wellKnown(special, v)
+	}
+	e.expect(jsontree.Object, v)
+	return e.members(m, v.Members)
+}
+
+func (e *encoder) members(m *message, members []jsontree.Member) []byte {
+	values := e.match(m, members)
+	for _, s := range m.layout().required {
+		if values[s] == nil {
+			e.failf("the required field %s is missing", s.name)
+		}
+	}
+	var out []byte
+	for _, s := range slices.SortedFunc(maps.Keys(values), compareSlots) {
+		e.at(s.name, func() { out = e.appendField(out, s, values[s]) })
+	}
+	return out
+}
+
+// match finds the field for each member that sets one.
+func (e *encoder) match(m *message, members []jsontree.Member) map[*slot]*jsontree.Value {
+	values := map[*slot]*jsontree.Value{}
+	chosen := map[*oneof]*slot{}
+	for _, member := range members {
+		switch s := m.layout().byName[member.Key]; {
+		case s == nil:
+			e.failf("the message %s has no field %.100q", m, member.Key)
+		case member.Value.Is(jsontree.Null) && !s.hasNullAsValue():
+		case values[s] != nil:
+			e.failf("the field %s is set under both its names", s.name)
+		case s.oneof != nil && chosen[s.oneof] != nil:
+			e.failf("the fields %s and %s share the oneof %s; set only one of them", chosen[s.oneof].name, s.name, s.oneof.name)
+		default:
+			values[s] = member.Value
+			chosen[s.oneof] = s
+		}
+	}
+	return values
+}
+
+func (e *encoder) appendField(out []byte, s *slot, v *jsontree.Value) []byte {
+	switch {
+	case s.entry != nil:
+		return e.appendEntries(out, s, v)
+	case s.isRepeated():
+		return e.appendItems(out, s, v)
+	}
+	return s.appendSingle(out, e.single(s.field, v))
+}
+
+func (s *slot) appendSingle(out []byte, d datum) []byte {
+	if s.omitsZero && d.raw == 0 && len(d.bytes) == 0 {
+		return out
+	}
+	return s.appendTo(out, d)
+}
+
+func (e *encoder) appendEntries(out []byte, s *slot, v *jsontree.Value) []byte {
+	e.expect(jsontree.Object, v)
+	key, value := s.entry.fields[0], s.entry.fields[1]
+	for _, member := range v.Members {
+		e.at(member.Key, func() {
+			entry := key.appendTo(nil, e.single(key, jsontree.NewString(member.Key)))
+			entry = value.appendTo(entry, e.single(value, member.Value))
+			out = s.appendTo(out, datum{bytes: entry})
+		})
+	}
+	return out
+}
+
+func (e *encoder) appendItems(out []byte, s *slot, v *jsontree.Value) []byte {
+	e.expect(jsontree.Array, v)
+	var packed []byte
+	for i, item := range v.Items {
+		e.at(strconv.Itoa(i), func() {
+			if d := e.single(s.field, item); s.isPacked {
+				packed = s.appendValue(packed, d)
+			} else {
+				out = s.appendTo(out, d)
+			}
+		})
+	}
+	if packed == nil {
+		return out
+	}
+	return protowire.AppendBytes(protowire.AppendTag(out, protowire.Number(s.number), protowire.BytesType), packed)
+}
+
+func (e *encoder) single(f *field, v *jsontree.Value) datum {
+	switch {
+	case f.typ.message != nil:
+		return datum{bytes: e.message(f.typ.message, v)}
+	case f.typ.fullName == nullValueName && v.Is(jsontree.Null):
+		return datum{}
+	case f.typ.written == "string":
+		e.expect(jsontree.String, v)
+		return datum{bytes: []byte(v.Text)}
+	case f.typ.written == "bytes":
+		return datum{bytes: e.bytes(v)}
+	case !f.isPackable():
+		e.failf("the field has the unknown type %s", f.typ.written)
+	}
+	text := v.Text
+	if v.Is(jsontree.Bool) {
+		text = strconv.FormatBool(v.Bool)
+	}
+	raw, ok := f.typ.parse(text, 10)
+	if !ok {
+		e.failExpecting("a value of "+describedType{f}.String(), v)
+	}
+	return datum{raw: raw}
+}
+
+// bytes takes both alphabets of base64, with or without padding.
+func (e *encoder) bytes(v *jsontree.Value) []byte {
+	alphabet := base64.RawStdEncoding
+	if strings.ContainsAny(v.Text, "-_") {
+		alphabet = base64.RawURLEncoding
+	}
+	data, err := alphabet.DecodeString(strings.TrimRight(v.Text, "="))
+	if err != nil || !v.Is(jsontree.String) {
+		e.failExpecting("bytes in base64", v)
+	}
+	return data
+}

@@ -1,0 +1,97 @@
+package protobuf
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/words"
+)
+
+// recordFile has the messages of the records. A schema that is nothing but one public import stands for the imported file.
+func (p *parsed) recordFile() *file {
+	f := p.file
+	if len(f.publicImports) == 1 && len(f.imports)+len(f.messages)+len(f.enums)+len(f.extends)+len(f.services) == 0 {
+		if imported := p.symbols.imported(f.publicImports[0]); imported != nil {
+			return imported
+		}
+	}
+	return f
+}
+
+// messageAt follows the indexes of a record, which count the messages that the stored text declares.
+func (p *parsed) messageAt(indexes []int) (*message, error) {
+	if len(indexes) == 0 {
+		indexes = []int{0}
+	}
+	m := itemAt(p.recordFile().messages, indexes[0])
+	for _, index := range indexes[1:] {
+		if m != nil {
+			m = m.nestedAt(index)
+		}
+	}
+	if m == nil {
+		return nil, fmt.Errorf("the schema has no message at the indexes %s", words.Some(indexes, 10))
+	}
+	return m, nil
+}
+
+func itemAt(messages []*message, index int) *message {
+	if index < 0 || index >= len(messages) {
+		return nil
+	}
+	return messages[index]
+}
+
+// nestedAt also understands a serializer that counts the entries of maps otherwise than the text, where that leaves no doubt.
+func (m *message) nestedAt(index int) *message {
+	nested := itemAt(m.messages, index)
+	switch {
+	case nested != nil && nested.isMapEntry:
+		// No record is an entry, so the serializer has not counted them.
+		return itemAt(slices.DeleteFunc(slices.Clone(m.messages), func(n *message) bool { return n.isMapEntry }), index)
+	case nested != nil || index < 0:
+		return nested
+	}
+	// The serializer has counted messages that only a compiler declares. The text does not say how many of them came first.
+	earliest := index
+	for _, f := range m.allFields() {
+		if f.keyType != "" || f.isGroup {
+			earliest--
+		}
+	}
+	if last := len(m.messages) - 1; max(earliest, 0) == last {
+		return m.messages[last]
+	}
+	return nil
+}
+
+// messageNamed takes a name with or without the package, or "" for the first message.
+func (p *parsed) messageNamed(name string) (*message, []int, error) {
+	f := p.recordFile()
+	if len(f.messages) == 0 {
+		return nil, nil, errors.New("the schema has no message, so no record can have it")
+	}
+	if name == "" {
+		return f.messages[0], []int{0}, nil
+	}
+	for _, fullName := range []string{"." + strings.TrimPrefix(name, "."), f.fullName + "." + name} {
+		if m, indexes := findMessage(f.messages, fullName); m != nil {
+			return m, indexes, nil
+		}
+	}
+	return nil, nil, fmt.Errorf("the schema has no message %s; it has %s", name, words.Some(f.messages, 10))
+}
+
+func findMessage(messages []*message, fullName string) (*message, []int) {
+	for i, m := range messages {
+		if m.fullName == fullName && !m.isMapEntry {
+			return m, []int{i}
+		}
+		if nested, indexes := findMessage(m.messages, fullName); nested != nil {
+			return nested, slices.Insert(indexes, 0, i)
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,240 @@
+package protobuf
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"gregor/internal/registry/schema"
+)
+
+// maxNameBytes limits the full name of a type, which is repeated in every name within it and in every use of it.
+const maxNameBytes = 1024
+
+// symbols are the types and extensions of a schema and of its references, by their full names with a leading dot. As in Confluent, each
+// of them and each built-in one can be used everywhere, whether or not its file is imported.
+type symbols struct {
+	types      map[string]definition
+	extensions map[string]*field
+	files      map[string]*file // by their paths
+	builtin    func() *symbols  // nil in the built-in symbols themselves
+}
+
+func newSymbols(builtin func() *symbols) *symbols {
+	return &symbols{types: map[string]definition{}, extensions: map[string]*field{}, files: map[string]*file{}, builtin: builtin}
+}
+
+// imported returns the file of an import, or nil.
+func (s *symbols) imported(path string) *file {
+	if f := s.files[path]; f != nil {
+		return f
+	}
+	return s.builtin().files[path]
+}
+
+// fallback returns the built-in symbols if they may have the name. Most schemas never cause them to be parsed.
+func (s *symbols) fallback(fullName string) *symbols {
+	if s.builtin != nil && (strings.HasPrefix(fullName, ".google.") || strings.HasPrefix(fullName, ".confluent.")) {
+		return s.builtin()
+	}
+	return s
+}
+
+func (s *symbols) definition(fullName string) definition {
+	if found, ok := s.types[fullName]; ok {
+		return found
+	}
+	return s.fallback(fullName).types[fullName]
+}
+
+func (s *symbols) extension(fullName string) *field {
+	return cmp.Or(s.extensions[fullName], s.fallback(fullName).extensions[fullName])
+}
+
+// linker fills the symbols, and resolves names. A name is sought once for each scope around it, so that work has a budget.
+type linker struct {
+	*symbols
+	budget   *schema.Budget
+	tooLarge error
+	invalid  error // the first unknown type in the schema itself; an import may have them
+}
+
+func newLinker(s *symbols) *linker { return &linker{symbols: s, budget: schema.NewBudget()} }
+
+// link never follows an import, so cycles among them do no harm. Of two types with one name, that of the later file counts.
+func link(files []*file, builtin func() *symbols) *linker {
+	l := newLinker(newSymbols(builtin))
+	for _, f := range files {
+		l.declareFile(f)
+	}
+	for _, f := range files {
+		l.resolveFile(f)
+	}
+	return l
+}
+
+func (l *linker) spend(steps int) bool {
+	if l.tooLarge == nil && !l.budget.Spend(steps) {
+		l.tooLarge = fmt.Errorf("%w: its names are too costly to resolve; use fewer types, or shorter names and less nesting", schema.ErrTooLarge)
+	}
+	return l.tooLarge == nil
+}
+
+// join returns a full name. After an error it allocates nothing, and its result has no meaning.
+func (l *linker) join(outer, name string) string {
+	size := len(outer) + len(name)
+	if size > maxNameBytes && l.tooLarge == nil {
+		l.tooLarge = fmt.Errorf("%w: the full name of %.100s has more than %d bytes", schema.ErrTooLarge, name, maxNameBytes)
+	}
+	if !l.spend(size) {
+		return "."
+	}
+	return outer + "." + name
+}
+
+func (l *linker) declareFile(f *file) {
+	l.files[f.path] = f
+	if f.pkg != "" {
+		f.fullName = l.join("", f.pkg)
+	}
+	l.declare(f, &f.scope)
+}
+
+func (l *linker) declare(f *file, s *scope) {
+	for _, m := range s.messages {
+		m.fullName = l.join(s.fullName, m.name)
+		l.types[m.fullName] = definition{fullName: m.fullName, file: f, message: m}
+		l.declare(f, &m.scope)
+	}
+	for _, e := range s.enums {
+		fullName := l.join(s.fullName, e.name)
+		l.types[fullName] = definition{fullName: fullName, file: f, enum: e}
+		e.index()
+	}
+	for _, e := range s.extends {
+		for _, extension := range e.fields {
+			l.extensions[l.join(s.fullName, extension.name)] = extension
+		}
+	}
+}
+
+// index lets the first of several aliases stand for its number.
+func (e *enum) index() {
+	e.byName = make(map[string]*constant, len(e.constants))
+	e.byNumber = make(map[int]*constant, len(e.constants))
+	for _, c := range slices.Backward(e.constants) {
+		e.byName[c.name] = c
+		e.byNumber[c.number] = c
+	}
+}
+
+// candidates yields the full names that a name may mean in a scope, the innermost first.
+func (l *linker) candidates(in *scope, name string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if strings.HasPrefix(name, ".") {
+			yield(name)
+			return
+		}
+		outer := in.fullName
+		for l.spend(2+(len(outer)+len(name))/16) && yield(outer+"."+name) && outer != "" {
+			outer = outer[:strings.LastIndexByte(outer, '.')]
+		}
+	}
+}
+
+func (l *linker) resolve(in *scope, t *typeName) bool {
+	for fullName := range l.candidates(in, t.written) {
+		if found := l.definition(fullName); found.file != nil {
+			t.definition = found
+			return true
+		}
+	}
+	return false
+}
+
+// require resolves a type that must exist. user names what has the type.
+func (l *linker) require(f *file, in *scope, t *typeName, user string) {
+	if !l.resolve(in, t) && f.path == "" && l.invalid == nil {
+		l.invalid = fmt.Errorf("%.200s has the unknown type %.200s; define it, or add a reference to the schema that does",
+			(in.fullName + "." + user)[1:], t.written)
+	}
+}
+
+func (l *linker) resolveFile(f *file) {
+	l.resolveExtends(f, &f.scope)
+	f.eachMessage(func(m *message) {
+		l.resolveExtends(f, &m.scope)
+		l.resolveFields(f, &m.scope, m.allFields())
+	})
+	for _, s := range f.services {
+		for _, m := range s.methods {
+			l.require(f, &f.scope, &m.request.typ, m.name)
+			l.require(f, &f.scope, &m.response.typ, m.name)
+		}
+	}
+}
+
+func (l *linker) resolveExtends(f *file, in *scope) {
+	for _, e := range in.extends {
+		if len(e.fields) > 0 {
+			l.require(f, in, &e.extendee, e.fields[0].name)
+			l.resolveFields(f, in, e.fields)
+		}
+	}
+}
+
+func (l *linker) resolveFields(of *file, in *scope, fields []*field) {
+	for _, f := range fields {
+		switch {
+		case f.isGroup:
+			body := f.typ.message
+			body.fullName = l.join(in.fullName, body.name)
+			f.typ.definition = definition{fullName: body.fullName, file: of, message: body}
+			l.resolveFields(of, &body.scope, body.allFields())
+		case f.keyType != "":
+			l.resolveMap(of, in, f)
+		case !isScalar(f.typ.written):
+			l.require(of, in, &f.typ, f.name)
+			if m := f.typ.message; m != nil && m.isMapEntry && f.label == repeated {
+				f.entry = m
+			}
+		}
+	}
+}
+
+// resolveMap makes the message that a compiler makes for the entries. Confluent accepts an unknown type of the values.
+func (l *linker) resolveMap(of *file, in *scope, f *field) {
+	if !isScalar(f.typ.written) {
+		l.resolve(in, &f.typ)
+	}
+	f.entry = &message{name: camelCase("_"+f.name) + "Entry", file: of, isMapEntry: true}
+	f.entry.fullName = l.join(in.fullName, f.entry.name)
+	f.entry.options = options{{name: "map_entry", value: word("true")}}
+	f.entry.fields = []*field{
+		{name: "key", number: 1, typ: typeName{written: f.keyType}},
+		{name: "value", number: 2, typ: f.typ},
+	}
+}
+
+// checkUnique refuses two types or two services of one name at the top of a file. Confluent does not check nested ones.
+func checkUnique(f *file) error {
+	var names []string
+	for _, m := range f.messages {
+		names = append(names, "type "+m.name)
+	}
+	for _, e := range f.enums {
+		names = append(names, "type "+e.name)
+	}
+	for _, s := range f.services {
+		names = append(names, "service "+s.name)
+	}
+	slices.Sort(names)
+	for i := 1; i < len(names); i++ {
+		if names[i] == names[i-1] {
+			return fmt.Errorf("the %.200s is defined twice", names[i])
+		}
+	}
+	return nil
+}

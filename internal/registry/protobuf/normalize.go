@@ -1,0 +1,124 @@
+package protobuf
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// Normalized sorts what has no order of its own, and writes names in full. Messages keep their order, because records name them by
+// their indexes.
+func (p *parsed) Normalized() (string, error) {
+	return p.edited(func(f *file) error {
+		// The copy gets its full names from a linker of its own. Its types are those of the original, which nothing here changes.
+		newLinker(newSymbols(nil)).declareFile(f)
+		l := newLinker(p.symbols)
+		l.resolveFile(f)
+		f.rewriteOptions(l.normalizeOptions)
+		if err := cmp.Or(l.tooLarge, l.invalid); err != nil {
+			return err
+		}
+		normalizeFile(f)
+		return nil
+	})
+}
+
+func normalizeFile(f *file) {
+	if f.syntax == proto2 {
+		f.syntax = ""
+	}
+	f.imports = slices.Compact(slices.Sorted(slices.Values(f.imports)))
+	f.publicImports = slices.Compact(slices.Sorted(slices.Values(f.publicImports)))
+	normalizeScope(&f.scope)
+	for _, s := range f.services {
+		for _, m := range s.methods {
+			m.request.typ.qualify()
+			m.response.typ.qualify()
+		}
+	}
+}
+
+func (t *typeName) qualify() { t.written = cmp.Or(t.fullName, t.written) }
+
+func normalizeScope(s *scope) {
+	s.messages = slices.DeleteFunc(s.messages, func(m *message) bool { return m.isMapEntry })
+	for _, m := range s.messages {
+		normalizeMessage(m)
+	}
+	for _, e := range s.enums {
+		e.reserved = normalizeRanges(e.reserved)
+		slices.SortStableFunc(e.constants, func(a, b *constant) int {
+			return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.name, b.name))
+		})
+	}
+	s.extends = slices.DeleteFunc(s.extends, func(e *extend) bool { return len(e.fields) == 0 })
+	for _, e := range s.extends {
+		e.extendee.qualify()
+	}
+	s.extends = joinExtends(s.extends)
+	for _, e := range s.extends {
+		normalizeFields(e.fields)
+	}
+}
+
+// joinExtends returns one block for each message that is extended.
+func joinExtends(all []*extend) []*extend {
+	var joined []*extend
+	for _, same := range groupBy(all, func(e *extend) string { return e.extendee.written }) {
+		for _, e := range same[1:] {
+			same[0].fields = append(same[0].fields, e.fields...)
+		}
+		joined = append(joined, same[0])
+	}
+	return joined
+}
+
+func normalizeMessage(m *message) {
+	m.reserved = normalizeRanges(m.reserved)
+	m.extensions = normalizeRanges(m.extensions)
+	normalizeFields(m.fields)
+	normalizeFields(m.groups)
+	m.oneofs = slices.DeleteFunc(m.oneofs, func(o *oneof) bool { return len(o.fields) == 0 })
+	for _, o := range m.oneofs {
+		normalizeFields(o.fields)
+		normalizeFields(o.groups)
+	}
+	slices.SortStableFunc(m.oneofs, func(a, b *oneof) int { return compareNumbers(a.fields[0], b.fields[0]) })
+	normalizeScope(&m.scope)
+}
+
+func compareNumbers(a, b *field) int { return cmp.Compare(a.number, b.number) }
+
+func normalizeFields(fields []*field) {
+	slices.SortStableFunc(fields, compareNumbers)
+	for _, f := range fields {
+		switch m := f.typ.message; {
+		case f.isGroup:
+			normalizeMessage(m)
+		case m != nil && m.isMapEntry && f.keyType == "":
+			f.label = ""
+			f.keyType = m.fields[0].typ.written
+			f.typ = m.fields[1].typ
+		}
+		f.typ.qualify()
+	}
+}
+
+// normalizeRanges returns one statement for each span: numbers first, and then names.
+func normalizeRanges(all []*ranges) []*ranges {
+	var single []*ranges
+	for _, r := range all {
+		for _, s := range r.spans {
+			s.isRange = s.first != s.last
+			if s.isName {
+				s.first = math.MaxInt32
+			}
+			single = append(single, &ranges{spans: []span{s}, options: r.options})
+		}
+	}
+	slices.SortStableFunc(single, func(a, b *ranges) int {
+		x, y := a.spans[0], b.spans[0]
+		return cmp.Or(cmp.Compare(x.first, y.first), cmp.Compare(x.last, y.last), cmp.Compare(x.name, y.name))
+	})
+	return single
+}

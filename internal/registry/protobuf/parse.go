@@ -1,0 +1,216 @@
+package protobuf
+
+import (
+	"slices"
+	"strings"
+)
+
+// parser checks the grammar and little else: like Confluent, it leaves the rules about numbers and names to the clients' compilers.
+type parser struct {
+	scanner
+	file *file
+}
+
+func parseText(text string) (*file, error) {
+	p := parser{scanner: scanner{text: text}, file: &file{}}
+	if p.acceptWord("syntax") {
+		p.syntax()
+	}
+	for !p.atEnd() {
+		p.topLevel()
+	}
+	return p.file, p.err
+}
+
+func (p *parser) syntax() {
+	p.expect('=')
+	p.file.syntax = p.quoted()
+	if p.file.syntax != proto2 && p.file.syntax != proto3 {
+		p.failf(`the syntax must be "proto2" or "proto3", not %.20q`, p.file.syntax)
+	}
+	p.expect(';')
+}
+
+func (p *parser) topLevel() {
+	switch {
+	case p.accept(';'), p.acceptDeclaration(&p.file.scope):
+	case p.acceptWord("package"):
+		p.file.pkg = p.word("the name of the package")
+		p.expect(';')
+	case p.acceptWord("import"):
+		p.importStatement()
+	case p.acceptWord("service"):
+		p.file.services = append(p.file.services, p.service())
+	case p.peekWord() == "syntax":
+		p.failf("the syntax must be the first statement")
+	case p.peekWord() == "edition":
+		p.failf(`editions are not supported; use syntax = "proto2" or "proto3"`)
+	default:
+		p.failExpecting("package, import, option, message, enum, extend or service")
+	}
+}
+
+func (p *parser) importStatement() {
+	switch {
+	case p.acceptWord("weak"):
+		p.importPath() // The stored text has no weak imports.
+	case p.acceptWord("public"):
+		p.file.publicImports = append(p.file.publicImports, p.importPath())
+	default:
+		p.file.imports = append(p.file.imports, p.importPath())
+	}
+	p.expect(';')
+}
+
+func (p *parser) importPath() string {
+	if !p.seesString() {
+		return cleanPath(p.word("a path in quotes"))
+	}
+	return cleanPath(p.quoted())
+}
+
+// cleanPath drops the steps that lead nowhere, as in "./a//b.proto".
+func cleanPath(path string) string {
+	steps := strings.FieldsFunc(path, func(r rune) bool { return r == '/' || r == '\\' })
+	steps = slices.DeleteFunc(steps, func(step string) bool { return step == "." })
+	if strings.HasPrefix(path, "/") {
+		return "/" + strings.Join(steps, "/")
+	}
+	return strings.Join(steps, "/")
+}
+
+// acceptDeclaration reads what may stand both in a file and in a message.
+func (p *parser) acceptDeclaration(s *scope) bool {
+	switch {
+	case p.acceptWord("message"):
+		s.messages = append(s.messages, p.message())
+	case p.acceptWord("enum"):
+		s.enums = append(s.enums, p.enum())
+	case p.acceptWord("extend"):
+		s.extends = append(s.extends, p.extend())
+	default:
+		return p.acceptOption(&s.options)
+	}
+	return true
+}
+
+// block calls statement for each statement between braces that is not empty.
+func (p *parser) block(statement func()) {
+	p.between('{', '}', func() {
+		if !p.accept(';') {
+			statement()
+		}
+	})
+}
+
+func (p *parser) message() *message {
+	m := &message{name: p.word("the name of the message"), file: p.file}
+	p.block(func() {
+		switch {
+		case p.acceptDeclaration(&m.scope):
+		case p.acceptWord("reserved"):
+			m.reserved = append(m.reserved, p.reserved())
+		case p.acceptWord("extensions"):
+			m.extensions = append(m.extensions, p.extensions())
+		case p.acceptWord("oneof"):
+			m.oneofs = append(m.oneofs, p.oneof())
+		default:
+			m.add(p.labelledField())
+		}
+	})
+	m.isMapEntry = m.options.get("map_entry").isTrue() && hasFieldsOfMapEntry(m)
+	return m
+}
+
+func hasFieldsOfMapEntry(m *message) bool {
+	if len(m.fields) != 2 || len(m.allFields()) != 2 {
+		return false
+	}
+	key, value := m.fields[0], m.fields[1]
+	return key.number == 1 && value.number == 2 && isMapKey(key.typ.written) && !key.isRepeated() && !value.isRepeated()
+}
+
+func (p *parser) oneof() *oneof {
+	o := &oneof{name: p.word("the name of the oneof")}
+	p.block(func() {
+		if !p.acceptOption(&o.options) {
+			f := p.field("")
+			f.oneof = o
+			o.add(f)
+		}
+	})
+	return o
+}
+
+func (p *parser) extend() *extend {
+	e := &extend{extendee: p.typeName()}
+	p.block(func() {
+		// The stored text has no groups that are extensions.
+		if f := p.labelledField(); !f.isGroup {
+			e.fields = append(e.fields, f)
+		}
+	})
+	return e
+}
+
+func (p *parser) enum() *enum {
+	e := &enum{name: p.word("the name of the enum")}
+	p.block(func() {
+		switch {
+		case p.acceptOption(&e.options):
+		case p.acceptWord("reserved"):
+			e.reserved = append(e.reserved, p.reserved())
+		default:
+			e.constants = append(e.constants, p.constant())
+		}
+	})
+	return e
+}
+
+func (p *parser) constant() *constant {
+	c := &constant{name: p.identifier("the name of a constant")}
+	p.expect('=')
+	c.number = p.integer()
+	c.options = p.trailingOptions()
+	return c
+}
+
+func (p *parser) service() *service {
+	s := &service{name: p.word("the name of the service")}
+	p.block(func() {
+		switch {
+		case p.acceptOption(&s.options):
+		case p.acceptWord("rpc"):
+			s.methods = append(s.methods, p.method())
+		default:
+			p.failExpecting("rpc or option")
+		}
+	})
+	return s
+}
+
+func (p *parser) method() *method {
+	m := &method{name: p.word("the name of the method")}
+	m.request = p.parameter()
+	if !p.acceptWord("returns") {
+		p.failExpecting("returns")
+	}
+	m.response = p.parameter()
+	if p.accept(';') {
+		return m
+	}
+	p.block(func() {
+		if !p.acceptOption(&m.options) {
+			p.failExpecting("option")
+		}
+	})
+	return m
+}
+
+func (p *parser) parameter() parameter {
+	p.expect('(')
+	isStream := p.acceptWord("stream")
+	typ := p.typeName()
+	p.expect(')')
+	return parameter{typ: typ, isStream: isStream}
+}

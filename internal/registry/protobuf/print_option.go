@@ -1,0 +1,90 @@
+package protobuf
+
+import "strings"
+
+func (p *printer) optionStatement(o option) {
+	p.write("option ")
+	p.option(o)
+	p.endLine(";")
+}
+
+// trailingOptions ends a statement.
+func (p *printer) trailingOptions(all options) {
+	if len(all) > 0 {
+		p.write(" ")
+		p.brackets(each(all, p.option))
+	}
+	p.endLine(";")
+}
+
+func (p *printer) option(o option) {
+	if o.isCustom {
+		p.write("(", o.name, ")")
+	} else {
+		p.write(o.name)
+	}
+	for _, part := range o.path {
+		p.write(".", part)
+	}
+	p.write(" = ")
+	if o.value.kind == listValue {
+		p.brackets(each(o.value.items, p.value))
+	} else {
+		p.value(o.value)
+	}
+}
+
+func (p *printer) value(v value) {
+	switch v.kind {
+	case stringValue:
+		p.write(quote(v.text))
+	case listValue:
+		p.onePerLine("[", each(v.items, p.value), "]")
+	case aggregateValue:
+		p.onePerLine("{", each(v.entries, p.entry), "}")
+	default:
+		p.write(v.text)
+	}
+}
+
+func (p *printer) entry(e entry) {
+	p.write(e.key, ": ")
+	p.value(e.value)
+}
+
+// brackets keeps a single item on the line.
+func (p *printer) brackets(items statements) {
+	if items.count != 1 {
+		p.onePerLine("[", items, "]")
+		return
+	}
+	p.write("[")
+	items.print(0)
+	p.write("]")
+}
+
+func (p *printer) onePerLine(opening string, items statements, closing string) {
+	p.endLine(opening)
+	p.level++
+	for i := range items.count {
+		items.print(i)
+		if i < items.count-1 {
+			p.write(",")
+		}
+		p.endLine()
+	}
+	p.level--
+	p.write(closing)
+}
+
+func quote(text string) string {
+	out := []byte{'"'}
+	for _, c := range []byte(text) {
+		if i := strings.IndexByte(escapedCharacters, c); i >= 0 {
+			out = append(out, '\\', escapeLetters[i])
+		} else {
+			out = append(out, c)
+		}
+	}
+	return string(append(out, '"'))
+}

@@ -1,0 +1,133 @@
+package protobuf
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/registry/schema"
+)
+
+// parsed implements schema.Parsed. Whatever changes the text works on a copy of the tree.
+type parsed struct {
+	text    string
+	file    *file
+	symbols *symbols
+}
+
+// Parse reads the text of a .proto file, or its FileDescriptorProto in base64. A stored schema may use unknown types.
+func Parse(source schema.Source) (schema.Parsed, error) {
+	p := &parsed{}
+	if err := p.read(source.Text); err != nil {
+		return nil, err
+	}
+	var imports []*file
+	for _, imported := range source.Imports {
+		f, err := parseFile(imported.Text)
+		if err != nil {
+			return nil, fmt.Errorf("the reference %s: %w", imported.Name, err)
+		}
+		f.path = cleanPath(imported.Name)
+		imports = append(imports, f)
+	}
+	l := link(append(imports, p.file), builtinSymbols)
+	err := l.tooLarge
+	if !source.Stored {
+		err = cmp.Or(err, checkUnique(p.file), l.invalid)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.symbols = l.symbols
+	return p, nil
+}
+
+// read sets the text and the tree. The tree is always that of the stored text: so that text is known to parse, and a schema behaves
+// the same before and after it is stored.
+func (p *parsed) read(text string) (err error) {
+	p.file, err = parseFile(text)
+	if err != nil {
+		return err
+	}
+	p.text, err = printFile(p.file)
+	if err != nil || p.text == text {
+		return err
+	}
+	p.file, err = parseText(p.text)
+	return err
+}
+
+// parseFile tries the text first, because a comment alone may also be base64.
+func parseFile(text string) (*file, error) {
+	f, textErr := parseText(text)
+	if textErr == nil {
+		return f, nil
+	}
+	data, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "=\r\n"))
+	if err != nil {
+		return nil, textErr
+	}
+	f, err = parseDescriptor(data)
+	if err != nil {
+		return nil, fmt.Errorf("the schema is neither the text of a .proto file (%v) nor a FileDescriptorProto in base64 (%w)", textErr, err)
+	}
+	return f, nil
+}
+
+func (p *parsed) Type() schema.Type { return schema.Protobuf }
+func (p *parsed) Text() string      { return p.text }
+
+func (p *parsed) Name() string {
+	switch f := p.recordFile(); {
+	case len(f.messages) > 0:
+		return f.messages[0].String()
+	case len(f.enums) > 0:
+		return (f.fullName + "." + f.enums[0].name)[1:]
+	}
+	return ""
+}
+
+func (p *parsed) Formatted(format string) (text string, ok bool, err error) {
+	switch strings.ToLower(format) {
+	case "serialized":
+		text, err = p.serialized()
+	case "ignore_extensions":
+		text, err = p.edited(dropExtensions)
+	default:
+		return "", false, nil
+	}
+	return text, true, err
+}
+
+// edited returns the text after a change to a copy of the tree. The copy is not linked.
+func (p *parsed) edited(edit func(*file) error) (string, error) {
+	f, err := parseText(p.text)
+	if err != nil {
+		return "", err
+	}
+	if err := edit(f); err != nil {
+		return "", err
+	}
+	text, err := printFile(f)
+	if err != nil {
+		return "", err
+	}
+	// The caller may store the text, and merged options may have made it too deep to be read again.
+	_, err = parseText(text)
+	return text, err
+}
+
+// dropExtensions removes extensions, their ranges, and all custom options but Confluent's.
+func dropExtensions(f *file) error {
+	f.extends = nil
+	f.eachMessage(func(m *message) {
+		m.extends = nil
+		m.extensions = nil
+	})
+	f.rewriteOptions(func(_ *scope, all options) options {
+		return slices.DeleteFunc(all, func(o option) bool { return o.isCustom && !strings.HasPrefix(o.name, confluentPrefix) })
+	})
+	return nil
+}

@@ -1,0 +1,223 @@
+package protobuf
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"gregor/internal/registry/schema"
+)
+
+// The characters that a string escapes, and the letter for each.
+const (
+	escapedCharacters = "\a\b\f\n\r\t\v\\'\""
+	escapeLetters     = `abfnrtv\'"`
+)
+
+// scanner keeps its first error and then stands at the end of the text, so that its callers need not check each step.
+type scanner struct {
+	text  string
+	at    int
+	depth int
+	err   error
+}
+
+func (s *scanner) failf(format string, args ...any) {
+	if s.err == nil {
+		before := s.text[:s.at]
+		line := strings.Count(before, "\n") + 1
+		column := s.at - strings.LastIndexByte(before, '\n')
+		s.err = fmt.Errorf("line %d, column %d: %w", line, column, fmt.Errorf(format, args...))
+	}
+	s.at = len(s.text)
+}
+
+func (s *scanner) failExpecting(what string) {
+	if s.atEnd() {
+		s.failf("expected %s, but the text ends", what)
+	} else {
+		s.failf("expected %s, but found %.20q", what, s.text[s.at:])
+	}
+}
+
+// atEnd skips spaces and comments, and reports whether nothing follows.
+func (s *scanner) atEnd() bool {
+	for s.at < len(s.text) {
+		rest := s.text[s.at:]
+		switch {
+		case rest[0] == ' ' || rest[0] == '\n' || rest[0] == '\t' || rest[0] == '\r':
+			s.at++
+		case strings.HasPrefix(rest, "//"):
+			comment, _, _ := strings.Cut(rest, "\n")
+			s.at += len(comment)
+		case strings.HasPrefix(rest, "/*"):
+			_, after, isClosed := strings.Cut(rest[2:], "*/")
+			if !isClosed {
+				s.failf("the comment is not closed")
+			}
+			s.at = len(s.text) - len(after)
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+func (s *scanner) sees(c byte) bool { return !s.atEnd() && s.text[s.at] == c }
+func (s *scanner) seesString() bool { return s.sees('"') || s.sees('\'') }
+
+func (s *scanner) accept(c byte) bool {
+	found := s.sees(c)
+	if found {
+		s.at++
+	}
+	return found
+}
+
+func (s *scanner) expect(c byte) {
+	if !s.accept(c) {
+		s.failExpecting(strconv.QuoteRune(rune(c)))
+	}
+}
+
+// between calls item until the closing bracket. All recursion of the parser passes through here.
+func (s *scanner) between(opening, closing byte, item func()) {
+	s.expect(opening)
+	s.descend(1)
+	for s.err == nil && !s.accept(closing) {
+		if s.atEnd() {
+			s.expect(closing)
+		}
+		item()
+	}
+	s.depth--
+}
+
+func (s *scanner) descend(levels int) {
+	s.depth += levels
+	if s.depth > schema.MaxDepth {
+		s.failf("the schema is nested deeper than %d levels", schema.MaxDepth)
+	}
+}
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
+func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }
+
+func isNumber(word string) bool { return word != "" && (isDigit(word[0]) || word[0] == '-') }
+
+// leadingWord returns the name, with its dots, or the number at the start of text.
+func leadingWord(text string) string {
+	for i := range len(text) {
+		c := text[i]
+		isSignOfExponent := c == '+' && isNumber(text[:i]) && (text[i-1] == 'e' || text[i-1] == 'E')
+		if !(isLower(c) || isUpper(c) || isDigit(c) || c == '_' || c == '.' || c == '-' || isSignOfExponent) {
+			return text[:i]
+		}
+	}
+	return text
+}
+
+func (s *scanner) peekWord() string {
+	if s.atEnd() {
+		return ""
+	}
+	return leadingWord(s.text[s.at:])
+}
+
+func (s *scanner) acceptWord(keyword string) bool {
+	found := s.peekWord() == keyword
+	if found {
+		s.at += len(keyword)
+	}
+	return found
+}
+
+// word reads a name or a number. what describes it in the error.
+func (s *scanner) word(what string) string {
+	found := s.peekWord()
+	if found == "" {
+		s.failExpecting(what)
+	}
+	s.at += len(found)
+	return found
+}
+
+// identifier reads a word that does not begin with a digit.
+func (s *scanner) identifier(what string) string {
+	if !s.atEnd() && isDigit(s.text[s.at]) {
+		s.failExpecting(what)
+	}
+	return s.word(what)
+}
+
+// integer reads 010 as ten, as Confluent does.
+func (s *scanner) integer() int {
+	found := s.peekWord()
+	base := 10
+	if strings.ContainsAny(found, "xX") {
+		base = 0
+	}
+	n, err := strconv.ParseInt(found, base, 32)
+	if err != nil {
+		s.failExpecting("an integer of 32 bits")
+		return 0
+	}
+	s.at += len(found)
+	return int(n)
+}
+
+// quoted reads a string, which may be written in several pieces.
+func (s *scanner) quoted() string {
+	if !s.seesString() {
+		s.failExpecting("a string in quotes")
+	}
+	var content []byte
+	for s.seesString() {
+		end := s.at + 1
+		for ; end < len(s.text) && s.text[end] != s.text[s.at]; end++ {
+			if s.text[end] == '\\' {
+				end++
+			}
+		}
+		if end >= len(s.text) {
+			s.failf("the string is not closed")
+			break
+		}
+		content = appendUnescaped(content, s.text[s.at+1:end])
+		s.at = end + 1
+	}
+	return strings.ToValidUTF8(string(content), "\uFFFD")
+}
+
+// appendUnescaped takes a numeric escape for a character and not for a byte, as Confluent does.
+func appendUnescaped(out []byte, text string) []byte {
+	for {
+		plain, escape, _ := strings.Cut(text, `\`)
+		out = append(out, plain...)
+		if escape == "" {
+			return out
+		}
+		character, size := unescape(escape)
+		out = utf8.AppendRune(out, character)
+		text = escape[size:]
+	}
+}
+
+// unescape reads what follows a backslash.
+func unescape(text string) (character rune, size int) {
+	if i := strings.IndexByte(escapeLetters, text[0]); i >= 0 {
+		return rune(escapedCharacters[i]), 1
+	}
+	start, base := 0, 8
+	if text[0] == 'x' || text[0] == 'X' {
+		start, base = 1, 16
+	}
+	for end := min(3, len(text)); end > start; end-- {
+		if n, err := strconv.ParseUint(text[start:end], base, 16); err == nil {
+			return rune(n), end
+		}
+	}
+	return utf8.DecodeRuneInString(text)
+}

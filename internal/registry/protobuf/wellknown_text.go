@@ -1,0 +1,88 @@
+package protobuf
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/registry/jsontree"
+)
+
+// The ranges of timestamp.proto and duration.proto: the years 1 to 9999, and 10,000 years.
+const (
+	minTimestampSeconds = -62_135_596_800
+	maxTimestampSeconds = 253_402_300_799
+	maxDurationSeconds  = 315_576_000_000
+	maxNanos            = 999_999_999
+)
+
+// fraction has 0, 3, 6 or 9 digits.
+func fraction(nanos int64) string {
+	text := fmt.Sprintf(".%09d", nanos)
+	for range 3 {
+		text = strings.TrimSuffix(text, "000")
+	}
+	return strings.TrimSuffix(text, ".")
+}
+
+func (d *decoder) timestamp(seconds, nanos int64) {
+	if seconds < minTimestampSeconds || seconds > maxTimestampSeconds || nanos < 0 || nanos > maxNanos {
+		d.failf("%d seconds and %d nanoseconds are not a timestamp in the years 1 to 9999", seconds, nanos)
+	}
+	d.writeString(time.Unix(seconds, 0).UTC().Format("2006-01-02T15:04:05") + fraction(nanos) + "Z")
+}
+
+func (e *encoder) timestamp(v *jsontree.Value) (seconds, nanos uint64) {
+	t, err := time.Parse(time.RFC3339, v.Text)
+	if err != nil || t.Unix() < minTimestampSeconds || t.Unix() > maxTimestampSeconds {
+		e.failExpecting(`a timestamp such as "2024-05-17T12:00:00Z"`, v)
+	}
+	return uint64(t.Unix()), uint64(t.Nanosecond())
+}
+
+func (d *decoder) duration(seconds, nanos int64) {
+	sign, whole, part := "", seconds, nanos
+	if seconds < 0 || nanos < 0 {
+		sign, whole, part = "-", -seconds, -nanos
+	}
+	if whole < 0 || whole > maxDurationSeconds || part < 0 || part > maxNanos {
+		d.failf("%d seconds and %d nanoseconds are not a duration", seconds, nanos)
+	}
+	d.writeString(sign + strconv.FormatInt(whole, 10) + fraction(part) + "s")
+}
+
+func (e *encoder) duration(v *jsontree.Value) (seconds, nanos uint64) {
+	const zeros = "000000000"
+	text, hasUnit := strings.CutSuffix(v.Text, "s")
+	text, isNegative := strings.CutPrefix(text, "-")
+	whole, part, _ := strings.Cut(text, ".")
+	seconds, wholeErr := strconv.ParseUint(whole, 10, 64)
+	nanos, partErr := strconv.ParseUint((part + zeros)[:len(zeros)], 10, 64)
+	if !hasUnit || wholeErr != nil || partErr != nil || len(part) > len(zeros) || seconds > maxDurationSeconds {
+		e.failExpecting(`a duration such as "1.5s"`, v)
+	}
+	if isNegative {
+		return -seconds, -nanos
+	}
+	return seconds, nanos
+}
+
+func (d *decoder) fieldMask(found []datum) {
+	paths := convert(found, func(path datum) string { return camelCase(string(path.bytes)) })
+	d.writeString(strings.Join(paths, ","))
+}
+
+// fieldMask turns "aB,c" into ["a_b","c"].
+func (e *encoder) fieldMask(v *jsontree.Value) *jsontree.Value {
+	e.expect(jsontree.String, v)
+	var paths []byte
+	for _, c := range []byte(v.Text) {
+		if isUpper(c) {
+			paths = append(paths, '_', c-'A'+'a')
+		} else {
+			paths = append(paths, c)
+		}
+	}
+	return jsontree.NewStrings(strings.FieldsFunc(string(paths), func(r rune) bool { return r == ',' }))
+}
