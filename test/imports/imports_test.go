@@ -143,6 +143,7 @@ var rules = []rule{
 		"it joins the state machine to the topic; decisions and the ways to other nodes come to it"},
 	{"internal/registry/jsontree", []string{"internal/registry/schema"}, "JSON as a tree, whichever format it describes"},
 	{"internal/registry/avro", []string{"internal/registry/jsontree", "internal/registry/schema"}, "a format knows no other format and no subject"},
+	{"internal/registry/jsonschema", []string{"internal/javaregex", "internal/registry/jsontree", "internal/registry/schema"}, "a format knows no other format and no subject"},
 	{"internal/registry/formats", []string{"internal/registry/avro", "internal/registry/jsonschema", "internal/registry/protobuf", "internal/registry/schema"}, "the only place that knows all formats"},
 	{"internal/registry/client", []string{"internal/registry/framing", "internal/registry/schema"}, "it knows any registry by its REST API, and no part of ours"},
 	{"internal/registry/serde", []string{"internal/registry/client", "internal/registry/formats", "internal/registry/framing", "internal/registry/schema"},
