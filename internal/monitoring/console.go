@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 
+	"gregor/internal/auth/tls"
 	"gregor/internal/config"
 	"gregor/internal/health"
 	"gregor/internal/listeners"
@@ -40,6 +41,7 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 	if o.Dial, err = h.consoleDialer(v, l); err != nil {
 		return nil, fmt.Errorf("web.console cannot use listener %s: %w", l.Name, err)
 	}
+	o.Trust = func() (*tls.Client, error) { return h.consoleTLS(l) }
 	if v.HasAuthorizer() {
 		o.Node.SuperUsers, o.Node.AllowUnguarded = v.SuperUsers(), v.Bool("allow.everyone.if.no.acl.found")
 	}

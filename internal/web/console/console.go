@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/internal/audit"
+	"gregor/internal/auth/tls"
 	"gregor/internal/web/console/background"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/pages"
@@ -21,6 +22,7 @@ type Options struct {
 	Mechanisms []string
 	// InsecureHost, if not nil, opens a console without login to other machines. It reports whether a request has an allowed host name.
 	InsecureHost func(*http.Request) bool
+	Trust        func() (*tls.Client, error) // for the doctor at HTTP listeners; it must not show a certificate
 	HTTPS        bool
 	Node         pages.Node
 	Audit        *audit.Log // nil: off
@@ -35,6 +37,7 @@ type Console struct {
 	routes   []pages.Route
 	sessions sessions
 	runs     *background.Runner
+	doctor   *background.Doctor
 	open     *session // the one session of a console without login
 
 	admitted, streams   slots
@@ -65,6 +68,7 @@ func New(o Options) (*Console, error) {
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.runs = background.New(c.ctx, o.Logger)
+	c.doctor = background.NewDoctor(c.ctx, o.Addr, o.Trust)
 	c.mux.HandleFunc("GET /static/{file}", view.ServeStatic)
 	for _, route := range c.routes {
 		serve := func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, route) }
@@ -84,6 +88,7 @@ func (c *Console) Close() {
 	c.serving.Lock()
 	defer c.serving.Unlock()
 	c.runs.Stop()
+	c.doctor.Wait()
 	c.sessions.close()
 	if c.open != nil {
 		c.open.kafka.Close()

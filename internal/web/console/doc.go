@@ -14,7 +14,7 @@
 //	audit.go      logins and actions in the audit log
 //	stream.go     live sections, as server-sent events
 //	pages/        what each page shows, and what each action does
-//	background/   the balancing or decommission that is running
+//	background/   the balancing or decommission that is running, and the doctor's checks
 //	cluster/      the Kafka client
 //	view/         HTML, style and script
 package console

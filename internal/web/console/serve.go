@@ -27,6 +27,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 	req := &pages.Request{
 		Kafka: s.kafka, User: s.user, Previews: &s.previews, Runs: c.runs, Node: c.o.Node,
+		Doctor: c.doctor, Checkups: &s.checkups,
 		Query: r.URL.Query(), Form: r.PostForm, Live: live,
 	}
 	if live {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/web/console/background"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/pages"
 )
@@ -21,6 +22,7 @@ type session struct {
 	user     string
 	kafka    *cluster.Client
 	previews pages.Previews
+	checkups background.Checkups
 	began    time.Time
 	expiry   *time.Timer
 }

@@ -1,4 +1,5 @@
-// Package background runs the console's one long action, a balancing or a decommission, beyond the request that has started it.
+// Package background has the work of a console that outlasts the request which begins it.
 //
-//	runner.go  starts it, keeps what it reports, and ends it
+//	runner.go  one balancing or decommission at a time
+//	doctor.go  the doctor's checks, for each user
 package background

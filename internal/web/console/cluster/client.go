@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -57,6 +58,11 @@ func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 		return nil, err
 	}
 	return &Client{kafka: kafka, options: options, forMoves: connect.Through(kafka), trends: map[string]trend{}}, nil
+}
+
+// Probe returns another client of the same user, for one address. The caller must close it.
+func (c *Client) Probe(addr string, options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(c.options, options, []kgo.Opt{kgo.SeedBrokers(addr)})...)
 }
 
 // Close ends the connections.

@@ -53,16 +53,8 @@ func (c *Client) listGroups(ctx context.Context, s *State) {
 
 // Members returns the members of a group, by client id.
 func (c *Client) Members(ctx context.Context, s *State, g Listing) ([]Member, error) {
-	describe := classicMembers
-	switch g.Type {
-	case "consumer":
-		describe = consumerMembers
-	case "share":
-		describe = shareMembers
-	case "streams":
-		describe = streamsMembers
-	}
-	members, err := describe(ctx, c.At(g.Coordinator), s, []string{g.Name})
+	byGroup, err := c.members(ctx, s, batchOf(g))
+	members := byGroup[g.Name]
 	for _, m := range members {
 		slices.SortFunc(m.Partitions, Compare)
 	}
@@ -70,82 +62,107 @@ func (c *Client) Members(ctx context.Context, s *State, g Listing) ([]Member, er
 	return members, err
 }
 
-func classicMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+func (c *Client) members(ctx context.Context, s *State, b batch) (map[string][]Member, error) {
+	describe := classicMembers
+	switch b.groupType {
+	case "consumer":
+		describe = consumerMembers
+	case "share":
+		describe = shareMembers
+	case "streams":
+		describe = streamsMembers
+	}
+	return describe(ctx, c.At(b.coordinator), s, b.names)
+}
+
+func classicMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Member, error) {
 	resp, err := (&kmsg.DescribeGroupsRequest{Groups: names}).RequestWith(ctx, at)
-	if err != nil || len(resp.Groups) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	g := resp.Groups[0]
-	for _, d := range g.Members {
-		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
-		var assignment kmsg.ConsumerMemberAssignment
-		// A client wrote these bytes, and they take many times their size when decoded.
-		if g.ProtocolType == "consumer" && len(d.MemberAssignment) <= 1<<20 && assignment.ReadFrom(d.MemberAssignment) == nil {
-			for _, t := range assignment.Topics {
-				m.assign(s.Topic(t.Topic), t.Partitions)
+	members := map[string][]Member{}
+	for _, g := range resp.Groups {
+		for _, d := range g.Members {
+			m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+			var assignment kmsg.ConsumerMemberAssignment
+			// A client wrote these bytes, and they take many times their size when decoded.
+			if g.ProtocolType == "consumer" && len(d.MemberAssignment) <= 1<<20 && assignment.ReadFrom(d.MemberAssignment) == nil {
+				for _, t := range assignment.Topics {
+					m.assign(s.Topic(t.Topic), t.Partitions)
+				}
 			}
+			members[g.Group] = append(members[g.Group], m)
 		}
-		members = append(members, m)
+		err = cmp.Or(err, Refusal(g.ErrorCode, g.ErrorMessage))
 	}
-	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+	return members, err
 }
 
-func consumerMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+func consumerMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Member, error) {
 	resp, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: names}).RequestWith(ctx, at)
-	if err != nil || len(resp.Groups) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	g := resp.Groups[0]
-	for _, d := range g.Members {
-		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
-		for _, t := range d.Assignment.TopicPartitions {
-			m.assign(s.byID[t.TopicID], t.Partitions)
+	members := map[string][]Member{}
+	for _, g := range resp.Groups {
+		for _, d := range g.Members {
+			m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+			for _, t := range d.Assignment.TopicPartitions {
+				m.assign(s.byID[t.TopicID], t.Partitions)
+			}
+			members[g.Group] = append(members[g.Group], m)
 		}
-		members = append(members, m)
+		err = cmp.Or(err, Refusal(g.ErrorCode, g.ErrorMessage))
 	}
-	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+	return members, err
 }
 
-func shareMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+func shareMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Member, error) {
 	resp, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: names}).RequestWith(ctx, at)
-	if err != nil || len(resp.Groups) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	g := resp.Groups[0]
-	for _, d := range g.Members {
-		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
-		for _, t := range d.Assignment.TopicPartitions {
-			m.assign(s.byID[t.TopicID], t.Partitions)
+	members := map[string][]Member{}
+	for _, g := range resp.Groups {
+		for _, d := range g.Members {
+			m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+			for _, t := range d.Assignment.TopicPartitions {
+				m.assign(s.byID[t.TopicID], t.Partitions)
+			}
+			members[g.GroupID] = append(members[g.GroupID], m)
 		}
-		members = append(members, m)
+		err = cmp.Or(err, Refusal(g.ErrorCode, g.ErrorMessage))
 	}
-	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+	return members, err
 }
 
 // streamsMembers gives each member the partitions that its active tasks read.
-func streamsMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (members []Member, err error) {
+func streamsMembers(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Member, error) {
 	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: names}).RequestWith(ctx, at)
-	if err != nil || len(resp.Groups) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	g := resp.Groups[0]
-	sources := map[string][]string{}
-	if g.Topology != nil {
-		for _, sub := range g.Topology.Subtopologies {
-			sources[sub.SubtopologyID] = sub.SourceTopics
-			for _, t := range sub.RepartitionSourceTopics {
-				sources[sub.SubtopologyID] = append(sources[sub.SubtopologyID], t.Topic)
+	members := map[string][]Member{}
+	for _, g := range resp.Groups {
+		sources := map[string][]string{}
+		if g.Topology != nil {
+			for _, sub := range g.Topology.Subtopologies {
+				sources[sub.SubtopologyID] = sub.SourceTopics
+				for _, t := range sub.RepartitionSourceTopics {
+					sources[sub.SubtopologyID] = append(sources[sub.SubtopologyID], t.Topic)
+				}
 			}
 		}
-	}
-	for _, d := range g.Members {
-		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
-		for _, tasks := range d.Assignment.ActiveTasks {
-			for _, topic := range sources[tasks.SubtopologyID] {
-				m.assign(s.Topic(topic), tasks.Partitions)
+		for _, d := range g.Members {
+			m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+			for _, tasks := range d.Assignment.ActiveTasks {
+				for _, topic := range sources[tasks.SubtopologyID] {
+					m.assign(s.Topic(topic), tasks.Partitions)
+				}
 			}
+			members[g.Group] = append(members[g.Group], m)
 		}
-		members = append(members, m)
+		err = cmp.Or(err, Refusal(g.ErrorCode, g.ErrorMessage))
 	}
-	return members, Refusal(g.ErrorCode, g.ErrorMessage)
+	return members, err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxTrends   = 500
+	maxTrends   = 5000 // of the list of groups; as many again are kept for single groups, and for those that are gone
 	trendPoints = 60
 )
 
@@ -34,72 +34,102 @@ type trend struct {
 
 // Progress reads the offsets of a group.
 func (c *Client) Progress(ctx context.Context, s *State, g Listing) (Progress, error) {
-	read := committedPositions
-	if g.Type == "share" {
-		read = sharePositions
-	}
-	positions, err := read(ctx, c.At(g.Coordinator), s, g.Name)
+	byGroup, err := c.positions(ctx, s, batchOf(g))
+	positions := byGroup[g.Name]
 	slices.SortFunc(positions, func(a, b Position) int { return Compare(a.Partition, b.Partition) })
-	progress := Progress{Positions: positions, Lag: -1}
-	for _, p := range positions {
-		if p.Lag >= 0 {
-			progress.Lag = max(0, progress.Lag) + p.Lag
-		}
-	}
-	if err == nil && progress.Lag >= 0 {
+	progress := Progress{Positions: positions, Lag: lagOf(positions)}
+	if err == nil {
 		progress.Trend = c.remember(g.Name, s.at, progress.Lag)
 	}
 	return progress, err
 }
 
+func lagOf(positions []Position) int64 {
+	lag := int64(-1)
+	for _, p := range positions {
+		if p.Lag >= 0 {
+			lag = max(0, lag) + p.Lag
+		}
+	}
+	return lag
+}
+
 func (c *Client) remember(group string, at time.Time, lag int64) []int64 {
+	if lag < 0 {
+		return nil
+	}
 	c.trendMu.Lock()
 	defer c.trendMu.Unlock()
 	t, known := c.trends[group]
-	if !known && len(c.trends) >= maxTrends {
+	if !known && len(c.trends) >= 2*maxTrends {
 		clear(c.trends)
 	}
 	if at.After(t.at) {
 		t = trend{at, append(t.lags[max(0, len(t.lags)+1-trendPoints):], lag)}
 		c.trends[group] = t
 	}
-	return slices.Clone(t.lags)
+	return slices.Clip(t.lags) // values are only appended
 }
 
-func committedPositions(ctx context.Context, at kmsg.Requestor, s *State, group string) (positions []Position, err error) {
-	resp, err := (&kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}}}).RequestWith(ctx, at)
-	if err != nil || len(resp.Groups) == 0 {
-		return nil, err
+func (c *Client) positions(ctx context.Context, s *State, b batch) (map[string][]Position, error) {
+	if b.groupType == "share" {
+		return sharePositions(ctx, c.At(b.coordinator), s, b.names)
 	}
-	for _, t := range resp.Groups[0].Topics {
-		topic := cmp.Or(s.byID[t.TopicID], s.Topic(t.Topic))
-		for _, o := range t.Partitions {
-			if p := topic.Partition(o.Partition); p != nil && o.Offset >= 0 {
-				lag := int64(-1)
-				if p.End >= 0 {
-					lag = max(0, p.End-o.Offset)
-				}
-				positions = append(positions, Position{p, o.Offset, lag})
-			}
-		}
-	}
-	return positions, Refusal(resp.Groups[0].ErrorCode, nil)
+	return committedPositions(ctx, c.At(b.coordinator), s, b.names)
 }
 
-func sharePositions(ctx context.Context, at kmsg.Requestor, s *State, group string) (positions []Position, err error) {
-	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
+func committedPositions(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Position, error) {
+	var req kmsg.OffsetFetchRequest
+	for _, name := range names {
+		req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: name, MemberEpoch: -1})
+	}
 	resp, err := req.RequestWith(ctx, at)
-	if err != nil || len(resp.Groups) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	for _, t := range resp.Groups[0].Topics {
-		for _, o := range t.Partitions {
-			if p := s.Topic(t.Topic).Partition(o.Partition); p != nil && o.ErrorCode == 0 {
-				positions = append(positions, Position{p, o.StartOffset, o.Lag})
+	positions := map[string][]Position{}
+	for _, g := range resp.Groups {
+		err = cmp.Or(err, Refusal(g.ErrorCode, nil))
+		for _, t := range g.Topics {
+			topic := cmp.Or(s.byID[t.TopicID], s.Topic(t.Topic))
+			for _, o := range t.Partitions {
+				if p := topic.Partition(o.Partition); p != nil && o.Offset >= 0 {
+					positions[g.Group] = append(positions[g.Group], p.position(o.Offset))
+				}
 			}
 		}
 	}
-	return positions, Refusal(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+	return positions, err
+}
+
+func (p *Partition) position(offset int64) Position {
+	if p.End < 0 {
+		return Position{p, offset, -1}
+	}
+	return Position{p, offset, max(0, p.End-offset)}
+}
+
+func sharePositions(ctx context.Context, at kmsg.Requestor, s *State, names []string) (map[string][]Position, error) {
+	var req kmsg.DescribeShareGroupOffsetsRequest
+	for _, name := range names {
+		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
+	}
+	resp, err := req.RequestWith(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	positions := map[string][]Position{}
+	for _, g := range resp.Groups {
+		err = cmp.Or(err, Refusal(g.ErrorCode, g.ErrorMessage))
+		for _, t := range g.Topics {
+			for _, o := range t.Partitions {
+				if p := s.Topic(t.Topic).Partition(o.Partition); p != nil && o.ErrorCode == 0 {
+					positions[g.GroupID] = append(positions[g.GroupID], Position{p, o.StartOffset, o.Lag})
+				}
+			}
+		}
+	}
+	return positions, err
 }
 
 // Reset sets offsets of a group without members, by partition of one topic.

@@ -31,6 +31,9 @@ func (c *Client) NewScan() *Scan { return &Scan{c, scanBytes, time.Now().Add(sca
 // Spent reports whether Read would read no more.
 func (s *Scan) Spent() bool { return s.bytesLeft <= 0 || time.Now().After(s.until) }
 
+// Charge takes bytes from the budget that a visit has made, such as decoded text.
+func (s *Scan) Charge(bytes int) { s.bytesLeft -= bytes }
+
 // Read visits the records from an offset up to end, while visit returns true. It returns the offset to go on from. The bytes of a
 // record are valid only during its visit.
 func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit func(record.Batch, record.Record) bool) (int64, error) {
@@ -59,7 +62,7 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 					return end, nil
 				}
 				s.bytesLeft -= len(r.Key) + len(r.Value) + 16
-				if r.Offset >= offset && !batch.IsControl() && !visit(batch, r) {
+				if r.Offset >= offset && !batch.IsControl() && (!visit(batch, r) || s.Spent()) {
 					return r.Offset + 1, nil
 				}
 			}
@@ -86,4 +89,36 @@ func (s *Scan) fetch(ctx context.Context, p *Partition, offset int64) ([]byte, e
 	}
 	got := resp.Topics[0].Partitions[0]
 	return got.RecordBatches, Refusal(got.ErrorCode, nil)
+}
+
+// DeleteRecords deletes the records before some offsets, by partition of one topic. It goes on if a partition refuses.
+func (c *Client) DeleteRecords(ctx context.Context, topic *Topic, offsets map[int32]int64, timeoutMs int32) error {
+	led := map[int32][]kmsg.DeleteRecordsRequestTopicPartition{}
+	for i, offset := range offsets {
+		p := topic.Partition(i)
+		if p == nil || p.End < 0 {
+			return fmt.Errorf("nothing is deleted, because partition %d has no leader that answers", i)
+		}
+		led[p.Leader] = append(led[p.Leader], kmsg.DeleteRecordsRequestTopicPartition{Partition: i, Offset: offset})
+	}
+	var failed error
+	done := 0
+	for leader, partitions := range led {
+		req := kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: topic.Name, Partitions: partitions}}, TimeoutMillis: timeoutMs}
+		resp, err := req.RequestWith(ctx, c.At(leader))
+		if err != nil {
+			failed = cmp.Or(failed, err)
+			continue
+		}
+		for _, p := range resp.Topics[0].Partitions {
+			failed = cmp.Or(failed, Refusal(p.ErrorCode, nil))
+			if p.ErrorCode == 0 {
+				done++
+			}
+		}
+	}
+	if failed != nil {
+		return fmt.Errorf("%d of %d partitions have confirmed the deletion: %w", done, len(offsets), failed)
+	}
+	return nil
 }

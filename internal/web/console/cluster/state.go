@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,8 +19,12 @@ type State struct {
 	Groups     []Listing // by name
 	Partitions int
 
-	at   time.Time
-	byID map[[16]byte]*Topic
+	at           time.Time
+	watchedSince time.Time // the first of the states that have led to this one
+	operations   int32     // a bit for each that the user may do on the cluster
+	sizes        lazy[Sizes]
+	readings     lazy[Readings]
+	byID         map[[16]byte]*Topic
 }
 
 // Broker is a registered broker.
@@ -37,15 +42,50 @@ type Topic struct {
 	Internal                 bool
 	Partitions               []*Partition
 	Rate                     float64
+	Active                   bool // one of its partitions is
 	UnderReplicated, Offline int
 }
 
 // Partition is a partition and its flow.
 type Partition struct {
 	kmsg.MetadataResponseTopicPartition
-	Topic *Topic
-	End   int64   // the high watermark; -1: unknown
-	Rate  float64 // records per second since the state before
+	Topic  *Topic
+	End    int64   // the high watermark; -1: unknown
+	Rate   float64 // records per second; see rateWindow
+	Active bool    // it has got a record within ActiveWindow
+
+	writtenAt time.Time
+	marks     [2]mark // the rate counts from the first, which is the older
+}
+
+// IsOffline reports whether the partition has no leader.
+func (p *Partition) IsOffline() bool { return p.Leader < 0 }
+
+// IsUnderReplicated reports whether the partition has a leader, and a replica that is not in sync.
+func (p *Partition) IsUnderReplicated() bool { return !p.IsOffline() && len(p.ISR) < len(p.Replicas) }
+
+// lazy is a part of a state that is read when the first page needs it.
+type lazy[T any] struct {
+	once  sync.Once
+	value T
+	err   error
+}
+
+func (l *lazy[T]) get(read func() (T, error)) (T, error) {
+	l.once.Do(func() { l.value, l.err = read() })
+	return l.value, l.err
+}
+
+// May reports whether the user may do an operation on the cluster.
+func (s *State) May(op kmsg.ACLOperation) bool { return s.operations&(1<<op) != 0 }
+
+// AllPartitions returns a new list of the partitions of all topics.
+func (s *State) AllPartitions() []*Partition {
+	all := make([]*Partition, 0, s.Partitions)
+	for _, t := range s.Topics {
+		all = append(all, t.Partitions...)
+	}
+	return all
 }
 
 // Topic finds a topic, or returns nil.
@@ -87,7 +127,7 @@ func (c *Client) State(ctx context.Context, quick bool) (*State, error) {
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()
 	if s := c.state; s != nil && !c.stale {
-		maxAge := 900*time.Millisecond + time.Duration(s.Partitions)*400*time.Microsecond
+		maxAge := 900*time.Millisecond + time.Duration(s.Partitions+len(s.Groups))*400*time.Microsecond
 		if quick && s.Partitions > 1000 {
 			maxAge = max(maxAge, time.Minute)
 		}
@@ -112,11 +152,12 @@ func (c *Client) State(ctx context.Context, quick bool) (*State, error) {
 }
 
 func (c *Client) readBrokers(ctx context.Context, s *State) error {
-	resp, err := (&kmsg.DescribeClusterRequest{EndpointType: 1, IncludeFencedBrokers: true}).RequestWith(ctx, c)
+	resp, err := (&kmsg.DescribeClusterRequest{EndpointType: 1, IncludeFencedBrokers: true, IncludeClusterAuthorizedOperations: true}).RequestWith(ctx, c)
 	if err != nil {
 		return err
 	}
 	s.ClusterID, s.Controller = resp.ClusterID, resp.ControllerID
+	s.operations = resp.ClusterAuthorizedOperations
 	for _, b := range resp.Brokers {
 		s.Brokers = append(s.Brokers, Broker{DescribeClusterResponseBroker: b, Down: b.IsFenced})
 	}
@@ -134,11 +175,12 @@ func (c *Client) readTopics(ctx context.Context, s *State) error {
 			continue
 		}
 		t := &Topic{Name: *listed.Topic, ID: listed.TopicID, Internal: listed.IsInternal}
-		for _, p := range listed.Partitions {
-			t.Partitions = append(t.Partitions, &Partition{MetadataResponseTopicPartition: p, Topic: t, End: -1})
-			if p.Leader < 0 {
+		for _, described := range listed.Partitions {
+			p := &Partition{MetadataResponseTopicPartition: described, Topic: t, End: -1}
+			t.Partitions = append(t.Partitions, p)
+			if p.IsOffline() {
 				t.Offline++
-			} else if len(p.ISR) < len(p.Replicas) {
+			} else if p.IsUnderReplicated() {
 				t.UnderReplicated++
 			}
 		}
@@ -148,35 +190,4 @@ func (c *Client) readTopics(ctx context.Context, s *State) error {
 	}
 	slices.SortFunc(s.Topics, func(a, b *Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return nil
-}
-
-// readFlow adds the end offsets, and how fast they have moved since the state before, which may be nil.
-func (c *Client) readFlow(ctx context.Context, s, before *State) {
-	all := make([]*Partition, 0, s.Partitions)
-	for _, t := range s.Topics {
-		all = append(all, t.Partitions...)
-	}
-	ends := c.Offsets(ctx, s, all, Latest)
-	s.at = time.Now()
-	leads, replicas, rates := map[int32]int{}, map[int32]int{}, map[int32]float64{}
-	for _, p := range all {
-		p.End = ends.Of(p)
-		if before != nil && s.at.After(before.at) {
-			if old := before.byID[p.Topic.ID].Partition(p.Partition); old != nil && old.End >= 0 && p.End > old.End {
-				p.Rate = float64(p.End-old.End) / s.at.Sub(before.at).Seconds()
-			}
-		}
-		p.Topic.Rate += p.Rate
-		if !p.Topic.Internal {
-			rates[p.Leader] += p.Rate
-		}
-		leads[p.Leader]++
-		for _, id := range p.Replicas {
-			replicas[id]++
-		}
-	}
-	for i := range s.Brokers {
-		b := &s.Brokers[i]
-		b.Leads, b.Replicas, b.Rate = leads[b.NodeID], replicas[b.NodeID], rates[b.NodeID]
-	}
 }

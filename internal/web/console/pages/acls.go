@@ -103,13 +103,13 @@ func acls(ctx context.Context, r *Request, p *view.Page) error {
 	} else if err != nil {
 		return err
 	}
-	table := view.Paged(r.Query, "ACLs", "Principal, Permission, Operation, Resource, Host, Action", filtered(r, all, sentence), func(e *entry) view.Row {
+	table := view.Paged(r.Query, "ACLs", "Principal, Permission, Operation, Resource, Host, Action", all, func(e *entry) view.Row {
 		return view.Row{
 			view.Text(e.Principal).To("/access", "principal", e.Principal), verdict(allows(e)), view.Text(operationOf(e)),
-			view.Text(resourceOf(e)), view.Text(e.Host), view.Text("Delete").To("/acl", "id", entryID(e)),
+			view.Text(resourceOf(e)), view.Text(e.Host), view.Label("Delete").To("/acl", "id", entryID(e)),
 		}
 	})
-	p.Add(view.Ask("Filter", r.asked("filter", "Principal or resource contains", "")), view.Section{Table: table},
+	p.Add(view.Section{Table: table},
 		view.Act("create-acl", "Add ACL", "An ACL that denies wins over all that allow.",
 			view.Input("principal", "Principal", "", "User:alice"), view.Choice("permission", "Permission", "", "allow", "deny"),
 			view.Choice("operation", "Operation", "READ", operationNames()...), resourceChoice(""),

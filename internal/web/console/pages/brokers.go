@@ -1,41 +1,16 @@
 package pages
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
 
-// disk is a log directory of a broker.
-type disk struct {
-	kmsg.DescribeLogDirsResponseDir
-	broker int32
-}
-
-// disks describes the log directories of the brokers that are up.
-func disks(ctx context.Context, r *Request) (all []disk, err error) {
-	responses, err := cluster.AskAll[*kmsg.DescribeLogDirsResponse](ctx, r.Kafka, r.state.Up(), func(int32) kmsg.Request {
-		return new(kmsg.DescribeLogDirsRequest)
-	})
-	for id, resp := range responses {
-		err = cmp.Or(err, cluster.Refusal(resp.ErrorCode, nil))
-		for _, dir := range resp.Dirs {
-			all = append(all, disk{dir, id})
-		}
-	}
-	slices.SortFunc(all, func(a, b disk) int { return cmp.Or(cmp.Compare(a.broker, b.broker), cmp.Compare(a.Dir, b.Dir)) })
-	return all, err
-}
-
 func brokers(ctx context.Context, r *Request, p *view.Page) error {
-	dirs, err := disks(ctx, r)
+	dirs, err := r.Kafka.Disks(ctx, r.state)
 	p.Add(view.Section{
 		Live: "brokers", Note: "Cluster " + r.state.ClusterID,
 		Table: view.Paged(r.Query, "brokers", "Broker, State, Address, Rack, Leads, Replicas, Records/s", r.state.Brokers, brokerRow),
@@ -46,18 +21,23 @@ func brokers(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
+func brokerDown(id int32) view.Cell {
+	return view.Text("down").As(view.Bad).To("/partitions", "broker", fmt.Sprint(id))
+}
+
 func brokerRow(b cluster.Broker) view.Row {
-	name, state := view.Text(fmt.Sprint("Broker ", b.NodeID)), view.Text("down").As(view.Bad)
+	id := fmt.Sprint(b.NodeID)
+	name, state := view.Text(fmt.Sprint("Broker ", b.NodeID)), brokerDown(b.NodeID)
 	if !b.Down {
-		name, state = name.To(brokerSettings.path(), "name", fmt.Sprint(b.NodeID)), view.Text("up").As(view.Good)
+		name, state = name.To(brokerSettings.path(), "name", id), view.Text("up").As(view.Good)
 	}
 	return view.Row{
 		name, state, view.Text(net.JoinHostPort(b.Host, fmt.Sprint(b.Port))), view.Text(text(b.Rack)),
-		view.Count(b.Leads), view.Count(b.Replicas), view.Text(view.Rate(b.Rate)),
+		view.Count(b.Leads).To("/partitions", "leader", id), view.Count(b.Replicas).To("/partitions", "broker", id), rateCell(b.Rate, false),
 	}
 }
 
-func diskRow(d disk) view.Row {
+func diskRow(d cluster.Disk) view.Row {
 	var size int64
 	for _, t := range d.Topics {
 		for _, p := range t.Partitions {
@@ -66,12 +46,12 @@ func diskRow(d disk) view.Row {
 	}
 	state := view.Text("online").As(view.Good)
 	if d.ErrorCode != 0 {
-		state = view.Text("offline").As(view.Bad)
+		state = view.Text("offline").As(view.Bad).To("/partitions", "broker", fmt.Sprint(d.Broker), "state", "offline-replica")
 	} else if d.IsCordoned {
-		state = view.Text("cordoned").As(view.Warn)
+		state = view.Text("cordoned").As(view.Warn).To("/partitions", "broker", fmt.Sprint(d.Broker), "dir", d.Dir)
 	}
 	return view.Row{
-		view.Text(d.broker), view.Text(d.Dir).As(view.Code), state, view.Text(view.Size(size)),
-		view.Text(view.Size(d.UsableBytes)), view.Bar(d.TotalBytes-d.UsableBytes, d.TotalBytes),
+		view.Text(d.Broker), view.Text(d.Dir).As(view.Code), state, view.Bytes(size),
+		view.Bytes(d.UsableBytes), view.Bar(d.TotalBytes-d.UsableBytes, d.TotalBytes),
 	}
 }

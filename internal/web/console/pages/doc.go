@@ -7,17 +7,22 @@
 //
 //	routes.go         the table of all pages and actions
 //	request.go        what the user has sent, and errors for the user
-//	overview.go       the picture of the cluster
+//	overview.go       the first page
+//	picture.go        its picture of the busiest topics
+//	findings.go       the doctor's findings, and what each means
 //	topics.go         all topics; creating one
 //	topic.go          the partitions of a topic; growing and deleting it
+//	partitions.go     the partitions that a warning means
 //	settings.go       settings of topics, brokers and groups
 //	meanings.go       what they mean, from meanings.txt
 //	records.go        searching records
 //	tail.go           the newest records, live
 //	record.go         one record
 //	produce.go        writing one
+//	deletion.go       deleting records
 //	groups.go         groups, members and lag
-//	reset.go          offset resets and their previews
+//	reset.go          offset resets
+//	previews.go       the offsets that a reset or a deletion has shown
 //	brokers.go        brokers and disks
 //	reassignments.go  moving replicas and leaders
 //	balance.go        a plan for an even cluster, or for a replication factor

@@ -37,19 +37,37 @@ func groupPage(ctx context.Context, r *Request, p *view.Page) (cluster.Listing, 
 	return g, err
 }
 
+func groupLink(name string) view.Cell { return view.Text(name).To("/group", "name", name) }
+
 func groupState(g cluster.Listing) view.Cell {
-	return view.Text(g.State).As(cmp.Or(map[string]string{"Stable": view.Good, "Empty": view.Muted}[g.State], view.Warn))
+	switch g.State {
+	case "Stable":
+		return view.Text(g.State).As(view.Good)
+	case "Empty":
+		return view.Text(g.State).As(view.Muted)
+	}
+	return view.Text(g.State).As(view.Warn).To("/group", "name", g.Name)
+}
+
+func groupList(ctx context.Context, r *Request, keep func(*cluster.Reading) bool) view.Section {
+	readings, err := r.Kafka.Readings(ctx, r.state)
+	table := view.Paged(r.Query, "groups", "Group, Type, State, Members, Topics, Lag, Trend", only(readings.Groups, keep),
+		func(g *cluster.Reading) view.Row {
+			name := groupLink(g.Name)
+			return view.Row{
+				name, view.Text(g.Type), groupState(g.Listing), view.Count(g.Members), someLinks(g.Topics, "/topic", name.URL),
+				view.Count(g.Lag), view.Trend(g.Trend),
+			}
+		})
+	return view.Section{Live: "groups", Problem: incomplete("figures", err), Table: table}
 }
 
 func groups(ctx context.Context, r *Request, p *view.Page) error {
-	var failed error
-	table := view.Paged(r.Query, "groups", "Group, Type, State, Lag, Trend", filtered(r, r.state.Groups, func(g cluster.Listing) string { return g.Name }),
-		func(g cluster.Listing) view.Row {
-			progress, err := r.Kafka.Progress(ctx, r.state, g)
-			failed = cmp.Or(failed, err)
-			return view.Row{view.Text(g.Name).To("/group", "name", g.Name), view.Text(g.Type), groupState(g), view.Count(progress.Lag), view.Trend(progress.Trend)}
-		})
-	p.Add(view.Ask("Filter", r.asked("filter", "Name contains", "")), view.Section{Live: "groups", Problem: problem(failed), Table: table})
+	topic := r.queried("topic")
+	if topic != "" {
+		p.Title = "Groups that read " + topic
+	}
+	p.Add(groupList(ctx, r, func(g *cluster.Reading) bool { return topic == "" || slices.Contains(g.Topics, topic) }))
 	return nil
 }
 

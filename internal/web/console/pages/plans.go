@@ -2,6 +2,7 @@ package pages
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -70,30 +71,39 @@ func showPlan(r *Request, page *view.Page, c *plan.Cluster, p *plan.Plan, goal p
 		rows = append(rows, report.Rows(c, p, i)...)
 	}
 	page.Add(view.Section{
-		Title:   "Plan",
-		Note:    strings.Join(sentences, " "),
-		Problem: strings.Join(run.Warnings(c, p), " "),
-		List:    p.Notes,
-		Table:   view.Paged(r.Query, "brokers", "Broker, State, Rack, Replicas, Leaders, Size, Disk in use", rows, planRow),
+		Title:      "Plan",
+		Note:       strings.Join(sentences, " "),
+		Problem:    strings.Join(run.Warnings(c, p), " "),
+		ProblemURL: view.With(r.Query, "moves", "warned"),
+		List:       p.Notes,
+		Table:      view.Paged(r.Query, "brokers", "Broker, State, Rack, Replicas, Leaders, Size, Disk in use", rows, planRow),
 	})
+	if r.Query.Get("moves") == "warned" {
+		warned := only(p.Moves, func(m plan.Move) bool { return run.Warnings(c, &plan.Plan{Moves: []plan.Move{m}}) != nil })
+		page.Add(view.Section{Title: "Moves that stop writes with acks=all", Table: moveTable(r, "such moves", warned)})
+	}
 }
 
 func showMoves(r *Request, page *view.Page, p *plan.Plan) {
 	if len(p.Moves) == 0 {
 		return
 	}
-	page.Add(view.Section{Title: "Moves", Table: view.Paged(r.Query, "moves", "Topic, Partition, From, To, Size", p.Moves, func(m plan.Move) view.Row {
+	page.Add(view.Section{Title: "Moves", Table: moveTable(r, "moves", p.Moves)})
+}
+
+func moveTable(r *Request, name string, moves []plan.Move) *view.Table {
+	return view.Paged(r.Query, name, "Topic, Partition, From, To, Size", moves, func(m plan.Move) view.Row {
 		return view.Row{
 			topicLink(m.Topic), view.Text(m.Partition), view.Text(report.Places(m.From, m.To)), view.Text(report.Places(m.To, m.From)),
-			view.Text(view.Size(m.Bytes)),
+			view.Bytes(m.Bytes),
 		}
-	})})
+	})
 }
 
 func planRow(row report.Row) view.Row {
 	name := view.Text(fmt.Sprint("Broker ", row.Broker)).As("nowrap")
 	if row.Dir != "" {
-		name = view.Text(row.Dir).As(view.Code)
+		name = name.As(view.Muted).And(view.Text(row.Dir).As(view.Code))
 	}
 	state := view.Text("")
 	switch row.State {
@@ -102,10 +112,20 @@ func planRow(row report.Row) view.Row {
 			state = view.Text("up").As(view.Good)
 		}
 	case "cordoned":
-		state = view.Text(row.State).As(view.Warn)
+		state = view.Text(row.State).As(view.Warn).To("/partitions", "broker", fmt.Sprint(row.Broker), "dir", row.Dir)
 	default:
-		state = view.Text(row.State).As(view.Bad)
+		state = view.Text(row.State).As(view.Bad).To("/partitions", "broker", fmt.Sprint(row.Broker), "state", "offline-replica")
 	}
 	figure := func(text string) view.Cell { return view.Text(strings.ReplaceAll(text, "->", "→")).As("nowrap") }
-	return view.Row{name, state, view.Text(row.Rack), figure(row.Replicas), figure(row.Leaders), figure(row.Size), figure(row.Full)}
+	return view.Row{name, state, view.Text(row.Rack), figure(row.Replicas), figure(row.Leaders), figure(row.Size).SortedAs(leadingBytes(row.Size)), figure(row.Full)}
+}
+
+// leadingBytes reads the size at the start of a text such as "1.5 GiB -> 900 MiB"; -1 if there is none.
+func leadingBytes(text string) float64 {
+	var n float64
+	var unit rune
+	if _, err := fmt.Sscanf(text, "%f %c", &n, &unit); err != nil {
+		return -1
+	}
+	return math.Ldexp(n, 10*strings.IndexRune("BKMGTPE", unit))
 }

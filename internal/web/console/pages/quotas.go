@@ -47,7 +47,7 @@ func quotas(ctx context.Context, r *Request, p *view.Page) error {
 		if strings.HasSuffix(q.key, "_byte_rate") {
 			limit += " (" + view.Size(int64(q.value)) + "/s)"
 		}
-		return view.Row{view.Text(q.entity), view.Text(q.key), view.Text(limit)}
+		return view.Row{view.Text(q.entity), view.Text(q.key), view.Text(limit).SortedAs(q.value)}
 	})
 	p.Add(view.Section{Table: table}, view.Act("set-quota", "Set quota",
 		"Name a user, a client id, both, or an address. "+defaultEntity+" stands for all without a quota of their own. The limit none removes a quota.",

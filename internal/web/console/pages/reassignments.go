@@ -54,7 +54,7 @@ func reassignments(ctx context.Context, r *Request, p *view.Page) error {
 		}
 		return view.Row{
 			topicLink(m.topic), view.Text(m.Partition), view.Text(view.IDs(m.Replicas)), view.Text(view.IDs(m.AddingReplicas)),
-			view.Text(view.IDs(m.RemovingReplicas)), view.Text(view.Size(whole)), view.Bar(copied, whole*int64(len(m.AddingReplicas))),
+			view.Text(view.IDs(m.RemovingReplicas)), view.Bytes(whole), view.Bar(copied, whole*int64(len(m.AddingReplicas))),
 		}
 	})
 	topic, partition := view.Input("topic", "Topic", "", ""), view.Input("partition", "Partition", "", "")
@@ -69,13 +69,13 @@ func replicaSizes(ctx context.Context, r *Request, moves []move) (map[replica]in
 	if len(moves) == 0 {
 		return nil, nil
 	}
-	dirs, err := disks(ctx, r)
+	dirs, err := r.Kafka.Disks(ctx, r.state)
 	sizes := map[replica]int64{}
 	for _, d := range dirs {
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
 				if !p.IsFuture {
-					sizes[replica{t.Topic, p.Partition, d.broker}] = p.Size
+					sizes[replica{t.Topic, p.Partition, d.Broker}] = p.Size
 				}
 			}
 		}

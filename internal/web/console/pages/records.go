@@ -49,15 +49,15 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 	return scanForward(ctx, r, p, partitions, from, wanted)
 }
 
-// locate finds a place in each partition, and its end. where is oldest, newest, offset or time. A place outside of a partition
+// locate finds a place in each partition, and its end. where is oldest, newest (or "the end"), offset or time. A place outside of a partition
 // becomes its nearest end. Partitions that do not answer are left out.
 func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
 	timestamp, least := int64(cluster.Earliest), int64(0)
 	switch where {
-	case "oldest", "newest":
+	case "oldest", "newest", "the end":
 		if at := r.Query.Get("at"); at != "" {
 			err = invalid("%q does not go with %s; choose offset or time, or clear it", at, where)
-		} else if where == "newest" {
+		} else if where != "oldest" {
 			timestamp = cluster.Latest
 		}
 	case "offset":
@@ -105,7 +105,7 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 	for i, p := range partitions {
 		offset, known := places[p]
 		if !known && i < scannedPartitions {
-			section.Problem = silent(p)
+			warnOfSilence(&section, p)
 			continue
 		}
 		if p.Partition == resumePartition {
@@ -127,10 +127,6 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 	}
 	page.Add(section)
 	return err
-}
-
-func silent(p *cluster.Partition) string {
-	return fmt.Sprintf("Partition %d of %s has no leader that answers. Try again when it has one.", p.Partition, p.Topic.Name)
 }
 
 func recordTable() *view.Table {

@@ -40,6 +40,8 @@ type Request struct {
 	User        string // "" in a console without login
 	Previews    *Previews
 	Runs        *background.Runner
+	Doctor      *background.Doctor
+	Checkups    *background.Checkups
 	Node        Node
 	Query, Form url.Values
 	Live        bool   // it is for an update, not for a whole page
@@ -49,6 +51,7 @@ type Request struct {
 	state *cluster.State
 	next  string // the page after an action, from view.URL
 	tail  tail
+	drawn []string // the topics in the last picture
 }
 
 // name is that of the topic, group, broker or user that the page is about.
@@ -78,10 +81,9 @@ func (r *Request) confirmed(name string) error {
 	return nil
 }
 
-// filtered returns the items whose names contain the query's filter.
-func filtered[T any](r *Request, items []T, name func(T) string) []T {
-	filter := strings.ToLower(r.Query.Get("filter"))
-	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !strings.Contains(strings.ToLower(name(item)), filter) })
+// only returns a new list of the items that keep accepts.
+func only[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
 func first[T any](items []T, n int) []T { return items[:min(n, len(items))] }
@@ -177,4 +179,12 @@ func problem(err error) string {
 	}
 	_, text := Explain(err)
 	return text
+}
+
+// incomplete is the words for an error that leaves gaps in a list.
+func incomplete(what string, err error) string {
+	if err == nil {
+		return ""
+	}
+	return "Some " + what + " are missing. " + problem(err)
 }

@@ -30,6 +30,8 @@ func Routes() []Route {
 	cancel := action{cancelAction, cancelRun, "The moves are cancelled."}
 	return []Route{
 		{Path: "/", menu: "Overview", show: overview},
+		{Path: "/findings", menu: "Overview", show: findings},
+		{Path: "/finding", menu: "Overview", show: oneFinding},
 		{Path: "/topics", menu: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
 		{Path: "/topic", menu: "Topics", show: topic, actions: []action{
 			{"add-partitions", addPartitions, "The partitions are added."},
@@ -38,6 +40,7 @@ func Routes() []Route {
 		{Path: "/topic/records", menu: "Topics", show: records, scans: true},
 		{Path: "/topic/record", menu: "Topics", show: oneRecord, scans: true},
 		{Path: "/topic/produce", menu: "Topics", show: produceForm, actions: []action{{"produce", produce, "The record is written."}}},
+		{Path: "/topic/delete-records", menu: "Topics", show: previewDeletion, actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
 		settingsRoute("Topics", topicSettings),
 		{Path: "/groups", menu: "Groups", show: groups},
 		{Path: "/group", menu: "Groups", show: group, actions: []action{{"delete-group", deleteGroup, "The group is deleted."}}},
@@ -46,6 +49,7 @@ func Routes() []Route {
 		{Path: "/brokers", menu: "Cluster", tab: "Brokers", show: brokers, actions: []action{
 			{"elect", electPreferred, "The preferred leaders are elected."},
 		}},
+		{Path: "/partitions", menu: "Cluster", tab: "Partitions", show: partitions},
 		settingsRoute("Cluster", brokerSettings),
 		{Path: "/balance", menu: "Cluster", tab: "Balance", show: balance, plans: true, actions: []action{
 			{"balance", startBalancing, "The balancing has begun."},
@@ -110,6 +114,7 @@ func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err erro
 	if r.state, err = r.Kafka.State(ctx, !r.Live); err != nil {
 		return err
 	}
+	defer p.AddFilter()
 	return route.show(ctx, r, p)
 }
 

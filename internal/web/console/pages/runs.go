@@ -71,6 +71,7 @@ func runSection(r *Request, status background.Status) view.Section {
 	section.Problem = problem(status.Err)
 	if status.Running && p.Waiting != "" {
 		section.Problem = "It waits for " + p.Waiting + "."
+		section.ProblemURL = "/reassignments"
 	}
 	return section
 }
@@ -94,7 +95,7 @@ func runningRow(m run.Move) view.Row {
 	}
 	return view.Row{
 		topicLink(m.Topic), view.Text(m.Partition), view.Text(view.IDs(m.From)), view.Text(view.IDs(m.To)),
-		view.Text(view.Size(m.Bytes)), view.Bar(m.Copied, m.Bytes), view.Text(starter),
+		view.Bytes(m.Bytes), view.Bar(m.Copied, m.Bytes), view.Text(starter),
 	}
 }
 

@@ -92,14 +92,14 @@ func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error
 		s.showOne(r, p, all[i])
 		return nil
 	}
-	table := view.Paged(r.Query, "settings", "Setting, Value, Source, Meaning", filtered(r, all, func(c setting) string { return c.Name }),
+	table := view.Paged(r.Query, "settings", "Setting, Value, Source, Meaning", all,
 		func(c setting) view.Row {
 			return view.Row{
 				view.Text(c.Name).To(s.path(), "name", r.name(), "key", c.Name), settingValue(c.Name, c.Value, c.IsSensitive),
-				source(c.Source), view.Text(cmp.Or(meaning(c.Name), text(c.Documentation))).As(view.Muted),
+				source(c.Source), view.Label(cmp.Or(meaning(c.Name), text(c.Documentation))).As(view.Muted),
 			}
 		})
-	p.Add(view.Ask("Filter", view.Hidden("name", r.name()), r.asked("filter", "Name contains", "")), view.Section{Table: table})
+	p.Add(view.Section{Table: table})
 	return nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -48,6 +50,7 @@ func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, e
 		p.Title = t.Name
 		p.Tabs = []view.Link{
 			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"), r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
+			r.tab("Delete records", "/topic/delete-records"),
 		}
 	}
 	return t, err
@@ -63,36 +66,17 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	if len(lags) > 0 {
 		columns += ", First local offset, Copy lag"
 	}
-	var starts, localStarts cluster.Offsets
+	starts := r.Kafka.Offsets(ctx, r.state, t.Partitions, cluster.Earliest)
+	localStarts := r.Kafka.Offsets(ctx, r.state, slices.Collect(maps.Keys(lags)), cluster.EarliestLocal)
 	table := view.Paged(r.Query, "partitions", columns, t.Partitions,
 		func(p *cluster.Partition) view.Row {
-			if starts == nil { // the first row of the page
-				shown := first(t.Partitions[p.Partition:], view.PageRows)
-				starts = r.Kafka.Offsets(ctx, r.state, shown, cluster.Earliest)
-				if len(lags) > 0 {
-					localStarts = r.Kafka.Offsets(ctx, r.state, shown, cluster.EarliestLocal)
-				}
-			}
-			leader, isr := view.Text(p.Leader), view.Text(view.IDs(p.ISR))
-			if p.Leader < 0 {
-				leader = view.Text("none").As(view.Bad)
-			} else if len(p.ISR) < len(p.Replicas) {
-				isr = isr.As(view.Warn)
-			}
-			row := view.Row{
-				view.Text(p.Partition).To("/topic/records", "name", t.Name, "partition", fmt.Sprint(p.Partition)), leader,
-				view.Text(view.IDs(p.Replicas)), isr, offsetCell(starts.Of(p)), offsetCell(p.End), view.Text(view.Rate(p.Rate)),
-			}
+			row := append(replicaCells(p), offsetCell(starts.Of(p)), offsetCell(p.End), rateCell(p.Rate, p.Active))
 			if len(lags) > 0 {
 				row = append(row, offsetCell(localStarts.Of(p)), view.Count(lags.Of(p)))
 			}
 			return row
 		})
-	facts := []view.Fact{
-		view.NewFact("Partitions", view.Count(len(t.Partitions))),
-		view.NewFact("Records per second", view.Text(view.Rate(t.Rate))),
-		view.NewFact("Replication", health(t.Offline, t.UnderReplicated)),
-	}
+	facts := topicFacts(ctx, r, t)
 	if len(lags) > 0 {
 		var total int64
 		for _, lag := range lags {
@@ -100,11 +84,24 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 		}
 		facts = append(facts, view.NewFact("Copy lag in offsets", view.Count(total)))
 	}
-	p.Add(view.Section{Live: "partitions", Facts: facts, Table: table},
+	p.Add(view.Section{Live: "summary", Facts: facts}, view.Section{Live: "partitions", Table: table},
 		view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
 			view.Input("partitions", "Partitions in all", "", "")).Confirmed(t.Name),
 		view.Act("delete-topic", "Delete topic", "All its records are lost.").Confirmed(t.Name))
 	return nil
+}
+
+// topicFacts leaves errors to the lists that its figures lead to.
+func topicFacts(ctx context.Context, r *Request, t *cluster.Topic) []view.Fact {
+	sizes, _ := r.Kafka.Sizes(ctx, r.state)
+	readings, _ := r.Kafka.Readings(ctx, r.state)
+	return []view.Fact{
+		view.NewFact("Partitions", view.Count(len(t.Partitions))),
+		view.NewFact("Size on disk", view.Bytes(sizes.Of(t.Partitions...)).To("/partitions", "topic", t.Name)),
+		view.NewFact("Records per second", rateCell(t.Rate, t.Active)),
+		view.NewFact("Read by", readersCell(readings, t.Name)),
+		view.NewFact("Replication", health(t.Offline, t.UnderReplicated, "topic", t.Name)),
+	}
 }
 
 // offsetCell has no commas, because people copy offsets.
@@ -112,7 +109,7 @@ func offsetCell(offset int64) view.Cell {
 	if offset < 0 {
 		return view.Count(offset)
 	}
-	return view.Text(offset)
+	return view.Label(fmt.Sprint(offset)).SortedAs(float64(offset))
 }
 
 func addPartitions(ctx context.Context, r *Request) error {

@@ -58,7 +58,7 @@ func userTable(r *Request, all []scramUser) *view.Table {
 		}
 		return view.Row{
 			view.Text(u.User).To("/user", "name", u.User), view.Text(strings.Join(mechanisms, ", ")),
-			view.Text("What may this user do?").To("/access", "principal", "User:"+u.User),
+			view.Label("What may this user do?").To("/access", "principal", "User:"+u.User),
 		}
 	})
 }
@@ -68,9 +68,9 @@ func users(ctx context.Context, r *Request, p *view.Page) error {
 	if err != nil {
 		return err
 	}
-	p.Add(view.Ask("Filter", r.asked("filter", "Name contains", "")), view.Section{
+	p.Add(view.Section{
 		Note:  "Users with a SCRAM password. Kafka has no list of those who log in in other ways.",
-		Table: userTable(r, filtered(r, all, func(u scramUser) string { return u.User })),
+		Table: userTable(r, all),
 	}, view.Act("create-user", "Create user", "", view.Input("name", "Name", "", ""), view.Password(),
 		view.Choice("mechanism", "Mechanism", "", scramName(scram512), scramName(scram256))))
 	return nil

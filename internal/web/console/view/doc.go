@@ -6,7 +6,9 @@
 // Where things are:
 //
 //	page.go       pages, sections and forms
-//	table.go      cells, tables and paging
+//	cell.go       values in tables and facts
+//	table.go      tables and paging
+//	arrange.go    filters and sorting
 //	picture.go    the picture of the cluster
 //	text.go       foreign bytes, numbers and times as text
 //	html_*.go     the HTML of all these

@@ -2,6 +2,7 @@ package view
 
 import (
 	"cmp"
+	"strconv"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -9,14 +10,15 @@ import (
 
 func (f *Form) node() g.Node {
 	acts, confirms := f.Action != "", f.Confirm != ""
-	return h.Form(g.If(acts, h.Method("post")), h.ID(cmp.Or(f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
-		g.If(acts, Hidden("action", f.Action).node()),
+	return h.Form(g.If(acts, h.Method("post")), h.ID(cmp.Or(f.ID, f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
 		g.Map(f.Fields, Field.node),
 		g.If(confirms, h.Label(
 			h.Span(g.Text("Type "), h.Kbd(g.Text(f.Confirm)), g.Text(" to confirm")),
 			h.Input(h.Name("confirm"), h.Required(), h.AutoComplete("off")),
 		)),
 		h.Button(g.If(confirms, h.Class("danger")), g.If(!confirms && !acts, h.Class("quiet")), g.Text(f.Button)),
+		g.If(f.Trial != "", h.Button(h.Class("quiet"), h.Name("action"), h.Value(f.Trial), g.Text("Only check"))),
+		g.If(acts, Hidden("action", f.Action).node()), // last, because the first action counts
 	)
 }
 
@@ -29,7 +31,7 @@ func (f Field) node() g.Node {
 	case f.Type == "hidden":
 		return h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value))
 	case f.Type == "area":
-		return h.Label(h.Class("wide"), g.Text(f.Label), h.Textarea(h.Name(f.Name), h.Rows("2"), h.Placeholder(f.Hint), g.Text(f.Value)))
+		return h.Label(h.Class("wide"), g.Text(f.Label), h.Textarea(h.Name(f.Name), h.Rows(strconv.Itoa(cmp.Or(f.Rows, 2))), h.Placeholder(f.Hint), g.Text(f.Value)))
 	}
 	return h.Label(g.Text(f.Label), h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value), h.Placeholder(f.Hint)))
 }

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"strings"
 
 	g "maragu.dev/gomponents"
@@ -56,15 +57,28 @@ func (s Section) content() g.Group {
 	return g.Group{
 		g.If(s.Title != "", h.H2(line(s.Title, 300))),
 		g.If(s.Note != "", h.P(h.Class("muted"), line(s.Note, 1000))),
-		g.If(s.Problem != "", h.P(h.Class("message problem warn"), line(s.Problem, 1000))),
+		g.If(s.Problem != "", h.P(h.Class("message problem warn"), Cell{Text: Line(s.Problem, 1000), URL: s.ProblemURL}.node())),
 		g.If(len(s.Facts) > 0, h.Dl(g.Map(s.Facts, Fact.node))),
 		g.If(len(s.List) > 0, h.Ul(g.Map(s.List, func(sentence string) g.Node { return h.Li(line(sentence, 1000)) }))),
 		g.Iff(s.Picture != nil, s.Picture.node),
 		g.Iff(s.Table != nil, s.Table.node),
 		g.If(s.Code != "", h.Pre(g.Text(s.Code))),
+		g.If(s.Diff != "", h.Pre(h.Class("diff"), g.Map(slices.Collect(strings.Lines(s.Diff)), diffLine))),
 		g.Iff(s.Form != nil, s.Form.node),
 		g.If(len(s.Links) > 0, h.P(h.Class("links"), g.Map(s.Links, Link.node))),
 	}
+}
+
+func diffLine(text string) g.Node {
+	switch text[0] {
+	case '+':
+		return h.Ins(g.Text(text))
+	case '-':
+		return h.Del(g.Text(text))
+	case '@':
+		return h.Span(h.Class(Muted), g.Text(text))
+	}
+	return g.Text(text)
 }
 
 func (f Fact) node() g.Node { return h.Div(h.Dt(g.Text(f.Name)), h.Dd(f.Value.node())) }

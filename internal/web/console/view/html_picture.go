@@ -19,7 +19,7 @@ func (p *Picture) node() g.Node {
 			h.SVG(h.Class("wires"), h.Aria("hidden", "true")),
 			h.Div(h.Class("column producers"), h.H2(g.Text("Producers")),
 				g.Map(p.Producers, Box.node),
-				g.If(len(p.Producers) == 0, empty("No producer is active.")),
+				g.If(len(p.Producers) == 0, empty(p.Idle)),
 			),
 			h.Div(h.Class("column brokers"), h.H2(g.Text("Brokers")),
 				g.Map(p.Brokers, Box.node),
@@ -54,7 +54,7 @@ func (b Box) node() g.Node {
 		fmt.Fprintf(&wires, "%d:%t ", broker, b.Wires[broker])
 	}
 	return h.Div(h.Class(class), g.If(b.ID != "", h.ID(b.ID)), h.Data("wires", wires.String()),
-		h.Div(h.Class("head"), h.Strong(b.Name.node()), h.Span(g.Text(b.Detail))),
+		h.Div(h.Class("head"), h.Strong(b.Name.node()), h.Span(b.Detail.node())),
 		g.Map(b.Lanes, Lane.node),
 	)
 }
@@ -64,5 +64,9 @@ func (l Lane) node() g.Node {
 }
 
 func (c Chip) node() g.Node {
-	return h.B(h.Class("chip "+c.Role), h.Role("img"), h.Title(fmt.Sprintf("partition %d %s", c.Partition, c.Role)), g.Textf("%d", c.Partition))
+	class, title := h.Class("chip "+c.Role), h.Title(fmt.Sprintf("partition %d %s", c.Partition, c.Role))
+	if c.URL != "" {
+		return h.A(class, title, href(c.URL), g.Textf("%d", c.Partition))
+	}
+	return h.B(class, title, h.Role("img"), g.Textf("%d", c.Partition))
 }

@@ -28,7 +28,7 @@ func (p *Page) Live() bool {
 // Refill puts what the user has typed back into the form that was refused, except for passwords.
 func (p *Page) Refill(typed url.Values) {
 	for _, s := range p.Sections {
-		if s.Form == nil || s.Form.Action != typed.Get("action") {
+		if s.Form == nil || !slices.Contains(typed["action"], s.Form.Action) {
 			continue
 		}
 		for i, f := range s.Form.Fields {
@@ -56,17 +56,19 @@ func URL(path string, pairs ...string) string {
 
 // Section is a part of a page. It shows the fields that are set.
 type Section struct {
-	Live    string // the id of a section that updates itself; it must have no form
-	Title   string
-	Note    string
-	Problem string
-	Facts   []Fact
-	List    []string // sentences
-	Picture *Picture
-	Table   *Table
-	Code    string
-	Form    *Form
-	Links   []Link
+	Live       string // the id of a section that updates itself; it must have no form
+	Title      string
+	Note       string
+	Problem    string
+	ProblemURL string // leads to what the problem means
+	Facts      []Fact
+	List       []string // sentences
+	Picture    *Picture
+	Table      *Table
+	Diff       string // in the unified format
+	Code       string
+	Form       *Form
+	Links      []Link
 }
 
 // Fact is a figure with its name.
@@ -81,6 +83,8 @@ func NewFact(name string, value Cell) Fact { return Fact{name, value} }
 // Form is sent to the address of its page.
 type Form struct {
 	Action  string // empty: the form only asks, with GET
+	Trial   string // the action of a second button, which only checks
+	ID      string // for a second form that asks
 	Button  string
 	Fields  []Field
 	Confirm string // what the user must type, from Confirmation
@@ -97,6 +101,7 @@ func Confirmation(name string) string {
 // Field is an input of a form.
 type Field struct {
 	Type, Name, Label, Value, Hint string
+	Rows                           int // of an area
 	Choices                        []string
 }
 

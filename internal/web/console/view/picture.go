@@ -5,6 +5,7 @@ type Picture struct {
 	Producers []Box
 	Brokers   []Box
 	Groups    []Group
+	Idle      string // stands in place of the producers if there are none
 	Metadata  string // where the cluster keeps it
 }
 
@@ -19,7 +20,7 @@ type Group struct {
 type Box struct {
 	ID     string // of a broker
 	Name   Cell
-	Detail string
+	Detail Cell
 	Down   bool
 	Lanes  []Lane
 	Wires  map[int32]bool // the brokers that a client uses, and whether records flow
@@ -35,5 +36,6 @@ type Lane struct {
 // Chip is a partition.
 type Chip struct {
 	Partition int32
+	URL       string // of one that is behind or offline
 	Role      string // leader, follower, behind, offline; empty for a client
 }

@@ -2,9 +2,7 @@ package view
 
 import (
 	"fmt"
-	"html"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -15,113 +13,82 @@ const (
 	tableBytes = 48 << 10 // a table ends with the row that reaches this size
 )
 
-// The looks of a cell.
-const (
-	Good  = "badge good"
-	Warn  = "badge warn"
-	Bad   = "badge bad"
-	Muted = "muted"
-	Code  = "code"
-)
-
-// Cell is a value in a table or a fact.
-type Cell struct {
-	Text, URL, Look string
-	Percent         string // draws a bar
-	Points          string // draws a line
-}
-
-// Text is a cell with any value, on one line.
-func Text(v any) Cell { return Cell{Text: Line(fmt.Sprint(v), 300)} }
-
-// Count is a cell with a number. Kafka's negative numbers mean that there is none.
-func Count[N int | int32 | int64](n N) Cell {
-	if n < 0 {
-		return Text("–").As(Muted)
-	}
-	return Cell{Text: Digits(int64(n))}
-}
-
-// Bar is a cell with a part of a whole.
-func Bar(part, whole int64) Cell {
-	if whole <= 0 {
-		return Count(-1)
-	}
-	percent := strconv.Itoa(min(100, int(100*float64(part)/float64(whole))))
-	return Cell{Text: percent + " %", Percent: percent}
-}
-
-// Trend is a cell with values over time, the oldest first.
-func Trend(values []int64) Cell {
-	if len(values) < 2 {
-		return Text("measuring").As(Muted)
-	}
-	c := Text("steady")
-	// Lag grows between two commits and then drops, so the low points are compared.
-	recent := values[max(0, len(values)-20):]
-	switch before, now := slices.Min(recent[:len(recent)/2]), slices.Min(recent[len(recent)/2:]); {
-	case now > before:
-		c = Text("rising")
-	case now < before:
-		c = Text("falling")
-	}
-	top := float64(max(1, slices.Max(values)))
-	for i, v := range values {
-		c.Points += fmt.Sprintf("%d,%d ", i*90/(len(values)-1), 20-int(18*float64(v)/top))
-	}
-	return c
-}
-
-// To makes the cell a link; see URL. A name of thousands of characters, which Kafka allows for groups, gets no link.
-func (c Cell) To(path string, pairs ...string) Cell {
-	if to := URL(path, pairs...); len(to) <= 2000 {
-		c.URL = to
-	}
-	return c
-}
-
-// As gives the cell a look.
-func (c Cell) As(look string) Cell {
-	c.Look = look
-	return c
-}
-
 // Row is a row of a table.
 type Row []Cell
 
 // Table is one page of rows.
 type Table struct {
-	Name           string // what the rows are, in the plural
-	Columns        []string
-	Rows           []Row
-	Range          string
-	Previous, Next string
+	Name                        string // what the rows are, in the plural
+	Columns                     []string
+	Rows                        []Row
+	Range                       string
+	First, Previous, Next, Last string
+
+	query url.Values // nil unless it is from Paged
+	items int        // before the filter
 }
 
-// Paged makes the page of a table that the query asks for. It calls row only for items on that page. Commas separate the columns.
+// Paged makes the page of a list that the query asks for. Commas separate the columns.
+//
+//	filter=WORDS       the rows that have all these words; it counts for all lists of a page
+//	sort-NAME=COLUMN   their order; descending with -COLUMN
+//	skip-NAME=N        where the page begins
+//
+// To sort or filter it calls row for every item, so row must not ask the cluster.
 func Paged[T any](query url.Values, name, columns string, items []T, row func(T) Row) *Table {
-	t := &Table{Name: name, Columns: strings.Split(columns, ", ")}
-	key := "skip-" + name
-	first, _ := strconv.Atoi(query.Get(key))
-	first = max(0, min(first, len(items)-1))
-	next := first
-	for size := 0; next < len(items) && next-first < PageRows && size < tableBytes; next++ {
-		r := row(items[next])
+	t := &Table{Name: name, Columns: strings.Split(columns, ", "), query: query, items: len(items)}
+	items = arrange(t, items, row)
+	first := skipped(query, name, len(items))
+	for size := 0; first+len(t.Rows) < len(items) && len(t.Rows) < PageRows && size < tableBytes; {
+		r := row(items[first+len(t.Rows)])
 		for _, c := range r {
-			size += len(html.EscapeString(c.Text)) + len(c.URL) + len(c.Points)
+			size += c.htmlBytes()
 		}
 		t.Rows = append(t.Rows, r)
 	}
-	if first > 0 {
-		t.Previous = With(query, key, strconv.Itoa(max(0, first-PageRows)))
-	}
-	if next < len(items) {
-		t.Next = With(query, key, strconv.Itoa(next))
-	}
-	if len(t.Rows) < len(items) {
-		t.Range = fmt.Sprintf("%d to %d of %s", first+1, next, Digits(int64(len(items))))
-	}
+	t.linkPages(first, len(items))
 	return t
+}
+
+// Needed returns the items whose details Paged needs, for a list that has to ask for each item. The filter must find only words(item).
+func Needed[T any](query url.Values, name string, items []T, words func(T) string) []T {
+	items = Filtered(query, items, words)
+	if query.Get("sort-"+name) != "" {
+		return items
+	}
+	items = items[skipped(query, name, len(items)):]
+	return items[:min(len(items), PageRows)]
+}
+
+// skipped is where the page begins. If the list has become shorter than that, it is the last page.
+func skipped(query url.Values, name string, rows int) int {
+	first, _ := strconv.Atoi(query.Get("skip-" + name))
+	if first >= rows {
+		return lastPage(rows)
+	}
+	return max(0, first)
+}
+
+func lastPage(rows int) int { return (rows - 1) / PageRows * PageRows }
+
+func (t *Table) linkPages(first, rows int) {
+	from := func(row int) string { return With(t.query, "skip-"+t.Name, strconv.Itoa(row)) }
+	next := first + len(t.Rows)
+	if first > 0 {
+		t.First = from(0)
+		t.Previous = from(max(0, first-PageRows))
+	}
+	if next < rows {
+		t.Next = from(next)
+		t.Last = from(max(next, lastPage(rows)))
+	}
+	if len(t.Rows) == t.items || rows == 0 {
+		return
+	}
+	t.Range = fmt.Sprintf("%s to %s of %s", Digits(int64(first+1)), Digits(int64(next)), Digits(int64(rows)))
+	if rows < t.items {
+		t.Range += " that match, among " + Digits(int64(t.items))
+	}
 }
 
 // With is the address of the same page with some values changed, and without the message of the last action.

@@ -32,7 +32,8 @@ func visible(s string, maxBytes int, keep string) string {
 	return b.String()
 }
 
-func isText(b []byte) bool {
+// IsText reports whether bytes are UTF-8 without control characters.
+func IsText(b []byte) bool {
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
 }
 
@@ -43,8 +44,9 @@ func Data(b []byte, maxBytes int) Cell {
 		return Text("null").As("badge")
 	case len(b) == 0:
 		return Text("empty").As("badge")
-	case isText(b):
-		return Cell{Text: Line(string(b[:min(len(b), maxBytes+2*utf8.UTFMax)]), maxBytes), Look: Code}
+	case IsText(b):
+		text := Line(string(b[:min(len(b), maxBytes+2*utf8.UTFMax)]), maxBytes)
+		return Cell{Text: text, Look: Code, words: text}
 	}
 	return Cell{Text: Line(fmt.Sprintf("binary: % x", b[:min(len(b), maxBytes)]), maxBytes), Look: Code + " " + Muted}
 }
@@ -53,17 +55,51 @@ func Data(b []byte, maxBytes int) Cell {
 func Dump(b []byte) (kind, text string) {
 	const maxBytes = 10 << 10
 	size := ", " + Size(int64(len(b)))
-	var indented bytes.Buffer
 	switch {
 	case b == nil:
 		return "null", ""
-	case !isText(b):
+	case !IsText(b):
 		return "binary" + size, visible(hex.Dump(b[:min(len(b), maxBytes)]), maxBytes, "\n")
-	// Indenting grows with the square of the depth, so the brackets are bounded too.
-	case len(b) <= maxBytes && bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) <= 500 && json.Indent(&indented, b, "", "  ") == nil:
-		return "JSON" + size, visible(indented.String(), maxBytes, "\n")
 	}
-	return "text" + size, visible(string(b), maxBytes, "\n\t")
+	if indented, ok := Indent(b); ok {
+		return "JSON" + size, Block(indented, maxBytes)
+	}
+	return "text" + size, Block(string(b), maxBytes)
+}
+
+// Block is Line for a text of many lines.
+func Block(s string, maxBytes int) string { return visible(s, maxBytes, "\n\t") }
+
+// Indent returns JSON with a line for each value. Anything else, and JSON that would become too large, is returned as it is.
+func Indent(b []byte) (text string, ok bool) {
+	const maxBytes = 4 << 20
+	var indented bytes.Buffer
+	if indentedBytes(b) > maxBytes || json.Indent(&indented, b, "", "  ") != nil {
+		return string(b), false
+	}
+	return indented.String(), true
+}
+
+// indentedBytes is about the size of JSON after indenting, which can grow with the square of its length.
+func indentedBytes(b []byte) int64 {
+	size, depth, inString := int64(len(b)), int64(0), false
+	for i := 0; i < len(b); i++ {
+		switch c := b[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+			size += 4 * depth
+		case c == ']' || c == '}':
+			depth = max(0, depth-1)
+		case c == ',':
+			size += 2 * depth
+		}
+	}
+	return size
 }
 
 // Digits is a number that is not negative, with commas.
@@ -87,7 +123,7 @@ func Time(ms int64) Cell {
 	if ms < 0 {
 		return Count(-1)
 	}
-	return Text(time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000")).As("nowrap")
+	return Label(time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000")).As("nowrap").SortedAs(float64(ms))
 }
 
 // IDs is a list of brokers or partitions.

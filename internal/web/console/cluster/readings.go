@@ -1,0 +1,95 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+)
+
+// batchGroups is how many groups one request asks about.
+const batchGroups = 200
+
+// batch is groups that can share a request.
+type batch struct {
+	coordinator int32
+	groupType   string
+	names       []string
+}
+
+func batchOf(g Listing) batch { return batch{g.Coordinator, g.Type, []string{g.Name}} }
+
+// askGroups asks about many groups with few requests. It returns what it has got in time, and the first error.
+func askGroups[T any](ctx context.Context, s *State, groups []Listing, ask func(context.Context, *State, batch) (map[string]T, error)) (map[string]T, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
+	defer cancel()
+	alike := map[Listing][]string{}
+	for _, g := range groups {
+		kind := Listing{Coordinator: g.Coordinator, Type: g.Type}
+		alike[kind] = append(alike[kind], g.Name)
+	}
+	all := map[string]T{}
+	var failed error
+	for kind, names := range alike {
+		for some := range slices.Chunk(names, batchGroups) {
+			answers, err := ask(ctx, s, batch{kind.Coordinator, kind.Type, some})
+			maps.Copy(all, answers)
+			failed = cmp.Or(failed, err)
+		}
+	}
+	return all, failed
+}
+
+// Positions returns the offsets of groups, by their names.
+func (c *Client) Positions(ctx context.Context, s *State, groups []Listing) (map[string][]Position, error) {
+	return askGroups(ctx, s, groups, c.positions)
+}
+
+// Reading is a group in a list.
+type Reading struct {
+	Listing
+	Members int
+	Topics  []string // in which it has offsets or assigned partitions, in order
+	Lag     int64    // as in Progress
+	Trend   []int64
+}
+
+// Readings says which group reads what. All its lists are by name.
+type Readings struct {
+	Groups  []*Reading
+	ByTopic map[string][]*Reading
+}
+
+// Readings asks once for each state. With an error it still has all groups, but lacks the figures of some.
+func (c *Client) Readings(ctx context.Context, s *State) (Readings, error) {
+	return s.readings.get(func() (Readings, error) {
+		positions, positionsErr := c.Positions(ctx, s, s.Groups)
+		withMembers := slices.DeleteFunc(slices.Clone(s.Groups), func(g Listing) bool { return g.State == "Empty" })
+		members, membersErr := askGroups(ctx, s, withMembers, c.members)
+		all := Readings{ByTopic: map[string][]*Reading{}}
+		for i, g := range s.Groups {
+			r := &Reading{Listing: g, Members: len(members[g.Name]), Topics: topicsOf(positions[g.Name], members[g.Name]), Lag: lagOf(positions[g.Name])}
+			if i < maxTrends {
+				r.Trend = c.remember(g.Name, s.at, r.Lag)
+			}
+			all.Groups = append(all.Groups, r)
+			for _, topic := range r.Topics {
+				all.ByTopic[topic] = append(all.ByTopic[topic], r)
+			}
+		}
+		return all, cmp.Or(positionsErr, membersErr)
+	})
+}
+
+func topicsOf(positions []Position, members []Member) []string {
+	topics := map[string]bool{}
+	for _, at := range positions {
+		topics[at.Partition.Topic.Name] = true
+	}
+	for _, m := range members {
+		for _, p := range m.Partitions {
+			topics[p.Topic.Name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(topics))
+}

@@ -1,0 +1,130 @@
+package view
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// filter is the words that a row must have, in lower case.
+type filter []string
+
+func filterOf(query url.Values) filter {
+	const maxWords = 10
+	words := strings.Fields(strings.ToLower(query.Get("filter")))
+	return words[:min(len(words), maxWords)]
+}
+
+func (f filter) matches(text string) bool {
+	text = strings.ToLower(text)
+	return !slices.ContainsFunc(f, func(word string) bool { return !strings.Contains(text, word) })
+}
+
+// Filtered returns the items that have all words of the query's filter.
+func Filtered[T any](query url.Values, items []T, words func(T) string) []T {
+	f := filterOf(query)
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return len(f) > 0 && !f.matches(words(item)) })
+}
+
+func (r Row) words() string {
+	var all strings.Builder
+	for _, c := range r {
+		all.WriteString(c.words + " " + Row(c.More).words())
+	}
+	return all.String()
+}
+
+// AddFilter puts the form for the filter before the first list, if the page has one that is worth filtering or may become so.
+func (p *Page) AddFilter() {
+	i := slices.IndexFunc(p.Sections, func(s Section) bool {
+		return s.Table != nil && s.Table.query != nil && (s.Live != "" || s.Table.items > 1 || s.Table.query.Has("filter"))
+	})
+	if i < 0 {
+		return
+	}
+	query := p.Sections[i].Table.query
+	section := Ask("Filter", Input("filter", "Rows contain", query.Get("filter"), ""))
+	section.Form.ID = "filter"
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if name != "filter" && name != "done" && !strings.HasPrefix(name, "skip-") {
+			section.Form.Fields = append(section.Form.Fields, Hidden(name, query.Get(name)))
+		}
+	}
+	p.Sections = slices.Insert(p.Sections, i, section)
+}
+
+// sorting returns the column that the query sorts by, or -1.
+func (t *Table) sorting() (column int, descending bool) {
+	name, descending := strings.CutPrefix(t.query.Get("sort-"+t.Name), "-")
+	return slices.Index(t.Columns, name), descending
+}
+
+// sortURL turns the order of a column around. Figures begin with the largest.
+func (t *Table) sortURL(column int) string {
+	descending := t.Rows[0][column].isNumber
+	if sorted, was := t.sorting(); sorted == column {
+		descending = !was
+	}
+	by := t.Columns[column]
+	if descending {
+		by = "-" + by
+	}
+	return With(t.query, "sort-"+t.Name, by, "skip-"+t.Name, "0")
+}
+
+// arrange filters and sorts. Equal items keep their order, so that pages do not overlap.
+func arrange[T any](t *Table, items []T, row func(T) Row) []T {
+	items = Filtered(t.query, items, func(item T) string { return row(item).words() })
+	column, descending := t.sorting()
+	if column < 0 {
+		return items
+	}
+	keys, order := make([]Cell, len(items)), make([]int, len(items))
+	for i, item := range items {
+		keys[i] = row(item)[column]
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Or(compareCells(&keys[a], &keys[b], descending), a-b) })
+	sorted := make([]T, len(items))
+	for i, from := range order {
+		sorted[i] = items[from]
+	}
+	return sorted
+}
+
+func compareCells(a, b *Cell, descending bool) int {
+	if a.order < 0 || b.order < 0 {
+		return cmp.Compare(b.order, a.order)
+	}
+	if descending {
+		a, b = b, a
+	}
+	return cmp.Or(cmp.Compare(a.order, b.order), compareTexts(a.Text, b.Text))
+}
+
+// compareTexts ignores case, and takes digits for numbers: topic-9 comes before topic-10.
+func compareTexts(a, b string) int {
+	const digits = "0123456789"
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	for a != "" && b != "" {
+		order, restA, restB := cmp.Compare(a[0], b[0]), a[1:], b[1:]
+		if isDigit(a[0]) && isDigit(b[0]) {
+			restA, restB = strings.TrimLeft(a, digits), strings.TrimLeft(b, digits)
+			order = compareDigits(a[:len(a)-len(restA)], b[:len(b)-len(restB)])
+		}
+		if order != 0 {
+			return order
+		}
+		a, b = restA, restB
+	}
+	return len(a) - len(b)
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
+func compareDigits(a, b string) int {
+	a, b = strings.TrimLeft(a, "0"), strings.TrimLeft(b, "0")
+	return cmp.Or(len(a)-len(b), cmp.Compare(a, b))
+}

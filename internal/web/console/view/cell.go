@@ -1,0 +1,126 @@
+package view
+
+import (
+	"fmt"
+	"html"
+	"slices"
+	"strconv"
+)
+
+// The looks of a cell.
+const (
+	Good  = "badge good"
+	Warn  = "badge warn"
+	Bad   = "badge bad"
+	Muted = "muted"
+	Code  = "code"
+	Tag   = "tag"
+)
+
+// Cell is a value in a table or a fact.
+type Cell struct {
+	Text, URL, Look string
+	Percent         string // draws a bar
+	Points          string // draws a line
+	More            []Cell // follow it in the same place
+
+	words    string  // what a filter searches
+	order    float64 // if isNumber; negative: not known
+	isNumber bool
+}
+
+// Text is a cell with any value, on one line.
+func Text(v any) Cell {
+	text := fmt.Sprint(v)
+	return Cell{Text: Line(text, 300), words: text}
+}
+
+// Label is a text that filters pass over, because most rows have it.
+func Label(text string) Cell { return Text(text).FoundBy("") }
+
+// Bytes is a cell with a size, which is negative if it is not known.
+func Bytes(n int64) Cell {
+	if n < 0 {
+		return Count(n)
+	}
+	return Label(Size(n)).As("nowrap").SortedAs(float64(n))
+}
+
+// Count is a cell with a number. Kafka's negative numbers mean that there is none.
+func Count[N int | int32 | int64](n N) Cell {
+	if n < 0 {
+		return Label("–").As(Muted).SortedAs(-1)
+	}
+	return Cell{Text: Digits(int64(n))}.SortedAs(float64(n))
+}
+
+// Bar is a cell with a part of a whole.
+func Bar(part, whole int64) Cell {
+	if whole <= 0 {
+		return Count(-1)
+	}
+	percent := strconv.Itoa(min(100, int(100*float64(part)/float64(whole))))
+	return Cell{Text: percent + " %", Percent: percent}.SortedAs(float64(part) / float64(whole))
+}
+
+// Trend is a cell with values over time, the oldest first.
+func Trend(values []int64) Cell {
+	if len(values) < 2 {
+		return Label("measuring").As(Muted).SortedAs(-1)
+	}
+	c := Label("steady").SortedAs(1)
+	// Lag grows between two commits and then drops, so the low points are compared.
+	recent := values[max(0, len(values)-20):]
+	switch before, now := slices.Min(recent[:len(recent)/2]), slices.Min(recent[len(recent)/2:]); {
+	case now > before:
+		c = Text("rising").SortedAs(2)
+	case now < before:
+		c = Text("falling").SortedAs(0)
+	}
+	top := float64(max(1, slices.Max(values)))
+	for i, v := range values {
+		c.Points += fmt.Sprintf("%d,%d ", i*90/(len(values)-1), 20-int(18*float64(v)/top))
+	}
+	return c
+}
+
+// To makes the cell a link; see URL. A name of thousands of characters, which Kafka allows for groups, gets no link.
+func (c Cell) To(path string, pairs ...string) Cell {
+	if to := URL(path, pairs...); len(to) <= 2000 {
+		c.URL = to
+	}
+	return c
+}
+
+// As gives the cell a look.
+func (c Cell) As(look string) Cell {
+	c.Look = look
+	return c
+}
+
+// SortedAs has the cell sorted by a number instead of its text. A negative one means unknown, and comes last in both directions.
+func (c Cell) SortedAs(n float64) Cell {
+	c.order = n
+	c.isNumber = true
+	return c
+}
+
+// FoundBy has filters search these words instead of the cell's text.
+func (c Cell) FoundBy(words string) Cell {
+	c.words = words
+	return c
+}
+
+// And puts other cells after this one.
+func (c Cell) And(more ...Cell) Cell {
+	c.More = slices.Concat(c.More, more)
+	return c
+}
+
+func (c Cell) htmlBytes() int {
+	size := len(html.EscapeString(c.Text)) + len(c.URL) + len(c.Points)
+	for _, more := range c.More {
+		size += more.htmlBytes()
+	}
+	return size
+}
