@@ -64,10 +64,14 @@ func (c *comparer) refuse(errorType, format string, args ...any) {
 	}
 }
 
+func (c *comparer) hasEnded() bool {
+	return len(c.sentences) >= schema.MaxMessages || c.Budget.Err() != nil
+}
+
 // afford pays for indexing and matching what is directly in a scope.
 func (c *comparer) afford(declarations int) bool {
 	const stepsEach = 4
-	return len(c.sentences) < schema.MaxMessages && c.Budget.Spend(stepsEach*(1+declarations))
+	return !c.hasEnded() && c.Budget.Spend(stepsEach*(1+declarations))
 }
 
 // indexBy lets the last of several items with one key count, as Confluent does.
@@ -102,7 +106,7 @@ func (c *comparer) scopes(r, w *scope) {
 
 func (c *comparer) messages(r, w *message) {
 	pair := messagePair{r, w}
-	if r == w || c.seen[pair] || !c.afford(0) || !c.afford(r.size()+w.size()) {
+	if r == w || c.seen[pair] || c.hasEnded() || !c.afford(r.size()+w.size()) {
 		return
 	}
 	c.seen[pair] = true
@@ -126,11 +130,11 @@ func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
 	for _, o := range r.oneofs {
 		var moved, stayed []place
 		for _, f := range o.fields {
-			if plain[f.number] != nil {
+			if wasInOneof[f.number] {
+				stayed = append(stayed, place{r, f})
+			} else if plain[f.number] != nil {
 				moved = append(moved, place{r, f})
 				delete(plain, f.number)
-			} else if wasInOneof[f.number] {
-				stayed = append(stayed, place{r, f})
 			}
 		}
 		const format = "the fields %s and %s share the oneof %.200s in the %s schema, but the %s schema can set both"

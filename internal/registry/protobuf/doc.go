@@ -20,6 +20,7 @@
 //	wire.go, scalar.go   the binary encoding of messages, and of single values
 //	layout.go            the fields of a message as records need them
 //	indexes.go           which message a record has
+//	message_name.go      its name, for subjects that are named after it
 //	decode.go            records to JSON; encode.go: the reverse
 //	wellknown.go         the types with a JSON of their own; wellknown_text.go: those that are strings
 package protobuf

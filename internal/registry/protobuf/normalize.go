@@ -7,7 +7,7 @@ import (
 )
 
 // Normalized sorts what has no order of its own, and writes names in full. Messages keep their order, because records name them by
-// their indexes.
+// their indexes. As in Confluent, default and json_name are sorted with the other options of a field, although Text has them last.
 func (p *parsed) Normalized() (string, error) {
 	return p.edited(func(f *file) error {
 		// The copy gets its full names from a linker of its own. Its types are those of the original, which nothing here changes.
