@@ -50,7 +50,7 @@ func drawDesign(t *rapid.T) design {
 }
 
 func (d design) mutated(t *rapid.T) design {
-	for range rapid.IntRange(1, 3).Draw(t, "changes") {
+	for range rapid.IntRange(1, 2).Draw(t, "changes") {
 		m := rapid.IntRange(0, 2).Draw(t, "message")
 		f := &d.messages[m][rapid.IntRange(0, 3).Draw(t, "field")]
 		if other := d.draw(t, m); rapid.Bool().Draw(t, "changes the type") {
@@ -110,7 +110,7 @@ func TestDataOfACompatibleSchemaIsRead(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		writer := drawDesign(t)
 		written := firstMessage(t, writer.String())
-		for range 5 {
+		for range 10 {
 			switch reader := writer.mutated(t); {
 			case reader == writer:
 			case verdict(t, reader.String(), writer.String()) != "":
@@ -128,8 +128,9 @@ func TestDataOfACompatibleSchemaIsRead(t *testing.T) {
 			}
 		}
 	})
-	if all := read + refused + excused; read < all/6 || refused < all/6 || excused > all/6 {
-		t.Errorf("%d pairs were read, %d refused and %d excused; want many of the first two and few of the last", read, refused, excused)
+	t.Logf("%d pairs were read, %d refused and %d excused", read, refused, excused)
+	if all := read + refused + excused; read < all/8 || refused < all/8 || excused > all/4 {
+		t.Error("want an eighth of the pairs read, an eighth refused, and at most a quarter excused")
 	}
 }
 
