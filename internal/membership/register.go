@@ -10,6 +10,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,6 +85,7 @@ func (m *Member) registrationRequest(dirs *log.Dirs, first bool) *kmsg.BrokerReg
 	}
 	req.PreviousBrokerEpoch = dirs.PreviousBrokerEpoch()
 	logreport.Announce(req, dirs.IntactSince())
+	usage.Announce(req, m.o.Live.Load())
 	return req
 }
 

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/monitoring"
 	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/store"
+	"gregor/internal/registry/validate"
 	"gregor/internal/replica"
 	"gregor/internal/settings"
 	"path/filepath"
@@ -28,6 +29,7 @@ type brokerParts struct {
 	shares        *shares
 	sequencer     *sequencer.Sequencer
 	schemas       *store.Store
+	validator     *validate.Validator
 	closeSchemas  func()
 	server        *broker.Broker
 	balancer      *auto.Balancer
@@ -63,6 +65,8 @@ func (n *Node) newBroker() {
 		Shares:     n.broker.shares.manager,
 		Private:    []broker.PrivateAPI{n.appendSchemasAPI()},
 
+		Validator:     n.broker.validator,
+		SchemasTopic:  n.schemasTopic,
 		KRaftVersion:  n.plane.Controller().KRaftVersion,
 		CheckSecurity: n.listeners.Check,
 		Logins:        n.listeners.Logins,
@@ -80,6 +84,7 @@ func (n *Node) newBroker() {
 func (n *Node) monitoredParts() monitoring.Parts {
 	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer(), SetAside: n.storage.setAside.total}
 	parts.MetadataDisk = n.metadataDisk
+	parts.RegistrySocketURL = n.registry.SocketURL()
 	if b := &n.broker; b.server != nil {
 		parts.Broker = &collect.Broker{
 			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,

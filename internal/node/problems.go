@@ -47,4 +47,5 @@ func (n *Node) watchStorage() {
 	n.problems.Watch(b.shares.coordinator.ReportProblems)
 	n.problems.Watch(b.shares.manager.ReportProblems)
 	n.problems.Watch(b.server.ReportProblems)
+	n.problems.Watch(n.reportValidation)
 }

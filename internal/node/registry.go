@@ -38,7 +38,9 @@ func (n *Node) newSchemas() {
 		Problems:      &n.problems,
 		Logger:        n.logs.Part("registry"),
 	})
+	b.validator = n.newValidator()
 	b.closeSchemas = func() {
+		b.validator.Close()
 		b.schemas.Close()
 		reads.Close()
 		writes.Close()

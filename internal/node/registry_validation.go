@@ -1,0 +1,33 @@
+package node
+
+import (
+	"gregor/internal/health"
+	"gregor/internal/registry/store"
+	"gregor/internal/registry/usage"
+	"gregor/internal/registry/validate"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (n *Node) newValidator() *validate.Validator {
+	if usage.NamesOtherRegistry(n.live.Load()) {
+		return validate.New(validate.OtherRegistry{})
+	}
+	return validate.New(n.broker.schemas)
+}
+
+func (n *Node) schemasTopic(name string) kmsg.CreateTopicsRequestTopic {
+	return store.NewTopic(name, n.live.Load().SchemasReplicationFactor())
+}
+
+// reportValidation reports what the controller would have refused, if it had been so when validation was turned on.
+func (n *Node) reportValidation(report health.Report) {
+	image := n.Image()
+	topic := usage.ValidatedTopic(image)
+	if topic == "" {
+		return
+	}
+	if _, err := usage.ValidationSource(image); err != nil {
+		report(health.Problem{Kind: health.SettingNotApplied, Subject: "schema validation", Detail: "topic " + topic + " has it, but " + err.Error()})
+	}
+}
