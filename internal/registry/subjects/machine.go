@@ -80,16 +80,26 @@ func (m *Machine) apply(r Record) error {
 		return nil // A node of Redpanda has lost a race, and written again. Its tombstones repeat old keys, so they always count.
 	}
 	if err := m.applyValue(e, r); err != nil {
-		// Compaction would put this record in the place of the good one, or before the rightful owner of its id.
-		if m.state.has(e) || errors.Is(err, errIDInUse) {
-			m.state.unsettled.set(e, true)
-		}
+		m.unsettle(e, err)
 		return fmt.Errorf("invalid %s record of %.200q: %w", e.kind, e.scope, err)
 	}
 	if !hasOtherKeys {
 		m.state.unsettled.delete(e)
 	}
 	return nil
+}
+
+// unsettle notes what a skipped record endangers. Compaction would put it in the place of the good record with its key, or before the
+// rightful owner of its id. A skipped record that endangers nothing stays in the log.
+func (m *Machine) unsettle(e entry, why error) {
+	if m.state.has(e) || errors.Is(why, errIDInUse) {
+		m.state.unsettled.set(e, true)
+	}
+	if e.kind == kindDeleteSubject {
+		for v := range m.state.Versions(e.scope, Deleted) {
+			m.state.unsettled.set(v.entry(), true)
+		}
+	}
 }
 
 func (m *Machine) decodeKey(key []byte) (entry, error) {

@@ -168,8 +168,13 @@ func (s *State) VersionsInScope(scope string, f Filter) iter.Seq[*Version] {
 	if scope == DefaultContext || scope == GlobalContext {
 		scope = AnyContext
 	}
+	return s.VersionsOfEach(s.Subjects(scope, f), f)
+}
+
+// VersionsOfEach yields the Versions of one subject after the other.
+func (s *State) VersionsOfEach(subjects iter.Seq[string], f Filter) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
-		for subject := range s.Subjects(scope, f) {
+		for subject := range subjects {
 			for v := range s.Versions(subject, f) {
 				if !yield(v) {
 					return

@@ -1,0 +1,143 @@
+package decide
+
+import (
+	"cmp"
+	"iter"
+
+	"gregor/internal/registry"
+	"gregor/internal/registry/subjects"
+)
+
+// namesakes returns the subjects of the same name in other contexts, where a subject without a context is also sought.
+func (d Decider) namesakes(subject string) (found []string) {
+	if subject == "" || subjects.ContextOf(subject) != subjects.DefaultContext {
+		return nil
+	}
+	for _, context := range d.State.Contexts()[1:] {
+		other := context + subject
+		if d.State.Has(other, subjects.All) && d.Caller.May(registry.Read, other) {
+			found = append(found, other)
+		}
+	}
+	return found
+}
+
+// Version finds a version by its number, or subjects.Latest.
+func (d Decider) Version(subject string, number int32, f subjects.Filter) (*subjects.Version, error) {
+	if v := d.State.Version(subject, number, f); v != nil {
+		return v, nil
+	}
+	for _, other := range d.namesakes(subject) {
+		if v := d.State.Version(other, number, f); v != nil {
+			return v, nil
+		}
+	}
+	return nil, cmp.Or(d.CheckExists(subject, f), versionNotFound(number))
+}
+
+// LatestWith finds the newest version whose metadata has all the properties.
+func (d Decider) LatestWith(subject string, properties map[string]string, f subjects.Filter) (*subjects.Version, error) {
+	for v := range d.State.NewestFirst(subject, f) {
+		if hasProperties(v.Metadata, properties) {
+			return v, nil
+		}
+	}
+	return nil, cmp.Or(d.CheckExists(subject, f), Errorf(SchemaNotFound, "No version of subject '%s' has this metadata.", subject))
+}
+
+func hasProperties(m *subjects.Metadata, properties map[string]string) bool {
+	for name, want := range properties {
+		if value, ok := m.Property(name); !ok || value != want {
+			return false
+		}
+	}
+	return m != nil
+}
+
+// Readable leaves out the versions that the caller may not read.
+func (d Decider) Readable(versions iter.Seq[*subjects.Version]) iter.Seq[*subjects.Version] {
+	return func(yield func(*subjects.Version) bool) {
+		for v := range versions {
+			if d.Caller.May(registry.Read, v.Subject) && !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+func first(versions iter.Seq[*subjects.Version]) *subjects.Version {
+	for v := range versions {
+		return v
+	}
+	return nil
+}
+
+// ExactlyByID finds a readable version with that id in a subject or a context, or nil. No new id can change such a hit.
+func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
+	v := d.State.FirstUse(scope, id)
+	if v == nil || d.Caller.May(registry.Read, v.Subject) {
+		return v
+	}
+	return first(d.Readable(d.State.Uses(scope, id)))
+}
+
+// ByID is ExactlyByID, but for a subject without a context it goes on to the other contexts, and then to the other subjects.
+func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
+	scopes := []string{scope}
+	if d.State.FirstUse(scope, id) == nil {
+		scopes = d.namesakes(scope)
+	}
+	if subjects.ContextOf(scope) == subjects.DefaultContext {
+		scopes = append(scopes, subjects.DefaultContext)
+	}
+	var hidden *subjects.Version
+	for _, scope := range scopes {
+		if v := d.ExactlyByID(scope, id); v != nil {
+			return v, nil
+		}
+		hidden = cmp.Or(hidden, d.State.FirstUse(scope, id))
+	}
+	return nil, d.schemaNotFound(id, hidden)
+}
+
+// InEachContext yields one readable version with that guid from each context.
+func (d Decider) InEachContext(guid subjects.GUID) iter.Seq[*subjects.Version] {
+	return func(yield func(*subjects.Version) bool) {
+		for context := range d.State.ContextsOfGUID(guid) {
+			v := first(d.Readable(d.State.UsesOfGUID(context, guid)))
+			if v != nil && !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// ExactlyByGUID finds a readable version with that guid, or nil.
+func (d Decider) ExactlyByGUID(guid subjects.GUID) *subjects.Version {
+	return first(d.InEachContext(guid))
+}
+
+// ByGUID is ExactlyByGUID with an error in the place of nil.
+func (d Decider) ByGUID(guid subjects.GUID) (*subjects.Version, error) {
+	if v := d.ExactlyByGUID(guid); v != nil {
+		return v, nil
+	}
+	var hidden *subjects.Version
+	for context := range d.State.ContextsOfGUID(guid) {
+		hidden = cmp.Or(hidden, d.State.FirstUseOfGUID(context, guid))
+	}
+	return nil, d.schemaNotFound(guid, hidden)
+}
+
+// schemaNotFound answers the same for a schema that is hidden and one that does not exist, unless the caller may see the whole registry.
+// Only the record of the denial names the hidden subject.
+func (d Decider) schemaNotFound(name any, hidden *subjects.Version) error {
+	scope := registry.Whole
+	if hidden != nil {
+		scope = hidden.Subject
+	}
+	if d.Authorize(registry.Read, scope) != nil {
+		return Errorf(Denied, "Schema %v is in no subject that you may read. You need the operation Read on one of its subjects.", name)
+	}
+	return Errorf(SchemaNotFound, "Schema %v not found", name)
+}

@@ -1,0 +1,134 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/internal/registry"
+	"gregor/internal/registry/parsing"
+	"gregor/internal/registry/schema"
+	"gregor/internal/registry/subjects"
+)
+
+const stepsPerReference = 20
+
+// resolver follows the references of one schema.
+type resolver struct {
+	d      Decider
+	filter subjects.Filter
+	// authorize says that the caller must be allowed to read every version on the way.
+	authorize bool
+
+	seen      map[string]bool // by name, which also ends a cycle
+	imports   []schema.Import
+	sizeBytes int
+}
+
+// follow collects the imports. It returns the references with a number in the place of each version -1.
+func (r *resolver) follow(subject string, references []subjects.Reference, depth int) ([]subjects.Reference, error) {
+	if len(references) > schema.MaxImports || depth > MaxReferenceDepth {
+		return nil, tooManyReferences()
+	}
+	fixed := slices.Clone(references)
+	for i, reference := range references {
+		target, err := r.find(subject, reference)
+		if err != nil {
+			return nil, err
+		}
+		fixed[i].Version = target.Number
+		if r.seen[reference.Name] {
+			continue
+		}
+		r.seen[reference.Name] = true
+		r.sizeBytes += len(target.Text)
+		if len(r.seen) > schema.MaxImports || r.sizeBytes > schema.MaxTotalBytes {
+			return nil, tooManyReferences()
+		}
+		if _, err := r.follow(target.Subject, target.References, depth+1); err != nil {
+			return nil, err
+		}
+		r.imports = append(r.imports, schema.Import{Name: reference.Name, Text: target.Text})
+	}
+	return fixed, nil
+}
+
+func tooManyReferences() error {
+	return fmt.Errorf("%w: it may refer to %d schemas with %d bytes in all, through at most %d levels",
+		schema.ErrTooLarge, schema.MaxImports, schema.MaxTotalBytes, MaxReferenceDepth)
+}
+
+func (r *resolver) find(from string, reference subjects.Reference) (*subjects.Version, error) {
+	if reference.Name == "" || reference.Subject == "" || reference.Version == 0 {
+		return nil, fmt.Errorf("the reference %q needs a name, a subject and a version", reference.Name)
+	}
+	subject := subjects.Qualify(reference.Subject, from)
+	if r.authorize {
+		if err := r.d.Authorize(registry.Read, subject); err != nil {
+			return nil, err
+		}
+	}
+	target := r.d.State.Version(subject, reference.Version, r.filter)
+	if target == nil {
+		return nil, fmt.Errorf("the reference %q names version %d of subject '%s', which does not exist or is deleted", reference.Name, reference.Version, subject)
+	}
+	return target, r.d.Job().Spend(stepsPerReference)
+}
+
+// strictness is how a schema is read.
+type strictness int
+
+const (
+	// asNew refuses every flaw, and references to deleted versions.
+	asNew strictness = iota
+	// asImported overlooks what an earlier registry may have accepted.
+	asImported
+	// asStored also needs no permission on the references. Their texts must not get into the answer.
+	asStored
+)
+
+// opened is a schema whose references are resolved.
+type opened struct {
+	subjects.Schema
+	parsed *parsing.Schema
+}
+
+func (d Decider) open(subject string, s subjects.Schema, how strictness) (o opened, err error) {
+	r := resolver{d: d, filter: subjects.All, authorize: how != asStored, seen: map[string]bool{}}
+	if how == asNew {
+		r.filter = subjects.Live
+	}
+	o.Schema = s
+	o.References, err = r.follow(subject, s.References, 0)
+	if err == nil {
+		o.parsed, err = d.Job().Open(s.Type, schema.Source{Text: s.Text, Imports: r.imports, Stored: how != asNew})
+	}
+	return o, schemaError(err)
+}
+
+// canonical opens a schema, and gives it the text that would be stored.
+func (d Decider) canonical(subject string, s subjects.Schema, how strictness, normalize bool) (opened, error) {
+	o, err := d.open(subject, s, how)
+	if err == nil {
+		o.Text, err = o.parsed.Text(normalize)
+	}
+	return o, schemaError(err)
+}
+
+// Formatted returns the text of a version in a format. A format that its type does not have costs nothing.
+func (d Decider) Formatted(v *subjects.Version, format string) (string, error) {
+	var how strictness
+	switch {
+	case v.Type == schema.Avro && format == "resolved":
+		how = asImported
+	case v.Type == schema.Protobuf && (format == "serialized" || format == "ignore_extensions"):
+		how = asStored
+	default:
+		return v.Text, nil
+	}
+	o, err := d.open(v.Subject, v.Schema, how)
+	if err != nil {
+		return "", err
+	}
+	text, err := o.parsed.Formatted(format)
+	return text, schemaError(err)
+}

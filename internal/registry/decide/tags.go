@@ -1,0 +1,88 @@
+package decide
+
+import (
+	"cmp"
+
+	"gregor/internal/registry"
+	"gregor/internal/registry/schema"
+	"gregor/internal/registry/subjects"
+)
+
+// Retagging asks for a new version that differs from an old one in its tags, its metadata or its rules.
+type Retagging struct {
+	Subject             string
+	Version, NewVersion int32 // NewVersion may be 0
+	Add, Remove         []schema.Tagged
+	Metadata            *subjects.Metadata
+	RuleSet             *subjects.RuleSet
+	RulesToMerge        *subjects.RuleSet
+	RulesToRemove       []string
+}
+
+// Retag returns the new version.
+func (d Decider) Retag(r Retagging) (m Match, none subjects.Decision, err error) {
+	if err := cmp.Or(d.Authorize(registry.Read, r.Subject), checkSubject(r.Subject)); err != nil {
+		return m, none, err
+	}
+	old, err := d.Version(r.Subject, r.Version, subjects.Live)
+	if err != nil {
+		return m, none, err
+	}
+	s := old.Schema
+	s.Metadata = withVersion(cmp.Or(r.Metadata, old.Metadata), r.NewVersion)
+	s.RuleSet, err = d.rulesAfter(r)
+	if err == nil {
+		s.Text, err = d.withTags(old.Subject, s, r.Add, r.Remove)
+	}
+	if err != nil {
+		return m, none, err
+	}
+	return d.add(Registration{Subject: r.Subject, Schema: s, Version: r.NewVersion})
+}
+
+func (d Decider) rulesAfter(r Retagging) (*subjects.RuleSet, error) {
+	if r.RulesToMerge == nil && r.RulesToRemove == nil {
+		return r.RuleSet, checkRules(r.RuleSet)
+	}
+	if r.RuleSet != nil {
+		return nil, Errorf(InvalidRules, "Send either ruleSet, or rulesToMerge and rulesToRemove.")
+	}
+	var rules *subjects.RuleSet
+	if latest := d.State.Highest(r.Subject, subjects.Live); latest != nil {
+		rules = latest.RuleSet
+	}
+	return rules.Merge(r.RulesToMerge).Without(r.RulesToRemove), checkRules(r.RulesToMerge)
+}
+
+// Tags returns the tags in the text of a version.
+func (d Decider) Tags(v *subjects.Version) (tags []schema.Tagged, err error) {
+	o, err := d.open(v.Subject, v.Schema, asStored)
+	if err != nil {
+		return nil, err
+	}
+	err = o.parsed.Use(func(p schema.Parsed) error {
+		tags = p.Tags()
+		return nil
+	})
+	return tags, schemaError(err)
+}
+
+func (d Decider) withTagsOf(v *subjects.Version, s subjects.Schema) (string, error) {
+	tags, err := d.Tags(v)
+	if err != nil || len(tags) == 0 {
+		return s.Text, err
+	}
+	return d.withTags(v.Subject, s, tags, nil)
+}
+
+func (d Decider) withTags(subject string, s subjects.Schema, add, remove []schema.Tagged) (text string, err error) {
+	o, err := d.open(subject, s, asImported)
+	if err != nil {
+		return "", err
+	}
+	err = o.parsed.Use(func(p schema.Parsed) (err error) {
+		text, err = p.WithTags(add, remove)
+		return err
+	})
+	return text, schemaError(err)
+}

@@ -1,0 +1,101 @@
+package parsing
+
+import "gregor/internal/registry/schema"
+
+// Schema is a source in a Job. Each method may fail with the error of the parser, or with ErrBusy.
+type Schema struct {
+	job        *Job
+	schemaType schema.Type
+	source     schema.Source
+	digest     digest
+	sizeBytes  int
+}
+
+type textKey struct {
+	source digest
+	form   string
+}
+
+type comparisonKey struct {
+	reader, writer digest
+	how            schema.Comparison
+}
+
+// Use calls work with the parsed schema, on a processor of the pool. work must not call the job.
+func (s *Schema) Use(work func(schema.Parsed) error) error {
+	return s.job.run(func() error {
+		parsed, err := s.parse()
+		if err != nil {
+			return err
+		}
+		return work(parsed)
+	})
+}
+
+func (s *Schema) parse() (schema.Parsed, error) {
+	pool := s.job.pool
+	if parsed, ok := pool.parsed.Get(s.digest); ok {
+		return parsed, nil
+	}
+	parsed, err := pool.parse(s.schemaType, s.source)
+	if err == nil {
+		pool.parsed.Add(s.digest, parsed, s.sizeBytes*parsedBytesPerByte)
+	}
+	return parsed, err
+}
+
+// Text returns the form that is stored.
+func (s *Schema) Text(normalize bool) (string, error) {
+	if normalize {
+		return s.print("normalized", schema.Parsed.Normalized)
+	}
+	return s.print("plain", func(p schema.Parsed) (string, error) { return p.Text(), nil })
+}
+
+// Formatted answers the parameter format. For a format that the type does not have it returns the text as it is.
+func (s *Schema) Formatted(format string) (string, error) {
+	return s.print("format="+format, func(p schema.Parsed) (string, error) {
+		text, ok, err := p.Formatted(format)
+		if !ok {
+			text = s.source.Text
+		}
+		return text, err
+	})
+}
+
+func (s *Schema) print(form string, printer func(schema.Parsed) (string, error)) (string, error) {
+	key := textKey{s.digest, form}
+	text, ok := s.job.pool.texts.Get(key)
+	if ok {
+		return text, nil
+	}
+	err := s.Use(func(p schema.Parsed) (err error) {
+		text, err = printer(p)
+		return err
+	})
+	if err == nil {
+		s.job.pool.texts.Add(key, text, len(text)+len(form))
+	}
+	return text, err
+}
+
+// Incompatibilities says why s cannot read all data of writer. It fills in the budget.
+func (s *Schema) Incompatibilities(writer *Schema, how schema.Comparison) ([]string, error) {
+	how.Budget = s.job.budget
+	key := comparisonKey{s.digest, writer.digest, how}
+	messages, ok := s.job.compared[key]
+	if ok {
+		return messages, nil
+	}
+	err := s.Use(func(reader schema.Parsed) error {
+		parsed, err := writer.parse()
+		if err == nil {
+			messages, err = reader.Incompatibilities(parsed, how)
+		}
+		return err
+	})
+	if err == nil {
+		s.job.compared[key] = messages
+	}
+	return messages, err
+}

@@ -1,0 +1,77 @@
+package registrytest
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"gregor/internal/registry/rest"
+	"gregor/internal/registry/subjects"
+)
+
+const firstTimestampMs = 1_700_000_000_000
+
+// Store is a rest.Store in memory.
+type Store struct {
+	writing sync.Mutex // taken before mu, and held while a write is decided
+
+	mu      sync.Mutex
+	machine *subjects.Machine
+	log     []subjects.Record
+}
+
+// NewStore returns an empty topic.
+func NewStore() *Store { return &Store{machine: subjects.NewMachine()} }
+
+// NewHandler returns an empty registry that is open to everybody.
+func NewHandler() http.Handler {
+	return rest.New(rest.Options{Store: NewStore(), ClusterID: "test", Version: "test"})
+}
+
+// State returns the state after the last record.
+func (s *Store) State() *subjects.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.machine.State()
+}
+
+// Log returns all records.
+func (s *Store) Log() []subjects.Record {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.log)
+}
+
+// Append gives the records their offsets and times. It returns the error of the last that was skipped.
+func (s *Store) Append(records ...subjects.Record) (skipped error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range records {
+		r.Offset = int64(len(s.log))
+		r.TimestampMs = firstTimestampMs + r.Offset
+		s.log = append(s.log, r)
+		if err := s.machine.Apply(r); err != nil {
+			skipped = fmt.Errorf("offset %d: %w", r.Offset, err)
+		}
+	}
+	return skipped
+}
+
+// Current implements rest.Store.
+func (s *Store) Current(context.Context) (*subjects.State, error) { return s.State(), nil }
+
+// Recent implements rest.Store.
+func (s *Store) Recent(context.Context) (*subjects.State, error) { return s.State(), nil }
+
+// Write implements rest.Store. It fails if the machine skips a record of the decision.
+func (s *Store) Write(_ context.Context, decide func(*subjects.State) (subjects.Decision, error)) (*subjects.State, error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	decision, err := decide(s.State())
+	if err == nil {
+		err = s.Append(decision.Records...)
+	}
+	return s.State(), err
+}
