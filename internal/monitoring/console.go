@@ -41,6 +41,9 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 	if o.Dial, err = h.consoleDialer(v, l); err != nil {
 		return nil, fmt.Errorf("web.console cannot use listener %s: %w", l.Name, err)
 	}
+	if o.Registry, err = h.consoleRegistry(v); err != nil {
+		return nil, err
+	}
 	o.Trust = func() (*tls.Client, error) { return h.consoleTLS(l) }
 	if v.HasAuthorizer() {
 		o.Node.SuperUsers, o.Node.AllowUnguarded = v.SuperUsers(), v.Bool("allow.everyone.if.no.acl.found")

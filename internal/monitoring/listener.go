@@ -39,6 +39,8 @@ type Parts struct {
 	Broker     *collect.Broker // nil if the node is not a broker; Start sets its Send
 	Brokers    interbroker.Dialer
 	SetAside   func() (directories int, bytes int64) // counts what is kept on the disks but not served
+	// RegistrySocketURL has the numeric address at which this broker's schema registry listens; "" if it has none.
+	RegistrySocketURL string
 	// MetadataDisk is as in collect.Parts.
 	MetadataDisk func() (collect.Disk, bool)
 }

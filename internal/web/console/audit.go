@@ -10,6 +10,8 @@ import (
 
 	"gregor/internal/audit"
 	"gregor/internal/balance/run"
+	"gregor/internal/registry/client"
+	"gregor/internal/web/console/pages"
 )
 
 // The brokers see only the console's address, so the console records that of the browser itself.
@@ -57,7 +59,10 @@ func (c *Console) auditAction(r *http.Request, user string, err error) {
 		e.Result = audit.Denied
 		e.Reason = denied.Error()
 	}
-	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+	if status := client.Status(err); status == http.StatusUnauthorized || status == http.StatusForbidden || errors.Is(err, pages.ErrSharedLogin) {
+		e.Result = audit.Denied
+	}
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, client.ErrUnavailable) {
 		e.Result = audit.Unknown
 	}
 	c.o.Audit.Console(e)

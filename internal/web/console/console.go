@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -23,6 +24,7 @@ type Options struct {
 	// InsecureHost, if not nil, opens a console without login to other machines. It reports whether a request has an allowed host name.
 	InsecureHost func(*http.Request) bool
 	Trust        func() (*tls.Client, error) // for the doctor at HTTP listeners; it must not show a certificate
+	Registry     *Registry                   // nil: none
 	HTTPS        bool
 	Node         pages.Node
 	Audit        *audit.Log // nil: off
@@ -55,12 +57,16 @@ func New(o Options) (*Console, error) {
 		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
 		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
 	}
+	schemas, err := o.Registry.forUser("", "")
+	if err != nil {
+		return nil, fmt.Errorf("web.console.schema.registry.url: %w", err)
+	}
 	if len(o.Mechanisms) == 0 {
 		kafka, err := cluster.New(o.Addr, o.Dial, nil)
 		if err != nil {
 			return nil, err
 		}
-		c.open = &session{kafka: kafka}
+		c.open = &session{kafka: kafka, schemas: schemas}
 	} else {
 		c.mux.HandleFunc("GET /login", func(w http.ResponseWriter, _ *http.Request) { c.write(w, http.StatusOK, loginPage("", "")) })
 		c.mux.HandleFunc("POST /login", c.login)
@@ -90,6 +96,7 @@ func (c *Console) Close() {
 	c.runs.Stop()
 	c.doctor.Wait()
 	c.sessions.close()
+	c.o.Registry.close()
 	if c.open != nil {
 		c.open.kafka.Close()
 	}

@@ -113,7 +113,7 @@ func TestSessionsAreBounded(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			token, ok := all.add(user, kafka)
+			token, ok := all.add(user, kafka, nil)
 			if !ok {
 				kafka.Close()
 			}

@@ -10,11 +10,13 @@
 //	limit.go      how much work runs at one time
 //	login.go      logging in and out
 //	sessions.go   who is logged in, and for how long
+//	registry.go   which login a session has at the schema registry
 //	serve.go      pages and actions
 //	audit.go      logins and actions in the audit log
 //	stream.go     live sections, as server-sent events
 //	pages/        what each page shows, and what each action does
 //	background/   the balancing or decommission that is running, and the doctor's checks
 //	cluster/      the Kafka client
+//	codec/        keys and values as text
 //	view/         HTML, style and script
 package console

@@ -85,7 +85,8 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.sessions.end(c.token(r))
-	token, ok := c.sessions.add(user, kafka)
+	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password")) // New has checked the options
+	token, ok := c.sessions.add(user, kafka, schemas)
 	if !ok {
 		kafka.Close()
 		c.write(w, http.StatusTooManyRequests, loginPage(user, "Too many users are logged in. Try later, or at another broker."))

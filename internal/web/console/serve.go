@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -27,7 +28,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 	req := &pages.Request{
 		Kafka: s.kafka, User: s.user, Previews: &s.previews, Runs: c.runs, Node: c.o.Node,
-		Doctor: c.doctor, Checkups: &s.checkups,
+		Doctor: c.doctor, Checkups: &s.checkups, Schemas: s.schemas,
 		Query: r.URL.Query(), Form: r.PostForm, Live: live,
 	}
 	if live {
@@ -42,7 +43,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 			return err
 		})
 		c.auditAction(r, s.user, refused)
-		if refused == nil {
+		if refused == nil && req.Answer == "" {
 			c.o.Logger.Info("console action", "action", req.Form.Get("action"), "page", r.URL.Path+view.With(req.Query), "user", view.Line(s.user, 100), "from", r.RemoteAddr)
 			http.Redirect(w, r, next, http.StatusSeeOther)
 			return
@@ -54,9 +55,9 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		page.Banner = "This console has no login (web.console=insecure). Everybody who reaches it can do all that you can do here."
 	}
 	err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
-	if refused != nil {
+	if r.Method == http.MethodPost {
 		page.Refill(r.PostForm)
-		page.Done, err = "", refused
+		page.Done, err = req.Answer, cmp.Or(refused, err)
 	}
 	switch {
 	case errors.Is(err, errBusy):
@@ -67,7 +68,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		c.write(w, status, page)
 	case req.Download != nil:
 		w.Header().Set("Content-Type", "application/octet-stream")
-		w.Header().Set("Content-Disposition", `attachment; filename="record.bin"`)
+		w.Header().Set("Content-Disposition", `attachment; filename="`+req.DownloadName+`"`)
 		_, _ = w.Write(req.Download)
 	default:
 		c.write(w, http.StatusOK, page)

@@ -21,6 +21,7 @@ const (
 type session struct {
 	user     string
 	kafka    *cluster.Client
+	schemas  *pages.Schemas // nil without a registry
 	previews pages.Previews
 	checkups background.Checkups
 	began    time.Time
@@ -35,7 +36,7 @@ type sessions struct {
 
 // add returns the token of a new session, or false if there are too many. A user with many loses the oldest, so that nobody
 // takes all of them.
-func (all *sessions) add(user string, kafka *cluster.Client) (string, bool) {
+func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Schemas) (string, bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	oldest, own := "", 0
@@ -56,7 +57,7 @@ func (all *sessions) add(user string, kafka *cluster.Client) (string, bool) {
 		all.byToken = map[string]*session{}
 	}
 	token := rand.Text()
-	all.byToken[token] = &session{user: user, kafka: kafka, began: time.Now(), expiry: time.AfterFunc(sessionIdle, func() { all.end(token) })}
+	all.byToken[token] = &session{user: user, kafka: kafka, schemas: schemas, began: time.Now(), expiry: time.AfterFunc(sessionIdle, func() { all.end(token) })}
 	return token, true
 }
 

@@ -15,7 +15,8 @@
 //	partitions.go     the partitions that a warning means
 //	settings.go       settings of topics, brokers and groups
 //	meanings.go       what they mean, from meanings.txt
-//	records.go        searching records
+//	records.go        reading records from a place on
+//	search.go         decoding and matching them, and their rows
 //	tail.go           the newest records, live
 //	record.go         one record
 //	produce.go        writing one
@@ -23,6 +24,11 @@
 //	groups.go         groups, members and lag
 //	reset.go          offset resets
 //	previews.go       the offsets that a reset or a deletion has shown
+//	registry.go       what the pages about schemas share
+//	subjects.go       all subjects, and those of a topic
+//	subject.go        a schema, its versions, references and referrers
+//	differences.go    between two versions
+//	register.go       checking, registering and deleting schemas
 //	brokers.go        brokers and disks
 //	reassignments.go  moving replicas and leaders
 //	balance.go        a plan for an even cluster, or for a replication factor

@@ -30,12 +30,12 @@ func (f finding) id() string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(f
 
 func (f finding) severity() view.Cell {
 	look := map[doctor.Status]string{doctor.StatusError: view.Bad, doctor.StatusWarning: view.Warn}[f.Severity]
-	return view.Text(f.Severity).As(cmp.Or(look, "badge muted")).SortedAs(float64(f.Severity.Rank())).To("/finding", "id", f.id())
+	return view.Text(f.Severity).As(cmp.Or(look, "badge muted")).SortedAs(float64(f.Severity.Rank())).To("/finding", "key", f.id())
 }
 
 func (f finding) row() view.Row {
 	affected := view.Text(view.Line(words.Some(f.Affected, 2), 160)).FoundBy(strings.Join(f.Affected, " ")).As(view.Muted)
-	return view.Row{f.severity(), view.Text(f.Problem).To("/finding", "id", f.id()), affected}
+	return view.Row{f.severity(), view.Text(f.Problem).To("/finding", "key", f.id()), affected}
 }
 
 const findingColumns = "Severity, Finding, Affects"
@@ -113,7 +113,7 @@ func oneFinding(ctx context.Context, r *Request, p *view.Page) error {
 	p.Title = "Finding"
 	for _, c := range r.checkups() {
 		for _, f := range findingsOf(c) {
-			if f.id() == r.Query.Get("id") {
+			if f.id() == r.Query.Get("key") {
 				p.Add(view.Section{Title: f.Problem, Note: "What to do: " + f.Advice}, view.Section{Live: "summary", Facts: []view.Fact{
 					view.NewFact("Severity", f.severity()), view.NewFact("Check", view.Text(f.check)),
 					view.NewFact("Last found (UTC)", view.Text(c.At.UTC().Format(time.DateTime))),

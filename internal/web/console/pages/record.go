@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/record"
 	"gregor/internal/web/console/cluster"
+	"gregor/internal/web/console/codec"
 	"gregor/internal/web/console/view"
 )
 
@@ -29,10 +30,17 @@ func oneRecord(ctx context.Context, r *Request, page *view.Page) error {
 	if end < 0 {
 		return invalid("%s", silent(p))
 	}
+	decoder, err := r.decoder(ctx)
+	if err != nil {
+		return err
+	}
+	defer decoder.Close()
+	place := []view.Field{view.Hidden("name", t.Name), view.Hidden("partition", fmt.Sprint(p.Partition)), view.Hidden("offset", fmt.Sprint(offset))}
 	notFound := missing("record at offset", fmt.Sprint(offset))
 	_, err = r.Kafka.NewScan().Read(ctx, p, offset, min(offset+1, end), func(b record.Batch, rec record.Record) bool {
 		notFound = nil
-		page.Add(recordFacts(p, b, rec), recordPart(r, "Key", rec.Key), recordPart(r, "Value", rec.Value),
+		key, value := decoder.Decode(rec)
+		page.Add(recordFacts(p, b, rec), view.Ask("Decode", append(place, r.decoderFields()...)...), recordPart(r, "Key", key), recordPart(r, "Value", value),
 			view.Section{Title: "Headers", Table: view.Paged(r.Query, "headers", "Name, Value", rec.Headers, func(h record.Header) view.Row {
 				return view.Row{view.Text(h.Key), view.Data(h.Value, 1000)}
 			})})
@@ -56,15 +64,25 @@ func recordFacts(p *cluster.Partition, b record.Batch, r record.Record) view.Sec
 }
 
 // recordPart shows the key or the value, or has it downloaded.
-func recordPart(r *Request, name string, data []byte) view.Section {
+func recordPart(r *Request, name string, part codec.Part) view.Section {
 	s := view.Section{Title: name}
-	s.Note, s.Code = view.Dump(data)
+	s.Note, s.Code = view.Dump(part.Text)
+	if part.Used != "" {
+		s.Note = part.Used + ", " + view.Size(int64(len(part.Raw)))
+	}
+	if part.Err != nil {
+		s.Problem = "Not decoded: " + part.Err.Error()
+	}
 	name = strings.ToLower(name)
-	if len(data) > 0 {
+	if len(part.Raw) > 0 {
 		s.Links = []view.Link{{Text: "Download the " + name, URL: view.With(r.Query, "download", name)}}
 	}
+	if part.Subject != "" {
+		s.Links = append(s.Links, view.Link{Text: "Schema of the " + name, URL: versionLink("", part.Subject, part.Version).URL})
+	}
 	if r.Query.Get("download") == name {
-		r.Download = bytes.Clone(data)
+		r.Download = bytes.Clone(part.Raw)
+		r.DownloadName = "record.bin"
 	}
 	return s
 }

@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -15,33 +14,28 @@ import (
 
 const shownRecords = 25
 
-// search is what a record must have.
-type search struct{ key, text []byte }
-
-func (s search) empty() bool { return len(s.key)+len(s.text) == 0 }
-
-func (s search) matches(r record.Record) bool {
-	inHeader := func(h record.Header) bool {
-		return strings.Contains(h.Key, string(s.text)) || bytes.Contains(h.Value, s.text)
-	}
-	return (len(s.key) == 0 || bytes.Equal(r.Key, s.key)) &&
-		(bytes.Contains(r.Value, s.text) || bytes.Contains(r.Key, s.text) || slices.ContainsFunc(r.Headers, inHeader))
-}
-
 func records(ctx context.Context, r *Request, p *view.Page) error {
 	t, err := topicPage(ctx, r, p)
 	if err != nil {
 		return err
 	}
 	from := cmp.Or(r.Query.Get("from"), "newest")
-	p.Add(view.Ask("Show", view.Hidden("name", t.Name),
+	fields := []view.Field{
+		view.Hidden("name", t.Name),
 		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"), r.asked("at", "Offset or time", "42, 15m, 2026-01-31"),
-		r.asked("partition", "Partition", "all"), r.asked("key", "Key is", ""), r.asked("text", "Contains text", "")))
+		r.asked("partition", "Partition", "all"), r.asked("key", "Key is", ""), r.asked("text", "Contains text", ""),
+	}
+	p.Add(view.Ask("Show", append(fields, r.decoderFields()...)...))
 	partitions, err := partitionsOf(t, r.Query.Get("partition"))
 	if err != nil {
 		return err
 	}
-	wanted := search{[]byte(r.Query.Get("key")), []byte(r.Query.Get("text"))}
+	decoder, err := r.decoder(ctx)
+	if err != nil {
+		return err
+	}
+	defer decoder.Close()
+	wanted := &search{query: r.Query, key: []byte(r.Query.Get("key")), text: []byte(r.Query.Get("text")), decoder: decoder}
 	if from == "newest" && r.Query.Get("at") == "" {
 		p.Add(r.tail.step(ctx, r, partitions, wanted))
 		return nil
@@ -86,7 +80,7 @@ func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, wh
 }
 
 // scanForward reads one partition after the other, so one partition and one offset say where the next page begins.
-func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []*cluster.Partition, from string, wanted search) error {
+func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []*cluster.Partition, from string, wanted *search) error {
 	const scannedPartitions = 1000
 	var resumePartition int32
 	var resumeOffset int64
@@ -113,8 +107,8 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 		}
 		if len(table.Rows) < shownRecords {
 			offset, err = scan.Read(ctx, p, offset, ends.Of(p), func(_ record.Batch, rec record.Record) bool {
-				if wanted.matches(rec) {
-					table.Rows = append(table.Rows, recordRow(p, rec))
+				if row := wanted.find(scan, p, rec); row != nil {
+					table.Rows = append(table.Rows, row)
 				}
 				return len(table.Rows) < shownRecords
 			})
@@ -125,25 +119,7 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 			break
 		}
 	}
+	section.Problem = strings.TrimSpace(section.Problem + " " + wanted.failure)
 	page.Add(section)
 	return err
-}
-
-func recordTable() *view.Table {
-	return &view.Table{Name: "records", Columns: []string{"Partition", "Offset", "Time (UTC)", "Key", "Value", "Headers"}}
-}
-
-func recordURL(topic string, partition int32, offset int64) string {
-	return view.URL("/topic/record", "name", topic, "partition", fmt.Sprint(partition), "offset", fmt.Sprint(offset))
-}
-
-func recordRow(p *cluster.Partition, r record.Record) view.Row {
-	var headers []string
-	for _, h := range first(r.Headers, 40) {
-		headers = append(headers, view.Line(h.Key, 100)+"="+view.Data(h.Value, 100).Text)
-	}
-	return view.Row{
-		view.Text(p.Partition), {Text: fmt.Sprint(r.Offset), URL: recordURL(p.Topic.Name, p.Partition, r.Offset)}, view.Time(r.Timestamp),
-		view.Data(r.Key, 100), view.Data(r.Value, 300), view.Text(view.Line(strings.Join(headers, ", "), 120)).As(view.Code),
-	}
 }

@@ -36,16 +36,19 @@ type Node struct {
 
 // Request is a user's request for a page or an action. A stream uses one for all its updates.
 type Request struct {
-	Kafka       *cluster.Client
-	User        string // "" in a console without login
-	Previews    *Previews
-	Runs        *background.Runner
-	Doctor      *background.Doctor
-	Checkups    *background.Checkups
-	Node        Node
-	Query, Form url.Values
-	Live        bool   // it is for an update, not for a whole page
-	Download    []byte // set by a page that wants a file to be sent in its place
+	Kafka        *cluster.Client
+	Schemas      *Schemas // nil without a registry
+	User         string   // "" in a console without login
+	Previews     *Previews
+	Runs         *background.Runner
+	Doctor       *background.Doctor
+	Checkups     *background.Checkups
+	Node         Node
+	Query, Form  url.Values
+	Live         bool   // it is for an update, not for a whole page
+	Download     []byte // set by a page that wants a file to be sent in its place
+	DownloadName string // a constant
+	Answer       string // set by an action that only checks; its form is shown again with this message
 
 	path  string
 	state *cluster.State
@@ -147,6 +150,9 @@ func Explain(err error) (int, string) {
 	}
 	if denied, ok := errors.AsType[*run.Denied](err); ok {
 		return http.StatusForbidden, denied.Error()
+	}
+	if status, text := explainRegistry(err); status != 0 {
+		return status, text
 	}
 	if isRefusedRun(err) {
 		return http.StatusConflict, err.Error()

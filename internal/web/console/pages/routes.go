@@ -2,8 +2,10 @@ package pages
 
 import (
 	"context"
+	"slices"
 	"strings"
 
+	"gregor/internal/web/console/codec"
 	"gregor/internal/web/console/view"
 )
 
@@ -14,6 +16,7 @@ type Route struct {
 	menu    string // the first route of a menu entry is where that leads
 	tab     string // for routes of one menu entry that are about no single thing
 	scans   bool   // it reads records
+	schemas bool   // it needs a registry
 	plans   bool   // the whole page makes a plan, and so do its actions but cancelAction
 	show    func(context.Context, *Request, *view.Page) error
 	actions []action
@@ -28,6 +31,7 @@ type action struct {
 // Routes returns all pages.
 func Routes() []Route {
 	cancel := action{cancelAction, cancelRun, "The moves are cancelled."}
+	registering := []action{{"register-schema", registerSchema, "The schema is registered."}, {"check-schema", checkSchema, ""}}
 	return []Route{
 		{Path: "/", menu: "Overview", show: overview},
 		{Path: "/findings", menu: "Overview", show: findings},
@@ -41,11 +45,20 @@ func Routes() []Route {
 		{Path: "/topic/record", menu: "Topics", show: oneRecord, scans: true},
 		{Path: "/topic/produce", menu: "Topics", show: produceForm, actions: []action{{"produce", produce, "The record is written."}}},
 		{Path: "/topic/delete-records", menu: "Topics", show: previewDeletion, actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
+		{Path: "/topic/schemas", menu: "Topics", schemas: true, show: topicSubjects},
 		settingsRoute("Topics", topicSettings),
 		{Path: "/groups", menu: "Groups", show: groups},
 		{Path: "/group", menu: "Groups", show: group, actions: []action{{"delete-group", deleteGroup, "The group is deleted."}}},
 		{Path: "/group/reset", menu: "Groups", show: previewReset, actions: []action{{"reset", reset, "The offsets are reset."}}},
 		settingsRoute("Groups", groupSettings),
+		{Path: "/subjects", menu: "Schemas", schemas: true, show: subjects, actions: registering},
+		{Path: "/subject", menu: "Schemas", schemas: true, show: subject},
+		{Path: "/subject/differences", menu: "Schemas", schemas: true, show: differences},
+		{Path: "/subject/change", menu: "Schemas", schemas: true, show: subjectForms, actions: slices.Concat(registering, []action{
+			{"set-level", setLevel, "The compatibility level is set."},
+			{"delete-version", deleteVersion, "The version is deleted."},
+			{"delete-subject", deleteSubject, "The subject is deleted."},
+		})},
 		{Path: "/brokers", menu: "Cluster", tab: "Brokers", show: brokers, actions: []action{
 			{"elect", electPreferred, "The preferred leaders are elected."},
 		}},
@@ -111,6 +124,10 @@ func (route Route) IsCostly(r *Request, action string) bool {
 // Fill adds the content to a page. What it has added before an error is worth showing.
 func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err error) {
 	r.path = route.Path
+	if route.schemas && r.Schemas == nil {
+		p.Add(view.Section{Problem: codec.ErrNoRegistry.Error()})
+		return nil
+	}
 	if r.state, err = r.Kafka.State(ctx, !r.Live); err != nil {
 		return err
 	}
@@ -121,7 +138,7 @@ func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err erro
 // Act runs the action that the form names, and returns the address of the page that shows the result.
 func (route Route) Act(ctx context.Context, r *Request) (string, error) {
 	for _, a := range route.actions {
-		if a.name != r.Form.Get("action") {
+		if a.name != r.Form.Get("action") || route.schemas && r.Schemas == nil {
 			continue
 		}
 		if err := r.refresh(ctx); err != nil {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"strings"
 
 	"gregor/internal/record"
 	"gregor/internal/web/console/cluster"
@@ -24,6 +25,7 @@ type tail struct {
 	read    map[int32]int64 // the next offset of each partition
 	turn    int             // the partition that the next step begins with, so that each gets its turn
 	newest  []tailed
+	failure string // as in search
 }
 
 type tailed struct {
@@ -32,7 +34,7 @@ type tailed struct {
 }
 
 // step reads what has arrived since the step before. It skips records rather than fall behind.
-func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Partition, wanted search) view.Section {
+func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Partition, wanted *search) view.Section {
 	if id := partitions[0].Topic.ID; t.read == nil || id != t.topicID {
 		*t = tail{topicID: id, read: map[int32]int64{}}
 	}
@@ -56,13 +58,18 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 			break
 		}
 		next, err := scan.Read(ctx, p, max(t.read[p.Partition], starts.Of(p), p.End-back), p.End, func(_ record.Batch, rec record.Record) bool {
-			if wanted.matches(rec) {
-				t.add(p, rec)
+			if row := wanted.find(scan, p, rec); row != nil {
+				t.add(rec, row)
 			}
 			return true
 		})
 		t.read[p.Partition], t.turn = next, int(p.Partition)+1
 		section.Problem = cmp.Or(problem(err), section.Problem)
+	}
+	t.failure = cmp.Or(t.failure, wanted.failure)
+	section.Problem = strings.TrimSpace(section.Problem + " " + t.failure)
+	if wanted.decoder.GaveUp() {
+		t.read = nil // the next step begins again, and may find the registry back
 	}
 	for _, n := range t.newest {
 		section.Table.Rows = append(section.Table.Rows, n.row)
@@ -76,11 +83,11 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 	return section
 }
 
-func (t *tail) add(p *cluster.Partition, r record.Record) {
+func (t *tail) add(r record.Record, row view.Row) {
 	i := sort.Search(len(t.newest), func(i int) bool {
 		return cmp.Or(cmp.Compare(t.newest[i].timestamp, r.Timestamp), cmp.Compare(t.newest[i].offset, r.Offset)) < 0
 	})
 	if i < shownRecords {
-		t.newest = first(slices.Insert(t.newest, i, tailed{r.Timestamp, r.Offset, recordRow(p, r)}), shownRecords)
+		t.newest = first(slices.Insert(t.newest, i, tailed{r.Timestamp, r.Offset, row}), shownRecords)
 	}
 }

@@ -52,6 +52,9 @@ func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, e
 			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"), r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
 			r.tab("Delete records", "/topic/delete-records"),
 		}
+		if r.Schemas != nil {
+			p.Tabs = slices.Insert(p.Tabs, 3, r.tab("Subjects", "/topic/schemas"))
+		}
 	}
 	return t, err
 }
