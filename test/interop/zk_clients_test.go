@@ -22,8 +22,8 @@ import (
 // kazooVersion is the one that is installed, once, beside the jars of the reference.
 const kazooVersion = "2.11.0"
 
-// pythonWith returns a python that has a package.
-func pythonWith(t *testing.T, name, version string) string {
+// pythonWith returns a python that has a package. more are further arguments for pip.
+func pythonWith(t *testing.T, name, version string, more ...string) string {
 	t.Helper()
 	home, err := reference.Home()
 	if err != nil {
@@ -36,7 +36,7 @@ func pythonWith(t *testing.T, name, version string) string {
 	}
 	for _, line := range [][]string{
 		{"python3", "-m", "venv", "--clear", dir},
-		{python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", name + "==" + version},
+		append([]string{python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", name + "==" + version}, more...),
 	} {
 		if out, err := exec.CommandContext(t.Context(), line[0], line[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v (Python 3 with venv is needed)\n%s", strings.Join(line, " "), err, out)
