@@ -89,6 +89,15 @@ func (p *HTTPPort) URL() string {
 	return p.scheme + "://" + net.JoinHostPort(cmp.Or(p.Host, "localhost"), strconv.Itoa(p.bound.Port))
 }
 
+// SocketURL is URL with a numeric address, at which this process reaches the port whatever DNS says.
+func (p *HTTPPort) SocketURL() string {
+	addr := *p.bound
+	if addr.IP.IsUnspecified() {
+		addr.IP = net.IPv4(127, 0, 0, 1)
+	}
+	return (&url.URL{Scheme: p.scheme, Host: addr.String()}).String()
+}
+
 // Hosts returns the names that the open port answers under, given those that a setting allows. nil: all names.
 func (p *HTTPPort) Hosts(allowed []string) []string {
 	if len(allowed) == 0 && !p.bound.IP.IsLoopback() {

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/monitoring"
 	"gregor/internal/objstore"
 	"gregor/internal/peer"
+	"gregor/internal/registry/service"
 	"gregor/internal/settings"
 )
 
@@ -53,6 +54,7 @@ type Node struct {
 	audit      *audit.Log // nil: off
 	listeners  *listeners.Set
 	monitoring *monitoring.Listener
+	registry   *service.Service // nil: off
 	member     *membership.Member
 	storage    storage
 	plane      controlplane.Plane

@@ -44,6 +44,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}()
 	err = n.monitoring.Open(ctx)
 	if err == nil {
+		err = n.registry.Open(ctx)
+	}
+	if err == nil {
 		err = n.start(starting)
 	}
 	if err != nil {
@@ -95,7 +98,7 @@ func (n *Node) configure(o Options) error {
 	})
 	n.watchParts()
 	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Problems: &n.problems, Audit: n.audit, Logs: n.logs, Logger: n.log})
-	return nil
+	return n.configureRegistry()
 }
 
 // listen opens the listeners. A broker whose directories are those of Apache Kafka on ZooKeeper first waits for
@@ -218,6 +221,7 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.startTiering(); err != nil {
 		return err
 	}
+	n.startRegistry()
 	close(n.broker.ready)
 	n.plane.BrokerReady(ctx)
 	n.member.CheckAdvertised()

@@ -25,6 +25,7 @@ func (n *Node) Close(ctx context.Context) error {
 func (n *Node) close(ctx context.Context) error {
 	defer n.audit.Close() // last: the console and the controller record events until they are closed
 	n.monitoring.Drain()
+	n.registry.Close()
 	n.audit.Stopping(ctx)
 	defer n.monitoring.Close()
 	n.member.StopAsking()

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"time"
 
 	"gregor/internal/health"
 )
@@ -46,6 +47,13 @@ func ServePort(l net.Listener, server *http.Server, o PortOptions) *Port {
 		}
 	}()
 	return p
+}
+
+// Drain closes the listener, and waits for the answers to the running requests, at most for limit.
+func (p *Port) Drain(limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_ = p.server.Shutdown(ctx) // Close ends the rest
 }
 
 // Close closes the listener and all connections.

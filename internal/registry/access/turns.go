@@ -22,7 +22,7 @@ var errBusy = errors.New("too many passwords are waiting to be checked")
 //
 // A check passes three queues, each in the order of arrival: that of its name at its source, that of its source, and that of the places.
 // The first two let one check through at a time. So however many wrong passwords a source sends, a check of another source waits for
-// one of them, and likewise for the names of one source. Nothing counts failures, so nobody can be locked out.
+// one of them, and likewise for the names of one source. Nothing counts failures, so no user is ever locked.
 type turns struct {
 	places chan struct{}
 
