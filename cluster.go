@@ -63,6 +63,9 @@ func (c *Cluster) prepare(config ClusterConfig) (err error) {
 				return err
 			}
 		}
+		if n.registryURL, err = config.newRegistryURL(n); err != nil {
+			return err
+		}
 		c.nodes = append(c.nodes, n)
 	}
 	certs, err := newCertificates()

@@ -38,6 +38,10 @@ type ClusterConfig struct {
 
 	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default is INFO.
 	LogLevel string
+
+	// SchemaRegistry turns on the schema registry of each node: see [Cluster.RegistryURLs]. With TLS it has https, and with Users
+	// its clients must log in.
+	SchemaRegistry bool
 }
 
 // The listeners of a node. Clients have their own, so that faults for them do not hit the replication.
@@ -60,6 +64,9 @@ func (c ClusterConfig) check() error {
 	}
 	for _, props := range append(slices.Collect(maps.Values(c.NodeProperties)), c.Properties) {
 		for key := range props {
+			if key == registryKey && c.SchemaRegistry {
+				return fmt.Errorf("with ClusterConfig.SchemaRegistry a cluster chooses %s itself; remove the property", key)
+			}
 			switch key {
 			case "node.id", "broker.id", "process.roles", "zookeeper.connect", "controller.quorum.voters", "controller.quorum.bootstrap.servers",
 				"listeners", "advertised.listeners", "listener.security.protocol.map", "controller.listener.names",
@@ -123,6 +130,9 @@ func (c ClusterConfig) properties(n *Node, certs *certificates) map[string]strin
 	clients, nodes := c.secureClients(p, certs), "PLAINTEXT"
 	maps.Copy(p, c.Properties)
 	maps.Copy(p, c.NodeProperties[n.id])
+	if c.SchemaRegistry {
+		c.addRegistry(p, n.registryURL)
+	}
 	if clients != "PLAINTEXT" || c.Properties["authorizer.class.name"] != "" {
 		nodes = secureNodes(p, certs)
 	}

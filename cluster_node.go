@@ -17,6 +17,7 @@ type Node struct {
 	id                               int32
 	dir                              string
 	addr, brokerAddr, controllerAddr string
+	registryURL                      string
 	properties                       map[string]string
 	machine                          *fault.Machine
 

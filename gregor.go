@@ -47,6 +47,9 @@ type Config struct {
 
 	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default is INFO.
 	LogLevel string
+
+	// SchemaRegistry turns on the schema registry, at a free port of the loopback interface: see [Broker.RegistryURL].
+	SchemaRegistry bool
 }
 
 // Broker is a running broker.
@@ -78,6 +81,9 @@ func Start(ctx context.Context, c Config) (b *Broker, err error) {
 		"listeners":                        "PLAINTEXT://" + c.Addr,
 		"log.dirs":                         c.Dir,
 		"group.initial.rebalance.delay.ms": "0", // do not wait for more members of a new group
+	}
+	if c.SchemaRegistry {
+		props[registryKey] = "http://127.0.0.1:0"
 	}
 	maps.Copy(props, c.Properties)
 	options, err := nodeOptions(props, c.Log, c.LogLevel)
