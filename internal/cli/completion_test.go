@@ -16,7 +16,7 @@ func TestCompleteServers(t *testing.T) {
 		command, word string
 		want          []string
 	}{
-		{"up", "--", []string{"--help", "--version", "--data", "--port", "--brokers", "--secure", "--tiered", "--log-level"}},
+		{"up", "--", []string{"--help", "--version", "--data", "--port", "--brokers", "--secure", "--tiered", "--registry-port", "--log-level"}},
 		{"up", "", nil},
 		{"server-start", "-", []string{"-daemon", "--override", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
 		{"kafka-server-start.sh", "--o", []string{"--override"}},

@@ -44,6 +44,9 @@ type layout struct {
 	webURLs     []string
 	secured     *secure.Cluster // nil: connections are open
 	store       store
+
+	registry     registryChoice
+	registryURLs []string
 }
 
 // layOut chooses ports: port, port+1, ... and those 10000 above for the quorum; free ones if port is 0.
@@ -152,7 +155,7 @@ func (l layout) properties(id int) []byte {
 
 // overrides are the settings of a broker that depend on this start, as key=value.
 func (l layout) overrides(id int) []string {
-	return slices.Concat(l.webSettings(id), l.store.settings())
+	return slices.Concat(l.webSettings(id), registrySettings(l.registryURLs, id), l.store.settings())
 }
 
 // write makes the directory and the files of all brokers.
@@ -186,11 +189,8 @@ func runCluster(ctx context.Context, l layout, data, level string, io tool.IO) i
 	if err := l.portsFree(); err != nil {
 		return fail(err)
 	}
-	for _, port := range l.clientPorts {
-		if l.anyPorts {
-			port = 0
-		}
-		l.webURLs = append(l.webURLs, webURL(port))
+	if err := l.chooseHTTP(); err != nil {
+		return fail(err)
 	}
 	prepare := l.write
 	if l.secured != nil {
@@ -246,7 +246,8 @@ func showCluster(ctx context.Context, s *screen.Screen, l layout, nodes []*broke
 			}
 			if !serves {
 				serves = true
-				s.Line(withConsole(l.store.mention(upClusterText(l, data, time.Since(began))), l.webURLs...))
+				text := l.store.mention(upClusterText(l, data, time.Since(began)))
+				s.Line(withRegistry(withConsole(text, l.webURLs...), l.registryURLs))
 			}
 			s.SetStatus(c.String())
 		case n := <-ended:

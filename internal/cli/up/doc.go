@@ -6,5 +6,6 @@
 //	secured.go  the same with TLS, SCRAM and ACLs
 //	tiered.go   a directory as the store of tiered storage
 //	web.go      the ports of their consoles
+//	registry.go the ports of their schema registries
 //	status.go   the line that shows their state
 package up

@@ -23,12 +23,12 @@ const secureDir = "secure"
 const certificateDays = 3650
 
 // runSecure starts a cluster with TLS, SCRAM and ACLs. The first start makes its certificates; later ones have the same brokers and ports.
-func runSecure(ctx context.Context, f *options, dir string, s store, io tool.IO) int {
+func runSecure(ctx context.Context, f *options, dir string, s store, registry registryChoice, io tool.IO) int {
 	l, err := securedLayout(f, dir)
 	if err != nil {
 		return tool.Report(err, f.Flags, io)
 	}
-	l.store = s
+	l.store, l.registry = s, registry
 	return runCluster(ctx, l, f.data.Value(), f.level.Value(), io)
 }
 

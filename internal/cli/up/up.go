@@ -48,19 +48,23 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	if n := brokers.Int(); n < 1 || n > maxBrokers {
 		return tool.Report(tool.Usagef("--brokers %d: must be from 1 to %d", n, maxBrokers), f.Flags, io)
 	}
+	registry, err := readRegistryChoice(f)
+	if err != nil {
+		return tool.Report(err, f.Flags, io)
+	}
 	store, err := makeStore(f, dir)
 	if err != nil {
 		return tool.Report(err, f.Flags, io)
 	}
 	if _, err := os.Stat(filepath.Join(dir, secureDir)); f.secure.Seen() || err == nil {
-		return runSecure(ctx, f, dir, store, io)
+		return runSecure(ctx, f, dir, store, registry, io)
 	}
 	if n := brokers.Int(); n > 1 {
 		l, err := layOut(n, port.Int(), dir)
 		if err != nil {
 			return tool.Report(err, f.Flags, io)
 		}
-		l.store = store
+		l.store, l.registry = store, registry
 		return runCluster(ctx, l, data.Value(), level.Value(), io)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "broker-1.properties")); err == nil {
@@ -75,7 +79,11 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		// A group on one machine need not wait for members that join later.
 		"group.initial.rebalance.delay.ms": "0",
 	}
-	for _, pair := range store.settings() {
+	registryURLs, err := registry.urls(port.Int(), []string{props["web.listener"]})
+	if err != nil {
+		return tool.Report(err, f.Flags, io)
+	}
+	for _, pair := range append(store.settings(), registrySettings(registryURLs, 1)...) {
 		key, value, _ := strings.Cut(pair, "=")
 		props[key] = value
 	}
@@ -96,7 +104,7 @@ func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 		return 1
 	}
 	text := store.mention(upText(n.Addr(""), data.Value(), time.Since(began)))
-	fmt.Fprint(io.Out, withConsole(text, n.WebURL()))
+	fmt.Fprint(io.Out, withRegistry(withConsole(text, n.WebURL()), registryURLs))
 	service.Ready()
 	code := server.ServeUntil(ctx, n, io)
 	if code == 0 {

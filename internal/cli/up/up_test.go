@@ -74,6 +74,7 @@ func TestUpRefuses(t *testing.T) {
 	}
 	for _, c := range []struct{ args, want string }{
 		{"--brokers 0", "must be from 1 to 50"},
+		{"--registry-port on", "must be from 0 to 65535, or off"},
 		{"--brokers 51", "must be from 1 to 50"},
 		{"--brokers 3 --port 60000", "must be at most 55533"},
 		{"--brokers 3 --port 0 --data " + single, "holds the data of a single broker"},

@@ -13,14 +13,43 @@ const webPorts = 1000
 
 // webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free ports.
 func webURL(clientPort int) string {
-	if port := clientPort - webPorts; port > 0 {
-		if l, err := net.Listen("tcp", fmt.Sprint("localhost:", port)); err == nil {
-			defer l.Close()
-			return fmt.Sprint("http://localhost:", port)
+	if port := clientPort - webPorts; port > 0 && isFree(port) {
+		return localURL(port)
+	}
+	return freeURL()
+}
+
+func isFree(port int) bool {
+	l, err := net.Listen("tcp", fmt.Sprint("localhost:", port))
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
+}
+
+func freeURL() string {
+	port, _ := freeport.Next() // after an error it is 0, and the broker will say what is wrong
+	return localURL(port)
+}
+
+func localURL(port int) string { return fmt.Sprint("http://localhost:", port) }
+
+// chooseHTTP chooses the addresses of the consoles and the schema registries.
+func (l *layout) chooseHTTP() (err error) {
+	ports := l.clientPorts
+	if l.anyPorts {
+		ports = make([]int, len(ports))
+	}
+	for _, port := range ports {
+		l.webURLs = append(l.webURLs, webURL(port))
+	}
+	l.registryURLs, err = l.registry.urls(ports[0], l.webURLs)
+	if l.secured != nil {
+		for i, url := range l.registryURLs {
+			l.registryURLs[i] = strings.Replace(url, "http:", "https:", 1)
 		}
 	}
-	port, _ := freeport.Next() // after an error it is 0, and the broker will say what is wrong
-	return fmt.Sprint("http://localhost:", port)
+	return err
 }
 
 // webSettings returns the settings of a broker of a cluster for its console.

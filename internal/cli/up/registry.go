@@ -1,0 +1,73 @@
+package up
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/cli/tool"
+)
+
+// registryPorts is how far the first port of the schema registry is below the first port for clients: 8081 for 9092.
+const registryPorts = 1011
+
+// registryChoice is what --registry-port says. The zero value is the default.
+type registryChoice struct {
+	off    bool
+	chosen bool
+	port   int // of the first broker; 0: any
+}
+
+func readRegistryChoice(f *options) (registryChoice, error) {
+	text := f.registry.Value()
+	if !f.registry.Seen() || text == "off" {
+		return registryChoice{off: text == "off"}, nil
+	}
+	highest := 65536 - f.brokers.Int()
+	port, err := strconv.Atoi(text)
+	if err != nil || port < 0 || port > highest {
+		return registryChoice{}, tool.Usagef("--registry-port %s: must be from 0 to %d, or off", text, highest)
+	}
+	return registryChoice{chosen: true, port: port}, nil
+}
+
+// urls chooses an address for each broker, given those of their consoles. clientPort is that of the first, or 0 if the user asked for any
+// free ports. Only a port that the user has chosen is an error if it is busy.
+func (c registryChoice) urls(clientPort int, webURLs []string) (urls []string, err error) {
+	if c.off {
+		return nil, nil
+	}
+	first := clientPort - registryPorts
+	if c.chosen {
+		first = c.port
+	}
+	for i := range webURLs {
+		port := first + i
+		switch {
+		case first > 0 && isFree(port) && !slices.Contains(webURLs, localURL(port)):
+			urls = append(urls, localURL(port))
+		case first > 0 && c.chosen:
+			return nil, fmt.Errorf("port %d is not free for the schema registry; choose another --registry-port, or 0 for any", port)
+		default:
+			urls = append(urls, freeURL())
+		}
+	}
+	return urls, nil
+}
+
+// registrySettings returns the settings of a broker for its schema registry, as key=value.
+func registrySettings(urls []string, id int) []string {
+	if urls == nil {
+		return nil
+	}
+	return []string{"schema.registry.listener=" + urls[id-1]}
+}
+
+// withRegistry adds the address of the registry to the text after a start, below that of the console.
+func withRegistry(text string, urls []string) string {
+	if urls == nil {
+		return text
+	}
+	return strings.Replace(text, "\nCtrl-C ends", "The schema registry is at "+strings.Join(urls[:min(len(urls), 3)], " and ")+"\n\nCtrl-C ends", 1)
+}
