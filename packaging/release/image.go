@@ -66,7 +66,7 @@ func (s *source) imageConfig() v1.Config {
 		Cmd:          []string{"/etc/kafka/docker/run"},
 		Env:          []string{"PATH=/opt/kafka/bin:/usr/local/bin:/usr/bin:/bin"},
 		WorkingDir:   "/",
-		ExposedPorts: map[string]struct{}{"9092/tcp": {}},
+		ExposedPorts: map[string]struct{}{"9092/tcp": {}, "8081/tcp": {}},
 		Volumes:      map[string]struct{}{"/etc/kafka/secrets": {}, "/mnt/shared/config": {}, "/var/lib/kafka/data": {}},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       "gregor",

@@ -128,5 +128,6 @@ func TestPods(t *testing.T) {
 		held.wait(0)
 	}
 	pods[0].consume(local, "3", "2", "1", "0")
+	pods[0].sh("wget -q -O - http://localhost:8081/schemas/types", "AVRO")
 	pods[0].sh("gregor doctor --bootstrap-server "+local, "4 brokers")
 }

@@ -9,5 +9,6 @@
 //	bitnami_logins.go     its users and passwords
 //	bitnami_stores.go     its certificates
 //	bitnami_zookeeper.go  its connection to ZooKeeper
+//	registry.go           the schema registry and the console
 //	zookeeper.go          the variables of ZooKeeper's images, which are refused
 package container

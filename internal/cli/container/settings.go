@@ -63,11 +63,15 @@ func Read(environ []string, root string) (*Settings, error) {
 		return nil, err
 	}
 	dir := "/tmp/kafka-logs"
-	if len(s.Properties) == 0 {
+	if len(s.Properties) == 0 || s.onlyOpensHTTP() {
 		if err := refuseZooKeeperImage(env); err != nil {
 			return nil, err
 		}
-		s.Properties, dir = singleNode(), "/tmp/kraft-combined-logs"
+		maps.Copy(s.Properties, singleNode())
+		dir = "/tmp/kraft-combined-logs"
+	}
+	if err := s.refuseRegistryImage(env); err != nil {
+		return nil, err
 	}
 	s.deriveListeners()
 	s.requireCertificates()

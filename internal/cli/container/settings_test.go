@@ -18,6 +18,14 @@ func TestRead(t *testing.T) {
 			env:  []string{"KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_OPTS=", "HOME=/"},
 			want: pairs{"node.id": "1", "log.dirs": "/tmp/kraft-combined-logs", "heap.opts": ""}, clusterID: defaultClusterID,
 		},
+		"only the registry and the console": {
+			env:  []string{"KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081", "KAFKA_WEB_CONSOLE=insecure", "SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL=SSL"},
+			want: pairs{registryKey: "http://:8081", "advertised.listeners": "PLAINTEXT://localhost:9092", "log.dirs": "/tmp/kraft-combined-logs"}, clusterID: defaultClusterID,
+		},
+		"only metrics": {env: []string{"KAFKA_WEB_LISTENER=http://:8092"}, want: pairs{"node.id": "", "log.dirs": "/tmp/kafka-logs"}},
+		"the registry and another setting": {
+			env: []string{"KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081", "KAFKA_NODE_ID=2"}, want: pairs{"node.id": "2", "process.roles": ""},
+		},
 		"names and values": {
 			env:  []string{"KAFKA_A_B__C___D=x=ü", "KAFKA_CONTINUED=a \\\n  b\n", `KAFKA_ESCAPED=a\\b\nc`, "KAFKA_LINES=a\nnode.id=2"},
 			want: pairs{"a.b_c-d": "x=ü", "continued": "a b", "escaped": "a\\b\nc", "lines": "a\nnode.id=2", "node.id": "", "log.dirs": "/tmp/kafka-logs"},
@@ -57,6 +65,15 @@ func TestErrorsNameTheVariable(t *testing.T) {
 	for name, value := range map[string]string{"KAFKA_SSL_TRUSTSTORE_FILENAME": "missing", "KAFKA_A": `\u12`} {
 		if _, err := Read([]string{name + "=" + value}, t.TempDir()); err == nil || !strings.HasPrefix(err.Error(), name+": ") {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestProtectionsOfConfluentsRegistryAreRefused(t *testing.T) {
+	for name, value := range map[string]string{"SCHEMA_REGISTRY_AUTHENTICATION_METHOD": "BASIC", "SCHEMA_REGISTRY_LISTENERS": "https://:8081"} {
+		_, err := Read([]string{name + "=" + value, "KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081"}, t.TempDir())
+		if err == nil || !strings.HasPrefix(err.Error(), name) {
+			t.Errorf("%s: got %v, want an error with its name", name, err)
 		}
 	}
 }

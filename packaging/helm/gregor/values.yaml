@@ -16,6 +16,16 @@ env: []
 # A Secret with key stores and login files, mounted at /etc/kafka/secrets.
 secretName: ""
 
+# The schema registry, at port 8081 of the Service. It asks for a login if config gives the brokers logins or ACLs.
+schemaRegistry:
+  enabled: false
+  # https, with the settings ssl.* or listener.name.registry.ssl.* of config.
+  tls: false
+
+console:
+  # The console without a login, at port 8092 of each pod. Everybody who reaches a pod can then read and delete all data.
+  insecure: false
+
 # Two Jobs decommission the brokers that a lower value of replicas removes. Give helm upgrade a --timeout that is enough for the copies.
 scaleDown:
   enabled: true

@@ -13,3 +13,5 @@ podAnnotations: {prometheus.io/port: 8092}
 nodeSelector: {disk: ssd}
 tolerations: [{key: kafka, operator: Exists}]
 affinity: {nodeAffinity: {}}
+schemaRegistry: {enabled: true}
+console: {insecure: true}

@@ -22,6 +22,11 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- join "," $voters }}
 {{- end }}
 
+{{/* Empty if the registry is off. An upgrade with --reuse-values from an older chart has no schemaRegistry. */}}
+{{- define "gregor.registryScheme" -}}
+{{ if (.Values.schemaRegistry).enabled }}http{{ if .Values.schemaRegistry.tls }}s{{ end }}{{ end }}
+{{- end }}
+
 {{- define "gregor.properties" -}}
 {{- $copies := min 3 .Values.replicas }}
 {{- $inSync := max 1 (sub $copies 1) }}
@@ -38,6 +43,12 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
   "transaction.state.log.min.isr" $inSync
   "share.coordinator.state.topic.replication.factor" $copies
   "share.coordinator.state.topic.min.isr" $inSync }}
+{{- with include "gregor.registryScheme" . }}
+{{- $_ := set $all "schema.registry.listener" (print . "://:8081") }}
+{{- end }}
+{{- if (.Values.console).insecure }}
+{{- $_ := set $all "web.console" "insecure" }}
+{{- end }}
 {{- range $key, $value := .Values.config }}
 {{- if has $key (list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners") }}
 {{- fail (printf "config: %s differs from pod to pod; remove it. For other listeners set KAFKA_LISTENERS and KAFKA_ADVERTISED_LISTENERS in env" $key) }}

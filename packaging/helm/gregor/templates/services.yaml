@@ -7,6 +7,9 @@ spec:
   selector: {{- include "gregor.labels" . | nindent 4 }}
   ports:
     - {name: kafka, port: 9092}
+    {{- if include "gregor.registryScheme" . }}
+    - {name: registry, port: 8081}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

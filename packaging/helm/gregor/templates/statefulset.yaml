@@ -83,6 +83,9 @@ spec:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
             - {name: web, containerPort: 8092}
+            {{- if include "gregor.registryScheme" . }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
           # This also answers during a long recovery, so there is no startup probe.
           livenessProbe:
             httpGet: {path: /health, port: 8092}
