@@ -34,7 +34,20 @@ func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f sub
 			return m, err
 		}
 	}
-	return m, cmp.Or(d.CheckExists(subject, f), Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
+	return m, cmp.Or(d.checkFlaws(subject, s), d.CheckExists(subject, f), Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
+}
+
+// checkFlaws refuses what a search has overlooked in vain. As in Confluent's, flaws of Avro and deleted references are only not found.
+func (d Decider) checkFlaws(subject string, s subjects.Schema) error {
+	if s.Type == schema.Avro || isBlank(s.Text) {
+		return nil
+	}
+	o, err := d.open(subject, s, asNew)
+	if err != nil {
+		return nil
+	}
+	_, err = o.parsed.Text(false)
+	return schemaError(err)
 }
 
 // findInherited also tries the schema with the metadata and the rules that a registration would give it.
@@ -104,13 +117,12 @@ func (d Decider) equivalent(o opened, versions iter.Seq[*subjects.Version]) (Mat
 		return Match{}, schemaError(err)
 	}
 	want := fingerprint(form)
-	spendUpTo := d.Job().Spent() + schema.MaxSteps/2
 	for v := range versions {
 		known := v.Fingerprint.Load()
 		if known != 0 && known != want || !sameAttachments(o.Schema, v) {
 			continue
 		}
-		if d.Job().Spent() > spendUpTo {
+		if known == 0 && d.Job().Spent() > schema.MaxSteps/2 {
 			return Match{}, parsing.ErrBusy
 		}
 		other, err := d.storedForm(v)
@@ -172,15 +184,17 @@ func sameAttachments(s subjects.Schema, v *subjects.Version) bool {
 
 // sameMetadata overlooks versionProperty if only one side has it, and it is not wrong.
 func sameMetadata(m *subjects.Metadata, v *subjects.Version) bool {
-	number, isAsked := m.Property(versionProperty)
-	_, isStored := v.Metadata.Property(versionProperty)
-	if isAsked == isStored {
-		return reflect.DeepEqual(m, v.Metadata)
-	}
-	if isAsked && number != strconv.Itoa(int(v.Number)) {
+	asked, isAsked := m.Property(versionProperty)
+	stored, isStored := v.Metadata.Property(versionProperty)
+	switch {
+	case isAsked && isStored && asked != stored:
+		return false
+	case isAsked && !isStored && asked != strconv.Itoa(int(v.Number)):
+		return false
+	case !isAsked && !isStored && (m == nil) != (v.Metadata == nil):
 		return false
 	}
-	return reflect.DeepEqual(m.Without(versionProperty), v.Metadata.Without(versionProperty))
+	return m.EqualButFor(versionProperty, v.Metadata)
 }
 
 func isBlank(text string) bool { return strings.TrimSpace(text) == "" }

@@ -155,7 +155,9 @@ func (b *Batch) retire(id contextID, guid GUID) {
 // compaction will drop the record that deleted them.
 func (b *Batch) SoftDeleteSubject(subject string) {
 	highest := b.state.Highest(subject, All)
-	b.write(entry{kind: kindDeleteSubject, scope: subject}, encode(deleteSubjectValue{Subject: subject, Version: &highest.Number}))
+	key := entry{kind: kindDeleteSubject, scope: subject}.appendKey(nil)
+	b.add(key, encode(deleteSubjectValue{Subject: subject, Version: &highest.Number}))
+	b.changesOld = true
 }
 
 // ForgetSubject deletes what is left of a subject after Remove of all its versions.

@@ -8,6 +8,7 @@
 //	schema.go    what an id stands for, and its guid
 //	metadata.go, rules.go, config.go  what users attach to schemas and subjects
 //	key.go, value.go  the bytes of records
+//	unquote.go   the fast way through the text of a schema
 //	machine.go   applies records, and remembers their keys
 //	index.go     adds and removes versions, and retires ids
 //	state.go     a snapshot, with its configs and modes

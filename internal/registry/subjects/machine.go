@@ -23,7 +23,7 @@ type Machine struct {
 
 	// These are reused for each record.
 	key         keyFields
-	value       schemaValue
+	decoder     schemaDecoder
 	standardKey []byte
 }
 
@@ -96,7 +96,17 @@ func (m *Machine) unsettle(e entry, why error) {
 		m.state.unsettled.set(e, true)
 	}
 	if e.kind == kindDeleteSubject {
-		for v := range m.state.Versions(e.scope, Deleted) {
+		m.unsettleAbove(e.scope, 0)
+	}
+}
+
+// unsettleAbove notes the versions that only an earlier DELETE_SUBJECT record has deleted, now that compaction may drop it.
+func (m *Machine) unsettleAbove(subject string, number int32) {
+	for v := range m.state.NewestFirst(subject, Deleted) {
+		if v.Number <= number {
+			return
+		}
+		if v.deletedWithSubject {
 			m.state.unsettled.set(v.entry(), true)
 		}
 	}
@@ -137,7 +147,10 @@ func (m *Machine) rememberKey(e entry, r Record) (hasOtherKeys bool) {
 
 func (m *Machine) applyTombstone(e entry, hasOtherKeys bool) {
 	switch e.kind {
-	case kindDeleteSubject, kindClearSubject:
+	case kindClearSubject:
+		return
+	case kindDeleteSubject:
+		m.unsettleAbove(e.scope, 0)
 		return
 	case kindSchema:
 		m.state.remove(m.state.Version(e.scope, e.version, All))
@@ -154,7 +167,7 @@ func (m *Machine) applyTombstone(e entry, hasOtherKeys bool) {
 func (m *Machine) applyValue(e entry, r Record) error {
 	switch e.kind {
 	case kindSchema:
-		v, err := decodeVersion(e, r, &m.value)
+		v, err := m.decoder.decodeVersion(e, r)
 		if err != nil {
 			return err
 		}
@@ -191,9 +204,12 @@ func (m *Machine) deleteSubject(subject string, b []byte) error {
 		if v.Number > upTo {
 			break
 		}
+		deleted := v.SoftDeleted()
+		deleted.deletedWithSubject = true
 		m.state.unlink(v)
-		m.state.link(v.SoftDeleted())
+		m.state.link(deleted)
 	}
+	m.unsettleAbove(subject, upTo)
 	return nil
 }
 

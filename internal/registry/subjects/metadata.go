@@ -1,6 +1,7 @@
 package subjects
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"unicode/utf16"
@@ -34,23 +35,27 @@ func (m *Metadata) Property(name string) (value string, ok bool) {
 	return value, ok
 }
 
-// Without returns a copy that lacks a property. It is never nil.
-func (m *Metadata) Without(name string) *Metadata {
-	if m == nil {
-		return &Metadata{}
+// EqualButFor compares all but one property, and takes nil for empty.
+func (m *Metadata) EqualButFor(property string, other *Metadata) bool {
+	var empty Metadata
+	a, b := cmp.Or(m, &empty), cmp.Or(other, &empty)
+	return a.propertiesAreIn(b, property) && b.propertiesAreIn(a, property) &&
+		slices.Equal(a.Sensitive, b.Sensitive) && maps.EqualFunc(a.Tags, b.Tags, slices.Equal)
+}
+
+func (m *Metadata) propertiesAreIn(other *Metadata, except string) bool {
+	for name, value := range m.Properties {
+		if found, ok := other.Properties[name]; name != except && (!ok || found != value) {
+			return false
+		}
 	}
-	properties := maps.Clone(m.Properties)
-	delete(properties, name)
-	return &Metadata{Tags: m.Tags, Properties: nilIfEmpty(properties), Sensitive: m.Sensitive}
+	return true
 }
 
 // Merge returns the union. Where both have a key, over wins.
 func (m *Metadata) Merge(over *Metadata) *Metadata {
-	switch {
-	case m == nil:
-		return over
-	case over == nil:
-		return m
+	if m == nil || over == nil {
+		return cmp.Or(m, over)
 	}
 	return &Metadata{
 		Tags:       union(m.Tags, over.Tags),

@@ -17,7 +17,7 @@ import (
 // Latest stands for the highest version of a subject that is not deleted.
 const Latest = -1
 
-// Schema is all that an id stands for.
+// Schema is all that an id stands for. Its JSON is that of the REST API.
 type Schema struct {
 	Type schema.Type `json:"schemaType"`
 	Attachments
@@ -47,6 +47,8 @@ type Version struct {
 	Schema
 	TimestampMs int64
 	Deleted     bool
+	// deletedWithSubject says that its own record still calls it live.
+	deletedWithSubject bool
 	// Fingerprint is no part of the state. Whoever parses the text may note a hash of the result here, so that nobody has to again.
 	Fingerprint atomic.Uint32
 

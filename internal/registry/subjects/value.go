@@ -66,10 +66,9 @@ func encode(value any) []byte {
 	return b
 }
 
-// decodeVersion overwrites value, which is an argument only to spare an allocation for each record.
-func decodeVersion(e entry, r Record, value *schemaValue) (*Version, error) {
-	*value = schemaValue{}
-	if err := decode(r.Value, value); err != nil {
+func (d *schemaDecoder) decodeVersion(e entry, r Record) (*Version, error) {
+	value, err := d.decode(r.Value)
+	if err != nil {
 		return nil, err
 	}
 	if value.ID == nil || *value.ID < 0 || value.Text == "" {
