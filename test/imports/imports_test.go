@@ -137,6 +137,7 @@ var rules = []rule{
 		"it tells from the metadata which brokers are ours, and knows nothing else of them"},
 	{"internal/tiered/backup/source", []string{"internal/config", "internal/coordinator", "internal/metadata", "internal/replica", "internal/tiered"},
 		"it reads the parts of its own broker, so that the backup needs no permission and no connection"},
+	{"internal/registry", nil, "the registry knows no other part of a broker, except where a rule says so"},
 	{"internal/registry/sequencer", []string{"internal/broker/protocol", "internal/log", "internal/metadata", "internal/record", "internal/replica"},
 		"it appends batches in order, and knows nothing of schemas"},
 	{"internal/registry/store", []string{"internal/clock", "internal/coordinator", "internal/log", "internal/metadata", "internal/peer", "internal/record", "internal/registry", "internal/replica", "internal/request"},
