@@ -2,6 +2,8 @@ package client
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -61,7 +63,8 @@ func Registry(props map[string]string, warnings io.Writer) (*registry.Client, er
 func ExplainRegistry(err error) string {
 	text := tool.Cell(err.Error())
 	if registry.Status(err) == http.StatusUnauthorized {
-		text += ". Log in at the registry with the property basic.auth.user.info=USER:PASSWORD or bearer.auth.token=TOKEN"
+		text += ". Log in at the registry with the property basic.auth.user.info=USER:PASSWORD, bearer.auth.token=TOKEN, " +
+			"or basic.auth.credentials.source=SASL_INHERIT for the same user as at the brokers"
 	}
 	return text
 }
@@ -130,7 +133,19 @@ func (s registrySettings) transport(warnings io.Writer) (http.RoundTripper, erro
 	if err != nil {
 		return nil, err
 	}
-	return routes.Transport(&net.Dialer{Timeout: timeout}, secure.Connect), nil
+	return routes.Transport(&net.Dialer{Timeout: timeout}, registryHandshake(secure)), nil
+}
+
+// registryHandshake puts the registry's settings into the advice for a failure, which is written for brokers.
+func registryHandshake(secure *tls.Client) proxy.Handshake {
+	names := strings.NewReplacer(" ssl.", " "+RegistryPrefix+"ssl.", "security.protocol=PLAINTEXT", "http://")
+	return func(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {
+		secured, err := secure.Connect(ctx, conn, host)
+		if err != nil {
+			return nil, errors.New(names.Replace(err.Error()))
+		}
+		return secured, nil
+	}
 }
 
 // checkTLS refuses the settings of TLS that would have no effect.

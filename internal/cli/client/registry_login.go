@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/oauth"
+	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
 	"gregor/internal/cli/tool"
 	registry "gregor/internal/registry/client"
@@ -19,6 +20,36 @@ const (
 	userInfoKey     = "basic.auth.user.info"
 	tokenKey        = "bearer.auth.token"
 )
+
+// WithBrokerSecurity gives a registry's settings the TLS and the login of the brokers, where they have none of their own: gregor's
+// registry has the cluster's certificates and users. The caller checks IsHTTPS, because unlike SCRAM a Basic login sends the password.
+func WithBrokerSecurity(props, ofBrokers map[string]string) map[string]string {
+	props = tool.Merge(props)
+	if len(tool.Below(props, RegistryPrefix+"ssl.")) == 0 {
+		for key, value := range tool.Below(ofBrokers, "ssl.") {
+			props[RegistryPrefix+"ssl."+key] = value
+		}
+	}
+	if _, useSASL, _ := protocol(ofBrokers); !useSASL || hasRegistryLogin(props) {
+		return props
+	}
+	switch ofBrokers["sasl.mechanism"] {
+	case sasl.OAuthBearer:
+		props[bearerSourceKey] = "SASL_OAUTHBEARER_INHERIT"
+	case sasl.Plain, sasl.ScramSHA256, sasl.ScramSHA512:
+		props[basicSourceKey] = "SASL_INHERIT"
+	}
+	return props
+}
+
+func hasRegistryLogin(props map[string]string) bool {
+	for key := range props {
+		if strings.Contains(key, "basic.auth.") || strings.Contains(key, "bearer.auth.") {
+			return true
+		}
+	}
+	return strings.Contains(props[RegistryURLKey], "@")
+}
 
 // addLogin also uses a password or token whose source is not named. Confluent's client would ignore it, and not log in.
 func (s registrySettings) addLogin(o *registry.Options) (err error) {

@@ -1,7 +1,7 @@
 // Package console is kafka-console-producer, kafka-console-consumer and kafka-console-share-consumer.
 //
 // All three first wait for their topic, in topic.go. With a schema registry they also have the names of Confluent's tools, in
-// registry.go.
+// registry.go; registry_settings.go says which settings count for the registry.
 //
 // The producer:
 //

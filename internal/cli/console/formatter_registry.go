@@ -19,7 +19,7 @@ import (
 var errNotSkipped = errors.New("the record stays unread")
 
 // newRegistryFormatter is newFormatter with Confluent's formatters and deserializers, and with schema.registry.url.
-func newRegistryFormatter(ctx context.Context, class string, props, ofClient map[string]string, log io.Writer) (formatter, error) {
+func newRegistryFormatter(ctx context.Context, class string, props map[string]string, kafka kafkaClient, log io.Writer) (formatter, error) {
 	isConfluents := typeOfClass(formatterClass, class) != ""
 	if isConfluents {
 		class = "DefaultMessageFormatter"
@@ -36,7 +36,7 @@ func newRegistryFormatter(ctx context.Context, class string, props, ofClient map
 		}
 		delete(plain, key)
 		own := tool.Merge(props, tool.Below(props, key+"."))
-		column, err := newSchemaColumn(ctx, side, needsSchema, withClientSettings(ofClient, own), log)
+		column, err := newSchemaColumn(ctx, side, needsSchema, kafka.registrySettings(own), log)
 		if err != nil {
 			return nil, err
 		}

@@ -41,7 +41,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	reader, err := f.newReader(ctx, io, props)
+	reader, err := f.newReader(ctx, io, kafkaClient{f.connection.Bootstrap.Value(), props})
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ type recordReader interface {
 	Next() (*kgo.Record, error)
 }
 
-func (f *producerFlags) newReader(ctx context.Context, io tool.IO, ofClient map[string]string) (recordReader, error) {
+func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaClient) (recordReader, error) {
 	var props map[string]string
 	if f.readerConfig.Seen() {
 		var err error
@@ -83,7 +83,7 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO, ofClient map[
 	if err != nil {
 		return nil, err
 	}
-	return newEncodingReader(ctx, lines, kind, withClientSettings(ofClient, props), io.Err)
+	return newEncodingReader(ctx, lines, kind, kafka.registrySettings(props), io.Err)
 }
 
 // prompter prints Kafka's prompt if the tool runs in a terminal.

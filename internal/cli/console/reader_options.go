@@ -52,7 +52,7 @@ func (f *readerFlags) settings() (props map[string]string, group string, err err
 	return props, group, err
 }
 
-func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, ofClient map[string]string) (formatter, error) {
+func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, kafka kafkaClient) (formatter, error) {
 	fromFile := map[string]string{}
 	if f.formatterConfig.Seen() {
 		var err error
@@ -67,12 +67,12 @@ func (f *readerFlags) formatterFor(ctx context.Context, io tool.IO, ofClient map
 		}
 	}
 	props := tool.Merge(fromFile, classes, tool.KeyValues(f.formatterProperty.Values()))
-	return newRegistryFormatter(ctx, f.formatter.Value(), props, ofClient, io.Err)
+	return newRegistryFormatter(ctx, f.formatter.Value(), props, kafka, io.Err)
 }
 
 // newConsumer makes a consumer. The caller sets its print, and connects it.
 func (f *readerFlags) newConsumer(ctx context.Context, io tool.IO, props map[string]string) (*consoleConsumer, error) {
-	print, err := f.formatterFor(ctx, io, props)
+	print, err := f.formatterFor(ctx, io, kafkaClient{f.connection.Bootstrap.Value(), props})
 	if err != nil {
 		return nil, err
 	}

@@ -1,13 +1,9 @@
 package console
 
 import (
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/registry/schema"
 )
@@ -91,45 +87,4 @@ func examples(c tool.Command, options ...string) (lines []string) {
 		lines = append(lines, c.Script+" --bootstrap-server localhost:9092 --topic orders "+option)
 	}
 	return lines
-}
-
-// withClientSettings lays the properties of a reader or formatter over those of the Kafka client, whose file often has the registry's
-// settings too. If that file is about another registry, its login is not sent to this one.
-func withClientSettings(ofClient, own map[string]string) map[string]string {
-	inherited := tool.Merge(ofClient)
-	theirURL, ownURL := ofClient[client.RegistryURLKey], own[client.RegistryURLKey]
-	prefixes := []string{"sasl.", "config.providers"}
-	if theirURL == "" || ownURL == "" || theirURL == ownURL {
-		prefixes = append(prefixes, client.RegistryPrefix, "basic.auth.", "bearer.auth.")
-	}
-	maps.DeleteFunc(inherited, func(key, _ string) bool {
-		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
-	})
-	return tool.Merge(inherited, own)
-}
-
-// checkSupported refuses the settings of Confluent's serializers whose effect these tools lack.
-func checkSupported(props map[string]string) error {
-	if props["use.latest.with.metadata"] != "" {
-		return errors.New("use.latest.with.metadata is not supported; a producer can choose its schema with value.schema.version")
-	}
-	if preserve, _ := boolean(props, "preserve.json.field.name", false); preserve {
-		return errors.New("preserve.json.field.name is not supported; remove it to get the JSON names of the fields, such as orderId for order_id")
-	}
-	if class := props["context.name.strategy"]; class != "" && class != "io.confluent.kafka.serializers.context.NullContextNameStrategy" {
-		return errors.New("context.name.strategy is a Java class that cannot be loaded here; end schema.registry.url with /contexts/.NAME")
-	}
-	return nil
-}
-
-// boolean refuses other words than true and false, as Confluent's serializers do.
-func boolean(props map[string]string, key string, fallback bool) (bool, error) {
-	text, isSet := props[key]
-	switch word := strings.ToLower(strings.TrimSpace(text)); {
-	case !isSet:
-		return fallback, nil
-	case word == "true", word == "false":
-		return word == "true", nil
-	}
-	return false, fmt.Errorf("%s is %q, but must be true or false", key, text)
 }

@@ -30,6 +30,9 @@ func (o fileOptions) read(stdin io.Reader) (s registry.Schema, err error) {
 	if err != nil {
 		return s, err
 	}
+	if strings.TrimSpace(s.Text) == "" { // a registry would take that for the latest schema, and report a success
+		return s, fmt.Errorf("--file %s is empty", o.file.Value())
+	}
 	s.Type, err = input.SchemaType(o.kind.Value(), o.file.Value(), s.Text)
 	if err != nil {
 		return s, fmt.Errorf("%w; give --type avro, protobuf or json", err)

@@ -12,12 +12,8 @@ import (
 // ErrUnavailable is wrapped by errors that say nothing about the request: the registry was not reached, or could not work.
 var ErrUnavailable = errors.New("the schema registry is not available")
 
-// The error codes on which callers act.
-const (
-	SubjectNotFound    = 40401
-	SubjectSoftDeleted = 40404
-	VersionSoftDeleted = 40406
-)
+// SubjectNotFound is the code for a subject without a live version.
+const SubjectNotFound = 40401
 
 // Error is a refusal by the registry.
 type Error struct {

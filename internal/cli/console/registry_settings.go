@@ -1,0 +1,83 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+)
+
+// kafkaClient is how a tool reaches its brokers.
+type kafkaClient struct {
+	bootstrap string
+	props     map[string]string
+}
+
+// registrySettings lays the properties of a reader or formatter over those of the Kafka client, whose file often has the registry's
+// settings too. A login goes to no other host than the one that it was written for.
+func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
+	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]
+	prefixes := []string{"sasl.", "config.providers"}
+	if theirURL == "" || ownURL == "" || theirURL == ownURL {
+		prefixes = append(prefixes, client.RegistryPrefix, "basic.auth.", "bearer.auth.")
+	}
+	props := tool.Merge(k.props)
+	maps.DeleteFunc(props, func(key, _ string) bool {
+		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	})
+	maps.Copy(props, own)
+	if theirURL == "" && client.IsHTTPS(ownURL) && k.hasHostsOf(ownURL) {
+		return client.WithBrokerSecurity(props, k.props)
+	}
+	return props
+}
+
+func (k kafkaClient) hasHostsOf(urls string) bool {
+	hosts := map[string]bool{}
+	for address := range strings.SplitSeq(k.bootstrap, ",") {
+		host, _, err := net.SplitHostPort(strings.TrimSpace(address))
+		hosts[host] = err == nil
+	}
+	for text := range strings.SplitSeq(urls, ",") {
+		u, err := url.Parse(strings.TrimSpace(text))
+		if err != nil || !hosts[u.Hostname()] {
+			return false
+		}
+	}
+	return true
+}
+
+// checkSupported refuses the settings of Confluent's serializers whose effect these tools lack.
+func checkSupported(props map[string]string) error {
+	if len(tool.Below(props, "ssl.")) > 0 && len(tool.Below(props, client.RegistryPrefix+"ssl.")) == 0 && props["security.protocol"] == "" {
+		return errors.New("ssl.* has no effect on a reader or formatter; write schema.registry.ssl.* for the registry, or use --command-config for the brokers")
+	}
+	if props["use.latest.with.metadata"] != "" {
+		return errors.New("use.latest.with.metadata is not supported; a producer can choose its schema with value.schema.version")
+	}
+	if preserve, _ := boolean(props, "preserve.json.field.name", false); preserve {
+		return errors.New("preserve.json.field.name is not supported; remove it to get the JSON names of the fields, such as orderId for order_id")
+	}
+	if class := props["context.name.strategy"]; class != "" && class != "io.confluent.kafka.serializers.context.NullContextNameStrategy" {
+		return errors.New("context.name.strategy is a Java class that cannot be loaded here; end schema.registry.url with /contexts/.NAME")
+	}
+	return nil
+}
+
+// boolean refuses other words than true and false, as Confluent's serializers do.
+func boolean(props map[string]string, key string, fallback bool) (bool, error) {
+	text, isSet := props[key]
+	switch word := strings.ToLower(strings.TrimSpace(text)); {
+	case !isSet:
+		return fallback, nil
+	case word == "true", word == "false":
+		return word == "true", nil
+	}
+	return false, fmt.Errorf("%s is %q, but must be true or false", key, text)
+}
