@@ -90,9 +90,9 @@ func (all *findings) addAbout(a affected, severity Status, problem, advice strin
 	}
 }
 
-// addForGroup adds a finding whose problem names a group.
-func (all *findings) addForGroup(name string, severity Status, problem, advice string) {
-	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice, Targets: Targets{Groups: []string{name}}})
+// addNaming adds a finding whose problem names its targets.
+func (all *findings) addNaming(targets Targets, severity Status, problem, advice string) {
+	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice, Targets: targets})
 }
 
 func judge(f *facts) Report {

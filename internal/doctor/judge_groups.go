@@ -36,10 +36,10 @@ func judgeGroups(f *facts) (found findings) {
 			}
 		case before.State == "Empty": // it has just started
 		case before.State == "NotReady" && g.State == "NotReady":
-			found.addForGroup(name, StatusWarning, title+" is not ready, so it gets no tasks.",
+			found.addNaming(Targets{Groups: []string{name}}, StatusWarning, title+" is not ready, so it gets no tasks.",
 				"Check that its source topics exist and have matching numbers of partitions. The application's log has the reason.")
 		case before.rebalancing() && g.rebalancing():
-			found.addForGroup(name, severity, fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
+			found.addNaming(Targets{Groups: []string{name}}, severity, fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
 				fmt.Sprintf("Look for a member that restarts or exceeds max.poll.interval.ms: %s --describe --members.", g.script()))
 		default:
 			stuck.Groups = []string{name}

@@ -31,6 +31,7 @@ func byTopic(partitions []TopicPartition, each func(topic string, partitions []i
 // Targets are what a finding means, for a program that leads the user there. A name may occur more than once.
 type Targets struct {
 	Partitions                   []TopicPartition
+	Brokers                      []int32 // with all that they have
 	Topics, Groups, Transactions []string
 }
 

@@ -18,7 +18,10 @@ import (
 	"gregor/test/kit"
 )
 
-var screenshots = flag.Bool("screenshots", false, "write the screenshots to docs/console")
+var (
+	screenshots = flag.Bool("screenshots", false, "write the screenshots to docs/console")
+	reviewDir   = flag.String("review", "", "write pictures of more pages, in their full length, to this directory")
+)
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
@@ -210,14 +213,17 @@ func (b *browser) count(selector string, want int) {
 	})
 }
 
-// screenshot looks at a live page on a wider screen, in light or dark.
+// screenshot looks at a page on a wider screen, in light or dark.
 func (b *browser) screenshot(name, scheme string) {
 	b.t.Helper()
-	b.see("#status", "Live")
+	if b.text("#pause") != "" {
+		b.see("#status", "Live")
+	}
+	b.review(name)
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia,
 		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 	must(b.t, err)
-	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 670)))
+	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 900)))
 	b.check()
 	if dark := b.eval(`() => getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 128`); dark != fmt.Sprint(scheme == "dark") {
 		b.t.Errorf("the background is not %s", scheme)
@@ -227,5 +233,18 @@ func (b *browser) screenshot(name, scheme string) {
 	if *screenshots {
 		must(b.t, os.WriteFile(filepath.Join(kit.Root(), "docs", "console", name+".png"), png, 0o644))
 	}
+	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
+}
+
+// review writes a picture of the page for -review.
+func (b *browser) review(name string) {
+	b.t.Helper()
+	if *reviewDir == "" {
+		return
+	}
+	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 600)))
+	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+	must(b.t, err)
+	must(b.t, os.WriteFile(filepath.Join(*reviewDir, name+".png"), png, 0o644))
 	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }

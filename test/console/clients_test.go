@@ -16,15 +16,25 @@ import (
 // keepProducing writes to all partitions of a topic until the test ends.
 func keepProducing(t *testing.T, addr, topic string, every time.Duration) {
 	c := kit.Client(t, addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
+	keepDoing(t, every, func(i int) {
+		c.Produce(t.Context(), &kgo.Record{
+			Topic: topic, Key: fmt.Append(nil, "customer-", i*7%90), Value: fmt.Appendf(nil, `{"order": %d, "cents": %d}`, 1000+i, 199+i*731%9000),
+			Headers: []kgo.RecordHeader{{Key: "source", Value: []byte("shop")}},
+		}, nil)
+	})
+}
+
+// keepDoing calls do with 0, 1, 2 and so on until the test ends.
+func keepDoing(t *testing.T, every time.Duration, do func(int)) {
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
 	wg.Go(func() {
 		for i, tick := 0, time.Tick(every); t.Context().Err() == nil; i++ {
-			<-tick
-			c.Produce(t.Context(), &kgo.Record{
-				Topic: topic, Key: fmt.Append(nil, "customer-", i*7%90), Value: fmt.Appendf(nil, `{"order": %d, "cents": %d}`, 1000+i, 199+i*731%9000),
-				Headers: []kgo.RecordHeader{{Key: "source", Value: []byte("shop")}},
-			}, nil)
+			do(i)
+			select {
+			case <-tick:
+			case <-t.Context().Done():
+			}
 		}
 	})
 }

@@ -20,4 +20,6 @@ func TestInsecureConsoleWorksBehindAPublishedPort(t *testing.T) {
 	kit.AwaitMatch(t, s.Log, "the console has no login")
 	b.open("/")
 	b.see("main", "1 of 1", "This console has no login")
+	b.see("#findings", "web.console")
+	b.review("insecure")
 }

@@ -4,6 +4,10 @@
 //	clients_test.go   producers and members for the pages to show
 //	tutorial_test.go  three brokers, of which one dies; -screenshots writes docs/console
 //	topics_test.go    settings and records
+//	large_test.go     3,000 topics: lists, the busiest topics, warnings and findings
+//	deletion_test.go  deleting records
+//	schemas_test.go   subjects, and records with schemas
+//	container_test.go web.console=insecure
 //	groups_test.go    all types of groups, resets, transactions
 //	balance_test.go   plans and runs, and whose they are
 //	security_test.go  logins, users, ACLs, quotas

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -16,10 +17,11 @@ import (
 )
 
 const (
-	maxCheckups   = 2 // that run at one time
-	checkInterval = 10 * time.Second
-	checkTimeout  = 5 * time.Second
-	keptReports   = 4 // so that the links of a page still work after the next checks
+	maxCheckups     = 2 // that run at one time
+	checkInterval   = 10 * time.Second
+	checkTimeout    = 5 * time.Second
+	restartsInPause = 20 // at most, while the symptoms keep changing
+	keptReports     = 4  // so that the links of a page still work after the next checks
 )
 
 // Doctor runs the checks of gregor doctor for the sessions of a console.
@@ -43,6 +45,9 @@ func explain(err error) string {
 	if e, ok := errors.AsType[*kerr.Error](err); ok && strings.HasSuffix(e.Message, "AUTHORIZATION_FAILED") {
 		return "you lack a permission (" + e.Message + ")"
 	}
+	if network, ok := errors.AsType[*net.OpError](err); ok {
+		return network.Err.Error() // the findings have the address
+	}
 	return strings.TrimSuffix(err.Error(), ".")
 }
 
@@ -57,8 +62,9 @@ type Checkup struct {
 // Checkups are those of one user. The zero value is ready for use.
 type Checkups struct {
 	mu       sync.Mutex
-	kept     []Checkup // the newest first
-	running  bool
+	kept     []Checkup          // the newest first
+	stop     context.CancelFunc // nil unless one is running
+	began    time.Time
 	symptoms symptoms // when the last one began
 }
 
@@ -81,29 +87,37 @@ func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) 
 	now := symptomsOf(s)
 	pause := time.Minute + time.Duration(s.Partitions)*10*time.Millisecond
 	stale := len(own.kept) == 0 || now != own.symptoms || time.Since(own.kept[0].At) > 2*pause
-	if own.running || !stale && time.Since(own.kept[0].At) < pause {
+	if own.stop != nil && now != own.symptoms && time.Since(own.began) > pause/restartsInPause {
+		own.stop() // the next call begins anew
+	}
+	if own.stop != nil || !stale && time.Since(own.kept[0].At) < pause {
 		return own.kept
 	}
 	select {
 	case d.slots <- struct{}{}:
-		own.running = true
+		ctx, stop := context.WithCancel(d.ctx)
+		own.stop = stop
+		own.began = time.Now()
 		own.symptoms = now
-		d.running.Go(func() { d.check(own, kafka, stale) })
+		d.running.Go(func() { d.check(ctx, own, kafka, stale) })
 	default:
 	}
 	return own.kept
 }
 
 // check has connections of its own, so the session may end meanwhile. Partial findings replace only stale ones, or some would come and go.
-func (d *Doctor) check(own *Checkups, kafka *cluster.Client, stale bool) {
+func (d *Doctor) check(ctx context.Context, own *Checkups, kafka *cluster.Client, stale bool) {
 	defer func() { <-d.slots }()
 	options := d.options
 	options.Connect = kafka.Probe
 	if stale {
 		options.Early = func(r doctor.Report) { own.add(Checkup{Report: r, Partial: true}) }
 	}
-	report, err := doctor.Run(d.ctx, options)
-	own.add(Checkup{Report: report, Err: err})
+	report, err := doctor.Run(ctx, options)
+	if ctx.Err() == nil {
+		own.add(Checkup{Report: report, Err: err})
+	}
+	own.end(ctx.Err() != nil)
 }
 
 func (own *Checkups) add(c Checkup) {
@@ -111,5 +125,14 @@ func (own *Checkups) add(c Checkup) {
 	defer own.mu.Unlock()
 	c.At = time.Now()
 	own.kept = append([]Checkup{c}, own.kept[:min(len(own.kept), keptReports-1)]...)
-	own.running = c.Partial
+}
+
+func (own *Checkups) end(stopped bool) {
+	own.mu.Lock()
+	defer own.mu.Unlock()
+	own.stop()
+	own.stop = nil
+	if stopped {
+		own.symptoms = symptoms{up: -1} // the next is due even if the symptoms have changed back
+	}
 }

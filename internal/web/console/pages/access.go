@@ -104,6 +104,8 @@ func access(ctx context.Context, r *Request, p *view.Page) error {
 	if name := r.Query.Get("resource"); name == "" {
 		section.Note = "On the cluster and on today's topics and groups. What is not listed is denied. Name a resource to ask about any other."
 		asked = j.relevant(r.state)
+	} else if strings.HasPrefix(name, acl.SubjectPrefix) {
+		return invalid("this page does not explain subjects, for which the ACLs of their topics count too; filter the list of ACLs instead")
 	} else if kind, err := kmsg.ParseACLResourceType(r.Query.Get("type")); err == nil {
 		asked = questions(kind, name)
 	} else {

@@ -110,7 +110,7 @@ func acls(ctx context.Context, r *Request, p *view.Page) error {
 		}
 	})
 	p.Add(view.Section{Table: table},
-		view.Act("create-acl", "Add ACL", "An ACL that denies wins over all that allow.",
+		view.Act("create-acl", "Add ACL", "An ACL that denies wins over all that allow. For a subject, name the topic "+acl.SubjectPrefix+"NAME.",
 			view.Input("principal", "Principal", "", "User:alice"), view.Choice("permission", "Permission", "", "allow", "deny"),
 			view.Choice("operation", "Operation", "READ", operationNames()...), resourceChoice(""),
 			view.Input("resource", "Resource name", "", "orders, or *"), view.Choice("pattern", "Name is", "", "literal", "prefixed"),

@@ -51,7 +51,7 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 		start, place := d.starts[p], d.places[p]
 		return view.Row{view.Text(p.Partition), offsetCell(start), offsetCell(place), view.Count(max(0, place-start)), view.Count(d.ends[p] - place)}
 	})
-	page.Add(view.Section{Title: "Preview", Note: "Nothing is changed yet. The numbers count offsets; with compaction or transactions there are fewer records.", Table: table})
+	page.Add(view.Section{Title: "Preview", Note: previewNote + " The numbers count offsets; with compaction or transactions there are fewer records.", Table: table})
 	if d.countFrom(nil) == 0 {
 		page.Add(view.Section{Note: "There is no record before this place, so there is nothing to delete."})
 		return nil
@@ -85,6 +85,9 @@ func (d deletion) unread(ctx context.Context, r *Request) view.Section {
 		readers = append(readers, g.Listing)
 	}
 	positions, err := r.Kafka.Positions(ctx, r.state, readers)
+	if len(r.state.Up()) < len(r.state.Brokers) {
+		err = invalid("A broker is down, and may coordinate others.")
+	}
 	lost := map[string]int64{}
 	for _, g := range readers {
 		committed := cluster.Offsets{}

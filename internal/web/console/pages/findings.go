@@ -19,6 +19,9 @@ import (
 // overviewFindings is how many findings the first page shows.
 const overviewFindings = 4
 
+// maxCheckedTopics bounds the memory that the settings of all topics take from the broker.
+const maxCheckedTopics = 10_000
+
 // finding is one of the doctor's, with the name of its check.
 type finding struct {
 	doctor.Finding
@@ -53,7 +56,7 @@ func findingsOf(c background.Checkup) (all []finding) {
 
 // checkups are the user's last ones, the newest first. There is at least one, which may be empty.
 func (r *Request) checkups() []background.Checkup {
-	if r.state.Partitions > maxPlannedPartitions {
+	if r.state.Partitions > maxPlannedPartitions || len(r.state.Topics) > maxCheckedTopics {
 		return []background.Checkup{{Err: invalid("this cluster is too large to be checked by a broker; run gregor doctor")}}
 	}
 	if recent := r.Doctor.Recent(r.Checkups, r.Kafka, r.state); len(recent) > 0 {
@@ -136,9 +139,10 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	if meant := setOf(f.Targets.Topics); len(meant) > 0 {
 		page.Add(topicList(ctx, r, only(r.state.Topics, func(t *cluster.Topic) bool { return meant[t.Name] })))
 	}
-	if meant := setOf(f.Targets.Partitions); len(meant) > 0 {
+	if meant := setOf(f.Targets.Partitions); len(meant)+len(f.Targets.Brokers) > 0 {
 		page.Add(partitionList(ctx, r, only(r.state.AllPartitions(), func(p *cluster.Partition) bool {
-			return meant[doctor.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition}]
+			return meant[doctor.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition}] ||
+				slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(f.Targets.Brokers, id) })
 		})))
 	}
 	if meant := setOf(f.Targets.Transactions); len(meant) > 0 {

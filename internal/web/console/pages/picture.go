@@ -44,13 +44,19 @@ func busiest[T comparable](d *drawing, items []T, n int, load func(T) float64) [
 	return only(items, func(item T) bool { return slices.Contains(ranked, item) })
 }
 
-// loadOf is the rate of some partitions, and more than 0 if one of them is active.
+// loadOf is the rate of some partitions. Without a rate, active ones come first, then those in trouble, then those with records.
 func loadOf(partitions ...*cluster.Partition) float64 {
+	const active, troubled, notEmpty = 1e-2, 1e-3, 1e-4
 	var rate, least float64
 	for _, p := range partitions {
 		rate += p.Rate
-		if p.Active {
-			least = 1 / cluster.ActiveWindow.Seconds()
+		switch {
+		case p.Active:
+			least = active
+		case p.IsOffline() || p.IsUnderReplicated():
+			least = max(least, troubled)
+		case p.End > 0:
+			least = max(least, notEmpty)
 		}
 	}
 	return max(rate, least)

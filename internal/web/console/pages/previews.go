@@ -9,7 +9,10 @@ import (
 	"gregor/internal/web/console/view"
 )
 
-const keptPreviews = 8
+const (
+	keptPreviews = 8
+	previewNote  = "Nothing is changed yet. The change is for all rows, also those that a filter hides."
+)
 
 // Previews has the last offset resets and deletions of records that a user has looked at. The action applies exactly these offsets,
 // even if records have arrived since. The zero value is ready for use.

@@ -46,7 +46,7 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil {
 		return err
 	}
-	section := view.Section{Title: "Preview", Note: "Nothing is changed yet."}
+	section := view.Section{Title: "Preview", Note: previewNote}
 	section.Table = view.Paged(r.Query, "partitions", "Partition, Offset now, New offset, New lag", partitions, func(p *cluster.Partition) view.Row {
 		now, committed := current[p.Partition]
 		if !committed {

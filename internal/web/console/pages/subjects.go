@@ -41,7 +41,7 @@ func subjectList(ctx context.Context, r *Request, keep func(string) bool) (view.
 		return view.Section{}, err
 	}
 	names = only(names, keep)
-	slices.Sort(names)
+	slices.SortStableFunc(names, view.CompareTexts)
 	needed := view.Needed(r.Query, "subjects", names, func(name string) string { return name })
 	latest, err := askEach(ctx, needed, r.Schemas.latest)
 	table := view.Paged(r.Query, "subjects", "Subject, Topic, Latest version, Format, Id, Registered (UTC)", names, func(name string) view.Row {

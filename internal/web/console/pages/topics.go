@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,6 +75,7 @@ func topicList(ctx context.Context, r *Request, listed []*cluster.Topic) view.Se
 	if !r.state.May(kmsg.ACLOperationDescribe) {
 		section.Note = "Sizes need the permission Describe on the cluster. You see only the groups that you may describe."
 	}
+	listed = slices.SortedStableFunc(slices.Values(listed), func(a, b *cluster.Topic) int { return view.CompareTexts(a.Name, b.Name) })
 	section.Table = view.Paged(r.Query, "topics", "Topic, Partitions, Replicas, Size on disk, Records/s, Read by, Replication", listed,
 		func(t *cluster.Topic) view.Row {
 			return view.Row{

@@ -36,7 +36,8 @@ func (r Row) words() string {
 	return all.String()
 }
 
-// AddFilter puts the form for the filter before the first list, if the page has one that is worth filtering or may become so.
+// AddFilter puts the form for the filter before the first list, if the page has one that is worth filtering or may become so. Before
+// a long list it also links to the forms below.
 func (p *Page) AddFilter() {
 	i := slices.IndexFunc(p.Sections, func(s Section) bool {
 		return s.Table != nil && s.Table.query != nil && (s.Live != "" || s.Table.items > 1 || s.Table.query.Has("filter"))
@@ -50,6 +51,11 @@ func (p *Page) AddFilter() {
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if name != "filter" && name != "done" && !strings.HasPrefix(name, "skip-") {
 			section.Form.Fields = append(section.Form.Fields, Hidden(name, query.Get(name)))
+		}
+	}
+	for _, below := range p.Sections[i:] {
+		if below.Form != nil && p.Sections[i].Table.isLong() {
+			section.Links = append(section.Links, Link{Text: below.Title + " ↓", URL: With(query) + "#" + below.Form.Action})
 		}
 	}
 	p.Sections = slices.Insert(p.Sections, i, section)
@@ -101,11 +107,11 @@ func compareCells(a, b *Cell, descending bool) int {
 	if descending {
 		a, b = b, a
 	}
-	return cmp.Or(cmp.Compare(a.order, b.order), compareTexts(a.Text, b.Text))
+	return cmp.Or(cmp.Compare(a.order, b.order), CompareTexts(a.Text, b.Text))
 }
 
-// compareTexts ignores case, and takes digits for numbers: topic-9 comes before topic-10.
-func compareTexts(a, b string) int {
+// CompareTexts ignores case, and takes digits for numbers: topic-9 comes before topic-10.
+func CompareTexts(a, b string) int {
 	const digits = "0123456789"
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	for a != "" && b != "" {

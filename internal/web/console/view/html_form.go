@@ -10,7 +10,8 @@ import (
 
 func (f *Form) node() g.Node {
 	acts, confirms := f.Action != "", f.Confirm != ""
-	return h.Form(g.If(acts, h.Method("post")), h.ID(cmp.Or(f.ID, f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
+	return h.Form(g.If(acts, h.Method("post")), g.If(acts, h.Action("#")), // the answer is read from its top
+		h.ID(cmp.Or(f.ID, f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
 		g.Map(f.Fields, Field.node),
 		g.If(confirms, h.Label(
 			h.Span(g.Text("Type "), h.Kbd(g.Text(f.Confirm)), g.Text(" to confirm")),
@@ -26,7 +27,7 @@ func (f Field) node() g.Node {
 	switch {
 	case len(f.Choices) > 0:
 		return h.Label(g.Text(f.Label), h.Select(h.Name(f.Name), g.Map(f.Choices, func(choice string) g.Node {
-			return h.Option(g.If(choice == f.Value, h.Selected()), g.Text(choice))
+			return h.Option(h.Value(choice), g.If(choice == f.Value, h.Selected()), g.Text(choice))
 		})))
 	case f.Type == "hidden":
 		return h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value))

@@ -9,16 +9,14 @@ import (
 )
 
 func (t *Table) node() g.Node {
-	return g.Group{
-		t.rows(),
-		g.If(t.Range != "", h.P(h.Class("links"),
-			h.Span(h.Class("muted"), g.Text(t.Range)),
-			g.If(t.First != "", h.A(href(t.First), g.Text("First"))),
-			g.If(t.Previous != "", h.A(href(t.Previous), g.Text("Previous"))),
-			g.If(t.Next != "", h.A(href(t.Next), g.Text("Next"))),
-			g.If(t.Last != "", h.A(href(t.Last), g.Text("Last"))),
-		)),
-	}
+	pager := g.If(t.Range != "", h.P(h.Class("links"),
+		h.Span(h.Class("muted"), g.Text(t.Range)),
+		g.If(t.First != "", h.A(href(t.First), g.Text("First"))),
+		g.If(t.Previous != "", h.A(href(t.Previous), g.Text("Previous"))),
+		g.If(t.Next != "", h.A(href(t.Next), g.Text("Next"))),
+		g.If(t.Last != "", h.A(href(t.Last), g.Text("Last"))),
+	))
+	return g.Group{g.If(t.isLong(), pager), t.rows(), pager}
 }
 
 func (t *Table) rows() g.Node {

@@ -69,6 +69,9 @@ func skipped(query url.Values, name string, rows int) int {
 	return max(0, first)
 }
 
+// isLong reports whether what follows the table is out of sight.
+func (t *Table) isLong() bool { return len(t.Rows) > 15 }
+
 func lastPage(rows int) int { return (rows - 1) / PageRows * PageRows }
 
 func (t *Table) linkPages(first, rows int) {
