@@ -23,8 +23,7 @@ func (n *Node) backupOptions(p *tieredParts) backup.Options {
 		ShareState: n.broker.shares.manager.State,
 	}
 	return backup.Options{
-		Store:    n.tiering.Store,
-		Prefix:   n.tiering.Layout.Prefix,
+		Bucket:   n.tiering.bucket,
 		Broker:   n.NodeID(),
 		Interval: settings.BackupInterval(n.live.Load()),
 		Cluster:  n.owningCluster,

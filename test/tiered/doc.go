@@ -9,6 +9,7 @@
 //	brokers_test.go  what needs the whole cluster: quotas, restarts, a replaced broker, an unclean election
 //	faults_test.go   a store that is down, a wrong bucket and a wrong key
 //	restore_test.go  a drill, a restore, and a restore of the restored cluster
+//	schemas_test.go  the schemas that those restores bring back
 //	takeover_test.go when a cluster may take the prefix over
 //	check_test.go    missing, damaged and orphaned objects
 package tiered

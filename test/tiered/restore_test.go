@@ -130,7 +130,7 @@ func fillOldCluster(t *testing.T, c *cluster) oldTopics {
 	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	payments.awaitOffset("the last copied offset", latestTiered, settledPayments)
 
-	c.newTopic(t, "local", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2")
+	c.newTopic(t, "local", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2", "confluent.value.schema.validation=true")
 	c.awaitBackup(t)
 	return oldTopics{orders: orders, payments: payments}
 }
@@ -153,7 +153,10 @@ func setShareStart(t *testing.T, p *topic, group string, offset int64) error {
 func TestRestore(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
-	lost := startSingle(t, s, "log.retention.hours=999")
+	schemas := newRegistry(t)
+	lost := startSingle(t, s, "log.retention.hours=999", schemas.setting())
+	lost.newSchemasTopic(t, "int", "long")
+	schemas.wantID(t, "string", 3)
 	old := fillOldCluster(t, lost)
 	drill(t, s, old)
 	lost.crash()
@@ -164,20 +167,25 @@ func TestRestore(t *testing.T) {
 	second.crash()
 
 	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
-	third := startSingle(t, s, "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000")
+	schemas = newRegistry(t)
+	third := startSingle(t, s, schemas.setting(), "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000")
 	third.tiered(t, 1, "restore --execute", "needs 2 brokers", "Nothing was restored")
 	third.tiered(t, 0, "restore --execute --replication-factor 1")
 	again := orders.in(third, 2*copiedEnd)
 	again.wantRecordsFrom(ordersStart)
 	again.wantCommitted("behind", 70)
+	schemas.wantID(t, "double", 4)
+	schemas.wantID(t, "string", 3)
+	schemas.wantID(t, "long", 2)
 }
 
 // drill: beside a cluster that runs, a restore only reads. Nothing that the new cluster does changes the store.
 func drill(t *testing.T, s store, old oldTopics) {
-	c := startSingle(t, s)
-	c.tiered(t, 1, "restore --execute", "still runs", "--read-only")
+	c := startSingle(t, s, "schema.registry.topic=other")
+	c.tiered(t, 1, "restore", "Restart them with schema.registry.topic=_schemas")
+	c.tiered(t, 1, "restore --execute --no-schemas", "still runs", "--read-only")
 	c.tiered(t, 1, "restore --topic order", "no topic order")
-	c.tiered(t, 0, "restore --execute --read-only --topic orders", "Restored 1 topic")
+	c.tiered(t, 0, "restore --execute --read-only --no-schemas --topic orders", "Restored 1 topic")
 	orders := old.orders.in(c, copiedEnd)
 	orders.wantRecordsFrom(ordersStart)
 	orders.fill(someSegments)
@@ -198,8 +206,11 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		t.Errorf("the plan for orders is %+v, want the offsets %d to %d, and the rest missing", p, ordersStart, copiedEnd)
 	}
 
-	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics", "Restored 3 topics", "Aborted: 1 transaction")
+	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics", "Restored 3 topics and the schemas", "Aborted: 1 transaction")
 	c.tiered(t, 0, "restore --execute", "nothing to restore")
+	if got := c.tool(t, "configs", "--describe", "--topic", "local"); !strings.Contains(got, "confluent.value.schema.validation=true") {
+		t.Errorf("a topic has lost its schema validation in a cluster that serves no registry:\n%s", got)
+	}
 	orders := old.orders.in(c, copiedEnd)
 	orders.wantCommitted("behind", 30)
 	orders.wantCommitted("ahead", copiedEnd)
@@ -294,12 +305,14 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	old := lost.newTopic(t, "events", onlyFirst)
 	old.offload()
 	old.commit("early", 30)
+	lost.newSchemasTopic(t, "int", "long")
 	lost.awaitBackup(t)
 	lost.crash()
 	lostAt := time.Now()
 
 	c := startSingle(t, s)
 	c.tiered(t, 0, "restore --set retention.ms=60000", "56 of the 56 offsets", "will delete them")
+	refuseOtherSchemas(t, c)
 	other := c.newTopic(t, "other", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2")
 	other.fill(2)
 	member := c.client(t, kgo.ConsumerGroup("early"), kgo.ConsumeTopics(other.name))
@@ -322,7 +335,7 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	c.awaitBackup(t)
 	var plan restore.Plan
 	must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --execute --output json")), &plan))
-	if !plan.Executed || !plan.Topics[0].Begun || plan.BackupAt.IsZero() || plan.BackupAt.After(lostAt) {
+	if !plan.Executed || plan.Schemas != nil || !plan.Topics[0].Begun || plan.BackupAt.IsZero() || plan.BackupAt.After(lostAt) {
 		t.Errorf("the plan is %+v, want it to end what was begun, from a backup of before %v", plan, lostAt)
 	}
 	events := old.in(c, copiedEnd)
@@ -337,6 +350,7 @@ func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 	onlyOurs(t)
 	s3 := seaweed.Start(t)
 	lost := startSecured(t, s3)
+	lost.newSchemasTopic(t, "int")
 	old := lost.newTopic(t, "secret", firstTwo)
 	old.offload()
 	old.commit("readers", 30)
@@ -351,7 +365,7 @@ func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 		return nil
 	})
 	lost.crash()
-	c.tiered(t, 0, "restore --execute --config "+properties, "Restored 1 topic")
+	c.tiered(t, 0, "restore --execute --config "+properties, "Restored 1 topic and the schemas")
 	restored := old.in(c, copiedEnd)
 	restored.wantRecordsFrom(0)
 	restored.wantCommitted("readers", 30)

@@ -30,13 +30,25 @@ func (s *session) showPlan(plan *restore.Plan) {
 	switch {
 	case len(plan.Obstacles) > 0:
 		s.say("\nNothing was restored.")
-	case len(plan.Topics) == 0:
+	case plan.IsEmpty():
 		s.say("\nThere is nothing to restore.")
 	case plan.Executed:
-		s.say("\nRestored %s.", words.Count(len(plan.Topics), "topic"))
+		s.say("\nRestored %s.", contentOf(plan))
 	default:
-		s.say("\nNothing was changed. Add --execute to restore %s.", words.Count(len(plan.Topics), "topic"))
+		s.say("\nNothing was changed. Add --execute to restore %s.", contentOf(plan))
 	}
+}
+
+// contentOf names what a plan restores.
+func contentOf(plan *restore.Plan) string {
+	topics := words.Count(len(plan.Topics), "topic")
+	switch {
+	case plan.Schemas == nil:
+		return topics
+	case len(plan.Topics) == 0:
+		return "the schemas"
+	}
+	return topics + " and the schemas"
 }
 
 func timeText(t time.Time) string {
@@ -133,6 +145,10 @@ func (t totals) sentences(plan *restore.Plan) []string {
 	add(t.movedOffsets > 0, "Committed offsets: those of %s, with %s moved to the nearest end of the restored records.",
 		words.Count(len(t.groups), "group"), words.Count(t.movedOffsets, "offset"))
 	add(len(t.localTopics) > 0, "Empty, because they had no tiered storage: %s.", words.SomeNamed("topic", t.localTopics, shownNames))
+	if s := plan.Schemas; s != nil {
+		add(true, "Schemas: %s of topic %s, with their old ids. Schemas that were registered after %s are missing, and their ids are given again.",
+			words.Count(s.Records, "record"), s.Topic, timeText(s.SavedAt))
+	}
 	return lines
 }
 

@@ -16,12 +16,13 @@ import (
 type restoreFlags struct {
 	topics, localTopics, replicas, set *tool.Flag
 	withGaps, afterGaps, noOffsets     *tool.Flag
-	readOnly, force                    *tool.Flag
+	noSchemas, readOnly, force         *tool.Flag
 }
 
 func buildRestore(f *tool.Flags) tool.Action {
 	f.About = "Makes the topics of a remote store again, in a new cluster whose brokers have that store. Each partition gets its records up to " +
-		"the last copied segment, under their old offsets, and groups get their committed offsets. No record is copied.\n" +
+		"the last copied segment, under their old offsets, and groups get their committed offsets. No record is copied, " +
+		"except those of the schema registry.\n" +
 		"Without --execute it says what would be restored and what is missing, and changes nothing. Start the clients afterwards."
 	f.Examples = []string{
 		"gregor tiered restore --bootstrap-server localhost:9092",
@@ -38,6 +39,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 		withGaps:    f.Switch("with-gaps", "If segments are missing, restore all that are left. Consumers must be moved past each gap."),
 		afterGaps:   f.Switch("after-gaps", "If segments are missing, start each partition after its last gap, and give up the records before it."),
 		noOffsets:   f.Switch("no-offsets", "Do not restore the offsets of groups."),
+		noSchemas:   f.Switch("no-schemas", "Do not restore the schemas of the registry. The ids in restored records may then mean other schemas."),
 		readOnly:    f.Switch("read-only", "Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
 		force:       f.Switch("force", forceHelp),
 	}
@@ -57,6 +59,7 @@ func (f restoreFlags) options() (restore.Options, error) {
 		WithGaps:    f.withGaps.Seen(),
 		AfterGaps:   f.afterGaps.Seen(),
 		NoOffsets:   f.noOffsets.Seen(),
+		NoSchemas:   f.noSchemas.Seen(),
 		ReadOnly:    f.readOnly.Seen(),
 		Force:       f.force.Seen(),
 	}

@@ -4,24 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"time"
 
 	"gregor/internal/record"
-	"gregor/internal/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	fetchBytes = 8 << 20
-	// batchBytes stays well below the default of max.message.bytes.
-	batchBytes    = 256 << 10
 	maxBatchBytes = 64 << 20
 	// toolBroker stands in the records for the broker that has written them.
 	toolBroker = -1
@@ -70,69 +63,19 @@ func (c *Catalog) Sync(ctx context.Context) error {
 		return err
 	}
 	for _, p := range c.partitions {
-		for c.next[p.Index] < ends[p] {
-			err := c.client.atLeader(ctx, p, func(leader int32) error { return c.fetch(ctx, leader, p) })
-			if err != nil {
-				return fmt.Errorf("cannot read %s at offset %d: %w", p, c.next[p.Index], err)
-			}
-		}
-	}
-	return nil
-}
-
-func (c *Catalog) fetch(ctx context.Context, leader int32, p tiered.Partition) error {
-	from := c.next[p.Index]
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = p.Index
-	wanted.FetchOffset = from
-	wanted.PartitionMaxBytes = fetchBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID = -1
-	req.MaxBytes = fetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: p.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	resp, err := send[*kmsg.FetchResponse](ctx, c.client, leader, req)
-	if err != nil {
-		return err
-	}
-	for _, t := range resp.Topics {
-		for _, result := range t.Partitions {
-			err := answer(result.ErrorCode, nil, "Read on topic "+p.Topic)
-			if err == nil {
-				err = c.apply(p, result.RecordBatches)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	if c.next[p.Index] == from {
-		return request.Passing(fmt.Errorf("broker %d returns no records", leader))
-	}
-	return nil
-}
-
-func (c *Catalog) apply(p tiered.Partition, batches []byte) error {
-	for {
-		batch, rest, err := record.Next(batches)
-		if errors.Is(err, io.EOF) || errors.Is(err, record.ErrTruncated) {
-			return nil
-		}
-		if err == nil {
-			err = batch.CheckCRC()
-		}
+		err := c.client.read(ctx, p, &c.next[p.Index], ends[p], func(batch record.Batch) { c.applyBatch(p, batch) })
 		if err != nil {
-			return request.Passing(err)
+			return err
 		}
-		if !batch.IsControl() {
-			c.applyBatch(p, batch)
-		}
-		c.next[p.Index] = max(c.next[p.Index], batch.LastOffset()+1)
-		batches = rest
 	}
+	return nil
 }
 
 // applyBatch skips the records that the brokers skip too.
 func (c *Catalog) applyBatch(p tiered.Partition, batch record.Batch) {
+	if batch.IsControl() {
+		return
+	}
 	for r, err := range batch.RecordsWithin(maxBatchBytes) {
 		if err == nil && r.Offset < c.next[p.Index] {
 			continue
@@ -199,8 +142,7 @@ func (c *Catalog) write(ctx context.Context, p tiered.Partition, segments []tier
 		if builder.Len() < batchBytes && i < len(segments)-1 {
 			continue
 		}
-		batch := builder.Build()
-		err = c.client.atLeader(ctx, p, func(leader int32) error { return c.produce(ctx, leader, p, batch) })
+		_, err = c.client.produce(ctx, p, builder.Build())
 		if err != nil {
 			return err
 		}
@@ -225,24 +167,4 @@ func appendRecords(builder *record.Builder, s tiered.Segment) error {
 	}
 	builder.Append(s.EventMs, nil, updated)
 	return nil
-}
-
-func (c *Catalog) produce(ctx context.Context, leader int32, p tiered.Partition, batch record.Batch) error {
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks = -1
-	req.TimeoutMillis = brokerTimeoutMs
-	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic:      p.Topic,
-		TopicID:    p.TopicID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.Index, Records: batch}},
-	}}
-	resp, err := send[*kmsg.ProduceResponse](ctx, c.client, leader, req)
-	if err != nil {
-		return err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return request.Passing(fmt.Errorf("broker %d has not answered for the partition", leader))
-	}
-	result := resp.Topics[0].Partitions[0]
-	return answer(result.ErrorCode, result.ErrorMessage, "Write on topic "+p.Topic)
 }

@@ -2,6 +2,7 @@
 //
 //	client.go   requests, their errors, and retries
 //	cluster.go  brokers, topics, and the offsets of partitions
+//	records.go  reads and writes the records of a partition
 //	catalog.go  reads and writes __remote_log_metadata
 //	topics.go   creates topics, and reads and removes settings
 //	groups.go   sets the offsets of groups

@@ -165,16 +165,25 @@ func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]str
 
 // AwaitTopic returns when a broker knows a topic, and an error if that has another id.
 func (c Client) AwaitTopic(ctx context.Context, name string, id metadata.UUID) error {
-	return request.Retry(ctx, Patience, func() error {
+	found, err := c.AwaitTopicID(ctx, name)
+	if err == nil && found != id {
+		return errors.New("somebody else has created it meanwhile. Stop the clients, delete that topic, and run the command again")
+	}
+	return err
+}
+
+// AwaitTopicID returns the id of a topic when a broker knows it.
+func (c Client) AwaitTopicID(ctx context.Context, name string) (id metadata.UUID, err error) {
+	err = request.Retry(ctx, Patience, func() error {
 		cluster, err := c.Describe(ctx, name)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case cluster.Topics[name] == nil:
-			return request.Passing(errors.New("the brokers do not know it"))
-		case cluster.Topics[name].ID != id:
-			return errors.New("somebody else has created it meanwhile. Stop the clients, delete that topic, and run the command again")
 		}
+		if cluster.Topics[name] == nil {
+			return request.Passing(errors.New("the brokers do not know it"))
+		}
+		id = cluster.Topics[name].ID
 		return nil
 	})
+	return id, err
 }

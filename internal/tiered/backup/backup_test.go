@@ -10,6 +10,7 @@ import (
 	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
+	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
 )
@@ -88,7 +89,7 @@ func TestABrokerThatStartsBlindKeepsItsBackup(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
 			defer cancel()
 			NewWriter(Options{
-				Store:    store,
+				Bucket:   layout.New(store, layout.Options{}),
 				Interval: time.Minute,
 				Cluster:  func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: 9}} },
 				Allow:    func(context.Context) error { return refusal },

@@ -23,7 +23,7 @@ const (
 // ErrUnreadable is wrapped by the error for an object that is no backup.
 var ErrUnreadable = errors.New("the backup cannot be read")
 
-// ID is the id of a topic, as text in JSON.
+// ID is the id of a topic or a segment, as text in JSON.
 type ID metadata.UUID
 
 // MarshalText implements encoding.TextMarshaler.
@@ -49,6 +49,9 @@ type File struct {
 	Topics         []Topic `json:"topics"`
 	Logs           []Log   `json:"logs"`
 	Shards         []Shard `json:"group_shards"`
+
+	SchemasTopic string       `json:"schemas_topic,omitempty"` // schema.registry.topic, which need not exist
+	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // the last copy that this broker has made of it
 }
 
 // Topic is a topic, with or without tiered storage.

@@ -19,6 +19,7 @@ type Backup struct {
 	At             time.Time // of the newest object; zero if there is none
 	NextProducerID int64
 	Topics         map[metadata.UUID]*Saved
+	Schemas        []*SavedSchemas // of each cluster that had the topic, the oldest first
 	// CompleteAt is the last time at which a cluster that knew every topic of the prefix has listed them. A topic that has older
 	// segments and is not in Topics had been deleted by then.
 	CompleteAt time.Time
@@ -31,6 +32,8 @@ type Saved struct {
 	At     time.Time
 	Logs   map[int32]Log // by partition
 	Groups []Group       // by id, each with its offsets in this topic
+	// Schemas are those of its cluster, or else of the last one before it that had some. It may be nil.
+	Schemas *SavedSchemas
 }
 
 // Merge returns what the objects say together.
@@ -84,7 +87,13 @@ func (b *Backup) add(c *Cluster) {
 	}
 	addLogs(topics, c.Files)
 	addGroups(topics, c.Files)
+	if schemas := c.schemas(current); schemas != nil {
+		b.Schemas = append(b.Schemas, schemas)
+	}
 	for id, saved := range topics {
+		if len(b.Schemas) > 0 {
+			saved.Schemas = b.Schemas[len(b.Schemas)-1]
+		}
 		// A cluster that has not finished restoring a topic knows less about it than the store does.
 		if saved.Settings[metadata.RestoreKey] == "" {
 			b.Topics[metadata.UUID(id)] = saved

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 )
@@ -20,6 +21,9 @@ type Sight struct {
 	// LogLedElsewhere and ShardLedElsewhere report whether another broker is the leader.
 	LogLedElsewhere   func(topic ID, partition int32) bool
 	ShardLedElsewhere func(partition int32) bool
+	// LedSchemas is zero unless this broker leads the topic of the schemas. ReadSchemas then returns its batches.
+	LedSchemas  SchemasLog
+	ReadSchemas func(ctx context.Context) ([]byte, error)
 	// Lacks says why something that this broker leads is not in File.
 	Lacks error
 }
@@ -32,6 +36,7 @@ func next(last *File, now *Sight) *File {
 	f.Topics = nextTopics(last, now)
 	f.Logs = nextLogs(last, now)
 	f.Shards = nextShards(last, now)
+	f.Schemas = cmp.Or(now.Schemas, last.Schemas)
 	return &f
 }
 

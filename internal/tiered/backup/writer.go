@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/objstore"
+	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 )
 
@@ -24,8 +26,7 @@ const (
 
 // Options are what a Writer needs.
 type Options struct {
-	Store    objstore.Store
-	Prefix   string
+	Bucket   *layout.Bucket
 	Broker   int32
 	Interval time.Duration
 	Cluster  func() owner.Cluster
@@ -38,13 +39,16 @@ type Options struct {
 
 // Writer writes the object of one broker.
 type Writer struct {
-	o    Options
-	wake chan struct{}
+	o     Options
+	store objstore.Store
+	wake  chan struct{}
 
 	// Only Run uses these.
-	last    *File
-	lastKey string
-	logged  time.Time
+	last          *File
+	lastKey       string
+	logged        time.Time
+	schemas       SchemasCopy // the last that this process has uploaded
+	hasOldSchemas bool        // the store may have copies besides that of last
 }
 
 // NewWriter returns a Writer. It starts nothing.
@@ -52,7 +56,7 @@ func NewWriter(o Options) *Writer {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Writer{o: o, wake: make(chan struct{}, 1)}
+	return &Writer{o: o, store: o.Bucket.Store(), wake: make(chan struct{}, 1)}
 }
 
 // Wake asks for the next object before the interval has passed, because a topic has changed. It does not block.
@@ -106,7 +110,7 @@ func (w *Writer) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key := w.o.Cluster().Key(w.o.Prefix, fileName(w.o.Broker))
+	key := w.o.Cluster().Key(w.o.Bucket.Prefix(), fileName(w.o.Broker))
 	err = w.readLast(ctx, key)
 	if err != nil {
 		return err
@@ -116,6 +120,7 @@ func (w *Writer) write(ctx context.Context) error {
 	sight := w.o.Look(lookCtx)
 	stopLooking()
 	sight.IntervalMs = w.o.Interval.Milliseconds()
+	unsavedSchemas := w.saveSchemas(ctx, sight)
 	// The new object counts as the last one even if the write fails: it may have been stored, and it lacks nothing of the old one.
 	w.last = next(w.last, sight)
 	content, err := w.last.Encode()
@@ -127,13 +132,14 @@ func (w *Writer) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = w.o.Store.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
+	err = w.store.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
 	if err != nil {
-		err = fmt.Errorf("writing %s in %s: %w", key, w.o.Store, err)
+		err = fmt.Errorf("writing %s in %s: %w", key, w.store, err)
 		w.logFailure(ctx, err)
 		return err
 	}
-	return sight.Lacks
+	undeleted := w.deleteOldSchemas(ctx)
+	return cmp.Or(unsavedSchemas, sight.Lacks, undeleted)
 }
 
 func (w *Writer) logFailure(ctx context.Context, err error) {
@@ -149,7 +155,7 @@ func (w *Writer) readLast(ctx context.Context, key string) error {
 	if w.lastKey == key {
 		return nil
 	}
-	last, err := read(ctx, w.o.Store, key)
+	last, err := read(ctx, w.store, key)
 	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, ErrUnreadable) {
 		last = &File{}
 	} else if err != nil {
@@ -157,5 +163,6 @@ func (w *Writer) readLast(ctx context.Context, key string) error {
 	}
 	w.last = last
 	w.lastKey = key
+	w.schemas = SchemasCopy{}
 	return nil
 }

@@ -5,6 +5,9 @@
 // committed and open transactions are aborted, it removes the setting. Every step can be repeated, and the setting says which
 // topics are unfinished, so the restore keeps no state of its own.
 //
+// The records of the schema registry are written before any topic is created. They keep their offsets, so the end of their topic says
+// where to go on.
+//
 //	plan.go       what a restore does, and what is missing afterwards
 //	survey.go     reads the store and the cluster
 //	choose.go     which topics are restored; pure
@@ -14,6 +17,8 @@
 //	gaps.go       segments that the store should have, and lacks
 //	settings.go   the settings of a new topic, and what its retention will delete
 //	groups.go     the offsets of groups; pure
+//	schemas.go    plans and restores the topic of the schema registry
+//	history.go    its records, and which copy of them is restored; pure
 //	takeover.go   makes the cluster the owner of the prefix
 //	claim.go      a takeover without a restore
 //	execute.go    the steps that change the cluster

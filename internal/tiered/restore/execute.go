@@ -30,7 +30,7 @@ func Execute(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 		return nil, err
 	}
 	plan, err := r.makePlan(ctx)
-	if err != nil || len(plan.Topics)+len(plan.Obstacles) == 0 {
+	if err != nil || plan.IsEmpty() && len(plan.Obstacles) == 0 {
 		return plan, err
 	}
 	if r.ReadOnly {
@@ -63,6 +63,20 @@ func (r *restorer) takePrefix(ctx context.Context, plan *Plan) (*Plan, error) {
 }
 
 func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
+	// No topic exists before the schemas do, so no client reads a record without its schema.
+	if plan.Schemas != nil {
+		err := r.restoreSchemas(ctx, plan.Schemas)
+		if err != nil {
+			return fmt.Errorf("cannot restore the schemas in topic %s: %w. Run the command again while no client runs", plan.Schemas.Topic, err)
+		}
+	}
+	if len(plan.Topics) == 0 {
+		return nil
+	}
+	return r.restoreTopics(ctx, plan)
+}
+
+func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 	var segments []tiered.Segment
 	var partitions []*Partition
 	for _, t := range plan.Topics {

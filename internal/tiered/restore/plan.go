@@ -19,6 +19,7 @@ type Options struct {
 	WithGaps    bool              // segments before a missing one are restored too
 	AfterGaps   bool              // they are given up; without either option a gap is an obstacle
 	NoOffsets   bool              // the offsets of groups are not restored
+	NoSchemas   bool              // nor are the records of the schema registry
 
 	ReadOnly bool // the prefix keeps its owner
 	Force    bool // the prefix is taken over even if its owner runs
@@ -37,6 +38,7 @@ type Plan struct {
 	BackupAt time.Time `json:"backupAt,omitzero"`
 
 	Topics  []*Topic  `json:"topics"`
+	Schemas *Schemas  `json:"schemas,omitempty"` // nil if none are written
 	Skipped []Skipped `json:"skipped"`
 	Notes   []string  `json:"notes"`
 	// Obstacles keep the plan from being carried out. Each says what to do.
@@ -44,12 +46,26 @@ type Plan struct {
 	Executed  bool     `json:"executed"`
 }
 
+// IsEmpty reports whether there is nothing to restore.
+func (p *Plan) IsEmpty() bool { return len(p.Topics) == 0 && p.Schemas == nil }
+
 func (p *Plan) note(format string, args ...any) {
 	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
 func (p *Plan) obstacle(format string, args ...any) {
 	p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, args...))
+}
+
+// Schemas are the records of the schema registry that the cluster lacks.
+type Schemas struct {
+	Topic   string    `json:"topic"`
+	Records int       `json:"records"`
+	SavedAt time.Time `json:"savedAt"` // what was registered later is lost
+
+	history *history
+	from    int64           // where the topic ends in the cluster
+	create  *admin.NewTopic // nil if the cluster has it
 }
 
 // Skipped is a topic that the store knows, and that is not restored.

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
 )
@@ -154,7 +155,7 @@ func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
 		store := objstore.NewMemory()
 		old := func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: 1}} }
 		writer := backup.NewWriter(backup.Options{
-			Store:    store,
+			Bucket:   layout.New(store, layout.Options{}),
 			Interval: time.Hour,
 			Cluster:  old,
 			Allow:    owner.New(owner.Options{Store: store, Cluster: old}).Allow,

@@ -124,7 +124,7 @@ func isRefusal(err error) bool {
 
 func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 	// Without a backup nobody knows which records may go, so none does.
-	settings := map[string]string{retentionKey: "-1", retentionBytesKey: "-1", "cleanup.policy": "delete"}
+	settings := map[string]string{retentionKey: "-1", retentionBytesKey: "-1", cleanupPolicyKey: "delete"}
 	if saved != nil {
 		settings = map[string]string{}
 		maps.Copy(settings, saved.Settings)
@@ -142,7 +142,7 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 // validate returns the settings that the topic will have. Where it had a default of the old cluster that the new one lacks, it gets
 // the old value as its own: a shorter default for retention must not delete what was restored.
 func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved) (map[string]string, error) {
-	replicas, effective, err := r.client.Validate(ctx, t.newTopic())
+	replicas, effective, err := r.client.Validate(ctx, plan.trialOf(t))
 	if saved == nil || err != nil && !errors.Is(err, kerr.InvalidConfig) {
 		t.Replicas = replicas
 		return effective, err
@@ -161,7 +161,7 @@ func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *ba
 		return effective, err
 	}
 	plan.note("Topic %s gets %s, because the old cluster had other defaults.", t.Name, words.Some(kept, len(kept)))
-	_, effective, err = r.client.Validate(ctx, t.newTopic())
+	_, effective, err = r.client.Validate(ctx, plan.trialOf(t))
 	return effective, err
 }
 

@@ -51,7 +51,7 @@ func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 		return nil, err
 	}
 	plan, err := r.makePlan(ctx)
-	if err != nil || len(plan.Topics) == 0 {
+	if err != nil || plan.IsEmpty() {
 		return plan, err
 	}
 	return plan, r.noteTakeover(ctx, plan)
@@ -136,6 +136,7 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 				"Stop the clients and delete that topic, or name the topics to restore with --topic.", c.name)
 		}
 	}
+	due = r.planSchemas(ctx, plan, due)
 	if len(due) > 0 {
 		plan.BackupAt = savedAt(due)
 	}

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -35,6 +36,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 			At:             time.Now().UTC(),
 			MetadataOffset: image.Offset(),
 			NextProducerID: image.NextProducerID(),
+			SchemasTopic:   b.Settings().String("schema.registry.topic"),
 		},
 		LogLedElsewhere: func(topic backup.ID, partition int32) bool {
 			return b.isLedElsewhere(image.TopicByID(metadata.UUID(topic)), partition)
@@ -57,6 +59,10 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 	}
 	if len(tieredTopics) > 0 {
 		s.Shards, s.Lacks = b.shards(ctx, image, tieredTopics)
+	}
+	err := b.lookAtSchemas(image, s)
+	if err != nil {
+		s.Lacks = fmt.Errorf("the schemas of topic %s cannot be read: %w", s.SchemasTopic, err)
 	}
 	return s
 }

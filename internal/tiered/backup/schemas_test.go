@@ -1,0 +1,143 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+)
+
+var schemasTopic = Topic{Name: DefaultSchemasTopic, ID: ID{1: 2}, Partitions: 1}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func writerOf(bucket *layout.Bucket, cluster byte, broker int32) *Writer {
+	return NewWriter(Options{
+		Bucket:  bucket,
+		Broker:  broker,
+		Cluster: func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: cluster}} },
+		Allow:   func(context.Context) error { return nil },
+	})
+}
+
+// writeAsLeader makes one backup. Each byte of content stands for a record.
+func writeAsLeader(t *testing.T, w *Writer, epoch int32, content string) error {
+	sight := sightOf(&File{At: time.Now(), Broker: w.o.Broker, Topics: []Topic{schemasTopic}})
+	sight.LedSchemas = SchemasLog{Topic: schemasTopic.ID, LeaderEpoch: epoch, End: int64(len(content))}
+	sight.ReadSchemas = func(context.Context) ([]byte, error) { return []byte(content), nil }
+	w.o.Look = func(context.Context) *Sight { return sight }
+	return w.write(t.Context())
+}
+
+func firstSchemas(t *testing.T, bucket *layout.Bucket) (string, error) {
+	t.Helper()
+	b, _, err := Read(t.Context(), bucket.Store(), "")
+	if err != nil || len(b.Schemas) == 0 || b.Schemas[0].Copy == nil {
+		t.Fatalf("the backup is %+v, %v, want one with schemas", b, err)
+	}
+	content, err := b.Schemas[0].Batches(t.Context(), bucket)
+	return string(content), err
+}
+
+func wantSchemas(t *testing.T, bucket *layout.Bucket, when, want string) {
+	t.Helper()
+	got, err := firstSchemas(t, bucket)
+	if got != want || err != nil {
+		t.Errorf("%s the schemas are %q, %v, want %q", when, got, err, want)
+	}
+}
+
+func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
+	store := objstore.NewMemory()
+	bucket := layout.New(store, layout.Options{})
+	w := writerOf(bucket, 1, 1)
+	must(t, writeAsLeader(t, w, 1, "a"))
+	before := store.Count()
+	must(t, writeAsLeader(t, w, 1, "a"))
+	if got := store.Count() - before; got != 1 {
+		t.Errorf("a backup without a change costs %d requests, want 1", got)
+	}
+	must(t, writeAsLeader(t, w, 1, "ab"))
+	wantSchemas(t, bucket, "after a change", "ab")
+	if keys := store.Keys(""); len(keys) != 4 {
+		t.Errorf("the store has %q, want the broker's object and one segment", keys)
+	}
+	listed, err := inventory.Take(t.Context(), bucket)
+	if err != nil || len(listed.Segments)+listed.Others > 0 {
+		t.Errorf("a listing has %+v, %v, want nothing that could pass for an orphan", listed, err)
+	}
+}
+
+func TestGoodSchemasAreNotReplaced(t *testing.T) {
+	bucket := layout.New(objstore.NewMemory(), layout.Options{})
+	must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 2, "ab"))
+	must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, "a"))
+	wantSchemas(t, bucket, "after a stale leader has written", "ab")
+	must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 3, ""))
+	wantSchemas(t, bucket, "after the leader has started with an empty disk", "ab")
+	must(t, writeAsLeader(t, writerOf(bucket, 2, 11), 9, "x"))
+	wantSchemas(t, bucket, "after another cluster has written", "ab")
+}
+
+func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
+	const requests = 6 // the segment, the broker's object, the listing and the deletion
+	for failing := 1; failing <= requests; failing++ {
+		store := objstore.NewMemory()
+		bucket := layout.New(store, layout.Options{})
+		w := writerOf(bucket, 1, 1)
+		must(t, writeAsLeader(t, w, 1, "a"))
+		made := 0
+		store.SetFaults(func(objstore.Request) (fault objstore.Fault) {
+			made++
+			if made == failing {
+				fault.Err = objstore.ErrDown
+			}
+			return fault
+		})
+		if writeAsLeader(t, w, 1, "ab") == nil {
+			t.Errorf("the failure of request %d is not reported", failing)
+		}
+		_, err := firstSchemas(t, bucket)
+		must(t, err)
+		must(t, writeAsLeader(t, w, 1, "ab"))
+		wantSchemas(t, bucket, "after the next backup", "ab")
+		if keys := store.Keys(""); len(keys) != 4 {
+			t.Errorf("the failure of request %d leaves %q", failing, keys)
+		}
+	}
+}
+
+func TestSchemasAreEncryptedLikeSegments(t *testing.T) {
+	const keys = "../layout/testdata/plugin-1.0.0/"
+	const secret = "the fields of a patient"
+	public, publicErr := os.ReadFile(keys + "public.pem")
+	private, privateErr := os.ReadFile(keys + "private.pem")
+	pair, err := layout.LoadKeyPair(public, private)
+	must(t, errors.Join(publicErr, privateErr, err))
+	store := objstore.NewMemory()
+	bucket := layout.New(store, layout.Options{Encrypt: true, KeyID: "k", Keys: map[string]layout.KeyPair{"k": pair}})
+	must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, secret))
+	wantSchemas(t, bucket, "with the key pair", secret)
+	for _, key := range store.Keys("") {
+		if content, _ := store.Bytes(key); bytes.Contains(content, []byte(secret)) {
+			t.Errorf("%s has the schemas in the clear", key)
+		}
+	}
+	_, err = firstSchemas(t, layout.New(store, layout.Options{}))
+	if !errors.Is(err, layout.ErrNoKey) {
+		t.Errorf("without the key pair the error is %v", err)
+	}
+}

@@ -1,0 +1,86 @@
+package source
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+	"gregor/internal/replica"
+	"gregor/internal/tiered/backup"
+)
+
+const readBytes = 1 << 20
+
+// lookAtSchemas adds the topic of the schema registry to a sight, if this broker leads it.
+func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
+	topic := image.Topic(s.SchemasTopic)
+	leads := topic != nil && len(topic.Partitions) > 0 && topic.Partitions[0].Leader == b.ID
+	if !leads || config.IsTiered(image.Config(metadata.TopicConfig, topic.Name)) {
+		return nil
+	}
+	partition, err := b.Replicas.PartitionByID(topic.ID, 0)
+	if err != nil {
+		return err
+	}
+	// A new leader refuses this until it knows all that was committed before it (KIP-207), so its copy lacks nothing of the last one's.
+	epoch := topic.Partitions[0].LeaderEpoch
+	end, err := partition.ListOffset(replica.LatestTimestamp, replica.ReadUncommitted, epoch)
+	if err != nil {
+		return err
+	}
+	s.LedSchemas = backup.SchemasLog{Topic: backup.ID(topic.ID), LeaderEpoch: epoch, End: end.Offset}
+	s.ReadSchemas = func(ctx context.Context) ([]byte, error) { return readLog(ctx, partition, epoch, end.Offset) }
+	return nil
+}
+
+// readLog returns the committed batches from the start of a log, at least up to end.
+func readLog(ctx context.Context, partition *replica.Partition, epoch int32, end int64) ([]byte, error) {
+	start, err := partition.ListOffset(replica.EarliestTimestamp, replica.ReadUncommitted, epoch)
+	if err != nil {
+		return nil, err
+	}
+	var all []byte
+	for offset := start.Offset; offset < end; {
+		batches, next, err := readBatches(ctx, partition, epoch, offset)
+		if err != nil {
+			return nil, fmt.Errorf("reading offset %d: %w", offset, err)
+		}
+		if len(all)+len(batches) > backup.MaxSchemasBytes {
+			return nil, fmt.Errorf("the topic has more than %d bytes; check that it is compacted", backup.MaxSchemasBytes)
+		}
+		all = append(all, batches...)
+		offset = next
+	}
+	return all, nil
+}
+
+// readBatches returns at least one whole batch, and the offset after the last. A damaged one must not replace its good copy.
+func readBatches(ctx context.Context, partition *replica.Partition, epoch int32, offset int64) (batches []byte, next int64, err error) {
+	result, err := partition.ReadWaiting(ctx, replica.ReadOptions{
+		Offset: offset, LastFetchedEpoch: replica.NoEpoch, LeaderEpoch: epoch, MaxBytes: readBytes, AtLeastOne: true,
+	})
+	defer result.Slice.Close()
+	if err != nil {
+		return nil, 0, err
+	}
+	batches, err = result.Slice.Bytes()
+	if err != nil {
+		return nil, 0, err
+	}
+	for size := 0; ; {
+		batch, _, err := record.Next(batches[size:])
+		if err == nil {
+			err = batch.CheckCRC()
+		}
+		if err != nil && size == 0 {
+			return nil, 0, err
+		}
+		if err != nil {
+			return batches[:size], next, nil // the next read begins with this batch
+		}
+		size += len(batch)
+		next = batch.NextOffset()
+	}
+}

@@ -1,0 +1,130 @@
+package restore
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"iter"
+	"slices"
+
+	"gregor/internal/record"
+	"gregor/internal/tiered/backup"
+)
+
+const (
+	// noopKey is that of a record which all registries ignore.
+	noopKey = `{"keytype":"NOOP","magic":0}`
+	// maxBatchBytes is the registry's limit for the records of a batch.
+	maxBatchBytes = 64 << 20
+)
+
+var errOtherHistories = errors.New("the topics come from clusters that had different schemas; restore those of one cluster with --topic")
+
+// history is what a topic of a schema registry has below an offset.
+type history struct {
+	records []record.Record // by offset; without those that mean nothing to a registry
+	end     int64
+}
+
+func historyOf(batches []byte) (*history, error) {
+	h := &history{}
+	for len(batches) > 0 {
+		batch, rest, err := record.Next(batches)
+		if err != nil {
+			return nil, err
+		}
+		h.add(batch)
+		batches = rest
+	}
+	return h, nil
+}
+
+// add skips what the registry skips: markers, records without a key, and the rest of a batch that cannot be decoded.
+func (h *history) add(batch record.Batch) {
+	h.end = batch.NextOffset()
+	if batch.IsControl() {
+		return
+	}
+	for r, err := range batch.RecordsWithin(maxBatchBytes) {
+		if err != nil {
+			return
+		}
+		if r.Key != nil && string(r.Key) != noopKey {
+			h.records = append(h.records, record.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
+		}
+	}
+}
+
+func (h *history) find(offset int64) (index int, found bool) {
+	return slices.BinarySearchFunc(h.records, offset, func(r record.Record, offset int64) int { return cmp.Compare(r.Offset, offset) })
+}
+
+// from yields a record for each offset from first on. Each record must keep its offset: one of Redpanda counts only at the offset that
+// its key names. So NOOP records fill the gaps that compaction has left.
+func (h *history) from(first int64) iter.Seq[record.Record] {
+	return func(yield func(record.Record) bool) {
+		next, _ := h.find(first)
+		offset := first
+		for _, r := range h.records[next:] {
+			for ; offset < r.Offset; offset++ {
+				if !yield(record.Record{Offset: offset, Timestamp: r.Timestamp, Key: []byte(noopKey)}) {
+					return
+				}
+			}
+			if !yield(r) {
+				return
+			}
+			offset++
+		}
+	}
+}
+
+// countFrom returns the number of records from an offset on.
+func (h *history) countFrom(offset int64) int {
+	next, _ := h.find(offset)
+	return len(h.records) - next
+}
+
+// stemsFrom reports whether h is a restore of origin, which may be unfinished, or may have gone on and been compacted. As far as
+// both reach, h must have no record of its own, and must have each value of origin or a later record with its key. In doubt it says no.
+func (h *history) stemsFrom(origin *history) bool {
+	lastOffsets := map[string]int64{}
+	for _, r := range h.records {
+		if origin.countFrom(r.Offset) > 0 && !origin.has(r) {
+			return false
+		}
+		lastOffsets[string(r.Key)] = r.Offset
+	}
+	return !slices.ContainsFunc(origin.records, func(r record.Record) bool {
+		last, hasKey := lastOffsets[string(r.Key)]
+		return r.Offset < h.end && r.Value != nil && (!hasKey || last < r.Offset)
+	})
+}
+
+func (h *history) has(r record.Record) bool {
+	i, found := h.find(r.Offset)
+	return found && bytes.Equal(h.records[i].Key, r.Key) && bytes.Equal(h.records[i].Value, r.Value)
+}
+
+// schemasSource is the copy of the schemas of one cluster.
+type schemasSource struct {
+	saved   *backup.SavedSchemas
+	history *history
+	needed  bool // a topic that is restored comes from this cluster
+}
+
+// chooseSource takes the sources in the order of their clusters, from the first that is needed. A later one takes its place only if it
+// continues it. So neither an unfinished restore nor a cluster that has started again from id 1 hides the schemas of the records.
+func chooseSource(sources []schemasSource) (schemasSource, error) {
+	chosen := sources[0]
+	for _, later := range sources[1:] {
+		continues := later.history.stemsFrom(chosen.history)
+		if !continues && later.needed {
+			return chosen, errOtherHistories
+		}
+		if continues && chosen.history.countFrom(later.history.end) == 0 {
+			chosen = later
+		}
+	}
+	return chosen, nil
+}

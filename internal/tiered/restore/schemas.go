@@ -1,0 +1,198 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/words"
+)
+
+const (
+	schemasTopicKey  = "schema.registry.topic"
+	cleanupPolicyKey = "cleanup.policy"
+	idsAreReused     = "restored records name ids that may then mean other schemas"
+)
+
+// planSchemas adds the schemas that the due topics need to the plan. It returns the topics without that of the schemas.
+func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate) []*candidate {
+	sources := r.schemasSources(plan, due)
+	if len(sources) == 0 {
+		return due
+	}
+	name := sources[0].saved.Name
+	plan.Skipped = slices.DeleteFunc(plan.Skipped, func(s Skipped) bool { return s.Topic == name })
+	if r.NoSchemas {
+		plan.note("The schemas of topic %s are left out: %s.", name, idsAreReused)
+		return due
+	}
+	source, err := r.readSchemas(ctx, sources)
+	if err == nil {
+		plan.Schemas, err = r.lackingSchemas(ctx, plan, source)
+	}
+	switch {
+	case err == nil:
+	case len(due) == 0 && !slices.Contains(r.Topics, name):
+		plan.note("The schemas of topic %s are left out: %v.", name, err)
+	default:
+		plan.obstacle("The schemas of topic %s cannot be restored: %v. --no-schemas goes on without them; %s.", name, err, idsAreReused)
+	}
+	return slices.DeleteFunc(due, func(c *candidate) bool { return c.name == name && c.isLocal() })
+}
+
+// schemasSources returns the copies of other clusters, from the first that a topic needs. If no topic tells, the last one is needed.
+func (r *restorer) schemasSources(plan *Plan, due []*candidate) []schemasSource {
+	var sources []schemasSource
+	for _, saved := range r.backup.Schemas {
+		needed := slices.ContainsFunc(due, func(c *candidate) bool { return c.saved != nil && c.saved.Schemas == saved && !c.isLocal() })
+		switch {
+		case saved.Cluster == r.catalog.Cluster.MetadataTopic:
+		case saved.Copy != nil:
+			sources = append(sources, schemasSource{saved: saved, needed: needed})
+		case needed:
+			plan.note("The old cluster had topic %s, but its backup has no schemas: the topic was empty, or its leader has not saved it. "+
+				"Before the clients start, register the schemas under their old ids in mode IMPORT. If you do not, %s.", saved.Name, idsAreReused)
+		}
+	}
+	if len(sources) == 0 {
+		return nil
+	}
+	first := slices.IndexFunc(sources, func(s schemasSource) bool { return s.needed })
+	if first < 0 {
+		first = len(sources) - 1
+		sources[first].needed = true
+	}
+	return sources[first:]
+}
+
+func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) (schemasSource, error) {
+	var readable []schemasSource
+	for _, s := range sources {
+		batches, err := s.saved.Batches(ctx, r.bucket)
+		if err == nil {
+			s.history, err = historyOf(batches)
+		}
+		switch {
+		case err == nil:
+			readable = append(readable, s)
+		case !s.needed:
+		case errors.Is(err, layout.ErrNoKey):
+			return s, fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
+		default:
+			return s, fmt.Errorf("their copy cannot be read: %w. If the old cluster runs, it may just have replaced it, so try again", err)
+		}
+	}
+	return chooseSource(readable)
+}
+
+// lackingSchemas returns nil if the cluster has all records of the source.
+func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, source schemasSource) (*Schemas, error) {
+	s := &Schemas{Topic: source.saved.Name, SavedAt: source.saved.Copy.At, history: source.history}
+	cluster, err := r.client.Describe(ctx, s.Topic)
+	if err != nil {
+		return nil, err
+	}
+	existing := cluster.Topics[s.Topic]
+	if existing != nil {
+		s.from, err = r.restoredEnd(ctx, tiered.Partition{Topic: s.Topic, TopicID: existing.ID}, s.history)
+	}
+	s.Records = s.history.countFrom(s.from)
+	if err != nil || s.Records == 0 {
+		return nil, err
+	}
+	err = r.checkSchemasName(ctx, plan, s.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if existing != nil {
+		return s, r.checkSchemasTopic(ctx, s.Topic, existing)
+	}
+	s.create = newSchemasTopic(source.saved, r.Replicas)
+	if int(s.create.Replicas) > len(cluster.Brokers) {
+		return s, fmt.Errorf("it needs %s, and the cluster has %d. Start more, or give a lower --replication-factor",
+			words.Count(int(s.create.Replicas), "broker"), len(cluster.Brokers))
+	}
+	_, _, err = r.client.Validate(ctx, *s.create)
+	return s, err
+}
+
+// restoredEnd returns where an earlier restore has stopped, and an error if the topic has other records.
+func (r *restorer) restoredEnd(ctx context.Context, p tiered.Partition, saved *history) (int64, error) {
+	var present history
+	err := r.client.ReadAll(ctx, p, present.add)
+	if err == nil && !present.stemsFrom(saved) {
+		err = errors.New("the cluster has other records in that topic, and two registries cannot be merged. " +
+			"Stop the clients and any registry, and delete the topic, or restore into an empty cluster")
+	}
+	return present.end, err
+}
+
+// checkSchemasName refuses a topic that the brokers would not read.
+func (r *restorer) checkSchemasName(ctx context.Context, plan *Plan, name string) error {
+	settings, _, err := r.client.BrokerSettings(ctx)
+	if isRefusal(err) {
+		plan.note("Make sure that the brokers have %s=%s. They do not tell: %v.", schemasTopicKey, name, err)
+		return nil
+	}
+	theirs := cmp.Or(settings[schemasTopicKey], backup.DefaultSchemasTopic)
+	if err == nil && theirs != name {
+		return fmt.Errorf("the brokers look for schemas in topic %s. Restart them with %s=%s", theirs, schemasTopicKey, name)
+	}
+	return err
+}
+
+// checkSchemasTopic refuses a topic in which the schemas would not last. A client may have created it by using its name.
+func (r *restorer) checkSchemasTopic(ctx context.Context, name string, existing *admin.Topic) error {
+	settings, err := r.client.TopicSettings(ctx, []string{name}, cleanupPolicyKey)
+	if err == nil && (len(existing.Leaders) != 1 || strings.TrimSpace(settings[name][cleanupPolicyKey]) != "compact") {
+		return errors.New("the cluster has that topic, but not with 1 partition and cleanup.policy=compact. Change it, or delete it")
+	}
+	return err
+}
+
+// newSchemasTopic ignores Options.Settings, which are meant for topics with a retention.
+func newSchemasTopic(saved *backup.SavedSchemas, replicas int16) *admin.NewTopic {
+	t := &admin.NewTopic{Name: saved.Name, Partitions: 1, Replicas: cmp.Or(replicas, saved.Replicas)}
+	t.Settings = ownSettings(&Topic{Local: true}, &backup.Saved{Topic: saved.Topic})
+	t.Settings[cleanupPolicyKey] = "compact"
+	if t.Replicas < saved.Replicas {
+		delete(t.Settings, minISRKey)
+	}
+	return t
+}
+
+// trialOf returns the request with which a plan asks whether the cluster accepts a topic. A cluster that serves no registry accepts
+// schema validation only once the topic of the schemas exists.
+func (p *Plan) trialOf(t *Topic) admin.NewTopic {
+	trial := t.newTopic()
+	if p.Schemas != nil && p.Schemas.create != nil {
+		maps.DeleteFunc(trial.Settings, func(key, _ string) bool {
+			return key == metadata.KeyValidationKey || key == metadata.ValueValidationKey
+		})
+	}
+	return trial
+}
+
+func (r *restorer) restoreSchemas(ctx context.Context, s *Schemas) error {
+	r.Say(fmt.Sprintf("Restoring the schemas in topic %s.", s.Topic))
+	if s.create != nil {
+		err := r.client.Create(ctx, *s.create)
+		if err != nil {
+			return err
+		}
+	}
+	id, err := r.client.AwaitTopicID(ctx, s.Topic)
+	if err != nil {
+		return err
+	}
+	return r.client.AppendAt(ctx, tiered.Partition{Topic: s.Topic, TopicID: id}, s.history.from(s.from))
+}

@@ -1,0 +1,72 @@
+package tiered
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/kit"
+)
+
+const schemasTopic = "_schemas"
+
+// registry is the URL of a schema registry.
+type registry string
+
+func newRegistry(t *testing.T) registry {
+	return registry(fmt.Sprint("http://127.0.0.1:", kit.FreePort(t)))
+}
+
+func (r registry) setting() string { return "schema.registry.listener=" + string(r) }
+
+// wantID registers a primitive type of Avro, under a subject of its name.
+func (r registry) wantID(t *testing.T, primitive string, want int) {
+	t.Helper()
+	body := strings.NewReader(fmt.Sprintf(`{"schema":"\"%s\""}`, primitive))
+	resp, err := http.Post(fmt.Sprintf("%s/subjects/%s/versions", r, primitive), "application/json", body)
+	must(t, err)
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(resp.Body)
+	if err != nil || !strings.Contains(string(answer), fmt.Sprintf(`"id":%d,`, want)) {
+		t.Errorf("registering %s gives %s, %v, want the id %d", primitive, answer, err, want)
+	}
+}
+
+// redpandaRecords are what Redpanda writes for some primitive types, with ids from 1. A record that a restore does not copy comes first.
+// Each is so large that it is restored in a batch of its own.
+func redpandaRecords(primitives ...string) []*kgo.Record {
+	records := []*kgo.Record{{Topic: schemasTopic, Key: []byte(`{"keytype":"NOOP","magic":0}`)}}
+	padding := strings.Repeat(" ", 600<<10)
+	for i, name := range primitives {
+		records = append(records, &kgo.Record{
+			Topic: schemasTopic,
+			Key:   fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":%q,"version":1,"magic":1,"seq":%d,"node":0}`, name, i+1),
+			Value: fmt.Appendf(nil, `{"subject":%q,"version":1,"id":%d,"schema":"\"%s\""%s}`, name, i+1, name, padding),
+		})
+	}
+	return records
+}
+
+// newSchemasTopic makes the topic as another registry would.
+func (c *cluster) newSchemasTopic(t *testing.T, primitives ...string) {
+	t.Helper()
+	client := c.client(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	_, err := kadm.NewClient(client).CreateTopic(kit.Context(t), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, schemasTopic)
+	must(t, err)
+	kit.Produce(t, client, redpandaRecords(primitives...)...)
+}
+
+// refuseOtherSchemas leaves the cluster as a restore does that has stopped after the first schema.
+func refuseOtherSchemas(t *testing.T, c *cluster) {
+	c.newSchemasTopic(t, "bytes")
+	c.tiered(t, 1, "restore --execute", "cannot be merged", "--no-schemas", "Nothing was restored")
+	c.tiered(t, 0, "restore --no-schemas", "schemas of topic _schemas are left out")
+	c.tool(t, "topics", "--delete", "--topic", schemasTopic)
+	c.newSchemasTopic(t, "int")
+	c.tiered(t, 0, "restore", "Schemas: 1 record of topic _schemas")
+}
