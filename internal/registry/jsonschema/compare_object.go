@@ -21,7 +21,9 @@ func (k *check) objects(reader, writer *node) {
 		}
 	}
 	k.patternProperties(r, w)
-	k.rests("Properties", r.rest, w.rest, k.policy == lenient)
+	if !w.rest.additional.is(kindNothing) {
+		k.rests("Properties", r.rest, w.rest, k.policy == lenient)
+	}
 	if r.propertyNames != nil && !k.covers(r.propertyNames, k.anyString) {
 		k.require(r.propertyNames, cmp.Or(w.propertyNames, k.anyString), "propertyNames")
 	}
