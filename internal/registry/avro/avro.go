@@ -51,14 +51,21 @@ func (s *parsed) Text() string { return s.text }
 
 func (s *parsed) Normalized() (string, error) {
 	p := newPrinter(s.imported)
-	p.normalize = true
+	p.form = normalForm
 	return p.text(s.root)
 }
 
+// Formatted knows "resolved", which has all types inline, and "comparable", which also sorts all whose order has no meaning. Unlike the
+// normal form it keeps every doc and default as it is, so it tells whether two texts are the same schema.
 func (s *parsed) Formatted(format string) (string, bool, error) {
-	if !strings.EqualFold(format, "resolved") {
+	p := newPrinter(nil)
+	switch strings.ToLower(format) {
+	case "resolved":
+	case "comparable":
+		p.form = comparableForm
+	default:
 		return "", false, nil
 	}
-	text, err := newPrinter(nil).text(s.root)
+	text, err := p.text(s.root)
 	return text, true, err
 }

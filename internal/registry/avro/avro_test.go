@@ -44,6 +44,25 @@ func TestNormalizingOrdersPropertiesAndTypesDefaults(t *testing.T) {
 	}
 }
 
+func TestTheComparableFormOverlooksOrderAndKeepsDefaults(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{`"int","p":{"a":1,"b":2},"q":1`, `"int","q":1,"p":{"b":2,"a":1}`, true},
+		{`"int","aliases":["x","y"]`, `"int","aliases":["y","x"]`, true},
+		{`{"type":"error","name":"S","fields":[],"aliases":["B","A"]}`, `{"type":"record","name":"S","fields":[],"aliases":["A","B"]}`, true},
+		{`["null","string"],"default":"a"`, `["null","string"],"default":"b"`, false},
+		{`"float","default":1`, `"float","default":1.0`, false},
+	} {
+		a, _, _ := mustParse(t, record("R", c.a)).Formatted("comparable")
+		b, _, _ := mustParse(t, record("R", c.b)).Formatted("comparable")
+		if a == "" || (a == b) != c.same {
+			t.Errorf("%s and %s become %s and %s, want the same: %v", c.a, c.b, a, b, c.same)
+		}
+	}
+}
+
 func TestMistakesThatOlderRegistriesAcceptedPassOnlyInStoredSchemas(t *testing.T) {
 	for _, c := range [][2]string{
 		{record("R", `"int","default":"x"`), `record R: field "a": the default "x" is not a value`},

@@ -9,31 +9,42 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
+// comparable returns a copy without the differences that a lookup overlooks, apart from the order of properties.
+func (n *node) comparable() *node {
+	same := *n
+	same.isError = false
+	same.aliases = slices.SortedFunc(slices.Values(n.aliases), compareNames)
+	return &same
+}
+
+func (f *field) comparable() *field {
+	same := *f
+	same.aliases = slices.SortedFunc(slices.Values(f.aliases), jsontree.CompareKeys)
+	return &same
+}
+
 // normalized returns a copy with its own attributes in normal form. The printer does the same for the types and fields inside.
 func (n *node) normalized() *node {
-	normal := *n
-	normal.isError = false
+	normal := n.comparable()
 	if n.doc != nil && n.doc.Text == "" {
 		normal.doc = nil
 	}
-	normal.aliases = slices.SortedFunc(slices.Values(n.aliases), compareNames)
 	normal.properties = newObject()
 	for _, key := range n.leadingProperties() {
 		normal.properties.Set(key, n.properties.Get(key))
 	}
 	setAll(normal.properties, normalValue(nil, n.properties))
-	return &normal
+	return normal
 }
 
 func (f *field) normalized() *field {
-	normal := *f
-	normal.aliases = slices.SortedFunc(slices.Values(f.aliases), jsontree.CompareKeys)
+	normal := f.comparable()
 	normal.properties = normalValue(nil, f.properties)
 	normal.defaultValue = normalValue(f.typ, f.defaultValue)
 	if f.losesDefault() {
 		normal.defaultValue = nil
 	}
-	return &normal
+	return normal
 }
 
 func compareNames(a, b name) int {

@@ -8,9 +8,17 @@ import (
 	"gregor/internal/registry/schema"
 )
 
+type form int
+
+const (
+	plainForm form = iota
+	normalForm
+	comparableForm
+)
+
 // printer writes a schema as Java's Schema.toString does: a named type is defined where it is first used.
 type printer struct {
-	normalize bool
+	form form
 	// newProperties take the place of those in the schema, which is immutable.
 	newProperties map[*annotations]*jsontree.Value
 
@@ -34,7 +42,7 @@ func (p *printer) text(root *node) (string, error) {
 	if depthOf(tree) > schema.MaxDepth {
 		return "", fmt.Errorf("with each type defined where it is first used, the schema is nested more than %d deep", schema.MaxDepth)
 	}
-	return tree.Print(jsontree.Style{}), p.err
+	return tree.Print(jsontree.Style{SortKeys: p.form == comparableForm}), p.err
 }
 
 // anyType prints a type that is inside depth others. It cuts off a tree that is too deep, which text then refuses.
@@ -49,8 +57,11 @@ func (p *printer) anyType(n *node, space string, depth int) *jsontree.Value {
 	case n.kind == kindUnion:
 		return arrayOf(n.branches, func(branch *node) *jsontree.Value { return p.anyType(branch, space, depth+1) })
 	}
-	if p.normalize {
+	switch p.form {
+	case normalForm:
 		n = n.normalized()
+	case comparableForm:
+		n = n.comparable()
 	}
 	object := newObject()
 	object.Set("type", jsontree.NewString(n.kind.String()))
@@ -98,8 +109,11 @@ func (p *printer) define(object *jsontree.Value, n *node, space string, depth in
 }
 
 func (p *printer) field(f *field, space string, depth int) *jsontree.Value {
-	if p.normalize {
+	switch p.form {
+	case normalForm:
 		f = f.normalized()
+	case comparableForm:
+		f = f.comparable()
 	}
 	object := newObject()
 	object.Set("name", jsontree.NewString(f.name))
