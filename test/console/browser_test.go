@@ -224,6 +224,9 @@ func (b *browser) screenshot(name, scheme string) {
 		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 	must(b.t, err)
 	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 900)))
+	height, err := strconv.ParseInt(b.eval(`() => Math.min(960, document.body.offsetHeight)`), 10, 64)
+	must(b.t, err)
+	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, height)))
 	b.check()
 	if dark := b.eval(`() => getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 128`); dark != fmt.Sprint(scheme == "dark") {
 		b.t.Errorf("the background is not %s", scheme)

@@ -35,6 +35,9 @@ func TestTutorial(t *testing.T) {
 	b.count(".producers .chip", 9)
 	b.count(".groups .box:has(.chip)", 3)
 	b.count(".wires:has(.flows):not(:has(path:not(.flows)))", 1)
+	if *screenshots {
+		b.see("#findings", "The doctor found")
+	}
 	b.screenshot("overview", "light")
 	b.follow("shipping")
 	b.count(".trend", 1)

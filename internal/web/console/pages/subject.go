@@ -20,6 +20,9 @@ const shownSchemaBytes = 24 << 10
 
 // subjectPage begins a page about a subject, and returns its versions, also the deleted ones, the newest first.
 func subjectPage(ctx context.Context, r *Request, p *view.Page) ([]int, error) {
+	if slices.Contains([]string{"", ".", ".."}, r.name()) { // no URL of a registry can have these
+		return nil, missing("subject", r.name())
+	}
 	versions, err := r.Schemas.Versions(ctx, r.name(), true)
 	if len(versions) == 0 {
 		return nil, cmp.Or(err, missing("subject", r.name()))
