@@ -120,3 +120,8 @@ func (n *Node) createOwnTopic(ctx context.Context, req *kmsg.CreateTopicsRequest
 	from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
 	n.plane.Forwarder().Do(ctx, from, req, done)
 }
+
+// awaitMetadata returns when the active controller has confirmed that this broker is in service, and has the current metadata.
+func (n *Node) awaitMetadata(ctx context.Context) error {
+	return n.broker.registration.AwaitCurrent(ctx, func() int64 { return n.plane.Controller().Status().LeaderCommitted })
+}

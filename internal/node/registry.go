@@ -27,6 +27,7 @@ func (n *Node) newSchemas() {
 		ReplicationFactor: v.SchemasReplicationFactor(),
 		Group:             v.String("schema.registry.group.id"),
 		Image:             n.Image,
+		AwaitMetadata:     n.awaitMetadata,
 		Broker: func(id int32) store.Broker {
 			if id == n.NodeID() {
 				return store.Local{Replicas: b.replicas, Groups: b.groups, Sequencer: b.sequencer}

@@ -190,9 +190,7 @@ func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options
 		_, err := t.bucket.Manifest(ctx, s)
 		return err
 	}
-	o.AwaitMetadata = func(ctx context.Context) error {
-		return n.broker.registration.AwaitCurrent(ctx, func() int64 { return n.plane.Controller().Status().LeaderCommitted })
-	}
+	o.AwaitMetadata = n.awaitMetadata
 	o.AbortUploads = func(ctx context.Context, before time.Time) (int, error) {
 		return t.Store.AbortUploads(ctx, t.Layout.Prefix, before)
 	}

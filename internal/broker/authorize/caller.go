@@ -3,6 +3,7 @@ package authorize
 import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 	"gregor/internal/server"
 	"gregor/internal/tiered"
 
@@ -48,7 +49,7 @@ func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 	if reason.Allowed {
 		return true
 	}
-	if !reason.Denies() && c.isWorkOfBrokers(kind, name) && c.isBroker() {
+	if !reason.Denies() && c.isBroker() && c.isWorkOfBrokers(kind, name) {
 		return true
 	}
 	c.Node.LogDenial(c, op, kind, name, reason)
@@ -63,6 +64,8 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 		return kind == kmsg.ACLResourceTypeTopic && name == tiered.MetadataTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
 		return kind == kmsg.ACLResourceTypeTopic && (name == tiered.MetadataTopic || name == schemasTopic)
+	case kmsg.CreateTopics: // at a controller, which lacks the settings of the brokers
+		return kind == kmsg.ACLResourceTypeTopic && usage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:
 		return kind == kmsg.ACLResourceTypeGroup && name == registryGroup
 	}

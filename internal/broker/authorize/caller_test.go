@@ -10,7 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-type silentNode struct{ Node }
+type silentNode struct {
+	Node
+	image *metadata.Image
+}
+
+func (n silentNode) Image() *metadata.Image { return n.image }
 
 func (silentNode) LogDenial(Caller, kmsg.ACLOperation, kmsg.ACLResourceType, string, acl.Reason) {}
 
@@ -28,6 +33,7 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 	isBroker := entry("User:broker", kmsg.ACLPermissionTypeAllow, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, tiered.MetadataTopic)
 	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, tiered.MetadataTopic)
+	serves := &metadata.RegisterBrokerRecord{Features: []metadata.RecordFeature{{Name: "gregor.schema.registry._schemas", MaxSupportedVersion: 1}}}
 	for name, c := range map[string]struct {
 		acls           []metadata.Record
 		allowUnguarded bool
@@ -43,6 +49,8 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 		"fetch schemas":       {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", true},
 		"produce schemas":     {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "_schemas", false},
 		"schemas of others":   {nil, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", false},
+		"create schemas":      {[]metadata.Record{isBroker, serves}, false, kmsg.CreateTopics, kmsg.ACLOperationCreate, "_schemas", true},
+		"create another":      {[]metadata.Record{isBroker, serves}, false, kmsg.CreateTopics, kmsg.ACLOperationCreate, "orders", false},
 		"another topic":       {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "orders", false},
 		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, tiered.MetadataTopic, false},
 		"no ClusterAction":    {nil, false, kmsg.Produce, write, tiered.MetadataTopic, false},
@@ -55,8 +63,9 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 			}
 		}
 		authorizer := acl.New(nil, c.allowUnguarded)
-		authorizer.Publish(delta, delta.Image(0, 0))
-		caller := Caller{Node: silentNode{}, Authorizer: authorizer, Client: acl.Client{Principal: "User:broker"}, Key: int16(c.key)}
+		image := delta.Image(0, 0)
+		authorizer.Publish(delta, image)
+		caller := Caller{Node: silentNode{image: image}, Authorizer: authorizer, Client: acl.Client{Principal: "User:broker"}, Key: int16(c.key)}
 		if got := caller.May(c.op, topic, c.topic); got != c.want {
 			t.Errorf("%s: allowed is %t, want %t", name, got, c.want)
 		}

@@ -33,8 +33,8 @@ type Position struct {
 
 // Broker is this broker or another.
 type Broker interface {
-	// ListOffset takes replica.EarliestTimestamp or replica.LatestTimestamp. A new leader refuses the latter until it knows all that
-	// was committed before it (KIP-207).
+	// ListOffset takes replica.EarliestTimestamp or replica.LatestTimestamp. A new leader answers the latter with
+	// kerr.OffsetNotAvailable until it knows all that was committed before it (KIP-207).
 	ListOffset(ctx context.Context, of Leadership, timestamp int64) (int64, error)
 	// Read returns committed batches, of which the last may be cut. It does not wait for new ones. Its errors include errDiverged
 	// and kerr.OffsetOutOfRange.

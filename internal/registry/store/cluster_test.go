@@ -44,6 +44,7 @@ type cluster struct {
 	policy    string
 	members   int
 	down      bool
+	lagging   bool // the leader does not know yet what was committed before it
 	commitErr error
 	requests  int
 	// beforeAppend runs once, before the next append of the sequencer.
@@ -147,6 +148,9 @@ func (c *cluster) answer(of Leadership, serve func() error) error {
 
 func (c *cluster) ListOffset(_ context.Context, of Leadership, timestamp int64) (offset int64, err error) {
 	err = c.answer(of, func() error {
+		if timestamp == replica.LatestTimestamp && c.lagging {
+			return kerr.OffsetNotAvailable
+		}
 		if timestamp == replica.LatestTimestamp {
 			offset = c.end
 		}
@@ -212,6 +216,10 @@ func (c *cluster) broker(id int32) *broker {
 				return old
 			}
 			return c.image
+		},
+		AwaitMetadata: func(context.Context) error {
+			c.locked(func() { delete(c.frozen, id) })
+			return nil
 		},
 		CleanupPolicy: func() ([]string, error) {
 			c.mu.Lock()

@@ -27,6 +27,9 @@ func (l Local) ListOffset(_ context.Context, of Leadership, timestamp int64) (in
 		return 0, err
 	}
 	found, err := partition.ListOffset(timestamp, replica.ReadUncommitted, of.Epoch)
+	if errors.Is(err, replica.ErrOffsetNotAvailable) {
+		err = kerr.OffsetNotAvailable
+	}
 	return found.Offset, err
 }
 

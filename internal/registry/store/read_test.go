@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"sync"
@@ -11,6 +12,8 @@ import (
 	"gregor/internal/registry"
 	"gregor/internal/registry/subjects"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestStoreAsksNothingUntilItIsAskedAndReadsCreateNoTopic(t *testing.T) {
@@ -170,5 +173,60 @@ func TestDamagedRecordIsSkippedAndReported(t *testing.T) {
 			t.Fatalf("the state has %+v, want one schema and one skipped record", state.Counts())
 		}
 		kit.ExpectProblems(t, b.board.ReportTo, "schema_records_skipped _schemas")
+	})
+}
+
+func TestLeaderWithTooFewReplicasGivesANewStoreWhatIsCommitted(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.addTopic(testTopic)
+		c.produce(schemaRecord("a", 1))
+		c.lagging = true
+		b := c.broker(1)
+		if _, err := b.Current(b.limited()); !errors.Is(err, registry.ErrNoLeader) {
+			t.Fatalf("the error is %v, want ErrNoLeader", err)
+		}
+		if state, err := b.Recent(b.limited()); err != nil || !has(state, "a", 1) {
+			t.Fatalf("a committed schema is not served: %v", err)
+		}
+	})
+}
+
+func TestLeaderThatWasPausedAsksTheControllerBeforeItTrustsItsLog(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.addTopic(testTopic)
+		b := c.broker(1)
+		r := b.newReader()
+		if err := b.round(r); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute) // the store has not started, so no round runs
+		c.frozen[1] = c.image
+		c.elect(0)
+		if err := b.round(r); err != nil || r.leadership.Epoch != 1 {
+			t.Fatalf("the round has read in epoch %d with the error %v, want epoch 1", r.leadership.Epoch, err)
+		}
+	})
+}
+
+// throttler answers two Fetch requests as a broker does for a client above its quota.
+type throttler struct{ requests int }
+
+func (q *throttler) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	q.requests++
+	if q.requests <= 2 {
+		return &kmsg.FetchResponse{ThrottleMillis: 15_000}, nil
+	}
+	partition := kmsg.NewFetchResponseTopicPartition()
+	partition.RecordBatches = []byte("batches")
+	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{partition}}}}, nil
+}
+
+func TestReadWaitsForAQuota(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		began := time.Now()
+		got, err := Remote{Reads: new(throttler)}.Read(t.Context(), Leadership{}, Position{})
+		if string(got) != "batches" || time.Since(began) != 30*time.Second {
+			t.Fatalf("got %q and %v after %v, want the batches after 30 s", got, err, time.Since(began))
+		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"time"
 
 	"gregor/internal/health"
@@ -18,6 +19,9 @@ import (
 
 // maxBatchBytes limits the records of one batch after decompression, for reading and for writing.
 const maxBatchBytes = 64 << 20
+
+// unknownEnd stands for as far as the leader serves.
+const unknownEnd = math.MaxInt64
 
 // errOvertaken says that compaction has removed records before they were read. A tombstone may have been among them.
 var errOvertaken = errors.New("compaction has overtaken the reader")
@@ -34,7 +38,7 @@ type reader struct {
 	skipped  int   // records that the machine could not use
 	cause    error // of the first of them
 
-	// The result of the last call that has succeeded.
+	// The last state that has reached the end of the log.
 	state      *subjects.State
 	stateEnd   int64
 	leadership Leadership
@@ -54,6 +58,10 @@ func (r *reader) noTopic() {
 // catchUp makes the state have all that the leader has committed.
 func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error {
 	end, err := leader.ListOffset(ctx, l, replica.LatestTimestamp)
+	if errors.Is(err, kerr.OffsetNotAvailable) && r.state == nil {
+		// This lasts as long as too few replicas are in sync. What the leader does serve is good for known ids meanwhile.
+		return errors.Join(err, r.load(ctx, leader, l, unknownEnd))
+	}
 	if err != nil {
 		return err
 	}
@@ -123,6 +131,9 @@ func (r *reader) readTo(ctx context.Context, leader Broker, l Leadership, end in
 		}
 		if err := r.applyBatches(batches); err != nil {
 			return err
+		}
+		if r.position == from && end == unknownEnd {
+			break
 		}
 		if r.position == from {
 			return fmt.Errorf("it has sent no record from offset %d, although the partition ends at %d", from.Offset, end)

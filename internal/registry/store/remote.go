@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/registry/sequencer"
 	"gregor/internal/request"
 
@@ -60,7 +61,7 @@ func (r Remote) Read(ctx context.Context, of Leadership, from Position) ([]byte,
 	req.ReplicaID = -1
 	req.MaxBytes = readBytes
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: of.Topic, TopicID: of.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	resp, err := request.Send[*kmsg.FetchResponse](ctx, r.Reads, readTimeout, req)
+	resp, err := r.fetch(ctx, req)
 	switch {
 	case err != nil:
 		return nil, err
@@ -79,6 +80,19 @@ func (r Remote) Read(ctx context.Context, of Leadership, from Position) ([]byte,
 		return nil, fmt.Errorf("its replica selector sends readers without a rack to broker %d", got.PreferredReadReplica)
 	}
 	return got.RecordBatches, nil
+}
+
+// fetch waits while a quota holds it back: a default quota for clients also applies to this request.
+func (r Remote) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	for {
+		resp, err := request.Send[*kmsg.FetchResponse](ctx, r.Reads, readTimeout, req)
+		if err != nil || resp.ThrottleMillis <= 0 || len(resp.Topics) > 0 {
+			return resp, err
+		}
+		if !clock.Sleep(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond) {
+			return nil, ctx.Err()
+		}
+	}
 }
 
 // Sequence implements [Broker].

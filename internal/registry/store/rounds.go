@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -13,13 +14,18 @@ import (
 const (
 	// idleInterval is the time between rounds that nobody has asked for. They keep the state fit for an outage.
 	idleInterval = time.Second
+	longestGap   = idleInterval * 3 / 2 // between two rounds of a process that runs
 	// The pause after a failed round doubles from the first to the longest.
 	firstPause   = 5 * time.Millisecond
 	longestPause = 250 * time.Millisecond
 )
 
+func (s *Store) newReader() *reader {
+	return &reader{topic: s.o.Topic, problems: s.o.Problems, log: s.o.Logger}
+}
+
 func (s *Store) run() {
-	r := &reader{topic: s.o.Topic, problems: s.o.Problems, log: s.o.Logger}
+	r := s.newReader()
 	idle := time.NewTicker(idleInterval)
 	defer idle.Stop()
 	s.repeatRound(r)
@@ -57,15 +63,35 @@ func (s *Store) repeatRound(r *reader) {
 }
 
 func (s *Store) round(r *reader) error {
-	v := &view{round: s.rounds.Add(1), began: time.Now(), leadership: s.leadership(), replaced: make(chan struct{})}
+	v := &view{round: s.rounds.Add(1), began: time.Now(), replaced: make(chan struct{})}
+	s.awaitMetadataAfterPause()
+	v.leadership = s.leadership()
 	if err := s.catchUp(r, v.leadership); err != nil {
+		if s.view.Load().state == nil && r.state != nil {
+			s.publish(&view{state: r.state, replaced: v.replaced}) // of no round, so it is only the last known state
+		}
 		return err
 	}
 	v.state = r.state
 	v.end = r.position.Offset
 	s.silence.Store(nil)
-	close(s.view.Swap(v).replaced)
+	s.publish(v)
 	return nil
+}
+
+func (s *Store) publish(v *view) { close(s.view.Swap(v).replaced) }
+
+// awaitMetadataAfterPause is for a leader whose rounds have not run for a while, so its process may have been paused. Another broker
+// may lead by now, and have schemas that this one would call unknown. If the controller does not answer, the round goes on, because
+// the registry must outlast an outage of the controllers.
+func (s *Store) awaitMetadataAfterPause() {
+	l := s.view.Load().leadership
+	if l.exists() && l.Leader == s.o.NodeID && time.Since(s.lastRound) > longestGap {
+		ctx, cancel := context.WithTimeout(s.ctx, controllerTimeout)
+		defer cancel()
+		_ = s.o.AwaitMetadata(ctx)
+	}
+	s.lastRound = time.Now()
 }
 
 func (s *Store) catchUp(r *reader, l Leadership) error {

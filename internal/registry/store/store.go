@@ -33,8 +33,10 @@ type Options struct {
 	ReplicationFactor int16  // of a new topic
 	Group             string // in which other registries elect their writer
 
-	Image  func() *metadata.Image
-	Broker func(id int32) Broker
+	Image func() *metadata.Image
+	// AwaitMetadata returns when the controller has confirmed that Image is current.
+	AwaitMetadata func(context.Context) error
+	Broker        func(id int32) Broker
 	// Create passes a request of the broker itself to the active controller.
 	Create func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
 	// CleanupPolicy returns the policy in force for the topic.
@@ -51,10 +53,11 @@ type Store struct {
 	start   sync.Once
 	running sync.WaitGroup
 
-	wanted  chan struct{} // has a value if somebody waits for a round that has not begun
-	rounds  atomic.Uint64 // that have begun
-	view    atomic.Pointer[view]
-	silence atomic.Pointer[silence] // nil after a round has succeeded, until the next begins
+	wanted    chan struct{} // has a value if somebody waits for a round that has not begun
+	rounds    atomic.Uint64 // that have begun
+	view      atomic.Pointer[view]
+	silence   atomic.Pointer[silence] // nil after a round has succeeded, until the next begins
+	lastRound time.Time               // when it began; only the goroutine of the rounds uses it
 
 	writing chan struct{} // has a value while a write of this broker has the turn, or waits for it
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
 	"gregor/internal/registry"
+	"gregor/internal/registry/usage"
 	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -80,11 +81,17 @@ func (s *Store) askController(ctx context.Context, req *kmsg.CreateTopicsRequest
 	if !ok || len(resp.Topics) != 1 {
 		return request.Passing(errNoAnswer)
 	}
+	if resp.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
+		return errors.New("the brokers' principal needs the ACL Create on that topic")
+	}
 	return request.Answer(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 }
 
 // checkTopic says why a schema would not be safe in the topic, which somebody else may have created.
 func (s *Store) checkTopic() error {
+	if err := usage.CheckOnlyRegistry(s.o.Image(), s.o.Topic); err != nil {
+		return err
+	}
 	topic := s.o.Image().Topic(s.o.Topic)
 	if topic == nil {
 		return nil

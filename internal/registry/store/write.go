@@ -80,14 +80,14 @@ func (w *write) attempt(ctx context.Context) error {
 	if err := w.update(ctx); err != nil || w.isEmpty() {
 		return err
 	}
+	if err := w.s.checkTopic(); err != nil {
+		return err
+	}
 	if !w.basis.leadership.exists() {
 		if err := w.s.createTopic(ctx); err != nil {
 			return err
 		}
 		return request.Passing(errors.New("the topic has only just been created"))
-	}
-	if err := w.s.checkTopic(); err != nil {
-		return err
 	}
 	endTurn, err := w.awaitTurn(ctx)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/metadata"
 	"gregor/internal/registry"
 	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/subjects"
@@ -128,10 +129,14 @@ func TestSlowDecisionGivesUpItsTurn(t *testing.T) {
 	})
 }
 
-func TestNothingIsWrittenToATopicThatWouldLoseIt(t *testing.T) {
+func TestNothingIsWrittenToATopicThatIsNotSafe(t *testing.T) {
 	for want, spoil := range map[string]func(*cluster){
 		"cleanup.policy=delete": func(c *cluster) { c.policy = "delete" },
-		"2 partitions":          func(c *cluster) { c.publish(c.partition(c.image.Topic(testTopic).ID, 1)) },
+		"schema.registry.topic=other": func(c *cluster) {
+			serves := metadata.RecordFeature{Name: "gregor.schema.registry.other", MaxSupportedVersion: 1}
+			c.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, Features: []metadata.RecordFeature{serves}})
+		},
+		"2 partitions": func(c *cluster) { c.publish(c.partition(c.image.Topic(testTopic).ID, 1)) },
 	} {
 		inCluster(t, func(t *testing.T, c *cluster) {
 			c.addTopic(testTopic)

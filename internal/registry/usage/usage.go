@@ -71,7 +71,7 @@ func Of(image *metadata.Image, topic string) *Use {
 	if b := announcer(image, servesPrefix+topic); b != nil {
 		return &Use{
 			Cause:  fmt.Sprintf("the schema registry of broker %d keeps its schemas there", b.ID),
-			WayOut: "restart all brokers without schema.registry.listener, and unregister those that are gone",
+			WayOut: "restart all brokers without schema.registry.listener (gregor up: --registry-port off), and unregister those that are gone",
 		}
 	}
 	if announcer(image, validatesPrefix+topic) == nil {
@@ -109,7 +109,7 @@ func ValidatedTopic(image *metadata.Image) string {
 // of them may get a replica.
 func ValidationSource(image *metadata.Image) (topic string, err error) {
 	for b := range image.Brokers() {
-		own := sourceOf(b)
+		own := announcedTopic(b, validatesPrefix)
 		if own == "" {
 			return "", fmt.Errorf("broker %d runs Apache Kafka or an older release, or has %s, which is not supported. "+
 				"Upgrade it, remove that setting, or unregister the broker if it is gone", b.ID, OtherRegistryKey)
@@ -125,9 +125,20 @@ func ValidationSource(image *metadata.Image) (topic string, err error) {
 	return topic, nil
 }
 
-func sourceOf(b *metadata.Broker) string {
+// CheckOnlyRegistry returns an error if a broker serves a registry from another topic. Clients of both would get the same ids.
+func CheckOnlyRegistry(image *metadata.Image, topic string) error {
+	for b := range image.Brokers() {
+		if other := announcedTopic(b, servesPrefix); other != "" && other != topic {
+			return fmt.Errorf("broker %d has schema.registry.topic=%s, and this broker has %s; give all brokers the same, "+
+				"or unregister that broker if it is gone", b.ID, other, topic)
+		}
+	}
+	return nil
+}
+
+func announcedTopic(b *metadata.Broker, prefix string) string {
 	for feature := range b.Features {
-		if topic, ok := strings.CutPrefix(feature, validatesPrefix); ok {
+		if topic, ok := strings.CutPrefix(feature, prefix); ok {
 			return topic
 		}
 	}
