@@ -206,8 +206,12 @@ func sendError(r *kgo.Record, err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
 		return "The record is larger than max.request.size (--command-property max.request.size=...) or than the topic's max.message.bytes allows."
-	case errors.Is(err, kerr.InvalidRecord) && r.Key == nil:
-		return tool.KafkaMessage(err, nil) + " It has no key, which a topic with cleanup.policy=compact demands (--reader-property parse.key=true)."
+	case errors.Is(err, kerr.InvalidRecord):
+		text := tool.KafkaMessage(err, nil)
+		if r.Key == nil {
+			text += " It has no key, which a topic with cleanup.policy=compact demands (--reader-property parse.key=true)."
+		}
+		return text + " A topic with schema validation demands a registered schema (--reader-property schema.registry.url=...)."
 	}
 	return tool.KafkaMessage(err, nil)
 }

@@ -89,9 +89,10 @@ func (c *batchCheck) visitData(s *side, data []byte) {
 	}
 }
 
-// visitHeader checks each header of that name, because readers may take the first or the last.
+// visitHeader lets the last header of that name count, as Confluent's Java deserializers do. Kafka Streams passes on the header of its
+// input, and its serializer adds another.
 func (c *batchCheck) visitHeader(s *side, value []byte) {
-	if s.isChecked && s.inHeader && s.headerErr == nil {
+	if s.isChecked && s.inHeader {
 		s.header, s.headerErr = c.find(s.rule, &s.last, value)
 	}
 }

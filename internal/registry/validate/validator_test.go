@@ -107,7 +107,7 @@ func TestRecords(t *testing.T) {
 			{"a wrong prefix with a header for Avro", value(withID(unknownID), guid(avroID)), "The value names the schema id 6"},
 			{"a wrong prefix with a header for JSON", value(withID(keyID), guid(jsonID)), "The value names the schema id 5"},
 			{"a wrong header with a good prefix", value(withID(avroID), guid(keyID)), "The header __value_schema_id names the schema guid"},
-			{"a wrong first header", value(text, text, guid(avroID)), "The header"},
+			{"a header of another topic before its own", value(text, guid(keyID), guid(avroID)), ""},
 			{"a wrong last header", value(text, guid(avroID), nil), "The header"},
 		},
 		metadata.ByRecordName: {
