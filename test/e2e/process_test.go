@@ -44,7 +44,13 @@ func TestStaysSmall(t *testing.T) {
 		t.Skip("of our broker, on a system that tells the memory of a process")
 	}
 	const limit = 35_000_000
-	resident := kit.Start(t, kit.Options{}).ResidentBytes()
+	// It runs a copy, as an installation does. Of the file that the linker has just written, Linux may map 5 MB more than of a
+	// copy, or of a file that it reads from the disk.
+	installed := filepath.Join(t.TempDir(), "gregor")
+	if out, err := exec.Command("cp", kit.Binary(t), installed).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	resident := kit.Start(t, kit.Options{Binary: installed}).ResidentBytes()
 	t.Logf("idle, the process holds %.1f MB", float64(resident)/1e6)
 	if resident <= 0 || resident >= limit {
 		t.Errorf("idle, the process holds %d bytes, want some, and less than %d", resident, limit)
