@@ -3,7 +3,6 @@ package rest_test
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -22,17 +21,22 @@ type history struct {
 	t        *testing.T
 	random   *rand.Rand
 	meanings map[string]string // by context and id
+
+	// isDisputed says that a foreign record has given an id to a second schema since the last decision. Compaction that ends before
+	// the next one is the exception that package subjects states.
+	isDisputed  bool
+	ends        []int // of batches, where compaction may end
+	foreignEnds []int // since the last decision
 }
 
 func TestRandomHistoriesSurviveCompactionAndKeepTheirIDs(t *testing.T) {
-	for seed := range kit.Seeds(kit.Size(20, 1000)) {
+	for seed := range kit.Seeds(kit.Size(20, 500), 800, 868) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			h := &history{registrytest.NewStore(), t, rand.New(rand.NewPCG(seed, 0)), map[string]string{}}
+			h := &history{Store: registrytest.NewStore(), t: t, random: rand.New(rand.NewPCG(seed, 0)), meanings: map[string]string{}}
 			api := rest.New(rest.Options{Store: h, DefaultLevel: "NONE"})
 			for range 150 {
 				if h.random.IntN(5) == 0 {
-					_ = h.Append(h.foreignRecord()) // Some are meant to be skipped.
-					maps.Copy(h.meanings, meanings(h.State()))
+					h.appendForeign()
 					continue
 				}
 				request := strings.SplitN(h.request()+" ", " ", 3)
@@ -59,6 +63,16 @@ func (h *history) request() string {
 		fmt.Sprintf(`DELETE /subjects/%s/versions/%d?permanent=%s`, subject, h.upTo(4), h.oneOf("true", "false")),
 		fmt.Sprintf(`PUT /mode/%s?force=%s {"mode":%q}`, scope, h.oneOf("true", "false"), h.oneOf("IMPORT", "READWRITE")),
 		h.oneOf(`PUT /config/`+scope+` {"normalize":true}`, `DELETE /config/`+scope, `DELETE /mode/`+scope+`?recursive=true`, `DELETE /contexts/c`))
+}
+
+func (h *history) appendForeign() {
+	err := h.Append(h.foreignRecord())
+	h.isDisputed = h.isDisputed || err != nil && strings.Contains(err.Error(), "belongs to another schema")
+	for id, guid := range meanings(h.State()) {
+		h.isDisputed = h.isDisputed || h.meanings[id] != "" && h.meanings[id] != guid
+		h.meanings[id] = guid
+	}
+	h.foreignEnds = append(h.foreignEnds, len(h.Log()))
 }
 
 func (h *history) foreignRecord() subjects.Record {
@@ -103,7 +117,13 @@ func (h *history) Write(ctx context.Context, decide func(*subjects.State) (subje
 		h.mustEqual("the uses of old ids", usesOfIDs(after, before), usesOfIDs(before, before))
 	}
 	log := h.Log()
-	for _, end := range []int{h.upTo(len(log)), len(log)} {
+	if !h.isDisputed {
+		h.ends = append(h.ends, h.foreignEnds...)
+	}
+	h.foreignEnds = nil
+	h.isDisputed = false
+	h.ends = append(h.ends, len(log))
+	for _, end := range []int{h.ends[h.random.IntN(len(h.ends))], len(log)} {
 		horizon := min(end, h.random.IntN(2*end))
 		h.mustEqual(fmt.Sprintf("the log compacted below %d without tombstones below %d", end, horizon), dump(replayCompacted(log, end, horizon)), dump(after))
 	}

@@ -66,14 +66,19 @@ func (s *State) repairs() []Record {
 			return b.records
 		}
 	}
+	// All tombstones come first. A reader for whom compaction has left only a wrong record must drop that, or it would skip the right one.
+	values := s.NewBatch()
 	for e := range s.unsettled.ascend(entry{}) {
 		value := s.valueOf(e)
-		if b.sizeBytes > 0 && b.sizeBytes+len(value) > fullBatchBytes {
+		if b.sizeBytes > 0 && b.sizeBytes+values.sizeBytes+len(value) > fullBatchBytes {
 			break
 		}
-		b.write(e, value)
+		b.write(e, nil)
+		if value != nil {
+			values.add(e.appendKey(nil), value)
+		}
 	}
-	return b.records
+	return append(b.records, values.records...)
 }
 
 func (s *State) valueOf(e entry) []byte {

@@ -2,7 +2,8 @@
 // writes those of Confluent's. It parses no schema; package decide does.
 //
 // Two things hold after every Decision. The log gives the same State however it is compacted. And every id that was ever seen is either in
-// use or retired by a record, so that it is never given to another schema.
+// use or retired by a record, so that it is never given to another schema. There is one exception. If another writer gives an id to a
+// second schema, and the log is compacted before the next Decision, a new reader may choose the other of the two.
 //
 //	names.go     subjects and contexts
 //	schema.go    what an id stands for, and its guid

@@ -15,10 +15,15 @@ func (s *State) put(v *Version) error {
 		v.Text = owner.Text // One copy serves all subjects.
 	}
 	old := s.Version(v.Subject, v.Number, All)
-	if old != nil && old.ID == v.ID {
+	switch {
+	case old == nil:
+	case old.ID == v.ID:
 		s.unlink(old)
-	} else {
+	default:
 		s.remove(old)
+		if len(s.keys.get(v.entry())) > 1 {
+			s.unsettled.set(v.entry(), true) // Another key may still claim the old id.
+		}
 	}
 	s.link(v)
 	if s.unrecorded.get(id) {

@@ -146,6 +146,12 @@ func TestDamagedRecordsAreSkippedAndKeepTheirIDs(t *testing.T) {
 	}
 }
 
+func TestRepairsCorrectAReaderThatSawOnlyTheIntruder(t *testing.T) {
+	intruder := schemaLine("a", 1, 1, "intruder")
+	repairs := load(schemaLine("a", 1, 1, "owner"), intruder).change(func(_ *State, b *Batch) { b.SetMode("a", ReadOnly) })
+	wantLines(t, versionsOf(load(append([]string{intruder}, repairs...)...).State()), "a/1 id=1 owner deleted=false")
+}
+
 func TestOneIDMayHaveSeveralLayouts(t *testing.T) {
 	s := load(schemaLine("a", 1, 1, `{"a":1,"b":2}`), schemaLine("b", 1, 1, `{"b": 2, "a": 1}`)).State()
 	if got := s.Counts(); got != (Counts{2, 2, 1, 0}) {
