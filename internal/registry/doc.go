@@ -4,6 +4,8 @@
 //	avro/, protobuf/, jsonschema/  parse, print, compare, decode and encode; formats/ chooses among them
 //	jsontree/     JSON that keeps the order of its keys
 //	subjects/     the state machine over the topic _schemas
+//	decide/       the rules: from a state and a request to records
+//	parsing/      limits and remembers the work of parsing and comparing
 //	store/        reads that topic on every broker, and writes it
 //	sequencer/    at the topic's leader: one writer at a time
 //	rest/         Confluent's REST API
@@ -11,7 +13,11 @@
 //	service/      the settings and the port
 //	framing/      how a record names its schema
 //	validate/     refuses records whose schema is not registered
+//	lru/          a cache with a limit on its size
 //	usage/        tells from the metadata whether the topic is in use
+//	lru/          a cache with a limit on its size
+//	usage/        tells from the metadata whether the topic is in use
+//	registrytest/ a registry in memory, and scenarios for any registry
 //	client/, serde/  for tools and the console: a client of any registry, and records through it
 //
 //	caller.go     who may do what
