@@ -12,7 +12,7 @@
 //	field.go      the fields of records
 //	defaults.go   which defaults are valid
 //	print.go      from the graph to JSON
-//	normalize.go  what normalize=true changes
+//	normalize.go  what normalize=true changes, and what a lookup overlooks
 //	compare.go    whether one schema reads the data of another
 //	tags.go       confluent:tags
 //	decode.go     from data to JSON

@@ -77,7 +77,14 @@ func (d Decider) find(subject string, s subjects.Schema, normalize bool, f subje
 	if err != nil {
 		return Match{}, err
 	}
-	return d.findOpened(subject, o, f)
+	m, err := d.findOpened(subject, o, f)
+	if m.Version != nil && len(s.References) == 0 && len(m.References) > 0 {
+		// The request may leave out only references that its text does not need.
+		if err := d.checkFlaws(subject, s); err != nil {
+			return Match{}, err
+		}
+	}
+	return m, err
 }
 
 func (d Decider) findOpened(subject string, o opened, f subjects.Filter) (Match, error) {
@@ -160,19 +167,9 @@ func (d Decider) form(o opened) (string, error) {
 	if o.Type != schema.Avro {
 		return o.Text, nil
 	}
-	if len(o.References) == 0 {
-		return o.parsed.Text(true)
-	}
-	text, err := o.parsed.Formatted("resolved")
-	if err != nil {
-		return "", err
-	}
-	inline, err := d.Job().Open(o.Type, schema.Source{Text: text, Stored: true})
-	if err == nil {
-		text, err = inline.Text(true)
-	}
+	text, err := o.parsed.Formatted("comparable")
 	if err != nil && !isInterruption(err) {
-		return o.parsed.Text(true) // With its types inline it is above the limits, so no client can send it that way.
+		return o.Text, nil // With its types inline it is above the limits, so no client can send it that way.
 	}
 	return text, err
 }

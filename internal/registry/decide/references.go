@@ -1,8 +1,10 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/internal/registry"
 	"gregor/internal/registry/parsing"
@@ -108,15 +110,33 @@ func (d Decider) open(subject string, s subjects.Schema, how strictness) (o open
 // canonical opens a schema, and gives it the text that would be stored.
 func (d Decider) canonical(subject string, s subjects.Schema, how strictness, normalize bool) (opened, error) {
 	o, err := d.open(subject, s, how)
-	if err == nil {
-		o.Text, err = o.parsed.Text(normalize)
+	if err != nil {
+		return o, err
 	}
-	return o, schemaError(err)
+	o.Text, err = o.parsed.Text(normalize)
+	switch {
+	case err != nil:
+		return o, schemaError(err)
+	case isBlank(o.Text):
+		return o, emptySchema() // a Protobuf file with only comments
+	case !normalize:
+		return o, nil
+	}
+	o.References = normalReferences(o.References)
+	return d.open(subject, o.Schema, how) // so that the schema that is sought and compared is the one that would be stored
+}
+
+// normalReferences sorts by subject and version, and drops repetitions.
+func normalReferences(references []subjects.Reference) []subjects.Reference {
+	return slices.Compact(slices.SortedStableFunc(slices.Values(references), func(a, b subjects.Reference) int {
+		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
+	}))
 }
 
 // Formatted returns the text of a version in a format. A format that its type does not have costs nothing.
 func (d Decider) Formatted(v *subjects.Version, format string) (string, error) {
 	var how strictness
+	format = strings.ToLower(format)
 	switch {
 	case v.Type == schema.Avro && format == "resolved":
 		how = asImported

@@ -4,5 +4,6 @@
 //	scenario.go  reads and runs the files in testdata
 //	match.go     compares an answer with the expected one
 //
-// testdata/confluent.txt explains the format, and has recorded answers of Confluent's registry. The answers in the other files are not recorded.
+// testdata/confluent.txt explains the format. It and confluent_edges.txt have recorded answers of Confluent's registry. The answers in the
+// other files are not recorded.
 package registrytest

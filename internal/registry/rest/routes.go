@@ -71,6 +71,7 @@ func routes() []route {
 		{"GET", path("/"), onlyLogin, constant(`{}`), ""},
 		{"POST", path("/"), onlyLogin, constant(`{}`), ""},
 		{"GET", path("/schemas/types"), onlyLogin, constant(`["AVRO","JSON","PROTOBUF"]`), ""},
+		{"GET", path("/associations/resources/{namespace}/{name}"), onlyLogin, constant(`[]`), ""}, // New serializers ask this first.
 		{"GET", path("/v1/metadata/deployment"), onlyLogin, constant(`{"attributes":[]}`), ""},
 		{"GET", path("/v1/metadata/id"), onlyLogin, getClusterID, ""},
 		{"GET", path("/v1/metadata/version"), onlyLogin, getServerVersion, ""},

@@ -72,7 +72,14 @@ func putConfig(c *call) (any, error) {
 		}
 		return d.SetConfig(c.scope, config)
 	})
-	return updateOf(config), err
+	answer := struct {
+		configUpdate
+		Alias *string `json:"alias,omitzero"`
+	}{configUpdate: updateOf(config)}
+	if config.Alias != "" || string(changes["alias"]) == `""` { // The answer confirms that an alias has been removed.
+		answer.Alias = &config.Alias
+	}
+	return answer, err
 }
 
 // changed replaces the fields that a request has, each as a whole.
