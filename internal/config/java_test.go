@@ -182,3 +182,15 @@ func TestDigestCountsOnlyWithALoginAtZooKeeper(t *testing.T) {
 		}
 	}
 }
+
+func TestConsoleUsesTLSForARegistryWithHTTPS(t *testing.T) {
+	for urls, want := range map[string]Uses{"http://a": 0, "https://a": UsesTLS, "http://a, HTTPS://b": UsesTLS} {
+		v, _, err := ParseBroker(map[string]string{"web.console.schema.registry.url": urls})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := v.javaUses() & UsesTLS; got != want {
+			t.Errorf("%s: got the uses %b, want %b", urls, got, want)
+		}
+	}
+}

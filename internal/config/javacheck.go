@@ -237,7 +237,8 @@ func refuseJava(o jvm.Option, why string) error {
 // javaUses returns what a broker with these settings does.
 func (v *Values) javaUses() Uses {
 	uses := UsesServer
-	if len(v.httpsListeners()) > 0 || v.HasTiering() {
+	consoleUsesHTTPS := strings.Contains(strings.ToLower(v.String("web.console.schema.registry.url")), "https://")
+	if len(v.httpsListeners()) > 0 || v.HasTiering() || consoleUsesHTTPS {
 		uses |= UsesTLS
 	}
 	if v.OnZooKeeper() {
