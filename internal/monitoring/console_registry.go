@@ -56,7 +56,7 @@ const registryDialTimeout = 10 * time.Second
 func checkRegistrySettings(v *config.Values) error {
 	for name := range v.Extra() {
 		if strings.HasPrefix(name, registryPrefix) {
-			return fmt.Errorf("there is no setting %s; docs/console.md lists those for the console's schema registry", name)
+			return fmt.Errorf("there is no setting %s; correct or remove it", name)
 		}
 	}
 	urls := strings.ToLower(v.String(registryURLKey))
