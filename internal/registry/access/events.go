@@ -25,6 +25,14 @@ func (g *Guard) reportPolicy(old, next *policy) {
 		g.o.Problems.Set(health.DoubtfulSetting, authenticationKey, "the cluster is secured, but its schema registry lets everybody in as "+anonymous)
 		g.o.Logger.Warn("the cluster is secured, but its schema registry lets everybody in as User:ANONYMOUS; remove schema.registry.authentication=optional to ask for logins")
 	}
+	switch {
+	case !next.exposesSecrets():
+		g.o.Problems.Clear(health.DoubtfulSetting, "schema.registry.listener")
+	case !old.exposesSecrets():
+		const advice = "use https or localhost in schema.registry.listener, or accept it with " + plaintextKey + "=true"
+		g.o.Problems.Set(health.DoubtfulSetting, "schema.registry.listener", "passwords and tokens cross the network unencrypted; "+advice)
+		g.o.Logger.Warn("passwords and tokens for the schema registry cross the network unencrypted", "advice", advice)
+	}
 }
 
 func (c *caller) auditClient() audit.Client {

@@ -106,7 +106,7 @@ func (p *policy) use(l config.Listener) error {
 	case byCertificate:
 		p.certificates = &l
 		return nil
-	case listeners.UsesTLS(l) && !listeners.UsesTLS(p.own) && !p.own.IsLoopback() && !p.values.Bool(plaintextKey):
+	case listeners.UsesTLS(l) && p.isUnfitForSecrets():
 		return fmt.Errorf("the passwords and tokens of listener %s would cross the network unencrypted; use https or localhost in "+
 			"schema.registry.listener, or behind a proxy for TLS set %s=true", l.Name, plaintextKey)
 	}
@@ -115,6 +115,14 @@ func (p *policy) use(l config.Listener) error {
 	p.unsignedTokens = p.own.IsLoopback()
 	return nil
 }
+
+// isUnfitForSecrets reports whether the network can read the requests, and the operator has not accepted that.
+func (p *policy) isUnfitForSecrets() bool {
+	return !listeners.UsesTLS(p.own) && !p.own.IsLoopback() && !p.values.Bool(plaintextKey)
+}
+
+// exposesSecrets is worth a warning although the listener has no TLS either: SCRAM never sends the password, but Basic does.
+func (p *policy) exposesSecrets() bool { return p.err == nil && p.sasl != nil && p.isUnfitForSecrets() }
 
 func (p *policy) keepsStrangersOut(l config.Listener) bool {
 	return listeners.UsesSASL(l) || p.clientAuth(l) == "required"

@@ -1,14 +1,15 @@
 package access
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 )
 
-// describe says who gets in at a port under some settings, or why the start is refused.
-func describe(t *testing.T, own config.Listener, settings string) string {
+func valuesOf(t *testing.T, settings string) *config.Values {
 	t.Helper()
 	props := map[string]string{"listeners": "PLAINTEXT://:9092", "sasl.enabled.mechanisms": "SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256"}
 	for pair := range strings.FieldsSeq(settings) {
@@ -19,6 +20,13 @@ func describe(t *testing.T, own config.Listener, settings string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return v
+}
+
+// describe says who gets in at a port under some settings, or why the start is refused.
+func describe(t *testing.T, own config.Listener, settings string) string {
+	t.Helper()
+	v := valuesOf(t, settings)
 	if err := Check(v, own); err != nil {
 		return err.Error()
 	}
@@ -93,6 +101,29 @@ func TestASecuredBrokerAsksForALoginOrRefusesToStart(t *testing.T) {
 	} {
 		if got := describe(t, c.own, c.settings); !strings.Contains(got, c.want) {
 			t.Errorf("%s at %s %q:\ngot  %s\nwant %s", c.settings, c.own.Protocol, c.own.Host, got, c.want)
+		}
+	}
+}
+
+func TestLoginsThatCrossTheNetworkUnencryptedGetOneWarning(t *testing.T) {
+	const scram = "listeners=PLAINTEXT://:1,SASL_PLAINTEXT://:2 "
+	for _, c := range []struct {
+		protocol, host, settings string
+		want                     int
+	}{
+		{"PLAINTEXT", "", scram, 1},
+		{"PLAINTEXT", "", scram + plaintextKey + "=true", 0},
+		{"PLAINTEXT", "localhost", scram, 0},
+		{"SASL_SSL", "", scram, 0},
+		{"PLAINTEXT", "", "", 0},
+	} {
+		var log strings.Builder
+		g := &Guard{o: Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Problems: &health.Board{}}}
+		p := readPolicy(valuesOf(t, c.settings), config.Listener{Name: config.RegistryListener, Protocol: c.protocol, Host: c.host}, false)
+		g.reportPolicy(&policy{}, p)
+		g.reportPolicy(p, p)
+		if problems := g.o.Problems.Problems(); len(problems) != c.want || strings.Count(log.String(), "unencrypted") != c.want {
+			t.Errorf("%+v: got the problems %v and the log %q", c, problems, &log)
 		}
 	}
 }
