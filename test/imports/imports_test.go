@@ -154,7 +154,7 @@ var rules = []rule{
 	{"internal/registry/rest", []string{"internal/registry"}, "the topic and the logins come to it as interfaces"},
 	{"internal/registry/registrytest", []string{"internal/registry/rest", "internal/registry/subjects"}, "a registry for tests that need no broker"},
 	{"internal/registry/client", []string{"internal/registry/framing", "internal/registry/schema"}, "it knows any registry by its REST API, and no part of ours"},
-	{"internal/registry/serde", []string{"internal/registry/client", "internal/registry/formats", "internal/registry/framing", "internal/registry/schema"},
+	{"internal/registry/serde", []string{"internal/registry/client", "internal/registry/formats", "internal/registry/framing", "internal/registry/lru", "internal/registry/schema"},
 		"records as JSON, whichever tool or page shows them"},
 	{"internal/request", []string{"internal/clock"}, "it sends and repeats requests, whoever administers a cluster with them"},
 	{"internal/words", nil, "a leaf: numbers and lists in sentences, whoever says them"},
