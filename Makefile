@@ -28,8 +28,9 @@ export RAPID_SEED ?= 1
 #   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
 #   test/security, operators, balance, tiered, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
 #                would see no code of a server.
-#   internal/auth/keystore, balance/plan, zookeeper/tree and test/docs have no goroutine, and would take up to ten times as long.
-NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree))$$
+#   internal/auth/keystore, balance/plan, zookeeper/tree, the registry's formats and state machine, and test/docs have no goroutine,
+#                and would take up to ten times as long.
+NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects)))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 

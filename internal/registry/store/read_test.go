@@ -230,3 +230,14 @@ func TestReadWaitsForAQuota(t *testing.T) {
 		}
 	})
 }
+
+func TestIDsThatAnUncleanElectionHasLostAreRecordedForAllBrokers(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.broker(2).mustRegister("a", 1)
+		c.locked(func() { c.elect(0) })
+		time.Sleep(2 * idleInterval)
+		if highest := c.broker(1).current().HighestID(subjects.DefaultContext); highest != 1 {
+			t.Fatalf("the highest id is %d for a broker that has never seen the lost schema, want 1", highest)
+		}
+	})
+}

@@ -42,6 +42,7 @@ type reader struct {
 	state      *subjects.State
 	stateEnd   int64
 	leadership Leadership
+	hasLostIDs bool // it knows ids that an election has taken from the log
 }
 
 // noTopic makes the state that of a cluster without the topic.
@@ -72,6 +73,7 @@ func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error
 	default:
 		err := r.readOn(ctx, leader, l, end)
 		if errors.Is(err, errDiverged) {
+			r.hasLostIDs = true
 			r.reportLoss(fmt.Sprintf("broker %d leads without all records below offset %d", l.Leader, r.position.Offset))
 		} else if !errors.Is(err, errOvertaken) && !errors.Is(err, kerr.OffsetOutOfRange) {
 			return err

@@ -76,6 +76,10 @@ func (s *Store) round(r *reader) error {
 	v.end = r.position.Offset
 	s.silence.Store(nil)
 	s.publish(v)
+	if r.hasLostIDs {
+		r.hasLostIDs = false
+		s.running.Go(s.recordLostIDs)
+	}
 	return nil
 }
 

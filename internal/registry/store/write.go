@@ -61,6 +61,18 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	return state, nil
 }
 
+// recordLostIDs tells the other brokers of the ids that only this one still knows. If it fails, the next change at this broker does that.
+func (s *Store) recordLostIDs() {
+	for {
+		state, err := s.Write(s.ctx, func(state *subjects.State) (subjects.Decision, error) {
+			return subjects.Decision{Records: state.Repairs()}, nil
+		})
+		if err != nil || len(state.Repairs()) == 0 {
+			return
+		}
+	}
+}
+
 // repeat makes attempts while their errors are passing ones, which say that nothing was appended.
 func (w *write) repeat(ctx context.Context) error {
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {

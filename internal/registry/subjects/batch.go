@@ -43,7 +43,7 @@ func (b *Batch) Decision() Decision {
 	if len(b.records) == 0 {
 		return Decision{}
 	}
-	if repairs := b.state.repairs(); len(repairs) > 0 {
+	if repairs := b.state.Repairs(); len(repairs) > 0 {
 		return Decision{Records: repairs, Partial: true}
 	}
 	return Decision{Records: b.records, OnlyNewID: !b.changesOld}
@@ -56,9 +56,9 @@ func (b *Batch) PartialDecision() Decision {
 	return d
 }
 
-// repairs returns records that make the log say what the state says, however it is compacted. Ids are retired before the tombstones
+// Repairs returns records that make the log say what the state says, however it is compacted. Ids are retired before the tombstones
 // that would make the log forget them.
-func (s *State) repairs() []Record {
+func (s *State) Repairs() []Record {
 	b := s.NewBatch()
 	for id := range s.unrecorded.ascend(contextID{}) {
 		b.retire(id, *s.retired.get(id))

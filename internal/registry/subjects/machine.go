@@ -57,10 +57,17 @@ func (m *Machine) Apply(r Record) error {
 		return nil
 	}
 	m.state.counts.Skipped++
-	if id, ok := salvageID(r.Value); ok && (m.key.Kind == kindSchema || m.key.Kind == "") {
+	m.reserveID(r)
+	return err
+}
+
+// reserveID keeps the id of a schema that is not applied from being given to another. The record of an application that has written to
+// the wrong topic may have a field "id" too, and must not use up the ids.
+func (m *Machine) reserveID(r Record) {
+	isSchema := m.key.Kind == kindSchema || m.key.Kind == "" && bytes.Contains(r.Value, []byte(`"subject"`)) && bytes.Contains(r.Value, []byte(`"schema"`))
+	if id, ok := salvageID(r.Value); ok && isSchema {
 		m.state.reserve(contextID{ContextOf(Canonical(m.key.Subject)), id}, GUID{})
 	}
-	return err
 }
 
 func (m *Machine) apply(r Record) error {
@@ -76,8 +83,13 @@ func (m *Machine) apply(r Record) error {
 		m.applyTombstone(e, hasOtherKeys)
 		return nil
 	}
-	if m.key.Seq != nil && *m.key.Seq != r.Offset {
-		return nil // A node of Redpanda has lost a race, and written again. Its tombstones repeat old keys, so they always count.
+	// Redpanda's keys have the offset that their writer expected. Its tombstones repeat old keys, so they always count.
+	switch seq := m.key.Seq; {
+	case seq != nil && *seq > r.Offset:
+		return fmt.Errorf("it had offset %d in Redpanda; copy the topic with its offsets, or register the schemas in mode IMPORT", *seq)
+	case seq != nil && *seq < r.Offset: // The writer has lost a race, and written again.
+		m.reserveID(r)
+		return nil
 	}
 	if err := m.applyValue(e, r); err != nil {
 		m.unsettle(e, err)

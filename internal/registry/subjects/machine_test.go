@@ -123,10 +123,21 @@ func TestRedpandasValuesCountOnlyAtTheirOffset(t *testing.T) {
 	}
 }
 
+func TestCopyOfRedpandasTopicWithOtherOffsetsKeepsItsIDs(t *testing.T) {
+	for seq, skipped := range map[int]int{0: 0, 2: 1} {
+		moved := fmt.Sprintf(`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1,"seq":%d,"node":0} => {"id":7,"schema":"x"}`, seq)
+		s := load(`{"keytype":"NOOP","magic":0}`, moved).State()
+		if s.Counts() != (Counts{Skipped: skipped}) || s.HighestID(DefaultContext) != 7 {
+			t.Errorf("seq %d: got %+v and highest id %d, want %d skipped and 7", seq, s.Counts(), s.HighestID(DefaultContext), skipped)
+		}
+	}
+}
+
 func damagedLines() []string {
 	return []string{
 		``,
 		`not JSON => {}`,
+		`order-1 => {"id":2147483647}`,
 		`{"keytype":"ASSOC","magic":0} => {"id":99}`,
 		`{"keytype":"SCHEMA","subject":"a","version":0,"magic":1} => {"id":2,"schema":"y"}`,
 		`{"keytype":"SCHEMA","subject":"a","version":2,"magic":2} => {"id":2,"schema":"y"}`,
