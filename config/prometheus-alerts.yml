@@ -471,7 +471,7 @@ groups:
         for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: The settings of topics and the offsets of groups are not saved in the remote store, so a restore would use older ones."
+          summary: "{{ $labels.instance }}: The settings of topics, the offsets of groups or the schemas are not saved in the remote store, so a restore would use older ones."
           description: "Check that the store can be reached, and that all partitions and group coordinators have leaders."
       - alert: RestoreUnfinished
         expr: gregor_problems{kind="restore_unfinished"} > 0
@@ -564,3 +564,31 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The remote store has segments of a topic that does not exist. They are kept, because no broker has seen its deletion."
           description: "Bring the topic back with gregor tiered restore, or look at its objects with gregor tiered check."
+      - alert: SchemasUnavailable
+        expr: gregor_problems{kind="schemas_unavailable"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The broker cannot read the topic of the schema registry, so it serves only the schemas that it knows, and takes no new ones."
+          description: "Check that the topic has a leader and enough in-sync replicas, and that this broker reaches the leader."
+      - alert: SchemasTopicUnfit
+        expr: gregor_problems{kind="schemas_topic_unfit"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Schemas are not safe in the topic of the schema registry, so the registry refuses changes."
+          description: "The topic needs one partition, cleanup.policy=compact, and the same name on all brokers. Set the policy at once: retention deletes the oldest schemas."
+      - alert: SchemasLost
+        expr: gregor_problems{kind="schemas_lost"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The topic of the schema registry has lost records, so consumers may not find the schemas of their records."
+          description: "Register the missing schemas under their old ids in mode IMPORT. Then restart the broker, which ends the report."
+      - alert: SchemaRecordsSkipped
+        expr: gregor_problems{kind="schema_records_skipped"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The topic of the schema registry has damaged or unknown records, which the registry skips."
+          description: "Let only registries write to the topic. Write a tombstone for each such key; the report ends at the first start after compaction."

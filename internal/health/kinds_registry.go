@@ -21,7 +21,7 @@ func registryKinds() []Description {
 		Kind:     SchemasTopicUnfit,
 		Severity: Error,
 		Summary:  "Schemas are not safe in the topic of the schema registry, so the registry refuses changes.",
-		Advice:   "The topic needs one partition and cleanup.policy=compact. Set the policy at once: retention deletes the oldest schemas.",
+		Advice:   "The topic needs one partition, cleanup.policy=compact, and the same name on all brokers. Set the policy at once: retention deletes the oldest schemas.",
 	}, {
 		Kind:     SchemasLost,
 		Severity: Error,

@@ -27,7 +27,7 @@ func restoreKinds() []Description {
 		Kind:     RemoteBackupFailing,
 		Severity: Warning,
 		Patience: 10 * time.Minute,
-		Summary:  "The settings of topics and the offsets of groups are not saved in the remote store, so a restore would use older ones.",
+		Summary:  "The settings of topics, the offsets of groups or the schemas are not saved in the remote store, so a restore would use older ones.",
 		Advice:   "Check that the store can be reached, and that all partitions and group coordinators have leaders.",
 	}, {
 		Kind:     RestoreUnfinished,
