@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -17,7 +18,7 @@ type parsed struct {
 
 // Parse reads a schema. The text may use all named types of the imports, whatever the imports are called.
 func Parse(source schema.Source) (schema.Parsed, error) {
-	p := parser{named: map[name]*node{}, allowConflicts: source.Stored}
+	p := parser{named: map[name]*node{}, allowConflicts: source.Stored, meter: cmp.Or(source.Meter, new(schema.Meter))}
 	s := &parsed{}
 	for _, imported := range source.Imports {
 		root, err := p.document(imported.Text, true)

@@ -15,6 +15,9 @@ import (
 // bytesPerStep is how much text is read or written in one step of a schema.Budget.
 const bytesPerStep = 8
 
+// nameBytesPerStep is how much of a name is sought or compared in one step.
+const nameBytesPerStep = 32
+
 // unquoteNumber reads a default in quotes of a float or a double as the number. It returns any other default as it is.
 func unquoteNumber(typ *node, v *jsontree.Value) *jsontree.Value {
 	if !typ.kind.isFloating() || !v.Is(jsontree.String) {
@@ -55,8 +58,9 @@ func (k kind) takes(json jsontree.Kind) bool {
 	return json == jsontree.String
 }
 
-func checkDefaults(records []*node) error {
+func checkDefaults(records []*node, meter *schema.Meter) error {
 	c := defaultChecker{budget: schema.NewBudget()}
+	defer meter.AddSpent(c.budget)
 	for _, record := range records {
 		for _, f := range record.fields {
 			if f.defaultValue == nil || c.fits(f.typ, f.defaultValue, 0) {
@@ -103,7 +107,10 @@ func (c *defaultChecker) contentFits(n *node, v *jsontree.Value, depth int) bool
 	case kindMap:
 		return all(v.Members, func(m jsontree.Member) bool { return c.fits(n.element, m.Value, depth) })
 	case kindRecord:
-		return all(n.fields, func(f *field) bool { return c.fits(f.typ, cmp.Or(v.Get(f.name), f.defaultValue), depth) })
+		return all(n.fields, func(f *field) bool {
+			c.budget.Spend(len(f.name) / nameBytesPerStep)
+			return c.fits(f.typ, cmp.Or(v.Get(f.name), f.defaultValue), depth)
+		})
 	}
 	return true
 }

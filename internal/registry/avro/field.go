@@ -46,6 +46,9 @@ func (p *parser) field(name string, v *jsontree.Value, space string) (*field, er
 	if err != nil && !p.stored {
 		return nil, err
 	}
+	if quoted := optionalString(v, "default"); quoted != nil && typ.kind.isFloating() {
+		p.meter.AddIfSlow(quoted.Text)
+	}
 	return &field{
 		name:         name,
 		aliases:      aliases,

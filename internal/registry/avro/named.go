@@ -98,6 +98,7 @@ func (p *parser) fillAliases(n *node, v *jsontree.Value) error {
 		if alias.space == "" {
 			alias.space = n.name.space
 		}
+		p.meter.Add(len(alias.space) / nameBytesPerStep) // Sorting writes out the full names.
 		n.aliases = append(n.aliases, alias)
 	}
 	return nil

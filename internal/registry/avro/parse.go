@@ -1,17 +1,20 @@
 package avro
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"gregor/internal/registry/jsontree"
+	"gregor/internal/registry/schema"
 )
 
 // parser reads the imports and then the schema. Its recursion follows the JSON, whose depth jsontree has limited.
 type parser struct {
 	named          map[name]*node
 	allowConflicts bool // of two different definitions of a name, the first counts
+	meter          *schema.Meter
 
 	// About the current document:
 	stored     bool // see schema.Source
@@ -23,12 +26,12 @@ func (p *parser) document(text string, stored bool) (*node, error) {
 	p.stored = stored
 	p.usedEarly = nil
 	p.ownRecords = nil
-	tree, err := jsontree.Parse(text, jsontree.Syntax{Comments: true, Trailing: stored})
+	tree, err := jsontree.ParseMetered(text, jsontree.Syntax{Comments: true, Trailing: stored}, p.meter)
 	if err != nil {
 		return nil, err
 	}
 	root, err := p.anyType(tree, "")
-	if err != nil {
+	if err := cmp.Or(err, p.meter.Err()); err != nil {
 		return nil, err
 	}
 	for _, n := range p.usedEarly {
@@ -39,11 +42,14 @@ func (p *parser) document(text string, stored bool) (*node, error) {
 	if stored {
 		return root, nil
 	}
-	return root, checkDefaults(p.ownRecords)
+	return root, checkDefaults(p.ownRecords, p.meter)
 }
 
 // anyType reads a type inside the namespace space.
 func (p *parser) anyType(v *jsontree.Value, space string) (*node, error) {
+	if !p.meter.Add(1) {
+		return nil, p.meter.Err()
+	}
 	switch v.Kind {
 	case jsontree.String:
 		return p.reference(v.Text, space), nil

@@ -9,21 +9,29 @@ import (
 	"gregor/internal/registry/schema"
 )
 
+// What counts in a schema.Meter besides each value and each node.
+const (
+	partsPerTable         = 2
+	canonicalBytesPerPart = 16
+)
+
 // compiler makes the nodes of a text and its imports. It goes on after an error as if the keyword were absent.
 type compiler struct {
 	index
 	stored   bool
 	budget   *schema.Budget // for what is not linear in the text: patterns and addresses
+	meter    *schema.Meter
 	nodes    map[*jsontree.Value]*node
 	patterns map[string]*pattern
 	refs     []reference
 	err      error // the first
 }
 
-func newCompiler(stored bool) *compiler {
+func newCompiler(stored bool, meter *schema.Meter) *compiler {
 	return &compiler{
 		index:    index{resources: map[string]*resource{}, around: map[*jsontree.Value]*resource{}},
 		stored:   stored,
+		meter:    meter,
 		budget:   schema.NewBudget(),
 		nodes:    map[*jsontree.Value]*node{},
 		patterns: map[string]*pattern{},
@@ -31,12 +39,17 @@ func newCompiler(stored bool) *compiler {
 }
 
 func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
-	c := newCompiler(source.Stored)
+	c := newCompiler(source.Stored, source.Meter)
+	defer c.meter.AddSpent(c.budget)
 	if err := c.addDocuments(tree, source.Imports); err != nil {
 		return nil, err
 	}
 	root := c.node(tree, c.documents[0].draft)
 	c.link()
+	if err := c.meter.Err(); err != nil {
+		return nil, err
+	}
+	// A stored schema only loses the patterns and addresses that were beyond the budget.
 	if c.budget.Err() != nil && !c.stored {
 		return nil, fmt.Errorf("%w: its patterns and addresses cost too much to read; use fewer or shorter ones", schema.ErrTooLarge)
 	}
@@ -62,6 +75,8 @@ func (c *compiler) node(v *jsontree.Value, d draft) *node {
 	}
 	n := &node{kind: kindAnything, source: v}
 	switch {
+	case !c.meter.Add(1):
+		return n
 	case !isSchema(v):
 		c.fail(v, "must be a schema (an object or a boolean), but is %s", v.Kind)
 	case v.Kind == jsontree.Object:
@@ -104,6 +119,7 @@ func (k keywords) join(parts []*node) *node {
 	case 1:
 		return parts[0]
 	}
+	k.meter.Add(len(parts))
 	n := k.newNode(kindAllOf, parts...)
 	n.implicit = true
 	return n
@@ -157,8 +173,12 @@ func (k keywords) enumerations() []*node {
 
 func (k keywords) enumeration(of kind, values ...*jsontree.Value) *node {
 	n := k.newNode(of)
+	k.meter.Add(partsPerTable)
 	for _, value := range values {
-		n.values.add(canonical(value), value)
+		// A $ref can make a schema of each level of a constant, and each then has its own copy of all below it.
+		text := canonical(value)
+		k.meter.Add(len(text) / canonicalBytesPerPart)
+		n.values.add(text, value)
 	}
 	n.steps = n.values.steps()
 	return n

@@ -12,6 +12,7 @@ func (k keywords) types() []*node {
 	declared := k.declaredTypes()
 	nodes := slices.Clone(declared)
 	if k.get("type").Is(jsontree.Array) {
+		k.meter.Add(len(declared))
 		nodes = []*node{k.newNode(kindAnyOf, declared...)}
 		nodes[0].implicit = true
 	}
@@ -131,6 +132,7 @@ func (k keywords) arrayRules() *arrayRules {
 }
 
 func (k keywords) objectRules() *objectRules {
+	k.meter.Add(partsPerTable)
 	rules := &objectRules{required: k.names(k.get("required")), propertyNames: k.schema("propertyNames")}
 	for _, m := range k.members("properties") {
 		rules.properties.add(m.Key, k.node(m.Value, k.draft))

@@ -40,7 +40,7 @@ func (c *compiler) addDocuments(tree *jsontree.Value, imports []schema.Import) e
 	main := &resource{address: unnamedAddress, root: tree, draft: draftOf(tree, draft7)}
 	c.addDocument(main)
 	for _, imported := range imports {
-		root, err := readSchema(imported.Text)
+		root, err := readSchema(imported.Text, c.meter)
 		if err != nil {
 			return fmt.Errorf("the reference %s: %w", imported.Name, err)
 		}
@@ -158,7 +158,7 @@ func (c *compiler) target(ref reference) *node {
 		in = cmp.Or(c.resources[c.absolute(in.address, address)], c.resources[c.absolute(main.address, address)])
 	}
 	if in == nil {
-		return metaschema(ref.address.Text)
+		return c.metaschema(ref.address.Text)
 	}
 	v := in.find(fragment)
 	if v == nil && in.draft < draft2020 {
@@ -191,11 +191,11 @@ func (r *resource) find(fragment string) *jsontree.Value {
 }
 
 // metaschema stands in for the schema of a draft, with any object or boolean. It is nil for other addresses.
-func metaschema(address string) *node {
+func (c *compiler) metaschema(address string) *node {
 	if _, ok := draftAt(address); !ok {
 		return nil
 	}
 	source := &jsontree.Value{Kind: jsontree.Object}
 	source.Set("type", jsontree.NewStrings([]string{"object", "boolean"}))
-	return newCompiler(false).node(source, draft7)
+	return c.node(source, draft7)
 }

@@ -2,6 +2,7 @@ package jsonschema
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"gregor/internal/registry/jsontree"
@@ -18,14 +19,16 @@ type parsed struct {
 
 // Parse reads a schema with its imports. Like Confluent, it checks the type of each keyword, and not the whole metaschema.
 func Parse(source schema.Source) (schema.Parsed, error) {
-	tree, err := readSchema(source.Text)
+	source.Meter = cmp.Or(source.Meter, new(schema.Meter))
+	tree, err := readSchema(source.Text, source.Meter)
 	if err != nil {
 		return nil, err
 	}
 	text := compact(tree)
 	if text != source.Text {
 		// Printing changes some numbers, such as NaN. What is stored must be what was checked.
-		tree, err = readSchema(text)
+		source.Meter.Reset()
+		tree, err = readSchema(text, source.Meter)
 		if err != nil {
 			return nil, err
 		}
@@ -37,8 +40,8 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 	return &parsed{text: text, root: root}, nil
 }
 
-func readSchema(text string) (*jsontree.Value, error) {
-	tree, err := jsontree.Parse(text, jsontree.Syntax{NonFinite: true, Trailing: true})
+func readSchema(text string, meter *schema.Meter) (*jsontree.Value, error) {
+	tree, err := jsontree.ParseMetered(text, jsontree.Syntax{NonFinite: true, Trailing: true}, meter)
 	if err != nil {
 		return nil, err
 	}

@@ -32,13 +32,20 @@ func (p *parsed) Tags() []schema.Tagged {
 }
 
 func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
-	tree, err := readSchema(p.text)
+	tree, err := readSchema(p.text, nil)
 	if err != nil {
 		return "", err
 	}
 	entities := map[string]*jsontree.Value{}
+	for _, change := range slices.Concat(add, remove) {
+		entities[strings.TrimPrefix(change.Path, ".")] = nil
+	}
 	for _, short := range []bool{true, false} {
-		visitEntities(tree, short, func(path string, _ bool, source *jsontree.Value) { entities[path] = source })
+		visitEntities(tree, short, func(path string, _ bool, source *jsontree.Value) {
+			if _, isWanted := entities[path]; isWanted {
+				entities[path] = source
+			}
+		})
 	}
 	changes := map[*jsontree.Value]*table[bool]{} // whether each tag stays
 	for i, change := range slices.Concat(add, remove) {
@@ -93,7 +100,9 @@ type entityWalk struct {
 }
 
 func visitEntities(tree *jsontree.Value, short bool, visit func(path string, isField bool, source *jsontree.Value)) {
-	w := entityWalk{newCompiler(true), draftOf(tree, draft7), short, visit}
+	// This needs no meter: Parse has limited the values, and no $ref is followed.
+	w := entityWalk{newCompiler(true, nil), draftOf(tree, draft7), short, visit}
+	exhaust(w.budget) // so that no pattern is compiled
 	w.walk(w.node(tree, w.draft), "")
 }
 

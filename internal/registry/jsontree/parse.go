@@ -1,6 +1,7 @@
 package jsontree
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -17,10 +18,13 @@ type Syntax struct {
 
 // Parse reads one value in linear time. A repeated key has its first place and its last value. Half of a surrogate pair becomes U+FFFD.
 // An error has the line and the column. The tree shares memory with text.
-func Parse(text string, syntax Syntax) (*Value, error) {
-	p := parser{text: text, syntax: syntax}
+func Parse(text string, syntax Syntax) (*Value, error) { return ParseMetered(text, syntax, nil) }
+
+// ParseMetered is Parse for the text of a schema. It counts each value, and stops at the meter's limit.
+func ParseMetered(text string, syntax Syntax, meter *schema.Meter) (*Value, error) {
+	p := parser{text: text, syntax: syntax, meter: meter}
 	v, err := p.value(0)
-	if err != nil {
+	if err := cmp.Or(err, meter.Err()); err != nil {
 		return nil, err
 	}
 	p.skipSpace()
@@ -34,6 +38,7 @@ type parser struct {
 	text          string
 	at            int
 	syntax        Syntax
+	meter         *schema.Meter
 	longExponents int
 }
 
@@ -41,6 +46,8 @@ type parser struct {
 func (p *parser) value(depth int) (*Value, error) {
 	p.skipSpace()
 	switch {
+	case !p.meter.Add(1):
+		return nil, p.meter.Err()
 	case p.take(`"`):
 		s, err := p.restOfString()
 		return NewString(s), err

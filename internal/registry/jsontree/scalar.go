@@ -44,6 +44,7 @@ func (p *parser) number() (*Value, error) {
 	if p.at-start > maxNumberLength {
 		return nil, p.errorf("a number has more than %d characters", maxNumberLength)
 	}
+	p.meter.AddIfSlow(p.text[start:p.at])
 	return &Value{Kind: Number, Text: p.text[start:p.at]}, nil
 }
 

@@ -15,8 +15,8 @@ import (
 const (
 	parsedCacheBytes = 48 << 20
 	textCacheBytes   = 16 << 20
-	// parsedBytesPerByte estimates the memory of a parsed schema from its source.
-	parsedBytesPerByte = 20
+	// textCopies is how often a parsed schema has its text: as it came, as it is stored, and in its strings.
+	textCopies = 3
 
 	longestWait = 5 * time.Second // for a processor
 
@@ -32,8 +32,14 @@ var ErrBusy = errors.New("the registry is busy with parsing and comparing schema
 type Pool struct {
 	parse      func(schema.Type, schema.Source) (schema.Parsed, error)
 	processors chan struct{}
-	parsed     *lru.Cache[digest, schema.Parsed]
-	texts      *lru.Cache[textKey, string]
+	parsed     *lru.Cache[digest, priced[schema.Parsed]]
+	texts      *lru.Cache[textKey, priced[string]]
+}
+
+// priced is a result with the steps that parsing its source took.
+type priced[T any] struct {
+	value T
+	steps int
 }
 
 // digest names a source. It is no guid, because users can choose two schemas with the same guid.
@@ -44,8 +50,8 @@ func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), proc
 	return &Pool{
 		parse:      parse,
 		processors: make(chan struct{}, processors),
-		parsed:     lru.New[digest, schema.Parsed](parsedCacheBytes),
-		texts:      lru.New[textKey, string](textCacheBytes),
+		parsed:     lru.New[digest, priced[schema.Parsed]](parsedCacheBytes),
+		texts:      lru.New[textKey, priced[string]](textCacheBytes),
 	}
 }
 
@@ -55,13 +61,17 @@ type Job struct {
 	ctx      context.Context
 	budget   *schema.Budget
 	spent    int
-	paid     map[digest]bool
+	paid     map[digest]int // steps
+	failed   map[digest]error
 	compared map[comparisonKey][]string
 }
 
 // NewJob returns a job with a full budget. It starts no work after ctx has ended.
 func (p *Pool) NewJob(ctx context.Context) *Job {
-	return &Job{pool: p, ctx: ctx, budget: schema.NewBudget(), paid: map[digest]bool{}, compared: map[comparisonKey][]string{}}
+	return &Job{
+		pool: p, ctx: ctx, budget: schema.NewBudget(),
+		paid: map[digest]int{}, failed: map[digest]error{}, compared: map[comparisonKey][]string{},
+	}
 }
 
 // Spend takes steps from the budget.
@@ -74,7 +84,7 @@ func (j *Job) Spend(steps int) error {
 // Spent returns the steps that have gone into everything but comparisons.
 func (j *Job) Spent() int { return j.spent }
 
-// Open pays for parsing a source. It does so also if the cache has it, so that the verdict does not depend on the cache.
+// Open pays for a source by its length. If parsing turns out to cost more, its first use pays the rest.
 func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 	s := &Schema{job: j, schemaType: t, source: source}
 	hash := sha256.New()
@@ -89,11 +99,17 @@ func (j *Job) Open(t schema.Type, source schema.Source) (*Schema, error) {
 		add(imported.Text)
 	}
 	s.digest = digest(hash.Sum(nil))
-	if j.paid[s.digest] {
+	if j.paid[s.digest] > 0 {
 		return s, j.Spend(s.sizeBytes / hashedBytesPerStep)
 	}
-	j.paid[s.digest] = true
-	return s, j.Spend(stepsPerParse + s.sizeBytes/parsedBytesPerStep)
+	return s, j.payUpTo(s.digest, stepsPerParse+s.sizeBytes/parsedBytesPerStep)
+}
+
+// payUpTo pays what a source still owes. It does so also if a cache has the result, so that the verdict does not depend on the cache.
+func (j *Job) payUpTo(source digest, steps int) error {
+	owed := max(0, steps-j.paid[source])
+	j.paid[source] += owed
+	return j.Spend(owed)
 }
 
 // run calls work on one of the pool's processors. A job takes one for each step, so a long job lets short ones go in between.

@@ -79,3 +79,41 @@ func TestBusyProcessorsRefuseNewWorkButNotKnownAnswers(t *testing.T) {
 		}
 	})
 }
+
+// heavy makes each schema larger than the cache, and fails for the text "bad".
+func (c *counting) heavy(_ schema.Type, source schema.Source) (schema.Parsed, error) {
+	c.parses++
+	source.Meter.Add(2 * schema.MaxParts)
+	if source.Text == "bad" {
+		return nil, schema.ErrTooLarge
+	}
+	return c, nil
+}
+
+func TestShortTextsPayForTheirPartsWhateverIsCached(t *testing.T) {
+	pool := NewPool(new(counting).heavy, 1)
+	for _, cache := range []string{"cold", "warm"} {
+		job := pool.NewJob(t.Context())
+		var err error
+		for i := 0; err == nil && i < 10; i++ {
+			_, err = open(t, job, fmt.Sprint(i)).Text(false)
+		}
+		if !errors.Is(err, schema.ErrTooCostly) {
+			t.Errorf("with a %s cache: got %v, want ErrTooCostly", cache, err)
+		}
+	}
+}
+
+func TestAJobParsesNeitherALargeSchemaNorABadOneAgain(t *testing.T) {
+	var format counting
+	job := NewPool(format.heavy, 1).NewJob(t.Context())
+	reader := open(t, job, "a")
+	for _, writer := range []string{"b", "bad", "bad"} {
+		if _, err := reader.Incompatibilities(open(t, job, writer), schema.Comparison{}); (err != nil) != (writer == "bad") {
+			t.Fatalf("%s: got the error %v", writer, err)
+		}
+	}
+	if format.parses != 3 {
+		t.Errorf("got %d parses, want 3", format.parses)
+	}
+}

@@ -1,14 +1,19 @@
 package parsing
 
-import "gregor/internal/registry/schema"
+import (
+	"cmp"
 
-// Schema is a source in a Job. Each method may fail with the error of the parser, or with ErrBusy.
+	"gregor/internal/registry/schema"
+)
+
+// Schema is a source in a Job. Each method may fail with the error of the parser, schema.ErrTooCostly or ErrBusy.
 type Schema struct {
 	job        *Job
 	schemaType schema.Type
 	source     schema.Source
 	digest     digest
 	sizeBytes  int
+	parsed     priced[schema.Parsed] // kept, because two large schemas push each other out of the cache
 }
 
 type textKey struct {
@@ -33,15 +38,25 @@ func (s *Schema) Use(work func(schema.Parsed) error) error {
 }
 
 func (s *Schema) parse() (schema.Parsed, error) {
+	if s.parsed.value == nil && s.job.failed[s.digest] == nil {
+		s.parsed, s.job.failed[s.digest] = s.load()
+	}
+	return s.parsed.value, cmp.Or(s.job.payUpTo(s.digest, s.parsed.steps), s.job.failed[s.digest])
+}
+
+func (s *Schema) load() (priced[schema.Parsed], error) {
 	pool := s.job.pool
-	if parsed, ok := pool.parsed.Get(s.digest); ok {
-		return parsed, nil
+	if cached, ok := pool.parsed.Get(s.digest); ok {
+		return cached, nil
 	}
-	parsed, err := pool.parse(s.schemaType, s.source)
+	source := s.source
+	source.Meter = new(schema.Meter)
+	parsed, err := pool.parse(s.schemaType, source)
+	result := priced[schema.Parsed]{parsed, source.Meter.Steps()}
 	if err == nil {
-		pool.parsed.Add(s.digest, parsed, s.sizeBytes*parsedBytesPerByte)
+		pool.parsed.Add(s.digest, result, textCopies*s.sizeBytes+source.Meter.MemoryBytes())
 	}
-	return parsed, err
+	return result, err
 }
 
 // Text returns the form that is stored.
@@ -65,16 +80,16 @@ func (s *Schema) Formatted(format string) (string, error) {
 
 func (s *Schema) print(form string, printer func(schema.Parsed) (string, error)) (string, error) {
 	key := textKey{s.digest, form}
-	text, ok := s.job.pool.texts.Get(key)
-	if ok {
-		return text, nil
+	if cached, ok := s.job.pool.texts.Get(key); ok {
+		return cached.value, s.job.payUpTo(s.digest, cached.steps)
 	}
+	var text string
 	err := s.Use(func(p schema.Parsed) (err error) {
 		text, err = printer(p)
 		return err
 	})
 	if err == nil {
-		s.job.pool.texts.Add(key, text, len(text)+len(form))
+		s.job.pool.texts.Add(key, priced[string]{text, s.parsed.steps}, len(text)+len(form))
 	}
 	return text, err
 }

@@ -9,6 +9,7 @@ import (
 
 // readAggregate turns a message of descriptor.proto into the text format, with the fields in the order in which they are declared.
 func (r *wireReader) readAggregate(m *message, parts []datum, depth int) (value, error) {
+	r.meter.Add(1) // for the declaration that it becomes
 	found, err := r.split(m, parts, depth)
 	if err != nil {
 		return value{}, err

@@ -17,7 +17,7 @@ func parseBuiltin() *symbols {
 	var files []*file
 	for _, section := range strings.Split(builtinText, "\n== ")[1:] {
 		path, text, _ := strings.Cut(section, "\n")
-		f, err := parseText(text)
+		f, err := parseText(text, nil)
 		if err != nil {
 			panic(fmt.Sprintf("builtin.txt: %s: %v", path, err))
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/registry/schema"
 )
 
 // descriptorReader makes the tree that Confluent makes of a descriptor: a map stays a repeated message, a group becomes a message, and
@@ -16,8 +18,9 @@ type descriptorReader struct {
 }
 
 // parseDescriptor goes through the text, so that the parser checks the names.
-func parseDescriptor(data []byte) (*file, error) {
-	d, err := new(wireReader).readAggregate(googleMessage("FileDescriptorProto"), []datum{{bytes: data}}, 0)
+func parseDescriptor(data []byte, meter *schema.Meter) (*file, error) {
+	wire := wireReader{meter: meter}
+	d, err := wire.readAggregate(googleMessage("FileDescriptorProto"), []datum{{bytes: data}}, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +32,7 @@ func parseDescriptor(data []byte) (*file, error) {
 	if err := cmp.Or(r.err, err); err != nil {
 		return nil, err
 	}
-	return parseText(text)
+	return parseText(text, meter)
 }
 
 func convert[From, To any](items []From, one func(From) To) []To {

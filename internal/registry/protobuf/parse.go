@@ -3,6 +3,8 @@ package protobuf
 import (
 	"slices"
 	"strings"
+
+	"gregor/internal/registry/schema"
 )
 
 // parser checks the grammar and little else: like Confluent, it leaves the rules about numbers and names to the clients' compilers.
@@ -11,8 +13,8 @@ type parser struct {
 	file *file
 }
 
-func parseText(text string) (*file, error) {
-	p := parser{scanner: scanner{text: text}, file: &file{}}
+func parseText(text string, meter *schema.Meter) (*file, error) {
+	p := parser{scanner: scanner{text: text, meter: meter}, file: &file{}}
 	if p.acceptWord("syntax") {
 		p.syntax()
 	}

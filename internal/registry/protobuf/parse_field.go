@@ -43,6 +43,8 @@ func (p *parser) mapTypes(f *field) {
 	if f.label != "" {
 		p.failf("a map cannot be %s", f.label)
 	}
+	const partsOfEntry = 4 // the message that the linker makes
+	p.count(partsOfEntry)
 	p.expect('<')
 	f.keyType = p.word("the type of the keys")
 	if !isMapKey(f.keyType) {

@@ -20,12 +20,13 @@ type parsed struct {
 // Parse reads the text of a .proto file, or its FileDescriptorProto in base64. A stored schema may use unknown types.
 func Parse(source schema.Source) (schema.Parsed, error) {
 	p := &parsed{}
-	if err := p.read(source.Text); err != nil {
+	meter := cmp.Or(source.Meter, new(schema.Meter))
+	if err := p.read(source.Text, meter); err != nil {
 		return nil, err
 	}
 	var imports []*file
 	for _, imported := range source.Imports {
-		f, err := parseFile(imported.Text)
+		f, err := parseFile(imported.Text, meter)
 		if err != nil {
 			return nil, fmt.Errorf("the reference %s: %w", imported.Name, err)
 		}
@@ -33,6 +34,7 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 		imports = append(imports, f)
 	}
 	l := link(append(imports, p.file), builtinSymbols)
+	meter.AddSpent(l.budget)
 	err := l.tooLarge
 	if !source.Stored {
 		err = cmp.Or(err, checkUnique(p.file), l.invalid)
@@ -46,8 +48,8 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 
 // read sets the text and the tree. The tree is always that of the stored text: so that text is known to parse, and a schema behaves
 // the same before and after it is stored.
-func (p *parsed) read(text string) (err error) {
-	p.file, err = parseFile(text)
+func (p *parsed) read(text string, meter *schema.Meter) (err error) {
+	p.file, err = parseFile(text, meter)
 	if err != nil {
 		return err
 	}
@@ -55,13 +57,14 @@ func (p *parsed) read(text string) (err error) {
 	if err != nil || p.text == text {
 		return err
 	}
-	p.file, err = parseText(p.text)
+	meter.Reset()
+	p.file, err = parseText(p.text, meter)
 	return err
 }
 
 // parseFile tries the text first, because a comment alone may also be base64.
-func parseFile(text string) (*file, error) {
-	f, textErr := parseText(text)
+func parseFile(text string, meter *schema.Meter) (*file, error) {
+	f, textErr := parseText(text, meter)
 	if textErr == nil {
 		return f, nil
 	}
@@ -69,7 +72,7 @@ func parseFile(text string) (*file, error) {
 	if err != nil {
 		return nil, textErr
 	}
-	f, err = parseDescriptor(data)
+	f, err = parseDescriptor(data, meter)
 	if err != nil {
 		return nil, fmt.Errorf("the schema is neither the text of a .proto file (%v) nor a FileDescriptorProto in base64 (%w)", textErr, err)
 	}
@@ -103,7 +106,7 @@ func (p *parsed) Formatted(format string) (text string, ok bool, err error) {
 
 // edited returns the text after a change to a copy of the tree. The copy is not linked.
 func (p *parsed) edited(edit func(*file) error) (string, error) {
-	f, err := parseText(p.text)
+	f, err := parseText(p.text, nil)
 	if err != nil {
 		return "", err
 	}
@@ -115,7 +118,7 @@ func (p *parsed) edited(edit func(*file) error) (string, error) {
 		return "", err
 	}
 	// The caller may store the text, and merged options may have made it too deep to be read again.
-	_, err = parseText(text)
+	_, err = parseText(text, new(schema.Meter))
 	return text, err
 }
 

@@ -20,6 +20,7 @@ type scanner struct {
 	text  string
 	at    int
 	depth int
+	meter *schema.Meter
 	err   error
 }
 
@@ -31,6 +32,13 @@ func (s *scanner) failf(format string, args ...any) {
 		s.err = fmt.Errorf("line %d, column %d: %w", line, column, fmt.Errorf(format, args...))
 	}
 	s.at = len(s.text)
+}
+
+// count adds parts to the meter: one for each word, number, string and pair of brackets.
+func (s *scanner) count(parts int) {
+	if !s.meter.Add(parts) && s.err == nil {
+		s.failf("%w", s.meter.Err())
+	}
 }
 
 func (s *scanner) failExpecting(what string) {
@@ -95,6 +103,7 @@ func (s *scanner) between(opening, closing byte, item func()) {
 }
 
 func (s *scanner) descend(levels int) {
+	s.count(levels)
 	s.depth += levels
 	if s.depth > schema.MaxDepth {
 		s.failf("the schema is nested deeper than %d levels", schema.MaxDepth)
@@ -141,6 +150,10 @@ func (s *scanner) word(what string) string {
 		s.failExpecting(what)
 	}
 	s.at += len(found)
+	if isNumber(found) {
+		s.meter.AddIfSlow(found)
+	}
+	s.count(1)
 	return found
 }
 
@@ -165,6 +178,7 @@ func (s *scanner) integer() int {
 		return 0
 	}
 	s.at += len(found)
+	s.count(1)
 	return int(n)
 }
 
@@ -188,6 +202,7 @@ func (s *scanner) quoted() string {
 		content = appendUnescaped(content, s.text[s.at+1:end])
 		s.at = end + 1
 	}
+	s.count(1)
 	return strings.ToValidUTF8(string(content), "\uFFFD")
 }
 

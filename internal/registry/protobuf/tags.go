@@ -67,7 +67,7 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	}
 	// Parsing moves default and json_name behind a new option.
 	var again parsed
-	err = again.read(text)
+	err = again.read(text, new(schema.Meter))
 	return again.text, err
 }
 

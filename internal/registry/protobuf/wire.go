@@ -39,6 +39,7 @@ func (f *field) isPackable() bool { return !f.isGroup && f.wireType() != protowi
 // wireReader keeps one record within the limits.
 type wireReader struct {
 	values int
+	meter  *schema.Meter // only for a descriptor
 }
 
 // split returns the values of a message's known fields, sorted by number. A message may come in several parts, which are merged.
@@ -50,7 +51,11 @@ func (r *wireReader) split(m *message, parts []datum, depth int) ([]datum, error
 	for _, part := range parts {
 		for data := part.bytes; len(data) > 0; {
 			var size int
+			before := r.values
 			found, size = r.appendField(found, m.layout(), data)
+			if !r.meter.Add(r.values - before) {
+				return nil, r.meter.Err()
+			}
 			if r.values > maxValues {
 				return nil, fmt.Errorf("the data has more than %d values", maxValues)
 			}

@@ -3,4 +3,5 @@
 //
 //	schema.go  a schema before and after parsing
 //	limits.go  how large a schema may be, and how much work it may cause
+//	meter.go   counts what parsing costs
 package schema

@@ -7,6 +7,7 @@ const (
 	MaxBytes        = 1_000_000 // of one text, as it arrives and as it is stored
 	MaxImports      = 1000      // direct and indirect
 	MaxTotalBytes   = 8 << 20   // of a text with all its imports
+	MaxParts        = 300_000   // of a text with all its imports; see Meter
 	MaxDepth        = 200       // of brackets and braces in a text, and of values in a record
 	MaxDecodedBytes = 16 << 20  // of the JSON of one record
 	MaxMessages     = 100       // sentences from one comparison

@@ -18,6 +18,8 @@ type Source struct {
 	// Stored says that a registry has accepted the text before, perhaps under laxer rules. The parser then overlooks what it can,
 	// such as a wrong default.
 	Stored bool
+	// Meter is nil, or a new one that tells the caller what parsing has cost, also if it fails.
+	Meter *Meter
 }
 
 // Import is a schema under the name by which another refers to it: an Avro full name, an import path or a $ref.
