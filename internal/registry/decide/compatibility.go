@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -73,5 +74,21 @@ func (d Decider) compare(o opened, v *subjects.Version, c subjects.Config) ([]st
 	if err == nil && c.Level.Forward() {
 		forward, err = old.parsed.Incompatibilities(o.parsed, schema.Comparison{Reader: "old", Writer: "new", Lenient: lenient})
 	}
-	return slices.Concat(backward, forward), err
+	messages := slices.Concat(backward, forward)
+	if old.usesHidden {
+		return withoutDetails(messages, err)
+	}
+	return messages, err
+}
+
+// withoutDetails keeps the verdict of a comparison, and drops all that may quote a schema.
+func withoutDetails(messages []string, err error) ([]string, error) {
+	const advice = "to see why, you need the operation Read on all subjects that the old schema refers to"
+	switch {
+	case err != nil && !isInterruption(err):
+		return nil, errors.New(advice)
+	case len(messages) > 0:
+		return []string{"The schemas are incompatible; " + advice + "."}, err
+	}
+	return nil, err
 }

@@ -15,6 +15,8 @@ type Decider struct {
 	// Job returns the one job of the request. Plain reads do not call it.
 	Job          func() *parsing.Job
 	DefaultLevel subjects.Level
+	// HasACLs says that contexts may have different owners.
+	HasACLs bool
 }
 
 // Authorize refuses unless the caller may do that with a subject or a context.

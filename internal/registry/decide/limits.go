@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"
 )
 
@@ -40,6 +41,19 @@ func checkSubject(subject string) error {
 		return Errorf(InvalidSubject, "The global context has only a config and a mode. Choose another for '%s'.", subject)
 	}
 	return checkScope(subject)
+}
+
+// checkTextSize refuses a long text unless the subject has it already. The parser cannot tell, because lenient requests also call theirs stored.
+func (d Decider) checkTextSize(subject string, s subjects.Schema) error {
+	if len(s.Text) <= schema.MaxBytes {
+		return nil
+	}
+	for v := range d.State.NewestFirst(subject, subjects.All) {
+		if v.Type == s.Type && v.Text == s.Text {
+			return nil
+		}
+	}
+	return Errorf(TooLarge, "%w: it has %d bytes, and the limit is %d", schema.ErrTooLarge, len(s.Text), schema.MaxBytes)
 }
 
 func checkMetadataSize(value any) error {

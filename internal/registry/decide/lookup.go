@@ -28,7 +28,7 @@ func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f sub
 	if m.Version != nil || err != nil {
 		return m, err
 	}
-	for _, other := range d.namesakes(subject) {
+	for _, other := range d.substitutes(subject) {
 		m, err = d.findInherited(other, s, normalize, f)
 		if m.Version != nil || isInterruption(err) {
 			return m, err
@@ -124,14 +124,16 @@ func (d Decider) equivalent(o opened, versions iter.Seq[*subjects.Version]) (Mat
 		return Match{}, schemaError(err)
 	}
 	want := fingerprint(form)
+	hasAdvanced := false
 	for v := range versions {
 		known := v.Fingerprint.Load()
 		if known != 0 && known != want || !sameAttachments(o.Schema, v) {
 			continue
 		}
-		if known == 0 && d.Job().Spent() > schema.MaxSteps/2 {
+		if known == 0 && hasAdvanced && d.Job().Spent() > schema.MaxSteps/2 {
 			return Match{}, parsing.ErrBusy
 		}
+		hasAdvanced = hasAdvanced || known == 0
 		other, err := d.storedForm(v)
 		if isInterruption(err) {
 			return Match{}, schemaError(err)

@@ -22,12 +22,27 @@ func (d Decider) namesakes(subject string) (found []string) {
 	return found
 }
 
+// substitutes returns the namesakes that answer for the versions of a subject. With ACLs there are none: the owner of any context could
+// choose the schema of a producer, and ByID would take its id for that of the default context.
+func (d Decider) substitutes(subject string) []string {
+	if d.HasACLs {
+		return nil
+	}
+	return d.namesakes(subject)
+}
+
+// isProtected reports whether no namesake may answer for an id, because records may mean the schema of the default context by it.
+func (d Decider) isProtected(id int32) bool {
+	_, isRetired := d.State.Retired(subjects.DefaultContext, id)
+	return d.HasACLs && (isRetired || d.State.FirstUse(subjects.DefaultContext, id) != nil)
+}
+
 // Version finds a version by its number, or subjects.Latest.
 func (d Decider) Version(subject string, number int32, f subjects.Filter) (*subjects.Version, error) {
 	if v := d.State.Version(subject, number, f); v != nil {
 		return v, nil
 	}
-	for _, other := range d.namesakes(subject) {
+	for _, other := range d.substitutes(subject) {
 		if v := d.State.Version(other, number, f); v != nil {
 			return v, nil
 		}
@@ -84,7 +99,7 @@ func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 // ByID is ExactlyByID, but for a subject without a context it goes on to the other contexts, and then to the other subjects.
 func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
 	scopes := []string{scope}
-	if d.State.FirstUse(scope, id) == nil {
+	if d.State.FirstUse(scope, id) == nil && !d.isProtected(id) {
 		scopes = d.namesakes(scope)
 	}
 	if subjects.ContextOf(scope) == subjects.DefaultContext {

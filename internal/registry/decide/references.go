@@ -21,9 +21,10 @@ type resolver struct {
 	// authorize says that the caller must be allowed to read every version on the way.
 	authorize bool
 
-	seen      map[string]bool // by name, which also ends a cycle
-	imports   []schema.Import
-	sizeBytes int
+	seen       map[string]bool // by name, which also ends a cycle
+	imports    []schema.Import
+	sizeBytes  int
+	usesHidden bool
 }
 
 // follow collects the imports. It returns the references with a number in the place of each version -1.
@@ -68,6 +69,8 @@ func (r *resolver) find(from string, reference subjects.Reference) (*subjects.Ve
 		if err := r.d.Authorize(registry.Read, subject); err != nil {
 			return nil, err
 		}
+	} else if !r.d.Caller.May(registry.Read, subject) {
+		r.usesHidden = true
 	}
 	target := r.d.State.Version(subject, reference.Version, r.filter)
 	if target == nil {
@@ -92,15 +95,21 @@ const (
 type opened struct {
 	subjects.Schema
 	parsed *parsing.Schema
+	// usesHidden says that the caller may not read one of the schemas that it refers to.
+	usesHidden bool
 }
 
 func (d Decider) open(subject string, s subjects.Schema, how strictness) (o opened, err error) {
+	if err := d.checkTextSize(subject, s); err != nil {
+		return o, err
+	}
 	r := resolver{d: d, filter: subjects.All, authorize: how != asStored, seen: map[string]bool{}}
 	if how == asNew {
 		r.filter = subjects.Live
 	}
 	o.Schema = s
 	o.References, err = r.follow(subject, s.References, 0)
+	o.usesHidden = r.usesHidden
 	if err == nil {
 		o.parsed, err = d.Job().Open(s.Type, schema.Source{Text: s.Text, Imports: r.imports, Stored: how != asNew})
 	}

@@ -180,11 +180,13 @@ func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 	return highest + 1, nil
 }
 
-// checkGUID keeps a guid from naming two schemas.
+// checkGUID keeps a guid from naming two schemas. All contexts share the guids.
 func (d Decider) checkGUID(v *subjects.Version) error {
-	other := d.State.FirstUseOfGUID(subjects.ContextOf(v.Subject), v.GUID)
-	if other != nil && !other.Is(&v.Schema) {
-		return Errorf(NotPermitted, "A different schema has the same guid %s. Change the text or the metadata.", v.GUID)
+	for context := range d.State.ContextsOfGUID(v.GUID) {
+		other := d.State.FirstUseOfGUID(context, v.GUID)
+		if other != nil && !other.Is(&v.Schema) {
+			return Errorf(NotPermitted, "A different schema has the same guid %s. Change the text or the metadata.", v.GUID)
+		}
 	}
 	return nil
 }

@@ -56,7 +56,11 @@ func (d Decider) rulesAfter(r Retagging) (*subjects.RuleSet, error) {
 
 // Tags returns the tags in the text of a version.
 func (d Decider) Tags(v *subjects.Version) (tags []schema.Tagged, err error) {
-	o, err := d.open(v.Subject, v.Schema, asStored)
+	how := asStored
+	if v.Type == schema.Avro {
+		how = asImported // Its tags include those of its references.
+	}
+	o, err := d.open(v.Subject, v.Schema, how)
 	if err != nil {
 		return nil, err
 	}

@@ -134,3 +134,48 @@ func TestChangesAndAttemptsAreAuditedWithoutTexts(t *testing.T) {
 		t.Errorf("got %q, want %q, the last with the caller's own error", got, want)
 	}
 }
+
+func TestWithACLsNoContextAnswersForTheDefaultOne(t *testing.T) {
+	store := storeWith(t, foreign("real", 1, 1, `"int"`, ""), foreign(":.x:orders", 1, 1, `"long"`, ""), foreign(":.x:orders", 2, 2, `"float"`, ""))
+	play(t, rest.Options{Store: store}, `GET /schemas/ids/1?subject=orders -> 200 {"subject":":.x:orders"}`)
+	u := &user{may: func(_ registry.Operation, subject string) bool { return subject != "real" }}
+	play(t, rest.Options{Store: store, HasACLs: true, Guard: u}, `GET /schemas/ids/1?subject=orders -> 403`)
+	play(t, rest.Options{Store: store, HasACLs: true}, `
+		GET /schemas/ids/1?subject=orders -> 200 {"subject":"real"}
+		GET /schemas/ids/1?subject=:.x:orders -> 200 {"subject":":.x:orders"}
+		GET /schemas/ids/2?subject=orders -> 200 {"subject":":.x:orders"}
+		GET /subjects/orders/versions/latest -> 404
+		POST /subjects/orders {"schema":"\"long\""} -> 404
+		DELETE /subjects/real -> 200
+		DELETE /subjects/real?permanent=true -> 200
+		GET /schemas/ids/1?subject=orders -> 404`)
+}
+
+func TestAGUIDNamesOneSchemaInAllContexts(t *testing.T) {
+	play(t, rest.Options{Store: storeWith(t)}, `
+		def BOTH {"type":"string","title":"x"}
+		POST /subjects/:.prod:a/versions {"schemaType":"JSON","schema":"@BOTH"} -> 200
+		POST /subjects/b/versions {"schema":"@BOTH"} -> 422 {"error_code":42205}
+		POST /subjects/b/versions {"schemaType":"JSON","schema":"@BOTH"} -> 200`)
+}
+
+func TestTagsAndMessagesDoNotQuoteAHiddenReference(t *testing.T) {
+	store := storeWith(t,
+		foreign("hidden", 1, 1, `{"type":"record","name":"H","fields":[{"name":"diagnosis","type":"int","confluent:tags":["PII"]}]}`, ""),
+		foreign("own", 1, 2, `{"type":"array","items":"H"}`, referringTo("hidden")))
+	const probe = `{"type":"array","items":{"type":"record","name":"H","fields":[]}}`
+	for _, c := range [][3]string{
+		{"GET", "/subjects/own/versions/1?findTags=*"},
+		{"POST", "/compatibility/subjects/own/versions?verbose=true"},
+		{"POST", "/subjects/own/versions"},
+		{"POST", "/subjects/own/versions", `,"propagateSchemaTags":true`},
+	} {
+		for guard, want := range map[rest.Guard]bool{nil: true, owner(): false} {
+			api := rest.New(rest.Options{Store: store, Guard: guard, DefaultLevel: "FULL"})
+			body := send(api, c[0], c[1], fmt.Sprintf(`{"schema":%q%s}`, probe, c[2])).Body.String()
+			if strings.Contains(body, "diagnosis") != want {
+				t.Errorf("%s: got %s; should it name the field: %v", c, body, want)
+			}
+		}
+	}
+}

@@ -42,6 +42,8 @@ type Options struct {
 	Guard        Guard  // nil lets everybody do everything
 	DefaultLevel string // BACKWARD if empty
 	Logger       *slog.Logger
+	// HasACLs says that contexts may have different owners. Then no context answers in the place of the default one.
+	HasACLs bool
 	// These are for /v1/metadata. GroupID is schema-registry if empty.
 	ClusterID, GroupID, Version string
 }

@@ -18,6 +18,8 @@ import (
 const (
 	readTimeout  = 5 * time.Second
 	writeTimeout = 15 * time.Second
+	// fallbackDelay is the wait for a current state if the last known one would do. Some clients give up at readTimeout.
+	fallbackDelay = time.Second
 )
 
 // call is one request.
@@ -98,7 +100,7 @@ func (c *call) filter() subjects.Filter {
 }
 
 func (c *call) decider(state *subjects.State) decide.Decider {
-	return decide.Decider{State: state, Caller: c.caller, Job: c.getJob, DefaultLevel: subjects.Level(c.api.o.DefaultLevel)}
+	return decide.Decider{State: state, Caller: c.caller, Job: c.getJob, DefaultLevel: subjects.Level(c.api.o.DefaultLevel), HasACLs: c.api.o.HasACLs}
 }
 
 func (c *call) getJob() *parsing.Job {
@@ -119,8 +121,10 @@ func (c *call) recent() (_ decide.Decider, err error) {
 	return c.decider(c.recentState), err
 }
 
-func (c *call) current() (decide.Decider, error) {
-	ctx, cancel := context.WithTimeout(c.r.Context(), readTimeout)
+func (c *call) current() (decide.Decider, error) { return c.currentWithin(readTimeout) }
+
+func (c *call) currentWithin(timeout time.Duration) (decide.Decider, error) {
+	ctx, cancel := context.WithTimeout(c.r.Context(), timeout)
 	defer cancel()
 	state, err := c.api.o.Store.Current(ctx)
 	return c.decider(state), err
@@ -129,13 +133,12 @@ func (c *call) current() (decide.Decider, error) {
 // currentOrLastKnown lets running applications survive an outage. If there is no current state, it returns the last known one, provided
 // that suffices finds an answer there that no later write can have made wrong.
 func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.Decider, error) {
-	d, outage := c.current()
-	if outage == nil {
+	if d, err := c.currentWithin(fallbackDelay); err == nil {
 		return d, nil
 	}
 	d, err := c.recent()
 	if err != nil || !suffices(d) {
-		return d, outage
+		return c.currentWithin(readTimeout - fallbackDelay)
 	}
 	return d, nil
 }

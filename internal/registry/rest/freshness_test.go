@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gregor/internal/registry"
 	"gregor/internal/registry/rest"
@@ -80,6 +82,34 @@ func TestRunningApplicationsSurviveAnOutage(t *testing.T) {
 		POST /subjects/a {"schema":"\"bytes\""} -> 500
 		POST /subjects/a/versions {"schema":"\"string\"","version":-1} -> 500
 		POST /subjects/a/versions {"schema":"\"bytes\""} -> 500`)
+}
+
+// electing is a store that has no leader until elected is closed.
+type electing struct {
+	rest.Store
+	elected chan struct{}
+}
+
+func (e electing) Current(ctx context.Context) (*subjects.State, error) {
+	select {
+	case <-e.elected:
+		return e.Store.Current(ctx)
+	case <-ctx.Done():
+		return nil, registry.ErrNoLeader
+	}
+}
+
+func TestOnlyRequestsThatNeedALeaderWaitForAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := newLagging(t, nil)
+		store := electing{leader, make(chan struct{})}
+		time.AfterFunc(4*time.Second, func() { close(store.elected) })
+		play(t, rest.Options{Store: store}, `GET /subjects/a/versions/1 -> 200`)
+		if leader.roundTrips != 0 {
+			t.Error("the request for a known version waited for the leader")
+		}
+		play(t, rest.Options{Store: store}, `GET /subjects/a/versions/2 -> 200`)
+	})
 }
 
 func TestErrorsOfTheStoreHaveTheirCodes(t *testing.T) {

@@ -32,6 +32,26 @@ func TestLargeRequestsAreRefused(t *testing.T) {
 	play(t, rest.Options{Store: storeWith(t)}, `PUT /config/`+long(decide.MaxSubjectBytes)+` {} -> 422 {"error_code":42208}`)
 }
 
+func TestOnlyAStoredTextMayBeAboveTheLimit(t *testing.T) {
+	padded := `{"type":"record","name":"R","fields":[]}` + strings.Repeat(" ", schema.MaxBytes)
+	o := rest.Options{Store: storeWith(t, foreign("old", 1, 1, padded, ""))}
+	play(t, o, `
+		PUT /config/lax {"validateNewSchemas":false} -> 200
+		PUT /mode/imported {"mode":"IMPORT"} -> 200
+		GET /schemas/ids/1?format=resolved -> 200`)
+	for _, c := range [][3]string{
+		{"/subjects/old", "", `"id":1`},
+		{"/compatibility/subjects/lax/versions", "", "42209"},
+		{"/subjects/imported/versions", `,"id":5,"version":1`, "42209"},
+		{"/subjects/a/versions", `,"schemaTagsToAdd":[{"schemaEntity":{"entityPath":"R","entityType":"sr_record"},"tags":["t"]}]`, "42209"},
+	} {
+		body := send(rest.New(o), "POST", c[0], fmt.Sprintf(`{"schema":%q%s}`, padded, c[1])).Body.String()
+		if !strings.Contains(body, c[2]) {
+			t.Errorf("%s: got %.200s, want %s", c[0], body, c[2])
+		}
+	}
+}
+
 func TestCompressedBodiesAreReadUpToTheLimit(t *testing.T) {
 	for padding, want := range map[int]int{0: http.StatusOK, 100_000: http.StatusOK, rest.MaxBodyBytes: http.StatusUnprocessableEntity} {
 		var body bytes.Buffer

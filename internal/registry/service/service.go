@@ -114,7 +114,7 @@ func (s *Service) Start(parts Parts) {
 	})
 	v := s.o.Live.Load()
 	s.setAPI(limitMemory(rest.New(rest.Options{
-		Store: parts.Store, Guard: s.guard, DefaultLevel: v.String("schema.registry.compatibility.level"),
+		Store: parts.Store, Guard: s.guard, HasACLs: parts.Authorizer != nil, DefaultLevel: v.String("schema.registry.compatibility.level"),
 		Logger: s.o.Logger, ClusterID: parts.Image().ClusterID(), GroupID: v.String("schema.registry.group.id"), Version: apiVersion,
 	})))
 	s.o.Logger.Info("serving the schema registry", "url", s.URL())
