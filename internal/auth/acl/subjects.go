@@ -34,7 +34,14 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 	if index == nil {
 		return Reason{loading: true}
 	}
-	return a.judge(index.decideSubject(c, op, subject))
+	d := index.decideSubject(c, op, subject)
+	// The registry looks in other contexts for what the default one lacks. So whoever could write :.c:S for want of ACLs could give
+	// schemas to the readers of S. The ACLs of S only close that subject; they allow nothing in it.
+	if inContext, ok := strings.CutPrefix(subject, ":."); ok && !d.Guarded {
+		_, bare, _ := strings.Cut(inContext, ":")
+		d.Guarded = index.decideWithTopic(c, op, bare).Guarded
+	}
+	return a.judge(d)
 }
 
 // decideSubject adds two implications to Kafka's. A producer looks schemas up, so Write allows Read. Clients ask for the compatibility

@@ -18,6 +18,7 @@ func TestSubjectsHaveTheirOwnACLsAndThoseOfTheirTopic(t *testing.T) {
 		newEntry(7, topic, ":subject:own-value", literal, "User:reader", "10.0.0.1", read, allow),
 		newEntry(8, topic, "pay", prefixed, "User:writer", "*", write, allow),
 		newEntry(9, topic, "payroll", literal, "User:writer", "*", read, deny),
+		newEntry(10, topic, ":subject::.mine:", prefixed, "User:reader", "*", read, allow),
 	))
 	const allowed, denied, unguarded = "allowed", "denied", "unguarded"
 	for _, c := range []struct {
@@ -33,7 +34,11 @@ func TestSubjectsHaveTheirOwnACLsAndThoseOfTheirTopic(t *testing.T) {
 		{"writer", kmsg.ACLOperationDelete, "orders-value", denied},
 		{"writer", write, "orders", denied},
 		{"writer", write, "orders-key-value", denied},
-		{"writer", write, ":.other:orders-value", unguarded},
+		{"writer", write, ":.other:orders-value", denied},
+		{"owner", write, ":.other:orders-value", denied},
+		{"reader", read, ":.other:common", denied},
+		{"reader", read, ":.mine:orders-key", allowed},
+		{"writer", write, ":.other:free-value", unguarded},
 		{"writer", write, "payments-value", allowed},
 		{"writer", write, "pay/ments-value", unguarded},
 		{"writer", read, "payroll-value", denied},
