@@ -3,15 +3,13 @@ package validate
 import (
 	"errors"
 	"fmt"
-	"sync"
 
 	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
+	"gregor/internal/registry/lru"
 	"gregor/internal/registry/protobuf"
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"
-
-	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 const (
@@ -21,9 +19,8 @@ const (
 
 // parsed is a schema, or why it cannot be parsed.
 type parsed struct {
-	schema    schema.Parsed
-	err       error
-	sizeBytes int
+	schema schema.Parsed
+	err    error
 }
 
 // recordName returns the name that the strategies use. data follows the id, and for Protobuf its front chooses a message.
@@ -46,21 +43,24 @@ func (p parsed) recordName(data []byte) (name string, rest []byte, err error) {
 
 // parsedSchemas has the versions that were parsed last.
 type parsedSchemas struct {
-	mu        sync.Mutex
-	recent    *simplelru.LRU[*subjects.Version, parsed]
-	sizeBytes int
+	recent *lru.Cache[*subjects.Version, parsed]
+	parse  func(schema.Type, schema.Source) (schema.Parsed, error)
+	// turn is held while a schema is parsed. That can take seconds and hundreds of MB, and each connection can ask for it with a few bytes.
+	turn chan struct{}
 }
 
 func newParsedSchemas() *parsedSchemas {
-	c := &parsedSchemas{}
-	c.recent, _ = simplelru.NewLRU(maxParsed, func(_ *subjects.Version, p parsed) { c.sizeBytes -= p.sizeBytes }) // fails only for a size of 0
-	return c
+	return &parsedSchemas{recent: lru.New[*subjects.Version, parsed](maxParsedBytes), parse: formats.Parse, turn: make(chan struct{}, 1)}
 }
 
+// of waits for others only if the version is not in the cache.
 func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
-	c.mu.Lock()
+	if p, ok := c.recent.Get(v); ok {
+		return p
+	}
+	c.turn <- struct{}{}
+	defer func() { <-c.turn }()
 	p, ok := c.recent.Get(v)
-	c.mu.Unlock()
 	if ok {
 		return p
 	}
@@ -68,24 +68,13 @@ func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
 	if err := addImports(&source, state, v, map[string]bool{}); err != nil {
 		return parsed{err: err} // not kept, because a missing reference may still be imported
 	}
-	p.schema, p.err = formats.Parse(v.Type, source)
-	p.sizeBytes = len(source.Text)
+	p.schema, p.err = c.parse(v.Type, source)
+	sizeBytes := len(source.Text)
 	for _, imported := range source.Imports {
-		p.sizeBytes += len(imported.Text)
+		sizeBytes += len(imported.Text)
 	}
-	c.keep(v, p)
+	c.recent.Add(v, p, max(sizeBytes, maxParsedBytes/maxParsed))
 	return p
-}
-
-func (c *parsedSchemas) keep(v *subjects.Version, p parsed) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.recent.Remove(v)
-	c.recent.Add(v, p)
-	c.sizeBytes += p.sizeBytes
-	for c.sizeBytes > maxParsedBytes {
-		c.recent.RemoveOldest()
-	}
 }
 
 func addImports(to *schema.Source, state *subjects.State, v *subjects.Version, seen map[string]bool) error {
