@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"strings"
 
 	"gregor/internal/auth/oauth"
@@ -40,6 +42,22 @@ func WithBrokerSecurity(props, ofBrokers map[string]string) map[string]string {
 		props[basicSourceKey] = "SASL_INHERIT"
 	}
 	return props
+}
+
+// IsOnHostsOf reports whether each URL of a list has the host of a bootstrap server, for which the login of the brokers was written.
+func IsOnHostsOf(bootstrap, urls string) bool {
+	hosts := map[string]bool{}
+	for address := range strings.SplitSeq(bootstrap, ",") {
+		host, _, err := net.SplitHostPort(strings.TrimSpace(address))
+		hosts[host] = err == nil
+	}
+	for text := range strings.SplitSeq(urls, ",") {
+		u, err := url.Parse(strings.TrimSpace(text))
+		if err != nil || !hosts[u.Hostname()] {
+			return false
+		}
+	}
+	return true
 }
 
 func hasRegistryLogin(props map[string]string) bool {

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -32,25 +30,10 @@ func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})
 	maps.Copy(props, own)
-	if theirURL == "" && client.IsHTTPS(ownURL) && k.hasHostsOf(ownURL) {
+	if theirURL == "" && client.IsHTTPS(ownURL) && client.IsOnHostsOf(k.bootstrap, ownURL) {
 		return client.WithBrokerSecurity(props, k.props)
 	}
 	return props
-}
-
-func (k kafkaClient) hasHostsOf(urls string) bool {
-	hosts := map[string]bool{}
-	for address := range strings.SplitSeq(k.bootstrap, ",") {
-		host, _, err := net.SplitHostPort(strings.TrimSpace(address))
-		hosts[host] = err == nil
-	}
-	for text := range strings.SplitSeq(urls, ",") {
-		u, err := url.Parse(strings.TrimSpace(text))
-		if err != nil || !hosts[u.Hostname()] {
-			return false
-		}
-	}
-	return true
 }
 
 // checkSupported refuses the settings of Confluent's serializers whose effect these tools lack.

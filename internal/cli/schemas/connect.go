@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -27,14 +28,30 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	if o.url.Seen() {
 		props[client.RegistryURLKey] = o.url.Value()
 	}
-	protocol := strings.ToUpper(props["security.protocol"])
-	switch {
-	case !isOnlyForBrokers:
-	case client.IsHTTPS(props[client.RegistryURLKey]):
-		props = client.WithBrokerSecurity(props, props)
-	case len(tool.Below(props, "ssl.")) > 0, protocol != "" && protocol != "PLAINTEXT":
-		return nil, errors.New("the settings for secured brokers are used for the registry only if --url begins with https://; " +
-			"for a registry without TLS set the properties schema.registry.url and basic.auth.user.info")
+	if isOnlyForBrokers {
+		props, err = inheritSecurity(props, warnings)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return client.Registry(props, warnings)
+}
+
+// inheritSecurity uses the settings for brokers at the registry. A login goes to no other host than those that it was written for.
+func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
+	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
+	protocol := strings.ToUpper(props["security.protocol"])
+	isSecured := len(tool.Below(props, "ssl.")) > 0 || protocol != "" && protocol != "PLAINTEXT"
+	switch {
+	case !isSecured:
+		return props, nil
+	case !client.IsHTTPS(urls):
+		return nil, errors.New("the settings for secured brokers are used for the registry only if --url begins with https://; " +
+			"for a registry without TLS set the properties schema.registry.url and basic.auth.user.info")
+	case bootstrap != "" && !client.IsOnHostsOf(bootstrap, urls):
+		fmt.Fprintln(warnings, "WARN the settings ssl.* and sasl.* are not used for the registry, because it is on no host of bootstrap.servers; "+
+			"set schema.registry.ssl.*, and basic.auth.credentials.source=SASL_INHERIT if it may get your password")
+		return props, nil
+	}
+	return client.WithBrokerSecurity(props, props), nil
 }

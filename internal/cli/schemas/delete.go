@@ -28,10 +28,14 @@ func buildDelete(f *tool.Flags) tool.Action {
 		switch {
 		case err != nil:
 			return err
-		case !permanent.Seen():
-			return s.deleteSoftly(ctx, version)
-		case version == registry.Latest:
+		case permanent.Seen() && version == registry.Latest:
 			return tool.Usagef("--permanent needs the number of the version, because the latest can change before you confirm")
+		}
+		if err := s.registry.CheckDeletable(ctx, s.subject); err != nil {
+			return err
+		}
+		if !permanent.Seen() {
+			return s.deleteSoftly(ctx, version)
 		}
 		return s.deletePermanently(ctx, version, execute.Seen())
 	})

@@ -9,5 +9,6 @@
 //	exchange.go  one request and its answer
 //	errors.go    refusals, and a registry that does not answer
 //	schemas.go   subjects, versions and schemas
+//	subjects.go  contexts and aliases
 //	settings.go  compatibility levels and modes
 package client

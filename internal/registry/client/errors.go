@@ -12,8 +12,11 @@ import (
 // ErrUnavailable is wrapped by errors that say nothing about the request: the registry was not reached, or could not work.
 var ErrUnavailable = errors.New("the schema registry is not available")
 
-// SubjectNotFound is the code for a subject without a live version.
-const SubjectNotFound = 40401
+// Codes of errors.
+const (
+	SubjectNotFound = 40401 // it has no live version
+	SchemaNotFound  = 40403
+)
 
 // Error is a refusal by the registry.
 type Error struct {
