@@ -1,18 +1,19 @@
 package serde
 
 import (
-	"sync"
+	"context"
+	"sync/atomic"
 	"time"
 
+	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
+	"gregor/internal/registry/lru"
 	"gregor/internal/registry/schema"
-
-	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 const (
-	maxEntries    = 2000
-	maxCacheBytes = 2 * schema.MaxTotalBytes // counted in the texts of schemas and errors
+	minEntryBytes = 1000 // also the shortest text takes some KB when it is parsed
+	ownCacheBytes = 2 * schema.MaxTotalBytes
 
 	// A schema does not change, but it can be deleted, or be closed to this user.
 	schemaLifetime = 5 * time.Minute
@@ -22,6 +23,7 @@ const (
 
 // cacheKey has the subject because an id can mean another schema in another context.
 type cacheKey struct {
+	owner   uint64
 	name    framing.Name
 	subject string
 }
@@ -36,37 +38,50 @@ type entry struct {
 	expires   time.Time
 }
 
-type cache struct {
-	mu        sync.Mutex
-	entries   *simplelru.LRU[cacheKey, entry]
-	sizeBytes int
+// Cache bounds the memory and the parsing of several Serdes together. Each finds only the entries that it has made.
+type Cache struct {
+	entries *lru.Cache[cacheKey, entry]
+	owners  atomic.Uint64
+	turn    chan struct{} // held while a schema is parsed
 }
 
-func newCache() *cache {
-	c := &cache{}
-	c.entries, _ = simplelru.NewLRU(maxEntries, func(_ cacheKey, e entry) { c.sizeBytes -= e.sizeBytes }) // fails only for a size of 0
-	return c
+// NewCache counts maxBytes in the texts of schemas and errors. A parsed schema takes 20 to 100 times as much.
+func NewCache(maxBytes int) *Cache {
+	return &Cache{entries: lru.New[cacheKey, entry](maxBytes), turn: make(chan struct{}, 1)}
 }
 
-func (c *cache) get(key cacheKey) (entry, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// NewSerde returns a Serde that uses this cache.
+func (c *Cache) NewSerde(registry *client.Client) *Serde {
+	return &Serde{client: registry, cache: c, owner: c.owners.Add(1)}
+}
+
+func (c *Cache) get(key cacheKey) (entry, bool) {
 	e, ok := c.entries.Get(key)
 	return e, ok && time.Now().Before(e.expires)
 }
 
-func (c *cache) put(key cacheKey, e entry) {
+func (c *Cache) put(key cacheKey, e entry) {
 	e.expires = time.Now().Add(schemaLifetime)
 	if e.err != nil {
 		e.expires = time.Now().Add(failureLifetime)
 		e.sizeBytes = len(e.err.Error())
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.entries.Remove(key)
-	c.entries.Add(key, e)
-	c.sizeBytes += e.sizeBytes
-	for c.sizeBytes > maxCacheBytes {
-		c.entries.RemoveOldest()
+	c.entries.Add(key, e, max(e.sizeBytes, minEntryBytes))
+}
+
+// takeTurn takes a free turn also after ctx has ended, so that a schema that came late serves the next caller.
+func (c *Cache) takeTurn(ctx context.Context) error {
+	select {
+	case c.turn <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case c.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
+
+func (c *Cache) endTurn() { <-c.turn }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"gregor/internal/registry/client"
+	"gregor/internal/registry/formats"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
 )
@@ -17,11 +18,12 @@ var ErrNoSchema = errors.New("it does not begin with the id of a schema (unknown
 // Serde is safe for concurrent use. It keeps what its client was allowed to read, so users with different rights must not share one.
 type Serde struct {
 	client *client.Client
-	cache  *cache
+	cache  *Cache
+	owner  uint64 // of its entries in the cache, which outlast it and so must not refer to its login
 }
 
-// New returns a Serde with an empty cache.
-func New(c *client.Client) *Serde { return &Serde{client: c, cache: newCache()} }
+// New returns a Serde with a cache of its own.
+func New(c *client.Client) *Serde { return NewCache(ownCacheBytes).NewSerde(c) }
 
 // Header has the fields of a record's header in Kafka's clients.
 type Header = struct {
@@ -75,7 +77,7 @@ func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 	if !ok || p.Data == nil || name.ID < 0 {
 		return Decoded{}, ErrNoSchema
 	}
-	found := s.find(ctx, cacheKey{name, p.Subject})
+	found := s.find(ctx, cacheKey{s.owner, name, p.Subject})
 	if found.err != nil {
 		return Decoded{Name: name}, fmt.Errorf("schema %v: %w", name, found.err)
 	}
@@ -105,21 +107,42 @@ func (s *Serde) find(ctx context.Context, key cacheKey) entry {
 	if found, ok := s.cache.get(key); ok {
 		return found
 	}
-	found := s.fetch(ctx, key)
-	if ctx.Err() == nil { // that one caller has given up says nothing to the next
-		s.cache.put(key, found)
+	v, source, err := s.fetch(ctx, key)
+	if err == nil {
+		return s.parseOnce(ctx, key, v, source)
 	}
-	return found
+	if ctx.Err() == nil { // that one caller has given up says nothing to the next
+		s.cache.put(key, entry{err: err})
+	}
+	return entry{err: err}
 }
 
-func (s *Serde) fetch(ctx context.Context, key cacheKey) entry {
+func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, resolved, error) {
 	v, err := s.client.Named(ctx, key.name, key.subject)
+	if client.Code(err) == client.SchemaNotFound { // the registry's message would repeat the name
+		err = &client.Error{Status: client.Status(err), Code: client.SchemaNotFound, Message: "the registry does not have it"}
+	}
 	if err == nil {
 		err = checkReadable(v.Schema)
 	}
 	if err != nil {
+		return v, resolved{}, err
+	}
+	source, err := s.resolve(ctx, cmp.Or(v.Subject, key.subject), v.Schema)
+	return v, source, err
+}
+
+// parseOnce keeps the result however long it took.
+func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source resolved) entry {
+	if err := s.cache.takeTurn(ctx); err != nil {
 		return entry{err: err}
 	}
-	parsed, sizeBytes, err := s.parse(ctx, cmp.Or(v.Subject, key.subject), v.Schema)
-	return entry{parsed: parsed, subject: v.Subject, version: v.Version, sizeBytes: sizeBytes, err: err}
+	defer s.cache.endTurn()
+	if found, ok := s.cache.get(key); ok {
+		return found
+	}
+	found := entry{subject: v.Subject, version: v.Version, sizeBytes: source.sizeBytes}
+	found.parsed, found.err = formats.Parse(v.Type, source.Source)
+	s.cache.put(key, found)
+	return found
 }

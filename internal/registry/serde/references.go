@@ -3,7 +3,6 @@ package serde
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/formats"
@@ -12,17 +11,27 @@ import (
 
 // Parse fetches what a schema refers to, and parses it. The references are in the context of subject.
 func (s *Serde) Parse(ctx context.Context, subject string, given client.Schema) (schema.Parsed, error) {
-	parsed, _, err := s.parse(ctx, subject, given)
-	return parsed, err
+	source, err := s.resolve(ctx, subject, given)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.cache.takeTurn(ctx); err != nil {
+		return nil, err
+	}
+	defer s.cache.endTurn()
+	return formats.Parse(given.Type, source.Source)
 }
 
-func (s *Serde) parse(ctx context.Context, subject string, given client.Schema) (parsed schema.Parsed, sizeBytes int, err error) {
+// resolved is a text with all that it refers to.
+type resolved struct {
+	schema.Source
+	sizeBytes int
+}
+
+func (s *Serde) resolve(ctx context.Context, subject string, given client.Schema) (resolved, error) {
 	r := resolver{client: s.client, seen: map[string]bool{}, sizeBytes: len(given.Text)}
-	if err := r.resolve(ctx, subject, given.References); err != nil {
-		return nil, 0, err
-	}
-	parsed, err = formats.Parse(given.Type, schema.Source{Text: given.Text, Imports: r.imports, Stored: true})
-	return parsed, r.sizeBytes, err
+	err := r.resolve(ctx, subject, given.References)
+	return resolved{schema.Source{Text: given.Text, Imports: r.imports, Stored: true}, r.sizeBytes}, err
 }
 
 // resolver fetches each name once, and at most MaxImports of them. So it also ends if a registry answers with a cycle or an endless chain.
@@ -39,7 +48,7 @@ func (r *resolver) resolve(ctx context.Context, referrer string, references []cl
 			continue
 		}
 		r.seen[ref.Name] = true
-		subject := inContextOf(referrer, ref.Subject)
+		subject := client.InContextOf(referrer, ref.Subject)
 		v, err := r.client.Version(ctx, subject, ref.Version, ref.Version != client.Latest)
 		if err != nil {
 			return fmt.Errorf("reference %s to version %d of %s: %w", ref.Name, ref.Version, subject, err)
@@ -64,14 +73,4 @@ func (r *resolver) count(s client.Schema) error {
 		return fmt.Errorf("%w: it refers to more than %d schemas or %d MB", schema.ErrTooLarge, schema.MaxImports, schema.MaxTotalBytes>>20)
 	}
 	return nil
-}
-
-// inContextOf gives a subject without a context that of the referrer, which is written ":.context:subject".
-func inContextOf(referrer, subject string) string {
-	rest, hasContext := strings.CutPrefix(referrer, ":.")
-	if !hasContext || strings.HasPrefix(subject, ":.") {
-		return subject
-	}
-	name, _, _ := strings.Cut(rest, ":")
-	return ":." + name + ":" + subject
 }

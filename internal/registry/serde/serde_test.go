@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"gregor/internal/registry/client"
-	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
 )
 
@@ -78,14 +77,38 @@ func TestUnknownIDIsRememberedBriefly(t *testing.T) {
 	})
 }
 
-func TestCacheIsBoundedByItsBytes(t *testing.T) {
-	c := newCache()
-	for i := range int32(20) {
-		c.put(cacheKey{name: framing.Name{ID: i / 2}}, entry{sizeBytes: maxCacheBytes / 4})
+func TestSerdesShareTheBytesOfACacheButNoEntries(t *testing.T) {
+	s, registry := serdeOn(t, func(string) client.Version { return avro(`"int"` + strings.Repeat(" ", 10_000)) })
+	cache := NewCache(25_000)
+	a, b, c := cache.NewSerde(s.client), cache.NewSerde(s.client), cache.NewSerde(s.client)
+	var requests []int
+	for _, s := range []*Serde{a, b, a, c, a, b} {
+		if _, err := s.Decode(t.Context(), one()); err != nil {
+			t.Fatal(err)
+		}
+		requests = append(requests, registry.requests)
 	}
-	if c.entries.Len() != 4 || c.sizeBytes != maxCacheBytes {
-		t.Errorf("it has %d entries of %d bytes, want 4 of %d", c.entries.Len(), c.sizeBytes, maxCacheBytes)
+	if got, want := fmt.Sprint(requests), "[1 2 2 3 3 4]"; got != want {
+		t.Errorf("the registry has counted %s requests, want %s", got, want)
 	}
+}
+
+func TestOnlyNewSchemasWaitForTheParsingOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := serdeOn(t, func(string) client.Version { return avro(`"int"`) })
+		other := s.cache.NewSerde(s.client)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, first := s.Decode(ctx, one())
+		s.cache.turn <- struct{}{}
+		_, cached := s.Decode(ctx, one())
+		_, waiting := other.Decode(ctx, one())
+		s.cache.endTurn()
+		_, later := other.Decode(t.Context(), one())
+		if err := errors.Join(first, cached, later); err != nil || !errors.Is(waiting, context.DeadlineExceeded) {
+			t.Errorf("the waiting call gives %v and the others %v, want only its deadline", waiting, err)
+		}
+	})
 }
 
 func TestReferencesAreInTheContextOfTheirSchemaAndMayFormACycle(t *testing.T) {
@@ -145,5 +168,27 @@ func TestEmptyMessageWithAHeaderIsNoTombstone(t *testing.T) {
 	data, header, err := e.Encode([]byte("{}"))
 	if want := "\x01aaaaaaaaaaaaaaaa\x02\x02"; err != nil || data == nil || len(data) > 0 || string(header) != want {
 		t.Errorf("got %#v, %q, %v; want empty data and %q", data, header, err, want)
+	}
+}
+
+func TestSchemaIsKeptAlsoIfItIsParsedAfterTheDeadline(t *testing.T) {
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	s, _ := serdeOn(t, func(string) client.Version {
+		giveUp()
+		return avro(`"int"`)
+	})
+	for range 2 {
+		if got, err := s.Decode(ctx, one()); string(got.JSON) != "1" {
+			t.Fatalf("got %s, %v; want 1", got.JSON, err)
+		}
+	}
+}
+
+func TestUnknownIDIsNamedOnce(t *testing.T) {
+	s, _ := serdeOn(t, func(string) client.Version { return client.Version{} })
+	const want = "schema 1: the registry does not have it (error 40403)"
+	if _, err := s.Decode(t.Context(), one()); fmt.Sprint(err) != want {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }
