@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/audit"
 	"gregor/internal/auth/tls"
+	"gregor/internal/registry/serde"
 	"gregor/internal/web/console/background"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/pages"
@@ -33,14 +34,15 @@ type Options struct {
 
 // Console serves the pages.
 type Console struct {
-	o        Options
-	mux      *http.ServeMux
-	origins  http.CrossOriginProtection
-	routes   []pages.Route
-	sessions sessions
-	runs     *background.Runner
-	doctor   *background.Doctor
-	open     *session // the one session of a console without login
+	o           Options
+	mux         *http.ServeMux
+	origins     http.CrossOriginProtection
+	routes      []pages.Route
+	sessions    sessions
+	runs        *background.Runner
+	doctor      *background.Doctor
+	schemaCache *serde.Cache
+	open        *session // the one session of a console without login
 
 	admitted, streams   slots
 	work, scans, logins slots
@@ -53,11 +55,11 @@ type Console struct {
 // New returns a console. It makes no connection before the first request.
 func New(o Options) (*Console, error) {
 	c := &Console{
-		o: o, mux: http.NewServeMux(), routes: pages.Routes(),
+		o: o, mux: http.NewServeMux(), routes: pages.Routes(), schemaCache: serde.NewCache(schemaCacheBytes),
 		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
 		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
 	}
-	schemas, err := o.Registry.forUser("", "")
+	schemas, err := o.Registry.forUser("", "", c.schemaCache)
 	if err != nil {
 		return nil, fmt.Errorf("web.console.schema.registry.url: %w", err)
 	}

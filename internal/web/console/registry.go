@@ -12,6 +12,9 @@ import (
 // decodingTimeout is how long a registry that does not answer holds up a page of records.
 const decodingTimeout = 1500 * time.Millisecond
 
+// schemaCacheBytes is how much text the parsed schemas of all sessions may have.
+const schemaCacheBytes = 4 << 20
+
 // Registry says how the console reaches a schema registry. All of it comes from the broker's settings, and nothing from a browser.
 type Registry struct {
 	client.Options
@@ -19,8 +22,8 @@ type Registry struct {
 	Own bool
 }
 
-// forUser returns the clients and the cache of one session; nil if r is. Sessions share only connections, which carry no login of theirs.
-func (r *Registry) forUser(user, password string) (*pages.Schemas, error) {
+// forUser returns the clients of one session; nil if r is. Sessions share only the room in the cache, and connections, which carry no login.
+func (r *Registry) forUser(user, password string, cache *serde.Cache) (*pages.Schemas, error) {
 	if r == nil {
 		return nil, nil
 	}
@@ -39,7 +42,7 @@ func (r *Registry) forUser(user, password string) (*pages.Schemas, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pages.Schemas{Client: forPages, Serde: serde.New(forRecords), SharedLogin: !r.Own}, nil
+	return &pages.Schemas{Client: forPages, Serde: cache.NewSerde(forRecords), SharedLogin: !r.Own}, nil
 }
 
 func (r *Registry) close() {

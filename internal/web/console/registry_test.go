@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/registry/client"
+	"gregor/internal/registry/serde"
 )
 
 func TestOnlyTheOwnRegistryGetsThePasswordOfASession(t *testing.T) {
@@ -17,7 +18,7 @@ func TestOnlyTheOwnRegistryGetsThePasswordOfASession(t *testing.T) {
 	defer server.Close()
 	for own, want := range map[bool]string{true: "alice:secret", false: ":"} {
 		registry := &Registry{Options: client.Options{URLs: []string{server.URL}}, Own: own}
-		schemas, err := registry.forUser("alice", "secret")
+		schemas, err := registry.forUser("alice", "secret", serde.NewCache(schemaCacheBytes))
 		if err != nil {
 			t.Fatal(err)
 		}

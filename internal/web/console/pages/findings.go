@@ -37,9 +37,17 @@ func (f finding) severity() view.Cell {
 }
 
 func (f finding) row() view.Row {
-	affected := view.Text(view.Line(words.Some(f.Affected, 2), 160)).FoundBy(strings.Join(f.Affected, " ")).As(view.Muted)
+	const shown = 2
+	some := strings.Join(first(f.Affected, shown), ", ")
+	if len(f.Affected) > shown {
+		some += " and " + more(len(f.Affected)-shown)
+	}
+	affected := view.Text(view.Line(some, 160)).FoundBy(strings.Join(f.Affected, " ")).As(view.Muted)
 	return view.Row{f.severity(), view.Text(f.Problem).To("/finding", "key", f.id()), affected}
 }
+
+// more counts the rest of a list.
+func more(n int) string { return view.Digits(int64(n)) + " more" }
 
 const findingColumns = "Severity, Finding, Affects"
 
@@ -73,6 +81,9 @@ func checkupSection(c background.Checkup) view.Section {
 	}
 	if c.Partial {
 		section.Note = "The doctor is checking the cluster. That takes about 10 seconds."
+		if len(findingsOf(c)) > 0 {
+			section.Note = "The doctor is still checking the cluster, so more findings may follow."
+		}
 		return section
 	}
 	section.Note = fmt.Sprintf("The doctor found %s, %s and %s at %s UTC.", words.Count(c.Count(doctor.StatusError), "error"),

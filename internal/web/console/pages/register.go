@@ -134,6 +134,9 @@ func deleteSchemas(ctx context.Context, r *Request, version int) error {
 	if err := cmp.Or(r.mayChangeSchemas(), r.confirmed(r.name())); err != nil {
 		return err
 	}
+	if err := r.Schemas.CheckDeletable(ctx, r.name()); err != nil {
+		return err
+	}
 	r.next = view.URL("/subjects")
 	_, err := r.Schemas.Delete(ctx, r.name(), version, false)
 	if r.field("how") == permanently && (err == nil || client.IsNotFound(err)) {

@@ -42,6 +42,8 @@ func explainRegistry(err error) (int, string) {
 	switch status := client.Status(err); {
 	case errors.Is(err, ErrSharedLogin):
 		return http.StatusForbidden, err.Error()
+	case errors.Is(err, client.ErrAlias):
+		return http.StatusConflict, err.Error()
 	case errors.Is(err, client.ErrUnavailable):
 		return http.StatusBadGateway, err.Error()
 	case status == http.StatusUnauthorized:
@@ -102,18 +104,9 @@ func markDeleted(name view.Cell, v client.Version) view.Cell {
 	return name
 }
 
-// splitContext takes ":.context:" from the front of a subject.
-func splitContext(subject string) (prefix, bare string) {
-	if rest, ok := strings.CutPrefix(subject, ":."); ok {
-		_, bare, _ = strings.Cut(rest, ":")
-		return strings.TrimSuffix(subject, bare), bare
-	}
-	return "", subject
-}
-
 // topicOfSubject knows the names TOPIC-key, TOPIC-value and TOPIC-RECORD. It returns "" if the user sees no such topic.
 func topicOfSubject(s *cluster.State, subject string) string {
-	_, bare := splitContext(subject)
+	_, bare := client.SplitContext(subject)
 	if dash := strings.LastIndex(bare, "-"); dash > 0 && s.Topic(bare[:dash]) != nil {
 		return bare[:dash]
 	}

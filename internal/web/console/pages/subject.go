@@ -114,10 +114,8 @@ func versionList(ctx context.Context, r *Request, versions []int) view.Section {
 }
 
 func referenceList(r *Request, v client.Version) view.Section {
-	ownContext, _ := splitContext(r.name())
 	table := view.Paged(r.Query, "references", "Name, Subject, Version", v.References, func(ref client.Reference) view.Row {
-		prefix, bare := splitContext(ref.Subject)
-		return view.Row{view.Text(ref.Name), versionLink(ref.Subject, cmp.Or(prefix, ownContext)+bare, ref.Version), view.Count(ref.Version)}
+		return view.Row{view.Text(ref.Name), versionLink(ref.Subject, client.InContextOf(r.name(), ref.Subject), ref.Version), view.Count(ref.Version)}
 	})
 	return view.Section{Title: "Refers to", Table: table}
 }
@@ -130,7 +128,7 @@ func referrerList(ctx context.Context, r *Request, v client.Version) view.Sectio
 		section.Problem = problem(err)
 		return section
 	}
-	ownContext, _ := splitContext(r.name())
+	ownContext, _ := client.SplitContext(r.name())
 	known, err := askEach(ctx, ids, func(ctx context.Context, id int32) (client.Version, error) {
 		return r.Schemas.Named(ctx, framing.Name{ID: id}, ownContext)
 	})

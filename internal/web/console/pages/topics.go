@@ -3,7 +3,6 @@ package pages
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -54,7 +53,7 @@ func someLinks(names []string, path, allURL string) view.Cell {
 		cell = cell.And(view.Label(view.Line(name, 30)).To(path, "name", name).As(view.Tag))
 	}
 	if len(names) > shown {
-		cell = cell.And(view.Cell{Text: fmt.Sprint(len(names)-shown, " more"), URL: allURL, Look: view.Tag})
+		cell = cell.And(view.Cell{Text: more(len(names) - shown), URL: allURL, Look: view.Tag})
 	}
 	return cell
 }
