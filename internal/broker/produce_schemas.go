@@ -12,7 +12,7 @@ import (
 
 // Validator checks that records name a registered schema. Package registry/validate has it.
 type Validator interface {
-	// Check does not wait. Unless final is true, the error may only mean that this broker has not yet read of a schema.
+	// Check asks no other broker. Unless final is true, the error may only mean that this broker has not yet read of a schema.
 	Check(rules *metadata.Validation, batch record.Batch) (final bool, err error)
 	// CatchUp waits, for a few seconds at most, until Check knows every schema that was registered before the call.
 	CatchUp(ctx context.Context) error

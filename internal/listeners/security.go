@@ -179,6 +179,11 @@ func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, err
 	if dial == nil {
 		dial = peer.DialTCP
 	}
+	return WithTLS(dial, client), nil
+}
+
+// WithTLS adds the handshake of a client to each connection.
+func WithTLS(dial peer.Dialer, client *tls.Client) peer.Dialer {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, addr)
 		if err != nil {
@@ -191,5 +196,5 @@ func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, err
 			return nil, err
 		}
 		return secured, nil
-	}, nil
+	}
 }

@@ -64,22 +64,7 @@ func (h *Listener) consoleDialer(v *config.Values, l config.Listener) (peer.Dial
 	if err != nil {
 		return nil, err
 	}
-	return withTLS(dial, client), nil
-}
-
-func withTLS(dial peer.Dialer, client *tls.Client) peer.Dialer {
-	return func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := dial(ctx, addr)
-		if err != nil {
-			return nil, err
-		}
-		host, _, _ := net.SplitHostPort(addr)
-		secured, err := client.Connect(ctx, conn, host)
-		if err != nil {
-			_ = conn.Close()
-		}
-		return secured, err
-	}
+	return listeners.WithTLS(dial, client), nil
 }
 
 // consoleTLS trusts what the listener trusts, but has no key store: with the broker's certificate every visitor would be the broker.

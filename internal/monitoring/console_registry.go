@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/auth/tls"
 	"gregor/internal/config"
+	"gregor/internal/listeners"
 	"gregor/internal/peer"
 	"gregor/internal/registry/client"
 	"gregor/internal/web/console"
@@ -92,7 +93,7 @@ func otherRegistry(v *config.Values, transport *http.Transport) (*console.Regist
 	transport.DialTLSContext = func(ctx context.Context, _, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, registryDialTimeout) // a dial outlives its request
 		defer cancel()
-		return withTLS(peer.DialTCP, trust)(ctx, addr)
+		return listeners.WithTLS(peer.DialTCP, trust)(ctx, addr)
 	}
 	o := client.Options{URLs: strings.Split(v.String(registryURLKey), ","), Transport: transport}
 	login, _ := v.Text(registryUserKey)

@@ -15,8 +15,6 @@ import (
 const (
 	parsedCacheBytes = 48 << 20
 	textCacheBytes   = 16 << 20
-	// textCopies is how often a parsed schema has its text: as it came, as it is stored, and in its strings.
-	textCopies = 3
 
 	longestWait = 5 * time.Second // for a processor
 

@@ -54,7 +54,7 @@ func (s *Schema) load() (priced[schema.Parsed], error) {
 	parsed, err := pool.parse(s.schemaType, source)
 	result := priced[schema.Parsed]{parsed, source.Meter.Steps()}
 	if err == nil {
-		pool.parsed.Add(s.digest, result, textCopies*s.sizeBytes+source.Meter.MemoryBytes())
+		pool.parsed.Add(s.digest, result, source.MemoryBytes())
 	}
 	return result, err
 }

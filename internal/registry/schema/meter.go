@@ -8,6 +8,8 @@ import (
 const (
 	bytesPerPart = 150
 	stepsPerPart = 4
+	// textCopies is how often a parsed schema has its text: as it came, as it is stored, and in its strings.
+	textCopies = 3
 	// partsPerSlowNumber is for numbers such as 5e-324, for which strconv takes a thousand times longer than for others.
 	partsPerSlowNumber = 30
 )
@@ -45,8 +47,14 @@ func (m *Meter) Reset() { *m = Meter{} }
 // Steps returns the work in the unit of a Budget.
 func (m *Meter) Steps() int { return m.parts*stepsPerPart + m.otherSteps }
 
-// MemoryBytes estimates what the parsed schema keeps besides its texts.
-func (m *Meter) MemoryBytes() int { return m.Steps() * bytesPerPart / stepsPerPart }
+// MemoryBytes estimates what the schema keeps that was parsed from a source with a Meter.
+func (s Source) MemoryBytes() int {
+	textBytes := len(s.Text)
+	for _, imported := range s.Imports {
+		textBytes += len(imported.Name) + len(imported.Text)
+	}
+	return textCopies*textBytes + s.Meter.Steps()*bytesPerPart/stepsPerPart
+}
 
 // Err wraps ErrTooLarge once Add has failed.
 func (m *Meter) Err() error {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	minEntryBytes = 1000 // also the shortest text takes some KB when it is parsed
-	ownCacheBytes = 2 * schema.MaxTotalBytes
+	minEntryBytes = 4000 // also the shortest text takes some KB when it is parsed
+	ownCacheBytes = 256 << 20
 
 	// A schema does not change, but it can be deleted, or be closed to this user.
 	schemaLifetime = 5 * time.Minute
@@ -45,7 +45,7 @@ type Cache struct {
 	turn    chan struct{} // held while a schema is parsed
 }
 
-// NewCache counts maxBytes in the texts of schemas and errors. A parsed schema takes 20 to 100 times as much.
+// NewCache returns a cache that takes about maxBytes of memory.
 func NewCache(maxBytes int) *Cache {
 	return &Cache{entries: lru.New[cacheKey, entry](maxBytes), turn: make(chan struct{}, 1)}
 }

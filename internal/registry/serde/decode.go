@@ -117,7 +117,7 @@ func (s *Serde) find(ctx context.Context, key cacheKey) entry {
 	return entry{err: err}
 }
 
-func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, resolved, error) {
+func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema.Source, error) {
 	v, err := s.client.Named(ctx, key.name, key.subject)
 	if client.Code(err) == client.SchemaNotFound { // the registry's message would repeat the name
 		err = &client.Error{Status: client.Status(err), Code: client.SchemaNotFound, Message: "the registry does not have it"}
@@ -126,14 +126,14 @@ func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, resolv
 		err = checkReadable(v.Schema)
 	}
 	if err != nil {
-		return v, resolved{}, err
+		return v, schema.Source{}, err
 	}
 	source, err := s.resolve(ctx, cmp.Or(v.Subject, key.subject), v.Schema)
 	return v, source, err
 }
 
 // parseOnce keeps the result however long it took.
-func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source resolved) entry {
+func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source schema.Source) entry {
 	if err := s.cache.takeTurn(ctx); err != nil {
 		return entry{err: err}
 	}
@@ -141,8 +141,9 @@ func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, s
 	if found, ok := s.cache.get(key); ok {
 		return found
 	}
-	found := entry{subject: v.Subject, version: v.Version, sizeBytes: source.sizeBytes}
-	found.parsed, found.err = formats.Parse(v.Type, source.Source)
+	found := entry{subject: v.Subject, version: v.Version}
+	found.parsed, found.err = formats.Parse(v.Type, source)
+	found.sizeBytes = source.MemoryBytes()
 	s.cache.put(key, found)
 	return found
 }

@@ -19,19 +19,13 @@ func (s *Serde) Parse(ctx context.Context, subject string, given client.Schema) 
 		return nil, err
 	}
 	defer s.cache.endTurn()
-	return formats.Parse(given.Type, source.Source)
+	return formats.Parse(given.Type, source)
 }
 
-// resolved is a text with all that it refers to.
-type resolved struct {
-	schema.Source
-	sizeBytes int
-}
-
-func (s *Serde) resolve(ctx context.Context, subject string, given client.Schema) (resolved, error) {
+func (s *Serde) resolve(ctx context.Context, subject string, given client.Schema) (schema.Source, error) {
 	r := resolver{client: s.client, seen: map[string]bool{}, sizeBytes: len(given.Text)}
 	err := r.resolve(ctx, subject, given.References)
-	return resolved{schema.Source{Text: given.Text, Imports: r.imports, Stored: true}, r.sizeBytes}, err
+	return schema.Source{Text: given.Text, Imports: r.imports, Stored: true, Meter: new(schema.Meter)}, err
 }
 
 // resolver fetches each name once, and at most MaxImports of them. So it also ends if a registry answers with a cycle or an endless chain.

@@ -79,7 +79,7 @@ func TestUnknownIDIsRememberedBriefly(t *testing.T) {
 
 func TestSerdesShareTheBytesOfACacheButNoEntries(t *testing.T) {
 	s, registry := serdeOn(t, func(string) client.Version { return avro(`"int"` + strings.Repeat(" ", 10_000)) })
-	cache := NewCache(25_000)
+	cache := NewCache(75_000) // for two of them
 	a, b, c := cache.NewSerde(s.client), cache.NewSerde(s.client), cache.NewSerde(s.client)
 	var requests []int
 	for _, s := range []*Serde{a, b, a, c, a, b} {

@@ -42,7 +42,6 @@ func (l Local) Read(ctx context.Context, of Leadership, from Position) ([]byte, 
 	result, err := partition.ReadWaiting(ctx, replica.ReadOptions{
 		Offset: from.Offset, LastFetchedEpoch: from.LastEpoch, LeaderEpoch: of.Epoch, MaxBytes: readBytes, AtLeastOne: true,
 	})
-	defer result.Slice.Close()
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange):
 		return nil, kerr.OffsetOutOfRange
@@ -51,6 +50,7 @@ func (l Local) Read(ctx context.Context, of Leadership, from Position) ([]byte, 
 	case result.Diverging != nil:
 		return nil, errDiverged
 	}
+	defer result.Slice.Close()
 	return result.Slice.Bytes()
 }
 

@@ -14,7 +14,7 @@ import (
 
 const (
 	maxParsed      = 10_000
-	maxParsedBytes = 2 * schema.MaxTotalBytes // counted in their texts
+	maxParsedBytes = 128 << 20
 )
 
 // parsed is a schema, or why it cannot be parsed.
@@ -45,7 +45,7 @@ func (p parsed) recordName(data []byte) (name string, rest []byte, err error) {
 type parsedSchemas struct {
 	recent *lru.Cache[*subjects.Version, parsed]
 	parse  func(schema.Type, schema.Source) (schema.Parsed, error)
-	// turn is held while a schema is parsed. That can take seconds and hundreds of MB, and each connection can ask for it with a few bytes.
+	// turn is held while a schema is parsed. That can take a second and 100 MB, and each connection can ask for it with a few bytes.
 	turn chan struct{}
 }
 
@@ -64,16 +64,12 @@ func (c *parsedSchemas) of(state *subjects.State, v *subjects.Version) parsed {
 	if ok {
 		return p
 	}
-	source := schema.Source{Text: v.Text, Stored: true}
+	source := schema.Source{Text: v.Text, Stored: true, Meter: new(schema.Meter)}
 	if err := addImports(&source, state, v, map[string]bool{}); err != nil {
 		return parsed{err: err} // not kept, because a missing reference may still be imported
 	}
 	p.schema, p.err = c.parse(v.Type, source)
-	sizeBytes := len(source.Text)
-	for _, imported := range source.Imports {
-		sizeBytes += len(imported.Text)
-	}
-	c.recent.Add(v, p, max(sizeBytes, maxParsedBytes/maxParsed))
+	c.recent.Add(v, p, max(source.MemoryBytes(), maxParsedBytes/maxParsed))
 	return p
 }
 

@@ -12,8 +12,8 @@ import (
 // decodingTimeout is how long a registry that does not answer holds up a page of records.
 const decodingTimeout = 1500 * time.Millisecond
 
-// schemaCacheBytes is how much text the parsed schemas of all sessions may have.
-const schemaCacheBytes = 4 << 20
+// schemaCacheBytes is the memory for the parsed schemas of all sessions.
+const schemaCacheBytes = 64 << 20
 
 // Registry says how the console reaches a schema registry. All of it comes from the broker's settings, and nothing from a browser.
 type Registry struct {

@@ -61,10 +61,10 @@ func readBatches(ctx context.Context, partition *replica.Partition, epoch int32,
 	result, err := partition.ReadWaiting(ctx, replica.ReadOptions{
 		Offset: offset, LastFetchedEpoch: replica.NoEpoch, LeaderEpoch: epoch, MaxBytes: readBytes, AtLeastOne: true,
 	})
-	defer result.Slice.Close()
 	if err != nil {
 		return nil, 0, err
 	}
+	defer result.Slice.Close()
 	batches, err = result.Slice.Bytes()
 	if err != nil {
 		return nil, 0, err
