@@ -24,6 +24,7 @@ type Store interface {
 	// Current has every write that any broker acknowledged before the call. It waits for a leader until ctx ends.
 	Current(ctx context.Context) (*subjects.State, error)
 	// Recent is nearly free. It lacks at most decisions with OnlyNewID. While the leader cannot be reached it is the last known state.
+	// It limits its own wait.
 	Recent(ctx context.Context) (*subjects.State, error)
 	// Write calls decide with a current state, and appends its records if the log still ends there. Otherwise it calls decide again.
 	// It returns a state that has the records. An error of decide is returned as it is.

@@ -114,9 +114,7 @@ func (c *call) getJob() *parsing.Job {
 
 func (c *call) recent() (_ decide.Decider, err error) {
 	if c.recentState == nil {
-		ctx, cancel := context.WithTimeout(c.r.Context(), readTimeout)
-		defer cancel()
-		c.recentState, err = c.api.o.Store.Recent(ctx)
+		c.recentState, err = c.api.o.Store.Recent(c.r.Context())
 	}
 	return c.decider(c.recentState), err
 }

@@ -10,6 +10,9 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
+// cachedFromBytes is the length of a schema from which encoding its answer costs more than keeping it.
+const cachedFromBytes = 2 << 10
+
 // findByID answers from the recent state if that has the id just where it is sought. Everything else could be changed by a new id that
 // the recent state lacks: a miss, a hit elsewhere, and the highest id.
 func (c *call) findByID() (d decide.Decider, v *subjects.Version, err error) {
@@ -47,7 +50,7 @@ func getByID(c *call) (any, error) {
 		a.MaxID = d.State.HighestID(subjects.ContextOf(v.Subject))
 	}
 	isPlain := a.Text == v.Text && a.Tags == nil && a.MaxID == 0 && slices.Equal(a.References, v.References)
-	if err != nil || !isPlain {
+	if err != nil || !isPlain || len(v.Text) < cachedFromBytes {
 		return a, err
 	}
 	body, ok := c.api.answers.Get(v)

@@ -22,6 +22,8 @@ const (
 	lease = 20 * time.Millisecond
 	// outage is how long the leader may be silent before Recent stops waiting for it.
 	outage = time.Second
+	// firstLoad is how long Recent waits if there is no state yet. So its callers need no timer on their fast path.
+	firstLoad = 5 * time.Second
 )
 
 var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
@@ -123,6 +125,8 @@ func (s *Store) Current(ctx context.Context) (*subjects.State, error) {
 func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	v := s.view.Load()
 	if v.state == nil {
+		ctx, cancel := context.WithTimeout(ctx, firstLoad)
+		defer cancel()
 		return s.Current(ctx)
 	}
 	age := time.Since(v.began)
