@@ -211,7 +211,7 @@ func sendError(r *kgo.Record, err error) string {
 		if r.Key == nil {
 			text += " It has no key, which a topic with cleanup.policy=compact demands (--reader-property parse.key=true)."
 		}
-		return text + " A topic with schema validation demands a registered schema (--reader-property schema.registry.url=...)."
+		return text + " If the topic has schema validation, the cause may be that the record names no registered schema (--reader-property schema.registry.url=...)."
 	}
 	return tool.KafkaMessage(err, nil)
 }

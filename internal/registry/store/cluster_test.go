@@ -86,6 +86,12 @@ func (c *cluster) addTopic(name string) {
 	c.publish(&metadata.TopicRecord{Name: name, TopicID: id}, c.partition(id, 0))
 }
 
+// serve registers a broker that has the listener.
+func (c *cluster) serve(topic string) {
+	serves := metadata.RecordFeature{Name: "gregor.schema.registry." + topic, MaxSupportedVersion: 1}
+	c.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, Features: []metadata.RecordFeature{serves}})
+}
+
 // elect begins a leader epoch in which the log ends at an offset.
 func (c *cluster) elect(end int64) {
 	c.epoch++

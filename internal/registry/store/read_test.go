@@ -231,13 +231,23 @@ func TestReadWaitsForAQuota(t *testing.T) {
 	})
 }
 
-func TestIDsThatAnUncleanElectionHasLostAreRecordedForAllBrokers(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
-		c.broker(2).mustRegister("a", 1)
-		c.locked(func() { c.elect(0) })
-		time.Sleep(2 * idleInterval)
-		if highest := c.broker(1).current().HighestID(subjects.DefaultContext); highest != 1 {
-			t.Fatalf("the highest id is %d for a broker that has never seen the lost schema, want 1", highest)
-		}
-	})
+func TestIDsThatAnUncleanElectionHasLostAreRecordedIfABrokerServesTheTopic(t *testing.T) {
+	for isServed, want := range map[bool]int32{true: 1, false: 0} {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			if isServed {
+				c.serve(testTopic)
+			}
+			c.broker(2).mustRegister("a", 1)
+			c.locked(func() {
+				c.elect(0)
+				c.members = 1 // the first attempts fail
+			})
+			time.Sleep(3 * idleInterval)
+			c.locked(func() { c.members = 0 })
+			time.Sleep(3 * idleInterval)
+			if got := c.broker(1).current().HighestID(subjects.DefaultContext); got != want {
+				t.Errorf("served=%t: the highest id is %d for a broker that has never seen the lost schema, want %d", isServed, got, want)
+			}
+		})
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/registry"
 	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/subjects"
+	"gregor/internal/registry/usage"
 	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -61,13 +62,15 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	return state, nil
 }
 
-// recordLostIDs tells the other brokers of the ids that only this one still knows. If it fails, the next change at this broker does that.
+// recordLostIDs tells the other brokers of the ids that only this one still knows. A cluster that only validates never writes: the
+// topic belongs to another registry.
 func (s *Store) recordLostIDs() {
-	for {
+	for usage.IsServed(s.o.Image(), s.o.Topic) {
 		state, err := s.Write(s.ctx, func(state *subjects.State) (subjects.Decision, error) {
 			return subjects.Decision{Records: state.Repairs()}, nil
 		})
-		if err != nil || len(state.Repairs()) == 0 {
+		isRecorded := err == nil && len(state.Repairs()) == 0
+		if isRecorded || !clock.Sleep(s.ctx, idleInterval) {
 			return
 		}
 	}

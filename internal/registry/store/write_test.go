@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/metadata"
 	"gregor/internal/registry"
 	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/subjects"
@@ -131,12 +130,9 @@ func TestSlowDecisionGivesUpItsTurn(t *testing.T) {
 
 func TestNothingIsWrittenToATopicThatIsNotSafe(t *testing.T) {
 	for want, spoil := range map[string]func(*cluster){
-		"cleanup.policy=delete": func(c *cluster) { c.policy = "delete" },
-		"schema.registry.topic=other": func(c *cluster) {
-			serves := metadata.RecordFeature{Name: "gregor.schema.registry.other", MaxSupportedVersion: 1}
-			c.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, Features: []metadata.RecordFeature{serves}})
-		},
-		"2 partitions": func(c *cluster) { c.publish(c.partition(c.image.Topic(testTopic).ID, 1)) },
+		"cleanup.policy=delete":       func(c *cluster) { c.policy = "delete" },
+		"schema.registry.topic=other": func(c *cluster) { c.serve("other") },
+		"2 partitions":                func(c *cluster) { c.publish(c.partition(c.image.Topic(testTopic).ID, 1)) },
 	} {
 		inCluster(t, func(t *testing.T, c *cluster) {
 			c.addTopic(testTopic)

@@ -86,6 +86,11 @@ func Of(image *metadata.Image, topic string) *Use {
 	return nil
 }
 
+// IsServed reports whether a broker serves a registry from the topic.
+func IsServed(image *metadata.Image, topic string) bool {
+	return announcer(image, servesPrefix+topic) != nil
+}
+
 func announcer(image *metadata.Image, feature string) *metadata.Broker {
 	for b := range image.Brokers() {
 		if b.Features[feature].Max > 0 {
@@ -119,7 +124,7 @@ func ValidationSource(image *metadata.Image) (topic string, err error) {
 		}
 		topic = own
 	}
-	if image.Topic(topic) == nil && announcer(image, servesPrefix+topic) == nil {
+	if image.Topic(topic) == nil && !IsServed(image, topic) {
 		return "", fmt.Errorf("the cluster has no schema registry, and no topic %s. Set schema.registry.listener on a broker", topic)
 	}
 	return topic, nil
