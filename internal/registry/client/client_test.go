@@ -8,8 +8,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gregor/test/kit"
 )
 
 // network has hosts that behave as their names say. It notes the requests.
@@ -71,7 +72,7 @@ func TestFailuresAreExplainedWithoutThePassword(t *testing.T) {
 		{"moved", "moved moved", "redirects"},
 		{"website", "website website", "not that of a schema registry"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		kit.Bubble(t, func(t *testing.T) {
 			c, n := clientOf(t, test.hosts)
 			_, err := c.Versions(t.Context(), "s", false)
 			if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "secret") || strings.Join(n.hosts, " ") != test.asked {

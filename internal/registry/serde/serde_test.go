@@ -9,11 +9,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/schema"
+	"gregor/test/kit"
 )
 
 // foreignRegistry gives answers that gregor's would not. A version without a text is one that it lacks.
@@ -54,7 +54,7 @@ func avro(text string, references ...client.Reference) client.Version {
 func one() Part { return Value[Header]("t", []byte{0, 0, 0, 0, 1, 2}, nil) }
 
 func TestUnknownIDIsRememberedBriefly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		var registered client.Version
 		s, registry := serdeOn(t, func(string) client.Version { return registered })
 		cancelled, cancel := context.WithCancel(t.Context())
@@ -94,7 +94,7 @@ func TestSerdesShareTheBytesOfACacheButNoEntries(t *testing.T) {
 }
 
 func TestOnlyNewSchemasWaitForTheParsingOfAnother(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		s, _ := serdeOn(t, func(string) client.Version { return avro(`"int"`) })
 		other := s.cache.NewSerde(s.client)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
