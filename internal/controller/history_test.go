@@ -419,11 +419,7 @@ func (h *history) checkStep(topic *metadata.Topic, id int32, was, p *metadata.Pa
 
 // rebuild simulates a failover: state and indexes are rebuilt from the log.
 func (h *history) rebuild() {
-	delta, err := h.m.hard.image.DeltaFromEmpty()
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	m, err := newMachine("C", delta.Image(h.m.hard.image.Offset(), 1), h.e.nowMs)
+	m, err := newMachine("C", replayed(h.t, h.m.hard.image), h.e.nowMs)
 	if err != nil {
 		h.t.Fatal(err)
 	}

@@ -239,14 +239,21 @@ func (s *scenario) state() string {
 	return out.String()
 }
 
+// replayed returns the image that the snapshot of an image leads to.
+func replayed(t interface{ Fatal(...any) }, image *metadata.Image) *metadata.Image {
+	delta := metadata.NewDelta(metadata.NewImage(image.ClusterID()))
+	for r := range image.Records() {
+		if err := delta.Apply(r.Record); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return delta.Image(image.Offset(), 1)
+}
+
 // replay checks that a snapshot of the image, replayed, gives the same image and the same indexes.
 func (s *scenario) replay(t *testing.T) string {
 	t.Helper()
-	delta, err := s.m.hard.image.DeltaFromEmpty()
-	if err != nil {
-		t.Fatal(err)
-	}
-	again, err := newHardState(delta.Image(s.m.hard.image.Offset(), 1))
+	again, err := newHardState(replayed(t, s.m.hard.image))
 	if err != nil {
 		t.Fatal(err)
 	}

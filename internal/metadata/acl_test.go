@@ -42,10 +42,7 @@ func TestDeltaOfACLs(t *testing.T) {
 			t.Errorf("from %s: the delta says that nothing changed", what)
 		}
 	}
-	again, err := second.DeltaFromEmpty()
-	if err != nil {
-		t.Fatal(err)
-	}
+	again := replayed(t, second)
 	if got, want := fmt.Sprint(slices.Collect(again.Image(2, 1).ACLs())), fmt.Sprint(slices.Collect(second.ACLs())); got != want {
 		t.Errorf("a snapshot has %s, want %s", got, want)
 	}

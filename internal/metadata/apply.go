@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,9 +31,9 @@ func (d *Delta) Apply(record Record) error {
 		return d.editBroker(r.BrokerID, r.BrokerEpoch, func(b *Broker) { changeBroker(b, r) })
 	case *RegisterControllerRecord:
 		c := &Controller{ID: r.ControllerID, Incarnation: r.IncarnationID, Endpoints: endpointsOf(r.EndPoints), Features: featuresOf(r.Features)}
-		d.next.controllers = d.next.controllers.with(intKey(c.ID), c)
+		d.next.controllers.set(d.owner, intKey(c.ID), c)
 	case *UnregisterControllerRecord:
-		d.next.controllers = d.next.controllers.without(intKey(r.ControllerID))
+		d.next.controllers.delete(d.owner, intKey(r.ControllerID))
 	case *ConfigRecord:
 		d.setConfig(r)
 	case *FeatureLevelRecord:
@@ -45,22 +44,22 @@ func (d *Delta) Apply(record Record) error {
 		d.next.nextProducerID = r.NextProducerID
 	case *AccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
-		d.next.acls = d.next.acls.with(slices.Clone(r.ID[:]), r)
+		d.next.acls.set(d.owner, string(r.ID[:]), r)
 	case *RemoveAccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
-		d.next.acls = d.next.acls.without(r.ID[:])
+		d.next.acls.delete(d.owner, string(r.ID[:]))
 	case *UserScramCredentialRecord:
 		d.scram = true
-		d.next.scram = d.next.scram.with(scramKey(r.Mechanism, r.Name), r)
+		d.next.scram.set(d.owner, scramKey(r.Mechanism, r.Name), r)
 	case *RemoveUserScramCredentialRecord:
 		d.scram = true
-		d.next.scram = d.next.scram.without(scramKey(r.Mechanism, r.Name))
+		d.next.scram.delete(d.owner, scramKey(r.Mechanism, r.Name))
 	case *DelegationTokenRecord:
 		d.tokens = true
-		d.next.tokens = d.next.tokens.with([]byte(r.TokenID), r)
+		d.next.tokens.set(d.owner, r.TokenID, r)
 	case *RemoveDelegationTokenRecord:
 		d.tokens = true
-		d.next.tokens = d.next.tokens.without([]byte(r.TokenID))
+		d.next.tokens.delete(d.owner, r.TokenID)
 	case *NoOpRecord, *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:
 		// The reader of the log handles transactions, see controller.loader.
@@ -75,14 +74,14 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 		return fmt.Errorf("%w: topic %s (%s) already exists", ErrInconsistent, r.Name, r.TopicID)
 	}
 	t := &Topic{Name: r.Name, ID: r.TopicID}
-	d.topics[t.ID] = &TopicDelta{New: t, changed: map[int32]struct{}{}}
+	d.topics[t.ID] = &TopicDelta{New: t}
 	d.storeTopic(t)
 	return nil
 }
 
 func (d *Delta) storeTopic(t *Topic) {
-	d.next.topics = d.next.topics.with([]byte(t.Name), t)
-	d.next.topicsByID = d.next.topicsByID.with(bytes.Clone(t.ID[:]), t)
+	d.next.topics.set(d.owner, t.Name, t)
+	d.next.topicsByID.set(d.owner, string(t.ID[:]), t)
 }
 
 // ownTopic returns the delta of a topic. Its New is a copy that only this delta has, so it may be changed.
@@ -95,9 +94,8 @@ func (d *Delta) ownTopic(id UUID) (*TopicDelta, error) {
 		return nil, fmt.Errorf("%w: no topic has id %s", ErrInconsistent, id)
 	}
 	t := &TopicDelta{
-		Old:     old,
-		New:     &Topic{Name: old.Name, ID: old.ID, Partitions: slices.Clone(old.Partitions)},
-		changed: map[int32]struct{}{},
+		Old: old,
+		New: &Topic{Name: old.Name, ID: old.ID, Partitions: slices.Clone(old.Partitions)},
 	}
 	d.topics[id] = t
 	d.storeTopic(t.New)
@@ -109,17 +107,26 @@ func (d *Delta) setPartition(r *PartitionRecord) error {
 	if err != nil {
 		return err
 	}
-	switch n := len(t.New.Partitions); {
-	case r.PartitionID < 0 || int(r.PartitionID) > n:
+	if n := len(t.New.Partitions); r.PartitionID < 0 || int(r.PartitionID) > n {
 		return fmt.Errorf("%w: partition %s-%d follows after only %d partitions", ErrInconsistent, t.Name(), r.PartitionID, n)
-	case int(r.PartitionID) == n:
-		t.New.Partitions = append(t.New.Partitions, partitionOf(r))
-		d.next.partitions++
-	default:
-		t.New.Partitions[r.PartitionID] = partitionOf(r)
 	}
-	t.changed[r.PartitionID] = struct{}{}
+	d.storePartition(t, r.PartitionID, partitionOf(r))
 	return nil
+}
+
+// storePartition replaces a partition of a topic from ownTopic, or adds the next one.
+func (d *Delta) storePartition(t *TopicDelta, id int32, p *Partition) {
+	d.next.partitions.add(p, 1)
+	if int(id) == len(t.New.Partitions) {
+		t.New.Partitions = append(t.New.Partitions, p)
+		return
+	}
+	previous := t.New.Partitions[id]
+	if previous == t.OldPartition(id) {
+		t.replaced = append(t.replaced, id)
+	}
+	d.next.partitions.add(previous, -1)
+	t.New.Partitions[id] = p
 }
 
 func (d *Delta) changePartition(r *PartitionChangeRecord) error {
@@ -130,8 +137,7 @@ func (d *Delta) changePartition(r *PartitionChangeRecord) error {
 	if r.PartitionID < 0 || int(r.PartitionID) >= len(t.New.Partitions) {
 		return fmt.Errorf("%w: no partition %s-%d", ErrInconsistent, t.Name(), r.PartitionID)
 	}
-	t.New.Partitions[r.PartitionID] = t.New.Partitions[r.PartitionID].Merge(r)
-	t.changed[r.PartitionID] = struct{}{}
+	d.storePartition(t, r.PartitionID, t.New.Partitions[r.PartitionID].Merge(r))
 	return nil
 }
 
@@ -141,9 +147,11 @@ func (d *Delta) removeTopic(r *RemoveTopicRecord) error {
 	if topic == nil {
 		return fmt.Errorf("%w: no topic has id %s", ErrInconsistent, r.TopicID)
 	}
-	d.next.topics = d.next.topics.without([]byte(topic.Name))
-	d.next.topicsByID = d.next.topicsByID.without(r.TopicID[:])
-	d.next.partitions -= len(topic.Partitions)
+	d.next.topics.delete(d.owner, topic.Name)
+	d.next.topicsByID.delete(d.owner, string(r.TopicID[:]))
+	for _, p := range topic.Partitions {
+		d.next.partitions.add(p, -1)
+	}
 	old := topic
 	if t := d.topics[r.TopicID]; t != nil {
 		old = t.Old
@@ -188,8 +196,7 @@ func (d *Delta) clearTopicELR(topic *Topic) error {
 		}
 		cleared := *p
 		cleared.ELR, cleared.LastKnownELR = nil, nil
-		t.New.Partitions[id] = &cleared
-		t.changed[int32(id)] = struct{}{}
+		d.storePartition(t, int32(id), &cleared)
 	}
 	return nil
 }
@@ -237,8 +244,8 @@ func (d *Delta) setQuota(r *ClientQuotaRecord) {
 		next.Values[r.Key] = r.Value
 	}
 	if key := quotaKey(r.Entity); len(next.Values) == 0 {
-		d.next.quotas = d.next.quotas.without(key)
+		d.next.quotas.delete(d.owner, key)
 	} else {
-		d.next.quotas = d.next.quotas.with(key, next)
+		d.next.quotas.set(d.owner, key, next)
 	}
 }

@@ -7,10 +7,11 @@ import (
 )
 
 func (d *Delta) setBroker(id int32, next *Broker) {
+	d.indexFeatures(d.next.Broker(id), next)
 	if next == nil {
-		d.next.brokers = d.next.brokers.without(intKey(id))
+		d.next.brokers.delete(d.owner, intKey(id))
 	} else {
-		d.next.brokers = d.next.brokers.with(intKey(id), next)
+		d.next.brokers.set(d.owner, intKey(id), next)
 	}
 	if d.brokers[id] == nil {
 		d.brokers[id] = &BrokerDelta{Old: d.base.Broker(id)}

@@ -8,7 +8,7 @@ import (
 
 // DeltaBetween returns the delta from base to target, an image that was loaded from a snapshot. This is for a node
 // that has fallen behind the start of the log. The resulting image shares all equal parts with base. The cost is
-// proportional to the size of both images.
+// proportional to the size of both images. No record may be applied to the delta, which shares parts of target.
 func DeltaBetween(base, target *Image) *Delta {
 	d := NewDelta(base)
 	d.snapshot = true
@@ -34,10 +34,23 @@ func DeltaBetween(base, target *Image) *Delta {
 	return d
 }
 
+// DeltaFromEmpty returns the delta from the empty image to this one, whose topics it shares. No record may be applied to it. The error is
+// always nil.
+func (i *Image) DeltaFromEmpty() (*Delta, error) {
+	d := DeltaBetween(NewImage(i.clusterID), i)
+	d.snapshot = false
+	return d, nil
+}
+
 // FromSnapshot reports whether DeltaBetween has made the delta. Then no record says that what it removes was deleted.
 func (d *Delta) FromSnapshot() bool { return d.snapshot }
 
 func (d *Delta) topicsTo(target *Image) {
+	if d.base.NumTopics() == 0 {
+		d.next = d.next.WithTopicsOf(target)
+		d.allTopicsNew = target.NumTopics() > 0
+		return
+	}
 	for old := range d.base.Topics() {
 		// A topic that was deleted and created again has the same name but another id.
 		if target.TopicByID(old.ID) == nil {
@@ -47,12 +60,10 @@ func (d *Delta) topicsTo(target *Image) {
 	for want := range target.Topics() {
 		old := d.base.TopicByID(want.ID)
 		if old == nil {
-			t := &TopicDelta{New: want, changed: make(map[int32]struct{}, len(want.Partitions))}
-			for id := range want.Partitions {
-				t.changed[int32(id)] = struct{}{}
+			d.topics[want.ID] = &TopicDelta{New: want}
+			for _, p := range want.Partitions {
+				d.next.partitions.add(p, 1)
 			}
-			d.topics[want.ID] = t
-			d.next.partitions += len(want.Partitions)
 			d.storeTopic(want)
 			continue
 		}
@@ -61,13 +72,7 @@ func (d *Delta) topicsTo(target *Image) {
 				continue
 			}
 			t, _ := d.ownTopic(want.ID) // the topic exists, so this cannot fail
-			if id < len(t.New.Partitions) {
-				t.New.Partitions[id] = p
-			} else {
-				t.New.Partitions = append(t.New.Partitions, p)
-				d.next.partitions++
-			}
-			t.changed[int32(id)] = struct{}{}
+			d.storePartition(t, int32(id), p)
 		}
 	}
 }
@@ -103,7 +108,7 @@ func (d *Delta) configsTo(target *Image) {
 	for resource, values := range target.Configs() {
 		_, removed := d.configs[resource] // removed together with its topic
 		if removed || !maps.Equal(values, d.base.Config(resource.Kind, resource.Name)) {
-			d.configs[resource] = maps.Clone(values)
+			d.configs[resource] = values
 		}
 	}
 }
@@ -123,19 +128,11 @@ func (d *Delta) aclsTo(target *Image) {
 	d.next.acls = target.acls
 }
 
-func sameTree[T any](a, b tree[T]) bool {
-	if a.len() != b.len() {
-		return false
-	}
-	left, right := a.iterator(), b.iterator()
-	for {
-		k, v, ok := left.Next()
-		k2, v2, _ := right.Next()
-		if !ok {
-			return true
-		}
-		if !slices.Equal(k, k2) || !reflect.DeepEqual(v, v2) {
+func sameTree[T any](a, b tree[*T]) bool {
+	for old, now := range changes(a, b) {
+		if !reflect.DeepEqual(old, now) {
 			return false
 		}
 	}
+	return true
 }

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync"
 )
 
 // ErrInconsistent is wrapped if a record does not match the image to which it is applied. Then the image was not made
@@ -15,10 +16,14 @@ var ErrInconsistent = fmt.Errorf("metadata record does not match the image")
 // Delta has the changes that records make to an image. Until Image is called, only one goroutine may use it. After
 // that it is read-only.
 type Delta struct {
-	base *Image
-	next *Image // the new image, at first a shallow copy of base
+	base  *Image
+	next  *Image // the new image, at first a shallow copy of base
+	owner *owner // of the nodes that only next has; nil when the delta is finished
 
-	topics   map[UUID]*TopicDelta
+	topics       map[UUID]*TopicDelta
+	sortedTopics func() []*TopicDelta // of a finished delta, sorted once for all publishers
+	allTopicsNew bool                 // next has only new topics, and the map topics does not list them
+
 	brokers  map[int32]*BrokerDelta
 	configs  map[ConfigResource]map[string]string // owned copies
 	features map[string]int16                     // new levels; 0 means removed
@@ -34,7 +39,7 @@ type TopicDelta struct {
 	Old *Topic // nil if the topic is new
 	New *Topic // nil if the topic was deleted
 
-	changed map[int32]struct{}
+	replaced []int32 // the partitions of Old that have changed, each once
 }
 
 // BrokerDelta has the changes of one broker.
@@ -49,6 +54,7 @@ func NewDelta(base *Image) *Delta {
 	return &Delta{
 		base:     base,
 		next:     &next,
+		owner:    new(owner),
 		topics:   map[UUID]*TopicDelta{},
 		brokers:  map[int32]*BrokerDelta{},
 		configs:  map[ConfigResource]map[string]string{},
@@ -65,24 +71,48 @@ func (d *Delta) Image(offset int64, epoch int32) *Image {
 	for resource, values := range d.configs {
 		key := resource.key()
 		if len(values) == 0 {
-			d.next.configs = d.next.configs.without(key)
+			d.next.configs.delete(d.owner, key)
 		} else {
-			d.next.configs = d.next.configs.with(key, values)
+			d.next.configs.set(d.owner, key, values)
+		}
+		if resource.Kind == TopicConfig {
+			d.indexValidation(resource.Name, values)
 		}
 	}
+	d.owner = nil
+	d.sortedTopics = sync.OnceValue(d.sortTopics)
 	d.next.offset, d.next.epoch = offset, epoch
 	return d.next
 }
 
 // IsEmpty reports whether no record changed anything.
 func (d *Delta) IsEmpty() bool {
-	return len(d.topics)+len(d.brokers)+len(d.configs)+len(d.features)+len(d.acls) == 0 && !d.quotas && !d.scram && !d.tokens
+	return len(d.topics)+len(d.brokers)+len(d.configs)+len(d.features)+len(d.acls) == 0 &&
+		!d.allTopicsNew && !d.quotas && !d.scram && !d.tokens
 }
 
 // Topics returns the changed topics: first the deleted ones, then the others, each sorted by name. So if a topic was
 // deleted and created again, the two changes come in that order.
 func (d *Delta) Topics() iter.Seq[*TopicDelta] {
-	return slices.Values(slices.SortedFunc(maps.Values(d.topics), func(a, b *TopicDelta) int {
+	switch {
+	case d.allTopicsNew:
+		return d.newTopics
+	case d.sortedTopics != nil:
+		return slices.Values(d.sortedTopics())
+	}
+	return slices.Values(d.sortTopics())
+}
+
+func (d *Delta) newTopics(yield func(*TopicDelta) bool) {
+	for t := range d.next.Topics() {
+		if !yield(&TopicDelta{New: t}) {
+			return
+		}
+	}
+}
+
+func (d *Delta) sortTopics() []*TopicDelta {
+	return slices.SortedFunc(maps.Values(d.topics), func(a, b *TopicDelta) int {
 		if a.Deleted() != b.Deleted() {
 			if a.Deleted() {
 				return -1
@@ -90,11 +120,19 @@ func (d *Delta) Topics() iter.Seq[*TopicDelta] {
 			return 1
 		}
 		return cmp.Compare(a.Name(), b.Name())
-	}))
+	})
 }
 
 // Topic returns the changes of a topic, or nil.
-func (d *Delta) Topic(id UUID) *TopicDelta { return d.topics[id] }
+func (d *Delta) Topic(id UUID) *TopicDelta {
+	if !d.allTopicsNew {
+		return d.topics[id]
+	}
+	if t := d.next.TopicByID(id); t != nil {
+		return &TopicDelta{New: t}
+	}
+	return nil
+}
 
 // Brokers returns the changed brokers, sorted by id.
 func (d *Delta) Brokers() iter.Seq2[int32, *BrokerDelta] {
@@ -169,7 +207,16 @@ func (t *TopicDelta) Changed() []int32 {
 	if t.New == nil {
 		return nil
 	}
-	return slices.Sorted(maps.Keys(t.changed))
+	firstNew := 0
+	if t.Old != nil {
+		firstNew = len(t.Old.Partitions)
+	}
+	ids := slices.Grow(slices.Clone(t.replaced), len(t.New.Partitions)-firstNew)
+	slices.Sort(ids)
+	for id := firstNew; id < len(t.New.Partitions); id++ {
+		ids = append(ids, int32(id))
+	}
+	return ids
 }
 
 // OldPartition returns the previous state of a partition, or nil if it is new.

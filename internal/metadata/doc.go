@@ -9,7 +9,8 @@
 //	record.go, json.go                       encoding of records
 //	records.txt, records_gen.go, gen/        the record types, and the program that generates them
 //	image.go, broker.go, topic.go, quota.go  the image
-//	tree.go                                  its immutable maps
+//	tree.go, tree_node.go                    its immutable maps
+//	indexes.go                               what it counts and finds without a search
 //	delta.go, apply.go, between.go           the changes from one image to the next
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them

@@ -1,9 +1,6 @@
 package metadata
 
-import (
-	"encoding/binary"
-	"iter"
-)
+import "iter"
 
 // Image is the metadata of the cluster at one offset of the metadata log. It is immutable. A Delta creates the next
 // image, which shares everything unchanged.
@@ -24,25 +21,16 @@ type Image struct {
 
 	features       map[string]int16
 	nextProducerID int64
-	partitions     int
+
+	// These follow from the others, see indexes.go.
+	partitions partitionCounts
+	supporters tree[int32]    // broker ids, by feature and id
+	validated  tree[struct{}] // by topic name
 }
 
 // NewImage returns the empty image of a cluster, before the first record.
 func NewImage(clusterID string) *Image {
-	return &Image{
-		clusterID:   clusterID,
-		offset:      -1,
-		epoch:       -1,
-		topics:      newTree[*Topic](),
-		topicsByID:  newTree[*Topic](),
-		brokers:     newTree[*Broker](),
-		controllers: newTree[*Controller](),
-		configs:     newTree[map[string]string](),
-		quotas:      newTree[*Quota](),
-		acls:        newTree[*AccessControlEntryRecord](),
-		scram:       newTree[*UserScramCredentialRecord](),
-		tokens:      newTree[*DelegationTokenRecord](),
-	}
+	return &Image{clusterID: clusterID, offset: -1, epoch: -1}
 }
 
 // ClusterID returns the id of the cluster.
@@ -56,32 +44,29 @@ func (i *Image) Epoch() int32 { return i.epoch }
 
 // Topic returns a topic by its name, or nil.
 func (i *Image) Topic(name string) *Topic {
-	return i.topics.get([]byte(name))
+	return i.topics.get(name)
 }
 
 // TopicByID returns a topic by its id, or nil.
 func (i *Image) TopicByID(id UUID) *Topic {
-	return i.topicsByID.get(id[:])
+	return i.topicsByID.get(string(id[:]))
 }
 
 // Topics returns all topics, sorted by name.
-func (i *Image) Topics() iter.Seq[*Topic] { return values(i.topics) }
+func (i *Image) Topics() iter.Seq[*Topic] { return i.topics.values() }
 
 // TopicsFrom returns the topics whose name is equal to or after from, sorted.
-func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] {
-	return func(yield func(*Topic) bool) {
-		it := i.topics.iterator()
-		it.SeekLowerBound([]byte(from))
-		for _, t, ok := it.Next(); ok && yield(t.(*Topic)); _, t, ok = it.Next() {
-		}
-	}
+func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] { return i.topics.valuesFrom(from) }
+
+// WithTopicsOf returns an image like i that shares the topics of another one, so that a process need not hold equal topics twice.
+func (i *Image) WithTopicsOf(other *Image) *Image {
+	next := *i
+	next.topics, next.topicsByID, next.partitions = other.topics, other.topicsByID, other.partitions
+	return &next
 }
 
 // NumTopics returns the number of topics.
-func (i *Image) NumTopics() int { return i.topics.len() }
-
-// NumPartitions returns the number of partitions of all topics.
-func (i *Image) NumPartitions() int { return i.partitions }
+func (i *Image) NumTopics() int { return i.topics.size }
 
 // Partition returns one partition, or nil.
 func (i *Image) Partition(topic string, id int32) *Partition {
@@ -98,10 +83,10 @@ func (i *Image) Broker(id int32) *Broker {
 }
 
 // Brokers returns all registered brokers, including fenced ones, sorted by id.
-func (i *Image) Brokers() iter.Seq[*Broker] { return values(i.brokers) }
+func (i *Image) Brokers() iter.Seq[*Broker] { return i.brokers.values() }
 
 // Controllers returns the registered controllers, sorted by id.
-func (i *Image) Controllers() iter.Seq[*Controller] { return values(i.controllers) }
+func (i *Image) Controllers() iter.Seq[*Controller] { return i.controllers.values() }
 
 // Controller returns a registered controller, or nil.
 func (i *Image) Controller(id int32) *Controller {
@@ -142,7 +127,7 @@ type ConfigResource struct {
 	Name string
 }
 
-func (r ConfigResource) key() []byte { return append([]byte{byte(r.Kind)}, r.Name...) }
+func (r ConfigResource) key() string { return string([]byte{byte(r.Kind)}) + r.Name }
 
 // Config returns the settings that were made by request for a resource, or nil. The caller must not change the map.
 func (i *Image) Config(kind ConfigKind, name string) map[string]string {
@@ -152,9 +137,19 @@ func (i *Image) Config(kind ConfigKind, name string) map[string]string {
 // Configs returns all resources with settings, sorted by kind and name.
 func (i *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
 	return func(yield func(ConfigResource, map[string]string) bool) {
-		it := i.configs.iterator()
-		for k, c, ok := it.Next(); ok; k, c, ok = it.Next() {
-			if !yield(ConfigResource{ConfigKind(k[0]), string(k[1:])}, c.(map[string]string)) {
+		for key, values := range i.configs.from("") {
+			if !yield(ConfigResource{ConfigKind(key[0]), key[1:]}, values) {
+				return
+			}
+		}
+	}
+}
+
+// ConfigsOf returns the names and the settings of the resources of one kind, sorted by name.
+func (i *Image) ConfigsOf(kind ConfigKind) iter.Seq2[string, map[string]string] {
+	return func(yield func(string, map[string]string) bool) {
+		for key, values := range i.configs.from(ConfigResource{Kind: kind}.key()) {
+			if ConfigKind(key[0]) != kind || !yield(key[1:], values) {
 				return
 			}
 		}
@@ -168,7 +163,13 @@ func (i *Image) Features() map[string]int16 { return i.features }
 func (i *Image) NextProducerID() int64 { return i.nextProducerID }
 
 // Quotas returns all client quotas, sorted by key.
-func (i *Image) Quotas() iter.Seq[*Quota] { return values(i.quotas) }
+func (i *Image) Quotas() iter.Seq[*Quota] { return i.quotas.values() }
+
+// QuotasSince returns the quotas that may have changed since an earlier image, old and new. One of the two is nil if the quota was
+// created or removed. It costs what it returns. If a snapshot was loaded in between, that may be all quotas.
+func (i *Image) QuotasSince(earlier *Image) iter.Seq2[*Quota, *Quota] {
+	return changes(earlier.quotas, i.quotas)
+}
 
 // Quota returns the quota of exactly this entity, or nil.
 func (i *Image) Quota(entity []QuotaEntity) *Quota {
@@ -176,15 +177,20 @@ func (i *Image) Quota(entity []QuotaEntity) *Quota {
 }
 
 // ACLs returns the access control entries, sorted by id.
-func (i *Image) ACLs() iter.Seq[*AccessControlEntryRecord] { return values(i.acls) }
+func (i *Image) ACLs() iter.Seq[*AccessControlEntryRecord] { return i.acls.values() }
 
 // ACL returns the access control entry with an id, or nil.
 func (i *Image) ACL(id UUID) *AccessControlEntryRecord {
-	return i.acls.get(id[:])
+	return i.acls.get(string(id[:]))
 }
 
 // ScramCredentials returns the SCRAM credentials, sorted by mechanism and user.
-func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return values(i.scram) }
+func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return i.scram.values() }
+
+// ScramCredentialsSince is [Image.QuotasSince] for SCRAM credentials.
+func (i *Image) ScramCredentialsSince(earlier *Image) iter.Seq2[*UserScramCredentialRecord, *UserScramCredentialRecord] {
+	return changes(earlier.scram, i.scram)
+}
 
 // ScramCredential returns the stored credential of a user for one mechanism, or nil.
 func (i *Image) ScramCredential(mechanism int8, user string) *UserScramCredentialRecord {
@@ -201,12 +207,14 @@ func (i *Image) ScramVersion() ScramVersion { return ScramVersion{i.scram} }
 
 // DelegationToken returns the delegation token with an id, or nil.
 func (i *Image) DelegationToken(id string) *DelegationTokenRecord {
-	return i.tokens.get([]byte(id))
+	return i.tokens.get(id)
 }
 
 // DelegationTokens returns the delegation tokens, sorted by id.
-func (i *Image) DelegationTokens() iter.Seq[*DelegationTokenRecord] { return values(i.tokens) }
+func (i *Image) DelegationTokens() iter.Seq[*DelegationTokenRecord] { return i.tokens.values() }
 
-func intKey(id int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(id)) }
+func intKey(id int32) string {
+	return string([]byte{byte(id >> 24), byte(id >> 16), byte(id >> 8), byte(id)})
+}
 
-func scramKey(mechanism int8, user string) []byte { return append([]byte{byte(mechanism)}, user...) }
+func scramKey(mechanism int8, user string) string { return string([]byte{byte(mechanism)}) + user }

@@ -93,6 +93,7 @@ func TestImageIsWhatItsRecordsAddUpTo(t *testing.T) {
 			before := image
 			image = delta.Image(offset, 1)
 			checkDelta(t, delta, before, image)
+			checkCounts(t, image)
 			images, texts = append(images, image), append(texts, naiveOf(image).String())
 			if texts[len(texts)-1] != n.String() {
 				t.Fatalf("image:\n%swant:\n%s", texts[len(texts)-1], n)
@@ -107,14 +108,35 @@ func TestImageIsWhatItsRecordsAddUpTo(t *testing.T) {
 		if len(images) > 1 {
 			checkBetween(t, images[rapid.IntRange(0, len(images)-1).Draw(t, "from")], image)
 		}
-		again, err := image.DeltaFromEmpty()
-		if err != nil {
-			t.Fatal(err)
-		}
+		checkBetween(t, NewImage("c"), image)
+		again := replayed(t, image)
 		if got, want := naiveOf(again.Image(0, 0)).String(), naiveOf(image).String(); got != want {
 			t.Fatalf("snapshot:\n%swant:\n%s", got, want)
 		}
 	})
+}
+
+// replayed applies the records of an image's snapshot to the empty image.
+func replayed(t rapid.TB, image *Image) *Delta {
+	d := NewDelta(NewImage("c"))
+	for r := range image.Records() {
+		if err := d.Apply(r.Record); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return d
+}
+
+func checkCounts(t *rapid.T, image *Image) {
+	var want partitionCounts
+	for topic := range image.Topics() {
+		for _, p := range topic.Partitions {
+			want.add(p, 1)
+		}
+	}
+	if image.partitions != want {
+		t.Fatalf("the image counts %+v, want %+v", image.partitions, want)
+	}
 }
 
 // step makes one record and does by hand what it says.
@@ -230,10 +252,7 @@ func checkDelta(t *rapid.T, d *Delta, before, after *Image) {
 
 // checkBetween jumps from an image to a snapshot of a later one.
 func checkBetween(t *rapid.T, before, after *Image) {
-	loaded, err := after.DeltaFromEmpty()
-	if err != nil {
-		t.Fatal(err)
-	}
+	loaded := replayed(t, after)
 	d := DeltaBetween(before, loaded.Image(after.offset, after.epoch))
 	image := d.Image(after.offset, after.epoch)
 	checkDelta(t, d, before, image)
@@ -243,6 +262,7 @@ func checkBetween(t *rapid.T, before, after *Image) {
 	if image.NumPartitions() != after.NumPartitions() {
 		t.Fatalf("%d partitions after the jump, want %d", image.NumPartitions(), after.NumPartitions())
 	}
+	checkCounts(t, image)
 	if again := DeltaBetween(image, after); !again.IsEmpty() {
 		t.Fatal("a jump to the same image changes something")
 	}

@@ -14,13 +14,13 @@ type Quota struct {
 }
 
 // quotaKey returns the key for an entity. It does not depend on the order of its parts.
-func quotaKey(entity []QuotaEntity) []byte {
+func quotaKey(entity []QuotaEntity) string {
 	var e codec.Encoder
 	for _, part := range sortedEntity(entity) {
 		e.String(part.EntityType)
 		e.NullString(part.EntityName)
 	}
-	return e.B
+	return string(e.B)
 }
 
 func sortedEntity(entity []QuotaEntity) []QuotaEntity {

@@ -87,14 +87,3 @@ func (i *Image) quotaRecords(yield func(Record) bool) bool {
 	}
 	return true
 }
-
-// DeltaFromEmpty returns the delta from the empty image to this one.
-func (i *Image) DeltaFromEmpty() (*Delta, error) {
-	d := NewDelta(NewImage(i.clusterID))
-	var err error
-	i.eachRecord(func(r Record) bool {
-		err = d.Apply(r)
-		return err == nil
-	})
-	return d, err
-}

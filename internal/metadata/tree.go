@@ -1,44 +1,56 @@
 package metadata
 
-import (
-	"iter"
+import "iter"
 
-	iradix "github.com/hashicorp/go-immutable-radix/v2"
-)
-
-// tree is an immutable map, sorted by key. All trees share one instance of the library's generic code, because each
-// package that uses an Image compiles every instance again.
-type tree[T any] struct{ radix *iradix.Tree[any] }
-
-func newTree[T any]() tree[T] { return tree[T]{iradix.New[any]()} }
-
-func (t tree[T]) len() int { return t.radix.Len() }
+// tree is a map that is sorted by key and copied on write. The zero value is empty. The code of its nodes is not generic, because each
+// package that uses an Image would compile every instance again.
+type tree[T any] struct {
+	root *node
+	size int
+}
 
 // get returns the value of a key, or the zero value.
-func (t tree[T]) get(key []byte) T {
-	found, _ := t.radix.Get(key)
-	value, _ := found.(T)
+func (t tree[T]) get(key string) T {
+	value, _ := t.root.get(key).(T)
 	return value
 }
 
-// with returns a tree in which the key has this value. It keeps the key.
-func (t tree[T]) with(key []byte, value T) tree[T] {
-	t.radix, _, _ = t.radix.Insert(key, value)
-	return t
+func (t *tree[T]) set(o *owner, key string, value T) {
+	if t.root.get(key) == nil {
+		t.size++
+	}
+	t.root = t.root.with(o, key, value)
 }
 
-func (t tree[T]) without(key []byte) tree[T] {
-	t.radix, _, _ = t.radix.Delete(key)
-	return t
+func (t *tree[T]) delete(o *owner, key string) {
+	if t.root.get(key) != nil {
+		t.size--
+		t.root = t.root.without(o, key)
+	}
 }
 
-// iterator starts at the first key. Its values have the type T.
-func (t tree[T]) iterator() *iradix.Iterator[any] { return t.radix.Root().Iterator() }
+// from returns the entries whose key is equal to or after first.
+func (t tree[T]) from(first string) iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		t.root.walk(first, func(n *node) bool { return yield(n.key, n.value.(T)) })
+	}
+}
 
-func values[T any](t tree[T]) iter.Seq[T] {
+func (t tree[T]) valuesFrom(first string) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		it := t.iterator()
-		for _, v, ok := it.Next(); ok && yield(v.(T)); _, v, ok = it.Next() {
-		}
+		t.root.walk(first, func(n *node) bool { return yield(n.value.(T)) })
+	}
+}
+
+func (t tree[T]) values() iter.Seq[T] { return t.valuesFrom("") }
+
+// changes returns the old and the new value of each key for which two trees have different pointers. It skips the nodes that they share.
+func changes[T any](from, to tree[*T]) iter.Seq2[*T, *T] {
+	return func(yield func(old, now *T) bool) {
+		compareNodes(from.root, to.root, func(a, b any) bool {
+			old, _ := a.(*T)
+			now, _ := b.(*T)
+			return yield(old, now)
+		})
 	}
 }

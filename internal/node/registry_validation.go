@@ -23,7 +23,7 @@ func (n *Node) schemasTopic(name string) kmsg.CreateTopicsRequestTopic {
 // reportValidation reports what the controller would have refused, if it had been so when validation was turned on.
 func (n *Node) reportValidation(report health.Report) {
 	image := n.Image()
-	topic := usage.ValidatedTopic(image)
+	topic := image.ValidatedTopic()
 	if topic == "" {
 		return
 	}

@@ -68,16 +68,16 @@ type Use struct {
 
 // Of returns nil unless a broker serves a registry from the topic, or another topic is validated against it. The topic need not exist.
 func Of(image *metadata.Image, topic string) *Use {
-	if b := announcer(image, servesPrefix+topic); b != nil {
+	if b := image.BrokerSupporting(servesPrefix+topic); b != nil {
 		return &Use{
 			Cause:  fmt.Sprintf("the schema registry of broker %d keeps its schemas there", b.ID),
 			WayOut: "restart all brokers without schema.registry.listener (gregor up: --registry-port off), and unregister those that are gone",
 		}
 	}
-	if announcer(image, validatesPrefix+topic) == nil {
+	if image.BrokerSupporting(validatesPrefix+topic) == nil {
 		return nil
 	}
-	if validated := ValidatedTopic(image); validated != "" {
+	if validated := image.ValidatedTopic(); validated != "" {
 		return &Use{
 			Cause:  fmt.Sprintf("the records of topic %s are validated against its schemas", validated),
 			WayOut: "turn schema validation off for all topics",
@@ -88,26 +88,7 @@ func Of(image *metadata.Image, topic string) *Use {
 
 // IsServed reports whether a broker serves a registry from the topic.
 func IsServed(image *metadata.Image, topic string) bool {
-	return announcer(image, servesPrefix+topic) != nil
-}
-
-func announcer(image *metadata.Image, feature string) *metadata.Broker {
-	for b := range image.Brokers() {
-		if b.Features[feature].Max > 0 {
-			return b
-		}
-	}
-	return nil
-}
-
-// ValidatedTopic returns a topic with schema validation, or "".
-func ValidatedTopic(image *metadata.Image) string {
-	for resource, overrides := range image.Configs() {
-		if resource.Kind == metadata.TopicConfig && metadata.ValidationOf(resource.Name, overrides) != nil {
-			return resource.Name
-		}
-	}
-	return ""
+	return image.BrokerSupporting(servesPrefix+topic) != nil
 }
 
 // ValidationSource returns the topic against which all brokers validate, or why there is none. All registered brokers count, because any

@@ -1,0 +1,146 @@
+package metadata
+
+import (
+	"slices"
+	"strings"
+)
+
+// owner stands for one unfinished Delta. It changes the nodes that it has made in place, and copies all others first. So a delta copies
+// a node once, however many records it has. Images stay immutable, because no image has such a node before its delta has given up the
+// owner. The nil owner owns nothing.
+type owner struct{ _ byte } // values without a size may have the same address
+
+// node is a node of a radix tree; nil is the empty tree. It has a value, or at least two children.
+type node struct {
+	key      string // all keys below begin with it
+	value    any
+	labels   string // of each child, the byte that follows key; sorted
+	children []*node
+	owner    *owner
+}
+
+func (n *node) child(label byte) *node {
+	if i := strings.IndexByte(n.labels, label); i >= 0 {
+		return n.children[i]
+	}
+	return nil
+}
+
+func (n *node) get(key string) any {
+	for n != nil && len(n.key) < len(key) {
+		n = n.child(key[len(n.key)])
+	}
+	if n == nil || n.key != key {
+		return nil
+	}
+	return n.value
+}
+
+// ownedBy returns n, or a copy of it that o may change.
+func (n *node) ownedBy(o *owner) *node {
+	if o != nil && n.owner == o {
+		return n
+	}
+	return &node{key: n.key, value: n.value, labels: n.labels, children: slices.Clone(n.children), owner: o}
+}
+
+// above returns a tree with the entries of n, whose root has a prefix of key as its key: n itself, or a new parent of n.
+func (n *node) above(o *owner, key string) *node {
+	if strings.HasPrefix(key, n.key) {
+		return n
+	}
+	common := 0
+	for common < len(key) && key[common] == n.key[common] {
+		common++
+	}
+	return &node{key: n.key[:common], labels: n.key[common : common+1], children: []*node{n}, owner: o}
+}
+
+func (n *node) with(o *owner, key string, value any) *node {
+	if n == nil {
+		return &node{key: key, value: value, owner: o}
+	}
+	n = n.above(o, key).ownedBy(o)
+	depth := len(n.key)
+	if depth == len(key) {
+		n.value = value
+		return n
+	}
+	i, found := slices.BinarySearch([]byte(n.labels), key[depth])
+	if !found {
+		n.labels = n.labels[:i] + key[depth:depth+1] + n.labels[i:]
+		n.children = slices.Insert(n.children, i, nil)
+	}
+	n.children[i] = n.children[i].with(o, key, value)
+	return n
+}
+
+// without removes a key, which the tree must have.
+func (n *node) without(o *owner, key string) *node {
+	n = n.ownedBy(o)
+	if len(n.key) == len(key) {
+		n.value = nil
+	} else {
+		i := strings.IndexByte(n.labels, key[len(n.key)])
+		n.children[i] = n.children[i].without(o, key)
+		if n.children[i] == nil {
+			n.labels = n.labels[:i] + n.labels[i+1:]
+			n.children = slices.Delete(n.children, i, i+1)
+		}
+	}
+	switch {
+	case n.value != nil || len(n.children) > 1:
+		return n
+	case len(n.children) == 1:
+		return n.children[0]
+	}
+	return nil
+}
+
+// walk visits in order the nodes with a value whose key is equal to or after first. It reports whether visit wants more.
+func (n *node) walk(first string, visit func(*node) bool) bool {
+	switch {
+	case n == nil:
+		return true
+	case first == "" || n.key >= first:
+		first = ""
+		if n.value != nil && !visit(n) {
+			return false
+		}
+	case !strings.HasPrefix(first, n.key):
+		return true // all keys below are before first
+	}
+	for _, child := range n.children {
+		if !child.walk(first, visit) {
+			return false
+		}
+	}
+	return true
+}
+
+// compareNodes visits the values of each key for which two trees differ; nil stands for none. It reports whether visit wants more.
+func compareNodes(a, b *node, visit func(a, b any) bool) bool {
+	switch {
+	case a == b:
+		return true
+	case a == nil:
+		return b.walk("", func(n *node) bool { return visit(nil, n.value) })
+	case b == nil:
+		return a.walk("", func(n *node) bool { return visit(n.value, nil) })
+	}
+	a, b = a.above(nil, b.key), b.above(nil, a.key) // both have the same key
+	if a.value != b.value && !visit(a.value, b.value) {
+		return false
+	}
+	for i, child := range a.children {
+		if !compareNodes(child, b.child(a.labels[i]), visit) {
+			return false
+		}
+	}
+	for i, child := range b.children {
+		if a.child(b.labels[i]) == nil && !compareNodes(nil, child, visit) {
+			return false
+		}
+	}
+	return true
+}
