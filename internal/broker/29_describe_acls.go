@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"slices"
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
@@ -27,12 +26,9 @@ func (n *node) describeACLs(_ context.Context, r *server.Request) {
 	}
 	resp.ErrorMessage = new("") // as Kafka has it
 	var found []*metadata.AccessControlEntryRecord
-	for one := range n.image().ACLs() {
-		if filter.Matches(one) {
-			found = append(found, one)
-		}
+	if index := n.authorizer.Index(); index != nil {
+		found = index.Select(&filter)
 	}
-	slices.SortFunc(found, acl.Compare)
 	for i, one := range found {
 		if i == 0 || !sameResource(one, found[i-1]) {
 			resource := kmsg.NewDescribeACLsResponseResource()

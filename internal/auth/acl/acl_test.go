@@ -142,6 +142,12 @@ func (n naive) allowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceTy
 	return false
 }
 
+func (n naive) selected(f *Filter) naive {
+	found := slices.DeleteFunc(slices.Clone(n), func(e *entry) bool { return !f.Matches(e) })
+	slices.SortFunc(found, Compare)
+	return found
+}
+
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 func TestIndexAgainstNaive(t *testing.T) {
@@ -161,7 +167,7 @@ func TestIndexAgainstNaive(t *testing.T) {
 			}
 			for range r.IntN(4) {
 				next++
-				e := newEntry(next, pick(r, topic, topic, group), pick(r, "a", "ab", "abc", "b", "ba", "*", "*"), pick(r, literal, prefixed),
+				e := newEntry(next, pick(r, topic, topic, topic, group, group, 99), pick(r, "a", "ab", "abc", "b", "ba", "*", "*"), pick(r, literal, prefixed),
 					pick(r, "User:a", "User:b", "User:*"), pick(r, "*", "*", "10.0.0.1", "10.0.0.0/8", "fe80::/16", "nowhere"), pick(r, ops...), pick(r, allow, allow, deny))
 				changes = append(changes, [2]*entry{nil, e})
 				all = append(all, e)
@@ -183,6 +189,14 @@ func TestIndexAgainstNaive(t *testing.T) {
 				}
 				if got, want := x.AllowsAny(c, write, kind), all.allowsAny(c, write, kind); got != want {
 					t.Fatalf("seed %d: WRITE of any %s for %v: %v, want %v\n%s", seed, kind, c, got, want, all)
+				}
+				f := &Filter{
+					ResourceType: pick(r, kind, kmsg.ACLResourceTypeAny), ResourceName: pick(r, nil, &name, new("*")),
+					PatternType: pick(r, literal, prefixed, kmsg.ACLResourcePatternTypeAny, kmsg.ACLResourcePatternTypeMatch),
+					Principal:   pick(r, nil, &c.Principal), Operation: pick(r, op, kmsg.ACLOperationAny), PermissionType: kmsg.ACLPermissionTypeAny,
+				}
+				if got, want := x.Select(f), all.selected(f); !slices.Equal(got, want) {
+					t.Fatalf("seed %d: %+v selects\n%swant\n%s", seed, f, naive(got), want)
 				}
 			}
 		}
@@ -252,6 +266,29 @@ func manyACLs(n int) iter.Seq2[*entry, *entry] {
 			}
 		}
 		yield(nil, newEntry(n, topic, "a-topic", prefixed, "User:ann", "10.0.0.0/8", write, allow))
+	}
+}
+
+func TestSearchesVisitOnlyTheACLsThatTheyAreAbout(t *testing.T) {
+	x := NewIndex().With(manyACLs(1000)).With(added(
+		newEntry(2000, topic, "topic-7", literal, "User:bob", "*", write, allow),
+		newEntry(2001, group, "billing", literal, "User:bob", "*", read, allow),
+		newEntry(2002, group, "billing", literal, "User:ann", "*", read, allow),
+	))
+	for about, f := range map[string]*Filter{
+		"a name":      {ResourceType: kmsg.ACLResourceTypeAny, ResourceName: new("topic-7"), PatternType: kmsg.ACLResourcePatternTypeMatch},
+		"a principal": {ResourceType: kmsg.ACLResourceTypeAny, Principal: new("User:bob")},
+		"a type":      {ResourceType: group},
+	} {
+		if visited := len(x.candidates(f)); visited != 2 {
+			t.Errorf("a filter with %s visits %d ACLs, want 2", about, visited)
+		}
+	}
+	if visited := slices.Collect(x.byPrincipal.allowing("User:bob", write, topic)); len(visited) != 1 {
+		t.Errorf("the search for a topic to write to visits %d ACLs, want 1", len(visited))
+	}
+	if x.With(added()) != x {
+		t.Error("metadata without a change of ACLs makes every connection check its permissions again")
 	}
 }
 

@@ -1,9 +1,13 @@
 package acl
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // AllowsAny reports whether ACLs allow an operation on some resource of a type, existing or not (KIP-679). Implied operations do not
-// count, as in Kafka. It costs what the ACLs of the type cost.
+// count, as in Kafka. It looks only at ACLs that allow the client this operation, until one of them holds.
 func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	all := &x.byType[kind]
 	if r, ok := all.literal.Get([]byte(anyName)); ok {
@@ -11,21 +15,30 @@ func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceT
 			return !denied
 		}
 	}
-	// An ACL that allows counts unless one denies all that it is about.
-	found := false
-	look := func(name []byte, r rules) bool {
-		allowed, denied := r.exactly(c, op)
-		found = allowed && !denied && !all.eachPrefix(string(name), func(r rules) bool {
-			_, denied := r.exactly(c, op)
-			return denied
-		})
-		return found
+	for _, principal := range [...]string{c.Principal, everybody} {
+		for _, allowed := range [...]kmsg.ACLOperation{op, kmsg.ACLOperationAll} {
+			for acl := range x.byPrincipal.allowing(principal, allowed, kind) {
+				if x.holds(acl, c, op) {
+					return true
+				}
+			}
+		}
 	}
-	all.prefixed.Root().Walk(look)
-	if !found {
-		all.literal.Root().Walk(look)
+	return false
+}
+
+// holds reports whether an ACL that allows is for the client's address, and no other denies all that it is about.
+func (x *Index) holds(acl *metadata.AccessControlEntryRecord, c Client, op kmsg.ACLOperation) bool {
+	tree := x.tree(acl.ResourceType, acl.PatternType)
+	if from := hostsOf(acl.Host); tree == &x.unknown || !from.has(c.Addr) {
+		return false
 	}
-	return found
+	denies := func(r rules) bool {
+		_, denied := r.exactly(c, op)
+		return denied
+	}
+	same, _ := (*tree).Get([]byte(acl.ResourceName))
+	return !denies(same) && !x.byType[acl.ResourceType].eachPrefix(acl.ResourceName, denies)
 }
 
 // exactly looks for rules about an operation, without implied ones.

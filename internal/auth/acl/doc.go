@@ -9,10 +9,12 @@
 // Where things are:
 //
 //	index.go        the ACLs by resource, and how they change
+//	byprincipal.go  the ACLs by principal
 //	decide.go       one operation on one resource
 //	anyresource.go  one operation on any resource of a type (KIP-679)
 //	subjects.go     one operation on a subject of the schema registry
 //	filter.go       which ACLs a request selects
+//	select.go       finds those in an index
 //	host.go         hosts of ACLs: addresses and ranges of addresses (KIP-1276)
 //	names.go        operations and resource types in Kafka's words
 //	authorizer.go   the settings, and the index in force

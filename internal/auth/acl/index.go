@@ -13,10 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Index has ACLs by their resource. It is immutable.
+// Index has ACLs by their resource and by their principal. It is immutable.
 type Index struct {
-	// byType has no ACLs of resource types that this version does not know: nobody asks for them.
 	byType [numResourceTypes]patterns
+	// unknown has the ACLs whose type of resource or pattern this version does not know. They are listed, and decide nothing.
+	unknown     *iradix.Tree[rules]
+	byPrincipal byPrincipal
 }
 
 // patterns is the ACLs of one type of resource, by the name in their pattern.
@@ -35,17 +37,17 @@ type rule struct {
 
 // NewIndex returns an index without ACLs.
 func NewIndex() *Index {
-	x := &Index{}
+	x := &Index{unknown: iradix.New[rules](), byPrincipal: newByPrincipal()}
 	for i := range x.byType {
 		x.byType[i] = patterns{iradix.New[rules](), iradix.New[rules]()}
 	}
 	return x
 }
 
-// tree returns the place of an ACL; nil if its pattern is not known.
+// tree returns the place of an ACL.
 func (x *Index) tree(kind, pattern int8) **iradix.Tree[rules] {
 	if kind < 0 || int(kind) >= len(x.byType) {
-		return nil
+		return &x.unknown
 	}
 	switch kmsg.ACLResourcePatternType(pattern) {
 	case kmsg.ACLResourcePatternTypeLiteral:
@@ -53,11 +55,11 @@ func (x *Index) tree(kind, pattern int8) **iradix.Tree[rules] {
 	case kmsg.ACLResourcePatternTypePrefixed:
 		return &x.byType[kind].prefixed
 	}
-	return nil
+	return &x.unknown
 }
 
 // With returns the index after changes: pairs of what an ACL was and what it is, nil for one that does not exist. It costs what the
-// changed resources have, not what the index has.
+// changed resources have, not what the index has. Without changes it returns x. Only one goroutine at a time may call it.
 func (x *Index) With(changes iter.Seq2[*metadata.AccessControlEntryRecord, *metadata.AccessControlEntryRecord]) *Index {
 	// Many ACLs may have one pattern, so each pattern is sorted once.
 	type pattern struct {
@@ -76,21 +78,24 @@ func (x *Index) With(changes iter.Seq2[*metadata.AccessControlEntryRecord, *meta
 		}
 		return changed[key]
 	}
+	next := *x
+	next.byPrincipal = byPrincipal{x.byPrincipal.Clone()}
 	for old, now := range changes {
 		if old != nil {
+			next.byPrincipal.Delete(old)
 			of(old).removed[old.ID] = true
 		}
 		if now != nil {
+			next.byPrincipal.ReplaceOrInsert(now)
 			c := of(now)
 			c.added = append(c.added, rule{now, hostsOf(now.Host)})
 		}
 	}
-	next := *x
+	if len(changed) == 0 {
+		return x
+	}
 	for key, c := range changed {
 		tree := next.tree(key.kind, key.pattern)
-		if tree == nil {
-			continue
-		}
 		old, _ := (*tree).Get([]byte(key.name))
 		now := slices.DeleteFunc(slices.Clone(old), func(r rule) bool { return c.removed[r.acl.ID] })
 		now = append(now, c.added...)
