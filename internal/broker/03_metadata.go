@@ -3,12 +3,15 @@ package broker
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 
 	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/clientview"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,16 +24,7 @@ import (
 func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.MetadataRequest)
 	if all := req.Topics == nil || r.Version == 0 && len(req.Topics) == 0; all {
-		resp := b.metadataBase(r)
-		image := b.image()
-		c := b.caller(r)
-		for t := range image.Topics() {
-			if !c.Sees(toDescribe, topics, t.Name) {
-				continue
-			}
-			resp.Topics = append(resp.Topics, b.topicMetadata(r, image, t))
-		}
-		r.Reply(resp)
+		r.Reply(b.metadataOfAll(r))
 		return
 	}
 	denied := b.undescribable(r, req)
@@ -98,24 +92,39 @@ func (b *Broker) missingTopics(r *server.Request, req *kmsg.MetadataRequest) []s
 	return names
 }
 
+// metadataOfAll answers for all topics that the client may describe.
+func (b *Broker) metadataOfAll(r *server.Request) *wire.MetadataResponse {
+	image := b.image()
+	view := b.views.View(image, r.Conn.Listener(), r.Version)
+	resp := b.metadataBase(r, image)
+	resp.Topics = make([]wire.MetadataTopic, 0, image.NumTopics())
+	c := b.caller(r)
+	for t := range image.Topics() {
+		if c.Sees(toDescribe, topics, t.Name) {
+			resp.Topics = append(resp.Topics, b.topicMetadata(r, view, t))
+		}
+	}
+	return resp
+}
+
 // metadataOf answers for the topics of a request. The client may not describe those in denied. failed contains the
 // errors of topics that could not be created.
-func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied map[string]bool, failed map[string]int16) *kmsg.MetadataResponse {
-	resp := b.metadataBase(r)
+func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied map[string]bool, failed map[string]int16) *wire.MetadataResponse {
 	image := b.image()
+	view := b.views.View(image, r.Conn.Listener(), r.Version)
+	resp := b.metadataBase(r, image)
 	byID := slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != [16]byte{} })
 	seen, seenID := map[string]bool{}, map[[16]byte]bool{}
 	for i := range req.Topics {
 		requested := &req.Topics[i]
 		var t *metadata.Topic
-		bad := kmsg.NewMetadataResponseTopic()
-		bad.Topic, bad.TopicID = requested.Topic, requested.TopicID
+		bad := wire.MetadataTopic{Name: requested.Topic, ID: requested.TopicID, AuthorizedOperations: operationsNotAsked}
 		switch {
 		case r.Version < 12 && (requested.Topic == nil || requested.TopicID != [16]byte{}):
 			// Versions 10 and 11 have the topic id, but do not support it (KAFKA-12701).
 			bad.ErrorCode = kerr.InvalidRequest.Code
-			if bad.Topic == nil {
-				bad.Topic = kmsg.StringPtr("")
+			if bad.Name == nil {
+				bad.Name = kmsg.StringPtr("")
 			}
 		case byID && requested.TopicID == [16]byte{}:
 			continue // names are ignored if the request also has ids, as in Kafka
@@ -125,9 +134,9 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			}
 			seenID[requested.TopicID] = true
 			if t = image.TopicByID(metadata.UUID(requested.TopicID)); t == nil {
-				bad.Topic, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
+				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
 			} else if denied[t.Name] { // an id is no secret, a name is
-				t, bad.Topic, bad.ErrorCode = nil, nil, noTopic
+				t, bad.Name, bad.ErrorCode = nil, nil, noTopic
 			}
 		case requested.Topic == nil:
 			bad.ErrorCode = kerr.InvalidRequest.Code
@@ -151,22 +160,21 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			}
 		}
 		if t == nil {
-			if req.IncludeTopicAuthorizedOperations && bad.Topic != nil && bad.ErrorCode != noTopic {
-				bad.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, *bad.Topic)
+			if req.IncludeTopicAuthorizedOperations && bad.Name != nil && bad.ErrorCode != noTopic {
+				bad.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, *bad.Name)
 			}
 			resp.Topics = append(resp.Topics, bad)
 			continue
 		}
-		resp.Topics = append(resp.Topics, b.topicMetadata(r, image, t))
+		resp.Topics = append(resp.Topics, b.topicMetadata(r, view, t))
 	}
 	return resp
 }
 
 // metadataBase returns the part of the response that does not depend on topics.
-func (b *Broker) metadataBase(r *server.Request) *kmsg.MetadataResponse {
+func (b *Broker) metadataBase(r *server.Request, image *metadata.Image) *wire.MetadataResponse {
 	req := r.Body.(*kmsg.MetadataRequest)
-	image := b.image()
-	resp := kmsg.NewPtrMetadataResponse()
+	resp := &wire.MetadataResponse{MetadataResponse: kmsg.NewMetadataResponse()}
 	resp.ClusterID = &b.clusterID
 	resp.ControllerID = b.clientController(image)
 	for broker := range image.Brokers() {
@@ -205,69 +213,17 @@ func (b *Broker) clientController(image *metadata.Image) int32 {
 	return -1
 }
 
-func (b *Broker) topicMetadata(r *server.Request, image *metadata.Image, t *metadata.Topic) kmsg.MetadataResponseTopic {
-	m := kmsg.NewMetadataResponseTopic()
-	m.Topic, m.TopicID, m.IsInternal = &t.Name, t.ID, protocol.IsInternal(t.Name)
+// operationsNotAsked stands for the authorized operations if the client has not asked for them.
+const operationsNotAsked = math.MinInt32
+
+func (b *Broker) topicMetadata(r *server.Request, view clientview.View, t *metadata.Topic) wire.MetadataTopic {
+	m := wire.MetadataTopic{
+		Name: &t.Name, ID: t.ID, IsInternal: protocol.IsInternal(t.Name), Partitions: view.Partitions(t), AuthorizedOperations: operationsNotAsked,
+	}
 	if r.Body.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations {
 		m.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, t.Name)
 	}
-	m.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.Partitions))
-	for id, p := range t.Partitions {
-		state := stateOf(image, p, r.Conn.Listener())
-		mp := kmsg.NewMetadataResponseTopicPartition()
-		mp.Partition, mp.Leader, mp.LeaderEpoch = int32(id), state.leader, p.LeaderEpoch
-		mp.Replicas, mp.ISR, mp.OfflineReplicas = p.Replicas, p.ISR, state.offline
-		switch {
-		case state.leader < 0 && state.leaderAlive && r.Version >= 6:
-			mp.ErrorCode = kerr.ListenerNotFound.Code
-		case state.leader < 0:
-			mp.ErrorCode = kerr.LeaderNotAvailable.Code
-		case r.Version == 0:
-			// Clients of version 0 fail on a replica whose address is not in the response.
-			mp.Replicas, mp.ISR = without(p.Replicas, state.unreachable), without(p.ISR, state.unreachable)
-			if len(mp.Replicas) < len(p.Replicas) || len(mp.ISR) < len(p.ISR) {
-				mp.ErrorCode = kerr.ReplicaNotAvailable.Code
-			}
-		}
-		m.Partitions = append(m.Partitions, mp)
-	}
 	return m
-}
-
-// partitionState is the state of a partition as clients of one listener see it.
-type partitionState struct {
-	leader      int32 // -1 if there is no leader, or if it has no such listener
-	leaderAlive bool  // the leader is not fenced
-	offline     []int32
-	unreachable []int32 // replicas that are fenced or have no such listener
-}
-
-func stateOf(image *metadata.Image, p *metadata.Partition, listener string) partitionState {
-	s := partitionState{leader: metadata.NoLeader, offline: []int32{}}
-	for _, id := range p.Replicas {
-		broker := image.Broker(id)
-		reachable := broker != nil && !broker.Fenced
-		if reachable {
-			_, reachable = broker.Endpoint(listener)
-		}
-		if !reachable {
-			s.unreachable = append(s.unreachable, id)
-		}
-		if !reachable || !broker.IsOnlineDir(p.Dir(id)) {
-			s.offline = append(s.offline, id)
-		}
-	}
-	if leader := image.Broker(p.Leader); p.Leader >= 0 && leader != nil && !leader.Fenced {
-		s.leaderAlive = true
-		if _, ok := leader.Endpoint(listener); ok {
-			s.leader = p.Leader
-		}
-	}
-	return s
-}
-
-func without(list, gone []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(list), func(id int32) bool { return slices.Contains(gone, id) })
 }
 
 // validTopicName applies Kafka's rule: 1 to 249 letters, digits, '.', '_' and '-', but not "." or "..".

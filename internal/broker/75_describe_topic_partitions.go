@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/authorize"
+	"gregor/internal/broker/clientview"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
@@ -116,9 +117,9 @@ func topicsFrom(image *metadata.Image, requested []kmsg.DescribeTopicPartitionsR
 
 func describePartition(image *metadata.Image, p *metadata.Partition, id int32, listener string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
 	m := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
-	state := stateOf(image, p, listener)
-	m.Partition, m.LeaderID, m.LeaderEpoch = id, state.leader, p.LeaderEpoch
-	m.Replicas, m.ISR, m.OfflineReplicas = p.Replicas, p.ISR, state.offline
+	state := clientview.StateOf(image, p, listener)
+	m.Partition, m.LeaderID, m.LeaderEpoch = id, state.Leader, p.LeaderEpoch
+	m.Replicas, m.ISR, m.OfflineReplicas = p.Replicas, p.ISR, state.Offline
 	m.EligibleLeaderReplicas, m.LastKnownELR = p.ELR, p.LastKnownELR
 	if m.EligibleLeaderReplicas == nil {
 		m.EligibleLeaderReplicas = []int32{} // null would mean unknown
@@ -126,11 +127,6 @@ func describePartition(image *metadata.Image, p *metadata.Partition, id int32, l
 	if m.LastKnownELR == nil {
 		m.LastKnownELR = []int32{}
 	}
-	switch {
-	case state.leader < 0 && state.leaderAlive:
-		m.ErrorCode = kerr.ListenerNotFound.Code
-	case state.leader < 0:
-		m.ErrorCode = kerr.LeaderNotAvailable.Code
-	}
+	m.ErrorCode = state.ErrorCode
 	return m
 }

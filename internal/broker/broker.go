@@ -10,6 +10,7 @@ import (
 	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/login"
+	"gregor/internal/broker/clientview"
 	"gregor/internal/broker/fetch"
 	"gregor/internal/clock"
 	"gregor/internal/config"
@@ -82,6 +83,7 @@ type Broker struct {
 	schemasTopic func(name string) kmsg.CreateTopicsRequestTopic
 
 	fetches     *fetch.Service
+	views       clientview.Cache
 	searches    searchQueue
 	producerIDs producerIDs
 	failures    health.Recent // see ReportProblems

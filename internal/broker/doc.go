@@ -16,6 +16,8 @@
 //	remote_searches.go                           the searches of ListOffsets in tiered storage
 //	quotas.go                                    what clients may use
 //
+// Metadata and DescribeTopicPartitions get their partitions from package clientview.
+//
 // What a client needs for each request is in package authorize; authorize.go applies it, and authorize_datapath.go does for Produce.
 // audit.go records logins and changes in the audit log.
 //

@@ -58,7 +58,7 @@ func (r *Request) observe(resp kmsg.Response) {
 // replyAs sends the response in the version that resp already has.
 func (r *Request) replyAs(resp kmsg.Response) {
 	r.Conn.server.stats.codes.count(resp, r.errorCounts())
-	buf := r.Conn.server.pool.Get(1 << 10)[:0]
+	buf := r.Conn.server.pool.Get(wire.UsualSize(resp))[:0]
 	buf = wire.AppendResponse(buf, r.CorrelationID, resp)
 	if buf == nil {
 		err := wire.TooLong(resp)

@@ -15,6 +15,21 @@ func (w *encoder) int16(v int16) { w.b = binary.BigEndian.AppendUint16(w.b, uint
 func (w *encoder) int32(v int32) { w.b = binary.BigEndian.AppendUint32(w.b, uint32(v)) }
 func (w *encoder) int64(v int64) { w.b = binary.BigEndian.AppendUint64(w.b, uint64(v)) }
 
+func (w *encoder) bool(v bool) {
+	if v {
+		w.b = append(w.b, 1)
+	} else {
+		w.b = append(w.b, 0)
+	}
+}
+
+func (w *encoder) int32s(all []int32) {
+	w.arrayLen(len(all))
+	for _, v := range all {
+		w.int32(v)
+	}
+}
+
 func (w *encoder) noTags() {
 	if w.flexible {
 		w.b = append(w.b, 0)
