@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"gregor/internal/record"
 )
@@ -13,41 +14,59 @@ func (l *Log) prepare(records []byte, cfg *Config, origin Origin, nowMs int64) (
 	rules := record.Rules{Compacted: cfg.CleanupCompact, LogAppendTime: cfg.LogAppendTime, NowMs: nowMs,
 		BeforeMaxMs: cfg.TimestampBeforeMaxMs, AfterMaxMs: cfg.TimestampAfterMaxMs, MaxBytes: cfg.MaxMessageBytes,
 		MaxRecordBytes: cfg.MaxDecompressedBytes, Topic: l.o.Topic, Partition: l.o.Partition}
-	again := false
-	n := 0
-	for rest := records; len(rest) > 0; n++ {
-		var b record.Batch
-		var err error
-		if b, rest, err = record.Next(rest); err != nil {
-			return nil, err
-		}
-		if origin == Client {
-			err := record.ValidateProduced(b, rules)
-			if errors.Is(err, record.ErrMisnumbered) {
-				if records, err = record.Renumber(records); err == nil {
-					return l.prepare(records, cfg, origin, nowMs)
-				}
-			}
-			if err != nil {
-				return nil, err
-			}
-		} else {
-			if len(b) > cfg.MaxMessageBytes {
-				return nil, fmt.Errorf("%w: the batch has %d bytes, max.message.bytes is %d", ErrTooLarge, len(b), cfg.MaxMessageBytes)
-			}
-			if cfg.LogAppendTime && !b.IsControl() {
-				b.SetLogAppendTime(nowMs)
-			}
-		}
-		again = again || cfg.recompresses(b)
-	}
-	if n == 0 {
+	if len(records) == 0 {
 		return nil, fmt.Errorf("%w: no batch to append", ErrInvalidRecord)
 	}
-	if !again {
-		return records, nil
+	var rewritten []byte // nil as long as all batches keep their codec
+	for at := 0; at < len(records); {
+		b, _, err := record.Next(records[at:])
+		if err != nil {
+			return nil, err
+		}
+		stored, err := l.prepareBatch(b, cfg, origin, &rules)
+		if errors.Is(err, record.ErrMisnumbered) {
+			if records, err = record.Renumber(records); err == nil {
+				return l.prepare(records, cfg, origin, nowMs)
+			}
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case len(stored) > cfg.MaxMessageBytes && cfg.recompresses(b):
+			return nil, fmt.Errorf("%w: the batch has %d bytes as %s, max.message.bytes is %d", ErrTooLarge, len(stored), cfg.CompressionType, cfg.MaxMessageBytes)
+		case len(b) == len(records):
+			return stored, nil
+		case rewritten != nil:
+			rewritten = append(rewritten, stored...)
+		case stored.Codec() != b.Codec():
+			rewritten = slices.Concat(records[:at], stored)
+		}
+		at += len(b)
 	}
-	return recompress(records, cfg)
+	if rewritten != nil {
+		return rewritten, nil
+	}
+	return records, nil
+}
+
+// prepareBatch returns b, or a copy of it with the codec of the topic.
+func (l *Log) prepareBatch(b record.Batch, cfg *Config, origin Origin, rules *record.Rules) (record.Batch, error) {
+	if origin == Client && cfg.recompresses(b) {
+		return l.recompressor.ValidateAndRecompress(b, *rules, cfg.codec(), cfg.CompressionLevel)
+	}
+	if origin == Client {
+		return b, record.ValidateProduced(b, *rules)
+	}
+	if len(b) > cfg.MaxMessageBytes {
+		return nil, fmt.Errorf("%w: the batch has %d bytes, max.message.bytes is %d", ErrTooLarge, len(b), cfg.MaxMessageBytes)
+	}
+	if cfg.LogAppendTime && !b.IsControl() {
+		b.SetLogAppendTime(rules.NowMs)
+	}
+	if cfg.recompresses(b) {
+		return l.recompressor.Recompress(b, cfg.codec(), cfg.CompressionLevel)
+	}
+	return b, nil
 }
 
 // recompresses reports whether compression.type requires another codec than the batch has.
@@ -64,23 +83,4 @@ func (c *Config) codec() record.Codec {
 		return record.None
 	}
 	return codec
-}
-
-func recompress(records []byte, cfg *Config) ([]byte, error) {
-	out := make([]byte, 0, len(records))
-	for rest := records; len(rest) > 0; {
-		var b record.Batch
-		b, rest, _ = record.Next(rest)
-		if cfg.recompresses(b) {
-			var err error
-			if b, err = b.Recompress(cfg.codec(), cfg.CompressionLevel); err != nil {
-				return nil, err
-			}
-			if len(b) > cfg.MaxMessageBytes {
-				return nil, fmt.Errorf("%w: the batch has %d bytes as %s, max.message.bytes is %d", ErrTooLarge, len(b), cfg.CompressionType, cfg.MaxMessageBytes)
-			}
-		}
-		out = append(out, b...)
-	}
-	return out, nil
 }

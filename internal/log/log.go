@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/log/vfs"
+	"gregor/internal/record"
 )
 
 // Log is the log of one partition. See Open.
@@ -61,6 +62,8 @@ type Log struct {
 	retention  retentionState
 	damage     damageState
 	remote     remotePart
+
+	recompressor record.Recompressor
 }
 
 // Open opens a log, or creates it if the directory is missing or empty, and recovers it after a crash. Errors: ErrCorrupt if

@@ -130,7 +130,7 @@ func TestBuildAndRead(t *testing.T) {
 		}
 		sameRecords(t, c.String(), collect(t, b.Records()), want)
 		for _, to := range codecs {
-			n, err := b.Recompress(to, 0)
+			n, err := new(Recompressor).Recompress(b, to, 0)
 			if err != nil || n.CheckCRC() != nil || n.Codec() != to {
 				t.Fatal(c, to, err)
 			}
@@ -164,14 +164,14 @@ func TestRecompressKeepsTheHeader(t *testing.T) {
 	w := NewBuilder(BuilderOptions{BaseOffset: 9, Codec: LZ4, Producer: &Producer{1, 2, 3}, Transactional: true, LogAppendTime: true, LogAppendTimeMs: 70})
 	w.Append(50, nil, []byte("v"))
 	b := w.Build()
-	n, err := b.Recompress(Gzip, 0)
+	n, err := new(Recompressor).Recompress(b, Gzip, 0)
 	if err != nil || n.Attributes() != b.Attributes()&^AttrCodecMask|int16(Gzip) || n.MaxTimestamp() != 70 || n.BaseSequence() != 3 || !n.IsTransactional() {
 		t.Errorf("%v, attributes %x of %x", err, n.Attributes(), b.Attributes())
 	}
-	if same, err := n.Recompress(Gzip, 9); err != nil || &same[0] != &n[0] {
+	if same, err := new(Recompressor).Recompress(n, Gzip, 9); err != nil || &same[0] != &n[0] {
 		t.Error("a batch that has the codec already was rewritten")
 	}
-	if _, err := b.Recompress(Codec(6), 0); !errors.Is(err, ErrUnsupportedCodec) {
+	if _, err := new(Recompressor).Recompress(b, Codec(6), 0); !errors.Is(err, ErrUnsupportedCodec) {
 		t.Error(err)
 	}
 }
@@ -212,7 +212,7 @@ func TestLevels(t *testing.T) {
 	plain := sample(None)
 	for c, levels := range map[Codec][]int{Gzip: {-1, 1, 9}, LZ4: {1, 9, 12, 17}, Zstd: {-5, 1, 3, 9, 22}, Snappy: {0}} {
 		for _, level := range levels {
-			b, err := plain.Recompress(c, level)
+			b, err := new(Recompressor).Recompress(plain, c, level)
 			if err != nil {
 				t.Fatalf("%s level %d: %v", c, level, err)
 			}
@@ -222,7 +222,7 @@ func TestLevels(t *testing.T) {
 		}
 	}
 	for c, level := range map[Codec]int{Gzip: 10, LZ4: 18, Zstd: 23} {
-		if _, err := plain.Recompress(c, level); err == nil {
+		if _, err := new(Recompressor).Recompress(plain, c, level); err == nil {
 			t.Errorf("%s level %d was accepted", c, level)
 		}
 	}

@@ -79,9 +79,10 @@ func BenchmarkValidateProduced(b *testing.B) {
 func BenchmarkCompress(b *testing.B) {
 	plain := benchBatch(None)
 	perCodec(b, func(b *testing.B, batch Batch) {
+		var r Recompressor
 		b.ReportMetric(float64(len(plain))/float64(len(batch)), "ratio")
 		for b.Loop() {
-			if _, err := plain.Recompress(batch.Codec(), 0); err != nil {
+			if _, err := r.Recompress(plain, batch.Codec(), 0); err != nil {
 				b.Fatal(err)
 			}
 		}

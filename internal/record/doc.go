@@ -16,7 +16,7 @@
 //	fields.go                                                          the fields of all records, in bounded memory
 //	scanner.go                                                         the batches of a file
 //	builder.go, control.go, control_quorum.go, emptied.go              writing batches
-//	validate.go, renumber.go, recompress.go                            batches that producers send
+//	validate.go, renumber.go, recompress.go, zstd_choice.go            batches that producers send
 //	codec.go, gzip.go, lz4.go, snappy.go, zstd.go, source.go, pool.go  compression
 //	legacy.go                                                          message formats 0 and 1
 package record

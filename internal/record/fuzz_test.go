@@ -95,7 +95,7 @@ func FuzzValidate(f *testing.F) {
 		}
 		compareFields(t, b, 7)
 		for _, c := range []Codec{None, LZ4} {
-			n, err := b.Recompress(c, 0)
+			n, err := new(Recompressor).Recompress(b, c, 0)
 			if err != nil {
 				t.Fatal(err)
 			}

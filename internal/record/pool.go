@@ -29,7 +29,7 @@ var shared struct {
 
 const (
 	scratchSize     = 64 << 10
-	scratchKeepSize = 1 << 20 // larger ones have grown for one huge record and are not reused
+	scratchKeepSize = 4 << 20 // larger ones have grown for one huge record or batch and are not reused
 )
 
 func getScratch() *[]byte {

@@ -1,11 +1,18 @@
 package record
 
-// Recompress returns a batch with the same header and records but another codec, for compression.type of a topic.
-// level is that of compression.<codec>.level, 0 for the default. If the batch already has codec c, it is returned
-// unchanged: like in Kafka, a different level alone is not enough.
+import "slices"
+
+// Recompressor gives the batches of one partition the codec of its topic's compression.type. The zero value is ready to use. It is safe
+// for concurrent use.
+type Recompressor struct {
+	zstd zstdChoice
+}
+
+// Recompress returns a batch with the same header and records but another codec. level is that of compression.<codec>.level, 0 for
+// the default. If the batch already has codec c, it is returned unchanged: like in Kafka, a different level alone is not enough.
 //
 // The errors are those of Records.
-func (b Batch) Recompress(c Codec, level int) (Batch, error) {
+func (r *Recompressor) Recompress(b Batch, c Codec, level int) (Batch, error) {
 	if b.Codec() == c {
 		return b, nil
 	}
@@ -14,30 +21,42 @@ func (b Batch) Recompress(c Codec, level int) (Batch, error) {
 		return nil, b.at(err)
 	}
 	defer s.close()
-	plain := b.Payload()
-	if s.dec != nil {
-		if plain, err = s.all(); err != nil {
-			return nil, b.at(err)
-		}
-	}
-	out := make([]byte, HeaderSize, HeaderSize+len(plain))
-	copy(out, b)
-	if out, err = compress(out, c, level, plain); err != nil {
+	plain, err := s.all()
+	if err != nil {
 		return nil, b.at(err)
 	}
-	n := Batch(out)
+	return r.rebuild(b, plain, c, level)
+}
+
+// ValidateAndRecompress is [ValidateProduced] and then Recompress to another codec, but decompresses only once.
+func (r *Recompressor) ValidateAndRecompress(b Batch, rules Rules, c Codec, level int) (Batch, error) {
+	s := source{keep: true}
+	defer s.close()
+	if err := b.validate(&rules, &s); err != nil {
+		return nil, err
+	}
+	return r.rebuild(b, s.buf, c, level)
+}
+
+// rebuild returns a new batch with the header of b.
+func (r *Recompressor) rebuild(b Batch, plain []byte, c Codec, level int) (Batch, error) {
+	scratch := getScratch()
+	defer putScratch(scratch)
+	payload, err := r.compress((*scratch)[:0], c, level, plain)
+	if err != nil {
+		return nil, b.at(err)
+	}
+	*scratch = payload
+	n := slices.Concat(b[:HeaderSize], payload)
 	n.put32(lengthAt, int32(len(n)-LogOverhead))
 	n.put16(attributesAt, n.Attributes()&^AttrCodecMask|int16(c))
 	n.sum()
 	return n, nil
 }
 
-// all reads the whole stream. The result is valid until close.
-func (s *source) all() ([]byte, error) {
-	for !s.eof {
-		if _, err := s.fill(len(s.buf) - s.pos + 1); err != nil {
-			return nil, err
-		}
+func (r *Recompressor) compress(dst []byte, c Codec, level int, plain []byte) ([]byte, error) {
+	if c == Zstd && (level == 0 || level == zstdDefaultLevel) {
+		return r.zstd.compress(dst, plain)
 	}
-	return s.buf[s.pos:], nil
+	return compress(dst, c, level, plain)
 }

@@ -26,21 +26,30 @@ type source struct {
 	scratch *[]byte      // memory of buf if dec is set
 	budget  int64        // number of decompressed bytes that may still be read
 	eof     bool
-	idle    int // consecutive reads without data
+	keep    bool // buf also keeps what was read
+	idle    int  // consecutive reads without data
 }
 
 const maxIdleReads = 100
 
-func openSource(c Codec, payload []byte, limit int64) (source, error) {
+func openSource(c Codec, payload []byte, limit int64) (s source, err error) {
+	err = s.open(c, payload, limit)
+	return s, err
+}
+
+func (s *source) open(c Codec, payload []byte, limit int64) error {
 	if c == None {
-		return source{buf: payload, eof: true}, nil
+		s.buf = payload
+		s.eof = true
+		return nil
 	}
 	d, err := openPayload(c, payload)
 	if err != nil {
-		return source{}, err
+		return err
 	}
 	scratch := getScratch()
-	return source{buf: (*scratch)[:0], codec: c, dec: d, scratch: scratch, budget: limit}, nil
+	*s = source{buf: (*scratch)[:0], codec: c, dec: d, scratch: scratch, budget: limit, keep: s.keep}
+	return nil
 }
 
 func (s *source) close() {
@@ -65,7 +74,7 @@ func (s *source) fill(n int) (int, error) {
 // read enlarges the buffer if necessary and reads once. The buffer doubles only as bytes arrive, so a wrong length
 // costs nothing.
 func (s *source) read() error {
-	if s.pos > 0 {
+	if s.pos > 0 && !s.keep {
 		s.buf = s.buf[:copy(s.buf, s.buf[s.pos:])]
 		s.pos = 0
 	}
@@ -147,6 +156,16 @@ func (s *source) varlong(limit int) (v int64, size int, err error) {
 func (s *source) ended() (bool, error) {
 	have, err := s.fill(1)
 	return have == 0, err
+}
+
+// all reads the whole stream. The result is valid until close.
+func (s *source) all() ([]byte, error) {
+	for !s.eof {
+		if err := s.read(); err != nil {
+			return nil, err
+		}
+	}
+	return s.buf[s.pos:], nil
 }
 
 // Decompress returns a copy of what a payload contains, or ErrTooLarge if that is more than maxBytes.

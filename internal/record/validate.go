@@ -31,7 +31,7 @@ type RecordError struct {
 
 // RecordErrors is the error for a batch with invalid records. It wraps ErrInvalidTimestamp if any record has that
 // error, otherwise ErrInvalidRecord.
-type RecordErrors struct { // the first maxRecordErrors of them
+type RecordErrors struct {
 	Records []RecordError // the first maxRecordErrors of them
 	Total   int
 }
@@ -72,6 +72,13 @@ func (e *RecordErrors) Unwrap() error {
 // support older versions (KIP-896), so requests never contain messages of format 0 or 1. The Produce handler answers
 // them with INVALID_RECORD.
 func ValidateProduced(b Batch, rules Rules) error {
+	var s source
+	defer s.close()
+	return b.validate(&rules, &s)
+}
+
+// validate opens s and reads the records through it. The caller closes it.
+func (b Batch) validate(rules *Rules, s *source) error {
 	if rules.MaxBytes > 0 && len(b) > rules.MaxBytes {
 		return fmt.Errorf("%w: the batch has %d bytes, the limit is %d", ErrTooLarge, len(b), rules.MaxBytes)
 	}
@@ -81,7 +88,7 @@ func ValidateProduced(b Batch, rules Rules) error {
 	if err := b.validateHeader(rules.Trusted); err != nil {
 		return err
 	}
-	maxTimestamp, err := b.validateRecords(rules)
+	maxTimestamp, err := b.validateRecords(rules, s)
 	if errors.Is(err, ErrCorrupt) {
 		// The checksum is correct, so the producer sent exactly these bytes. After ErrCorrupt it would send them
 		// again and again.
@@ -133,12 +140,10 @@ func (b Batch) validateHeader(trusted bool) error {
 }
 
 // validateRecords reads all records and returns their largest timestamp.
-func (b Batch) validateRecords(rules Rules) (int64, error) {
-	s, err := openSource(b.Codec(), b.Payload(), MaxDecompressedBytes)
-	if err != nil {
+func (b Batch) validateRecords(rules *Rules, s *source) (int64, error) {
+	if err := s.open(b.Codec(), b.Payload(), MaxDecompressedBytes); err != nil {
 		return 0, b.at(err)
 	}
-	defer s.close()
 	var (
 		bad          *RecordErrors
 		n            = b.NumRecords()
@@ -152,7 +157,7 @@ func (b Batch) validateRecords(rules Rules) (int64, error) {
 				return 0, cmp.Or(err, invalidf("Invalid record size: %d exceeds the configured maximum record size of %d.", length, rules.MaxRecordBytes))
 			}
 		}
-		o, err := nextOutline(&s)
+		o, err := nextOutline(s)
 		if err != nil {
 			return 0, b.at(fmt.Errorf("record %d of %d: %w", i, n, err))
 		}
@@ -171,7 +176,7 @@ func (b Batch) validateRecords(rules Rules) (int64, error) {
 				timestamp, b.BaseOffset()+int64(i), rules.NowMs-rules.BeforeMaxMs, rules.NowMs+rules.AfterMaxMs))
 		}
 	}
-	if err := b.checkEnd(&s); err != nil {
+	if err := b.checkEnd(s); err != nil {
 		return 0, b.at(err)
 	}
 	if bad != nil {

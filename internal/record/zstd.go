@@ -16,8 +16,9 @@ const (
 	// stream would allocate the whole window that the frame claims to need.
 	zstdBigOutput = 128 << 20
 
-	zstdMinLevel = -131072
-	zstdMaxLevel = 22
+	zstdMinLevel     = -131072
+	zstdDefaultLevel = 3
+	zstdMaxLevel     = 22
 )
 
 // zstdReader reads zstd frames, as a stream if the window is small.
@@ -90,7 +91,7 @@ func appendZstd(dst []byte, level int, src []byte) ([]byte, error) {
 		return dst, fmt.Errorf("invalid zstd level %d, must be %d to %d", level, zstdMinLevel, zstdMaxLevel)
 	}
 	if level == 0 {
-		level = 3
+		level = zstdDefaultLevel
 	}
 	effort := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	pool := &shared.zstd[effort]
