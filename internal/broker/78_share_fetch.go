@@ -33,7 +33,7 @@ func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	}
 	fetch := share.Fetch{
 		MinBytes: int(min(req.MinBytes, req.MaxBytes)), MaxBytes: int(min(req.MaxBytes, b.fetchMaxBytes.Load())),
-		MaxRecords: int64(req.MaxRecords), BatchSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == 1, Check: s.check,
+		MaxRecords: int64(req.MaxRecords), BatchSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == 1, Check: s.check, Access: s.access(),
 	}
 	lockMs := b.shares.LockMs(*req.GroupID)
 	polling, stop := context.WithTimeout(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/server"
@@ -101,4 +102,15 @@ func (s *shareCall) leaderAfter(code int16, tp share.TopicPartition) (id, epoch 
 		return 0, 0
 	}
 	return s.leaders.of("", tp.TopicID, tp.Partition)
+}
+
+// access returns all that the permissions of the consumer depend on.
+func (s *shareCall) access() any {
+	if s.c.Authorizer == nil {
+		return nil
+	}
+	return struct {
+		acls   *acl.Index
+		client acl.Client
+	}{s.c.Authorizer.Index(), s.c.Client}
 }

@@ -3,14 +3,14 @@
 // A consumer acquires records for a time, and acknowledges each. Package flight decides what becomes of them. This package reads the log
 // for it, and stores its changes at the share coordinator. An acknowledgement is confirmed when it is stored.
 //
-// Lock order: Manager.mu, Session.mu and partition.mu are never held together. partition.mu is held while the log is read, but never
-// while somebody waits for the remote tier.
+// Lock order: source.mu, partition.mu, Session.mu. Manager.mu is held with none of them. partition.mu is held while the log is read, but
+// never while somebody waits for the remote tier.
 //
 // Files:
 //
 //	manager.go     the share partitions and sessions of this broker
 //	session.go     a consumer's session, and its acknowledgements
-//	fetch.go       its long poll
+//	fetch.go       its long poll; source.go: the quiet partitions that it leaves out
 //	partition.go   a share partition: its rounds and timers
 //	stored.go      its state at the share coordinator: loading, storing, comparing, new leader epochs
 //	notice.go      tells leaders that the stored state was reset or deleted

@@ -69,7 +69,7 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 func TestNoticeDuringAFetch(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
 		a.Update([]TopicPartition{t1}, nil)
-		a.turn = 1 // the next fetch looks at t0 first
+		a.active[0], a.active[1] = a.active[1], a.active[0] // the next fetch looks at t0 first
 		f.coordinator.initialize(t0, 5)
 		a.request.Check = func(tp TopicPartition) error {
 			if tp == t1 {

@@ -36,8 +36,8 @@ type partition struct {
 	archiving    bool           // records are on their way to the dead-letter queue
 	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
 	used         time.Time
-	polls        map[waker]struct{}
-	stopPending  func() bool // see wakeAfter; may be nil
+	polls        map[replica.Waiter]struct{} // and the sources that have been quiet
+	stopPending  func() bool                 // see wakeAfter; may be nil
 
 	remoteBytesUsed int // of the last remote read: see minRemoteBytes
 }
@@ -52,7 +52,7 @@ const idleTime = time.Minute
 func newPartition(m *Manager, key sharestate.Key, r *replica.Partition, leadership replica.Leadership) *partition {
 	p := &partition{
 		m: m, key: key, replica: r, term: leadership.Term, leaderEpoch: leadership.Epoch,
-		work: make(waker, 1), roundEnd: make(chan struct{}), used: time.Now(), polls: map[waker]struct{}{},
+		work: make(waker, 1), roundEnd: make(chan struct{}), used: time.Now(), polls: map[replica.Waiter]struct{}{},
 	}
 	p.ctx, p.drop = context.WithCancelCause(m.ctx)
 	return p
@@ -215,7 +215,7 @@ func (p *partition) wakePolls() {
 	}
 }
 
-func (p *partition) watch(w waker) {
+func (p *partition) watch(w replica.Waiter) {
 	p.replica.AddWaiter(w)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -226,7 +226,7 @@ func (p *partition) watch(w waker) {
 }
 
 // unwatch does nothing if p is nil.
-func (p *partition) unwatch(w waker) {
+func (p *partition) unwatch(w replica.Waiter) {
 	if p == nil {
 		return
 	}

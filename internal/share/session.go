@@ -29,8 +29,10 @@ type Session struct {
 	epoch         int32 // of the next request; guarded by Manager.mu
 
 	mu      sync.Mutex
-	sources []*source
-	turn    int // where the next fetch starts, so that no partition starves
+	sources map[TopicPartition]*source
+	active  []*source // those that are not quiet, in the order of the last fetch
+	polls   []*poll
+	access  any // of the last fetch
 }
 
 // Session checks the epoch of a request and returns its session. conn ends with the request's connection.
@@ -46,7 +48,7 @@ func (m *Manager) Session(conn context.Context, group, member string, epoch int3
 		} else if len(m.sessions) >= m.o.MaxSessions {
 			return nil, kerr.ShareSessionLimitReached
 		}
-		s = &Session{m: m, group: group, member: member}
+		s = &Session{m: m, group: group, member: member, sources: map[TopicPartition]*source{}}
 		s.ctx, s.end = context.WithCancel(conn)
 		context.AfterFunc(s.ctx, s.Close)
 		m.sessions[key] = s
@@ -62,6 +64,7 @@ func (m *Manager) Session(conn context.Context, group, member string, epoch int3
 // Close ends the session, and releases the consumer's records unless it has opened another one.
 func (s *Session) Close() {
 	s.end()
+	s.stopWatching()
 	key := [2]string{s.group, s.member}
 	var all []*partition
 	s.m.mu.Lock()
@@ -75,30 +78,56 @@ func (s *Session) Close() {
 	}
 }
 
+func (s *Session) stopWatching() {
+	s.mu.Lock()
+	all := slices.Collect(maps.Values(s.sources))
+	s.mu.Unlock()
+	for _, src := range all {
+		src.forget()
+	}
+}
+
 // maxSources limits the memory of a session. No broker leads as many partitions.
 const maxSources = 100_000
 
 // Update adds and removes partitions.
 func (s *Session) Update(add, forget []TopicPartition) {
-	if len(add)+len(forget) == 0 {
-		return
+	s.add(add)
+	for _, src := range s.remove(forget) {
+		src.forget()
+	}
+}
+
+func (s *Session) add(partitions []TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, tp := range partitions {
+		if s.sources[tp] == nil && len(s.sources) < maxSources {
+			s.sources[tp] = &source{TopicPartition: tp, s: s}
+			s.active = append(s.active, s.sources[tp])
+		}
+	}
+}
+
+func (s *Session) remove(partitions []TopicPartition) (removed []*source) {
+	if len(partitions) == 0 {
+		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	keep := make(map[TopicPartition]bool, len(s.sources))
-	for _, src := range s.sources {
-		keep[src.TopicPartition] = true
-	}
-	for _, tp := range add {
-		if !keep[tp] && len(s.sources) < maxSources {
-			s.sources, keep[tp] = append(s.sources, &source{TopicPartition: tp}), true
+	for _, tp := range partitions {
+		if src := s.sources[tp]; src != nil {
+			delete(s.sources, tp)
+			src.quiet = false // so that a late wake does not bring it back
+			removed = append(removed, src)
 		}
 	}
-	for _, tp := range forget {
-		delete(keep, tp)
-	}
-	s.sources = slices.DeleteFunc(s.sources, func(src *source) bool { return !keep[src.TopicPartition] })
+	s.active = slices.DeleteFunc(s.active, func(src *source) bool { return !s.has(src) })
+	return removed
 }
+
+// has reports whether a source has not been removed. mu is held.
+func (s *Session) has(src *source) bool { return s.sources[src.TopicPartition] == src }
 
 // Receipt stands for acknowledgements that are applied, but perhaps not stored yet.
 type Receipt struct {
