@@ -72,8 +72,15 @@ func (p *tieredParts) startBackup(ctx context.Context) {
 
 // publishForBackup passes on the changes of topics.
 func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Image) {
+	wakeResumer := func(topic string) {
+		_, wasRestoring := delta.Base().Restoring(topic)
+		_, isRestoring := image.Restoring(topic)
+		if wasRestoring || isRestoring {
+			p.resumer.Wake()
+		}
+	}
 	for td := range delta.Topics() {
-		p.resumer.Wake()
+		wakeResumer(td.Name())
 		if td.Created() || td.Deleted() || len(td.Old.Partitions) != len(td.New.Partitions) {
 			p.backup.Wake()
 		}
@@ -83,7 +90,7 @@ func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Im
 	}
 	for resource := range delta.Configs() {
 		if resource.Kind == metadata.TopicConfig {
-			p.resumer.Wake()
+			wakeResumer(resource.Name)
 			p.backup.Wake()
 		}
 	}

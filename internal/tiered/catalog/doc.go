@@ -11,5 +11,6 @@
 //	view.go       the segments of one partition at one moment
 //	lineage.go    which remote records belong to the history of a log
 //	tree.go       segments by offset, compact, and cheap to copy
+//	runs.go       lets a walk pass many segments in one step
 //	ids.go        finds a segment by its id
 package catalog

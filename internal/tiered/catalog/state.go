@@ -37,11 +37,14 @@ func (s *State) Len() int { return s.segments }
 // Partitions returns the partitions that records were applied for, in no order. Some may have no segments left.
 func (s *State) Partitions() []tiered.Partition { return slices.Collect(maps.Keys(s.partitions)) }
 
-// View returns the segments of a partition as they are now. It takes constant time.
+// View returns the segments of a partition as they are now. It costs as much as the changes since the last view.
 func (s *State) View(p tiered.Partition) View {
 	state := s.partitions[p]
 	if state == nil {
 		return View{partition: p}
+	}
+	if state.root != nil {
+		state.root.updateDigest(state.generation)
 	}
 	state.generation++
 	return state.View

@@ -127,6 +127,7 @@ type node struct {
 	maxLast    int64   // no segment below this node ends later
 	count      int
 	unfinished int
+	digest     digest
 }
 
 // writable returns n, or a copy of it if a view may refer to it.

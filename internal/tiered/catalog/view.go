@@ -139,33 +139,19 @@ func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {
 // From yields the finished segments that have a record of the lineage at or above offset. They may overlap and leave gaps, and
 // each belongs to the lineage only below [Lineage.ValidEnd].
 func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
-	return func(yield func(tiered.Segment) bool) {
-		v.reaching(max(offset, l.Start), func(e *entry) bool {
-			if e.first >= l.End {
-				return false
-			}
-			if e.state != tiered.CopyFinished || l.validEndOf(e) <= max(offset, e.first) {
-				return true
-			}
-			return yield(e.segment(v.partition))
-		})
-	}
+	return v.Skim(l, offset, nil)
 }
 
 // CopiedEnd returns the first offset at or above from whose record no finished segment of the lineage has, and the epoch of the
 // record before it. If the record at from is missing, it returns from and -1. It visits the segments between from and end.
 func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 	end = from
-	v.reaching(from, func(e *entry) bool {
-		// Segments come by first offset, so no later one can close a gap that this one leaves.
-		if e.first > end {
-			return false
+	for s := range v.Skim(l, from, func(tiered.Segment) bool { return true }) {
+		if s.First > end {
+			break
 		}
-		if e.state == tiered.CopyFinished {
-			end = max(end, l.validEndOf(e))
-		}
-		return true
-	})
+		end = max(end, l.ValidEnd(s))
+	}
 	if end == from {
 		return from, -1
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/log"
+	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -87,7 +88,8 @@ func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pendi
 		r.segments.recount(rd.segment)
 	}()
 
-	for s := range view.From(lineage, later.upTo) {
+	hasNoAborts := func(run tiered.Segment) bool { return run.TxnIndexEmpty && run.Last < localStart }
+	for s := range view.Skim(lineage, later.upTo, hasNoAborts) {
 		validEnd := lineage.ValidEnd(s)
 		if s.First > later.upTo {
 			break

@@ -55,7 +55,8 @@ func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch
 		return err
 	}
 	lineage := catalog.LineageOf(l)
-	for s := range view.From(lineage, search.from) {
+	isTooOld := func(run tiered.Segment) bool { return run.MaxTimestamp < search.timestamp }
+	for s := range view.Skim(lineage, search.from, isTooOld) {
 		if s.First > search.from {
 			break
 		}

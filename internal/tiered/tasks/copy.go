@@ -97,7 +97,7 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 	p.copier.checkedRole = role
 	p.copier.refusal = nil
 	// After a loss of the metadata, this leader would give epochs and offsets to its records that other records have in the store.
-	if highest := highestEpoch(view); highest > role.Epoch {
+	if highest := view.HighestEpoch(); highest > role.Epoch {
 		p.copier.refusal = errors.New(laterEpochText(highest, role.Epoch))
 	}
 	return p.copier.refusal

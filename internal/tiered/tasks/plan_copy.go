@@ -3,7 +3,6 @@ package tasks
 import (
 	"gregor/internal/log"
 	"gregor/internal/tiered"
-	"gregor/internal/tiered/catalog"
 )
 
 // noBroker is in the place of a broker's id if there is none. Tools write -1 into the catalog.
@@ -62,15 +61,6 @@ func orLocalRetention(lag, localRetention int64) int64 {
 		return localRetention
 	}
 	return lag
-}
-
-// highestEpoch returns the highest leader epoch of all segments, or -1.
-func highestEpoch(view catalog.View) int32 {
-	highest := int32(-1)
-	for s := range view.All() {
-		highest = max(highest, lastEpochOf(s))
-	}
-	return highest
 }
 
 func lastEpochOf(s tiered.Segment) int32 {

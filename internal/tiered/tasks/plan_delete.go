@@ -49,7 +49,7 @@ func planDeletion(f facts) deletionPlan {
 	}
 	// A segment with a later epoch proves that another broker has led since. All of that leader's segments would look foreign
 	// here, and its offsets may be below this log's start.
-	if highest := highestEpoch(f.view); highest > f.role.Epoch {
+	if highest := f.view.HighestEpoch(); highest > f.role.Epoch {
 		nothing.laterEpoch = highest
 		return nothing
 	}
@@ -95,10 +95,12 @@ func (p piece) bytesBelow(offset int64) int64 {
 
 // pieces yields the remote part of a log from its start to the first gap. Overlapping segments count once, so that a change of
 // the leader does not make a log look larger than it is.
-func pieces(f facts) iter.Seq[piece] {
+// Below the offset mergeBelow, one piece may stand for many segments.
+func pieces(f facts, mergeBelow int64) iter.Seq[piece] {
 	return func(yield func(piece) bool) {
 		end := f.lineage.Start
-		for s := range f.view.From(f.lineage, end) {
+		merges := func(run tiered.Segment) bool { return run.First == end && run.Last < mergeBelow }
+		for s := range f.view.Skim(f.lineage, end, merges) {
 			if s.First > end {
 				return
 			}
@@ -126,7 +128,7 @@ func totalBytes(f facts) int64 {
 	if f.localStart == f.lineage.Start {
 		return total
 	}
-	for p := range pieces(f) {
+	for p := range pieces(f, f.localStart) {
 		if p.first >= f.localStart {
 			break
 		}
@@ -146,7 +148,7 @@ func startAfterRetention(f facts, totalBytes int64) int64 {
 	if f.config.RetentionBytes >= 0 {
 		excess = totalBytes - f.config.RetentionBytes
 	}
-	for p := range pieces(f) {
+	for p := range pieces(f, 0) {
 		size := p.bytesBelow(p.end)
 		tooLarge := excess > 0 && excess >= size
 		if p.end > f.highWatermark || !tooLarge && !isExpired(f, p.segment) {
@@ -196,7 +198,7 @@ func firstGap(f facts, from int64) offsets {
 func (p *deletionPlan) chooseSegments(f facts) {
 	start := f.lineage.Start
 	coveredEnd := int64(-1) // finished segments have all records from the last unfinished one up to here
-	for s := range f.view.All() {
+	for s := range f.view.OutsideRuns(f.lineage) {
 		switch {
 		case s.State == tiered.DeleteStarted || s.Last < start:
 			p.delete(s)

@@ -1,0 +1,128 @@
+package catalog
+
+import (
+	"iter"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+)
+
+// A run is a series of finished segments of one leader epoch, each of which begins where the one before it ends. Nearly all nodes of a
+// tree hold a run. A walk can take such a node as one large segment, and then it costs as much as there are epochs, gaps and overlaps.
+
+// digest describes the segments below a node. It is computed when a view is taken, so loading many records does not pay for it.
+type digest struct {
+	first, last  int64 // only of a run
+	maxTimestamp int64
+	size         int64
+	highestEpoch int32
+	hasAborts    bool
+	isRun        bool
+}
+
+func (e *entry) digest() digest {
+	var room [1]log.EpochStart
+	epochs := e.epochs(&room)
+	return digest{
+		first:        e.first,
+		last:         e.last,
+		maxTimestamp: e.maxTimestamp,
+		size:         int64(e.size),
+		highestEpoch: epochs[len(epochs)-1].Epoch,
+		hasAborts:    !e.txnIndexEmpty,
+		isRun:        e.state == tiered.CopyFinished && len(epochs) == 1 && epochs[0].Start <= e.first && e.first <= e.last,
+	}
+}
+
+func (d *digest) extend(next digest) {
+	d.isRun = d.isRun && next.isRun && next.first == d.last+1 && next.highestEpoch == d.highestEpoch
+	d.last = next.last
+	d.maxTimestamp = max(d.maxTimestamp, next.maxTimestamp)
+	d.size += next.size
+	d.highestEpoch = max(d.highestEpoch, next.highestEpoch)
+	d.hasAborts = d.hasAborts || next.hasAborts
+}
+
+// updateDigest computes the digests of the nodes that a generation has made or changed. No view refers to those yet.
+func (n *node) updateDigest(generation uint64) digest {
+	switch {
+	case n.generation != generation:
+	case n.children == nil:
+		n.digest = n.entries[0].digest()
+		for i := 1; i < len(n.entries); i++ {
+			n.digest.extend(n.entries[i].digest())
+		}
+	default:
+		n.digest = n.children[0].updateDigest(generation)
+		for _, child := range n.children[1:] {
+			n.digest.extend(child.updateDigest(generation))
+		}
+	}
+	return n.digest
+}
+
+// isRunOf reports whether the segments are a run of which a log has every record.
+func (d *digest) isRunOf(l Lineage) bool {
+	epoch, end := epochAt(l.Epochs, d.first)
+	return d.isRun && epoch >= 0 && epoch == d.highestEpoch && d.first >= l.Start && d.last < min(end, l.End)
+}
+
+func (d *digest) segment(p tiered.Partition) tiered.Segment {
+	return tiered.Segment{
+		Partition:     p,
+		First:         d.first,
+		Last:          d.last,
+		MaxTimestamp:  d.maxTimestamp,
+		Size:          d.size,
+		Epochs:        []log.EpochStart{{Epoch: d.highestEpoch, Start: d.first}},
+		TxnIndexEmpty: !d.hasAborts,
+		State:         tiered.CopyFinished,
+	}
+}
+
+// HighestEpoch returns the highest leader epoch of any segment, or -1.
+func (v View) HighestEpoch() int32 {
+	if v.root == nil {
+		return -1
+	}
+	return v.root.digest.highestEpoch
+}
+
+// Skim is [View.From] for a caller that only passes most segments. It offers runs of them to passes, and yields one segment in the place
+// of each run that this accepts. Such a segment has no id, and cannot be read. A nil passes accepts none.
+func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool) iter.Seq[tiered.Segment] {
+	return func(yield func(tiered.Segment) bool) {
+		from := max(offset, l.Start)
+		more := true
+		skip := func(n *node) bool {
+			if !more || n.maxLast < from {
+				return true
+			}
+			if passes == nil || n.digest.first < from || !n.digest.isRunOf(l) {
+				return false
+			}
+			run := n.digest.segment(v.partition)
+			if !passes(run) {
+				return false
+			}
+			more = yield(run)
+			return true
+		}
+		v.root.walk(skip, func(e *entry) bool {
+			if e.first >= l.End {
+				return false
+			}
+			if e.last < from || e.state != tiered.CopyFinished || l.validEndOf(e) <= max(offset, e.first) {
+				return true
+			}
+			return yield(e.segment(v.partition))
+		})
+	}
+}
+
+// OutsideRuns is [View.All] without most of the finished segments of which a log has every record.
+func (v View) OutsideRuns(l Lineage) iter.Seq[tiered.Segment] {
+	return func(yield func(tiered.Segment) bool) {
+		v.root.walk(func(n *node) bool { return n.digest.isRunOf(l) }, func(e *entry) bool { return yield(e.segment(v.partition)) })
+	}
+}
