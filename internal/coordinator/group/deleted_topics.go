@@ -25,7 +25,8 @@ func (m *Machine) topicsDeleted(topics []string) {
 	}
 }
 
-// deleteOffsetsOfDeletedTopics makes one round over all groups. Topics that are deleted meanwhile share the next round.
+// deleteOffsetsOfDeletedTopics makes one round over the groups that may have such offsets. Topics that are deleted meanwhile
+// share the next round.
 func (m *Machine) deleteOffsetsOfDeletedTopics() {
 	if len(m.deletedTopics) == 0 {
 		return
@@ -50,7 +51,11 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 		}
 		return len(m.offsets[id]) + len(m.inTransactions[id])
 	}
-	m.forEachGroup(visit, func() {
+	ids := slices.Collect(maps.Keys(m.inTransactions))
+	for topic := range round {
+		ids = slices.AppendSeq(ids, maps.Keys(m.groupsByTopic[topic]))
+	}
+	m.forGroups(ids, visit, func() {
 		for topic, position := range round {
 			if m.deletedTopics[topic] == position {
 				delete(m.deletedTopics, topic)

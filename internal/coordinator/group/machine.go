@@ -24,6 +24,8 @@ type Machine struct {
 	offsets      map[string]offsets     // by group; offsets of a deleted group stay until the deletion is committed
 	epochGroups  map[string]*epochGroup // such a group hides the entry in groups, which then only stands for its offsets
 	transactions map[int64]transaction  // by producer id
+	// groupsByTopic is an index of offsets.
+	groupsByTopic map[string]map[string]struct{}
 	// inTransactions is an index of transactions, by group.
 	inTransactions map[string]map[place]producers
 	uncommitted    []change // ordered by position
@@ -56,7 +58,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	return &Machine{
 		config: config, logger: logger, countRebalance: func(string) {},
 		groups: map[string]*group{}, offsets: map[string]offsets{}, epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
-		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]int64{},
+		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]int64{}, groupsByTopic: map[string]map[string]struct{}{},
 	}
 }
 

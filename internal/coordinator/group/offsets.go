@@ -86,6 +86,9 @@ func (m *Machine) setOffset(position int64, p place, to *offset) {
 			of = offsets{}
 			m.offsets[p.group] = of
 		}
+		if of[p.topic] == nil {
+			m.addGroupOfTopic(p)
+		}
 		s = of.slot(p.topic, p.partition)
 		to.position = position
 	}
@@ -103,8 +106,24 @@ func (m *Machine) removeIfEmpty(p place) {
 	if delete(of[p.topic], p.partition); len(of[p.topic]) > 0 {
 		return
 	}
-	if delete(of, p.topic); len(of) == 0 {
+	m.removeGroupOfTopic(p)
+	delete(of, p.topic)
+	if len(of) == 0 {
 		delete(m.offsets, p.group)
+	}
+}
+
+func (m *Machine) addGroupOfTopic(p place) {
+	if m.groupsByTopic[p.topic] == nil {
+		m.groupsByTopic[p.topic] = map[string]struct{}{}
+	}
+	m.groupsByTopic[p.topic][p.group] = struct{}{}
+}
+
+func (m *Machine) removeGroupOfTopic(p place) {
+	delete(m.groupsByTopic[p.topic], p.group)
+	if len(m.groupsByTopic[p.topic]) == 0 {
+		delete(m.groupsByTopic, p.topic)
 	}
 }
 

@@ -33,6 +33,11 @@ func (m *Machine) forEachGroup(visit func(id string) (work int), finish func()) 
 	ids := make([]string, 0, len(m.groups)+len(m.epochGroups))
 	ids = slices.AppendSeq(ids, maps.Keys(m.groups))
 	ids = slices.AppendSeq(ids, maps.Keys(m.epochGroups))
+	m.forGroups(ids, visit, finish)
+}
+
+// forGroups is forEachGroup for some ids, in any order and perhaps repeated.
+func (m *Machine) forGroups(ids []string, visit func(id string) (work int), finish func()) {
 	walk := groupWalk{visit: visit, finish: finish}
 	if len(ids) <= stepWork {
 		walk.ids = sortedSet(ids)
@@ -46,7 +51,7 @@ func (m *Machine) forEachGroup(visit func(id string) (work int), finish func()) 
 	})
 }
 
-// groupWalk is a call of forEachGroup whose ids are sorted.
+// groupWalk is a call of forGroups whose ids are sorted.
 type groupWalk struct {
 	ids    []string
 	visit  func(id string) (work int)
