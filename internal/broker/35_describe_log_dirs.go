@@ -35,7 +35,11 @@ func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 		p.Partition, p.Size, p.OffsetLag, p.IsFuture = l.Partition(), l.Size(), max(lag, 0), future
 		logs[dir][l.Topic()] = append(logs[dir][l.Topic()], p)
 	}
-	for l := range b.dirs.All() {
+	current := b.dirs.All()
+	if req.Topics != nil {
+		current = slices.Values(b.logsOf(requested))
+	}
+	for l := range current {
 		add(l, l.HighWatermark()-l.EndOffset(), false)
 	}
 	for _, f := range b.dirs.Futures() { // replicas that are being copied to another directory
@@ -47,6 +51,16 @@ func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 		resp.Dirs = append(resp.Dirs, describeDir(d, logs[d.ID]))
 	}
 	r.Reply(resp)
+}
+
+// logsOf returns the logs of those partitions that have one here.
+func (b *Broker) logsOf(partitions map[partitionKey]bool) (logs []*log.Log) {
+	for p := range partitions {
+		if l := b.dirs.Get(p.topic, p.partition); l != nil {
+			logs = append(logs, l)
+		}
+	}
+	return logs
 }
 
 func describeDir(d log.Dir, topics map[string][]kmsg.DescribeLogDirsResponseDirTopicPartition) kmsg.DescribeLogDirsResponseDir {

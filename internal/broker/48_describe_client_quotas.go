@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -25,7 +26,7 @@ func (b *Broker) describeClientQuotas(_ context.Context, r *server.Request) {
 		return
 	}
 	resp.Entries, resp.ErrorMessage = []kmsg.DescribeClientQuotasResponseEntry{}, new("") // as in Kafka
-	for q := range b.image().Quotas() {
+	for q := range candidateQuotas(b.image(), req) {
 		if !quotaMatches(req, q) {
 			continue
 		}
@@ -84,4 +85,22 @@ func quotaMatches(req *kmsg.DescribeClientQuotasRequest, q *metadata.Quota) bool
 		}
 	}
 	return !req.Strict || len(q.Entity) == len(req.Components)
+}
+
+// candidateQuotas returns the quotas that may match a filter: at most one if it names a whole entity, and otherwise all.
+func candidateQuotas(image *metadata.Image, req *kmsg.DescribeClientQuotasRequest) iter.Seq[*metadata.Quota] {
+	var entity []metadata.QuotaEntity
+	for _, c := range req.Components {
+		if c.MatchType != kmsg.QuotasMatchTypeAny {
+			entity = append(entity, metadata.QuotaEntity{EntityType: c.EntityType, EntityName: c.Match})
+		}
+	}
+	if !req.Strict || len(entity) < len(req.Components) {
+		return image.Quotas()
+	}
+	return func(yield func(*metadata.Quota) bool) {
+		if q := image.Quota(entity); q != nil {
+			yield(q)
+		}
+	}
 }

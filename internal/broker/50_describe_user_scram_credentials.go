@@ -2,9 +2,9 @@ package broker
 
 import (
 	"context"
-	"slices"
 
 	"gregor/internal/controller"
+	"gregor/internal/metadata"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,40 +18,41 @@ func (n *node) describeUserScramCredentials(_ context.Context, r *server.Request
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
 	resp.ErrorMessage = new("") // as in Kafka
 
-	stored := map[string][]kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{}
-	for c := range n.image().ScramCredentials() {
-		info := kmsg.NewDescribeUserSCRAMCredentialsResponseResultCredentialInfo()
-		info.Mechanism, info.Iterations = c.Mechanism, c.Iterations
-		stored[c.Name] = append(stored[c.Name], info)
-	}
+	image := n.image()
 	requested := map[string]int{}
 	for _, u := range req.Users {
 		requested[u.Name]++
 	}
 	if len(requested) == 0 { // all users
-		for name := range stored {
-			requested[name] = 1
+		for c := range image.ScramCredentials() {
+			requested[c.Name] = 1
 		}
 	}
-	names := make([]string, 0, len(requested))
-	for name := range requested {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range sortedKeys(requested) {
+		stored := credentialsOf(image, name)
 		result := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 		result.User, result.ErrorMessage = name, new("")
 		switch {
 		case requested[name] > 1:
 			result.ErrorCode = kerr.DuplicateResource.Code
 			result.ErrorMessage = new(controller.ClipText("Cannot describe SCRAM credentials for the same user twice in a single request: " + name))
-		case stored[name] == nil:
+		case stored == nil:
 			result.ErrorCode = kerr.ResourceNotFound.Code
 			result.ErrorMessage = new(controller.ClipText("Attempt to describe a user credential that does not exist: " + name))
 		default:
-			result.CredentialInfos = stored[name]
+			result.CredentialInfos = stored
 		}
 		resp.Results = append(resp.Results, result)
 	}
 	r.Reply(resp)
+}
+
+func credentialsOf(image *metadata.Image, user string) (found []kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo) {
+	const sha256, sha512 = 1, 2
+	for _, mechanism := range []int8{sha256, sha512} {
+		if c := image.ScramCredential(mechanism, user); c != nil {
+			found = append(found, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: mechanism, Iterations: c.Iterations})
+		}
+	}
+	return found
 }
