@@ -7,13 +7,13 @@ import (
 // QuotaPublisher passes the quotas of clients to a server.
 type QuotaPublisher struct {
 	Server interface { // a [Broker] or a [ControllerListener]
-		SetQuotas(image *metadata.Image)
+		SetQuotas(before, image *metadata.Image)
 	}
 }
 
 // Publish implements metadata.Publisher.
 func (p QuotaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if delta.QuotasChanged() {
-		p.Server.SetQuotas(image)
+		p.Server.SetQuotas(delta.Base(), image)
 	}
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -25,19 +26,26 @@ func newQuotas(v *config.Values) quotas {
 	return quotas{quota.NewMeter(w, 0), quota.NewMeter(w, 0), quota.NewMeter(w, w.Width)}
 }
 
-// SetQuotas applies the quotas of the metadata.
-func (n *node) SetQuotas(image *metadata.Image) {
-	n.quotas.produced.SetLimits(quota.ReadLimits(image, quota.ProducerByteRate))
-	n.quotas.fetched.SetLimits(quota.ReadLimits(image, quota.ConsumerByteRate))
-	n.quotas.worked.SetLimits(quota.ReadLimits(image, quota.RequestPercentage))
-	n.server.SetIPQuotas(connectionRates(image))
+// SetQuotas applies the quotas that have changed between two images.
+func (n *node) SetQuotas(before, image *metadata.Image) {
+	n.quotas.produced.Update(before, image, quota.ProducerByteRate)
+	n.quotas.fetched.Update(before, image, quota.ConsumerByteRate)
+	n.quotas.worked.Update(before, image, quota.RequestPercentage)
+	for old, now := range image.QuotasSince(before) {
+		if isOfAddress(cmp.Or(now, old)) {
+			n.server.SetIPQuotas(connectionRates(image))
+			break
+		}
+	}
 }
+
+func isOfAddress(q *metadata.Quota) bool { return len(q.Entity) == 1 && q.Entity[0].EntityType == "ip" }
 
 // connectionRates returns the quotas connection_creation_rate by address or host name; "" is for all others.
 func connectionRates(image *metadata.Image) map[string]int {
 	rates := map[string]int{}
 	for q := range image.Quotas() {
-		if rate, ok := q.Values["connection_creation_rate"]; ok && len(q.Entity) == 1 && q.Entity[0].EntityType == "ip" {
+		if rate, ok := q.Values["connection_creation_rate"]; ok && isOfAddress(q) {
 			host := ""
 			if name := q.Entity[0].EntityName; name != nil {
 				host = *name

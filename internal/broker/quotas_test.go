@@ -17,9 +17,10 @@ var shortWindow = map[string]string{"quota.window.num": "2"}
 // quota sets a quota of all users; 0 removes it.
 func (tb *testBroker) quota(name string, limit float64) {
 	tb.t.Helper()
+	before := tb.b.image()
 	tb.publish(&metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "user"}}, Key: name, Value: limit, Remove: limit == 0})
 	tb.advanceClock(0) // throttle times must not depend on how fast the test runs
-	tb.b.SetQuotas(tb.b.image())
+	tb.b.SetQuotas(before, tb.b.image())
 }
 
 // near checks a throttle time. It is a little longer than planned, because headers count too.

@@ -57,7 +57,7 @@ func (h *hardState) apply(records []metadata.Record, lastOffset int64, epoch int
 	}
 	h.image = delta.Image(lastOffset, epoch)
 	if delta.QuotasChanged() {
-		h.mutationLimits = quota.ReadLimits(h.image, quota.ControllerMutationRate)
+		h.mutationLimits.Update(delta.Base(), h.image, quota.ControllerMutationRate)
 	}
 	h.updateIndexes(delta)
 	return nil

@@ -25,39 +25,47 @@ type Part struct {
 	Default bool // all that have no quota of their own
 }
 
-// Limits has the quotas of one name. It must not be changed.
+// Limits has the quotas of one name.
 type Limits map[Entity]float64
 
-// ReadLimits returns the quotas of a name, or nil if no client has one.
+// ReadLimits returns the quotas of a name.
 func ReadLimits(image *metadata.Image, name string) Limits {
-	var l Limits
-	for q := range image.Quotas() {
-		limit, ok := q.Values[name]
-		if !ok {
-			continue
-		}
-		var e Entity
-		for _, part := range q.Entity {
-			p := Part{Default: part.EntityName == nil}
-			if part.EntityName != nil {
-				p.Name = *part.EntityName
-			}
-			switch part.EntityType {
-			case "user":
-				e.User = p
-			case "client-id":
-				e.Client = p
-			}
-		}
-		if e == (Entity{}) {
-			continue
-		}
-		if l == nil {
-			l = Limits{}
-		}
-		l[e] = limit
-	}
+	l := Limits{}
+	l.Update(metadata.NewImage(""), image, name)
 	return l
+}
+
+// Update turns the quotas of one image into those of a later one, at the cost of their difference.
+func (l Limits) Update(before, image *metadata.Image, name string) {
+	for old, now := range image.QuotasSince(before) {
+		if e, _, ok := limitOf(old, name); ok {
+			delete(l, e)
+		}
+		if e, limit, ok := limitOf(now, name); ok {
+			l[e] = limit
+		}
+	}
+}
+
+// limitOf returns the limit of a name, if q has one for a user or a client id. q may be nil.
+func limitOf(q *metadata.Quota, name string) (e Entity, limit float64, ok bool) {
+	if q == nil {
+		return e, 0, false
+	}
+	for _, part := range q.Entity {
+		p := Part{Default: part.EntityName == nil}
+		if part.EntityName != nil {
+			p.Name = *part.EntityName
+		}
+		switch part.EntityType {
+		case "user":
+			e.User = p
+		case "client-id":
+			e.Client = p
+		}
+	}
+	limit, ok = q.Values[name]
+	return e, limit, ok && e != Entity{}
 }
 
 // find returns the quota of a client: the first that exists of Kafka's eight levels. Clients with the same shares use it together. A client

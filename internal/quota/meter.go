@@ -5,13 +5,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/metadata"
 )
 
 // Meter limits the rate of one thing that clients use. Without a quota it costs one atomic load.
 type Meter struct {
 	window  Window
 	longest time.Duration
-	limits  atomic.Pointer[Limits]
+
+	limits   atomic.Pointer[Limits] // each change stores another pointer, also to the same map
+	limitsMu sync.RWMutex           // guards that map; a leaf
 
 	mu    sync.Mutex
 	rates map[Client]*Rate
@@ -23,8 +27,19 @@ func NewMeter(w Window, longest time.Duration) *Meter {
 	return &Meter{window: w, longest: longest, rates: map[Client]*Rate{}, prune: minPrune}
 }
 
-// SetLimits replaces the quotas. What clients have used before still counts.
-func (m *Meter) SetLimits(l Limits) {
+// Update is [Limits.Update] for the quotas of the meter. What clients have used before still counts.
+func (m *Meter) Update(before, image *metadata.Image, name string) {
+	m.limitsMu.Lock()
+	defer m.limitsMu.Unlock()
+	l := Limits{}
+	if current := m.limits.Load(); current != nil {
+		l = *current
+	}
+	l.Update(before, image, name)
+	m.setLimits(l)
+}
+
+func (m *Meter) setLimits(l Limits) {
 	if len(l) == 0 {
 		m.limits.Store(nil)
 		return
@@ -72,7 +87,7 @@ func (m *Meter) count(a *Account, c Client, value float64, now time.Time, mayRef
 	}
 	if a.limits != limits || a.client != c {
 		*a = Account{limits: limits, client: c}
-		a.limit, a.shares, a.limited = limits.find(c)
+		a.limit, a.shares, a.limited = m.find(limits, c)
 	}
 	if !a.limited {
 		return 0, math.Inf(1), true
@@ -102,6 +117,12 @@ func (m *Meter) count(a *Account, c Client, value float64, now time.Time, mayRef
 	return wait, 0, true
 }
 
+func (m *Meter) find(l *Limits, c Client) (limit float64, shares Client, ok bool) {
+	m.limitsMu.RLock()
+	defer m.limitsMu.RUnlock()
+	return l.find(c)
+}
+
 // rateOf returns the rate that clients share. mu is held.
 func (m *Meter) rateOf(shares Client, now time.Time) *Rate {
 	r := m.rates[shares]
@@ -119,7 +140,7 @@ func (m *Meter) Most(c Client) (most float64, limited bool) {
 	if limits == nil {
 		return 0, false
 	}
-	limit, _, limited := limits.find(c)
+	limit, _, limited := m.find(limits, c)
 	return m.most(limit), limited
 }
 

@@ -16,7 +16,7 @@ func TestMeter(t *testing.T) {
 	if m.IsOn() || m.Count(ann, 1e12, begin) != 0 {
 		t.Error("there is a limit without a quota")
 	}
-	m.SetLimits(ofAll(100))
+	m.setLimits(ofAll(100))
 	if wait := m.Count(ann, 1500, begin); !m.IsOn() || wait != 5*time.Second {
 		t.Errorf("ann waits %v", wait)
 	}
@@ -26,11 +26,11 @@ func TestMeter(t *testing.T) {
 	if wait := m.Count(bob, 1000, begin); wait != 0 {
 		t.Errorf("bob waits %v", wait)
 	}
-	m.SetLimits(ofAll(160)) // at once, with what was used before
+	m.setLimits(ofAll(160)) // at once, with what was used before
 	if wait := m.Count(ann, 0, begin); wait != 0 {
 		t.Errorf("with a higher quota ann waits %v", wait)
 	}
-	m.SetLimits(nil)
+	m.setLimits(nil)
 	if m.IsOn() || m.Count(ann, 1e12, begin) != 0 {
 		t.Error("there is a limit after the quota was removed")
 	}
@@ -39,7 +39,7 @@ func TestMeter(t *testing.T) {
 // A client that asks gets nothing above its limit, and is not charged for it.
 func TestMeterAsk(t *testing.T) {
 	m, ann := NewMeter(kafkas, 0), Client{User: "ann"}
-	m.SetLimits(ofAll(100))
+	m.setLimits(ofAll(100))
 	if most, ok := m.Most(ann); most != 1000 || !ok {
 		t.Errorf("at most %v at once, %v", most, ok)
 	}
@@ -64,7 +64,7 @@ func TestMeterAsk(t *testing.T) {
 
 func TestMeterLongestWait(t *testing.T) {
 	m := NewMeter(kafkas, time.Second)
-	m.SetLimits(ofAll(1))
+	m.setLimits(ofAll(1))
 	if wait := m.Count(Client{User: "ann"}, 1e6, begin); wait != time.Second {
 		t.Errorf("it waits %v", wait)
 	}
@@ -73,7 +73,7 @@ func TestMeterLongestWait(t *testing.T) {
 // Clients that come and go need no memory for ever.
 func TestMeterForgets(t *testing.T) {
 	m := NewMeter(kafkas, 0)
-	m.SetLimits(ofAll(1))
+	m.setLimits(ofAll(1))
 	for i := range kit.Size(10_000, 100_000) {
 		m.Count(Client{User: strconv.Itoa(i)}, 1, begin.Add(time.Duration(i)*11*time.Millisecond)) // 1000 in a window
 	}
@@ -96,13 +96,13 @@ func TestAccountChangesNoWait(t *testing.T) {
 	m, rates := NewMeter(window, 0), map[string]*Rate{"a": NewRate(window), "b": NewRate(window)}
 	var accounts [2]Account
 	limit, user := 100.0, "a"
-	m.SetLimits(ofAll(limit))
+	m.setLimits(ofAll(limit))
 	for i := range 5000 {
 		now = now.Add(time.Duration(random.IntN(500)) * time.Millisecond)
 		switch random.IntN(40) {
 		case 0:
 			limit = float64(50 + random.IntN(100))
-			m.SetLimits(ofAll(limit))
+			m.setLimits(ofAll(limit))
 		case 1:
 			user = map[string]string{"a": "b", "b": "a"}[user]
 		case 2:
@@ -122,7 +122,7 @@ func BenchmarkCount(b *testing.B) {
 	for name, limits := range map[string]Limits{"off": nil, "on": ofAll(1e12)} {
 		b.Run(name, func(b *testing.B) {
 			m, c, now := NewMeter(kafkas, 0), Client{"ann", "app"}, begin
-			m.SetLimits(limits)
+			m.setLimits(limits)
 			b.ReportAllocs()
 			for b.Loop() {
 				now = now.Add(time.Microsecond)
