@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -45,12 +46,13 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 			return b.isLedElsewhere(image.Topic(offsetsTopic), partition)
 		},
 	}
+	defaults := b.topicDefaults()
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
 		if isInternal(topic.Name) || len(topic.Partitions) == 0 {
 			continue
 		}
-		saved := b.topic(image, topic)
+		saved := savedTopic(image, topic, defaults)
 		s.Topics = append(s.Topics, saved)
 		if saved.Tiered {
 			tieredTopics[topic.Name] = saved.ID
@@ -83,7 +85,7 @@ func (b Broker) isLedElsewhere(topic *metadata.Topic, partition int32) bool {
 	return leader != b.ID && leader != metadata.NoLeader
 }
 
-func (b Broker) topic(image *metadata.Image, topic *metadata.Topic) backup.Topic {
+func savedTopic(image *metadata.Image, topic *metadata.Topic, defaults map[string]string) backup.Topic {
 	own := image.Config(metadata.TopicConfig, topic.Name)
 	first := topic.Partitions[0]
 	saved := backup.Topic{
@@ -92,20 +94,28 @@ func (b Broker) topic(image *metadata.Image, topic *metadata.Topic) backup.Topic
 		Partitions: int32(len(topic.Partitions)),
 		Replicas:   int16(len(first.Replicas) - len(first.Adding)),
 		Settings:   own,
+		Inherited:  maps.Clone(defaults),
 		Tiered:     config.IsTiered(own),
 	}
-	effective, err := config.Topic(b.Settings(), own)
-	if err != nil {
-		return saved
-	}
-	saved.Inherited = map[string]string{}
-	for _, entry := range effective.Describe() {
-		_, isOwn := own[entry.Name]
-		if !isOwn && entry.Value != nil && slices.Contains(backup.InheritedKeys(), entry.Name) {
-			saved.Inherited[entry.Name] = *entry.Value
-		}
+	for key := range own {
+		delete(saved.Inherited, key)
 	}
 	return saved
+}
+
+// topicDefaults returns the values of [backup.InheritedKeys] for a topic without settings.
+func (b Broker) topicDefaults() map[string]string {
+	effective, err := config.Topic(b.Settings(), nil)
+	if err != nil {
+		return nil
+	}
+	defaults := map[string]string{}
+	for _, entry := range effective.Describe() {
+		if entry.Value != nil && slices.Contains(backup.InheritedKeys(), entry.Name) {
+			defaults[entry.Name] = *entry.Value
+		}
+	}
+	return defaults
 }
 
 func (b Broker) appendLogs(logs []backup.Log, topic *metadata.Topic, now time.Time) []backup.Log {
