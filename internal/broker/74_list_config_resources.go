@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -39,10 +38,6 @@ func (b *Broker) listConfigResources(_ context.Context, r *server.Request) {
 	}
 	// Topics and brokers are listed even if they have no configuration. Other resources exist only through their
 	// configuration.
-	set := map[metadata.ConfigKind][]string{}
-	for res := range maps.Collect(image.Configs()) {
-		set[res.Kind] = append(set[res.Kind], res.Name)
-	}
 	for _, k := range kinds {
 		switch metadata.ConfigKind(k) {
 		case metadata.TopicConfig:
@@ -54,7 +49,7 @@ func (b *Broker) listConfigResources(_ context.Context, r *server.Request) {
 				add(k, strconv.Itoa(int(broker.ID)))
 			}
 		default:
-			for _, name := range slices.Sorted(slices.Values(set[metadata.ConfigKind(k)])) {
+			for name := range image.ConfigsOf(metadata.ConfigKind(k)) {
 				add(k, name)
 			}
 		}

@@ -68,13 +68,10 @@ func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image
 	}
 	var all []telemetry.Subscription
 	var invalid error
-	for resource, props := range image.Configs() {
-		if resource.Kind != metadata.ClientMetricsConfig {
-			continue
-		}
+	for name, props := range image.ConfigsOf(metadata.ClientMetricsConfig) {
 		if s, err := telemetry.ParseSubscription(props); err != nil {
-			invalid = fmt.Errorf("%q is ignored: %w", resource.Name, err)
-			p.log.Error("ignoring an invalid subscription to client metrics; correct it with kafka-client-metrics", "name", resource.Name, "error", err.Error())
+			invalid = fmt.Errorf("%q is ignored: %w", name, err)
+			p.log.Error("ignoring an invalid subscription to client metrics; correct it with kafka-client-metrics", "name", name, "error", err.Error())
 		} else {
 			all = append(all, s)
 		}

@@ -141,10 +141,8 @@ func (c *Groups) readAll(view *groupView) {
 	view.defaults = newOfGroup(v, defaults, view.image)
 	view.Defaults = view.defaults.coordinator
 	view.own = iradix.New[any]()
-	for resource := range view.image.Configs() {
-		if resource.Kind == metadata.GroupConfig {
-			c.readGroup(view, resource.Name)
-		}
+	for id := range view.image.ConfigsOf(metadata.GroupConfig) {
+		c.readGroup(view, id)
 	}
 }
 

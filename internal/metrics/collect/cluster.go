@@ -34,20 +34,15 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 
 // cluster has figures only at the active controller, so that their sum over all nodes is right.
 func (s *scrape) cluster() {
-	var topics, partitions, offline, imbalanced, alive, fenced int64
+	var alive, fenced int64
 	active, image := s.Controller.Active(), s.image
 	if !active {
 		image = metadata.NewImage("")
 	}
 	sizes := s.Gauge("kafka_topic_partitions", "Partitions of a topic.")
 	for t := range image.Topics() {
-		if topics++; s.admit(1) {
+		if s.admit(1) {
 			sizes.Int(metrics.Label("topic", t.Name), int64(len(t.Partitions)))
-		}
-		for _, p := range t.Partitions {
-			partitions++
-			offline += one(p.Leader == metadata.NoLeader)
-			imbalanced += one(!p.HasPreferredLeader())
 		}
 	}
 	for b := range image.Brokers() {
@@ -58,10 +53,10 @@ func (s *scrape) cluster() {
 	}
 	const prefix = "kafka_controller_kafkacontroller_"
 	s.Gauge(prefix+"activecontrollercount", "1 at the active controller.").Int("", one(active))
-	s.Gauge(prefix+"globaltopiccount", "Topics.").Int("", topics)
-	s.Gauge(prefix+"globalpartitioncount", "Partitions.").Int("", partitions)
-	s.Gauge(prefix+"offlinepartitionscount", "Partitions without a leader.").Int("", offline)
-	s.Gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.").Int("", imbalanced)
+	s.Gauge(prefix+"globaltopiccount", "Topics.").Int("", int64(image.NumTopics()))
+	s.Gauge(prefix+"globalpartitioncount", "Partitions.").Int("", int64(image.NumPartitions()))
+	s.Gauge(prefix+"offlinepartitionscount", "Partitions without a leader.").Int("", int64(image.NumLeaderless()))
+	s.Gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.").Int("", int64(image.NumNotPreferred()))
 	s.Gauge(prefix+"activebrokercount", "Brokers that are not fenced.").Int("", alive)
 	s.Gauge(prefix+"fencedbrokercount", "Fenced brokers.").Int("", fenced)
 	s.Counter("gregor_leader_elections_total", "Changes of partition leaders.").Int("", s.elections.Load())

@@ -81,7 +81,7 @@ func partitionLabels(topic string, index int32) metrics.Labels {
 
 // leaderlessPartitions lets the active controller report the partitions that have no leader to report them.
 func (s *scrape) leaderlessPartitions() {
-	if !s.Controller.Active() {
+	if !s.Controller.Active() || s.image.NumLeaderless() == 0 {
 		return
 	}
 	for t := range s.image.Topics() {
