@@ -47,9 +47,11 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 		done(resp)
 	})
 	image := b.image()
+	// The connection of a producer is its own. That of a broker may carry the requests of many.
+	mayWait := version <= protocol.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()
-		b.addToTransaction(image, version, &all[i], func(errs []*kerr.Error) {
+		b.addToTransaction(image, version, mayWait, &all[i], func(errs []*kerr.Error) {
 			results[i] = addResult(&all[i], errs, version < 2)
 			waiting.end()
 		})
@@ -58,7 +60,7 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 }
 
 // addToTransaction adds all partitions of one transaction, or none if one of them is unknown.
-func (b *Broker) addToTransaction(image *metadata.Image, version int16, t *kmsg.AddPartitionsToTxnRequestTransaction, done func([]*kerr.Error)) {
+func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait bool, t *kmsg.AddPartitionsToTxnRequestTransaction, done func([]*kerr.Error)) {
 	var partitions []txn.TopicPartition
 	var errs []*kerr.Error
 	refused := false
@@ -87,7 +89,7 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, t *kmsg.
 		if version > protocol.LastProducerVersion {
 			transactions = 2
 		}
-		b.txns.AddPartitions(t.TransactionalID, producer, partitions, transactions, func(err *kerr.Error) {
+		b.txns.AddPartitions(t.TransactionalID, producer, partitions, transactions, mayWait, func(err *kerr.Error) {
 			for i := range errs {
 				errs[i] = err
 			}

@@ -15,7 +15,7 @@ import (
 func (b *Broker) addOffsetsToTxn(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AddOffsetsToTxnRequest)
 	producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
-	b.txns.AddPartitions(req.TransactionalID, producer, []txn.TopicPartition{b.offsetsPartition(req.Group)}, 0, func(err *kerr.Error) {
+	b.txns.AddPartitions(req.TransactionalID, producer, []txn.TopicPartition{b.offsetsPartition(req.Group)}, 0, true, func(err *kerr.Error) {
 		resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
 		resp.ErrorCode = txnErrorCode(err, r.Version < 2)
 		r.Reply(resp)

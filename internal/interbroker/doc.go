@@ -4,5 +4,7 @@
 //
 //	dialer.go        connections to a broker that the metadata names
 //	links.go         connections that are opened when a request needs them
-//	transactions.go  markers to partition leaders, and questions to transaction coordinators
+//	lanes.go         connections for one request at a time, which may wait
+//	transactions.go  markers to partition leaders
+//	verify.go        questions to transaction coordinators
 package interbroker

@@ -2,21 +2,17 @@ package interbroker
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
-	"gregor/internal/replica"
 	"gregor/internal/settings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -27,10 +23,11 @@ type Transactions struct {
 	nodeID int32
 	live   *config.Live
 	links  *Links
+	lanes  *lanes
 	broker func() LocalBroker
 	image  atomic.Pointer[metadata.Image]
 
-	// calls counts the calls from this broker to itself. Each has its own goroutine, because the callers are event
+	// calls counts the verifications, and the calls from this broker to itself. Each has its own goroutine, because the callers are event
 	// loops, which must not block.
 	calls  sync.WaitGroup
 	mu     sync.Mutex
@@ -57,7 +54,7 @@ type TransactionsOptions struct {
 
 // NewTransactions starts the transaction coordinator.
 func NewTransactions(o TransactionsOptions) *Transactions {
-	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, broker: o.Broker}
+	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker}
 	t.image.Store(o.Image)
 	t.Service = txn.NewService(txn.Options{
 		Config:     settings.TransactionCoordinator(o.Live, t.image.Load),
@@ -93,6 +90,7 @@ func (t *Transactions) Close() {
 	t.mu.Unlock()
 	t.Service.Close()
 	t.links.Close()
+	t.lanes.close()
 	t.calls.Wait()
 }
 
@@ -127,107 +125,4 @@ func (t *Transactions) WriteMarkers(id int32, req *kmsg.WriteTxnMarkersRequest, 
 	}) {
 		done(nil, peer.ErrClosed)
 	}
-}
-
-// retryFor and retryEvery say how long and how often to retry adding a partition while the previous transaction is
-// being ended. Without these retries the client would retry, after a longer pause.
-func (t *Transactions) retryFor() time.Duration {
-	return t.live.Load().Millis("add.partitions.to.txn.retry.backoff.max.ms")
-}
-
-func (t *Transactions) retryEvery() time.Duration {
-	return t.live.Load().Millis("add.partitions.to.txn.retry.backoff.ms")
-}
-
-// Verify implements replica.Options.Verify.
-func (t *Transactions) Verify(v replica.Verification, done func([]error)) {
-	if !t.goCall(func() { t.ask(v, time.Now().Add(t.retryFor()), done) }) {
-		done(verifyFailed(v, peer.ErrClosed))
-	}
-}
-
-func verifyFailed(v replica.Verification, err error) []error {
-	errs := make([]error, len(v.Partitions))
-	for i := range errs {
-		errs[i] = err
-	}
-	return errs
-}
-
-// ask asks the coordinator of a transaction whether the partitions belong to it, or adds them.
-func (t *Transactions) ask(v replica.Verification, until time.Time, done func([]error)) {
-	answered := func(resp *kmsg.AddPartitionsToTxnResponse, err error) {
-		// done appends to logs, which must not block the reader of a connection.
-		if !t.goCall(func() { t.answered(v, until, resp, err, done) }) {
-			done(verifyFailed(v, peer.ErrClosed))
-		}
-	}
-	image := t.image.Load()
-	topic := image.Topic(txn.Topic)
-	if topic == nil || len(topic.Partitions) == 0 {
-		answered(nil, kerr.CoordinatorNotAvailable)
-		return
-	}
-	leader := topic.Partitions[coordinator.PartitionOf(v.TransactionalID, int32(len(topic.Partitions)))].Leader
-	if b := image.Broker(leader); b == nil || b.Fenced {
-		answered(nil, kerr.CoordinatorNotAvailable)
-		return
-	}
-	req := kmsg.NewPtrAddPartitionsToTxnRequest()
-	one := kmsg.NewAddPartitionsToTxnRequestTransaction()
-	one.TransactionalID, one.ProducerID, one.ProducerEpoch, one.VerifyOnly = v.TransactionalID, v.ProducerID, v.ProducerEpoch, !v.Add
-	at := map[string]int{}
-	for _, p := range v.Partitions {
-		i, ok := at[p.Topic]
-		if !ok {
-			i = len(one.Topics)
-			at[p.Topic] = i
-			one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: p.Topic})
-		}
-		one.Topics[i].Partitions = append(one.Topics[i].Partitions, p.Partition)
-	}
-	req.Transactions = append(req.Transactions, one)
-	if leader != t.nodeID {
-		askOver(t.links, leader, req, answered)
-		return
-	}
-	t.broker().AddPartitionsToTxn(verifyVersion, req, func(resp *kmsg.AddPartitionsToTxnResponse) { answered(resp, nil) })
-}
-
-// verifyVersion is the version of AddPartitionsToTxn used between brokers.
-const verifyVersion = 5
-
-// answered handles the answer of the coordinator.
-func (t *Transactions) answered(v replica.Verification, until time.Time, resp *kmsg.AddPartitionsToTxnResponse, err error, done func([]error)) {
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err == nil && len(resp.Transactions) != 1 {
-		err = fmt.Errorf("the coordinator answered for %d transactions", len(resp.Transactions))
-	}
-	if err != nil {
-		done(verifyFailed(v, err))
-		return
-	}
-	codes := make(map[replica.TopicPartition]int16, len(v.Partitions))
-	for _, topic := range resp.Transactions[0].Topics {
-		for _, p := range topic.Partitions {
-			codes[replica.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] = p.ErrorCode
-		}
-	}
-	errs, again := make([]error, len(v.Partitions)), v.Add
-	for i, p := range v.Partitions {
-		code, ok := codes[p]
-		errs[i] = kerr.ErrorForCode(code)
-		if !ok {
-			errs[i] = fmt.Errorf("the coordinator's answer lacks %s-%d", p.Topic, p.Partition)
-		}
-		again = again && code == kerr.ConcurrentTransactions.Code
-	}
-	if every := t.retryEvery(); again && time.Now().Add(every).Before(until) {
-		time.Sleep(every)
-		t.ask(v, until, done)
-		return
-	}
-	done(errs)
 }

@@ -43,6 +43,7 @@ func TransactionCoordinator(live *config.Live, image func() *metadata.Image) fun
 	current := cached(live, func(v *config.Values) txn.Config {
 		return txn.Config{
 			MaxTimeoutMs:     v.Int32("transaction.max.timeout.ms"),
+			MarkerWaitMs:     v.Int64("add.partitions.to.txn.retry.backoff.max.ms"),
 			IDExpirationMs:   v.Int64("transactional.id.expiration.ms"),
 			AbortIntervalMs:  v.Int64("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
 			ExpireIntervalMs: v.Int64("transaction.remove.expired.transaction.cleanup.interval.ms"),

@@ -66,13 +66,14 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 }
 
 // AddPartitions adds partitions to a producer's transaction. version is the transaction version: 2 if a broker asks
-// because the producer writes, 0 if the producer itself asks.
-func (s *Service) AddPartitions(id string, p Producer, partitions []TopicPartition, version int16, done func(*kerr.Error)) {
+// because the producer writes, 0 if the producer itself asks. mayWait says that the answer may wait for the markers of
+// the previous transaction.
+func (s *Service) AddPartitions(id string, p Producer, partitions []TopicPartition, version int16, mayWait bool, done func(*kerr.Error)) {
 	if id == "" {
 		done(kerr.InvalidRequest)
 		return
 	}
-	s.runtime.Submit(s.PartitionFor(id), &addPartitions{id: id, producer: p, partitions: partitions, version: version}, func(r Reply, err error) {
+	s.runtime.Submit(s.PartitionFor(id), &addPartitions{id: id, producer: p, partitions: partitions, version: version, mayWait: mayWait}, func(r Reply, err error) {
 		if err != nil {
 			done(coordinator.Code(err))
 			return

@@ -19,6 +19,7 @@
 //	machine.go, event.go                                      the state machine
 //	transaction.go, state.go                                  a transaction, and its valid states
 //	init.go, partitions.go, end.go, timeouts.go, describe.go  requests and timeouts
+//	waiting.go                                                requests that wait for markers
 //	sender.go                                                 sends markers to partition leaders
 //	figures.go, problems.go                                   what metrics read
 //	records.go                                                stored records

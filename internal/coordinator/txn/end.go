@@ -27,15 +27,7 @@ var outcomeNames = [...]string{"committed", "aborted", "timed_out", "fenced"}
 // are sent.
 func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 	t := m.txns[e.id]
-	var verdict verdict
-	switch {
-	case t == nil:
-		verdict.err = kerr.InvalidProducerIDMapping
-	case e.version >= epochBump:
-		verdict = t.checkEndV2(e.producer, e.commit)
-	default:
-		verdict = t.checkEndV1(e.producer, e.commit)
-	}
+	verdict := t.checkEnd(e)
 	switch {
 	case verdict.err != nil:
 		m.out.ReplyNow(to, endReply{err: verdict.err, producer: Producer{noProducerID, noProducerEpoch}})
@@ -53,6 +45,16 @@ func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 type verdict struct {
 	err      *kerr.Error
 	repeated bool
+}
+
+func (t *transaction) checkEnd(e *endTxn) verdict {
+	switch {
+	case t == nil:
+		return verdict{err: kerr.InvalidProducerIDMapping}
+	case e.version >= epochBump:
+		return t.checkEndV2(e.producer, e.commit)
+	}
+	return t.checkEndV1(e.producer, e.commit)
 }
 
 // checkEndV1 is for clients with transaction version 1. Their epoch does not change, so a repeated request cannot be
@@ -191,6 +193,7 @@ func (m *Machine) complete(to coordinator.Token, e *markersWritten) {
 		s := t.completed(m.now.WallMs)
 		t.sent = nil
 		m.store(t.id, &s)
+		m.release(t, Producer{s.producerID, s.epoch})
 	}
 	m.out.Reply(to, nil)
 }

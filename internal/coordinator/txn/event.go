@@ -34,6 +34,7 @@ type addPartitions struct {
 	producer   Producer
 	partitions []TopicPartition
 	verifyOnly bool
+	mayWait    bool  // for the markers of the previous transaction
 	version    int16 // transaction version
 }
 

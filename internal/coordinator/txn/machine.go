@@ -29,6 +29,7 @@ type Machine struct {
 	abortAt  int64                   // next check for transactions that have timed out; 0: not elected yet
 	aborting round
 	expire   expiry
+	waiters  waiters
 
 	now clock.Time                  // of the current or the last decision
 	out *coordinator.Effects[Reply] // only set during a decision
@@ -99,13 +100,24 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 	}
 }
 
-// Deadline returns when the next check of all transactions is due.
-func (m *Machine) Deadline() (int64, bool) { return min(m.abortAt, m.expire.at), m.abortAt != 0 }
+// Deadline returns when a waiting request, or the next check of all transactions, is due.
+func (m *Machine) Deadline() (int64, bool) {
+	at := min(m.abortAt, m.expire.at)
+	switch {
+	case len(m.waiters.ready) > 0:
+		at = m.now.MonotonicMs
+	case len(m.waiters.queue) > 0:
+		at = min(at, m.waiters.queue[0].dueMs)
+	}
+	return at, m.abortAt != 0
+}
 
-// Tick checks for transactions that have timed out, or for unused ids.
+// Tick decides a request that has waited, or checks for transactions that have timed out, or for unused ids.
 func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[Reply]) {
 	m.now, m.out = now, out
-	if m.abortAt <= now.MonotonicMs {
+	if w := m.waiters.takeDue(now.MonotonicMs); w != nil {
+		m.decide(w.to, w.event)
+	} else if m.abortAt <= now.MonotonicMs {
 		m.abortTimedOut()
 	} else {
 		m.expireUnused()
@@ -116,6 +128,13 @@ func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[Reply]) {
 // Decide handles a request.
 func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coordinator.Effects[Reply]) {
 	m.now, m.out = now, out
+	if !m.postpone(t, e) {
+		m.decide(t, e)
+	}
+	m.out = nil
+}
+
+func (m *Machine) decide(t coordinator.Token, e Event) {
 	switch e := e.(type) {
 	case *initProducer:
 		m.initProducer(t, e)
@@ -134,7 +153,6 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coor
 	default:
 		panic("txn: unexpected event")
 	}
-	m.out = nil
 }
 
 // store appends the record of t's next state.

@@ -20,6 +20,7 @@ type Config struct {
 	Partitions         int32 // transaction.state.log.num.partitions: used until the topic exists
 	MaxBatchBytes      int   // max.message.bytes of __transaction_state
 	WriteTimeoutMs     int64 // request.timeout.ms
+	MarkerWaitMs       int64 // add.partitions.to.txn.retry.backoff.max.ms; 0: no request waits, as in Kafka's coordinator
 	TransactionVersion int16 // finalized level of the feature transaction.version
 }
 
