@@ -28,7 +28,8 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	if n := floor(r.list, upTo-1) + 1; n > 0 && n < len(r.list) && !closing {
 		r.next, r.list, r.whole = r.list[n].base, r.list[:n], false
 	}
-	for _, s := range r.list {
+	// The segments before the one with the last flushed record are on disk with their indexes, see sealForRoll.
+	for _, s := range r.list[max(floor(r.list, l.flush.point.Load()-1), 0):] {
 		if sealed := closing || s != l.active(); !s.flushed {
 			r.spans = append(r.spans, flushSpan{s, s.written, sealed})
 		}

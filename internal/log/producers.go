@@ -20,7 +20,7 @@ type producers struct {
 	// Transactions by first offset, ascending. A transaction whose marker is above the high watermark still limits the last
 	// stable offset.
 	ongoing      []openTxn
-	unreplicated []endedTxn
+	unreplicated []endedTxn // also ascending by marker, see awaitReplication
 
 	// verifying holds the producers whose first batch of a transaction waits for the coordinator's answer.
 	verifying map[int64]*verification
@@ -28,6 +28,7 @@ type producers struct {
 	verified  []int64 // producers whose verification the pending append ends
 
 	pending   []producer
+	pendingAt map[int64]int  // indexes of pending from fewPending on, by producer id
 	completed []completedTxn // by the batches of the pending append
 	started   []openTxn
 }
@@ -44,6 +45,7 @@ func (ps *producers) reset(end int64) {
 // begin discards the changes of a failed append.
 func (ps *producers) begin() {
 	ps.pending, ps.completed, ps.started, ps.verified = ps.pending[:0], ps.completed[:0], ps.started[:0], ps.verified[:0]
+	ps.pendingAt = nil
 }
 
 // duplicate returns the earlier batch that an incoming one repeats.
@@ -93,12 +95,24 @@ func (ps *producers) check(b record.Batch, mark *marker, t appendOptions, offset
 	return err
 }
 
+// fewPending is how many pending producers are searched without a map. The append of a follower may have thousands.
+const fewPending = 32
+
 // take returns the pending copy of a producer.
 func (ps *producers) take(id int64) *producer {
-	for i := range ps.pending {
+	for i := range min(len(ps.pending), fewPending) {
 		if ps.pending[i].id == id {
 			return &ps.pending[i]
 		}
+	}
+	if len(ps.pending) >= fewPending {
+		if i, ok := ps.pendingAt[id]; ok {
+			return &ps.pending[i]
+		}
+		if ps.pendingAt == nil {
+			ps.pendingAt = map[int64]int{}
+		}
+		ps.pendingAt[id] = len(ps.pending)
 	}
 	if p := ps.byID[id]; p != nil {
 		ps.pending = append(ps.pending, *p)
@@ -136,16 +150,27 @@ func (ps *producers) commit(end int64, aborted func(txn completedTxn, lastStable
 				return err
 			}
 		}
-		ps.unreplicated = append(ps.unreplicated, endedTxn{txn.firstOffset, txn.lastOffset})
+		ps.awaitReplication(txn)
 	}
 	ps.end = end
 	ps.begin()
 	return nil
 }
 
+// awaitReplication lets an ended transaction limit the last stable offset. Those that began after it and ended before it can never
+// be the limit, and are dropped.
+func (ps *producers) awaitReplication(txn completedTxn) {
+	n := len(ps.unreplicated)
+	for n > 0 && ps.unreplicated[n-1].firstOffset > txn.firstOffset {
+		n--
+	}
+	ps.unreplicated = append(ps.unreplicated[:n], endedTxn{txn.firstOffset, txn.lastOffset})
+}
+
 // replicated removes ended transactions whose marker is below the high watermark.
 func (ps *producers) replicated(highWatermark int64) {
-	ps.unreplicated = slices.DeleteFunc(ps.unreplicated, func(t endedTxn) bool { return t.markerOffset < highWatermark })
+	n := sort.Search(len(ps.unreplicated), func(i int) bool { return ps.unreplicated[i].markerOffset >= highWatermark })
+	ps.unreplicated = slices.Delete(ps.unreplicated, 0, n)
 }
 
 // firstUnstable is the first offset of a transaction that is open or not yet replicated; MaxInt64 if none.
@@ -154,8 +179,8 @@ func (ps *producers) firstUnstable() int64 {
 	if len(ps.ongoing) > 0 {
 		first = ps.ongoing[0].firstOffset
 	}
-	for _, t := range ps.unreplicated {
-		first = min(first, t.firstOffset)
+	if len(ps.unreplicated) > 0 {
+		first = min(first, ps.unreplicated[0].firstOffset)
 	}
 	return first
 }
