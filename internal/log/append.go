@@ -320,8 +320,7 @@ func (l *Log) indexAborted(s *segment, txn completedTxn, lastStableOffset int64)
 	if len(s.txn.list) == 0 {
 		l.flush.dirty.Store(true)
 	}
-	return s.txn.add(l.fs, s.path(txnIndexSuffix), s.base, AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset,
-		LastOffset: txn.lastOffset, LastStableOffset: lastStableOffset})
+	return s.txn.add(l.fs, s.path(txnIndexSuffix), s.base, txn.indexEntry(lastStableOffset))
 }
 
 // checkBatches checks the producers, and collects the offsets and timestamps. mu is held.

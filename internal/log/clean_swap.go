@@ -42,9 +42,10 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	}
 
 	suffixes := [...]string{indexSuffix, timeIndexSuffix, txnIndexSuffix, logSuffix}
+	hasTxnIndex := len(s.txn.list) > 0 // a sweep may release the list once the segment is in the log
 	rename := func(from, to int32, suffixes ...string) error {
 		for _, suffix := range suffixes {
-			if suffix == txnIndexSuffix && len(s.txn.list) == 0 {
+			if suffix == txnIndexSuffix && !hasTxnIndex {
 				continue
 			}
 			s.swapping.Store(from)
@@ -71,6 +72,7 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		o.retire()
 	}
 	l.setSegments(slices.Replace(slices.Clone(list), at, at+len(old), s))
+	l.saveTxnChecksums(s)
 	removed := l.forgetSnapshots(func(offset int64) bool {
 		return slices.ContainsFunc(old[1:], func(s *segment) bool { return s.base == offset })
 	})

@@ -25,6 +25,7 @@ func (l *Log) Close() error {
 	if err := l.refreshRemoteNote(); err != nil {
 		l.slog.Warn("cannot write a file; the next start may show deleted records again", "dir", l.dir, "error", err)
 	}
+	l.saveTxnChecksums(*l.segments.Load()...)
 	if !l.pending() {
 		l.closed = true
 		l.mu.Unlock()

@@ -266,6 +266,7 @@ func (l *Log) rebuildIndexes(s *segment) error {
 	}
 	l.slog.Warn("rebuilding an index that does not match its segment", "file", s.path(indexSuffix))
 	s.loaded = false
+	l.totals.Store(nil) // the largest timestamp may have been wrong
 	if err := s.rebuild(); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 // at and after position from are trusted, so a reader at the log's end only compares one number.
 type trust struct {
 	from atomic.Int64 // bytes at and after this position are trusted
-	// transactional: the segment has, or may have, transactional records among those that were checked.
+	// transactional: the segment has, or may have, transactional records among those that were checked or written.
 	transactional atomic.Bool
 	spans         []span    // checked ranges below from; ascending, not adjacent; guarded by the segment's mu
 	damaged       []*Damage // damaged ranges, ascending; guarded by the segment's mu

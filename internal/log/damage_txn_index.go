@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"math"
 	"slices"
@@ -11,60 +12,52 @@ import (
 )
 
 // A transaction index repeats, without a checksum, what the markers in the segment say. If it is wrong, consumers of committed
-// records get aborted ones. So an index that this process did not write is compared with the batches of its segment before
-// first use. Logs without transactions skip that.
+// records get aborted ones. So only a verified index is used: one that this process has written, or that has a saved checksum
+// (file_txn_checksums.go), or that was compared with the batches of its segment. Logs without transactions skip that.
 
-// abortedIn lists the aborted transactions that a reader of [from, to) needs to know. transactional says that the range has
-// transactional records that this process did not write. Without such records only indexes with entries are compared.
-func (l *Log) abortedIn(list []*segment, from, to int64, transactional bool) ([]AbortedTxn, error) {
-	var txns []AbortedTxn
-	for i := max(floor(list, from), 0); i < len(list); i++ {
-		mustVerify, err := list[i].mustVerifyTxns(transactional)
-		if err == nil && mustVerify {
-			err = l.verifyTxns(list, i)
-		}
-		var done bool
-		if err == nil {
-			txns, done, err = list[i].aborted(txns, from, to)
-		}
-		if done || err != nil {
-			return txns, err
-		}
-	}
-	return txns, nil
-}
+var errUnverified = errors.New("the transaction index is not verified")
 
-// transactionalAt reports whether the segment with an offset has transactional records among those that were checked.
-func transactionalAt(list []*segment, offset int64) bool {
-	i := floor(list, offset)
-	return i >= 0 && list[i].trust.transactional.Load()
-}
-
-// mustVerifyTxns reports whether the index must be compared with the batches before use.
-func (s *segment) mustVerifyTxns(transactional bool) (bool, error) {
+// verifiedAborted is aborted, but returns errUnverified if the index must be compared with the batches first.
+func (s *segment) verifiedAborted(dst []AbortedTxn, from, to int64, transactional bool) (_ []AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.gone {
-		return false, errGone
+	err = s.loadTxns()
+	if errors.Is(err, ErrCorrupt) || err == nil && !s.txn.verified && (transactional || len(s.txn.list) > 0) {
+		err = errUnverified
 	}
-	if s.txn.verified {
-		return false, nil
+	if err != nil {
+		return nil, false, err
 	}
-	err := s.txn.load(s.fs, s.path(txnIndexSuffix), s.base)
-	if errors.Is(err, ErrCorrupt) {
-		return true, nil
+	dst, done = s.txn.overlapping(dst, from, to)
+	return dst, done, nil
+}
+
+// verifyTxnsIfWorthwhile notes how many bytes a reader has searched because the index of a segment is not verified. When that adds up
+// to a quarter of what the verification reads, it is started in the background.
+func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
+	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.inTurn == nil || s.verifyQueued.Swap(true) {
+		return
 	}
-	return transactional || len(s.txn.list) > 0, err
+	l.o.inTurn(func(ctx context.Context) {
+		list := *l.segments.Load()
+		if i := floor(list, s.base); i >= 0 && list[i] == s {
+			if err := l.verifyTxns(ctx, list, i); err != nil {
+				l.slog.Debug("cannot verify a transaction index", "segment", s.base, "error", l.writeFailed(err))
+			}
+		}
+		s.searchedBytes.Store(0)
+		s.verifyQueued.Store(false)
+	})
 }
 
 // verifyTxns compares the index of the i-th segment with the batches, and rebuilds it if they differ. While a part of the
 // segment is damaged, the file is used as it is, if it can be read.
-func (l *Log) verifyTxns(list []*segment, i int) error {
+func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	s := list[i]
 	s.verifying.Lock() // one goroutine does it, the others wait
 	defer s.verifying.Unlock()
 	s.mu.Lock()
-	verified := s.txn.verified
+	verified := s.loadTxns() == nil && s.txn.verified
 	s.mu.Unlock()
 	if verified {
 		return nil
@@ -76,7 +69,7 @@ func (l *Log) verifyTxns(list []*segment, i int) error {
 	if i+1 < len(list) {
 		end = min(end, list[i+1].base)
 	}
-	txns, err := l.txnsOf(list[:i+1], end, snapshots)
+	txns, err := l.txnsOf(ctx, list[:i+1], end, snapshots)
 	if errors.Is(err, errRemoteProducersLost) {
 		if s.acceptTxnsWith(txns) {
 			return nil
@@ -86,7 +79,7 @@ func (l *Log) verifyTxns(list []*segment, i int) error {
 	if record.IsBadBatch(err) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.txn.load(s.fs, s.path(txnIndexSuffix), s.base)
+		return s.loadTxns()
 	}
 	if err != nil {
 		return err
@@ -96,14 +89,18 @@ func (l *Log) verifyTxns(list []*segment, i int) error {
 	if l.truncations != truncations {
 		return errGone // the caller tries again
 	}
-	return l.replaceTxns(s, txns, end)
+	if err := l.replaceTxns(s, txns, end); err != nil {
+		return err
+	}
+	l.saveTxnChecksums(s)
+	return nil
 }
 
 // acceptTxnsWith lets the index count as verified if it can be read, and has the markers of some aborted transactions.
 func (s *segment) acceptTxnsWith(txns []AbortedTxn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.gone || s.txn.load(s.fs, s.path(txnIndexSuffix), s.base) != nil {
+	if s.loadTxns() != nil {
 		return false
 	}
 	for _, txn := range txns {
@@ -120,18 +117,21 @@ func compareMarker(txn AbortedTxn, offset int64) int { return cmp.Compare(txn.La
 
 // txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset. With errRemoteProducersLost
 // it returns what the local batches say.
-func (l *Log) txnsOf(list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
+func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
 	s := list[len(list)-1]
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
 	for _, before := range list[max(floor(list, from), 0):] {
-		err := l.replayInto(ps, before, before.size.Load(), from, end, func(txn completedTxn, lso int64) error {
+		replay := replayer(ps, before, func(txn completedTxn, lso int64) error {
 			if before == s {
-				txns = append(txns, AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset, LastOffset: txn.lastOffset, LastStableOffset: lso})
+				txns = append(txns, txn.indexEntry(lso))
 			}
 			return nil
+		})
+		err := walkBatches(before, before.size.Load(), from, end, func(b record.Batch, w *record.Scanner, pos, limit int64) error {
+			return cmp.Or(ctx.Err(), replay(b, w, pos, limit))
 		})
 		if err != nil {
 			return nil, err
@@ -207,11 +207,7 @@ func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	if len(x.list) == 0 {
 		return removeFile(fsys, path)
 	}
-	var b []byte
-	for _, t := range x.list {
-		b = t.AppendTo(b)
-	}
-	err := vfs.ReplaceFile(fsys, path, b, true)
+	err := vfs.ReplaceFile(fsys, path, encodeTxnIndex(x.list), true)
 	if retriable(err) != nil {
 		x.behind, x.dirty = len(x.list), true
 		return nil
@@ -221,9 +217,17 @@ func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 
 // replayInto applies the batches of a segment between two offsets to the producers.
 func (l *Log) replayInto(ps *producers, s *segment, limit, from, end int64, aborted func(completedTxn, int64) error) error {
-	return walkBatches(s, limit, from, end, func(b record.Batch, w *record.Scanner, pos, limit int64) (err error) {
+	return walkBatches(s, limit, from, end, replayer(ps, s, aborted))
+}
+
+// replayer returns a function for walkBatches that applies the batches of a segment to the producers.
+func replayer(ps *producers, s *segment, aborted func(completedTxn, int64) error) func(record.Batch, *record.Scanner, int64, int64) error {
+	return func(b record.Batch, w *record.Scanner, pos, limit int64) (err error) {
 		if !b.HasProducerID() {
 			return nil
+		}
+		if b.IsTransactional() {
+			s.trust.transactional.Store(true)
 		}
 		if b.IsControl() {
 			if b, err = w.Batch(pos, limit); err != nil {
@@ -234,5 +238,5 @@ func (l *Log) replayInto(ps *producers, s *segment, limit, from, end int64, abor
 			return corruptBatch(s, err)
 		}
 		return nil
-	})
+	}
 }

@@ -17,6 +17,7 @@ type background struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	begun  chan struct{} // closed when OpenDirs has succeeded
+	turn   chan struct{} // full while work of inTurn runs
 
 	mu           sync.Mutex
 	stopped      bool
@@ -52,6 +53,7 @@ func (b *background) start(d *Dirs) {
 	b.d = d
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.begun = make(chan struct{})
+	b.turn = make(chan struct{}, 1)
 	b.wake = make(chan struct{}, 1)
 	b.tooManyFiles = make(chan struct{}, 1)
 	b.d.files.over = func() { wakeUp(b.tooManyFiles) }
@@ -151,6 +153,18 @@ func (b *background) run(do func()) {
 	if !b.stopped {
 		b.wg.Go(do)
 	}
+}
+
+// inTurn is run for work that reads much: only one runs at a time. The work must end when its context does.
+func (b *background) inTurn(work func(context.Context)) {
+	b.run(func() {
+		select {
+		case b.turn <- struct{}{}:
+			work(b.ctx)
+			<-b.turn
+		case <-b.ctx.Done():
+		}
+	})
 }
 
 func (b *background) stop() {

@@ -3,7 +3,9 @@ package log
 import (
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"io/fs"
+	"slices"
 	"sort"
 
 	"gregor/internal/log/vfs"
@@ -31,6 +33,14 @@ func (t AbortedTxn) AppendTo(dst []byte) []byte {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(v))
 	}
 	return dst
+}
+
+func encodeTxnIndex(list []AbortedTxn) []byte {
+	b := make([]byte, 0, len(list)*abortedTxnSize)
+	for _, t := range list {
+		b = t.AppendTo(b)
+	}
+	return b
 }
 
 // decodeTxnIndex decodes a file's content. Error: ErrCorrupt for an unknown version, a marker below the segment's base offset,
@@ -63,11 +73,24 @@ type txnIndex struct {
 	loaded   bool
 	behind   int  // number of entries at the end that are not yet in the file
 	dirty    bool // changed since the last sync
-	verified bool // the list matches the batches: see verifyTxns
+	verified bool // the list matches the batches; while it is not loaded: a file with the checksum sum does
+	sum      uint32
 }
 
-// maxKeptTxns is how many verified entries an unused segment keeps in memory, so that they need not be compared again.
-const maxKeptTxns = 1000
+// checksum returns the crc32c of the file that has the list.
+func (x *txnIndex) checksum() uint32 {
+	if !x.loaded {
+		return x.sum
+	}
+	return crc32.Checksum(encodeTxnIndex(x.list), castagnoli)
+}
+
+// unload releases the memory of a list that is on disk.
+func (x *txnIndex) unload() {
+	if !x.dirty {
+		*x = txnIndex{verified: x.verified, sum: x.checksum()}
+	}
+}
 
 func (x *txnIndex) load(fsys vfs.FS, path string, base int64) error {
 	if x.loaded {
@@ -77,7 +100,9 @@ func (x *txnIndex) load(fsys vfs.FS, path string, base int64) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if x.list, err = decodeTxnIndex(path, b, base); err != nil {
+	x.list, err = decodeTxnIndex(path, b, base)
+	x.verified = x.verified && err == nil && crc32.Checksum(b, castagnoli) == x.sum
+	if err != nil {
 		return err
 	}
 	x.loaded = true
@@ -117,10 +142,7 @@ func (x *txnIndex) write(fsys vfs.FS, path string) error {
 		return nil
 	}
 	has := len(x.list) - x.behind
-	var b []byte
-	for _, t := range x.list[has:] {
-		b = t.AppendTo(b)
-	}
+	b := encodeTxnIndex(x.list[has:])
 	err := updateFile(fsys, path, func(f vfs.File) error {
 		if has == 0 { // it may have old entries
 			if err := f.Truncate(0); err != nil {
@@ -169,8 +191,9 @@ func (x *txnIndex) sync(fsys vfs.FS, path string) error {
 
 // overlapping adds the entries that a reader of [from, to) needs. done says that no later segment can have another.
 func (x *txnIndex) overlapping(dst []AbortedTxn, from, to int64) (_ []AbortedTxn, done bool) {
-	for _, t := range x.list {
-		if t.LastOffset >= from && t.FirstOffset < to {
+	first, _ := slices.BinarySearchFunc(x.list, from, compareMarker)
+	for _, t := range x.list[first:] {
+		if t.FirstOffset < to {
 			dst = append(dst, t)
 		}
 		if t.LastStableOffset >= to {
@@ -180,15 +203,23 @@ func (x *txnIndex) overlapping(dst []AbortedTxn, from, to int64) (_ []AbortedTxn
 	return dst, false
 }
 
+// loadTxns reads the transaction index unless it is in memory. mu is held. Errors: errGone, ErrCorrupt.
+func (s *segment) loadTxns() error {
+	switch {
+	case s.gone:
+		return errGone
+	case s.txn.loaded:
+		return nil
+	}
+	return s.txn.load(s.fs, s.path(txnIndexSuffix), s.base)
+}
+
 // aborted adds a segment's entries that a reader of [from, to) needs. done says that no later segment can have another. Error:
 // errGone if the segment was deleted.
 func (s *segment) aborted(dst []AbortedTxn, from, to int64) (_ []AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.gone {
-		return nil, false, errGone
-	}
-	if err := s.txn.load(s.fs, s.path(txnIndexSuffix), s.base); err != nil {
+	if err := s.loadTxns(); err != nil {
 		return nil, false, err
 	}
 	dst, done = s.txn.overlapping(dst, from, to)

@@ -54,7 +54,9 @@ type Log struct {
 
 	unsyncedSnapshots []int64 // taken since the last flush, and still .tmp
 	truncations       int     // number of truncations, for running flushes
+	txnChecksums      int     // number of entries in their file; -1 if it must be written anew
 
+	totals     atomic.Pointer[sealedTotals]
 	hole       atomic.Pointer[Hole] // see recover_removed.go
 	gap        atomic.Pointer[gap]  // at the end of the log, after a truncation
 	flush      flusher
@@ -197,11 +199,9 @@ func (l *Log) publishTxns() {
 
 // Size is the bytes of all segments.
 func (l *Log) Size() int64 {
-	var n int64
-	for _, s := range *l.segments.Load() {
-		n += s.size.Load()
-	}
-	return n
+	list := l.segments.Load()
+	active := len(*list) - 1
+	return l.sealedBytes(list, 0, active) + (*list)[active].size.Load()
 }
 
 // Segments is the number of segments.
@@ -327,6 +327,14 @@ func (l *Log) active() *segment {
 // setSegments replaces the list of segments.
 func (l *Log) setSegments(list []*segment) {
 	list = slices.Clip(list)
+	l.segments.Store(&list)
+	l.totals.Store(nil) // they would keep removed segments in memory
+}
+
+// addSegment adds a segment without a copy of the list. No reader sees the spare capacity, because setSegments leaves none when
+// it shortens the list. mu is held.
+func (l *Log) addSegment(s *segment) {
+	list := append(*l.segments.Load(), s)
 	l.segments.Store(&list)
 }
 

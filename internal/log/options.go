@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -82,6 +83,8 @@ type Options struct {
 	foreign           bool // this program has never used the log directory
 
 	atStop segmentList // the segments at the last stop, if they are known
+
+	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
 
 	files    *openFiles    // of all logs of a node; nil: not counted
 	repaired *atomic.Int64 // the same, for damaged ranges

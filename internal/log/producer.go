@@ -133,6 +133,10 @@ type completedTxn struct {
 	aborted                             bool
 }
 
+func (txn completedTxn) indexEntry(lastStableOffset int64) AbortedTxn {
+	return AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset, LastOffset: txn.lastOffset, LastStableOffset: lastStableOffset}
+}
+
 // appendMarker applies a marker, which ends the open transaction. ok is false if none was open. Errors:
 // ErrInvalidProducerEpoch, ErrCoordinatorFenced.
 func (p *producer) appendMarker(b record.Batch, m marker, t appendOptions, offset int64) (txn completedTxn, ok bool, err error) {

@@ -56,7 +56,7 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 		}
 		var txns []AbortedTxn
 		if err == nil && committed && slice.n > 0 {
-			if txns, err = l.abortedIn(list, offset, min(limit, slice.bound), transactionalAt(list, slice.start)); err != nil {
+			if txns, err = l.abortedForRead(list, max(offset, slice.start), min(limit, slice.bound)); err != nil {
 				slice.Close()
 			}
 		}
@@ -289,14 +289,22 @@ func (l *Log) BytesFrom(offset, limit int64) int64 {
 	if offset >= limit {
 		return 0
 	}
-	list := *l.segments.Load()
-	var n int64
-	for i := max(floor(list, offset), 0); i < len(list) && list[i].base < limit; i++ {
+	published := l.segments.Load()
+	list := *published
+	within := func(i int) int64 {
 		next := l.end.Load()
 		if i+1 < len(list) {
 			next = list[i+1].base
 		}
-		n += list[i].bytesBetween(offset, limit, next)
+		return list[i].bytesBetween(offset, limit, next)
+	}
+	first, last := max(floor(list, offset), 0), floor(list, limit-1)
+	var n int64
+	if first <= last {
+		n = within(first)
+	}
+	if first < last {
+		n += l.sealedBytes(published, first+1, last) + within(last)
 	}
 	return max(n, 1)
 }

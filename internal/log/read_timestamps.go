@@ -3,6 +3,7 @@ package log
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 
 	"gregor/internal/record"
@@ -19,12 +20,10 @@ var notFound = timestampOffset{-1, -1, -1}
 // OffsetForTimestamp returns the first record, at or above the log start, with a timestamp at or after ts (ms); offset -1 if
 // there is none.
 func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch int32, err error) {
-	found, err := l.search(func(list []*segment) (timestampOffset, error) {
-		start := l.start.Load()
-		for i, s := range list {
-			if i+1 < len(list) && list[i+1].base <= start {
-				continue
-			}
+	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
+		list, start := *totals.of, l.start.Load()
+		older, _ := totals.olderThan(ts)
+		for _, s := range list[max(older, floor(list, start)):] {
 			largest, err := s.largestTimestamp()
 			if err != nil {
 				return notFound, err
@@ -44,38 +43,53 @@ func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch
 
 // MaxTimestampOffset returns the first record with the largest timestamp (KIP-734); offset -1 if the log is empty.
 func (l *Log) MaxTimestampOffset() (offset, timestamp int64, leaderEpoch int32, err error) {
-	found, err := l.search(func(list []*segment) (timestampOffset, error) {
-		type candidate struct {
-			s  *segment
-			ts int64
-		}
-		var all []candidate
-		for _, s := range list {
-			ts, err := s.largestTimestamp()
-			if err != nil {
-				return notFound, err
-			}
-			if ts >= 0 {
-				all = append(all, candidate{s, ts})
-			}
-		}
-		slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(b.ts, a.ts) })
-		for _, c := range all {
-			// A compacted segment may have lost the records with its largest timestamp.
-			found, err := l.firstAtOrAfter(c.s, c.ts, l.start.Load(), l.end.Load())
-			if err != nil || found.offset >= 0 {
+	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
+		// Of the sealed segments, the first one with their largest timestamp is enough, unless it has lost that record.
+		list := *totals.of
+		known, largestMs := totals.olderThan(math.MaxInt64)
+		if largestMs >= 0 {
+			best, _ := totals.olderThan(largestMs)
+			found, err := l.latestIn(slices.Concat(list[best:best+1], list[known:]))
+			if err != nil || found.timestampMs > largestMs || found.offset >= 0 && found.offset < list[best+1].base {
 				return found, err
 			}
 		}
-		return notFound, nil
+		return l.latestIn(list[max(floor(list, l.start.Load()), 0):])
 	})
 	return found.offset, found.timestampMs, found.epoch, err
 }
 
+// latestIn returns the first record with the largest timestamp in some segments.
+func (l *Log) latestIn(list []*segment) (timestampOffset, error) {
+	type candidate struct {
+		s  *segment
+		ts int64
+	}
+	var all []candidate
+	for _, s := range list {
+		ts, err := s.largestTimestamp()
+		if err != nil {
+			return notFound, err
+		}
+		if ts >= 0 {
+			all = append(all, candidate{s, ts})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(b.ts, a.ts) })
+	for _, c := range all {
+		// A compacted segment may have lost the records with its largest timestamp.
+		found, err := l.firstAtOrAfter(c.s, c.ts, l.start.Load(), l.end.Load())
+		if err != nil || found.offset >= 0 {
+			return found, err
+		}
+	}
+	return notFound, nil
+}
+
 // search runs a search over the segments, and repeats it if retention deletes one of them meanwhile.
-func (l *Log) search(do func(list []*segment) (timestampOffset, error)) (timestampOffset, error) {
+func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (timestampOffset, error) {
 	for looks := 0; ; looks++ {
-		found, err := do(*l.segments.Load())
+		found, err := do(l.totalsOf(l.segments.Load()))
 		switch {
 		case errors.Is(err, errReadAgain) && looks < maxReadAgain:
 		case err == nil:

@@ -353,7 +353,7 @@ func (r *recovery) follows(b record.Batch, pos int64) error {
 
 func (r *recovery) apply(b record.Batch) error {
 	return r.l.producers.replay(b, func(txn completedTxn, lso int64) error {
-		r.txns = append(r.txns, AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset, LastOffset: txn.lastOffset, LastStableOffset: lso})
+		r.txns = append(r.txns, txn.indexEntry(lso))
 		return nil
 	})
 }
@@ -431,6 +431,7 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	l.flush.dirty.Store(!clean && !empty || point < l.next)
 	l.recovered = !clean && !empty && l.needsSync()
 	l.flush.lastMs.Store(l.now().UnixMilli())
+	l.saveTxnChecksums(list[:len(list)-1]...)
 	l.producers.end = l.next
 	l.producers.replicated(l.highWatermark.Load())
 	l.publishTxns()

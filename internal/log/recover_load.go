@@ -46,6 +46,7 @@ func (l *Log) load() error {
 	if err != nil {
 		return err
 	}
+	l.loadTxnChecksums(list, names)
 	if err := l.loadRemotePart(list, names); err != nil {
 		return err
 	}

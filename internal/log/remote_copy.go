@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -144,7 +145,7 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 		return nil, err
 	}
 	// The copy is never compared with the records again, so it is done here even if the segment has no transaction index.
-	if err := l.verifyTxns(list, i); err != nil {
+	if err := l.verifyTxns(context.Background(), list, i); err != nil {
 		return nil, err
 	}
 	records := &checkedRecords{l: l, s: s, sealed: sealed, epochs: epochs, truncations: truncations, next: base, maxTimestampMs: -1}

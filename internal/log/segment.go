@@ -38,13 +38,18 @@ type segment struct {
 	written int64        // in the file; the log's mutex guards it
 	trust   trust
 
-	verifying sync.Mutex // see verifyTxns; taken before the others
+	verifying     sync.Mutex               // see verifyTxns; taken before the others
+	searchedBytes atomic.Int64             // see verifyTxnsIfWorthwhile
+	verifyQueued  atomic.Bool              // the same
+	openTxns      atomic.Pointer[openTxns] // nil until a reader needs it
+	savedTxns     txnChecksum              // its entry in the file of checksums, or zero; the log's mutex guards it
 
 	mu         sync.Mutex
 	file       *segmentFile // nil while not open
 	gone       bool
 	used       bool  // since the last sweep
 	loaded     bool  // idx, tidx and maxTs are loaded
+	swept      bool  // the indexes were released, but maxTs is still right
 	dirtyIndex bool  // the index files are not synced
 	seals      int32 // how often it was sealed
 	idx        offsetIndex
@@ -173,11 +178,11 @@ func (s *segment) sweep() {
 	s.closeIdle()
 	if s.loaded {
 		s.loaded, s.idx, s.tidx = false, offsetIndex{}, timeIndex{}
+		s.swept = !s.trust.holes
 	}
 	s.forgetChecked()
-	if !s.txn.dirty && (!s.txn.verified || len(s.txn.list) > maxKeptTxns) {
-		s.txn = txnIndex{}
-	}
+	s.txn.unload()
+	s.openTxns.Store(nil)
 }
 
 // idle reports whether the file of an active segment is open but was not used since the last call.
@@ -301,6 +306,9 @@ func (s *segment) note(b record.Batch, size int, position int64, interval int) {
 }
 
 func (s *segment) noteLocked(b record.Batch, size int, position int64, interval int) {
+	if b.IsTransactional() {
+		s.trust.transactional.Store(true)
+	}
 	if last, due := s.count(b, size, s.base, interval); due {
 		s.idx.add(last, int32(position))
 		s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)

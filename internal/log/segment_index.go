@@ -84,6 +84,9 @@ func (s *segment) saveIndexes() error {
 func (s *segment) largestTimestamp() (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.swept && !s.gone {
+		return s.maxTs.timestampMs, nil
+	}
 	if err := s.load(); err != nil {
 		return 0, err
 	}
@@ -102,6 +105,7 @@ func (s *segment) load() error {
 	if s.loaded {
 		return nil
 	}
+	s.swept = false
 	err := s.loadIndexes()
 	if errors.Is(err, ErrCorrupt) || isNotExist(err) {
 		err = s.rebuild()
@@ -185,7 +189,7 @@ func (s *segment) rebuild() error {
 	}
 	defer f.release()
 	s.idx, s.tidx, s.maxTs, s.sinceIndex = offsetIndex{}, timeIndex{}, timeEntry{timestampMs: -1}, 0
-	s.trust.holes = false
+	s.trust.holes, s.swept = false, false
 	w := record.NewScanner(f, scanChunk)
 	defer w.Close()
 	limit := s.size.Load()

@@ -39,7 +39,6 @@ func (s *segment) full(cfg *Config) bool {
 // roll seals the active segment and creates one at base. After an error the old one stays active. mu is held.
 func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	old := l.active()
-	list := *l.segments.Load()
 	if old.base == base {
 		return nil, fmt.Errorf("%w: segment %d of %s is to be rolled at its own base", errBroken, base, l.dir)
 	}
@@ -59,7 +58,8 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 		s.markDeletedNow()
 		return nil, err
 	}
-	l.setSegments(append(list[:len(list):len(list)], s))
+	l.addSegment(s)
+	l.saveTxnChecksums(old)
 	l.slog.Debug("segment rolled", "segment", base)
 	if l.o.Flusher != nil {
 		l.o.Flusher(l, base)
