@@ -2,8 +2,13 @@ package interbroker
 
 import "sync"
 
-// maxLanes is how many requests may wait at one other broker.
-const maxLanes = 16
+const (
+	// maxLanes is how many requests may wait at one other broker.
+	maxLanes = 16
+	// firstTryLanes of them are also for requests that may not have to wait. That saves few producers a round trip, while many are
+	// served better by a shared connection.
+	firstTryLanes = 2
+)
 
 // lanes are connections for requests that may wait at the other broker. Each carries one request at a time, because responses keep
 // their order. They are opened when they are needed.
@@ -28,11 +33,11 @@ func newLanes(like *Links) *lanes {
 	return l
 }
 
-// take returns links whose connection to a broker is the caller's until it calls release; nil if all are busy.
-func (l *lanes) take(broker int32) (_ *Links, release func()) {
+// take returns links whose connection to a broker is the caller's until it calls release; nil if the first n lanes are busy.
+func (l *lanes) take(broker int32, n int) (_ *Links, release func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, links := range l.links {
+	for i, links := range l.links[:n] {
 		if k := (lane{broker, i}); !l.busy[k] {
 			l.busy[k] = true
 			return links, func() { l.release(k) }

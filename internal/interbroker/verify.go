@@ -27,24 +27,23 @@ func (t *Transactions) Verify(v replica.Verification, done func([]error)) {
 // verify asks the coordinator of a transaction whether the partitions belong to it, or adds them.
 //
 // Nothing can be added while the previous transaction is being ended, and the client would retry only after a long pause. So the
-// question is repeated at once in a way that lets the coordinator answer when the markers are written. If the coordinator cannot do
-// that, as Apache Kafka's cannot, the question is repeated after pauses.
+// coordinator is asked in a way that lets it answer when the markers are written. If it cannot do that, as Apache Kafka's cannot, the
+// question is repeated after pauses.
 func (t *Transactions) verify(v replica.Verification) []error {
 	values := t.live.Load()
-	until := time.Now().Add(values.Millis("add.partitions.to.txn.retry.backoff.max.ms"))
-	errs := t.ask(v)
-	if !v.Add || !stillEnding(errs) {
-		return errs
+	patience := values.Millis("add.partitions.to.txn.retry.backoff.max.ms")
+	if !v.Add || patience == 0 {
+		return t.ask(v, 0)
 	}
-	if time.Now().Before(until) {
-		if resp := t.askAndWait(v); resp != nil {
-			errs = verifyErrors(v, resp)
-		}
+	until := time.Now().Add(patience)
+	errs := t.ask(v, firstTryLanes)
+	if stillEnding(errs) && time.Until(until) > patience/2 { // otherwise it has waited already
+		errs = t.ask(v, maxLanes)
 	}
 	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
 	for stillEnding(errs) && time.Now().Add(pause).Before(until) {
 		time.Sleep(pause)
-		errs = t.ask(v)
+		errs = t.ask(v, 0)
 	}
 	return errs
 }
@@ -53,41 +52,29 @@ func stillEnding(errs []error) bool {
 	return !slices.ContainsFunc(errs, func(err error) bool { return err != kerr.ConcurrentTransactions })
 }
 
-// ask uses the connection that all producers and the markers share, so the coordinator must not wait for markers.
-func (t *Transactions) ask(v replica.Verification) []error {
+// ask asks once. The coordinator may wait for markers if one of so many lanes is free, or if it is on this broker and lanes is not 0.
+// It must not wait on the connection that all producers and the markers share.
+func (t *Transactions) ask(v replica.Verification, lanes int) []error {
 	broker, known := t.coordinatorOf(v.TransactionalID)
 	if !known {
 		return verifyFailed(v, kerr.CoordinatorNotAvailable)
 	}
-	resp, err := t.addPartitions(t.links, broker, verifyRequest(v))
+	links, mayWait := t.links, false
+	if broker == t.nodeID {
+		mayWait = lanes > 0
+	} else if own, release := t.lanes.take(broker, lanes); own != nil {
+		defer release()
+		links, mayWait = own, true
+	}
+	req := verifyRequest(v)
+	if mayWait {
+		txn.AllowWaiting(req)
+	}
+	resp, err := t.addPartitions(links, broker, req)
 	if err != nil {
 		return verifyFailed(v, err)
 	}
 	return verifyErrors(v, resp)
-}
-
-// askAndWait lets the coordinator wait for the markers. It returns nil if there is no connection for that.
-func (t *Transactions) askAndWait(v replica.Verification) *kmsg.AddPartitionsToTxnResponse {
-	broker, known := t.coordinatorOf(v.TransactionalID)
-	if !known {
-		return nil
-	}
-	var links *Links
-	if broker != t.nodeID {
-		var release func()
-		links, release = t.lanes.take(broker)
-		if links == nil {
-			return nil
-		}
-		defer release()
-	}
-	req := verifyRequest(v)
-	txn.AllowWaiting(req)
-	resp, err := t.addPartitions(links, broker, req)
-	if err != nil {
-		return nil
-	}
-	return resp
 }
 
 func (t *Transactions) coordinatorOf(transactionalID string) (broker int32, known bool) {
