@@ -6,7 +6,7 @@ import "slices"
 type flushRound struct {
 	list      []*segment
 	spans     []flushSpan
-	snapshots []int64 // of producers
+	snapshots []int64 // of producers, ascending
 	next      int64   // records below this offset are on disk afterwards
 	whole     bool    // it covers the whole log
 	gen       int     // truncations before it
@@ -68,7 +68,10 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 	if r.gen != l.truncations || r.whole && r.list[len(r.list)-1] != l.active() {
 		return errFlushAgain
 	}
-	l.unsyncedSnapshots = slices.DeleteFunc(l.unsyncedSnapshots, func(offset int64) bool { return slices.Contains(r.snapshots, offset) })
+	l.unsyncedSnapshots = slices.DeleteFunc(l.unsyncedSnapshots, func(offset int64) bool {
+		_, synced := slices.BinarySearch(r.snapshots, offset)
+		return synced
+	})
 	for _, sp := range r.spans {
 		if sp.sealed {
 			sp.s.flushed = true
