@@ -13,11 +13,11 @@ import (
 // Conn is a connection that carries one request at a time, in whatever version the request is set to. It is for what is
 // asked seldom, or by many connections, so that a whole client would be the heavier part.
 type Conn struct {
-	conn  net.Conn
-	in    *bufio.Reader
-	id    int32
-	frame []byte
-	reply []byte
+	conn           net.Conn
+	in             *bufio.Reader
+	sent, received int32 // the last correlation ids
+	frame          []byte
+	reply          []byte
 }
 
 // connBuffer is small, since there are thousands of connections; a larger reply is read past it.
@@ -25,6 +25,15 @@ const connBuffer = 512
 
 // Dial connects to a broker.
 func Dial(ctx context.Context, addr string) (*Conn, error) { return connect(ctx, DialTCP, addr) }
+
+// Open returns a connection that is closed when ctx ends.
+func Open(ctx context.Context, dial Dialer, addr string) (*Conn, error) {
+	c, err := connect(ctx, dial, addr)
+	if err == nil {
+		context.AfterFunc(ctx, func() { c.Close() })
+	}
+	return c, err
+}
 
 func connect(ctx context.Context, dial Dialer, addr string) (*Conn, error) {
 	conn, err := dial(ctx, addr)
@@ -43,19 +52,43 @@ func (c *Conn) Close() error { return c.conn.Close() }
 
 // Do sends a request and waits for its reply. The connection is of no use after an error.
 func (c *Conn) Do(req kmsg.Request) (kmsg.Response, error) {
-	c.id++
-	c.frame = kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(c.frame[:0], req, c.id)
-	if _, err := c.conn.Write(c.frame); err != nil {
+	body, err := c.exchange(req)
+	if err != nil {
 		return nil, err
 	}
+	return decode(req, body)
+}
+
+func (c *Conn) exchange(req kmsg.Request) ([]byte, error) {
+	if err := c.send(req); err != nil {
+		return nil, err
+	}
+	return c.receive()
+}
+
+// send writes a request. One goroutine may send while another receives.
+func (c *Conn) send(req kmsg.Request) error {
+	c.sent++
+	c.frame = kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(c.frame[:0], req, c.sent)
+	_, err := c.conn.Write(c.frame)
+	return err
+}
+
+// receive reads the body of the next reply, which is valid until the next call.
+func (c *Conn) receive() ([]byte, error) {
 	id, body, err := readReply(c.in, c.reply)
 	if err != nil {
 		return nil, err
 	}
 	c.reply = body
-	if int32(id) != c.id {
-		return nil, fmt.Errorf("the reply to request %d in place of %d's", id, c.id)
+	c.received++
+	if int32(id) != c.received {
+		return nil, fmt.Errorf("the reply to request %d in place of %d's", id, c.received)
 	}
+	return body, nil
+}
+
+func decode(req kmsg.Request, body []byte) (kmsg.Response, error) {
 	resp := req.ResponseKind()
 	if resp.IsFlexible() && req.Key() != int16(kmsg.ApiVersions) {
 		b := kbin.Reader{Src: body}

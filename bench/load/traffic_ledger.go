@@ -1,0 +1,100 @@
+package load
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+)
+
+// Latencies are those of a Traffic's batches, in nanoseconds.
+type Latencies struct {
+	Acknowledged *hdrhistogram.Histogram // once for each batch
+	Delivered    *hdrhistogram.Histogram // once for each batch and group
+}
+
+// batchID needs no topic, because a producer keeps to one.
+type batchID struct {
+	producer            int64
+	partition, sequence int32
+}
+
+type delivery struct {
+	batchID
+	group int
+}
+
+// ledger follows each batch of a Traffic until it is acknowledged, and has come to each group exactly once.
+type ledger struct {
+	groups int
+
+	mu             sync.Mutex
+	producers      map[int64]bool
+	unacknowledged int
+	undelivered    map[delivery]time.Time // when the batch was released
+	latencies      Latencies
+}
+
+func newLedger(groups int) *ledger {
+	return &ledger{groups: groups, producers: map[int64]bool{}, undelivered: map[delivery]time.Time{},
+		latencies: Latencies{newHistogram(), newHistogram()}}
+}
+
+func (l *ledger) released() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unacknowledged++
+}
+
+// expect is called before the batch is sent.
+func (l *ledger) expect(id batchID, released time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.producers[id.producer] = true
+	for group := range l.groups {
+		l.undelivered[delivery{id, group}] = released
+	}
+}
+
+func (l *ledger) acknowledged(released time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unacknowledged--
+	recordTime(l.latencies.Acknowledged, int64(time.Since(released)))
+}
+
+// delivered ignores the batches of other producers, which were in the topics before.
+func (l *ledger) delivered(d delivery) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.producers[d.producer] {
+		return nil
+	}
+	released, ok := l.undelivered[d]
+	if !ok {
+		return fmt.Errorf("the batch %+v came twice, or was never sent", d)
+	}
+	delete(l.undelivered, d)
+	recordTime(l.latencies.Delivered, int64(time.Since(released)))
+	return nil
+}
+
+// settled returns an error while a batch is under way.
+func (l *ledger) settled() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.unacknowledged > 0 || len(l.undelivered) > 0 {
+		return fmt.Errorf("%d acknowledgements and %d deliveries are missing", l.unacknowledged, len(l.undelivered))
+	}
+	return nil
+}
+
+// take returns the latencies since the last call.
+func (l *ledger) take() Latencies {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	taken := l.latencies
+	l.latencies = Latencies{newHistogram(), newHistogram()}
+	return taken
+}
