@@ -39,7 +39,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -227,6 +227,10 @@ bench: build build/bench
 bench-short: build build/bench
 	build/bench -gregor build/gregor -servers 'gregor|limit' -cases 'large|small|fetch' -rounds 8 -seconds 0.5 -warmup 0.2 -touch 1000 \
 		-quiet -expect bench/expect.json
+
+# Part of the soak: the cases prod-* on gregor at a small size. They check their answers; their figures mean nothing.
+bench-small: build build/bench
+	build/bench -gregor build/gregor -servers gregor -cases 'prod-.*' -small -rounds 2 -discard 0 -seconds 0.3 -touch 0 -quiet $(BENCHFLAGS)
 
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server

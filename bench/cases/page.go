@@ -32,12 +32,15 @@ var Page = []h.Line{
 	{Text: "`kafka-topics --list`", Case: "list", Figure: h.Millis, Unit: "ms"},
 	{Text: "memory of an idle broker", Case: "cluster-idle", Figure: h.RSSMost, Unit: "MB"},
 	{Text: "memory of a broker under load", Case: "cluster-large", Figure: h.RSSMost, Unit: "MB"},
-	{Text: "memory of an idle connection", Case: "idle", Figure: PerConn, Unit: "KB"},
+	{Text: "memory of an idle connection", Case: "idle", Figure: h.PerConn, Unit: "KB"},
 }
+
+// Apache is the column of Apache Kafka.
+var Apache = h.Peer{Server: h.ApacheName, Title: "Apache Kafka"}
 
 // Peers are the columns of that table beside gregor's.
 var Peers = []h.Peer{
-	{Server: h.ApacheName, Title: "Apache Kafka"},
+	Apache,
 	{Server: "nats", Title: "NATS JetStream"},
 	{Server: "rabbitmq-quorum", Title: "RabbitMQ queue"},
 	{Server: "rabbitmq-stream", Title: "RabbitMQ stream"},

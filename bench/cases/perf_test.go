@@ -50,7 +50,7 @@ func TestConsumerFigures(t *testing.T) {
 func TestAllCases(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range All() {
-		if c.Name == "" || c.Title == "" || c.Main == "" || c.Measure == nil {
+		if c.Name == "" || c.Title == "" || c.Main == "" || (c.Measure == nil) == (c.Series == nil) {
 			t.Errorf("%q lacks something: %+v", c.Name, c)
 		}
 		if seen[c.Name] {

@@ -15,7 +15,6 @@ const (
 	Create     = "create s"       // until every partition's leader serves
 	Answers    = "answers s"      // after a restart, the first request
 	Serves     = "serves all s"   // after a restart, every partition
-	PerConn    = "KB/connection"  // resident memory
 	RSSBefore  = "RSS before MB"  //
 	RSSWritten = "RSS written MB" // when every partition has been written to
 )
@@ -32,7 +31,7 @@ func Scale() []harness.Case {
 		{Name: "partitions-restart", Title: "10,000 partitions that have been written to: start after kill -9", Fresh: true, NoTopic: true,
 			Workload: turns, Measure: partitionsRestart, Main: Serves, Show: []string{Answers, harness.RSS, harness.RSSAnon, harness.RSSFile}},
 		{Name: "idle", Title: "5,000 idle connections", Fresh: true, NoTopic: true,
-			Workload: harness.Workload{Conns: 5000}, Measure: idleConns, Main: PerConn, Show: []string{RSSBefore, harness.RSS}},
+			Workload: harness.Workload{Conns: 5000}, Measure: idleConns, Main: harness.PerConn, Show: []string{RSSBefore, harness.RSS}},
 		{Name: "active", Title: "1,000 active connections: one record of 100 bytes, one in flight",
 			Workload: harness.Workload{Partitions: 3, Conns: 1000, InFlight: 1, Records: 1, RecordBytes: 100, Acks: -1},
 			Measure:  produce, Main: harness.Requests, Show: []string{harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS}},
@@ -147,6 +146,6 @@ func idleConns(ctx context.Context, t *harness.Target) (harness.Figures, error) 
 	}
 	defer conns.Close()
 	f := t.Measured()().Figures(0, 0)
-	f[RSSBefore], f[PerConn] = before, (f[harness.RSS]-before)*1e3/float64(count)
+	f[RSSBefore], f[harness.PerConn] = before, (f[harness.RSS]-before)*1e3/float64(count)
 	return f, nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"os"
 	"regexp"
@@ -39,10 +40,12 @@ func parse(args []string) (*command, error) {
 	seconds(f, &c.options.Time, "seconds", 3, "length of what is measured in a run")
 	seconds(f, &c.options.Warmup, "warmup", 0.5, "seconds before it, in every run")
 	seconds(f, &c.options.Settle, "settle", 30, "seconds of a run that does not count on Apache Kafka, whose code is compiled meanwhile")
+	f.BoolVar(&c.options.Small, "small", false, "run the cases prod-* at a small size, which only shows that they work")
+	f.StringVar(&c.options.Profiles, "profiles", "", "a directory for CPU profiles of gregor's first node: CASE/*.pprof, one for each measurement; it changes the figures")
 	guards := f.Bool("guarded", false, "also measure gregor and Apache Kafka with clients that use TLS, and with clients that log in and need permissions (NAME-tls, NAME-login)")
 	quiet := f.Bool("quiet", false, "only the tables, not each run")
 	f.BoolVar(&c.list, "list", false, "list cases and servers")
-	f.StringVar(&c.json, "json", "", "file to write every run to")
+	f.StringVar(&c.json, "json", "", "file to write every run to, after each case")
 	f.BoolVar(&c.merge, "merge", false, "keep what is in the file of -json of cases that are not measured now")
 	f.StringVar(&c.document, "document", "", "a document to put the tables into; with -cases '' from the file of -json alone")
 	f.StringVar(&c.expect, "expect", "", "a file of ratios to the limit: a case that is worse by more than a quarter, twice, is an error")
@@ -65,6 +68,9 @@ func parse(args []string) (*command, error) {
 	})
 	if err := f.Parse(args); err != nil {
 		return nil, err
+	}
+	if c.options.Small && (c.merge || c.document != "") {
+		return nil, errors.New("the figures of -small are not for -merge or -document")
 	}
 	if len(gregors) == 0 {
 		binary := os.Getenv("GREGOR_BINARY")

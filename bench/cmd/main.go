@@ -5,6 +5,7 @@
 //	build/bench tables docs/performance/figures.json
 //	build/bench plot docs/performance/figures.json build/plots
 //	build/bench -cases large -gregor before=/tmp/old/gregor -gregor after=build/gregor
+//	build/bench -cases 'prod-.*' -servers gregor -profiles build/profiles
 package main
 
 import (
@@ -13,10 +14,12 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
 	"gregor/bench/cases"
+	"gregor/bench/cases/production"
 	"gregor/bench/harness"
 	"gregor/bench/plot"
 )
@@ -56,15 +59,15 @@ func run(ctx context.Context, args []string) error {
 		}
 		return nil
 	}
-	outcomes, err := c.measure(ctx)
-	for _, o := range outcomes {
-		fmt.Println(o.Table())
+	outcomes, err := c.measure(ctx, func(soFar []harness.Outcome) error {
+		fmt.Println(soFar[len(soFar)-1].Table())
+		return c.save(soFar)
+	})
+	fmt.Print(harness.Goals(slices.Concat(cases.Goals, production.Goals), outcomes))
+	if c.options.Small {
+		fmt.Println("\nWith -small the sizes are not those that the titles and goals name.")
 	}
-	fmt.Print(harness.Goals(cases.Goals, outcomes))
 	if err != nil {
-		if c.merge && len(outcomes) > 0 { // of a run of hours the rest can be measured after it
-			err = errors.Join(err, c.report(outcomes))
-		}
 		return err
 	}
 	if c.expect != "" {
@@ -72,7 +75,7 @@ func run(ctx context.Context, args []string) error {
 			return err
 		}
 	}
-	return c.report(outcomes)
+	return c.writeDocument(outcomes)
 }
 
 // tables prints everything that a file of -json has.
@@ -90,12 +93,13 @@ func tables(args []string) error {
 	return err
 }
 
-// measure has the command stand beside what it measured.
-func (c *command) measure(ctx context.Context) ([]harness.Outcome, error) {
-	outcomes, err := harness.Run(ctx, c.options, c.servers, c.cases)
-	for i := range outcomes {
-		outcomes[i].Command = "build/bench " + strings.Join(c.args, " ")
-	}
+// measure has the command stand beside what it measured. It calls afterCase with the outcomes so far.
+func (c *command) measure(ctx context.Context, afterCase func([]harness.Outcome) error) (outcomes []harness.Outcome, err error) {
+	err = harness.Run(ctx, c.options, c.servers, c.cases, func(o harness.Outcome) error {
+		o.Command = "build/bench " + strings.Join(c.args, " ")
+		outcomes = append(outcomes, o)
+		return afterCase(outcomes)
+	})
 	return outcomes, err
 }
 
@@ -114,7 +118,7 @@ func (c *command) check(ctx context.Context, outcomes []harness.Outcome) error {
 	if c.options.Cases, err = whole(strings.Join(bad, "|")); err != nil {
 		return err
 	}
-	if outcomes, err = c.measure(ctx); err != nil {
+	if outcomes, err = c.measure(ctx, func([]harness.Outcome) error { return nil }); err != nil {
 		return err
 	}
 	if bad, err = e.Check(outcomes, c.main, say); err == nil && len(bad) > 0 {
@@ -123,13 +127,13 @@ func (c *command) check(ctx context.Context, outcomes []harness.Outcome) error {
 	return err
 }
 
-// report writes the file and the document that the flags name.
-func (c *command) report(outcomes []harness.Outcome) error {
-	r := harness.Report{Machine: harness.ThisMachine(), Cases: outcomes}
-	if c.merge || c.document != "" && len(outcomes) == 0 {
+// report returns the outcomes, with what the flags want to keep of the file of -json.
+func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
+	r := harness.Report{Machine: harness.ThisMachine(), Cases: slices.Clone(outcomes)}
+	if c.merge || len(outcomes) == 0 {
 		before, err := harness.ReadReport(c.json)
 		if err != nil {
-			return err
+			return r, err
 		}
 		var names []string
 		for _, one := range c.cases {
@@ -140,13 +144,29 @@ func (c *command) report(outcomes []harness.Outcome) error {
 		}
 		r = before.Merge(r, names)
 	}
-	if c.json != "" && len(outcomes) > 0 {
-		if err := r.WriteFile(c.json); err != nil {
-			return err
-		}
+	return r, nil
+}
+
+// save writes the file of -json.
+func (c *command) save(outcomes []harness.Outcome) error {
+	if c.json == "" {
+		return nil
 	}
+	r, err := c.report(outcomes)
+	if err != nil {
+		return err
+	}
+	return r.WriteFile(c.json)
+}
+
+// writeDocument writes the file of -document.
+func (c *command) writeDocument(outcomes []harness.Outcome) error {
 	if c.document == "" {
 		return nil
+	}
+	r, err := c.report(outcomes)
+	if err != nil {
+		return err
 	}
 	text, err := os.ReadFile(c.document)
 	if err != nil {
@@ -164,6 +184,12 @@ func page(text string, r harness.Report, server string) (string, error) {
 	text, err := harness.Document(text, "goals", harness.Goals(cases.Goals, r.Cases))
 	if err != nil {
 		return "", err
+	}
+	if slices.ContainsFunc(r.Cases, func(o harness.Outcome) bool { return strings.HasPrefix(o.Name, production.Prefix) }) {
+		text, err = harness.Document(text, "production", harness.SideBySide(production.Page, r.Cases, server, cases.Apache))
+		if err != nil {
+			return "", err
+		}
 	}
 	return harness.Document(text, "ratios", r.Machine.String()+"\n\n"+harness.Ratios(cases.Page, r.Cases, server, cases.Peers))
 }

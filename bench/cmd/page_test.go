@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"gregor/bench/cases"
+	"gregor/bench/cases/production"
 	"gregor/bench/harness"
 )
 
@@ -35,10 +37,15 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestLines: each line of the table names a case and one of its figures.
+// TestLines: each line of the tables, and each goal, names a case and one of its figures.
 func TestLines(t *testing.T) {
 	all := cases.All()
-	for _, l := range cases.Page {
+	lines := slices.Concat(cases.Page, production.Page)
+	for _, g := range production.Goals {
+		lines = append(lines, harness.Line{Text: g.Text, Case: g.Case, Figure: g.Figure},
+			harness.Line{Text: g.Text, Case: cmp.Or(g.ByCase, g.Case), Figure: cmp.Or(g.ByFigure, g.Figure)})
+	}
+	for _, l := range lines {
 		i := slices.IndexFunc(all, func(c harness.Case) bool { return c.Name == l.Case })
 		if i < 0 || l.Figure != all[i].Main && !slices.Contains(all[i].Show, l.Figure) {
 			t.Errorf("%q: the case %s has no figure %q", l.Text, l.Case, l.Figure)
@@ -49,7 +56,7 @@ func TestLines(t *testing.T) {
 // TestDocumentWithoutMeasuring writes a page from the file of -json alone.
 func TestDocumentWithoutMeasuring(t *testing.T) {
 	document := t.TempDir() + "/page.md"
-	if err := os.WriteFile(document, []byte("<!-- bench goals -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
+	if err := os.WriteFile(document, []byte("<!-- bench goals -->\n<!-- /bench -->\n<!-- bench production -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := run(t.Context(), []string{"-cases", "", "-json", "../../docs/performance/figures.json", "-document", document}); err != nil {

@@ -45,6 +45,13 @@ type Case struct {
 	Show    []string // the others that the table shows
 	Only    []string // names of servers; none: all
 	Touch   int      // MB of memory that are touched before a run; 0: as the options say
+
+	// Series takes the place of Measure. It is called once for each server, makes its data, and calls Target.Rounds.
+	Series func(ctx context.Context, t *Target) error
+	// Production cases need a whole broker, so the limit has none. The time of Java's compilers does not count in them, because
+	// a broker in production has finished compiling.
+	Production bool
+	Except     map[string]string // servers that cannot run the case, with the reason for the report
 }
 
 // ErrNotThisOne is returned by a server, or a case, that has no such thing.
@@ -72,7 +79,10 @@ type Target struct {
 	Time    time.Duration
 	Options *Options
 
-	meter *meter
+	settles  bool      // the server is a Settler
+	profiler *profiler // nil: no profiles are saved
+	runs     []Figures // that count
+	notes    []string
 }
 
 // Client is the address of a server that has one broker, and how its clients connect.
@@ -86,7 +96,21 @@ func (t *Target) Client() (addr string, dial load.Dialer) {
 // Measured starts counting what the processes use, and returns what ends it and gives the figures: server CPU, client CPU,
 // resident memory.
 func (t *Target) Measured() (stop func() Usage) {
-	m := newMeter(t.Pids())
-	t.meter = m
-	return m.stop
+	save := t.profiler.start()
+	m := newMeter(t.Pids(), t.Case.Production && t.settles)
+	return func() Usage {
+		defer save()
+		return m.stop()
+	}
 }
+
+// Size chooses between the size that a case is about, and one that only shows that the case works.
+func (t *Target) Size(full, small int) int {
+	if t.Options.Small {
+		return small
+	}
+	return full
+}
+
+// Note adds a sentence about this server to the report.
+func (t *Target) Note(text string) { t.notes = append(t.notes, t.Server+": "+text) }

@@ -13,7 +13,10 @@ import (
 	"gregor/bench/load"
 )
 
-// cluster is several brokers that are also the controllers.
+// maxControllers is how many brokers of a cluster are also controllers.
+const maxControllers = 3
+
+// cluster is several brokers.
 type cluster struct {
 	nodes []*broker
 	*admin
@@ -22,17 +25,16 @@ type cluster struct {
 // startCluster starts c.Nodes processes at once; command is how one starts on its configuration.
 func startCluster(ctx context.Context, c Config, command func(node Config, file string) (*exec.Cmd, error)) (Instance, error) {
 	var voters []string
-	for i := range c.Nodes {
+	for i := range min(c.Nodes, maxControllers) {
 		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, c.Port+2*i+1))
 	}
 	cl := &cluster{nodes: make([]*broker, c.Nodes)}
 	errs := make([]error, c.Nodes)
 	var wg sync.WaitGroup
 	for i := range c.Nodes {
-		node := Config{Dir: filepath.Join(c.Dir, fmt.Sprint(i+1)), Port: c.Port + 2*i}
+		node := c.node(i, voters)
 		wg.Go(func() {
-			extra := append(clusterLines(i+1, voters), c.Extra...)
-			file, err := writeProperties(node.Dir, common(node.Port, node.Dir, extra))
+			file, err := writeProperties(node.Dir, common(node))
 			if err != nil {
 				errs[i] = err
 				return
@@ -59,16 +61,27 @@ func startCluster(ctx context.Context, c Config, command func(node Config, file 
 	return cl, nil
 }
 
-// clusterLines are the configuration of a node beside that of every broker. Nothing that happens while the processes stand
-// still because another server is measured may count as a failure.
-func clusterLines(id int, voters []string) []string {
-	return []string{
-		fmt.Sprintf("node.id=%d", id),
+// node returns the configuration of a cluster's node, from 0 on.
+func (c Config) node(i int, voters []string) Config {
+	c.Dir = filepath.Join(c.Dir, fmt.Sprint(i+1))
+	c.Port += 2 * i
+	if i > 0 {
+		c.debugAddr = ""
+	}
+	lines := []string{
+		fmt.Sprintf("node.id=%d", i+1),
 		"controller.quorum.voters=" + strings.Join(voters, ","),
 		fmt.Sprintf("offsets.topic.replication.factor=%d", len(voters)),
-		"replica.lag.time.max.ms=3600000",
-		"controller.quorum.fetch.timeout.ms=60000",
 	}
+	if i >= len(voters) {
+		lines = append(lines, "process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", c.Port))
+	}
+	if !c.usualTimes {
+		// Nothing that happens while the processes stand still because another server is measured may count as a failure.
+		lines = append(lines, "replica.lag.time.max.ms=3600000", "controller.quorum.fetch.timeout.ms=60000")
+	}
+	c.Extra = append(lines, c.Extra...)
+	return c
 }
 
 func (c *cluster) Addrs() (addrs []string) {

@@ -38,9 +38,10 @@ func (o Outcome) RatioToLimit(server, figure string) (float64, error) {
 	if MoreIsBetter(figure) {
 		worst = 0
 	}
-	ratios := Goal{Server: server, Beside: LimitName, Figure: figure}.rounds(o)
+	ratios := make([]float64, len(a.Runs))
 	for i := range ratios {
-		if _, ok := a.Runs[i][figure]; ok && limit.Runs[i][figure] != 0 {
+		if v, ok := a.Runs[i][figure]; ok && limit.Runs[i][figure] != 0 {
+			ratios[i] = v / limit.Runs[i][figure]
 			measured = true
 		} else {
 			ratios[i] = worst

@@ -16,6 +16,7 @@ type Figures map[string]float64
 const (
 	Requests   = "requests/s"
 	Records    = "records/s"
+	Commits    = "commits/s"
 	MBps       = "MB/s"
 	P50        = "p50 ms"
 	P99        = "p99 ms"
@@ -30,6 +31,8 @@ const (
 	RSSAnon    = "RSS anon MB"
 	RSSFile    = "RSS file MB"
 	RSSMost    = "RSS of the largest MB"
+	PerConn    = "KB/connection" // resident memory
+	Cores      = "server cores"  // processor time divided by the time that has passed
 	Millis     = "ms"
 	Deliver50  = "delivered p50 ms"
 	Deliver99  = "delivered p99 ms"
@@ -47,6 +50,7 @@ type figure struct {
 // known is in the order of columns; what is not here is shown after them, and less of it is better.
 var known = []figure{
 	{Requests, "%.0f", true}, {Records, "%.0f", true}, {MBps, "%.1f", true}, {ReadMBps, "%.1f", true}, {Millis, "%.1f", false},
+	{Commits, "%.0f", true}, {Cores, "%.3f", false},
 	{P50, "%.3f", false}, {P99, "%.3f", false}, {P999, "%.3f", false},
 	{Deliver50, "%.3f", false}, {Deliver99, "%.3f", false}, {Deliver999, "%.3f", false},
 	{CPUperGB, "%.3f", false}, {CPUperM, "%.1f", false}, {ClientGB, "%.3f", false}, {ClientM, "%.1f", false},

@@ -1,43 +1,64 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 )
 
-// Goal is a bound for the ratio of a figure on two servers: a lower one if more is better.
+// Goal is a bound for a figure divided by another one: a lower bound if more is better. The divisor is from another server
+// (Beside), from another case (ByCase), or has another name (ByFigure). Without any of these, Ratio bounds the figure itself.
 type Goal struct {
 	Text, Case, Figure string
 	Server, Beside     string
+	ByCase, ByFigure   string
 	Ratio              float64
 	EveryRound         bool // the worst round counts, not the medians
 	Paired             bool // the median of the rounds' ratios counts
 }
 
-// ratio is NaN if one of the servers was not measured.
-func (g Goal) ratio(o Outcome) float64 {
-	a, b := o.Column(g.Server), o.Column(g.Beside)
-	if a == nil || b == nil {
-		return math.NaN()
+// divisor names what the figure is divided by. It is empty if the goal bounds the figure itself.
+func (g Goal) divisor() string { return cmp.Or(g.Beside, g.ByCase, g.ByFigure) }
+
+// values returns the figure and its divisor, round by round.
+func (g Goal) values(cases []Outcome) (figures, divisors []float64) {
+	figures = valuesOf(cases, g.Case, g.Server, g.Figure)
+	if g.divisor() == "" {
+		return figures, slices.Repeat([]float64{1}, len(figures))
 	}
+	return figures, valuesOf(cases, cmp.Or(g.ByCase, g.Case), cmp.Or(g.Beside, g.Server), cmp.Or(g.ByFigure, g.Figure))
+}
+
+// valuesOf returns a figure of each round that has measured it.
+func valuesOf(cases []Outcome, name, server, figure string) []float64 {
+	i := slices.IndexFunc(cases, func(o Outcome) bool { return o.Name == name })
+	if i < 0 || cases[i].Column(server) == nil {
+		return nil
+	}
+	return cases[i].Column(server).values(figure)
+}
+
+// ratio is NaN if the figure or its divisor was not measured.
+func (g Goal) ratio(cases []Outcome) float64 {
 	switch {
 	case g.Paired:
-		return spread(g.rounds(o)).Median
+		return spread(g.rounds(cases)).Median
 	case !g.EveryRound:
-		return a.Spread(g.Figure).Median / b.Spread(g.Figure).Median
+		figures, divisors := g.values(cases)
+		return spread(figures).Median / spread(divisors).Median
 	case MoreIsBetter(g.Figure):
-		return spread(g.rounds(o)).Least
+		return spread(g.rounds(cases)).Least
 	}
-	return spread(g.rounds(o)).Most
+	return spread(g.rounds(cases)).Most
 }
 
 // rounds returns the ratio of each round.
-func (g Goal) rounds(o Outcome) (ratios []float64) {
-	a, b := o.Column(g.Server), o.Column(g.Beside)
-	for i := range min(len(a.Runs), len(b.Runs)) {
-		ratios = append(ratios, a.Runs[i][g.Figure]/b.Runs[i][g.Figure])
+func (g Goal) rounds(cases []Outcome) (ratios []float64) {
+	figures, divisors := g.values(cases)
+	for i := range min(len(figures), len(divisors)) {
+		ratios = append(ratios, figures[i]/divisors[i])
 	}
 	return ratios
 }
@@ -46,24 +67,26 @@ func (g Goal) rounds(o Outcome) (ratios []float64) {
 func Goals(goals []Goal, cases []Outcome) string {
 	var b strings.Builder
 	for _, g := range goals {
-		i := slices.IndexFunc(cases, func(o Outcome) bool { return o.Name == g.Case })
-		if i < 0 || math.IsNaN(g.ratio(cases[i])) {
+		got := g.ratio(cases)
+		if math.IsNaN(got) {
 			continue
 		}
 		if b.Len() == 0 {
 			b.WriteString("| | divided by | goal | measured | met |\n|---|---|---|---:|---|\n")
 		}
-		got := g.ratio(cases[i])
 		bound, met := "at most", got <= g.Ratio
 		if MoreIsBetter(g.Figure) {
 			bound, met = "at least", got >= g.Ratio
 		}
 		measured := fmt.Sprintf("%.3g", got)
+		if got >= 999.5 {
+			measured = short(got)
+		}
 		if g.Paired {
-			least, most := medianRange(g.rounds(cases[i]))
+			least, most := medianRange(g.rounds(cases))
 			measured += fmt.Sprintf(" (%.2f to %.2f)", least, most)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s %g | %s | %s |\n", g.Text, g.Beside, bound, g.Ratio, measured, map[bool]string{true: "yes", false: "**no**"}[met])
+		fmt.Fprintf(&b, "| %s | %s | %s %g | %s | %s |\n", g.Text, g.divisor(), bound, g.Ratio, measured, map[bool]string{true: "yes", false: "**no**"}[met])
 	}
 	return b.String()
 }

@@ -9,11 +9,37 @@ func TestGoals(t *testing.T) {
 	one := Figures{MBps: 1, P99: 1}
 	cases := []Outcome{{Name: "c", Columns: []Column{{"a", []Figures{one, {MBps: 3, P99: 3}, {MBps: 4, P99: 4}}}, {"b", []Figures{one, one, one}}}}}
 	got := Goals([]Goal{
-		{"median", "c", MBps, "a", "b", 2, false, false}, {"worst", "c", MBps, "a", "b", 2, true, false}, {"time", "c", P99, "a", "b", 2, false, false},
-		{"paired", "c", MBps, "a", "b", 2, false, true},
-		{"not measured", "c", MBps, "a", "x", 2, false, false},
+		{Text: "median", Case: "c", Figure: MBps, Server: "a", Beside: "b", Ratio: 2},
+		{Text: "worst", Case: "c", Figure: MBps, Server: "a", Beside: "b", Ratio: 2, EveryRound: true},
+		{Text: "time", Case: "c", Figure: P99, Server: "a", Beside: "b", Ratio: 2},
+		{Text: "paired", Case: "c", Figure: MBps, Server: "a", Beside: "b", Ratio: 2, Paired: true},
+		{Text: "not measured", Case: "c", Figure: MBps, Server: "a", Beside: "x", Ratio: 2},
 	}, cases)
 	if want := "|\n| median | b | at least 2 | 3 | yes |\n| worst | b | at least 2 | 1 | **no** |\n| time | b | at most 2 | 3 | **no** |\n| paired | b | at least 2 | 3 (1.00 to 4.00) | yes |\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s", got)
+	}
+}
+
+// A goal bounds a figure itself, or its ratio to another figure or case. A figure that is missing meets no goal.
+func TestGoalsOnOneServer(t *testing.T) {
+	cases := []Outcome{
+		{Name: "large", Columns: []Column{{"a", []Figures{{P50: 2, P99: 8}, {P50: 2, P99: 8}, {P50: 2, P99: 3000}}}}},
+		{Name: "small", Columns: []Column{{"a", []Figures{{P99: 4}}}}},
+	}
+	got := Goals([]Goal{
+		{Text: "itself", Case: "large", Figure: P99, Server: "a", Ratio: 10},
+		{Text: "worst", Case: "large", Figure: P99, Server: "a", Ratio: 10, EveryRound: true},
+		{Text: "figure", Case: "large", Figure: P99, Server: "a", ByFigure: P50, Ratio: 3},
+		{Text: "case", Case: "large", Figure: P99, Server: "a", ByCase: "small", Ratio: 3},
+		{Text: "missing", Case: "small", Figure: P50, Server: "a", Ratio: 3, EveryRound: true},
+	}, cases)
+	want := `|
+| itself |  | at most 10 | 8 | yes |
+| worst |  | at most 10 | 3,000 | **no** |
+| figure | p50 ms | at most 3 | 4 | **no** |
+| case | small | at most 3 | 2 | yes |
+`
+	if !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%s\nwant it to end in\n%s", got, want)
 	}
 }

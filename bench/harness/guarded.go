@@ -73,6 +73,9 @@ func writeCertificate(dir string) (file string, err error) {
 	return file, errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(file, text, 0o600))
 }
 
+// LoginUser is who the clients of a Login are.
+const LoginUser = "bench"
+
 // Login is a server whose clients log in with SCRAM, may do what ACLs allow, and have quotas that they do not reach.
 type Login struct{ Server }
 
@@ -82,7 +85,7 @@ func (s Login) Has(c *Case) bool {
 }
 
 func (s Login) Start(ctx context.Context, c Config) (Instance, error) {
-	user := sasl.Credentials{User: "bench", Password: rand.Text()}
+	user := sasl.Credentials{User: LoginUser, Password: rand.Text()}
 	g, err := startGuarded(ctx, s.Server, c, "SASL_PLAINTEXT", load.DialLogin(sasl.ScramSHA512, user),
 		"sasl.enabled.mechanisms="+sasl.ScramSHA512,
 		"listener.name.clients.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",

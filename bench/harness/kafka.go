@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,14 +91,14 @@ func Gone(ctx context.Context, dirs []string, topic string) error {
 }
 
 // common is the configuration of Kafka's broker and of ours.
-func common(port int, dir string, extra []string) []string {
-	return append([]string{
+func common(c Config) []string {
+	lines := []string{
 		"node.id=1",
 		"process.roles=broker,controller",
-		fmt.Sprintf("controller.quorum.voters=1@localhost:%d", port+1),
+		fmt.Sprintf("controller.quorum.voters=1@localhost:%d", c.Port+1),
 		"controller.listener.names=CONTROLLER",
-		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", port, port+1),
-		"log.dirs=" + filepath.Join(dir, "data"),
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", c.Port, c.Port+1),
+		"log.dirs=" + filepath.Join(c.Dir, "data"),
 		"offsets.topic.replication.factor=1",
 		"transaction.state.log.replication.factor=1",
 		"transaction.state.log.min.isr=1",
@@ -105,11 +106,16 @@ func common(port int, dir string, extra []string) []string {
 		"share.coordinator.state.topic.min.isr=1",
 		"group.initial.rebalance.delay.ms=0",
 		"web.listener=http://localhost:0", // gregor is measured with its metrics
-		"log.retention.check.interval.ms=100",
-		"log.segment.delete.delay.ms=100",
+	}
+	if !c.usualTimes {
+		lines = append(lines, "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=100")
 		// A server that stands still while another is measured is not one that has died.
-		"broker.session.timeout.ms=3600000",
-	}, extra...)
+		lines = append(lines, "broker.session.timeout.ms=3600000")
+	}
+	if c.debugAddr != "" {
+		lines = append(lines, "web.listener=http://"+c.debugAddr, "web.debug.enable=true")
+	}
+	return append(lines, c.Extra...)
 }
 
 func writeProperties(dir string, lines []string) (string, error) {
@@ -137,7 +143,7 @@ func (b *broker) start(ctx context.Context, cmd *exec.Cmd, c Config) (Instance, 
 
 // startOne starts a single node; command is how it starts on its configuration.
 func startOne(ctx context.Context, b *broker, c Config, command func(node Config, file string) (*exec.Cmd, error)) (Instance, error) {
-	file, err := writeProperties(c.Dir, common(c.Port, c.Dir, c.Extra))
+	file, err := writeProperties(c.Dir, common(c))
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +205,7 @@ func (Apache) Start(ctx context.Context, c Config) (Instance, error) {
 		if err := format(ctx, k, node.Dir, file); err != nil {
 			return nil, err
 		}
-		args := append(append([]string{}, ApacheJava...), quietLogs...)
+		args := slices.Concat(ApacheJava, quietLogs, c.Java)
 		return exec.Command("java", append(args, "-cp", k.ClassPath(), "kafka.Kafka", file)...), nil
 	}
 	c.Extra = append([]string{"log.initial.task.delay.ms=100"}, c.Extra...)

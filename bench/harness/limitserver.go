@@ -26,8 +26,8 @@ func (l Limit) Name() string {
 	return LimitName
 }
 
-// Has says that the disk matters only where many segments roll.
-func (l Limit) Has(c *Case) bool { return !l.Disk || c.Name == "large" }
+// Has says that the disk matters only where many segments roll, and that the limit is no whole broker.
+func (l Limit) Has(c *Case) bool { return !c.Production && (!l.Disk || c.Name == "large") }
 
 // limitInstance starts its process anew for every topic, whose partitions and flushing are given to the process.
 type limitInstance struct {

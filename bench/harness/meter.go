@@ -3,6 +3,7 @@ package harness
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 type Usage struct {
 	Elapsed time.Duration
 	Server  time.Duration // processor time of all of the server's processes
+	JIT     time.Duration // that of Java's compilers, if it is left out of Server
 	Client  time.Duration // and of this one, which makes the load
 	Machine time.Duration // and of everything on the machine, with interrupts and the kernel's own threads
 	RSSAnon int64         // bytes at the end, of all of the server's processes: memory of their own
@@ -19,28 +21,38 @@ type Usage struct {
 	RSSMost int64         // of the process that had most, both together
 }
 
+// Cores returns how many processors a processor time of this while has kept busy.
+func (u Usage) Cores(used time.Duration) float64 { return used.Seconds() / u.Elapsed.Seconds() }
+
 type meter struct {
-	pids                    []int
-	started                 time.Time
-	server, client, machine time.Duration
+	pids                         []int
+	withoutJIT                   bool
+	started                      time.Time
+	server, jit, client, machine time.Duration
 }
 
-func newMeter(pids []int) *meter {
-	m := &meter{pids: pids}
-	m.server, m.client, m.machine = m.used(), CPU(os.Getpid()), machineCPU()
+func newMeter(pids []int, withoutJIT bool) *meter {
+	m := &meter{pids: pids, withoutJIT: withoutJIT}
+	m.server, m.jit = m.used()
+	m.client, m.machine = CPU(os.Getpid()), machineCPU()
 	m.started = time.Now()
 	return m
 }
 
-func (m *meter) used() (sum time.Duration) {
+func (m *meter) used() (server, jit time.Duration) {
 	for _, pid := range m.pids {
-		sum += CPU(pid)
+		if m.withoutJIT {
+			jit += compilerCPU(pid)
+		}
+		server += CPU(pid)
 	}
-	return sum
+	return server - jit, jit
 }
 
 func (m *meter) stop() Usage {
-	u := Usage{Elapsed: time.Since(m.started), Server: m.used() - m.server, Client: CPU(os.Getpid()) - m.client, Machine: machineCPU() - m.machine}
+	u := Usage{Elapsed: time.Since(m.started), Client: CPU(os.Getpid()) - m.client, Machine: machineCPU() - m.machine}
+	server, jit := m.used()
+	u.Server, u.JIT = server-m.server, jit-m.jit
 	for _, pid := range m.pids {
 		anon, file := Resident(pid)
 		u.RSSAnon += anon
@@ -52,20 +64,30 @@ func (m *meter) stop() Usage {
 
 const tick = time.Second / 100 // of the times in /proc, on every Linux that Go runs on
 
-// CPU is the processor time that a process has used; zero where the system does not tell.
-func CPU(pid int) time.Duration {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+// compilerCPU is the processor time of a Java process's compiler threads. Linux keeps 15 bytes of a thread's name.
+func compilerCPU(pid int) (sum time.Duration) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
+	for _, thread := range threads {
+		name, _ := os.ReadFile(thread + "/comm")
+		if strings.Contains(string(name), "CompilerThre") {
+			ns, _ := numberAfter(thread+"/schedstat", "")
+			sum += time.Duration(ns)
+		}
+	}
+	return sum
+}
+
+// numberAfter reads the number that follows a label in a file of /proc.
+func numberAfter(path, label string) (n int64, err error) {
+	b, err := os.ReadFile(path)
 	if err != nil {
-		return 0
+		return 0, err
 	}
-	_, rest, _ := strings.Cut(string(b), ") ")
-	f := strings.Fields(rest)
-	if len(f) < 13 {
-		return 0
+	_, rest, _ := strings.Cut(string(b), label)
+	if _, err := fmt.Sscan(rest, &n); err != nil {
+		return 0, fmt.Errorf("%s has no number after %q: %w", path, label, err)
 	}
-	user, _ := strconv.ParseInt(f[11], 10, 64)
-	system, _ := strconv.ParseInt(f[12], 10, 64)
-	return time.Duration(user+system) * tick
+	return n, nil
 }
 
 // machineCPU is what all processors have done since the start: not idle, not waiting for a disk, not taken by the host.

@@ -79,6 +79,23 @@ func (p *Process) Stop() {
 	}
 }
 
+// Shutdown asks the process to end, and waits for it. Unlike Stop, it reports an end that was not clean.
+func (p *Process) Shutdown(ctx context.Context) error {
+	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	select {
+	case <-p.done:
+	case <-ctx.Done():
+		return fmt.Errorf("the server does not end: %w", context.Cause(ctx))
+	}
+	const javaAfterSIGTERM = 143
+	if p.cmd.ProcessState.ExitCode() == javaAfterSIGTERM {
+		return nil
+	}
+	return p.err
+}
+
 // Ready waits until a broker answers ApiVersions.
 func (p *Process) Ready(ctx context.Context, addr string) error {
 	return p.Await(ctx, func(ctx context.Context) error { return Ask(ctx, addr) })

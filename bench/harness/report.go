@@ -104,6 +104,9 @@ func (o Outcome) Table() string {
 		}
 		b.WriteString("\n")
 	}
+	for _, note := range o.Notes {
+		fmt.Fprintf(&b, "\n%s\n", note)
+	}
 	return b.String()
 }
 

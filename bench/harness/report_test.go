@@ -144,3 +144,13 @@ func TestDocument(t *testing.T) {
 		t.Error("a marker that is not there was found")
 	}
 }
+
+// A line keeps the server's figure where the peer has none, and is left out where the server has none.
+func TestSideBySide(t *testing.T) {
+	cases := []Outcome{{Name: "c", Columns: []Column{{"a", []Figures{{P50: 2, P99: 3}}}, {"b", []Figures{{P50: 8, P999: 9}}}}}}
+	got := SideBySide([]Line{{"both", "c", P50, "ms"}, {"ours", "c", P99, "ms"}, {"theirs", "c", P999, "ms"}}, cases, "a", Peer{"b", "B"})
+	want := "| | a | B | ratio |\n|---|---:|---:|---:|\n| both | 2.0 ms | 8.0 ms | 4.0 |\n| ours | 3.0 ms |  |  |\n"
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}

@@ -5,28 +5,32 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
 // Options says what is measured and how.
 type Options struct {
-	Cases   *regexp.Regexp
-	Servers *regexp.Regexp
-	Rounds  int           // that count, on each server
-	Time    time.Duration // of what is measured in a run
-	Warmup  time.Duration // before it, in every run
-	Discard int           // rounds before those that count
-	Settle  time.Duration // of the load in such a round on a Settler, if that is longer than Time
-	Touch   int           // MB of memory before each run
-	Dir     string        // for the servers' data; empty: a new one below the system's
-	Port    int           // the first that servers get
-	Binary  string        // gregor's program, whose tools are clients of any server
-	Out     io.Writer     // progress
+	Cases    *regexp.Regexp
+	Servers  *regexp.Regexp
+	Rounds   int           // that count, on each server
+	Time     time.Duration // of what is measured in a run
+	Warmup   time.Duration // before it, in every run
+	Discard  int           // rounds before those that count
+	Settle   time.Duration // of the load in such a round on a Settler, if that is longer than Time
+	Touch    int           // MB of memory before each run
+	Dir      string        // for the servers' data; empty: a new one below the system's
+	Port     int           // the first that servers get
+	Binary   string        // gregor's program, whose tools are clients of any server
+	Out      io.Writer     // progress
+	Small    bool          // production cases run at a small size
+	Profiles string        // a directory for gregor's CPU profiles; empty: none are taken
 }
 
 // Column is what a case measured on one server, run by run.
@@ -43,6 +47,7 @@ type Outcome struct {
 	Main    string   `json:"main"`
 	Show    []string `json:"show"`
 	Columns []Column `json:"servers"`
+	Notes   []string `json:"notes,omitempty"` // what was not measured, and why
 }
 
 // Column returns a server's, or nil.
@@ -54,133 +59,186 @@ func (o Outcome) Column(server string) *Column {
 }
 
 // Spread is that of one figure on a server.
-func (c Column) Spread(name string) Spread {
-	var values []float64
+func (c Column) Spread(name string) Spread { return spread(c.values(name)) }
+
+func (c Column) values(name string) (values []float64) {
 	for _, r := range c.Runs {
 		if v, ok := r[name]; ok {
 			values = append(values, v)
 		}
 	}
-	return spread(values)
+	return values
 }
 
-// Run measures every chosen case on every chosen server.
-func Run(ctx context.Context, o Options, servers []Server, cases []Case) ([]Outcome, error) {
+// Run measures every chosen case on every chosen server, and hands each outcome to done as soon as it is there. It goes on after a
+// failure, and returns all of them.
+func Run(ctx context.Context, o Options, servers []Server, cases []Case, done func(Outcome) error) error {
 	if o.Dir == "" {
 		dir, err := os.MkdirTemp("", "gregor-bench-")
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer os.RemoveAll(dir)
 		o.Dir = dir
 	}
 	defer os.RemoveAll(o.old())
-	var outcomes []Outcome
+	var errs []error
 	for _, c := range cases {
 		if !o.Cases.MatchString(c.Name) {
 			continue
 		}
 		out, err := o.measure(ctx, c, servers)
-		if err != nil {
-			return outcomes, fmt.Errorf("%s: %w", c.Name, err)
+		if ctx.Err() != nil {
+			return errors.Join(append(errs, context.Cause(ctx))...)
 		}
+		errs = append(errs, err)
 		if len(out.Columns) > 0 {
-			outcomes = append(outcomes, out)
+			errs = append(errs, done(out))
 		}
 	}
-	return outcomes, nil
+	return errors.Join(errs...)
 }
 
 // started is a server that runs for a case.
 type started struct {
 	Server
 	Instance // nil while it does not run
-	column   Column
+	profiler *profiler
+	runs     []Figures
+	notes    []string
+	left     bool // it has failed, or does not have the case
+	err      error
 }
 
-func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Outcome, err error) {
-	out = Outcome{Name: c.Name, Title: c.Title, Main: c.Main, Show: c.Show}
-	if c.Paired {
-		o = o.paired()
-	}
-	var all []*started
-	defer func() {
-		for _, s := range all {
-			if err != nil && s.Instance != nil {
-				err = fmt.Errorf("%w\nlog of %s:\n%s", err, s.Name(), tail(s.Log(), 2000))
-			}
-			err = errors.Join(err, o.end(s, c.Fresh))
-		}
-	}()
+// choose returns the servers of a case.
+func (o *Options) choose(c *Case, servers []Server) (all []*started) {
 	for _, s := range servers {
 		if !o.Servers.MatchString(s.Name()) || c.Only != nil && !slices.Contains(c.Only, s.Name()) {
 			continue
 		}
-		if has, ok := s.(Chooser); ok && !has.Has(&c) {
+		if has, ok := s.(Chooser); ok && !has.Has(c) {
 			continue
 		}
-		all = append(all, &started{Server: s, column: Column{Server: s.Name()}})
+		one := &started{Server: s}
+		if why, ok := c.Except[s.Name()]; ok {
+			one.left = true
+			one.notes = []string{s.Name() + ": " + why}
+		}
+		all = append(all, one)
 	}
-	discard := o.Discard
-	if c.Fresh {
+	return all
+}
+
+func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Outcome, err error) {
+	if c.Paired {
+		o = o.paired()
+	}
+	all := o.choose(&c, servers)
+	rounds, discard := o.Rounds, o.Discard
+	switch {
+	case c.Series != nil:
+		rounds, discard = 1, 0
+		c.Config.usualTimes = true
+	case c.Fresh:
 		discard = 0
 	}
-	for round := range o.Rounds + discard {
+	for round := range rounds + discard {
 		// The server that follows Apache Kafka is a fifth slower, so with more than two the order changes.
-		order := slices.Clone(all)
+		order := slices.DeleteFunc(slices.Clone(all), func(s *started) bool { return s.left })
 		if len(order) > 2 || c.Paired {
 			rand.New(rand.NewPCG(uint64(round), 0)).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 		}
 		for _, s := range order {
-			t := &Target{Case: &c, Server: s.Name(), Topic: fmt.Sprintf("bench-%d", round), Round: max(0, round-discard+1),
-				Time: o.Time, Warmup: o.Warmup, Options: o}
-			if settles(s.Server) && t.Round == 0 {
-				t.Time = max(t.Time, o.Settle)
-			}
-			figures, err := o.once(ctx, s, t)
-			if errors.Is(err, ErrNotThisOne) {
-				all = slices.DeleteFunc(all, func(a *started) bool { return a == s })
-				if err := o.end(s, c.Fresh); err != nil {
-					return out, err
-				}
-				continue
-			}
-			if err != nil {
-				return out, fmt.Errorf("%s: %w", s.Name(), err)
-			}
-			if c.Paired {
-				figures = Figures{c.Main: figures[c.Main]}
-			}
-			if t.Round > 0 {
-				s.column.Runs = append(s.column.Runs, figures)
-			}
-			o.progress(t, figures)
-			if c.Fresh || c.Paired && (round+1)%pairsPerStart == 0 {
-				if err := o.end(s, c.Fresh); err != nil {
-					return out, err
-				}
+			o.turn(ctx, s, &Target{Case: &c, Server: s.Name(), Topic: fmt.Sprintf("bench-%d", round), Round: max(0, round-discard+1),
+				Time: o.Time, Warmup: o.Warmup, Options: o, settles: settles(s.Server)})
+			if s.left || c.Fresh || c.Series != nil || c.Paired && (round+1)%pairsPerStart == 0 {
+				err = errors.Join(err, o.end(s, c.Fresh))
 			}
 		}
 	}
+	out = Outcome{Name: c.Name, Title: c.Title, Main: c.Main, Show: c.Show}
 	for _, s := range all {
-		out.Columns = append(out.Columns, s.column)
+		err = errors.Join(err, s.err, o.end(s, c.Fresh))
+		out.Notes = append(out.Notes, s.notes...)
+		if len(s.runs) > 0 {
+			out.Columns = append(out.Columns, Column{Server: s.Name(), Runs: s.runs})
+		}
 	}
-	return out, nil
+	return out, err
+}
+
+// turn makes one run, and keeps its figures or its failure with the server.
+func (o *Options) turn(ctx context.Context, s *started, t *Target) {
+	if t.settles && t.Round == 0 {
+		t.Time = max(t.Time, o.Settle)
+	}
+	figures, err := o.once(ctx, s, t)
+	if err == nil && t.Case.Series == nil {
+		err = t.keep(0, figures)
+	}
+	if err == nil && s.profiler != nil {
+		err = s.profiler.err
+	}
+	s.left = err != nil
+	if s.left && !errors.Is(err, ErrNotThisOne) {
+		cause, _, _ := strings.Cut(err.Error(), "\n")
+		t.Note("failed: " + cause)
+		s.err = fmt.Errorf("%s: %s: %w", t.Case.Name, s.Name(), err)
+		if s.Instance != nil {
+			s.err = fmt.Errorf("%w\nlog of %s:\n%s", s.err, s.Name(), tail(s.Log(), 2000))
+		}
+		if o.Out != nil {
+			fmt.Fprintf(o.Out, "%-12s %-16s failed: %s\n", t.Case.Name, t.Server, cause)
+		}
+	}
+	s.runs = append(s.runs, t.runs...)
+	s.notes = append(s.notes, t.notes...)
+}
+
+// keep shows figures, and adds them to the target's i-th run if the round counts.
+func (t *Target) keep(i int, f Figures) error {
+	if t.Case.Paired {
+		f = Figures{t.Case.Main: f[t.Case.Main]}
+	}
+	t.Options.progress(t, f)
+	if t.Round == 0 {
+		return nil
+	}
+	for name, v := range f {
+		if math.IsNaN(v) || math.IsInf(v, 0) { // JSON has no such numbers, so the whole report would be lost
+			return fmt.Errorf("the figure %q is %v", name, v)
+		}
+	}
+	if i == len(t.runs) {
+		t.runs = append(t.runs, Figures{})
+	}
+	t.runs[i].Add(f)
+	return nil
 }
 
 // begin starts a server if it does not run.
-func (o *Options) begin(ctx context.Context, s *started, config Config) (err error) {
+func (o *Options) begin(ctx context.Context, s *started, c *Case) (err error) {
 	if s.Instance != nil {
 		return nil
 	}
+	config, server := c.Config, s.Server
 	config.Dir = filepath.Join(o.Dir, s.Name())
-	if config.Port, err = freePort(o.Port, 20); err != nil {
+	if config.Port, err = freePort(o.Port, config.ports()); err != nil {
 		return err
 	}
-	if s.Instance, err = s.Start(ctx, config); err != nil && !errors.Is(err, ErrNotThisOne) {
-		err = fmt.Errorf("start: %w", err)
+	if _, ours := unguarded(server).(Gregor); ours && o.Profiles != "" && !c.Paired {
+		config.debugAddr = fmt.Sprintf("localhost:%d", config.Port+config.ports()-1)
+		s.profiler = &profiler{addr: config.debugAddr, dir: filepath.Join(o.Profiles, c.Name), server: s.Name()}
 	}
-	return err
+	if config.Login {
+		server = Login{server}
+	}
+	instance, err := server.Start(ctx, config)
+	if err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
+	s.Instance = instance
+	return nil
 }
 
 // end closes a server and removes its data, or puts the data away until everything has been measured.
@@ -208,12 +266,20 @@ func (o *Options) old() string { return filepath.Join(o.Dir, ".old") }
 
 // once is one run on one server, which stands still before and after.
 func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, err error) {
-	if err := o.begin(ctx, s, t.Case.Config); err != nil {
+	if err := o.begin(ctx, s, t.Case); err != nil {
 		return nil, err
 	}
-	t.Instance = s.Instance
+	t.Instance, t.profiler = s.Instance, s.profiler
 	resume(t.Pids())
 	defer func() { pause(t.Pids()) }()
+	if t.Case.Production {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, o.patience())
+		defer cancel()
+	}
+	if t.Case.Series != nil {
+		return nil, t.series(ctx)
+	}
 	topics := t.topics()
 	for i, topic := range topics {
 		if err := t.Create(ctx, topic); err != nil {
@@ -236,6 +302,11 @@ func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, e
 		return d.Drive(ctx, t)
 	}
 	return t.Case.Measure(ctx, t)
+}
+
+// patience is the time after which a run of a production case is taken to hang.
+func (o *Options) patience() time.Duration {
+	return 4*time.Minute + 2*o.Settle + 4*time.Duration(o.Rounds)*o.Time
 }
 
 func (t *Target) topics() []Topic {

@@ -15,11 +15,19 @@ import (
 // Config says how a server is started.
 type Config struct {
 	Dir   string   // its data, empty and its own
-	Port  int      // the first of twenty that are free
+	Port  int      // the first of those that are free: twenty, or what the nodes need
 	Nodes int      // 0: one
 	Extra []string // key=value lines for every server that reads Kafka's server.properties
 	Flush bool     // for a server that has no such thing for each topic
+	Java  []string // options for Apache Kafka, after those of its scripts
+	Login bool     // the server is started as a Login, under its own name
+
+	usualTimes bool   // the server is never paused and need not delete promptly, so timeouts and intervals have their defaults
+	debugAddr  string // where gregor's first node serves profiles; empty: nowhere
 }
+
+// ports counts two for each node, and one for profiles.
+func (c Config) ports() int { return max(20, 2*c.Nodes+1) }
 
 // Topic is a topic to be made.
 type Topic struct {
@@ -30,6 +38,7 @@ type Topic struct {
 	Keep         int64 // bytes of each partition; 0: 200 MB
 	SegmentBytes int64 // 0: 64 MiB
 	Compact      bool
+	Compression  string // what the broker stores; empty: what the producer sent
 }
 
 func (t Topic) segment() int64 { return cmp.Or(t.SegmentBytes, segmentBytes) }
@@ -47,14 +56,19 @@ type Server interface {
 type Settler interface{ Settles() }
 
 func settles(s Server) bool {
+	_, is := unguarded(s).(Settler)
+	return is
+}
+
+// unguarded returns the server inside a TLS or a Login, and any other as it is.
+func unguarded(s Server) Server {
 	switch guarded := s.(type) {
 	case TLS:
-		s = guarded.Server
+		return guarded.Server
 	case Login:
-		s = guarded.Server
+		return guarded.Server
 	}
-	_, is := s.(Settler)
-	return is
+	return s
 }
 
 // Instance is a server that runs.
@@ -100,6 +114,9 @@ func topicConfig(t Topic) map[string]*string {
 	set("file.delete.delay.ms", "0")
 	if t.Compact {
 		set("cleanup.policy", "compact")
+	}
+	if t.Compression != "" {
+		set("compression.type", t.Compression)
 	}
 	if t.Flush {
 		set("flush.messages", "1")

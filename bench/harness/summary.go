@@ -45,6 +45,28 @@ func Ratios(lines []Line, cases []Outcome, server string, peers []Peer) string {
 	return b.String()
 }
 
+// SideBySide writes a table with the figures of a server and of one peer, and how many times better the server's is. Lines that
+// were not measured on the server are left out.
+func SideBySide(lines []Line, cases []Outcome, server string, peer Peer) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| | %s | %s | ratio |\n|---|---:|---:|---:|\n", server, peer.Title)
+	for _, l := range lines {
+		v := spread(valuesOf(cases, l.Case, server, l.Figure)).Median
+		w := spread(valuesOf(cases, l.Case, peer.Server, l.Figure)).Median
+		if !math.IsNaN(v) {
+			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", l.Text, l.show(v), l.show(w), better(l.Figure, v, w))
+		}
+	}
+	return b.String()
+}
+
+func (l Line) show(v float64) string {
+	if math.IsNaN(v) {
+		return ""
+	}
+	return short(v) + " " + l.Unit
+}
+
 // better is how many times better v is than w, or empty if one of them was not measured.
 func better(figure string, v, w float64) string {
 	if !MoreIsBetter(figure) {

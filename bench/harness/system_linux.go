@@ -1,6 +1,25 @@
 package harness
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
 
 // preferHugePages makes b take the large free blocks of memory, which the page cache uses too. Without them it takes small pages.
 func preferHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_HUGEPAGE) }
+
+// CPU is the processor time that a process has used; zero where the system does not tell. The ticks of /proc are too coarse for an
+// idle server.
+func CPU(pid int) time.Duration {
+	clock := int32(^pid<<3 | 2) // as clock_getcpuclockid(3) makes it
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
+		return 0
+	}
+	return time.Duration(used.Nano())
+}
+
+// dropCleanPages takes a file out of the page cache, as far as it is synced.
+func dropCleanPages(f *os.File) error { return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }

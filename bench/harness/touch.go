@@ -23,6 +23,15 @@ func touch(ctx context.Context, mb int) error {
 	return nil
 }
 
+// TouchMemory prepares so many MB for the page cache, unless the options say that nothing is touched. The host takes free memory
+// back within seconds, so a series calls it right before it needs the memory.
+func (t *Target) TouchMemory(ctx context.Context, mb int) error {
+	if t.Options.Touch == 0 {
+		return nil
+	}
+	return touch(ctx, mb)
+}
+
 // Touch is that process.
 func Touch(args []string) error {
 	if len(args) != 1 {

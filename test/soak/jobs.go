@@ -34,6 +34,7 @@ var suites = []job{
 	{name: "packages", kind: "releases", command: "make packages", narrow: narrowMake},
 	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
+	{name: "bench-small", kind: "speed", command: "make bench-small", once: true},
 	{name: "sim-nodes", kind: "nodes", command: "make sim-nodes SEEDS=1000"},
 	{name: "sim-groups", kind: "nodes", command: "make sim-groups SEEDS=200"},
 	{name: "sim-tiered", kind: "nodes", command: "make sim-tiered SEEDS=200"},

@@ -1,0 +1,167 @@
+package production
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"gregor/bench/harness"
+	"gregor/bench/load"
+	"gregor/internal/record"
+)
+
+// Prefix begins the name of each case.
+const Prefix = "prod-"
+
+// Figures that say how far the others can be trusted: what the load generator and Java's compilers took of the machine.
+const (
+	clientCores = "client cores"
+	jitCores    = "JIT cores"
+)
+
+// The figures of a case with two sizes end in these.
+const (
+	atN   = " at N"
+	at10N = " at 10N"
+)
+
+// Cases returns the cases. Those that make many files are Fresh, so that their files are not removed before the run ends.
+func Cases() []harness.Case {
+	all := slices.Concat(committedCases(), backlogCases(), compressionCases(), newTopicCases(), aclCases(), transactionCases(),
+		clientCases(), brokerCases(), partitionCases())
+	for i := range all {
+		all[i].Production = true
+	}
+	return all
+}
+
+// cluster configures so many brokers. Apache Kafka gets twice the heap of its scripts. Its compiler threads stay, because the time
+// of a thread that has ended could not be told from the broker's.
+func cluster(nodes int, extra ...string) harness.Config {
+	lines := []string{"socket.listen.backlog.size=4096"}
+	if nodes > 1 {
+		lines = append(lines, "min.insync.replicas=2", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2")
+	}
+	return harness.Config{Nodes: nodes, Extra: append(lines, extra...), Java: []string{"-Xms2G", "-Xmx2G", "-XX:-UseDynamicNumberOfCompilerThreads"}}
+}
+
+// warmHeap has Java touch its heap at the start, so that no request pays for it. It is not for a case that measures the start.
+func warmHeap(c harness.Config) harness.Config {
+	c.Java = append(c.Java, "-XX:+AlwaysPreTouch")
+	return c
+}
+
+func replicas(t *harness.Target) int { return min(len(t.Addrs()), 3) }
+
+// create makes topics on all brokers, and returns their partitions when they serve.
+func create(ctx context.Context, t *harness.Target, topics load.Topics) ([]load.Partition, error) {
+	addr := t.Addrs()[0]
+	if err := load.Await(ctx, func() error { return load.Ask(ctx, addr, load.Brokers(len(t.Addrs()))) }); err != nil {
+		return nil, err
+	}
+	topics.Replicas = replicas(t)
+	if err := topics.Create(ctx, addr); err != nil {
+		return nil, err
+	}
+	return topics.Serving(ctx, addr)
+}
+
+// createWritten makes so many topics of 100 partitions, with a batch in each partition.
+func createWritten(ctx context.Context, t *harness.Target, name string, topics int) ([]load.Partition, error) {
+	all, err := create(ctx, t, load.Topics{Name: name, Count: topics, Partitions: t.Size(100, 4)})
+	if err != nil {
+		return nil, err
+	}
+	if err := writeEach(ctx, all); err != nil {
+		return nil, err
+	}
+	return all, t.Sync(ctx)
+}
+
+func writeEach(ctx context.Context, all []load.Partition) error {
+	events, err := load.NewEvents(record.LZ4, 1000)
+	if err != nil {
+		return err
+	}
+	return load.WriteEach(ctx, all, events.Batch(time.Now()))
+}
+
+// restartCold restarts the only broker without the segments of some topics in the page cache, and waits until it serves all.
+func restartCold(ctx context.Context, t *harness.Target, topicPrefix string, all []load.Partition) error {
+	node := t.Node(0)
+	if err := node.Shutdown(ctx); err != nil {
+		return err
+	}
+	if err := node.Evict(topicPrefix); err != nil {
+		return err
+	}
+	if err := node.Restart(ctx); err != nil {
+		return err
+	}
+	return load.AwaitLeaders(ctx, t.Addrs()[0], all, 1)
+}
+
+// cost is a figure: the servers' processor time for a query, in microseconds.
+type cost struct {
+	figure string
+	conn   *load.Conn
+	query  load.Query
+}
+
+// costs are measured in turns, and share the time of a round.
+type costs []cost
+
+// measure lets the server settle, and makes the rounds.
+func (cs costs) measure(t *harness.Target) error {
+	err := t.Settle(func() error {
+		_, err := cs.round(t)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return cs.measureSettled(t)
+}
+
+func (cs costs) measureSettled(t *harness.Target) error {
+	return t.Rounds(func() (harness.Figures, error) { return cs.round(t) })
+}
+
+func (cs costs) round(t *harness.Target) (harness.Figures, error) {
+	f := harness.Figures{}
+	for _, c := range cs {
+		stop := t.Measured()
+		count, err := c.conn.Repeat(c.query, t.Time/time.Duration(len(cs)))
+		used := stop()
+		if err != nil {
+			return nil, err
+		}
+		f[c.figure] = 1000 * harness.Ms(used.Server) / float64(count)
+	}
+	return f, nil
+}
+
+// overhead returns what the machine did beside the brokers' work.
+func overhead(u harness.Usage) harness.Figures {
+	return harness.Figures{clientCores: u.Cores(u.Client), jitCores: u.Cores(u.JIT)}
+}
+
+// suffixed adds a suffix to the names of figures.
+func suffixed(f harness.Figures, suffix string) harness.Figures {
+	named := harness.Figures{}
+	for name, v := range f {
+		named[name+suffix] = v
+	}
+	return named
+}
+
+func percentileMs(h *hdrhistogram.Histogram, q float64) float64 {
+	return harness.Ms(time.Duration(h.ValueAtQuantile(q)))
+}
+
+// oneRound returns work that only lets the time of a round pass.
+func oneRound(ctx context.Context, t *harness.Target) func() error {
+	return func() error { return load.Sleep(ctx, t.Time) }
+}
