@@ -108,7 +108,7 @@ func (s *Scanner) Header(pos, limit int64) (b Batch, sizeBytes int64, err error)
 func (s *Scanner) oldMessage(pos, size, limit int64) error {
 	if size <= limit-pos {
 		head := Message(s.head[:copy(s.head[:], s.buf[pos-s.at:])])
-		sum, err := s.sum(crc32.IEEETable, pos+magicAt, pos+size)
+		sum, err := s.sum(crc32.IEEETable, pos+magicAt, pos+size, limit)
 		if err != nil {
 			return err
 		}
@@ -119,13 +119,14 @@ func (s *Scanner) oldMessage(pos, size, limit int64) error {
 	return fmt.Errorf("%w: neither a batch nor an old message at position %d", ErrCorrupt, pos)
 }
 
-// sum computes the checksum of a range in pieces.
-func (s *Scanner) sum(table *crc32.Table, from, to int64) (sum uint32, err error) {
+// sum computes the checksum of a range in pieces. It begins with what the buffer has of it, so that no byte is read twice.
+func (s *Scanner) sum(table *crc32.Table, from, to, limit int64) (sum uint32, err error) {
 	for from < to {
-		p, err := s.bytes(from, int(min(s.piece, to-from)), s.piece, to)
-		if err != nil {
+		ahead := max(s.chunk, min(s.piece, to-from))
+		if _, err := s.bytes(from, 1, ahead, limit); err != nil {
 			return 0, err
 		}
+		p := s.buf[from-s.at : min(to-s.at, int64(len(s.buf)))]
 		sum = crc32.Update(sum, table, p)
 		from += int64(len(p))
 	}
@@ -148,18 +149,8 @@ func (s *Scanner) Check(pos, limit int64) (b Batch, sizeBytes int64, err error) 
 	if err != nil {
 		return nil, 0, err
 	}
-	if size <= s.piece {
-		whole, err := s.bytes(pos, int(size), s.chunk, limit)
-		if err == nil {
-			err = Batch(whole).CheckCRC()
-		}
-		if err != nil {
-			return nil, 0, err
-		}
-		return Batch(whole[:HeaderSize]), size, nil
-	}
 	b = Batch(s.head[:copy(s.head[:], b)])
-	sum, err := s.sum(castagnoli, pos+attributesAt, pos+size)
+	sum, err := s.sum(castagnoli, pos+attributesAt, pos+size, limit)
 	if err == nil {
 		err = b.compareCRC(sum)
 	}
