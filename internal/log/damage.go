@@ -57,6 +57,9 @@ type inspection struct {
 	epochs *epochs  // nil: not known
 	next   int64    // the lowest offset that the next batch may have; -1: unknown
 
+	trustedTo int64           // the checksums of the batches before this position are known to be right
+	headers   *record.Scanner // reads their headers, in smaller chunks than w
+
 	before    int64 // position of the last batch
 	beforeEnd int64 // the offset that was expected there
 	gap       bool  // offsets are missing before it
@@ -67,10 +70,18 @@ type inspection struct {
 // run checks the batches from a position up to another one. It returns where it stopped: if bad is set, at the bad batch, with
 // the offset that was expected there.
 func (n *inspection) run(from, to int64, pay func(int) error) (reached, offset int64, bad, err error) {
-	n.before, n.epoch, n.earlier = -1, -1, -1
+	n.reset()
+	return n.advance(from, to, pay)
+}
+
+// reset forgets the last batches.
+func (n *inspection) reset() { n.before, n.epoch, n.earlier = -1, -1, -1 }
+
+// advance is run for batches that follow those of the last call.
+func (n *inspection) advance(from, to int64, pay func(int) error) (reached, offset int64, bad, err error) {
 	pos := from
 	for pos < to {
-		b, size, err := n.w.Check(pos, n.size)
+		b, size, err := n.batchAt(pos)
 		if err == nil {
 			err = n.follows(b)
 		}
@@ -105,6 +116,17 @@ func (n *inspection) run(from, to int64, pay func(int) error) (reached, offset i
 		}
 	}
 	return pos, n.next, nil, nil
+}
+
+// batchAt returns the header and the size of the batch at a position, if its checksum is right.
+func (n *inspection) batchAt(pos int64) (record.Batch, int64, error) {
+	if pos < n.trustedTo {
+		b, size, err := n.headers.Header(pos, n.size)
+		if err != nil || pos+size <= n.trustedTo {
+			return b, size, err
+		}
+	}
+	return n.w.Check(pos, n.size)
 }
 
 // errEpochBefore: the leader epoch of the previous batch is wrong.

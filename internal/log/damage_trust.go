@@ -1,11 +1,9 @@
 package log
 
 import (
-	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
-
-	"gregor/internal/record"
 )
 
 // trust records which bytes of a segment are known to be intact. Batches that this process wrote, or that a recovery read, were
@@ -34,20 +32,20 @@ func (t *trust) publish() {
 // span is a range of positions.
 type span struct{ from, to int64 }
 
-// trusted reports whether a range was checked.
-func (s *segment) trusted(from, to int64) bool {
-	own := s.trust.from.Load()
-	if from >= own {
-		return true
-	}
+// trustedTo returns where the trusted bytes end that begin at a position: at that position if there are none, at MaxInt64 if all are.
+func (s *segment) trustedTo(from int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	to := from
 	for _, p := range s.trust.spans {
-		if p.from <= from && min(to, own) <= p.to {
-			return true
+		if p.from <= from && from < p.to {
+			to = p.to
 		}
 	}
-	return false
+	if to >= s.trust.from.Load() {
+		return math.MaxInt64
+	}
+	return to
 }
 
 // checked adds a range to the checked ones. When all bytes are checked, the list is not needed any more.
@@ -123,40 +121,4 @@ func (t *trust) at(position int64) *Damage {
 		}
 	}
 	return nil
-}
-
-// errBadIndex: an index entry points to another batch.
-var errBadIndex = fmt.Errorf("%w: an index entry does not fit the segment", ErrCorrupt)
-
-// checkRead checks the batches of a read before they are served. from is where the read began to look, lo and first are
-// position and offset of the start of the intact range around it.
-func (l *Log) checkRead(r *rangeSearch, f *segmentFile, found Slice, cause error, from, lo, first int64) (Slice, error) {
-	s := r.s
-	to := min(max(r.reach, found.position+int64(found.n)), r.size)
-	switch {
-	case cause != nil && !record.IsBadBatch(cause):
-		return Slice{}, cause
-	case cause == nil && s.trusted(from, to):
-		return found, nil
-	case cause == nil:
-		top, _, err := l.topOf(s)
-		if err != nil {
-			return Slice{}, err
-		}
-		next := int64(-1)
-		if from == lo {
-			next = first
-		}
-		n := l.inspect(s, f, r.size, top, next)
-		reached, _, bad, err := n.run(from, to, nil)
-		n.w.Close()
-		if err != nil {
-			return Slice{}, err
-		}
-		if bad == nil && (reached == to || found.n == 0) {
-			s.checked(from, reached)
-			return found, nil
-		}
-	}
-	return Slice{}, l.findDamage(s, f, r.size, lo, first, r.size)
 }

@@ -34,6 +34,7 @@
 //	segment_*    one .log file with its indexes: reading, rolling, deleting
 //	append_*     from a producer's or a leader's batches to the active segment
 //	read_*       by offset or by time, and sendfile; read_aborted.go: the aborted transactions of a range
+//	             read_check.go: the check of batches before they are served
 //	producer_*   idempotence and transactions; epochs.go: leader epochs
 //	flush_*      fsync, shared by the appends that wait for it
 //	recover_*    what a start does after a crash; truncate*: what a follower does after a change of the leader, and what it keeps

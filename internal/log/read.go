@@ -149,19 +149,28 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	w := record.NewScanner(f, lookChunk)
 	r := rangeSearch{s: s, w: w, size: hi, offset: offset, limit: limit, below: below, maxBytes: int64(maxBytes), atLeastOne: atLeastOne}
 	r.entry, r.indexed = entry, indexed
+	r.lastHeader = from
+	r.check = readCheck{l: l, s: s, f: f, headers: w, size: hi, from: from, next: -1}
+	if from == lo {
+		r.check.next = first
+	}
 	var slice Slice
 	if isKnown {
 		slice, err = r.rest(from, int64(known.size), s.base+int64(known.first), s.base+int64(known.last)+1)
 	} else {
 		slice, err = r.find(from)
 	}
-	if from < s.trust.from.Load() || record.IsBadBatch(err) {
-		slice, err = l.checkRead(&r, f, slice, err, from, lo, first)
+	if err == nil {
+		err = r.check.finish(max(r.reach, slice.position+int64(slice.n)))
 	}
+	r.check.close()
 	w.Close()
+	if record.IsBadBatch(err) {
+		err = l.findDamage(s, f, hi, lo, first, hi)
+	}
 	if err != nil || slice.n == 0 {
 		f.release()
-		return slice, err
+		return Slice{full: slice.full}, err
 	}
 	slice.file, slice.cuts = f, cuts
 	return slice, nil
@@ -179,6 +188,8 @@ type rangeSearch struct {
 	entry         offsetEntry // of the first batch of the search, if indexed
 	indexed       bool
 	reach         int64 // the search has read up to this position
+	lastHeader    int64 // position of the last header that it has read
+	check         readCheck
 }
 
 // find searches for the first batch from a position on, and then for the last.
@@ -273,13 +284,45 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 	return end, nil
 }
 
+// header reads the header of the batch at a position. Positions must ascend.
 func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
+	if err := r.approach(pos); err != nil {
+		return nil, 0, err
+	}
 	b, bytes, err := r.w.Header(pos, r.size)
 	r.reach = max(r.reach, pos+max(bytes, 1))
 	if err != nil && (record.IsBadBatch(err) || errors.Is(err, io.ErrUnexpectedEOF)) {
 		err = corrupt(r.s.path(logSuffix), "%v", err)
 	}
 	return b, bytes, err
+}
+
+const (
+	readAheadBytes   = 128 << 10 // Linux reads at least this far ahead by default
+	maxApproachBytes = 8 << 20   // longer jumps are too rare in a file to do harm
+)
+
+// approach keeps the reads of the file in order when the search jumps to a position. In a file that is not cached, a jump beyond
+// the kernel's read-ahead is one more access to the disk. It also makes the kernel cache the range in single pages instead of large
+// folios, which takes three times the processor time. So batches that need a check get it first. Of trusted batches, one byte in
+// each window of the read-ahead is enough.
+func (r *rangeSearch) approach(pos int64) error {
+	last := r.lastHeader
+	r.lastHeader = pos
+	if pos-last <= readAheadBytes {
+		return nil
+	}
+	err := r.check.upTo(pos)
+	if err != nil || r.check.reached == pos || pos-last > maxApproachBytes {
+		return err
+	}
+	var one [1]byte
+	for at := last + readAheadBytes; at < pos; at += readAheadBytes {
+		if _, err := r.check.f.ReadAt(one[:], at); err != nil {
+			break // whoever needs these bytes meets the error again
+		}
+	}
+	return nil
 }
 
 // BytesFrom estimates the bytes between two offsets without reading a file, for the min.bytes of a waiting fetch. It is at
