@@ -21,7 +21,8 @@ import (
 // Unknown partitions are answered last, and a long poll does not end because of them.
 //
 // Deviations: a limit never cuts a batch, and a read_committed response lists only the aborted transactions in the range
-// of its own records.
+// of its own records. The next request of a session ends the long poll of the one before. A follower's session is not found by anybody
+// else, nor a client's by a follower.
 //
 // The fetch of a follower reads up to the end of the log, and tells the leader the follower's position (KIP-903: with
 // its broker epoch).
@@ -31,7 +32,7 @@ import (
 //
 // Package fetch does the work. This file gives it the connection, the permissions and the quotas of a request.
 func (b *Broker) fetch(_ context.Context, r *server.Request) {
-	f := &servedFetch{Request: r, b: b}
+	f := &servedFetch{Request: r, b: b, principal: r.Conn.Principal()}
 	b.fetches.Serve(&f.call, f, r.Body.(*kmsg.FetchRequest))
 }
 
@@ -39,7 +40,6 @@ func (b *Broker) newFetchService() *fetch.Service {
 	return fetch.New(fetch.Options{
 		Replicas:     b.replicas,
 		SessionSlots: b.config.Load().Int("max.incremental.fetch.session.cache.slots"),
-		Start:        b.startWorker,
 		RemoteWait:   func() time.Duration { return b.config.Load().Millis("remote.fetch.max.wait.ms") },
 		Now:          b.now,
 		Logger:       b.log,
@@ -49,8 +49,9 @@ func (b *Broker) newFetchService() *fetch.Service {
 // servedFetch implements [fetch.Request].
 type servedFetch struct {
 	*server.Request
-	b    *Broker
-	call fetch.Call
+	b         *Broker
+	principal string // the connection may log in again while the request waits
+	call      fetch.Call
 }
 
 // Listener implements [fetch.Request].
@@ -74,7 +75,18 @@ func (f *servedFetch) MayRead(byID bool, topic string, id [16]byte) bool {
 	if byID && name == "" {
 		return true
 	}
-	return f.b.caller(f.Request).May(toRead, topics, name)
+	c := f.b.callerAt(f.principal, f.Conn.ClientHost(), f.Key)
+	c.Conn = f.Conn
+	c.ClientID = f.ClientID
+	return c.May(toRead, topics, name)
+}
+
+// Access implements [fetch.Request].
+func (f *servedFetch) Access() fetch.Access {
+	if f.b.authorizer == nil {
+		return fetch.Access{}
+	}
+	return fetch.Access{Principal: f.principal, Host: f.Conn.ClientHost(), ACLs: f.b.authorizer.Index()}
 }
 
 // MaxBytes implements [fetch.Request]. A consumer fetches no more than its quota allows at once: it would get nothing instead.

@@ -38,6 +38,7 @@ type Log struct {
 	unstable      atomic.Int64 // first unstable offset, MaxInt64 if none
 	unreplicated  atomic.Int32 // ended transactions whose marker is above the high watermark
 	failed        atomic.Pointer[error]
+	onStartMoved  atomic.Pointer[func()] // see OnStartMoved
 
 	structure sync.Mutex // held to remove or replace segments; mu is also held for the change itself
 

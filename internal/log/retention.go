@@ -48,6 +48,15 @@ func (l *Log) raiseStart(offset int64) error {
 	return l.writeFailed(l.trySaveRemoteNote())
 }
 
+// OnStartMoved sets a function that is called, with no lock held, after retention has raised the log start.
+func (l *Log) OnStartMoved(f func()) { l.onStartMoved.Store(&f) }
+
+func (l *Log) announceStart(before int64) {
+	if f := l.onStartMoved.Load(); f != nil && l.StartOffset() != before {
+		(*f)()
+	}
+}
+
 // moveStart raises the log start, and reports whether it has changed. mu is held.
 func (l *Log) moveStart(offset int64) bool {
 	if offset <= l.start.Load() {
@@ -71,6 +80,7 @@ func (l *Log) moveStart(offset int64) bool {
 // remains. It deletes nothing while the configuration is provisional. With tiered storage, local retention applies instead, and the
 // log start stays.
 func (l *Log) DeleteOldSegments() (n int, err error) {
+	defer l.announceStart(l.StartOffset())
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	if l.remote.possible.Load() {

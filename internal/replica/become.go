@@ -30,6 +30,7 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	case mp.Leader == m.o.NodeID && old.leader != nil && old.leaderEpoch == mp.LeaderEpoch:
 		old.leader.update(mp)
 		old.leader.advance()
+		p.reviewNearest()
 		return
 	case mp.Leader == m.o.NodeID:
 		p.becomeLeader(m, mp)

@@ -49,6 +49,7 @@ func (m *Manager) setConfig(t *topic, image *metadata.Image) {
 	for _, p := range t.partitions {
 		if p != nil {
 			p.setConfig(&c)
+			p.wakeClients() // the end of tiered storage moves the log start, and a restore refuses reads
 		}
 	}
 }
@@ -81,6 +82,7 @@ func (p *Partition) use(l *log.Log) {
 	if !p.manager.o.Inline {
 		l.OnFlushed(p.flushed)
 	}
+	l.OnStartMoved(p.wakeAll)
 	defer p.noteTiered() // after the unlock
 	p.configMu.Lock()
 	defer p.configMu.Unlock()

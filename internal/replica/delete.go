@@ -51,7 +51,7 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.appended() // otherwise the followers of an idle partition would not learn of it
+	p.wakeAll() // otherwise the followers and consumers of an idle partition would not learn of it
 	return ld, nil
 }
 

@@ -28,7 +28,7 @@ type follower struct {
 // errRoleEnded: the partition has another role now. The fetcher will be told.
 var errRoleEnded = errors.New("the replica no longer follows this leader")
 
-// hold locks the role until release, and returns the log.
+// hold locks the role until release, and returns the log. release wakes the clients if the log has lost records at either end.
 func (f *follower) hold() (l *log.Log, release func(), err error) {
 	f.p.roleMu.RLock()
 	if f.p.role.Load().follower != f {
@@ -39,7 +39,15 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 		f.p.roleMu.RUnlock()
 		return nil, nil, f.p.errorf(ErrStorage)
 	}
-	return l, f.p.roleMu.RUnlock, nil
+	start := l.StartOffset()
+	end := l.EndOffset()
+	release = func() {
+		f.p.roleMu.RUnlock()
+		if l.StartOffset() != start || l.EndOffset() < end {
+			f.p.wakeClients()
+		}
+	}
+	return l, release, nil
 }
 
 // position is the state of a follower's log that it sends to the leader.

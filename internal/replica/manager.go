@@ -272,6 +272,7 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 	m.reviewLosses()
 	if returned(delta) {
+		m.reviewNearest()
 		m.reviewWatched()
 	}
 }

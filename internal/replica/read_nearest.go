@@ -11,7 +11,7 @@ import (
 // (KIP-392, RackAwareReplicaSelector). It returns nil if the leader is in that rack, or no replica is.
 func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 	m := ld.p.manager
-	if c.Rack == "" || m.o.Nearest == nil || !m.o.Nearest() {
+	if c.Rack == "" || !m.sendsToNearest() {
 		return nil
 	}
 	image := m.current.Load()
@@ -34,7 +34,23 @@ func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 	if best == nil {
 		return nil
 	}
-	return &found
+	return new(found)
+}
+
+func (m *Manager) sendsToNearest() bool { return m.o.Nearest != nil && m.o.Nearest() }
+
+// reviewNearest wakes the clients after a change that may give them a preferred replica: of the ISR, a follower's position or a broker.
+func (p *Partition) reviewNearest() {
+	if p.manager.sendsToNearest() {
+		p.wakeClients()
+	}
+}
+
+// reviewNearest is that of all partitions.
+func (m *Manager) reviewNearest() {
+	if m.sendsToNearest() {
+		m.All((*Partition).wakeClients)
+	}
 }
 
 func inRack(b *metadata.Broker, rack string) bool { return b.Rack != nil && *b.Rack == rack }

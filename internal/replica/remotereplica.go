@@ -125,6 +125,7 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 		return false, err
 	}
 	movedBack = offset < r.endOffset
+	wasBehind := r.endOffset < ld.log.HighWatermark()
 	r.fetched(offset, end, now)
 	r.startOffset = max(r.startOffset, f.LogStartOffset)
 	r.brokerEpoch, r.dir = f.BrokerEpoch, f.Dir
@@ -133,6 +134,9 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 	ld.expand(now, &todo)
 	ld.mu.Unlock()
 	ld.do(&todo)
+	if wasBehind {
+		ld.p.reviewNearest()
+	}
 	return movedBack, nil
 }
 

@@ -313,6 +313,7 @@ func (m *Manager) leave(p *Partition, r *repairing) {
 	p.leaving.Store(true)
 	if now := p.role.Load(); now.follower != nil { // it must not come back into the ISR by its fetches
 		p.resign(m, &role{leaderID: now.leaderID, leaderEpoch: now.leaderEpoch, offline: true})
+		p.wakeClients()
 	}
 	m.placements.tell(p.key(), m.current.Load().LostDir())
 }

@@ -406,7 +406,8 @@ func TestWaitersWakeOnCommitOnly(t *testing.T) {
 	p := f.partition("t", 0)
 	var w wakes
 	var committed []int64
-	p.AddWaiter(&w)
+	var watch Watch
+	p.AddWaiter(&watch, &w)
 	p.CoordinatorLog().OnCommitted(func(hw int64) { committed = append(committed, hw) })
 	if _, err := p.CoordinatorLog().Append(0, batch("a")); err != nil {
 		t.Fatal(err)
@@ -418,7 +419,7 @@ func TestWaitersWakeOnCommitOnly(t *testing.T) {
 	if w.n != 1 || !slices.Equal(committed, []int64{1}) {
 		t.Fatalf("woken %d times, told of %v", w.n, committed)
 	}
-	p.RemoveWaiter(&w)
+	watch.Stop()
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 2, LeaderRecoveryState: -1})
 	if w.n != 1 {
 		t.Fatal("woken after it was taken off")

@@ -36,8 +36,8 @@ type partition struct {
 	archiving    bool           // records are on their way to the dead-letter queue
 	alarmMs      int64          // when the goroutine wakes by itself, by the monotonic clock
 	used         time.Time
-	polls        map[replica.Waiter]struct{} // and the sources that have been quiet
-	stopPending  func() bool                 // see wakeAfter; may be nil
+	polls        map[replica.Waiter]*replica.Watch // and the sources that have been quiet
+	stopPending  func() bool                       // see wakeAfter; may be nil
 
 	remoteBytesUsed int // of the last remote read: see minRemoteBytes
 }
@@ -52,7 +52,7 @@ const idleTime = time.Minute
 func newPartition(m *Manager, key sharestate.Key, r *replica.Partition, leadership replica.Leadership) *partition {
 	p := &partition{
 		m: m, key: key, replica: r, term: leadership.Term, leaderEpoch: leadership.Epoch,
-		work: make(waker, 1), roundEnd: make(chan struct{}), used: time.Now(), polls: map[replica.Waiter]struct{}{},
+		work: make(waker, 1), roundEnd: make(chan struct{}), used: time.Now(), polls: map[replica.Waiter]*replica.Watch{},
 	}
 	p.ctx, p.drop = context.WithCancelCause(m.ctx)
 	return p
@@ -216,10 +216,12 @@ func (p *partition) wakePolls() {
 }
 
 func (p *partition) watch(w replica.Waiter) {
-	p.replica.AddWaiter(w)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.polls[w] = struct{}{}
+	if p.polls[w] == nil {
+		p.polls[w] = new(replica.Watch)
+	}
+	p.replica.AddWaiter(p.polls[w], w)
 	if p.ctx.Err() != nil {
 		w.Wake(nil)
 	}
@@ -230,9 +232,11 @@ func (p *partition) unwatch(w replica.Waiter) {
 	if p == nil {
 		return
 	}
-	p.replica.RemoveWaiter(w)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if watch := p.polls[w]; watch != nil {
+		watch.Stop()
+	}
 	delete(p.polls, w)
 	p.used = time.Now()
 }

@@ -20,7 +20,6 @@ type fetchServer struct {
 	service  *fetch.Service
 	requests int             // received so far
 	resumed  []*fetchRequest // whose long polls have ended in this step
-	started  []func()        // other work that was started in this step
 }
 
 func newFetchServer(p *process) *fetchServer {
@@ -28,7 +27,6 @@ func newFetchServer(p *process) *fetchServer {
 	s.service = fetch.New(fetch.Options{
 		Replicas:     p.repl,
 		SessionSlots: 1000,
-		Start:        s.start,
 		Now:          p.n.now,
 		AfterFunc:    s.afterFunc,
 		SessionID:    func() int32 { return p.n.c.w.rnd.Int32N(math.MaxInt32) },
@@ -53,19 +51,9 @@ func (s *fetchServer) serve(req kmsg.Request, reply func(kmsg.Response)) *fetchR
 	return r
 }
 
-func (s *fetchServer) start(f func()) bool {
-	s.started = append(s.started, f)
-	return true
-}
-
-// runWorkers gives workers what the last step has left for them. Partitions wake their waiters in the order of a map, so the order here
-// is that of the requests. Each worker takes its time, in which further requests may arrive.
+// runWorkers gives workers what the last step has left for them, in the order of the requests. Each worker takes its time,
+// in which further requests may arrive.
 func (s *fetchServer) runWorkers() {
-	started := s.started
-	s.started = nil
-	for _, f := range started {
-		f()
-	}
 	resumed := s.resumed
 	s.resumed = nil
 	slices.SortFunc(resumed, func(a, b *fetchRequest) int { return cmp.Compare(a.number, b.number) })
@@ -107,6 +95,7 @@ type fetchRequest struct {
 func (r *fetchRequest) Listener() string                    { return "PLAINTEXT" }
 func (r *fetchRequest) MayReplicate() bool                  { return true }
 func (r *fetchRequest) MayRead(bool, string, [16]byte) bool { return true }
+func (r *fetchRequest) Access() fetch.Access                { return fetch.Access{} }
 func (r *fetchRequest) MaxBytes(bool) int                   { return math.MaxInt32 }
 func (r *fetchRequest) Throttle(bool, int) (int32, bool)    { return 0, true }
 func (r *fetchRequest) AddLeaders(*wire.FetchResponse)      {}

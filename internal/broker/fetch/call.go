@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/log"
 	"gregor/internal/replica"
 	"gregor/internal/wire"
 
@@ -37,8 +38,10 @@ type Call struct {
 
 	session        *session // nil: the request has no session, or creates one
 	createsSession bool
-	requestNo      int // the number of the request in a follower's session
+	requestNo      int // the number of the request in its session
 	parts          []part
+	skipped        int          // partitions of the session that are not in parts
+	pooled         *partsMemory // of parts; may be nil
 
 	began  *time.Time    // nil unless the request has waited for the remote tier
 	waited time.Duration // at least the timeouts of its long polls that have timed out
@@ -51,6 +54,7 @@ type callMemory struct {
 	part     [1]part
 	answer   [1]wire.FetchPartition
 	topic    [1]wire.FetchTopic
+	slice    log.Slice
 	client   replica.ClientRead
 	response wire.FetchResponse
 }
@@ -67,19 +71,11 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		r.ReplyFetch(failAll(body, kerr.TopicAuthorizationFailed))
 		return
 	}
-	var sessionError *kerr.Error
-	c.session, c.createsSession, sessionError = s.sessions.begin(body)
-	if sessionError != nil {
-		r.ReplyFetch(&wire.FetchResponse{Version: body.Version, ErrorCode: sessionError.Code})
+	if err := c.joinSession(body); err != nil {
+		r.ReplyFetch(&wire.FetchResponse{Version: body.Version, ErrorCode: err.Code})
 		return
 	}
-	if c.follower != nil && c.inFollowerSession() {
-		c.serveFollower()
-		return
-	}
-	c.gather(body)
-	c.moveUnknownLast()
-	found := c.read()
+	found := c.readFirst(body)
 	// The first fetch of a follower's session is answered at once. The next ones belong to the session, where a new
 	// leader or new records end the long poll.
 	firstOfFollower := c.createsSession && c.follower != nil
@@ -94,6 +90,17 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		closeRecords(found.answers)
 		c.wait(c.maxWait, c.minBytes, nil)
 	}
+}
+
+// readFirst reads when the request arrives.
+func (c *Call) readFirst(body *kmsg.FetchRequest) reading {
+	if c.session != nil {
+		return c.readSession()
+	}
+	c.gather(body)
+	c.authorize()
+	c.moveUnknownLast()
+	return c.read()
 }
 
 // init takes from the body what holds for all partitions.
@@ -115,7 +122,22 @@ func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 // byID reports whether the request names topics by their ids.
 func (c *Call) byID() bool { return c.version >= versionTopicIDs }
 
-func (c *Call) inFollowerSession() bool { return c.session != nil && c.session.isFollower() }
+// noFollower is the follower id of a client.
+const noFollower = -1
+
+func (c *Call) followerID() int32 {
+	if c.follower == nil {
+		return noFollower
+	}
+	return c.follower.ID
+}
+
+func (c *Call) view() view {
+	if c.follower != nil {
+		return view{version: c.version, brokerEpoch: c.follower.BrokerEpoch}
+	}
+	return view{version: c.version, access: c.request.Access(), committed: c.committed, client: c.memory.client}
+}
 
 // followerOf returns the follower that sent the request, or nil for a client.
 func followerOf(body *kmsg.FetchRequest) *replica.ReplicaRead {

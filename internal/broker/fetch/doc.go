@@ -4,15 +4,18 @@
 //	service.go           Service, its options, and what it needs from a request
 //	call.go              one request: whether it is answered at once, or waits
 //	gather.go            which partitions it is about
+//	parts.go             the memory for them
 //	read.go              reading them within the limits
 //	reply.go             the response
 //	session.go           what the broker remembers between the requests of a client (KIP-227)
+//	session_changes.go   how a session learns of changes, and why it misses none
+//	session_read.go      a request in a session reads only what has changed
 //	session_cache.go     all sessions, and their eviction
+//	follower_session.go  what only a follower's session needs
 //	poll.go              how a long poll ends, exactly once
-//	poll_client.go       the long poll of a client, or of a follower without a session
+//	poll_watch.go        which changes of a partition end it
 //	remote.go            how long a request waits for the remote tier
-//	follower.go          a request in a follower's session, and its long poll
-//	follower_session.go  how a follower's session learns of changes
 //
-// A session is locked before the partitions of package replica. The locks of the cache and of a poll are leaves.
+// Partitions wake a session while they hold their role, so nothing is read while a session is locked.
+// The locks of the cache and of a poll are leaves.
 package fetch

@@ -56,21 +56,21 @@ func newFixture(t *testing.T, partitions int32, replicas []int32, options replic
 			t.Error(err)
 		}
 	})
-	start := func(f func()) bool {
-		go f()
-		return true
-	}
 	f := &fixture{t: t, image: metadata.NewImage("cluster")}
-	f.Service = New(Options{Replicas: manager, SessionSlots: 10, Start: start})
+	f.Service = New(Options{Replicas: manager, SessionSlots: 10})
 	f.publish(&metadata.RegisterBrokerRecord{BrokerID: testFollower, BrokerEpoch: followerEpoch})
-	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: testTopicID}}
+	f.createTopic(testTopicID, partitions, replicas)
+	return f
+}
+
+func (f *fixture) createTopic(id metadata.UUID, partitions int32, replicas []int32) {
+	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: id}}
 	for i := range partitions {
 		records = append(records, &metadata.PartitionRecord{
-			TopicID: testTopicID, PartitionID: i, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: testEpoch,
+			TopicID: id, PartitionID: i, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: testEpoch,
 		})
 	}
 	f.publish(records...)
-	return f
 }
 
 func (f *fixture) publish(records ...metadata.Record) {
@@ -138,11 +138,12 @@ func (f *fixture) sendOn(r *testRequest, body *kmsg.FetchRequest) *testRequest {
 	return r
 }
 
-// testRequest is a request of a sender who may do everything. To end it twice is a panic.
+// testRequest is a request of a sender who may do everything, unless it is denied. To end it twice is a panic.
 type testRequest struct {
 	t         *testing.T
 	sent      time.Time
 	overQuota bool
+	denied    bool
 	// onRegister is called when a long poll has registered closed and draining.
 	onRegister       func()
 	closed, draining func()
@@ -151,12 +152,14 @@ type testRequest struct {
 	took    time.Duration
 	session int32
 	first   wire.FetchPartition
-	answer  string // the partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped" without a response
+	all     []wire.FetchPartition // their records are closed
+	answer  string                // the partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped" without a response
 }
 
 func (r *testRequest) Listener() string                    { return "PLAINTEXT" }
 func (r *testRequest) MayReplicate() bool                  { return true }
-func (r *testRequest) MayRead(bool, string, [16]byte) bool { return true }
+func (r *testRequest) MayRead(bool, string, [16]byte) bool { return !r.denied }
+func (r *testRequest) Access() Access                      { return Access{ACLs: r.denied} }
 func (r *testRequest) MaxBytes(bool) int                   { return testMaxBytes }
 func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, !r.overQuota }
 func (r *testRequest) AddLeaders(*wire.FetchResponse)      {}
@@ -181,6 +184,7 @@ func (r *testRequest) Resume(task Task) bool {
 func (r *testRequest) ReplyFetch(resp *wire.FetchResponse) {
 	var told []string
 	for _, topic := range resp.Topics {
+		r.all = append(r.all, topic.Partitions...)
 		for _, p := range topic.Partitions {
 			switch {
 			case p.ErrorCode != 0:

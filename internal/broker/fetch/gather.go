@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/log"
 	"gregor/internal/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -58,7 +57,7 @@ func eachPosition(body *kmsg.FetchRequest, f func(partitionKey, position)) {
 	}
 }
 
-// part is one partition of a request. A request in a large session has thousands, so its size counts.
+// part is one partition of a request. A request without a session may have thousands, so its size counts.
 type part struct {
 	key        partitionKey
 	replica    *replica.Partition // nil if the partition is unknown
@@ -67,7 +66,16 @@ type part struct {
 	inSession  *sessionPartition // the session's entry; nil without a session
 	positions  int32             // the value of inSession.positions when the request was read
 	awaitsTier bool              // the last read found the records to be remote, and not at hand
-	slice      log.Slice         // the records that were read
+	role       role              // of the replica, before the read
+}
+
+// refuse keeps the partition from being read, because of a denial or a failure of the remote tier.
+func (p *part) refuse(why error) {
+	p.err = why
+	p.awaitsTier = !p.denied()
+	if p.denied() {
+		p.replica = nil
+	}
 }
 
 // denied reports whether the client may not read the partition.
@@ -81,25 +89,22 @@ func (p *part) unknown() bool {
 	return p.denied() || errors.Is(p.err, replica.ErrUnknownPartition) || errors.Is(p.err, replica.ErrUnknownTopicID)
 }
 
-// gather finds the partitions of the request, or of its whole session.
+// gather finds the partitions of a request without a session.
 func (c *Call) gather(body *kmsg.FetchRequest) {
-	if c.session != nil {
-		c.gatherSession()
-		return
-	}
 	count := 0
 	for i := range body.Topics {
 		count += len(body.Topics[i].Partitions)
 	}
-	if count == 1 {
-		c.parts = c.memory.part[:0]
+	c.reserveParts(count)
+	if count <= 1 {
 		eachPosition(body, func(key partitionKey, at position) { c.add(key, at, nil) })
 		return
 	}
-	// If a partition is named twice, the last entry counts, as in Kafka. This also limits the memory of a waiting
-	// request to the number of partitions.
-	c.parts = make([]part, 0, min(count, 1024))
-	places := make(map[partitionKey]int, min(count, 1024))
+	if c.pooled.places == nil {
+		c.pooled.places = make(map[partitionKey]int, cap(c.parts))
+	}
+	places := c.pooled.places
+	// If a partition is named twice, the last entry counts, as in Kafka.
 	eachPosition(body, func(key partitionKey, at position) {
 		last := len(c.parts)
 		c.add(key, at, nil)
@@ -111,21 +116,18 @@ func (c *Call) gather(body *kmsg.FetchRequest) {
 		c.parts[place] = c.parts[last]
 		c.parts = c.parts[:last]
 	})
-}
-
-func (c *Call) gatherSession() {
-	s := c.session
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c.parts = make([]part, 0, len(s.partitions))
-	for p := s.ring.next; p != &s.ring; p = p.next {
-		c.add(p.key, p.position, p)
+	clear(places)
+	if len(c.parts) < count { // a waiting request holds no memory for the repetitions
+		parts := slices.Clone(c.parts)
+		c.releaseParts()
+		c.parts = parts
 	}
 }
 
 // add appends a partition to c.parts.
-func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) {
-	p := part{key: key, inSession: inSession}
+func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) *part {
+	c.parts = append(c.parts, part{key: key, inSession: inSession})
+	p := &c.parts[len(c.parts)-1]
 	p.options = replica.ReadOptions{
 		Offset:           at.offset,
 		MaxBytes:         int(max(at.maxBytes, 0)),
@@ -143,9 +145,8 @@ func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) {
 		}
 	}
 	p.replica, p.err = c.service.partition(c.byID(), key)
-	if !c.mayRead(&key) {
-		p.replica = nil
-		p.err = kerr.TopicAuthorizationFailed
+	if p.replica != nil {
+		p.role = roleOf(p.replica)
 	}
 	// The name of the topic must not stay in the request's buffer.
 	switch {
@@ -154,21 +155,33 @@ func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) {
 	case inSession == nil:
 		p.key.topic = strings.Clone(key.topic)
 	}
-	c.parts = append(c.parts, p)
+	return p
 }
 
-// mayRead reports whether the sender may read the partition that is added next. It asks once for each run of partitions of a topic.
-func (c *Call) mayRead(key *partitionKey) bool {
+// authorize refuses the partitions that a client may not read. The session is not locked, because a denial is logged.
+func (c *Call) authorize() {
 	if c.follower != nil {
-		return true
+		return
 	}
-	if len(c.parts) > 0 {
-		previous := &c.parts[len(c.parts)-1]
-		if previous.key.sameTopic(key) {
-			return !previous.denied()
+	var previous *part
+	for i := range c.parts {
+		p := &c.parts[i]
+		if !p.denied() && !c.mayRead(p, previous) {
+			p.refuse(kerr.TopicAuthorizationFailed)
 		}
+		previous = p
 	}
-	return c.request.MayRead(c.byID(), key.topic, key.id)
+}
+
+// mayRead reports whether the client may read a partition. It asks once for each run of partitions of a topic.
+func (c *Call) mayRead(p, previous *part) bool {
+	switch {
+	case previous != nil && previous.key.sameTopic(&p.key) && (previous.err == nil || previous.denied()):
+		return !previous.denied()
+	case p.replica != nil:
+		return c.request.MayRead(false, p.replica.Topic(), p.key.id)
+	}
+	return c.request.MayRead(c.byID(), p.key.topic, p.key.id)
 }
 
 // moveUnknownLast moves the unknown partitions to the end, where Kafka answers them.

@@ -42,21 +42,20 @@ func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
 		id := f.send(followerBody(0, 0, 0, 0)).session
 		begin := func(epoch int32, offsets ...int64) *Call {
 			body := followerBody(id, epoch, 0, offsets...)
-			s, _, err := f.sessions.begin(body)
-			if s == nil || err != nil {
+			c := new(Call)
+			c.init(f.Service, &testRequest{}, body)
+			if err := c.joinSession(body); c.session == nil || err != nil {
 				t.Fatal("no session: ", err)
 			}
-			c := &Call{session: s, requestNo: s.endPrevious()}
-			c.init(f.Service, &testRequest{}, body)
 			return c
 		}
 		older := begin(1)
 		newer := begin(2, 0)
-		older.gatherChanged()
+		older.gatherChanged(false)
 		if len(older.parts) != 0 {
 			t.Error("the older request answers for the newer one")
 		}
-		newer.gatherChanged()
+		newer.gatherChanged(false)
 		if len(newer.parts) != 1 {
 			t.Errorf("the newer request answers %d partitions, want 1", len(newer.parts))
 		}

@@ -27,12 +27,7 @@ func (r *reading) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 
 
 // read reads all partitions within the limits.
 func (c *Call) read() reading {
-	var found reading
-	if len(c.parts) == 1 {
-		found.answers = c.memory.answer[:]
-	} else {
-		found.answers = make([]wire.FetchPartition, len(c.parts))
-	}
+	found := reading{answers: c.newAnswers()}
 	for i := range c.parts {
 		p := &c.parts[i]
 		answer := &found.answers[i]
@@ -59,7 +54,7 @@ func (c *Call) read() reading {
 	if found.size == 0 && len(found.pending) > 0 { // a client that asks for no bytes at least wants the remote records too
 		enough = false
 	}
-	nothingToWaitFor := found.unknown == len(c.parts) && !c.inFollowerSession()
+	nothingToWaitFor := found.unknown == len(c.parts) && c.skipped == 0
 	found.ready = found.ready || enough || nothingToWaitFor
 	return found
 }
@@ -76,7 +71,7 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
 	}
 	switch {
 	case err == nil:
-		c.fill(p, answer, &result)
+		c.fill(answer, &result, found.size == 0)
 		found.size += result.Slice.Len()
 		if result.Pending != nil {
 			found.pending = append(found.pending, result.Pending)
@@ -86,8 +81,7 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
 			found.ready = true
 		}
 	case errors.Is(err, replica.ErrTierUnavailable):
-		p.err = err // the request does not ask again, so that its client learns of the failure
-		p.awaitsTier = true
+		p.refuse(err) // the request does not ask again, so that its client learns of the failure
 		c.fail(p, answer, err)
 		found.failed++
 	case errors.Is(err, replica.ErrMovedToTier):
@@ -101,8 +95,8 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
 	}
 }
 
-// fill copies the result of a read into the answer.
-func (c *Call) fill(p *part, answer *wire.FetchPartition, result *replica.ReadResult) {
+// fill copies the result of a read into the answer. first says that no answer before it has records.
+func (c *Call) fill(answer *wire.FetchPartition, result *replica.ReadResult, first bool) {
 	answer.HighWatermark = result.HighWatermark
 	answer.LastStableOffset = result.LastStableOffset
 	answer.LogStartOffset = result.LogStartOffset
@@ -117,9 +111,13 @@ func (c *Call) fill(p *part, answer *wire.FetchPartition, result *replica.ReadRe
 	if c.committed {
 		answer.Aborted = abortedTransactions(result.Aborted)
 	}
-	if result.Slice.Len() > 0 {
-		p.slice = result.Slice
-		answer.Records = &p.slice
+	switch {
+	case result.Slice.Len() == 0:
+	case first:
+		c.memory.slice = result.Slice
+		answer.Records = &c.memory.slice
+	default:
+		answer.Records = new(result.Slice)
 	}
 }
 

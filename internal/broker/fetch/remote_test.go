@@ -199,6 +199,7 @@ func TestRemotePartitionsTakeTurns(t *testing.T) {
 			body.SessionEpoch++
 			served = append(served, f.send(body).answer)
 		}
+		f.sessions.drop(body.SessionID)
 		slices.Sort(served)
 		if want := []string{"0: records", "1: records", "2: records"}; !slices.Equal(served, want) {
 			f.t.Errorf("three responses had %q, want %q", served, want)

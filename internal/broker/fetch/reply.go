@@ -11,6 +11,7 @@ import (
 
 // reply sends the response. Within a session it omits partitions without changes.
 func (c *Call) reply(answers []wire.FetchPartition) {
+	defer c.releaseParts()
 	throttleMs, send := c.request.Throttle(c.follower != nil, sizeOfRecords(answers))
 	resp := c.emptyResponse()
 	resp.ThrottleMs = throttleMs
@@ -25,7 +26,7 @@ func (c *Call) reply(answers []wire.FetchPartition) {
 		resp.Topics = c.changedTopics(answers)
 	case c.createsSession:
 		resp.Topics = c.groupByTopic(answers, everyPart)
-		resp.SessionID = c.createSession(answers)
+		resp.SessionID = c.service.sessions.create(c.follower != nil, len(c.parts), func() *session { return c.buildSession(answers) })
 	default:
 		resp.Topics = c.groupByTopic(answers, everyPart)
 	}
@@ -71,32 +72,31 @@ func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 	s := c.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.served = 0
 	return c.groupByTopic(answers, func(i int) bool {
 		p := c.parts[i].inSession
 		answer := &answers[i]
-		if c.parts[i].positions != p.positions { // the follower has sent a newer position, and would ignore the answer to this one
+		// Requests may overlap. Another one may have sent a newer position, or have given the follower its records.
+		if c.parts[i].positions != p.positions || p.recordsSent {
 			closeRecords(answers[i : i+1])
 			return false
 		}
 		isNews := p.noteAnswer(answer)
-		p.recordsSent = answer.Records != nil || answer.Diverging != nil
-		if answer.Records != nil && s.has(p) {
-			s.unlink(p)
-			s.pushBack(p)
+		p.recordsSent = s.isFollower() && (answer.Records != nil || answer.Diverging != nil)
+		if answer.Records != nil {
+			s.moveLast(p)
+			s.served++
 		}
 		return isNews
 	})
 }
 
-// createSession creates a session from a full request and its answers. It returns the session's id, or 0 if there is no room.
-func (c *Call) createSession(answers []wire.FetchPartition) int32 {
-	s := newSession(c.byID())
+// buildSession makes a session from a full request and its answers.
+func (c *Call) buildSession(answers []wire.FetchPartition) *session {
+	s := newSession(c.byID(), c.followerID())
 	for i := range c.parts {
 		in := &c.parts[i]
-		if s.partitions[in.key] != nil {
-			continue
-		}
-		p := &sessionPartition{key: in.key}
+		p := s.add(in.key)
 		p.position = position{
 			offset:           in.options.Offset,
 			logStart:         -1,
@@ -109,12 +109,8 @@ func (c *Call) createSession(answers []wire.FetchPartition) int32 {
 			p.dir = follower.Dir
 		}
 		p.noteAnswer(&answers[i])
-		s.add(p)
 	}
-	if c.follower != nil {
-		s.follow(c.service, c.follower.ID)
-	}
-	return c.service.sessions.add(s)
+	return s
 }
 
 func everyPart(int) bool { return true }
@@ -125,6 +121,9 @@ func everyPart(int) bool { return true }
 // one before it can be overwritten. Only those calls that leave none out may use answers afterwards.
 func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) bool) []wire.FetchTopic {
 	topics := c.memory.topic[:0]
+	if c.pooled != nil {
+		topics = c.pooled.topics[:0]
+	}
 	var last *partitionKey
 	kept := 0
 	start := 0 // of the last topic in answers
@@ -141,6 +140,9 @@ func (c *Call) groupByTopic(answers []wire.FetchPartition, include func(i int) b
 		answers[kept] = answers[i]
 		kept++
 		topics[len(topics)-1].Partitions = answers[start:kept:kept]
+	}
+	if c.pooled != nil {
+		c.pooled.topics = topics
 	}
 	return topics
 }

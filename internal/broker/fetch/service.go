@@ -19,8 +19,10 @@ type Request interface {
 	// MayReplicate reports whether the sender may fetch as a follower.
 	MayReplicate() bool
 	// MayRead reports whether a client may read a topic, which the request names by id or by name. It is true for an id that does
-	// not exist, which is answered as such.
+	// not exist, which is answered as such. It is also called at the end of a long poll.
 	MayRead(byID bool, topic string, id [16]byte) bool
+	// Access returns what the results of MayRead depend on at this moment.
+	Access() Access
 	// MaxBytes returns the most bytes of records that a response may have, whatever the request asks for.
 	MaxBytes(follower bool) int
 	// Throttle counts a response with size bytes of records, and returns how long the sender must wait. If send is false, it gets a
@@ -41,10 +43,17 @@ type Request interface {
 	Resume(Task) bool
 	// AllowBlocking tells the request that it ends on such a worker.
 	AllowBlocking()
-	// ReplyFetch sends the response, and closes its records.
+	// ReplyFetch sends the response, and closes its records. It keeps nothing else of the response.
 	ReplyFetch(*wire.FetchResponse)
 	// Drop ends the request without a response.
 	Drop()
+}
+
+// Access stands for the permissions of a client: requests with equal values may read the same topics. Every partition that is read is
+// authorized. Access only tells a session when it must read its idle partitions, to report that they are denied.
+type Access struct {
+	Principal, Host string
+	ACLs            any // comparable
 }
 
 // Task is the rest of a request whose long poll has ended.
@@ -53,13 +62,11 @@ type Task interface{ Run() }
 // Timer is a call in the future. *time.Timer is one.
 type Timer interface{ Stop() bool }
 
-// Options configures a Service. Replicas and Start are required.
+// Options configures a Service. Replicas is required.
 type Options struct {
 	Replicas *replica.Manager
 	// SessionSlots limits the number of sessions. Followers get one beyond it.
 	SessionSlots int
-	// Start runs a function on a worker, unless the server is closed.
-	Start func(func()) bool
 	// RemoteWait returns how long a request may wait for the remote tier; nil: half a second.
 	RemoteWait func() time.Duration
 
@@ -73,6 +80,7 @@ type Options struct {
 type Service struct {
 	Options
 	sessions      *sessionCache
+	pools         partsPools
 	remoteExpired atomic.Int64
 }
 
@@ -106,19 +114,16 @@ func (s *Service) partition(byID bool, key partitionKey) (*replica.Partition, er
 
 // SessionState describes a session at one moment.
 type SessionState struct {
-	ID int32
-	// The following fields are set only for the session of a follower.
+	ID      int32
 	Waiting bool // a long poll waits
-	Changed int  // partitions whose changes the follower has not been told
+	Changed int  // partitions that have to be read again
 }
 
 // Sessions returns the state of all sessions, in no order.
 func (s *Service) Sessions() []SessionState {
 	var states []SessionState
 	for _, session := range s.sessions.all() {
-		session.mu.Lock()
-		states = append(states, SessionState{ID: session.id, Waiting: session.parked != nil, Changed: len(session.changed)})
-		session.mu.Unlock()
+		states = append(states, session.state())
 	}
 	return states
 }

@@ -4,8 +4,10 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"gregor/internal/replica"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,55 +17,113 @@ import (
 // session is what the broker remembers of one client or follower (KIP-227). The client sends only changes, and the broker answers only
 // partitions with changes.
 //
-// Partitions are served in the order of the ring. One that returned records moves to the end, so that full responses do not starve the
-// others.
+// Partitions are served in the order of their turns. One that returned records gets the last turn, so that full responses do not starve
+// the others.
 type session struct {
-	id       int32
-	byID     bool
-	created  time.Time
-	lastUsed time.Time // guarded by the cache's mutex
+	id         int32
+	byID       bool
+	followerID int32        // or noFollower
+	size       atomic.Int64 // len(partitions), for the cache
+	created    time.Time
+	lastUsed   time.Time // guarded by the cache's mutex
 
-	mu         sync.Mutex
-	epoch      int32 // of the next request
+	mu         sync.Mutex // also guards the partitions
+	epoch      int32      // of the next request
+	requestNo  int        // the number of the last request
+	view       view       // of the last request
+	closed     bool
 	partitions map[partitionKey]*sessionPartition
-	ring       sessionPartition // the ring's first element, which is not a partition
+	lastTurn   int64
+	served     int // how many partitions had records in the last response
 
-	followerSession
+	changed []*sessionPartition // see session_changes.go
+	backlog backlog
+	parked  *poll // the waiting long poll; nil if there is none
+}
+
+// view is what an answer depends on, besides the replica and the position.
+type view struct {
+	access      Access
+	committed   bool
+	client      replica.ClientRead
+	version     int16
+	brokerEpoch int64 // of a follower
 }
 
 // sessionPartition is a partition of a session: what the client asked for, and what the last response said.
 type sessionPartition struct {
-	key        partitionKey
-	prev, next *sessionPartition
+	session *session
+	key     partitionKey
+	turn    int64
 
 	position
+	positions int32 // the number of positions that were sent: an answer to an older one is of no use
 
+	offsetsSent    bool // in an answer without an error
 	highWatermark  int64
 	logStartOffset int64
-	offsetsSent    bool // in an answer without an error
+
+	replica   *replica.Partition // at the last read; nil if it is unknown or denied
+	watch     watch
+	refusal   error // a denial or a failure of the remote tier, which holds for the rest of a request
+	refusedIn int   // the number of that request
+	inBacklog int   // its index in the backlog plus one; 0: it is not there
+	isChanged bool  // it is in the session's list of changed partitions
+	removed   bool  // from the session
 
 	followerPartition
 }
 
-func newSession(byID bool) *session {
-	s := &session{byID: byID, epoch: 1, partitions: make(map[partitionKey]*sessionPartition)}
-	s.ring.prev = &s.ring
-	s.ring.next = &s.ring
-	return s
+func newSession(byID bool, followerID int32) *session {
+	return &session{byID: byID, followerID: followerID, epoch: 1, partitions: make(map[partitionKey]*sessionPartition)}
 }
 
-// accept checks that a request is the next one of the session, and applies its changes. empty reports that no partition is left.
-func (s *session) accept(body *kmsg.FetchRequest, now time.Time) (empty bool, err *kerr.Error) {
+// joinSession finds the session of a request and updates it, or notes that the response may create one.
+func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
+	if body.Version < versionSessions {
+		return nil
+	}
+	cache := c.service.sessions
+	if body.SessionEpoch == initialEpoch || body.SessionEpoch == finalEpoch {
+		if body.SessionID != 0 {
+			cache.drop(body.SessionID)
+		}
+		c.createsSession = body.SessionEpoch == initialEpoch
+		return nil
+	}
+	s := cache.use(body.SessionID)
+	if s == nil {
+		return kerr.FetchSessionIDNotFound
+	}
+	previous, err := s.accept(c, body)
+	if err != nil {
+		return err
+	}
+	previous.end(woken) // the new response cannot be sent before the previous one
+	if s.size.Load() == 0 {
+		cache.drop(s.id)
+		return nil
+	}
+	c.session = s
+	return nil
+}
+
+// accept checks that a request is the next one of the session, and applies its changes. It returns the long poll of the previous
+// request, if that still waits.
+func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err *kerr.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.epoch != body.SessionEpoch {
-		return false, kerr.InvalidFetchSessionEpoch
+	switch {
+	case s.closed || s.followerID != c.followerID():
+		return nil, kerr.FetchSessionIDNotFound
+	case s.epoch != body.SessionEpoch:
+		return nil, kerr.InvalidFetchSessionEpoch
+	case s.byID != c.byID():
+		return nil, kerr.FetchSessionTopicIDError
 	}
-	if s.byID != (body.Version >= versionTopicIDs) {
-		return false, kerr.FetchSessionTopicIDError
-	}
-	s.lastAsked = now
+	s.epoch = nextEpoch(s.epoch)
 	s.requestNo++
+	c.requestNo = s.requestNo
 	eachPosition(body, s.setPosition)
 	for i := range body.ForgottenTopics {
 		forgotten := &body.ForgottenTopics[i]
@@ -71,12 +131,28 @@ func (s *session) accept(body *kmsg.FetchRequest, now time.Time) (empty bool, er
 			s.remove(keyOf(body.Version, forgotten.Topic, forgotten.TopicID, partition))
 		}
 	}
-	s.checkBrokerEpoch(followerOf(body))
-	if len(s.partitions) == 0 {
-		return true, nil
+	s.setView(c.view())
+	previous = s.parked
+	s.parked = nil
+	return previous, nil
+}
+
+// isCurrent reports whether a request is the last one of a session that goes on. The caller holds s.mu.
+func (s *session) isCurrent(c *Call) bool { return !s.closed && c.requestNo == s.requestNo }
+
+// setView has all partitions read again if the view has changed. The caller holds s.mu.
+//
+// A follower's view changes if its broker has registered again while its session stayed open. Positions with the old broker epoch cannot
+// add it to an ISR (KIP-903), and it sends no new positions for idle partitions. So the leader must get all positions again.
+func (s *session) setView(v view) {
+	if s.view == v {
+		return
 	}
-	s.epoch = nextEpoch(s.epoch)
-	return false, nil
+	s.view = v
+	for _, p := range s.partitions {
+		p.newPosition = true
+		s.markChanged(p)
+	}
 }
 
 func nextEpoch(epoch int32) int32 {
@@ -91,21 +167,29 @@ func (s *session) setPosition(key partitionKey, at position) {
 	p := s.partitions[key]
 	if p == nil {
 		key.topic = strings.Clone(key.topic)
-		p = &sessionPartition{key: key, highWatermark: -1, logStartOffset: -1}
-		s.add(p)
+		p = s.add(key)
 	}
 	p.position = at
-	if s.isFollower() {
-		s.noteNewPosition(p)
-	}
+	p.positions++
+	p.newPosition = true
+	p.recordsSent = false
+	s.markChanged(p)
 }
 
-// has reports whether p is still a partition of the session.
-func (s *session) has(p *sessionPartition) bool { return s.partitions[p.key] == p }
+// add adds a partition, which the next request reads.
+func (s *session) add(key partitionKey) *sessionPartition {
+	p := &sessionPartition{session: s, key: key}
+	s.partitions[key] = p
+	s.size.Add(1)
+	s.moveLast(p)
+	return p
+}
 
-func (s *session) add(p *sessionPartition) {
-	s.partitions[p.key] = p
-	s.pushBack(p)
+// moveLast gives a partition the last turn.
+func (s *session) moveLast(p *sessionPartition) {
+	s.markChanged(p) // so it is not in the backlog, whose order depends on the turns
+	s.lastTurn++
+	p.turn = s.lastTurn
 }
 
 func (s *session) remove(key partitionKey) {
@@ -114,34 +198,44 @@ func (s *session) remove(key partitionKey) {
 		return
 	}
 	delete(s.partitions, key)
-	s.unlink(p)
-	p.unwatch()
+	s.size.Add(-1)
+	s.backlog.remove(p)
+	p.removed = true
+	p.watchReplica(nil)
 }
 
-func (s *session) pushBack(p *sessionPartition) {
-	p.prev = s.ring.prev
-	p.next = &s.ring
-	p.prev.next = p
-	s.ring.prev = p
+// close stops the watches of the session, and ends its long poll, which nothing could wake without them.
+func (s *session) close() {
+	s.mu.Lock()
+	s.closed = true
+	for key := range s.partitions {
+		s.remove(key)
+	}
+	parked := s.parked
+	s.mu.Unlock()
+	parked.end(woken)
 }
 
-func (s *session) unlink(p *sessionPartition) {
-	p.prev.next = p.next
-	p.next.prev = p.prev
+func (s *session) state() SessionState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return SessionState{ID: s.id, Waiting: s.parked != nil, Changed: len(s.changed) + len(s.backlog)}
 }
 
-// offsetsAreNews reports whether the client has not been told the offsets of this answer.
-func (p *sessionPartition) offsetsAreNews(answer *wire.FetchPartition) bool {
-	return !p.offsetsSent || p.highWatermark != answer.HighWatermark || p.logStartOffset != answer.LogStartOffset
-}
-
-// noteAnswer stores what an answer says, and reports whether an incremental response must contain it.
-func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
-	isNews = p.offsetsAreNews(answer) ||
+// isNews reports whether an incremental response must contain an answer. The last stable offset moves only with one of the other two.
+func (p *sessionPartition) isNews(answer *wire.FetchPartition) bool {
+	return !p.offsetsSent ||
+		p.highWatermark != answer.HighWatermark ||
+		p.logStartOffset != answer.LogStartOffset ||
 		answer.Records != nil ||
 		answer.ErrorCode != 0 ||
 		answer.Diverging != nil ||
 		answer.PreferredReadReplica >= 0
+}
+
+// noteAnswer stores what an answer says, and reports whether it is news.
+func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
+	isNews = p.isNews(answer)
 	// The first answer after an error is news whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
 	p.offsetsSent = answer.ErrorCode == 0
 	p.highWatermark = answer.HighWatermark

@@ -2,12 +2,10 @@ package fetch
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Session epochs with a special meaning.
@@ -16,8 +14,15 @@ const (
 	finalEpoch   int32 = -1 // a full request that closes the session, or that needs none
 )
 
-// evictAfter is how long a session is protected from eviction.
-const evictAfter = 2 * time.Minute
+const (
+	// evictAfter is how long a client's session is protected from eviction.
+	evictAfter = 2 * time.Minute
+	// maxFollowerIdle is how long a follower's session is kept at least without requests. The follower can create another one.
+	maxFollowerIdle = time.Minute
+	// searchAgainAfter is how long the cache remembers that it has found nothing to evict. A client that gets no session asks for one
+	// with each request, and the search visits all sessions.
+	searchAgainAfter = time.Second
+)
 
 // sessionCache holds the sessions of all connections.
 type sessionCache struct {
@@ -25,44 +30,21 @@ type sessionCache struct {
 	now   func() time.Time
 	newID func() int32
 
-	mu       sync.Mutex
-	sessions map[int32]*session
+	mu        sync.Mutex
+	sessions  map[int32]*session
+	followers []*session // those of sessions that belong to followers
+	reserved  int        // slots for sessions that are being built
+	searched  time.Time  // when a search last found nothing to evict
+	tooSmall  int64      // it found no room for a session of up to this many partitions
 }
 
 func newSessionCache(slots int, now func() time.Time, newID func() int32) *sessionCache {
 	return &sessionCache{slots: slots, now: now, newID: newID, sessions: make(map[int32]*session)}
 }
 
-// begin finds the session of a request and updates it. s is nil if the request has no session. create reports that the
-// response may create one.
-func (c *sessionCache) begin(body *kmsg.FetchRequest) (s *session, create bool, err *kerr.Error) {
-	if body.Version < versionSessions {
-		return nil, false, nil
-	}
-	if body.SessionEpoch == initialEpoch || body.SessionEpoch == finalEpoch {
-		if body.SessionID != 0 {
-			c.drop(body.SessionID)
-		}
-		return nil, body.SessionEpoch == initialEpoch, nil
-	}
-	now := c.now()
-	s = c.use(body.SessionID, now)
-	if s == nil {
-		return nil, false, kerr.FetchSessionIDNotFound
-	}
-	empty, err := s.accept(body, now)
-	if err != nil {
-		return nil, false, err
-	}
-	if empty {
-		c.drop(s.id)
-		return nil, false, nil
-	}
-	return s, false, nil
-}
-
 // use returns the session with this id, or nil, and protects it from eviction.
-func (c *sessionCache) use(id int32, now time.Time) *session {
+func (c *sessionCache) use(id int32) *session {
+	now := c.now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.sessions[id]
@@ -77,24 +59,38 @@ func (c *sessionCache) drop(id int32) {
 	c.mu.Lock()
 	s := c.sessions[id]
 	delete(c.sessions, id)
+	if s != nil && s.isFollower() {
+		c.followers = slices.DeleteFunc(c.followers, func(other *session) bool { return other == s })
+	}
 	c.mu.Unlock()
 	if s != nil {
 		s.close()
 	}
 }
 
-// add gives a new session its id. It returns 0 if there is no room: the client then continues with full requests.
-func (c *sessionCache) add(s *session) int32 {
+// create adds the session that build returns, which has size partitions, and returns its id. It returns 0 if there is no room: the
+// client then continues with full requests. Followers always get a session: there are few of them, and without sessions replication
+// would slow down the whole cluster.
+func (c *sessionCache) create(follower bool, size int, build func() *session) int32 {
 	now := c.now()
+	if follower {
+		c.dropIdleFollowers(now)
+	}
+	evicted, hasRoom := c.makeRoom(now, int64(size))
+	if evicted != nil {
+		evicted.close()
+	}
+	if !hasRoom && !follower {
+		return 0
+	}
+	s := build()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.sessions) >= c.slots {
-		evicted := c.evict(now, len(s.partitions))
-		// Followers always get a session: there are few of them, and without sessions replication would slow down the
-		// whole cluster.
-		if !evicted && !s.isFollower() {
-			return 0
-		}
+	if follower {
+		c.followers = append(c.followers, s)
+	}
+	if hasRoom {
+		c.reserved--
 	}
 	for s.id == 0 || c.sessions[s.id] != nil {
 		s.id = c.newID()
@@ -105,11 +101,30 @@ func (c *sessionCache) add(s *session) int32 {
 	return s.id
 }
 
-// evict makes room for a session with size partitions, and reports whether it could. It removes the session that was unused for longest,
-// if that is longer than evictAfter, or else the smallest one, if it is smaller than the new one and older than evictAfter. It removes
-// only sessions of clients, which need no close. The caller holds c.mu.
-func (c *sessionCache) evict(now time.Time, size int) bool {
+// makeRoom reserves a slot for a session with size partitions, if it can. The caller closes the session that was evicted for it.
+func (c *sessionCache) makeRoom(now time.Time, size int64) (evicted *session, hasRoom bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.sessions)+c.reserved >= c.slots {
+		evicted = c.evictable(now, size)
+		if evicted == nil {
+			return nil, false
+		}
+		delete(c.sessions, evicted.id)
+	}
+	c.reserved++
+	return evicted, true
+}
+
+// evictable returns the client's session that must give way to one with size partitions, or nil. That is the session that was unused for
+// longest, if that is longer than evictAfter, or else the smallest one, if it is smaller than the new one and older than evictAfter. The
+// caller holds c.mu.
+func (c *sessionCache) evictable(now time.Time, size int64) *session {
+	if size <= c.tooSmall && now.Sub(c.searched).Abs() < searchAgainAfter {
+		return nil
+	}
 	var oldest, smallest *session
+	least := int64(math.MaxInt64)
 	for _, s := range c.sessions {
 		if s.isFollower() {
 			continue
@@ -117,22 +132,44 @@ func (c *sessionCache) evict(now time.Time, size int) bool {
 		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) {
 			oldest = s
 		}
-		if now.Sub(s.created) <= evictAfter {
-			continue
-		}
-		if smallest == nil || len(s.partitions) < len(smallest.partitions) {
+		if n := s.size.Load(); n < least && now.Sub(s.created) > evictAfter {
 			smallest = s
+			least = n
 		}
 	}
 	switch {
 	case oldest != nil && now.Sub(oldest.lastUsed) > evictAfter:
-		delete(c.sessions, oldest.id)
-		return true
-	case smallest != nil && len(smallest.partitions) < size:
-		delete(c.sessions, smallest.id)
-		return true
+		return oldest
+	case least < size:
+		return smallest
 	}
-	return false
+	c.searched = now
+	c.tooSmall = least
+	return nil
+}
+
+// dropIdleFollowers ends the sessions that followers have left behind: nothing tells of a connection that ends between two long polls.
+func (c *sessionCache) dropIdleFollowers(now time.Time) {
+	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed) > maxFollowerIdle }) {
+		if !s.state().Waiting {
+			c.drop(s.id)
+		}
+	}
+}
+
+func (c *sessionCache) ofFollower(id int32) []*session {
+	return c.followersWith(func(s *session) bool { return s.followerID == id })
+}
+
+func (c *sessionCache) followersWith(match func(*session) bool) (found []*session) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.followers {
+		if match(s) {
+			found = append(found, s)
+		}
+	}
+	return found
 }
 
 func (c *sessionCache) all() []*session {

@@ -12,18 +12,21 @@ import (
 // Otherwise the client gets none.
 func TestFetchSessionEviction(t *testing.T) {
 	now := time.Unix(1000, 0)
-	c := New(Options{SessionSlots: 2, Now: func() time.Time { return now }}).sessions
+	service := New(Options{SessionSlots: 2, Now: func() time.Time { return now }})
+	c := service.sessions
 	create := func(partitions int32) int32 {
-		s := newSession(false)
+		s := newSession(false, noFollower)
 		for i := range partitions {
-			s.add(&sessionPartition{key: partitionKey{topic: "t", partition: i}})
+			s.add(partitionKey{topic: "t", partition: i})
 		}
-		return c.add(s)
+		return c.create(false, int(partitions), func() *session { return s })
 	}
 	use := func(id, epoch int32) error {
 		req := kmsg.NewPtrFetchRequest()
 		req.Version, req.SessionID, req.SessionEpoch = 12, id, epoch
-		if _, _, err := c.begin(req); err != nil {
+		call := new(Call)
+		call.init(service, &testRequest{}, req)
+		if err := call.joinSession(req); err != nil {
 			return err
 		}
 		return nil

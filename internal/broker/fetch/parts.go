@@ -1,0 +1,62 @@
+package fetch
+
+import (
+	"math/bits"
+	"sync"
+
+	"gregor/internal/wire"
+)
+
+// partsMemory is the memory that a request needs for each of its partitions. Requests pass it on, because a client without a session
+// names all its partitions every time.
+type partsMemory struct {
+	parts   []part
+	answers []wire.FetchPartition
+	topics  []wire.FetchTopic
+	places  map[partitionKey]int // of the partitions in parts; nil until a request without a session needs it
+}
+
+// partsPools has memory for 1<<i partitions at index i, so that a small request does not hold that of a large one while it waits.
+type partsPools [16]sync.Pool
+
+func sizeClass(parts int) int { return min(bits.Len(uint(parts-1)), len(partsPools{})-1) }
+
+// reserveParts empties c.parts, and makes room for about count partitions.
+func (c *Call) reserveParts(count int) {
+	c.releaseParts()
+	if count <= 1 {
+		c.parts = c.memory.part[:0]
+		return
+	}
+	class := sizeClass(count)
+	c.pooled, _ = c.service.pools[class].Get().(*partsMemory)
+	if c.pooled == nil {
+		c.pooled = &partsMemory{parts: make([]part, 1<<class), answers: make([]wire.FetchPartition, 1<<class)}
+	}
+	c.parts = c.pooled.parts[:0]
+}
+
+// newAnswers returns room for one answer to each of c.parts. It may overwrite the answers of the last read.
+func (c *Call) newAnswers() []wire.FetchPartition {
+	count := len(c.parts)
+	switch {
+	case count <= 1:
+		return c.memory.answer[:count]
+	case c.pooled != nil && count <= len(c.pooled.answers):
+		return c.pooled.answers[:count]
+	}
+	return make([]wire.FetchPartition, count)
+}
+
+// releaseParts gives up c.parts and their answers.
+func (c *Call) releaseParts() {
+	if m := c.pooled; m != nil {
+		used := min(len(c.parts), len(m.parts))
+		clear(m.parts[:used])
+		clear(m.answers[:used])
+		clear(m.topics)
+		c.service.pools[sizeClass(len(m.parts))].Put(m)
+	}
+	c.pooled = nil
+	c.parts = nil
+}
