@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/metadata"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -168,4 +169,35 @@ func TestFetchSessionIsFair(t *testing.T) {
 	if !reflect.DeepEqual(seen, map[int32]int{0: 2, 1: 2, 2: 2, 3: 2}) {
 		t.Errorf("served in the order %v", order)
 	}
+}
+
+// The next request of a session reports that a permission has ended, also for a partition without changes.
+func TestFetchSessionReportsARemovedACL(t *testing.T) {
+	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
+	tb.createTopic("t", 1)
+	image := metadata.NewImage("cluster")
+	publish := func(r metadata.Record) {
+		d := metadata.NewDelta(image)
+		if err := d.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+		image = d.Image(image.Offset()+1, 0)
+		tb.b.authorizer.Publish(d, image)
+	}
+	allow := &metadata.AccessControlEntryRecord{ID: metadata.NewUUID(), ResourceType: int8(topics), ResourceName: "t", Principal: "User:*", Host: "*",
+		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toRead), PermissionType: int8(kmsg.ACLPermissionTypeAllow)}
+	publish(allow)
+	c := tb.dial()
+	id := kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(17, 0, 0, "t", map[int32]int64{0: 0})).SessionID
+	expect := func(epoch int32, want string) {
+		t.Helper()
+		if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(17, id, epoch, "t", nil))); got != want {
+			t.Errorf("request %d: %q, want %q", epoch, got, want)
+		}
+	}
+	expect(1, "")
+	publish(&metadata.RemoveAccessControlEntryRecord{ID: allow.ID})
+	expect(2, "0: TOPIC_AUTHORIZATION_FAILED")
+	publish(allow)
+	expect(3, "0: 0 records")
 }

@@ -144,3 +144,21 @@ func TestFollowerServesClients(t *testing.T) {
 	_, err = p.Read(o)
 	wantErr(t, "an old client", err, ErrNotLeader)
 }
+
+// A session does not read an idle partition, so a follower must wake its clients when its log start moves.
+func TestFollowerWakesClientsForItsLogStart(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.topic("t", 1, 2)
+	w.settle()
+	w.produce(1, "t", AcksLeader, nil, "x", "y")
+	w.settle()
+	p := w.partition(2, "t")
+	var client wakes
+	p.AddWaiter(new(Watch), &client)
+	if err := p.role.Load().follower.appendFetched(nil, p.Log().HighWatermark(), 1); err != nil {
+		t.Fatal(err)
+	}
+	if client.n != 1 {
+		t.Errorf("the client was woken %d times, want once", client.n)
+	}
+}

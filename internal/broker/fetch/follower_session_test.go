@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"testing"
+	"time"
 
 	"gregor/internal/replica"
 	"gregor/test/kit"
@@ -35,4 +36,27 @@ func TestLateRequestDoesNotKeepAnOldPosition(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFollowerGetsFewerThanItsMinBytesAfterTheWait(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
+		body := followerBody(f.send(followerBody(0, initialEpoch, 0, 0)).session, 1, time.Second)
+		body.MinBytes = 1000
+		f.produce(0)
+		f.send(body).expect("0: records", time.Second)
+	})
+}
+
+func TestSessionThatAFollowerHasLeftEnds(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
+		left := f.send(followerBody(0, initialEpoch, 0, 0)).session
+		f.send(followerBody(left, 1, 0))
+		time.Sleep(2 * maxFollowerIdle)
+		f.send(followerBody(0, initialEpoch, 0, 0))
+		if got := f.Sessions(); len(got) != 1 || got[0].ID == left {
+			t.Errorf("the sessions are %v, want only the new one", got)
+		}
+	})
 }

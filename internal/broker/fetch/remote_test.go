@@ -165,10 +165,17 @@ func TestWaitForRemoteRecords(t *testing.T) {
 		{"a shutdown ends the wait", time.Minute, 1, "nothing", []string{"index", "drain"}, "", 200 * ms, 0},
 		{"so does the end of the connection", time.Minute, 1, "nothing", []string{"index", "close"}, "dropped", 200 * ms, 0},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		run := func(t *testing.T, inSession bool) {
 			withTier(t, []int32{1}, func(f *fixture, tier *testTier) {
-				events[c.before](f, tier, nil)
 				body := fetchBody(c.maxWait, 0, 0, 0)
+				if inSession {
+					first := fetchBody(0, localStart, localStart, 0)
+					first.SessionEpoch = initialEpoch
+					body.SessionID = f.send(first).session
+					body.SessionEpoch = 1
+					defer f.sessions.drop(body.SessionID)
+				}
+				events[c.before](f, tier, nil)
 				body.MinBytes = c.minBytes
 				r := f.send(body)
 				for _, event := range c.then {
@@ -180,7 +187,9 @@ func TestWaitForRemoteRecords(t *testing.T) {
 					f.t.Errorf("%d requests count as expired, want %d", got, c.expired)
 				}
 			})
-		})
+		}
+		t.Run(c.name, func(t *testing.T) { run(t, false) })
+		t.Run(c.name+", in a session", func(t *testing.T) { run(t, true) })
 	}
 }
 

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -51,5 +52,21 @@ func TestFetchSessionEviction(t *testing.T) {
 	now = now.Add(evictAfter + time.Second)
 	if create(1) == 0 || len(c.all()) != 2 {
 		t.Fatal("an idle session was not evicted")
+	}
+}
+
+// BenchmarkFullCache asks a full cache for a session, as a client without one does with each request.
+func BenchmarkFullCache(b *testing.B) {
+	for _, slots := range []int{1000, 10_000} {
+		b.Run(fmt.Sprint(slots), func(b *testing.B) {
+			c := New(Options{SessionSlots: slots}).sessions
+			build := func() *session { return newSession(false, noFollower) }
+			for range slots {
+				c.create(false, 0, build)
+			}
+			for b.Loop() {
+				c.create(false, 1, build)
+			}
+		})
 	}
 }
