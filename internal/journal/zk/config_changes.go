@@ -250,7 +250,7 @@ func settingsOf(image *metadata.Image, p string) map[string]string {
 	case brokerConfigsPath + "/":
 		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, DefaultEntity))
 	}
-	values, _ := parseConfig(clientConfigs(image)[p]) // it was just encoded
+	values, _ := parseConfig(clientZnodes{}.load(image)[p]) // it was just encoded
 	return values
 }
 

@@ -28,6 +28,7 @@
 //	write.go, follow.go, snapshot.go, sweep.go     writing, reading and cleaning up the log
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_clients.go, mirror_write.go  Kafka's znodes: topics, configurations, quotas
+//	mirror_client_znodes.go                        which of them a changed quota or credential affects
 //	orders.go                                      requests that people write below /admin
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka
 //	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it

@@ -32,7 +32,6 @@ type Mirror struct {
 	image   *metadata.Image
 	topics  map[string]struct{} // changed since the goroutine took the image
 	configs map[metadata.ConfigResource]struct{}
-	clients bool            // quotas or SCRAM credentials have changed
 	settled *metadata.Image // newest image that is completely written
 	stale   bool            // somebody has changed the znodes
 	store   ConfigStore     // see ApplyConfigChanges
@@ -40,6 +39,7 @@ type Mirror struct {
 	// Only the goroutine uses the following fields.
 	written *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
 	under   *fence          // the fence under which it was written
+	clients clientZnodes    // those of written
 	warned  map[string]struct{}
 
 	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
@@ -76,7 +76,6 @@ func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 		for r := range delta.Configs() {
 			m.configs[r] = struct{}{}
 		}
-		m.clients = m.clients || delta.ClientsChanged()
 	}
 	m.mu.Unlock()
 	m.signal()
@@ -107,7 +106,7 @@ func (m *Mirror) rewrite() {
 
 // forgetChanges resets the collected changes. The caller must hold m.mu.
 func (m *Mirror) forgetChanges() {
-	m.topics, m.configs, m.clients = map[string]struct{}{}, map[metadata.ConfigResource]struct{}{}, false
+	m.topics, m.configs = map[string]struct{}{}, map[metadata.ConfigResource]struct{}{}
 }
 
 const maxMirrorPause = time.Minute
@@ -170,7 +169,7 @@ func (m *Mirror) step() error {
 		}
 	}
 	m.mu.Lock()
-	image, topics, configs, clients := m.image, m.topics, m.configs, m.clients
+	image, topics, configs := m.image, m.topics, m.configs
 	m.forgetChanges()
 	if m.stale {
 		m.written, m.stale = nil, false
@@ -182,8 +181,9 @@ func (m *Mirror) step() error {
 		m.written, m.under = nil, f
 		err = w.reconcile(image)
 	} else {
-		if err = w.changes(m.written, image, topics, configs); err == nil && clients {
-			err = w.follow(clientConfigs(m.written), clientConfigs(image))
+		err = w.changes(m.written, image, topics, configs)
+		if err == nil {
+			err = w.follow(m.clients.advance(m.written, image))
 		}
 	}
 	if err == nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,40 +19,6 @@ import (
 // /config/users/U/clients/C and /config/ips/IP. Names are URL-encoded. <default> is the default for all.
 
 var clientParents = []string{"/config/clients", "/config/users", "/config/ips"}
-
-// clientConfigs returns the data of the znodes below clientParents by path. It is nil for znodes that only have
-// children.
-func clientConfigs(image *metadata.Image) map[string][]byte {
-	values := map[string]map[string]string{}
-	set := func(p, key, value string) {
-		if values[p] == nil {
-			values[p] = map[string]string{}
-		}
-		values[p][key] = value
-	}
-	for q := range image.Quotas() {
-		if p := quotaPath(q.Entity); p != "" {
-			for key, v := range q.Values {
-				set(p, key, quotaText(key, v))
-			}
-		}
-	}
-	for r := range image.ScramCredentials() {
-		if mechanism := scramNames[r.Mechanism]; mechanism != "" {
-			set(usersPath+"/"+entityName(&r.Name), mechanism, scramText(r))
-		}
-	}
-	nodes := make(map[string][]byte, len(values))
-	for p, v := range values {
-		nodes[p] = configJSON(v)
-		for up := path.Dir(p); !slices.Contains(clientParents, up); up = path.Dir(up) {
-			if _, ok := nodes[up]; !ok && values[up] == nil {
-				nodes[up] = nil
-			}
-		}
-	}
-	return nodes
-}
 
 var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 
@@ -171,7 +136,8 @@ func (w *mirrorWrite) reconcileClients(image *metadata.Image) error {
 	if err := w.m.checkNoChanges(); err != nil {
 		return err
 	}
-	return w.follow(there, clientConfigs(image))
+	w.m.clients = clientZnodes{}
+	return w.follow(there, w.m.clients.load(image))
 }
 
 // gather reads everything below a znode.

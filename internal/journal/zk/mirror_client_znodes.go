@@ -1,0 +1,111 @@
+package zk
+
+import (
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+)
+
+// clientZnodes has the znodes below clientParents that belong to an image, by path.
+type clientZnodes map[string]*clientZnode
+
+type clientZnode struct {
+	values map[string]string
+	uses   int // values in it and below it; it exists while there are any
+}
+
+// clientSetting is one value of a znode.
+type clientSetting struct{ path, key, value string }
+
+// load fills an empty set, and returns the data of all its znodes.
+func (z clientZnodes) load(image *metadata.Image) map[string][]byte {
+	_, all := z.advance(metadata.NewImage(""), image)
+	return all
+}
+
+// advance goes from one image to another. It returns the data of the znodes that this may have changed, before and after.
+func (z clientZnodes) advance(from, to *metadata.Image) (before, after map[string][]byte) {
+	var removed, added []clientSetting
+	for old, now := range to.QuotasSince(from) {
+		removed = appendQuota(removed, old)
+		added = appendQuota(added, now)
+	}
+	for old, now := range to.ScramCredentialsSince(from) {
+		removed = appendCredential(removed, old)
+		added = appendCredential(added, now)
+	}
+	changed := slices.Concat(removed, added)
+	before = z.data(changed)
+	for _, s := range removed {
+		z.remove(s)
+	}
+	for _, s := range added {
+		z.add(s)
+	}
+	return before, z.data(changed)
+}
+
+func (z clientZnodes) add(s clientSetting) {
+	for _, p := range s.znodes() {
+		if z[p] == nil {
+			z[p] = &clientZnode{values: map[string]string{}}
+		}
+		z[p].uses++
+	}
+	z[s.path].values[s.key] = s.value
+}
+
+func (z clientZnodes) remove(s clientSetting) {
+	delete(z[s.path].values, s.key)
+	for _, p := range s.znodes() {
+		z[p].uses--
+		if z[p].uses == 0 {
+			delete(z, p)
+		}
+	}
+}
+
+// data returns the data of those znodes of some settings that exist. It is nil for znodes that only have children.
+func (z clientZnodes) data(settings []clientSetting) map[string][]byte {
+	data := map[string][]byte{}
+	for _, s := range settings {
+		for _, p := range s.znodes() {
+			switch n := z[p]; {
+			case n == nil:
+			case len(n.values) == 0:
+				data[p] = nil
+			default:
+				data[p] = configJSON(n.values)
+			}
+		}
+	}
+	return data
+}
+
+// znodes returns the path of a setting, and its parents below clientParents.
+func (s clientSetting) znodes() (paths []string) {
+	for p := s.path; !slices.Contains(clientParents, p); p = p[:strings.LastIndexByte(p, '/')] {
+		paths = append(paths, p)
+	}
+	return paths
+}
+
+func appendQuota(settings []clientSetting, q *metadata.Quota) []clientSetting {
+	if q == nil {
+		return settings
+	}
+	if p := quotaPath(q.Entity); p != "" {
+		for key, v := range q.Values {
+			settings = append(settings, clientSetting{p, key, quotaText(key, v)})
+		}
+	}
+	return settings
+}
+
+func appendCredential(settings []clientSetting, r *metadata.UserScramCredentialRecord) []clientSetting {
+	if r == nil || scramNames[r.Mechanism] == "" {
+		return settings
+	}
+	return append(settings, clientSetting{usersPath + "/" + entityName(&r.Name), scramNames[r.Mechanism], scramText(r)})
+}
