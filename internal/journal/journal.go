@@ -43,10 +43,10 @@ type Batch struct {
 
 // Snapshot is the whole state at one offset.
 type Snapshot struct {
-	LastOffset  int64 // last offset included in the snapshot
-	Epoch       int32 // epoch of that record
-	TimestampMs int64 // timestamp of that record
-	Values      iter.Seq2[[]byte, error]
+	LastOffset  int64                    // last offset included in the snapshot
+	Epoch       int32                    // epoch of that record
+	TimestampMs int64                    // timestamp of that record
+	Values      iter.Seq2[[]byte, error] // in Save, a value is valid only until the next one
 }
 
 // Handler receives the events of the log, in order and from a single goroutine of the journal. Its methods must not

@@ -92,6 +92,8 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter) error {
 		}
 		return nil
 	}
+	e.countAwaited(key, 1)
+	defer e.countAwaited(key, -1)
 	if err := e.await(ctx, caughtUp); err != nil {
 		if ctx.Err() == nil {
 			return err
@@ -100,6 +102,15 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter) error {
 			journal.ErrNotCaughtUp, v.ID, directoryText(v.DirectoryID), began.Committed)
 	}
 	return nil
+}
+
+func (e *Engine) countAwaited(observer journal.VoterKey, n int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.awaited[observer] += n
+	if e.awaited[observer] == 0 {
+		delete(e.awaited, observer)
+	}
 }
 
 // proposeChange writes a change of the voters, and returns its index; 0 if nothing changes.

@@ -206,18 +206,40 @@ func (l *metaLog) read(e *entry) (record.Batch, error) {
 	if e.data != nil {
 		return e.data, nil
 	}
-	return readEntry(e)
+	return readEntries([]entry{*e})
 }
 
-func readEntry(e *entry) (record.Batch, error) {
-	b := make(record.Batch, e.size)
-	if _, err := e.seg.log.ReadAt(b, e.pos); err != nil {
-		return nil, fmt.Errorf("%s at position %d: %w", e.seg.log.Name(), e.pos, err)
+// readEntries returns the batches of consecutive entries, with one read for each segment. An entry is in its file before it is in the table.
+func readEntries(entries []entry) ([]byte, error) {
+	var batches []byte
+	for len(entries) > 0 {
+		n, size := 0, 0
+		for n < len(entries) && entries[n].seg == entries[0].seg {
+			size += int(entries[n].size)
+			n++
+		}
+		batches = append(batches, make([]byte, size)...)
+		if err := readOfSegment(entries[:n], batches[len(batches)-size:]); err != nil {
+			return nil, err
+		}
+		entries = entries[n:]
 	}
-	if err := b.CheckCRC(); err != nil {
-		return nil, fmt.Errorf("%w: %s at position %d, offset %d: %v", journal.ErrCorrupt, e.seg.log.Name(), e.pos, e.offset, err)
+	return batches, nil
+}
+
+// readOfSegment fills buf with consecutive entries of one segment, and checks each.
+func readOfSegment(entries []entry, buf []byte) error {
+	file := entries[0].seg.log
+	if _, err := file.ReadAt(buf, entries[0].pos); err != nil {
+		return fmt.Errorf("%s at position %d: %w", file.Name(), entries[0].pos, err)
 	}
-	return b, nil
+	for _, e := range entries {
+		if err := record.Batch(buf[:e.size]).CheckCRC(); err != nil {
+			return fmt.Errorf("%w: %s at position %d, offset %d: %v", journal.ErrCorrupt, file.Name(), e.pos, e.offset, err)
+		}
+		buf = buf[e.size:]
+	}
+	return nil
 }
 
 // release frees the bytes of entries that the handler has; the file has them.

@@ -128,13 +128,23 @@ func (e *Engine) Voters() []journal.Voter {
 // ReadLog implements journal.Quorum. Readers before the newest snapshot are told to fetch that.
 func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	s := e.Status()
-	r, err := e.log.readFrom(s, from, s.Committed, maxBytes)
+	r, err := e.log.readFrom(s, from, s.Committed, min(maxBytes, e.observerShare()))
 	if maxBytes == oneBatch && r.Snapshot != nil && from.Offset < r.Snapshot.End {
 		if b := e.log.olderBatch(from.Offset); b != nil {
 			r.Records, r.Snapshot = b, nil
 		}
 	}
 	return r, err
+}
+
+// observersBytes is the memory for one answer to each observer. After a large change they all ask at once.
+const observersBytes = 64 << 20
+
+// observerShare returns the size of an answer to one observer. Its first batch may exceed it.
+func (e *Engine) observerShare() int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return observersBytes / max(len(e.observers), 1)
 }
 
 // oneBatch is the size that a reader asks for to compare one batch with its own. It gets that batch also from before the newest
@@ -163,22 +173,16 @@ func (l *metaLog) readFrom(s journal.Status, from journal.FetchPosition, upTo in
 		return r, nil
 	}
 	i := sort.Search(len(l.entries), func(i int) bool { return l.entries[i].next() > from.Offset })
-	for ; i < len(l.entries); i++ {
-		en := &l.entries[i]
-		if en.next() > upTo || len(r.Records) > 0 && len(r.Records)+int(en.size) > maxBytes {
+	end := i
+	for size := 0; end < len(l.entries); end++ {
+		size += int(l.entries[end].size)
+		if l.entries[end].next() > upTo || end > i && size > maxBytes {
 			break
 		}
-		if en.data != nil {
-			r.Records = append(r.Records, en.data...)
-			continue
-		}
-		b, err := readEntry(en)
-		if err != nil {
-			return r, err
-		}
-		r.Records = append(r.Records, b...)
 	}
-	return r, nil
+	var err error
+	r.Records, err = readEntries(l.entries[i:end])
+	return r, err
 }
 
 // endOfEpoch returns the newest epoch that is not above the given one, and where it ends.
@@ -256,8 +260,12 @@ func (e *Engine) ObserverFetched(id int32, dir journal.DirectoryID, offset, nowM
 		o.lastCaughtUpMs = max(o.lastCaughtUpMs, o.lastFetchMs)
 	}
 	o.offset, o.lastFetchMs, o.end = offset, nowMs, e.status.Committed
+	isAwaited := e.awaited[key] > 0
 	e.mu.Unlock()
-	e.notify()
+	// notify also wakes the long polls of all other observers. A caller that begins to wait after this check sees the new offset.
+	if isAwaited {
+		e.notify()
+	}
 }
 
 // maxObservers limits the list of observers, because anybody can claim any id.

@@ -111,8 +111,9 @@ type Engine struct {
 	failed      error
 	directory   map[int32][16]byte // directory ids of other voters, from their messages
 	observers   map[journal.VoterKey]*replica
-	out         []*MessageRequest // of an engine that is Stepped
-	calls       []call            // the same for voters that run Apache Kafka
+	awaited     map[journal.VoterKey]int // observers that are to become voters, with the number of callers that wait for their fetches
+	out         []*MessageRequest        // of an engine that is Stepped
+	calls       []call                   // the same for voters that run Apache Kafka
 
 	// What follows belongs to the goroutine, and to Open before it runs.
 	handler      journal.Handler
@@ -178,6 +179,7 @@ func openOn(o Options, l *metaLog) (*Engine, error) {
 	e := &Engine{
 		o: o, dir: l.dir, wake: make(chan struct{}, 1), leader: -1, log: l,
 		directory: map[int32][16]byte{}, observers: map[journal.VoterKey]*replica{}, replicas: map[int32]*replica{},
+		awaited: map[journal.VoterKey]int{},
 	}
 	if err := e.openRaft(); err != nil {
 		e.log.close()

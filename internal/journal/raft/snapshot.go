@@ -54,7 +54,7 @@ type checkpointWriter struct {
 }
 
 func (w *checkpointWriter) write(header snapshotHeader, values iter.Seq2[[]byte, error]) error {
-	head := w.builder(true)
+	head := record.NewBuilder(w.options(true))
 	head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlSnapshotHeader), header.append(nil))
 	if set := header.voters; set.version > 0 {
 		head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.version}.AppendTo(nil))
@@ -63,7 +63,7 @@ func (w *checkpointWriter) write(header snapshotHeader, values iter.Seq2[[]byte,
 	if err := w.flush(head); err != nil {
 		return err
 	}
-	b := w.builder(false)
+	b := record.NewBuilder(w.options(false))
 	for value, err := range values {
 		if err != nil {
 			return err
@@ -73,19 +73,19 @@ func (w *checkpointWriter) write(header snapshotHeader, values iter.Seq2[[]byte,
 			if err := w.flush(b); err != nil {
 				return err
 			}
-			b = w.builder(false)
+			b.Reset(w.options(false))
 		}
 	}
 	if err := w.flush(b); err != nil {
 		return err
 	}
-	foot := w.builder(true)
+	foot := record.NewBuilder(w.options(true))
 	foot.Append(w.nowMs, record.AppendControlKey(nil, record.ControlSnapshotFooter), record.SnapshotFooter{}.AppendTo(nil))
 	return w.flush(foot)
 }
 
-func (w *checkpointWriter) builder(control bool) *record.Builder {
-	return record.NewBuilder(record.BuilderOptions{BaseOffset: w.offset, LeaderEpoch: w.epoch, Control: control})
+func (w *checkpointWriter) options(control bool) record.BuilderOptions {
+	return record.BuilderOptions{BaseOffset: w.offset, LeaderEpoch: w.epoch, Control: control}
 }
 
 func (w *checkpointWriter) flush(b *record.Builder) error {
@@ -93,7 +93,7 @@ func (w *checkpointWriter) flush(b *record.Builder) error {
 		return nil
 	}
 	w.offset += int64(b.Count())
-	batch := b.Build()
+	batch := b.BuildShared()
 	_, err := w.file.WriteAt(batch, w.pos)
 	w.pos += int64(len(batch))
 	return err
