@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"slices"
 	"strings"
 
 	"gregor/internal/auth/acl"
@@ -33,7 +32,7 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 			ResourceType: int8(c.ResourceType), ResourceName: c.ResourceName, PatternType: int8(patternOf(req.Version, c.ResourcePatternType)),
 			Principal: c.Principal, Host: c.Host, Operation: int8(c.Operation), PermissionType: int8(c.PermissionType),
 		}
-		if made[r] || m.hard.acls[r] > 0 {
+		if made[r] || m.hasACL(&r) {
 			continue
 		}
 		made[r] = true
@@ -44,6 +43,15 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 		return decision{reply: failAll(req, errTooManyRecords)}
 	}
 	return decision{records: records, reply: resp}
+}
+
+// hasACL reports whether an ACL exists that differs from a valid one at most in its id.
+func (m *machine) hasACL(r *metadata.AccessControlEntryRecord) bool {
+	same := acl.Filter{
+		ResourceType: kmsg.ACLResourceType(r.ResourceType), ResourceName: &r.ResourceName, PatternType: kmsg.ACLResourcePatternType(r.PatternType),
+		Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.PermissionType),
+	}
+	return len(m.hard.acls.Select(&same)) > 0
 }
 
 // patternOf is the type of a pattern in a request. Version 0 has only literal ones.
@@ -108,14 +116,7 @@ func (m *machine) deleteACLs(e env, req *kmsg.DeleteACLsRequest) decision {
 			resp.Results = append(resp.Results, result)
 			continue
 		}
-		var matching []*metadata.AccessControlEntryRecord
-		for one := range m.hard.image.ACLs() {
-			if filter.Matches(one) {
-				matching = append(matching, one)
-			}
-		}
-		slices.SortFunc(matching, acl.Compare)
-		for _, one := range matching {
+		for _, one := range m.hard.acls.Select(&filter) {
 			result.MatchingACLs = append(result.MatchingACLs, matchingACL(one))
 			if !removed[one.ID] {
 				removed[one.ID] = true

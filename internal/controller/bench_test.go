@@ -12,12 +12,12 @@ import (
 
 // benchCluster has three brokers and one topic for every ten partitions. Broker 4 has ten partitions of its own.
 type benchCluster struct {
-	b *testing.B
+	b testing.TB
 	m *machine
 	e env
 }
 
-func newBenchCluster(b *testing.B, partitions int) *benchCluster {
+func newBenchCluster(b testing.TB, partitions int) *benchCluster {
 	b.Helper()
 	values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
 	if err != nil {

@@ -85,6 +85,7 @@ type Controller struct {
 	waiting   []waiting // replies that wait for their records, ordered by offset
 	postponed []postponed
 	published int64 // last offset that the publishers have
+	tickAfter int64 // the machine gets no tick until they have this offset
 	commits   commitTimer
 }
 
@@ -120,11 +121,11 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 	if o.Bootstrap == nil {
 		o.Bootstrap = func() ([]metadata.Versioned, error) { return BootstrapRecords(), nil }
 	}
-	c := &Controller{o: o, clock: clock.New(o.Now, o.WallClock), wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), published: -1}
+	c := &Controller{o: o, clock: clock.New(o.Now, o.WallClock), wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), published: -1, tickAfter: -1}
 	c.leader.Store(-1)
 	c.loader = newLoader(o.ClusterID, o.Logger)
 	c.loader.stepped = o.Stepped
-	c.loader.onImage = func(image *metadata.Image) { c.enqueue(event{do: func() { c.releaseReplies(image.Offset()) }}) }
+	c.loader.onImage = func(image *metadata.Image) { c.enqueue(event{do: func() { c.notePublished(image) }}) }
 	c.loader.onLead = func(epoch int32, next int64, image *metadata.Image, inTxn bool) {
 		c.enqueue(event{do: func() { c.lead(epoch, next, image, inTxn) }})
 	}

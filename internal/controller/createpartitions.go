@@ -70,7 +70,7 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 		return nil, err
 	}
 	replicas := len(topic.Partitions[0].Replicas)
-	placer := newPlacer(m.placeable(), e.random)
+	placer := m.startPlacing(e)
 	if t.Assignment == nil {
 		if err := placer.check(replicas); err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -29,7 +30,7 @@ func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopi
 	for _, t := range req.Topics {
 		times[t.Topic]++
 	}
-	b := topicBatch{machine: m, env: e, quota: quota, colliding: map[string]string{}, placer: newPlacer(m.placeable(), e.random)}
+	b := topicBatch{machine: m, env: e, quota: quota, colliding: map[string]string{}, placer: m.startPlacing(e)}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		if times[t.Topic] == 0 {
@@ -67,6 +68,11 @@ type topicBatch struct {
 	colliding map[string]string // collision keys of this request, see metadata.CollisionKey
 	records   []metadata.Record
 
+	// The topics of a request mostly have the same settings, which cost more to check and to describe than a topic costs to create.
+	valid       map[string]string // the last settings that were found valid
+	described   map[string]string // the settings that description is for
+	description []kmsg.CreateTopicsResponseTopicConfig
+
 	restored       map[metadata.UUID]string // the topics of this request that get an old id
 	nextProducerID int64                    // what they have raised the next producer id to
 }
@@ -90,9 +96,9 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	if err := b.checkNewSchemasTopic(t.Topic, len(partitions), configs); err != nil {
 		return err
 	}
-	effective, cerr := config.Topic(b.config, configs)
-	if cerr != nil {
-		return configError(cerr)
+	description, err := b.describe(configs)
+	if err != nil {
+		return err
 	}
 	if err := b.quota.take(len(partitions)); err != nil {
 		return err
@@ -115,12 +121,26 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	}
 	result.TopicID = id
 	result.NumPartitions, result.ReplicationFactor = int32(len(partitions)), int16(len(partitions[0].Replicas))
+	result.Configs = description
+	return nil
+}
+
+// describe returns all settings of a new topic for the response. Topics may share the slice.
+func (b *topicBatch) describe(configs map[string]string) ([]kmsg.CreateTopicsResponseTopicConfig, *apiError) {
+	if b.described != nil && maps.Equal(configs, b.described) {
+		return b.description, nil
+	}
+	effective, err := config.Topic(b.config, configs)
+	if err != nil {
+		return nil, configError(err)
+	}
+	b.described, b.description = configs, nil
 	for _, entry := range effective.Describe() {
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
 		c.Name, c.Value, c.ReadOnly, c.Source, c.IsSensitive = entry.Name, entry.Value, entry.ReadOnly, int8(entry.Source), entry.Sensitive
-		result.Configs = append(result.Configs, c)
+		b.description = append(b.description, c)
 	}
-	return nil
+	return b.description, nil
 }
 
 func (b *topicBatch) checkName(name string) *apiError {
@@ -157,8 +177,11 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 	if len(nulls) > 0 {
 		return nil, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(nulls, ","))
 	}
-	if err := config.ValidateTopic(b.topicDefaults(b.config, configs), configs); err != nil {
-		return nil, configError(err)
+	if b.valid == nil || !maps.Equal(configs, b.valid) {
+		if err := config.ValidateTopic(b.topicDefaults(b.config, configs), configs); err != nil {
+			return nil, configError(err)
+		}
+		b.valid = configs
 	}
 	return configs, b.checkValidation(b.config, t.Topic, nil, configs)
 }
@@ -250,7 +273,7 @@ func (m *machine) checkManual(brokers []int32, replicas int) *apiError {
 
 // newPartition returns a partition whose ISR are its active replicas. It returns false if none is active.
 func (m *machine) newPartition(replicas []int32) (*metadata.Partition, bool) {
-	p := &metadata.Partition{Replicas: slices.Clone(replicas)}
+	p := &metadata.Partition{Replicas: slices.Clone(replicas), ISR: make([]int32, 0, len(replicas)), Dirs: make([]metadata.UUID, 0, len(replicas))}
 	for _, id := range replicas {
 		if m.hard.isActive(id) {
 			p.ISR = append(p.ISR, id)

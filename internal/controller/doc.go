@@ -19,7 +19,7 @@
 //
 // Where things are:
 //
-//	machine.go, state.go                                   the state machine
+//	machine.go, state.go, replicaindex.go                  the state machine
 //	partitionchange.go                                     who leads: leader, ISR and ELR of a partition
 //	completeness.go                                        who leads when no replica is known to be complete
 //	reportlogs.go, postponed.go, waits.go                  the brokers' reports of their logs, and what waits for them

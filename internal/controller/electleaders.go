@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"slices"
+
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,12 +27,9 @@ func (m *machine) electLeaders(e env, req *kmsg.ElectLeadersRequest) decision {
 	resp := req.ResponseKind().(*kmsg.ElectLeadersResponse)
 	var records []metadata.Record
 	awaitsReports := false
-	elect := func(answer *kmsg.ElectLeadersResponseTopic, id int32, all bool) {
+	elect := func(answer *kmsg.ElectLeadersResponseTopic, id int32) {
 		record, err := m.elect(e, answer.Topic, id, kind)
 		awaitsReports = awaitsReports || err == errReportsMissing
-		if all && err != nil && err.code == kerr.ElectionNotNeeded {
-			return
-		}
 		if record != nil {
 			records = append(records, record)
 		}
@@ -42,8 +41,8 @@ func (m *machine) electLeaders(e env, req *kmsg.ElectLeadersRequest) decision {
 	if req.Topics == nil {
 		for topic := range m.hard.image.Topics() {
 			answer := kmsg.ElectLeadersResponseTopic{Topic: topic.Name}
-			for id := range topic.Partitions {
-				elect(&answer, int32(id), true)
+			for _, id := range m.electionCandidates(topic, kind) {
+				elect(&answer, id)
 			}
 			resp.Topics = append(resp.Topics, answer)
 		}
@@ -51,7 +50,7 @@ func (m *machine) electLeaders(e env, req *kmsg.ElectLeadersRequest) decision {
 	for _, t := range req.Topics {
 		answer := kmsg.ElectLeadersResponseTopic{Topic: t.Topic}
 		for _, id := range t.Partitions {
-			elect(&answer, id, false)
+			elect(&answer, id)
 		}
 		resp.Topics = append(resp.Topics, answer)
 	}
@@ -59,6 +58,16 @@ func (m *machine) electLeaders(e env, req *kmsg.ElectLeadersRequest) decision {
 		return decision{awaitsReports: true}
 	}
 	return decision{records: records, splittable: true, reply: resp}
+}
+
+// electionCandidates returns the partitions of a topic that need an election, sorted.
+func (m *machine) electionCandidates(topic *metadata.Topic, kind int8) []int32 {
+	ids := slices.Collect(m.hard.leaderless[topic.ID].all())
+	if kind == electionPreferred {
+		ids = slices.AppendSeq(ids, m.hard.imbalanced[topic.ID].all())
+		slices.Sort(ids)
+	}
+	return ids
 }
 
 func (m *machine) elect(e env, name string, id int32, kind int8) (metadata.Record, *apiError) {

@@ -22,9 +22,9 @@ func (m *machine) minISRRecords(e env) []metadata.Record {
 		value := strconv.Itoa(e.config.Int(keyMinISR))
 		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: keyMinISR, Value: &value})
 	}
-	for resource, values := range image.Configs() {
-		if _, ok := values[keyMinISR]; ok && resource.Kind == metadata.BrokerConfig && resource.Name != "" {
-			records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: resource.Name, Name: keyMinISR})
+	for broker, values := range image.ConfigsOf(metadata.BrokerConfig) {
+		if _, ok := values[keyMinISR]; ok && broker != "" {
+			records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: keyMinISR})
 		}
 	}
 	return records

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"bytes"
+
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
@@ -151,8 +153,10 @@ func failReassignments(req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.Al
 // encode encodes records in the versions that belong to the current metadata.version.
 func encode(image *metadata.Image, records []metadata.Record) [][]byte {
 	values := make([][]byte, len(records))
+	var value []byte
 	for i, r := range records {
-		values[i] = metadata.Versioned{Record: r, Version: image.VersionFor(r)}.Append(nil)
+		value = metadata.Versioned{Record: r, Version: image.VersionFor(r)}.Append(value[:0])
+		values[i] = bytes.Clone(value)
 	}
 	return values
 }

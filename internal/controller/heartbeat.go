@@ -127,12 +127,10 @@ func (m *machine) fence(e env, b *metadata.Broker) []metadata.Record {
 func (m *machine) unfence(e env, b *metadata.Broker) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: -1}}
 	canLead := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
-	for at := range m.partitions(e, m.hard.leaderless) {
-		if at.p.IsReplica(b.ID) {
-			c := m.changeOf(e, at)
-			c.canLead = m.withDir(at.p, canLead)
-			records = c.appendTo(records)
-		}
+	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
+		c := m.changeOf(e, at)
+		c.canLead = m.withDir(at.p, canLead)
+		records = c.appendTo(records)
 	}
 	return records
 }

@@ -76,17 +76,40 @@ func (c *Controller) env() env {
 	}
 }
 
+// A series of fencings waits for the loader after this many records. Replies to heartbeats wait behind them, and their partitions are in
+// memory twice.
+const (
+	maxRecordsAhead = 30_000
+	catchUpPause    = 5 * time.Millisecond
+)
+
 // tick lets the machine handle timeouts, and returns the time until the next tick.
 func (c *Controller) tick() time.Duration {
 	c.retryPostponed()
 	for c.machine != nil {
+		if c.published < c.tickAfter {
+			return catchUpPause
+		}
 		d, nextMs := c.machine.tick(c.env())
 		c.decide(event{}, d)
 		if nextMs > 0 {
 			return time.Duration(nextMs) * time.Millisecond
 		}
+		if c.machine != nil && c.machine.nextOffset()-c.machine.sharedAt > maxRecordsAhead {
+			c.tickAfter = c.machine.hard.image.Offset()
+		}
+		// Fencing a whole rack may take longer than a session. The heartbeats of the other brokers must count meanwhile.
+		if c.hasEvents() {
+			return time.Nanosecond
+		}
 	}
 	return time.Hour
+}
+
+func (c *Controller) hasEvents() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.queue) > 0
 }
 
 // decide appends the records of a decision and lets the reply wait for them. A reply without records may still depend
@@ -157,6 +180,14 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 
 // recordOverhead is an upper limit for what a batch adds to the value of a record.
 const recordOverhead = 32
+
+// notePublished is called when the publishers have an image.
+func (c *Controller) notePublished(image *metadata.Image) {
+	if c.machine != nil {
+		c.machine.shareTopics(image)
+	}
+	c.releaseReplies(image.Offset())
+}
 
 // releaseReplies sends the replies that wait for offsets up to this one.
 func (c *Controller) releaseReplies(offset int64) {
@@ -260,7 +291,7 @@ func (c *Controller) follow(leader int32) {
 
 // drop discards the machine, and with it decisions that may not be committed.
 func (c *Controller) drop() {
-	c.machine = nil
+	c.machine, c.tickAfter = nil, -1
 	c.leader.CompareAndSwap(c.o.NodeID, -1)
 	c.retryPostponed()
 	waiting := c.waiting

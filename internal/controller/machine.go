@@ -57,6 +57,7 @@ type machine struct {
 	hard      *hardState
 	soft      *softState
 	tokens    tokenIndex
+	sharedAt  int64 // the last offset at which hard had the topics of the committed image, see shareTopics
 }
 
 func newMachine(clusterID string, image *metadata.Image, nowMs int64) (*machine, error) {
@@ -64,7 +65,7 @@ func newMachine(clusterID string, image *metadata.Image, nowMs int64) (*machine,
 	if err != nil {
 		return nil, err
 	}
-	return &machine{clusterID: clusterID, hard: hard, soft: newSoftState(image, nowMs), tokens: newTokenIndex(image)}, nil
+	return &machine{clusterID: clusterID, hard: hard, soft: newSoftState(image, nowMs), tokens: newTokenIndex(image), sharedAt: image.Offset()}, nil
 }
 
 // nextOffset returns the offset of the next record.
@@ -77,6 +78,17 @@ func (m *machine) apply(records []metadata.Record, lastOffset int64, epoch int32
 	}
 	m.tokens.apply(records)
 	return nil
+}
+
+// shareTopics takes the topics of a committed image in place of the machine's own, if that has exactly the same records. The loader and
+// the machine each apply every record, so the active controller would otherwise hold every partition twice.
+//
+// An epoch has one writer, so the same offset in the same epoch means the same records, and the indexes stay valid. If the journal drops
+// records of this machine, it says so before it commits others, and the machine is dropped first.
+func (m *machine) shareTopics(committed *metadata.Image) {
+	if own := m.hard.image; committed.Offset() == own.Offset() && committed.Epoch() == own.Epoch() {
+		m.hard.image, m.sharedAt = own.WithTopicsOf(committed), own.Offset()
+	}
 }
 
 // request decides about a request.

@@ -30,13 +30,27 @@ func (s partitionSet) set(topic metadata.UUID, id int32, in bool) {
 	}
 }
 
+// intersection returns the partitions that are in both sets. It visits the topics of the smaller one.
+func (s partitionSet) intersection(other partitionSet) partitionSet {
+	if len(other) < len(s) {
+		s, other = other, s
+	}
+	both := partitionSet{}
+	for topic, ids := range s {
+		if common := ids.intersection(other[topic]); len(common) > 0 {
+			both[topic] = common
+		}
+	}
+	return both
+}
+
 // idSet is a bit set of the partition ids of one topic. Its last word is never zero.
 type idSet []uint64
 
 func (s idSet) with(id int32) idSet {
 	word := int(id) / 64
-	for len(s) <= word {
-		s = append(s, 0)
+	if len(s) <= word {
+		s = append(s, make(idSet, word+1-len(s))...)
 	}
 	s[word] |= 1 << (id % 64)
 	return s
@@ -46,6 +60,18 @@ func (s idSet) without(id int32) idSet {
 	if word := int(id) / 64; word < len(s) {
 		s[word] &^= 1 << (id % 64)
 	}
+	return s.trimmed()
+}
+
+func (s idSet) intersection(other idSet) idSet {
+	both := make(idSet, min(len(s), len(other)))
+	for i := range both {
+		both[i] = s[i] & other[i]
+	}
+	return both.trimmed()
+}
+
+func (s idSet) trimmed() idSet {
 	for len(s) > 0 && s[len(s)-1] == 0 {
 		s = s[:len(s)-1]
 	}

@@ -21,6 +21,16 @@ func newPlacer(brokers []*metadata.Broker, random func(n int) int) *placer {
 	return &placer{placement.New(known, random)}
 }
 
+// startPlacing returns a placer that begins at random brokers. It is valid until the next call.
+func (m *machine) startPlacing(e env) *placer {
+	if m.hard.placer == nil {
+		m.hard.placer = newPlacer(m.placeable(), e.random)
+	} else {
+		m.hard.placer.stripes.Restart(e.random)
+	}
+	return m.hard.placer
+}
+
 // check returns an error if partitions cannot have this number of replicas.
 func (p *placer) check(replicas int) *apiError {
 	if err := p.stripes.Check(replicas); err != nil {

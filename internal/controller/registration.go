@@ -28,7 +28,7 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 			m.soft.renew(req.BrokerID, e.nowMs, -1)
 		}
 	} else {
-		m.soft.reports.forget(req.BrokerID)
+		m.soft.reports.forget(req.BrokerID, m.hard.replicasOn[req.BrokerID])
 		records = m.withoutPrevious(e, m.startOf(old, req))
 		delete(m.soft.sessions, req.BrokerID)
 		record.BrokerEpoch = m.nextOffset() + int64(len(records))

@@ -53,10 +53,12 @@ func (r *reports) add(broker int32, next report) {
 	r.logs[key][broker] = next
 }
 
-// forget removes the reports of a broker.
-func (r *reports) forget(broker int32) {
-	for _, byBroker := range r.logs {
-		delete(byBroker, broker)
+// forget removes the reports of a broker about its replicas. Those about former replicas end with its broker epoch.
+func (r *reports) forget(broker int32, replicas partitionSet) {
+	for topic, ids := range r.partitions.intersection(replicas) {
+		for id := range ids.all() {
+			delete(r.logs[partitionID{topic, id}], broker)
+		}
 	}
 }
 
@@ -195,8 +197,12 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 			nextMs = min(nextMs, left)
 		}
 	}
-	return records, nextMs
+	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))
 }
+
+// reportedPerMs limits how many partitions electReported visits for the sake of graces. The grace of each broker ends at another time, and
+// each call visits all partitions that wait.
+const reportedPerMs = 100
 
 // errReportsMissing stops an unclean election for a moment. Clients never see it: see decision.awaitsReports.
 var errReportsMissing = plain(kerr.EligibleLeadersNotAvailable)

@@ -86,8 +86,10 @@ func snapshotOf(image *metadata.Image, timestampMs int64) journal.Snapshot {
 	return journal.Snapshot{
 		LastOffset: image.Offset(), Epoch: image.Epoch(), TimestampMs: timestampMs,
 		Values: func(yield func([]byte, error) bool) {
+			var value []byte
 			for r := range image.Records() {
-				if !yield(r.Append(nil), nil) {
+				value = r.Append(value[:0])
+				if !yield(value, nil) {
 					return
 				}
 			}

@@ -3,10 +3,12 @@ package controller
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"gregor/internal/auth/acl"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 
@@ -279,7 +281,10 @@ func sameIndexes(a, b *hardState) bool {
 	}
 	x, y := *a, *b
 	x.image, y.image = nil, nil
-	return reflect.DeepEqual(x, y)
+	x.placer, y.placer = nil, nil
+	x.acls, y.acls = nil, nil
+	all := &acl.Filter{ResourceType: kmsg.ACLResourceTypeAny, PatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
+	return reflect.DeepEqual(x, y) && slices.Equal(a.acls.Select(all), b.acls.Select(all))
 }
 
 func pairs(text string) map[string]string {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func (j *memJournal) Save(_ context.Context, s journal.Snapshot) error {
 		if err != nil {
 			return err
 		}
-		j.values = append(j.values, v)
+		j.values = append(j.values, bytes.Clone(v))
 	}
 	return nil
 }

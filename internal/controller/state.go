@@ -1,8 +1,7 @@
 package controller
 
 import (
-	"slices"
-
+	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/quota"
 )
@@ -14,28 +13,29 @@ type hardState struct {
 	// The other fields are indexes over image. With them the cost of a decision depends on what it changes, not on
 	// the size of the cluster.
 
-	replicasOn  map[int32]partitionSet // broker -> partitions of which it has a replica
-	leading     map[int32]int          // broker -> number of partitions that it leads
-	leaderless  partitionSet           // partitions without a leader
-	imbalanced  partitionSet           // partitions whose leader is not the preferred one
-	reassigning partitionSet           // partitions that are being reassigned
-	colliding   map[string]string      // metadata.CollisionKey -> topic that uses it
+	replicasOn  replicaIndex
+	leading     map[int32]int     // broker -> number of partitions that it leads
+	leaderless  partitionSet      // partitions without a leader
+	imbalanced  partitionSet      // partitions whose leader is not the preferred one
+	reassigning partitionSet      // partitions that are being reassigned
+	colliding   map[string]string // metadata.CollisionKey -> topic that uses it
 	dirOwner    map[metadata.UUID]int32
-	acls        map[metadata.AccessControlEntryRecord]int // how many ACLs are alike; their ids are left out
+	acls        *acl.Index
 
 	mutationLimits quota.Limits // the quotas controller_mutation_rate
+	placer         *placer      // for the brokers of image; nil until one is needed
 }
 
 func newHardState(image *metadata.Image) (*hardState, error) {
 	h := &hardState{
-		replicasOn:  map[int32]partitionSet{},
+		replicasOn:  newReplicaIndex(image),
 		leading:     map[int32]int{},
 		leaderless:  partitionSet{},
 		imbalanced:  partitionSet{},
 		reassigning: partitionSet{},
 		colliding:   map[string]string{},
 		dirOwner:    map[metadata.UUID]int32{},
-		acls:        map[metadata.AccessControlEntryRecord]int{},
+		acls:        acl.NewIndex(),
 	}
 	delta, err := image.DeltaFromEmpty()
 	if err != nil {
@@ -59,11 +59,14 @@ func (h *hardState) apply(records []metadata.Record, lastOffset int64, epoch int
 	if delta.QuotasChanged() {
 		h.mutationLimits.Update(delta.Base(), h.image, quota.ControllerMutationRate)
 	}
+	for t := range delta.Topics() {
+		h.replicasOn.update(t)
+	}
 	h.updateIndexes(delta)
 	return nil
 }
 
-// updateIndexes applies a delta to the indexes.
+// updateIndexes applies a delta to the indexes, except replicasOn.
 func (h *hardState) updateIndexes(delta *metadata.Delta) {
 	for t := range delta.Topics() {
 		key := metadata.CollisionKey(t.Name())
@@ -76,22 +79,16 @@ func (h *hardState) updateIndexes(delta *metadata.Delta) {
 			}
 			continue
 		}
-		if key != "" {
+		if key != "" && t.Created() {
 			h.colliding[key] = t.Name()
 		}
 		for _, id := range t.Changed() {
 			h.updatePartition(t.ID(), id, t.OldPartition(id), t.New.Partitions[id])
 		}
 	}
-	for old, now := range delta.ACLs() {
-		if old != nil {
-			h.countACL(*old, -1)
-		}
-		if now != nil {
-			h.countACL(*now, 1)
-		}
-	}
+	h.acls = h.acls.With(delta.ACLs())
 	for id, b := range delta.Brokers() {
+		h.placer = nil
 		if b.Old != nil {
 			for _, dir := range b.Old.Dirs {
 				delete(h.dirOwner, dir)
@@ -105,34 +102,12 @@ func (h *hardState) updateIndexes(delta *metadata.Delta) {
 	}
 }
 
-func (h *hardState) countACL(acl metadata.AccessControlEntryRecord, n int) {
-	acl.ID = metadata.UUID{}
-	if h.acls[acl] += n; h.acls[acl] == 0 {
-		delete(h.acls, acl)
-	}
-}
-
 // updatePartition updates the indexes for one partition. old is nil for a new one.
 func (h *hardState) updatePartition(topic metadata.UUID, id int32, old, next *metadata.Partition) {
-	if old == nil {
-		for _, broker := range next.Replicas {
-			h.onBroker(broker).add(topic, id)
-		}
-		h.lead(next.Leader, 1)
-	} else {
-		if !slices.Equal(old.Replicas, next.Replicas) {
-			for _, broker := range old.Replicas {
-				h.onBroker(broker).remove(topic, id)
-			}
-			for _, broker := range next.Replicas {
-				h.onBroker(broker).add(topic, id)
-			}
-		}
-		if old.Leader != next.Leader {
-			h.lead(old.Leader, -1)
-			h.lead(next.Leader, 1)
-		}
+	if old != nil {
+		h.lead(old.Leader, -1)
 	}
+	h.lead(next.Leader, 1)
 	h.leaderless.set(topic, id, next.Leader == metadata.NoLeader)
 	h.imbalanced.set(topic, id, next.Leader != metadata.NoLeader && !next.HasPreferredLeader())
 	h.reassigning.set(topic, id, next.IsReassigning())
@@ -140,22 +115,10 @@ func (h *hardState) updatePartition(topic metadata.UUID, id int32, old, next *me
 
 // removePartition removes a partition from the indexes.
 func (h *hardState) removePartition(topic metadata.UUID, id int32, p *metadata.Partition) {
-	for _, broker := range p.Replicas {
-		h.onBroker(broker).remove(topic, id)
-	}
 	h.lead(p.Leader, -1)
 	for _, s := range []partitionSet{h.leaderless, h.imbalanced, h.reassigning} {
 		s.remove(topic, id)
 	}
-}
-
-func (h *hardState) onBroker(id int32) partitionSet {
-	s := h.replicasOn[id]
-	if s == nil {
-		s = partitionSet{}
-		h.replicasOn[id] = s
-	}
-	return s
 }
 
 func (h *hardState) lead(broker int32, n int) {

@@ -26,10 +26,10 @@ func (m *machine) checkRemoteLogDeletion(topic string) *apiError {
 	if topic != metadata.RemoteLogTopic {
 		return nil
 	}
-	for resource, overrides := range m.hard.image.Configs() {
-		if resource.Kind == metadata.TopicConfig && config.IsTiered(overrides) {
+	for name, overrides := range m.hard.image.ConfigsOf(metadata.TopicConfig) {
+		if config.IsTiered(overrides) {
 			return refuse(kerr.PolicyViolation, "%s cannot be deleted: it lists the remote segments of topic %s, which could no longer be read. "+
-				"Delete the topics with tiered storage first.", topic, resource.Name)
+				"Delete the topics with tiered storage first.", topic, name)
 		}
 	}
 	return nil

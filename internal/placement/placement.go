@@ -45,6 +45,12 @@ func (r *ring) next(round int) (int32, bool) {
 	return b, true
 }
 
+func (r *ring) restart(random func(n int) int) {
+	if len(r.brokers) > 0 {
+		*r = ring{brokers: r.brokers, start: random(len(r.brokers))}
+	}
+}
+
 type rack struct {
 	name   string // "" for brokers without a rack
 	live   ring
@@ -60,18 +66,19 @@ func (r *rack) next(round int) (int32, bool) {
 
 // Placer places the replicas of partitions, one partition after the other.
 type Placer struct {
-	racks  []*rack
-	total  int
-	live   int
-	start  int // index of the rack where the next partition starts
-	round  int
-	used   int // stripes since the last shuffle
-	random func(n int) int
+	racks    []*rack
+	total    int
+	live     int
+	start    int // index of the rack where the next partition starts
+	round    int
+	used     int  // stripes since the last shuffle
+	isSorted bool // racks by name, and their brokers by id
+	random   func(n int) int
 }
 
 // New returns a Placer for these brokers. random returns a number in [0, n).
 func New(brokers []Broker, random func(n int) int) *Placer {
-	p := &Placer{random: random}
+	p := &Placer{}
 	byName := map[string]*rack{}
 	for _, b := range brokers {
 		r := byName[b.Rack]
@@ -88,19 +95,32 @@ func New(brokers []Broker, random func(n int) int) *Placer {
 			r.live.brokers = append(r.live.brokers, b.ID)
 		}
 	}
-	slices.SortFunc(p.racks, func(a, b *rack) int { return cmp.Compare(a.name, b.name) })
+	p.Restart(random)
+	return p
+}
+
+// Restart makes the Placer as New has returned it, with another random start. It visits all brokers only if as many partitions were placed.
+func (p *Placer) Restart(random func(n int) int) {
+	if !p.isSorted {
+		p.sort()
+	}
+	p.random, p.round, p.used = random, 0, 0
 	for _, r := range p.racks {
-		for _, brokers := range []*ring{&r.live, &r.fenced} {
-			slices.Sort(brokers.brokers)
-			if n := len(brokers.brokers); n > 0 {
-				brokers.start = random(n)
-			}
-		}
+		r.live.restart(random)
+		r.fenced.restart(random)
 	}
 	if len(p.racks) > 0 {
 		p.start = random(len(p.racks))
 	}
-	return p
+}
+
+func (p *Placer) sort() {
+	slices.SortFunc(p.racks, func(a, b *rack) int { return cmp.Compare(a.name, b.name) })
+	for _, r := range p.racks {
+		slices.Sort(r.live.brokers)
+		slices.Sort(r.fenced.brokers)
+	}
+	p.isSorted = true
 }
 
 // Check returns an error with Kafka's text if this number of replicas cannot be placed.
@@ -152,7 +172,7 @@ func (p *Placer) Place(replicas int) []int32 {
 }
 
 func (p *Placer) shuffle() {
-	p.used = 0
+	p.used, p.isSorted = 0, false
 	shuffle(p.racks, p.random)
 	for _, r := range p.racks {
 		shuffle(r.live.brokers, p.random)

@@ -42,3 +42,17 @@ func TestCheckRefuses(t *testing.T) {
 }
 
 func first(int) int { return 0 }
+
+func TestARestartedPlacerIsLikeANewOne(t *testing.T) {
+	brokers := []Broker{{1, "a", false}, {2, "a", false}, {3, "b", false}, {4, "b", true}, {5, "c", false}}
+	used := New(brokers, first)
+	for partitions := range 10 {
+		fresh := New(brokers, first)
+		used.Restart(first)
+		for i := range partitions {
+			if got, want := used.Place(4), fresh.Place(4); !slices.Equal(got, want) {
+				t.Fatalf("partition %d of %d is on %v, want %v", i, partitions, got, want)
+			}
+		}
+	}
+}
