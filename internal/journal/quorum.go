@@ -114,7 +114,7 @@ type FetchPosition struct {
 
 // LogRead is the answer to a reader of the log: batches, or the reason why there are none.
 type LogRead struct {
-	Records       []byte // whole committed batches as stored; the first one may exceed the requested size
+	Records       []byte // whole committed batches as stored, and shared with other readers; the first one may exceed the requested size
 	HighWatermark int64
 	StartOffset   int64
 	Diverging     *EpochEnd   // the reader's log differs from this position on; it must truncate its log there

@@ -21,7 +21,7 @@
 //	links.go, message.go, send.go, receive.go                     messages between voters
 //	offsets.go                                                    their positions in the log, for each voter's own indexes
 //	apache.go, apache_ask.go, apache_answer.go, apache_wire.go    voters that run Apache Kafka, during a migration
-//	metalog.go, segment.go, recover.go, torn.go                   the log on disk
+//	metalog.go, segment.go, recover.go, torn.go, sharedread.go    the log on disk
 //	storage.go, control.go, quorumstate.go                        what Raft needs of it, in Kafka's format
 //	snapshot.go, checkpoint.go, snapshot_fetch.go                 snapshots, also from the leader
 //	rebuild.go, rebuild_read.go                                   the log of a stopped node, for gregor recover

@@ -52,6 +52,8 @@ type metaLog struct {
 	epochs   []epochStart
 	base     voterSet   // who voted before entries[0]
 	changes  []votersAt // changes of the voters in entries
+
+	lastRead sharedRead
 }
 
 // voters returns the voters of the newest change, committed or not.

@@ -15,15 +15,25 @@ func TestManyObserversCostWhatTheyFetch(t *testing.T) {
 	}
 	e.Describe() // waits for the end of the last turn
 	var size int
+	var first *byte
 	read := func() {
 		r, err := e.ReadLog(journal.FetchPosition{}, journal.MaxBatchBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
-		size = len(r.Records)
+		size, first = len(r.Records), &r.Records[0]
 	}
-	if got := testing.AllocsPerRun(10, read); got > batches/4 || size < batches*1000 {
+	readAnew := func() {
+		e.log.lastRead.span = span{}
+		read()
+	}
+	if got := testing.AllocsPerRun(10, readAnew); got > batches/4 || size < batches*1000 {
 		t.Errorf("a read has %d bytes and takes %.0f allocations, want all %d batches in one buffer", size, got, batches)
+	}
+	previous := first
+	read()
+	if first != previous {
+		t.Error("two readers of the same batches have a buffer each, want one for both")
 	}
 
 	longPoll := make(chan struct{})
@@ -40,7 +50,7 @@ func TestManyObserversCostWhatTheyFetch(t *testing.T) {
 	}
 
 	read()
-	if want := observersBytes / maxObservers; size == 0 || size > want {
+	if want := observersBytes / maxObservers; size > want {
 		t.Errorf("each of %d observers gets %d bytes, want up to %d", maxObservers, size, want)
 	}
 }

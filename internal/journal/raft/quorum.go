@@ -181,7 +181,7 @@ func (l *metaLog) readFrom(s journal.Status, from journal.FetchPosition, upTo in
 		}
 	}
 	var err error
-	r.Records, err = readEntries(l.entries[i:end])
+	r.Records, err = l.lastRead.read(l.entries[i:end])
 	return r, err
 }
 
