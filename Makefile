@@ -39,7 +39,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -287,6 +287,11 @@ bench-tiered: build
 bench-registry: export GREGOR_BINARY = build/gregor
 bench-registry: build
 	GREGOR_COMPARE=1 $(GO) test ./bench/registry -vet=off -count=1 -v -timeout 30m $(BENCHFLAGS)
+
+# Three controllers with 1,000 simulated brokers and a million partitions; BENCHFLAGS='-topics=N -partitions=N' chooses another shape.
+bench-controller: export GREGOR_BINARY = build/gregor
+bench-controller: build
+	GREGOR_COMPARE=1 $(GO) test ./bench/controller -vet=off -count=1 -v -timeout 30m $(BENCHFLAGS)
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.

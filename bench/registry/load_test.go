@@ -6,8 +6,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -107,13 +105,11 @@ func measureLoad(t *testing.T, node *kit.Server) string {
 }
 
 func peakBytes(t *testing.T, pid int) float64 {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	match := regexp.MustCompile(`VmHWM:\s*(\d+) kB`).FindSubmatch(status)
-	if match == nil {
-		t.Fatalf("this system does not tell the peak memory of a process: %v", err)
+	peak := kit.PeakBytes(pid)
+	if peak == 0 {
+		t.Fatal("this system does not tell the peak memory of a process")
 	}
-	kilobytes, _ := strconv.ParseFloat(string(match[1]), 64)
-	return kilobytes * 1024
+	return float64(peak)
 }
 
 // bodyOf reads an answer, which must have the status 200.

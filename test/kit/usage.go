@@ -22,6 +22,18 @@ func ResidentBytes(pid int) int64 {
 	return pages * int64(os.Getpagesize())
 }
 
+// PeakBytes is the most memory that a process has held since its start or ResetPeak. Zero where the system does not tell.
+func PeakBytes(pid int) int64 {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := strings.Cut(string(text), "VmHWM:")
+	number, _, _ := strings.Cut(rest, "kB")
+	kilobytes, _ := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
+	return kilobytes << 10
+}
+
+// ResetPeak lets PeakBytes begin again, where the system can do that.
+func ResetPeak(pid int) { _ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0) }
+
 // CPU is the processor time that a process has taken. Zero where the system does not tell.
 func CPU(pid int) time.Duration {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
