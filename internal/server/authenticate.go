@@ -24,6 +24,8 @@ type Authenticator interface {
 type tlsConn interface {
 	NetConn() net.Conn
 	ReadFromSocket(io.Reader)
+	// OnRevoked has the connection call a function instead of closing itself, which a suspended reader would not notice.
+	OnRevoked(closeConn func())
 }
 
 // handshakeTimeout limits the time for the handshake, and for the first login.
@@ -34,6 +36,9 @@ func (c *Conn) authenticate() error {
 	a, ok := c.net.(Authenticator)
 	if !ok {
 		return nil
+	}
+	if secure, ok := c.net.(tlsConn); ok {
+		secure.OnRevoked(func() { c.close("the certificate is revoked") })
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, handshakeTimeout)
 	defer cancel()

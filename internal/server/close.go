@@ -34,6 +34,7 @@ func (s *Server) Close(ctx context.Context) error {
 	s.cancel() // after this, Start and Do refuse new tasks
 	s.mu.Unlock()
 	s.wg.Wait()
+	s.poller.close()
 	s.logLimit.Close()
 	return nil
 }

@@ -38,8 +38,13 @@ type Conn struct {
 	replies   replyQueue
 	out       *progressConn // used only by the goroutine that has the right to write
 
-	clientID string // of the last request; used only by the reader
-	timed    bool   // a read deadline is set; used only by the reader
+	// Used only by the reader.
+	frames   *wire.FrameReader
+	frame    wire.Frame // the one that is being read
+	socket   *rawReader // below frames; nil: the reader cannot be suspended
+	pace     pace
+	clientID string // of the last request
+	timed    bool   // a read deadline is set
 
 	// Used only by the reader, see postpone.go.
 	more         bool // the next request is in memory
@@ -89,7 +94,11 @@ func (c *Conn) close(reason string) {
 		c.reason = reason
 		c.cancel()
 		c.replies.close()
+		suspended := c.server.poller.remove(c)
 		_ = c.net.Close()
+		if suspended {
+			c.resume()
+		}
 	})
 }
 
@@ -104,36 +113,56 @@ func (c *Conn) drain() {
 // errConnClosing ends the reader of a connection that is already closing.
 var errConnClosing = errors.New("connection is closing")
 
-// read is the reader goroutine. It reads frames, calls their handlers in order, and writes the finished responses
-// before it waits for more frames. It returns when the connection is closed and no other goroutine writes to it.
-func (c *Conn) read() {
+// start is the beginning of the reader.
+func (c *Conn) start() {
 	if c.login != nil {
 		c.login.timeout = time.AfterFunc(handshakeTimeout, func() { c.Refuse(errSlowLogin) })
-		defer c.login.timeout.Stop()
 	}
-	defer c.endLoginCharge()
-	err := c.authenticate()
-	if err == nil {
+	if err := c.authenticate(); err != nil {
+		c.end(c.unlessDraining(err))
+		return
+	}
+	source := frameSource(c.net)
+	c.socket = socketOf(source)
+	if len(c.received) > 0 {
+		source = io.MultiReader(bytes.NewReader(c.received), source)
+	}
+	c.frames = wire.NewFrameReader(source, &c.server.pool, &connBudget{conn: c})
+	c.read()
+}
+
+// read runs the reader until it is suspended or has ended.
+func (c *Conn) read() {
+	err := c.requests()
+	for err == errNoRequest {
+		if c.suspend() {
+			return
+		}
 		err = c.requests()
-	} else {
-		err = c.unlessDraining(err)
 	}
+	c.frames.Close()
+	c.end(err)
+}
+
+// end is the end of the reader. It returns when the connection is closed and no other goroutine writes to it.
+func (c *Conn) end(err error) {
 	c.flush()
 	if err != nil {
 		c.closeAfter(err)
 	}
 	c.replies.waitUntilClosed()
+	c.endLoginCharge()
+	if c.login != nil {
+		c.login.timeout.Stop()
+	}
+	c.server.forget(c)
+	c.server.wg.Done()
 }
 
-// requests serves requests until an error occurs. It returns nil when the server shuts down.
+// requests reads frames, calls their handlers in order, and writes the finished responses before it waits for more frames.
+// It returns at the first error, or nil when the server shuts down.
 func (c *Conn) requests() error {
-	source := frameSource(c.net)
-	if len(c.received) > 0 {
-		source = io.MultiReader(bytes.NewReader(c.received), source)
-	}
-	frames := wire.NewFrameReader(source, &c.server.pool, &connBudget{conn: c})
-	defer frames.Close()
-	var frame wire.Frame // outside the loop, because it is on the heap
+	frames := c.frames
 	for {
 		if c.loginBytes > 0 && !c.mustLogIn() {
 			c.endLoginCharge()
@@ -145,10 +174,10 @@ func (c *Conn) requests() error {
 			if c.draining.Load() {
 				return nil
 			}
-			if err := frames.Wait(); err != nil {
+			if err := c.awaitRequest(); err != nil {
 				return c.unlessDraining(err)
 			}
-			c.touch()
+			c.pace.noteArrival(c.touch())
 		}
 		if c.mutedUntil.Load() > 0 && !c.waitMuted() {
 			return errConnClosing
@@ -163,25 +192,31 @@ func (c *Conn) requests() error {
 		if c.draining.Load() {
 			return nil
 		}
-		if err := c.nextFrame(frames, &frame, l.requestMaxBytes); err != nil {
+		if err := c.nextFrame(frames, &c.frame, l.requestMaxBytes); err != nil {
 			return c.unlessDraining(err)
 		}
-		if c.timed {
-			c.timed = false
-			_ = c.net.SetReadDeadline(time.Time{})
-		}
 		c.more = frames.Whole()
-		if err := c.dispatch(&frame); err != nil {
+		if err := c.dispatch(&c.frame); err != nil {
 			return err
 		}
-		frame = wire.Frame{} // the request has it now
+		c.frame = wire.Frame{} // the request has it now
 	}
 }
 
-// deadline closes the connection if the next read takes longer than patience. Only the reader calls it.
-func (c *Conn) deadline(patience time.Duration) {
-	c.timed = true
-	_ = c.net.SetReadDeadline(time.Now().Add(patience))
+// deadline has reads fail once patience has passed. Only the reader calls it, and it sets or clears the deadline before
+// each wait for the client.
+func (c *Conn) deadline(patience time.Duration) { c.setDeadline(time.Now().Add(patience)) }
+
+func (c *Conn) clearDeadline() {
+	if c.timed {
+		c.setDeadline(time.Time{})
+	}
+}
+
+func (c *Conn) setDeadline(t time.Time) {
+	c.timed = !t.IsZero()
+	c.pace.renewAt = 0
+	_ = c.net.SetReadDeadline(t)
 	if c.draining.Load() {
 		_ = c.net.SetReadDeadline(time.Unix(1, 0)) // drain may have set its deadline just before, and ours has replaced it
 	}
@@ -375,7 +410,12 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	return req, nil
 }
 
-func (c *Conn) touch() { c.active.Store(int64(time.Since(c.server.began))) }
+// touch notes that the connection is active, and returns the time since the server began.
+func (c *Conn) touch() time.Duration {
+	now := time.Since(c.server.began)
+	c.active.Store(int64(now))
+	return now
+}
 
 // SetSoftware stores the name and version of the client's library (KIP-511).
 func (c *Conn) SetSoftware(name, version string) {

@@ -1,6 +1,6 @@
 // Package server accepts connections that speak Kafka's protocol, and calls the functions of a [Table] of APIs. It knows no API itself.
 //
-// Each connection has one goroutine, its reader. It decodes requests and calls their functions in order. A function answers at once or
+// Each connection has one reader. It decodes requests and calls their functions in order. A function answers at once or
 // later, from any goroutine, with [Request.Reply]. The responses leave in the order of the requests: the reader writes them before it
 // waits for more requests, and a worker writes those that are finished while the reader waits. A function must not block for long, so
 // a request that has to wait (acks=all, a long poll, a join) is continued by a callback.
@@ -8,6 +8,7 @@
 //	server.go, listeners.go, close.go   listeners and the life of a connection
 //	conn.go, request.go, api.go         from a frame to the function that answers it
 //	socket*.go                          reads and writes of a socket
+//	suspend.go, poller*.go              the reader of a connection that is not busy has no goroutine
 //	authenticate.go, login*.go          clients that log in with a certificate or with SASL
 //	replies.go, writer*.go, workers.go  the order of the responses, and which goroutine writes them
 //	postpone.go                         work that requests share if they arrive at once

@@ -79,9 +79,18 @@ func (q *replyQueue) add(parks bool) slotID {
 
 func (q *replyQueue) grow() {
 	old := q.slots
-	q.slots = make([]slot, max(4, 2*len(old)))
+	q.slots = make([]slot, max(1, 2*len(old)))
 	for id := q.first; id < q.next; id++ {
 		*q.at(id) = old[id&slotID(len(old)-1)]
+	}
+}
+
+// shrink releases a ring that has grown, unless it is in use.
+func (q *replyQueue) shrink() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.first == q.next && len(q.slots) > 2 {
+		q.slots = nil
 	}
 }
 

@@ -60,6 +60,7 @@ type Server struct {
 	limits      atomic.Pointer[limits]
 	budget      *budget
 	loginBudget loginBudget
+	poller      poller
 
 	unsubscribe func()
 	logLimit    *logging.Limiter
@@ -227,11 +228,7 @@ func (s *Server) accept(name string, nc net.Conn) {
 	if !s.admit(c) {
 		return
 	}
-	go func() {
-		defer s.wg.Done()
-		defer s.forget(c)
-		c.read()
-	}()
+	go c.start()
 }
 
 // IsClosing reports whether Close was called.

@@ -10,6 +10,12 @@ import (
 
 func frameSource(c net.Conn) io.Reader { return c }
 
+type rawReader struct{}
+
+func socketOf(io.Reader) *rawReader { return nil }
+
+func (*rawReader) setWaiting(bool) {}
+
 const canWriteRaw = false
 
 type rawWriter struct{}

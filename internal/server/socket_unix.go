@@ -30,12 +30,25 @@ func frameSource(c net.Conn) io.Reader {
 	}
 	r := &rawReader{raw: raw}
 	r.step = r.read
+	if raw.Control(func(fd uintptr) { r.fd = fd }) != nil {
+		return c
+	}
 	return r
+}
+
+// socketOf returns the socket below a result of frameSource, or nil if it has none.
+func socketOf(source io.Reader) *rawReader {
+	if secure, ok := source.(*tlsReader); ok {
+		return secure.socket
+	}
+	socket, _ := source.(*rawReader)
+	return socket
 }
 
 // rawReader reads a socket. It implements [wire.PooledReader]: it takes a buffer only when there is data to read.
 type rawReader struct {
 	raw  syscall.RawConn
+	fd   uintptr               // valid until the connection is closed
 	step func(fd uintptr) bool // the method read, stored once to avoid an allocation per call
 
 	buf  []byte
@@ -45,6 +58,12 @@ type rawReader struct {
 
 	noWait  bool // Read fails with a timeout instead of waiting; package tls can go on after that
 	emptied bool // the last Read took all that had arrived
+}
+
+// setWaiting says whether reads wait for bytes, or fail with a timeout if the socket has none.
+func (r *rawReader) setWaiting(wait bool) {
+	r.noWait = !wait
+	r.emptied = false
 }
 
 func (r *rawReader) Read(p []byte) (int, error) {
@@ -92,7 +111,6 @@ func (r *rawReader) read(fd uintptr) bool {
 		r.err = io.EOF
 	case err == syscall.EAGAIN && r.noWait:
 		r.err = os.ErrDeadlineExceeded
-		return true
 	case err != nil && err != syscall.EAGAIN:
 		r.err = os.NewSyscallError("read", err)
 	}
@@ -100,7 +118,7 @@ func (r *rawReader) read(fd uintptr) bool {
 		r.pool.Return(r.buf)
 		r.buf = nil
 	}
-	return err != syscall.EAGAIN
+	return err != syscall.EAGAIN || r.noWait
 }
 
 // rawWriter holds the state of writeRaw, to avoid allocations per call.

@@ -77,6 +77,9 @@ func (v *verifier) checkOwn(chains [][]*x509.Certificate) error {
 	return nil
 }
 
+// OnRevoked names the function that closes the connection when the client's certificate is revoked. Call it before Authenticate.
+func (c *Conn) OnRevoked(closeConn func()) { c.watch.closeConn = closeConn }
+
 // watchRevocation has the connection closed when the client's certificate is revoked.
 func (c *Conn) watchRevocation(certs []*x509.Certificate) error {
 	return c.watch.begin(c.NetConn(), certs, func() *verifier { return c.server.current.Load().verifier }, c.server.log)
@@ -93,6 +96,8 @@ func (c *Client) watchRevocation(conn *clientConn) (net.Conn, error) {
 
 // revocationWatch checks the peer of a connection from its handshake until it is closed.
 type revocationWatch struct {
+	closeConn func() // nil: the watch closes the socket
+
 	mu    sync.Mutex
 	ended bool
 	stop  func() // nil if there is nothing to stop
@@ -116,6 +121,10 @@ func (w *revocationWatch) begin(conn net.Conn, certs []*x509.Certificate, curren
 	checker := func() *revocation.Checker { return current().revocation }
 	w.stop = revocation.Watch(checker, chains, func(err *revocation.RevokedError) {
 		log.Warn("connection closed, because the certificate of the peer is revoked", "address", conn.RemoteAddr().String(), "error", err.Error())
+		if w.closeConn != nil {
+			w.closeConn()
+			return
+		}
 		_ = conn.Close()
 	})
 	return nil

@@ -1,0 +1,116 @@
+package server
+
+import (
+	"bytes"
+	stdtls "crypto/tls"
+	"log/slog"
+	"net"
+	"runtime"
+	"testing"
+	"time"
+
+	"gregor/internal/auth/tls"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (ts *testServer) awaitSuspended(readers int) {
+	ts.t.Helper()
+	kit.Until(ts.t, "the readers are suspended", func() bool {
+		ts.poller.mu.Lock()
+		defer ts.poller.mu.Unlock()
+		return len(ts.poller.suspended) == readers
+	})
+}
+
+// Idle connections have no goroutines. They are served again, and end when either side closes them.
+func TestIdleConnectionsHaveNoGoroutines(t *testing.T) {
+	const count = 4 * maxIdleWorkers
+	ts := start(t, nil)
+	before := runtime.NumGoroutine()
+	var clients []*kit.Conn
+	for range count {
+		clients = append(clients, ts.dial())
+	}
+	for range 2 {
+		for _, c := range clients {
+			ask(c)
+		}
+		ts.awaitSuspended(count)
+	}
+	kit.Until(t, "their goroutines have ended", func() bool { return runtime.NumGoroutine()-before < count/2 })
+	for _, c := range clients[:count/2] {
+		_ = c.Net.Close()
+	}
+	kit.Until(t, "the server has noticed the clients that left", func() bool { return ts.connections() == count/2 })
+	ts.StopListener(t.Context(), "PLAINTEXT")
+	kit.Until(t, "all readers have ended", func() bool { return ts.connections() == 0 })
+	clients[count-1].Ended()
+}
+
+// A busy connection gives up its goroutine after a pause, but not in the middle of a request.
+func TestBusyConnectionIsSuspendedAfterAPause(t *testing.T) {
+	t.Parallel()
+	ts := start(t, nil)
+	slow, silent := ts.dial(), ts.dial()
+	req := produce(100 << 10)
+	for range 2 * busyWaits {
+		ask(slow)
+	}
+	frame := slow.Encode(req)
+	slow.Write(frame[:10])
+	for range 2 * busyWaits {
+		kit.Do[*kmsg.ProduceResponse](silent, req)
+	}
+	ts.awaitSuspended(1)
+	ask(silent)
+	slow.Write(frame[10:])
+	if _, err := slow.ReadFrame(); err != nil {
+		t.Errorf("a request with a pause in it is not answered: %v", err)
+	}
+}
+
+// A connection becomes busy by requests in quick succession, and not by rare ones.
+func TestPace(t *testing.T) {
+	for every, want := range map[time.Duration]bool{time.Millisecond: true, 500 * time.Millisecond: true, 3 * time.Second: false} {
+		var p pace
+		for i := range time.Duration(2 * busyWaits) {
+			p.noteArrival(i * every)
+		}
+		if p.isBusy() != want {
+			t.Errorf("with a request every %v busy is %v, want %v", every, p.isBusy(), want)
+		}
+	}
+}
+
+// A reader is not suspended while TLS holds whole requests, and half a record survives a suspension.
+func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
+	const requests, requestBytes = 20, 1 << 10 // the reader's buffer ends between two of them
+	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
+	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ts := start(t, nil)
+	go func() { _ = ts.Serve("SSL", tls.NewListener(l, secure)) }()
+	socket := kit.Dial(t, l.Addr().String())
+	out := &heldConn{Conn: socket.Net}
+	c := kit.Over(t, stdtls.Client(out, &stdtls.Config{InsecureSkipVerify: true}))
+	ask(c)
+
+	overhead := len(c.Encode(produce(requestBytes))) - requestBytes
+	out.held = new(bytes.Buffer)
+	for range requests {
+		c.Send(produce(requestBytes - overhead))
+	}
+	socket.Write(out.held.Next(out.held.Len() - 100))
+	kit.Until(t, "the whole requests are served", func() bool { return ts.produced.Load() == requests-1 })
+	ts.awaitSuspended(1)
+	socket.Write(out.held.Bytes())
+	kit.Until(t, "the last request is served", func() bool { return ts.produced.Load() == requests })
+}

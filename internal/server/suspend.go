@@ -1,0 +1,91 @@
+package server
+
+import (
+	"errors"
+	"os"
+	"time"
+)
+
+// Most of the memory of a connection is the stack of its reader. So the reader of a connection that is not busy is suspended between two
+// requests: it gives up its goroutine, and the poller resumes it on a worker when bytes arrive or the connection closes. That costs a few
+// system calls, so the reader of a busy connection keeps its goroutine. So does one whose socket the poller cannot watch.
+const (
+	// busyWaits is how often bytes must arrive without a pause until the connection is busy. A client needs less to log in and find
+	// its topics, so many clients that connect at once share a few stacks.
+	busyWaits = 8
+	// pauseAfter is the silence that counts as a pause. It is longer than the usual long poll. The reader of a busy connection notices a
+	// pause after at most twice this time.
+	pauseAfter = time.Second
+)
+
+// errNoRequest means that no byte of the next request has arrived, and that the reader is to be suspended.
+var errNoRequest = errors.New("no request has arrived")
+
+// pace tells whether a connection is busy. Its times count from Server.began.
+type pace struct {
+	waits   int           // how often bytes have arrived since the last pause, up to busyWaits
+	arrived time.Duration // when they did last
+	renewAt time.Duration // from when the read deadline that notices a pause must be set again
+}
+
+func (p *pace) isBusy() bool { return p.waits == busyWaits }
+
+func (p *pace) noteArrival(now time.Duration) {
+	if !p.isBusy() {
+		if now-p.arrived > pauseAfter {
+			p.waits = 0
+		}
+		p.waits++
+	}
+	p.arrived = now
+}
+
+// awaitRequest returns when the first byte of the next request is in memory, or with errNoRequest.
+//
+// errNoRequest comes only from a read of the socket. The frame reader and TLS read it only when they have handed over all that they can,
+// so no request is left in a buffer where the poller would not see it.
+func (c *Conn) awaitRequest() error {
+	if c.socket == nil {
+		c.clearDeadline()
+		return c.frames.Wait()
+	}
+	if !c.pace.isBusy() {
+		c.clearDeadline()
+	} else if c.pace.arrived >= c.pace.renewAt {
+		c.deadline(2 * pauseAfter)
+		c.pace.renewAt = c.pace.arrived + pauseAfter
+	}
+	c.socket.setWaiting(c.pace.isBusy())
+	err := c.frames.Wait()
+	c.socket.setWaiting(true)
+	if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) || c.draining.Load() {
+		return err
+	}
+	if c.pace.isBusy() {
+		c.pace = pace{}
+	}
+	return errNoRequest
+}
+
+// suspend hands the connection to the poller. After true the caller is no longer the reader, and must not use its state.
+func (c *Conn) suspend() bool {
+	c.replies.shrink()
+	if c.server.poller.add(c) {
+		return true
+	}
+	c.socket = nil // the connection is closed, or the system lacks resources
+	return false
+}
+
+// resume continues a suspended reader. The caller has taken the connection from the poller.
+func (c *Conn) resume() {
+	if !c.server.Do((*resumedReader)(c)) {
+		go c.read() // the server is closed, and waits for this reader to end
+	}
+}
+
+// resumedReader is the [Task] that reads a connection.
+type resumedReader Conn
+
+// Run implements [Task].
+func (r *resumedReader) Run() { (*Conn)(r).read() }
