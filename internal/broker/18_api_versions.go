@@ -39,19 +39,25 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 			peer.Offer(resp, slices.DeleteFunc([]int16{logreport.Key, sequencer.Key}, func(key int16) bool { return n.table.Find(key) == nil })...)
 		}
 	}
-	resp.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(n.table.Public()))
-	for _, api := range n.table.Public() {
+	resp.ApiKeys = n.apiKeys
+	if r.Version >= 3 {
+		n.addFeatures(resp, r.Version)
+	}
+	r.Reply(resp)
+}
+
+// apiKeysOf returns the versions that a table offers to clients.
+func apiKeysOf(table *server.Table) []kmsg.ApiVersionsResponseApiKey {
+	keys := make([]kmsg.ApiVersionsResponseApiKey, 0, len(table.Public()))
+	for _, api := range table.Public() {
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey, k.MinVersion, k.MaxVersion = int16(api.Key), api.Min, api.Max
 		if api.Key == kmsg.Produce {
 			k.MinVersion = 0 // as in Kafka: librdkafka does not compress unless it sees version 0 (KAFKA-18659)
 		}
-		resp.ApiKeys = append(resp.ApiKeys, k)
+		keys = append(keys, k)
 	}
-	if r.Version >= 3 {
-		n.addFeatures(resp, r.Version)
-	}
-	r.Reply(resp)
+	return keys
 }
 
 // checkGreeting checks what the client says about itself, and about the node that it wants to reach.

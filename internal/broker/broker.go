@@ -126,6 +126,7 @@ func New(o Options) *Broker {
 		apis = append(apis, b.control.apis()...)
 	}
 	b.table = b.tableOf(apis)
+	b.apiKeys = apiKeysOf(b.table)
 	b.server = server.New(server.Options{
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
 		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs

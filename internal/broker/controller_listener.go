@@ -69,6 +69,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 	n.quotas = newQuotas(o.Config.Load())
 	l := &ControllerListener{controlPlane: newControlPlane(n, o.Controller, o.Dial), quorum: o.Quorum}
 	l.table = l.tableOf(append(l.apis(), privateAPIs(o.Private)...))
+	l.apiKeys = apiKeysOf(l.table)
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
 		Config: o.Config, APIs: l.table, MaxConnections: log.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),

@@ -41,8 +41,9 @@ type node struct {
 	log           *slog.Logger
 	now           func() time.Time
 
-	table  *server.Table
-	server *server.Server
+	table   *server.Table
+	apiKeys []kmsg.ApiVersionsResponseApiKey // of table; all responses share them
+	server  *server.Server
 
 	askNodes AskNodes
 }
