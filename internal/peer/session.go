@@ -32,6 +32,13 @@ func renewalTime(lifetime time.Duration) time.Time {
 	return time.Now().Add(max(lifetime/100*85, time.Second))
 }
 
+// RenewsWithin reports whether a request that is sent within this time may have to wait for a login.
+func (c *Conn) RenewsWithin(d time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.renewAt.IsZero() && time.Until(c.renewAt) <= d
+}
+
 // hold keeps a request back if the connection must log in first. The caller holds mu.
 func (c *Conn) hold(b []byte, p pending) bool {
 	if c.renewAt.IsZero() || time.Now().Before(c.renewAt) {

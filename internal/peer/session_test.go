@@ -37,6 +37,9 @@ func TestSessionIsRenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
+		if c.RenewsWithin(50*time.Minute) || !c.RenewsWithin(55*time.Minute) {
+			t.Error("the connection does not expect its next login in 50 to 55 minutes")
+		}
 		results := make(chan error, 2)
 		sendLate := func() {
 			<-time.After(55 * time.Minute)

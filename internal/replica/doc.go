@@ -25,6 +25,7 @@
 //	isr.go, proposals.go                             the leader: changes of the ISR
 //	follower.go, fetcher.go, fetchers.go, remote.go  the follower
 //	fetcher_ask.go                                   a follower whose position the leader does not have
+//	fetcher_idle.go                                  longer polls of a follower whose partitions are idle
 //	fetcher_old_leader.go                            a tiered follower whose leader has no tiered storage
 //	follower_adding.go                               the copy of a reassignment reaches the disk before it counts
 //	follower_hole.go                                 a log from which segments were removed by hand

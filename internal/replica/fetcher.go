@@ -36,10 +36,11 @@ type fetcher struct {
 	paused  pauseHeap
 	asking  []*followed // the leader does not have their position: see fetcher_ask.go
 
-	session  int32 // 0: none
-	epoch    int32 // of the next request
-	sequence uint64
-	sent     []sentRequest
+	session     int32 // 0: none
+	epoch       int32 // of the next request
+	brokerEpoch int64 // in the last fetch
+	sequence    uint64
+	sent        []sentRequest
 
 	lastFailure   string // what was logged last, and when
 	lastFailureAt time.Time

@@ -46,9 +46,11 @@ func (m *fetcher) fetch() kmsg.Request {
 		}
 		return false
 	})
+	brokerEpoch := m.manager.brokerEpoch()
+	hasNews := len(m.changed)+len(m.forget) > 0 || brokerEpoch != m.brokerEpoch
 	switch {
 	case out == 0:
-	case out >= maxFetchesOut || m.session == 0 || len(m.changed)+len(m.forget) == 0:
+	case out >= maxFetchesOut || m.session == 0 || !hasNews:
 		return nil
 	}
 	if m.session == 0 && len(m.changed) == 0 {
@@ -59,12 +61,16 @@ func (m *fetcher) fetch() kmsg.Request {
 	}
 	c := m.manager.fetching()
 	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.manager.o.NodeID, m.manager.o.NodeID, m.manager.brokerEpoch()
+	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.manager.o.NodeID, m.manager.o.NodeID, brokerEpoch
+	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
 	// Answers come in order, so the next question would wait for the end of a long poll, while the leader's local start moves on. The
 	// fetcher cannot spin: this fetch is answered only after the open question.
 	if m.hasOpenQuestion() {
 		req.MaxWaitMillis = 0
+	}
+	if !hasNews && len(m.sent) == 0 {
+		allowIdleWait(req, &c)
 	}
 	req.SessionID, req.SessionEpoch = m.session, m.epoch
 	m.sequence++

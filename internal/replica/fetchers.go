@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/health"
@@ -19,7 +20,8 @@ import (
 // fetchers are the fetchers of a Manager: for each broker that leads one of its partitions, num.replica.fetchers of them. They
 // are kept; without partitions they have no connection.
 type fetchers struct {
-	manager *Manager
+	manager     *Manager
+	brokerEpoch atomic.Int64 // at the last tick
 
 	mu     sync.Mutex
 	byKey  map[fetcherKey]*fetchLoop

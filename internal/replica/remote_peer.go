@@ -12,6 +12,9 @@ func NewPeerRemote(c *peer.Conn) Remote { return peerRemote{c} }
 type peerRemote struct{ c *peer.Conn }
 
 func (r peerRemote) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
+	if wait := IdleWait(req); wait > 0 && r.c.RenewsWithin(wait) {
+		SetIdleWait(req, 0) // the login would wait behind this poll, and the next fetch behind the login
+	}
 	r.c.SendFetch(req, func(f *peer.Fetched, err error) {
 		if err != nil {
 			done(nil, nil, err)

@@ -101,6 +101,7 @@ func (m *Manager) Tick() time.Duration {
 	m.sampleCopies(now)
 	m.proposals.release() // sends the proposals
 	m.placements.send()
+	m.followers.noticeBrokerEpoch()
 	m.sendReports()
 	m.startRepairs()
 	if m.o.Inline {

@@ -54,6 +54,7 @@ func Fetching(live *config.Live) func() replica.Fetching {
 			Backoff:       v.Millis("replica.fetch.backoff.ms"),
 			SocketTimeout: v.Millis("replica.socket.timeout.ms"),
 
+			WaitIsDefault:  v.Source("replica.fetch.wait.max.ms") == config.SourceDefault,
 			FromLastTiered: v.Bool("follower.fetch.last.tiered.offset.enable"),
 		}
 	})
