@@ -144,6 +144,8 @@ type testRequest struct {
 	sent      time.Time
 	overQuota bool
 	denied    bool
+	// beforeWait is called between a read and its long poll.
+	beforeWait func()
 	// onRegister is called when a long poll has registered closed and draining.
 	onRegister       func()
 	closed, draining func()
@@ -164,9 +166,14 @@ func (r *testRequest) MaxBytes(bool) int                   { return testMaxBytes
 func (r *testRequest) Throttle(bool, int) (int32, bool)    { return 0, !r.overQuota }
 func (r *testRequest) AddLeaders(*wire.FetchResponse)      {}
 func (r *testRequest) Ahead() int                          { return 0 }
-func (r *testRequest) Release()                            {}
 func (r *testRequest) AllowBlocking()                      {}
 func (r *testRequest) Drop()                               { r.end("dropped") }
+
+func (r *testRequest) Release() {
+	if r.beforeWait != nil {
+		r.beforeWait()
+	}
+}
 
 func (r *testRequest) OnEnd(closed, draining func()) {
 	r.closed = closed

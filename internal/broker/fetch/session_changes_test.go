@@ -140,6 +140,22 @@ func TestUnusedSessionsGiveUpTheirWatches(t *testing.T) {
 	})
 }
 
+// Two appends between a read and its long poll make the partition give up its watch. The poll counts them, and learns of the third.
+func TestLongPollWatchesWhatHasChangedBeforeIt(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 1, []int32{1}, replica.Options{})
+		body := newConsumer(f, 1, testVersion).next(time.Minute)
+		body.MinBytes = int32(3 * len(oneBatch()))
+		r := f.sendOn(&testRequest{beforeWait: func() {
+			f.produce(0)
+			f.produce(0)
+		}}, body)
+		time.Sleep(time.Second)
+		f.produce(0)
+		r.expect("0: records", time.Second)
+	})
+}
+
 func TestPermissionThatEndsDuringALongPollYieldsNoRecords(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})
