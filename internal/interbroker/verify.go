@@ -35,13 +35,14 @@ func (t *Transactions) verify(v replica.Verification) []error {
 	if !v.Add || patience == 0 {
 		return t.ask(v, 0)
 	}
-	until := time.Now().Add(patience)
+	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
+	began := time.Now()
 	errs := t.ask(v, firstTryLanes)
-	if stillEnding(errs) && time.Until(until) > patience/2 { // otherwise it has waited already
+	// A slow answer has waited already, or the brokers are so busy that one more question costs more than a pause.
+	if stillEnding(errs) && time.Since(began) < pause/4 {
 		errs = t.ask(v, maxLanes)
 	}
-	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
-	for stillEnding(errs) && time.Now().Add(pause).Before(until) {
+	for stillEnding(errs) && time.Since(began)+pause < patience {
 		time.Sleep(pause)
 		errs = t.ask(v, 0)
 	}
