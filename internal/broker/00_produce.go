@@ -86,6 +86,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
+	if err == nil && !p.mayWriteNamed(part.Topic()) { // the replicas know the id of a new topic before the image does
+		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
+		return
+	}
 	var refusal error
 	if err == nil {
 		if rules := part.Config().Validation; rules != nil {

@@ -33,8 +33,7 @@ func (p *produceState) mayUseTransaction() *kerr.Error {
 type permission struct {
 	acls      *acl.Index
 	principal string
-	id        [16]byte // as in the request, which has either this or the name
-	topic     []byte
+	topic     []byte // the name, because a restored topic may have an old id under another name
 }
 
 // mayWrite reports whether the client may write to a topic. It is true for an id that does not exist, which is answered as such.
@@ -42,17 +41,21 @@ func (p *produceState) mayWrite(t *kmsg.ProduceRequestTopic) bool {
 	if p.b.authorizer == nil {
 		return true
 	}
-	last, acls, principal := &p.conn().writable, p.b.authorizer.Index(), p.request.Conn.Principal()
-	if last.acls == acls && last.principal == principal && last.id == t.TopicID && string(last.topic) == t.Topic {
-		return true
-	}
 	name := p.b.topicName(p.Version >= 13, t.Topic, t.TopicID)
-	if p.Version >= 13 && name == "" {
+	return p.Version >= 13 && name == "" || p.mayWriteNamed(name)
+}
+
+func (p *produceState) mayWriteNamed(topic string) bool {
+	if p.b.authorizer == nil {
 		return true
 	}
-	if !p.b.mayWriteTo(p.b.caller(&p.request), name) {
+	last, acls, principal := &p.conn().writable, p.b.authorizer.Index(), p.request.Conn.Principal()
+	if last.acls == acls && last.principal == principal && string(last.topic) == topic {
+		return true
+	}
+	if !p.b.mayWriteTo(p.b.caller(&p.request), topic) {
 		return false
 	}
-	*last = permission{acls, principal, t.TopicID, append(last.topic[:0], t.Topic...)}
+	*last = permission{acls, principal, append(last.topic[:0], topic...)}
 	return true
 }

@@ -128,3 +128,37 @@ func TestPrivateRequestsAreAuthorized(t *testing.T) {
 		t.Errorf("answered %q", got)
 	}
 }
+
+// The permission is that for the topic which gets the records, whatever the connection and the image know about its id.
+func TestProduceByIDNeedsThePermissionOfTheTopic(t *testing.T) {
+	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
+	d := metadata.NewDelta(metadata.NewImage("cluster"))
+	err := d.Apply(&metadata.AccessControlEntryRecord{ResourceType: int8(topics), ResourceName: "open", Principal: "User:*", Host: "*",
+		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toWrite), PermissionType: int8(kmsg.ACLPermissionTypeAllow)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	tb.b.authorizer.Publish(d, d.Image(1, 0))
+	c := tb.dial()
+	write := func(what, idOf string, want int16) {
+		t.Helper()
+		if got := c.produce(13, idOf, 0, 1, batch("a")).ErrorCode; got != want {
+			t.Errorf("a write to %s gets error %d, want %d", what, got, want)
+		}
+	}
+	tb.createTopic("open", 1)
+	write("the allowed topic", "open", 0)
+
+	id := topicID("open")
+	tb.publish(&metadata.RemoveTopicRecord{TopicID: id})
+	tb.publish(&metadata.TopicRecord{Name: "restored", TopicID: id},
+		&metadata.PartitionRecord{TopicID: id, Replicas: []int32{testNode}, ISR: []int32{testNode}, Leader: testNode})
+	write("another topic with its id", "open", kerr.TopicAuthorizationFailed.Code)
+
+	before := tb.b.image()
+	tb.createTopic("new", 1)
+	tb.mu.Lock()
+	tb.image = before
+	tb.mu.Unlock()
+	write("a topic that only the replicas know", "new", kerr.TopicAuthorizationFailed.Code)
+}
