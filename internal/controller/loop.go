@@ -103,6 +103,7 @@ func (c *Controller) tick() time.Duration {
 			return time.Nanosecond
 		}
 	}
+	c.ticking = false // the next machine needs a tick, even if the very next turn creates it
 	return time.Hour
 }
 

@@ -360,3 +360,24 @@ func TestForeignFeatures(t *testing.T) {
 		}
 	})
 }
+
+// Without ticks no session would expire.
+func TestTicksGoOnWhenTheNodeLeadsAgainRightAfterAFailedTick(t *testing.T) {
+	j := &memJournal{}
+	c, err := Open(t.Context(), Options{NodeID: 1, ClusterID: "test", Journal: j, Config: config.NewLive(newBenchCluster(t, 0).e.config), Stepped: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for c.StepLoader() {
+		c.Step()
+	}
+	c.decide(event{}, decision{records: []metadata.Record{&metadata.RegisterBrokerRecord{BrokerID: 2}}})
+	c.machine.soft.renew(2, c.clock.MonotonicMs()-60_000, 0)
+	j.Campaign()
+	c.Tick() // the journal refuses the fencing, because it has the old epoch
+	c.StepLoader()
+	if next, _ := c.Step(); next <= 0 || next >= time.Hour {
+		t.Errorf("the new machine sets the timer to %v, want a part of a session", next)
+	}
+}
