@@ -242,7 +242,7 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t appendOptio
 		return l.writeFailed(err)
 	}
 	position := s.written
-	if err := s.allocate(cfg); err != nil {
+	if err := s.beginAppends(); err != nil {
 		return l.writeFailed(err)
 	}
 	f, err := s.acquire()

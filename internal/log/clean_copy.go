@@ -211,7 +211,7 @@ func (w *cleanWriter) finish(aborted []cleaner.Aborted) error {
 	s.size.Store(w.at)
 	s.flushed = true
 	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
-	if err := s.writeIndexes(int64(len(s.idx.entries))*offsetEntrySize, int64(len(s.tidx.entries))*timeEntrySize, true); err != nil {
+	if err := s.writeIndexes(true); err != nil {
 		return err
 	}
 	var list []byte

@@ -52,8 +52,10 @@ func (l *Log) Close() error {
 
 // sealForClose writes the indexes and the producer snapshot, so that the next start need not read the records. mu is held.
 func (l *Log) sealForClose() error {
-	if err := l.takeSnapshot(l.next); err != nil {
-		return err
+	if l.needsLastSnapshot() {
+		if err := l.takeSnapshot(l.next); err != nil {
+			return err
+		}
 	}
 	if err := l.active().seal(); err != nil {
 		return err
@@ -62,12 +64,23 @@ func (l *Log) sealForClose() error {
 	return err
 }
 
+// needsLastSnapshot reports whether a clean stop leaves a producer snapshot. It would save nothing in a log without producers that is
+// too short for an index entry: findEnd reads all its batches anyway, and sees that none has a producer. Apache Kafka takes a closed log
+// without snapshots for one without producers, and older versions read the records. mu is held.
+func (l *Log) needsLastSnapshot() bool {
+	s := l.active()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	short := l.Segments() == 1 && s.loaded && len(s.idx.entries) == 0
+	return !short || s.producers || len(l.producers.byID) > 0 || len(l.snapshots) > 0
+}
+
 // pending reports whether a flush has anything to do. It has nothing to do for a log that was opened or created but not written
 // to. mu is held.
 func (l *Log) pending() bool {
 	f := &l.flush
 	for _, s := range *l.segments.Load() {
-		if s.allocated || s.dirtyIndex {
+		if s.appending || s.dirtyIndex {
 			return true
 		}
 	}

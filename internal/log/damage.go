@@ -294,7 +294,7 @@ func (l *Log) rebuildIndexes(s *segment) error {
 	}
 	s.loaded = true
 	if s == l.active() {
-		s.allocated = false
+		s.appending = false
 	}
 	return errReadAgain
 }

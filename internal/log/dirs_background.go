@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,8 @@ type background struct {
 	flushes      map[*logDir]*flushQueue
 	wake         chan struct{} // for the remover
 	tooManyFiles chan struct{} // for the sweeper
+
+	flushMs atomic.Bool // a log has or had a flush.ms; until then flushDue need not visit the logs
 
 	periodic []*periodic // when stepped
 
@@ -396,6 +399,9 @@ func (b *background) flushQueued(l *Log, offset int64) {
 
 // flushDue flushes the logs with flush.ms.
 func (b *background) flushDue(dir *logDir) {
+	if !b.flushMs.Load() {
+		return
+	}
 	now := b.d.o.Clock()
 	for _, p := range b.d.list(dir) {
 		if b.ctx.Err() != nil {

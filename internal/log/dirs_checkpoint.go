@@ -164,11 +164,14 @@ func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 	return nil
 }
 
+// noneWritten is logDir.written while nothing is known about the files.
+var noneWritten = [checkpointKinds]int{-1, -1, -1, -1}
+
 // rewriteCheckpoints writes all checkpoints. writeCheckpoint counts the logs that are not open, but does not notice when one has
 // replaced another.
 func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
 	dir.checkpoints.Lock()
-	dir.written = [checkpointKinds]int{-1, -1, -1, -1}
+	dir.written = noneWritten
 	dir.checkpoints.Unlock()
 	return d.checkpoint(dir, true)
 }
@@ -188,6 +191,24 @@ func (d *Dirs) readCheckpoints(dir *logDir) (c checkpoints, err error) {
 		}
 	}
 	return c, nil
+}
+
+// adoptCheckpoints notes what the files say, so that a start writes only those that differ from the loaded logs. That needs a clean
+// stop: otherwise a file may not be on disk yet. One without entries may be missing or damaged.
+func (d *Dirs) adoptCheckpoints(dir *logDir, c checkpoints) {
+	dir.checkpoints.Lock()
+	defer dir.checkpoints.Unlock()
+	if !dir.clean || dir.changed.Load() || dir.written != noneWritten {
+		return
+	}
+	for _, p := range d.list(dir) {
+		p.l.checkpointed = c.of(partitionKey{p.l.Topic(), p.l.Partition()})
+	}
+	for kind, entries := range c {
+		if len(entries) > 0 {
+			dir.written[kind] = len(entries)
+		}
+	}
 }
 
 // of returns the offsets of one log.

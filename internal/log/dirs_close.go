@@ -40,7 +40,7 @@ func (d *Dirs) closeDir(dir *logDir) error {
 		}
 	})
 	stopWriting()
-	lateErr := dir.late.end()
+	lateErr := dir.late.close()
 	if lateErr != nil {
 		d.notePagesLost(dir)
 	}

@@ -19,14 +19,15 @@ type lastRun struct {
 
 // dirHistory is the part of one directory in that.
 type dirHistory struct {
-	noBoot      bool                   // its lock file had no boot id
-	isNew       bool                   // it had no checkpoints, so no broker has used it as it is
-	clean       bool                   // it had the marker of a clean shutdown
-	stopEpoch   int64                  // of that marker
-	lastRun     *runRecord             // nil if the machine was restarted since, or nothing is known
-	changed     atomic.Bool            // a log is missing, shorter than it was, or another copy
-	unconfirmed bool                   // it had unconfirmedFile
-	atStop      map[string]segmentList // by the names of the partitions' directories; nil after the start
+	noBoot      bool                    // its lock file had no boot id
+	isNew       bool                    // it had no checkpoints, so no broker has used it as it is
+	clean       bool                    // it had the marker of a clean shutdown
+	stopEpoch   int64                   // of that marker
+	lastRun     *runRecord              // nil if the machine was restarted since, or nothing is known
+	changed     atomic.Bool             // a log is missing, shorter than it was, or another copy
+	unconfirmed bool                    // it had unconfirmedFile
+	atStop      map[string]segmentList  // by the names of the partitions' directories; nil after the start
+	identities  map[partitionKey]string // of the logs before they were loaded; nil after the start
 	run         runFile
 }
 
@@ -87,7 +88,7 @@ func (d *Dirs) judgeLastRun(unclean bool) {
 		if dir.offline() == nil {
 			dir.run.begin(d.fs, dir.path, runRecord{dirs: dirs, since: since, logs: d.logIdentities(dir)})
 		}
-		dir.lastRun, dir.atStop = nil, nil
+		dir.lastRun, dir.atStop, dir.identities = nil, nil, nil
 	}
 }
 
@@ -105,12 +106,34 @@ func (d *Dirs) dirsIdentity() string {
 	return strings.Join(words, ",")
 }
 
+// readIdentities asks for the identity of each log of a directory, once for the old run file and the new one.
+func (d *Dirs) readIdentities(dir *logDir, keys []partitionKey, threads int) {
+	words := make([]string, len(keys))
+	parallel(len(keys), threads, func(i int) { words[i] = logIdentity(d.fs, dir.pathOf(keys[i])) })
+	dir.identities = make(map[partitionKey]string, len(keys))
+	for i, key := range keys {
+		dir.identities[key] = words[i]
+	}
+}
+
+// identityAtStart is the identity that a log had before it was loaded.
+func (d *Dirs) identityAtStart(dir *logDir, key partitionKey) string {
+	if identity, ok := dir.identities[key]; ok {
+		return identity
+	}
+	return logIdentity(d.fs, dir.pathOf(key))
+}
+
 // logIdentities returns the logs of a directory for its run file.
 func (d *Dirs) logIdentities(dir *logDir) map[string]string {
-	logs := map[string]string{}
+	logs := make(map[string]string, len(dir.identities))
 	for _, p := range d.current() {
-		if p.dir == dir {
-			logs[filepath.Base(p.l.Dir())] = logIdentity(d.fs, p.l.Dir())
+		switch name := filepath.Base(p.l.Dir()); {
+		case p.dir != dir:
+		case p.l.TopicID() == [16]byte{}: // loading may have removed a torn partition.metadata
+			logs[name] = noIdentity
+		default:
+			logs[name] = d.identityAtStart(dir, partitionKey{p.l.Topic(), p.l.Partition()})
 		}
 	}
 	for _, b := range d.closedLogs(dir) {

@@ -65,8 +65,10 @@ func (d *Dirs) loadLogs(dir *logDir, places map[partitionKey]int) (int, error) {
 	for _, key := range slices.AppendSeq(slices.Clone(keys), maps.Keys(futures)) {
 		here[key] = true
 	}
+	threads := d.loadThreads(dir, len(keys))
+	d.readIdentities(dir, keys, threads)
 	d.findMissing(dir, c, here, places)
-	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
+	parallel(len(keys), threads, func(i int) {
 		key := keys[i]
 		b := brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key), clean: dir.clean}
 		b.atStop = dir.atStop[filepath.Base(b.path)]
@@ -81,7 +83,24 @@ func (d *Dirs) loadLogs(dir *logDir, places map[partitionKey]int) (int, error) {
 		l, err := d.openWith(key, brokenLog{path: path, dir: dir, offsets: c.of(key), clean: dir.clean})
 		d.loadedFuture(dir, key, path, l, err)
 	}
+	d.adoptCheckpoints(dir, c)
 	return len(keys), dir.offline()
+}
+
+const (
+	// manyLogs is the number of logs from which a start spends most of its time waiting for small reads and syncs.
+	manyLogs = 100
+	// cleanLoadThreads is how many of them are loaded at the same time after a clean stop.
+	cleanLoadThreads = 8
+)
+
+// loadThreads is how many logs of a directory are loaded at the same time. num.recovery.threads.per.data.dir limits the reading of
+// whole segments. A closed log needs only a few blocks, and a disk reads many of those at once.
+func (d *Dirs) loadThreads(dir *logDir, logs int) int {
+	if d.o.Stepped || !dir.clean || logs < manyLogs {
+		return d.o.RecoveryThreads
+	}
+	return max(d.o.RecoveryThreads, cleanLoadThreads)
 }
 
 // listLogs returns the logs of a directory, and the paths of its future logs. It handles the directories that are not served.

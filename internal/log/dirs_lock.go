@@ -54,7 +54,7 @@ func (d *Dirs) lockDirs() error {
 		if slices.ContainsFunc(d.dirs, func(o *logDir) bool { return samePath(o.path, path) }) {
 			return fmt.Errorf("%w: log.dirs names %s twice", ErrInconsistent, path)
 		}
-		d.dirs = append(d.dirs, &logDir{path: path, fs: d.fs, written: [checkpointKinds]int{-1, -1, -1, -1}})
+		d.dirs = append(d.dirs, &logDir{path: path, fs: d.fs, written: noneWritten})
 	}
 	return d.takeDirs(func(dir *logDir) bool { return d.o.MetadataDir != "" && samePath(dir.path, d.o.MetadataDir) })
 }
@@ -142,7 +142,7 @@ func (d *Dirs) lockDir(dir *logDir) error {
 func (d *Dirs) unlock() {
 	for _, dir := range d.dirs {
 		if dir.lock != nil {
-			_ = dir.late.end()
+			_ = dir.late.close()
 			dir.lock.Close()
 		}
 	}

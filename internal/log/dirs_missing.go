@@ -51,7 +51,7 @@ func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[partitionKey]boo
 			// After a kill the checkpoints may be older than the first records.
 			key := partitionKey{topic, partition}
 			listed[key] = listed[key] || !dir.clean || identity == missingIdentity
-			if logIdentity(d.fs, filepath.Join(dir.path, name)) != identity {
+			if d.identityAtStart(dir, key) != identity {
 				dir.changed.Store(true)
 			}
 		}

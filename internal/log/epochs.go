@@ -79,11 +79,20 @@ func (c *epochs) write(list []epochEntry) error {
 	if slices.Equal(list, c.saved) {
 		return nil
 	}
-	if err := vfs.ReplaceFile(c.fs, c.path, encodeEpochCheckpoint(list), true); err != nil {
+	if err := c.writeFile(encodeEpochCheckpoint(list)); err != nil {
 		return err
 	}
 	c.saved = list
 	return nil
+}
+
+// writeFile needs no temporary file while syncs are delayed and there are no entries to lose. A rename without a sync does not help
+// in a power failure, and a kill leaves the file whole or empty, which means no entries.
+func (c *epochs) writeFile(content []byte) error {
+	if len(c.saved) > 0 || len(content) > sectorBytes || !syncsLater(c.fs) {
+		return vfs.ReplaceFile(c.fs, c.path, content, true)
+	}
+	return vfs.WriteFile(c.fs, c.path, content, true)
 }
 
 // needsSave reports whether the file lacks an entry for records below the log's end. An entry at the end itself, of an epoch

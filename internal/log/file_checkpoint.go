@@ -71,7 +71,10 @@ func decodeOffsetCheckpoint(path string, b []byte) (offsetCheckpoint, error) {
 func (c offsetCheckpoint) encode() []byte {
 	b := checkpointHead(len(c))
 	for k, offset := range c {
-		b = fmt.Appendf(b, "%s %d %d\n", k.topic, k.partition, offset)
+		b = append(b, k.topic...)
+		b = strconv.AppendInt(append(b, ' '), int64(k.partition), 10)
+		b = strconv.AppendInt(append(b, ' '), offset, 10)
+		b = append(b, '\n')
 	}
 	return b
 }

@@ -14,6 +14,9 @@ const maxFileBytes = 1 << 30
 
 // readFile reads a whole small file.
 func readFile(fsys vfs.FS, path string) ([]byte, error) {
+	if b, err := vfs.ReadSmall(fsys, path); !errors.Is(err, vfs.ErrNotSmall) {
+		return b, err
+	}
 	f, err := fsys.Open(path)
 	if err != nil {
 		return nil, err
@@ -56,7 +59,7 @@ func syncFile(fsys vfs.FS, path string) error {
 }
 
 func syncFileIfThere(fsys vfs.FS, path string) error {
-	if !exists(fsys, path) {
+	if syncsLater(fsys) || !exists(fsys, path) {
 		return nil
 	}
 	return syncFile(fsys, path)

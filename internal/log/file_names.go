@@ -57,7 +57,9 @@ const (
 const maxNameLen = 255
 
 func segmentPath(dir string, base int64, suffix string) string {
-	return filepath.Join(dir, fmt.Sprintf("%020d", base)+suffix)
+	const padding = "00000000000000000000"
+	digits := strconv.FormatInt(base, 10)
+	return filepath.Join(dir, padding[len(digits):]+digits+suffix)
 }
 
 // parseSegmentName splits "00000000000000000042.log". ok is false for other names.

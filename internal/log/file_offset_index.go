@@ -12,14 +12,14 @@ import (
 //	int32 offset of the last record of a batch, relative to the segment's base offset
 //	int32 position of that batch in the segment file
 //
-// The file of an active segment has its full size (segment.index.bytes) from the start, with zeros after the entries. It is
-// truncated to its entries when the segment is rolled or closed.
+// The file grows with its entries. In a segment that was active, zeros may follow them: Apache Kafka gives the file its full size
+// (segment.index.bytes) from the start.
 //
 // The entries are in memory. The file is updated when the segment is flushed, rolled or closed. That is enough, because a recovery
 // rebuilds the index of every segment after the recovery point.
 type offsetIndex struct {
 	entries []offsetEntry
-	written int // entries that are in the file
+	indexFile
 }
 
 type offsetEntry struct {
@@ -82,7 +82,7 @@ func (x *offsetIndex) ceiling(position int64) (offset int32, ok bool) {
 func (x *offsetIndex) truncateTo(offset int64) {
 	i := sort.Search(len(x.entries), func(i int) bool { return int64(x.entries[i].offset) >= offset })
 	x.entries = x.entries[:i]
-	x.written = min(x.written, i)
+	x.indexFile = indexFile{written: min(x.written, i)}
 }
 
 // full reports whether a file of maxBytes has no space for another entry.
@@ -114,7 +114,7 @@ func decodeOffsetIndex(path string, b []byte, segmentSize int64) (offsetIndex, e
 		}
 		x.entries = append(x.entries, e)
 	}
-	x.written = len(x.entries)
+	x.indexFile = indexFile{written: len(x.entries), exact: len(b) == len(x.entries)*offsetEntrySize}
 	return x, nil
 }
 

@@ -15,7 +15,7 @@ import (
 // timestamp of the segment. Sizes are as in offsetIndex.
 type timeIndex struct {
 	entries []timeEntry
-	written int
+	indexFile
 }
 
 type timeEntry struct {
@@ -62,7 +62,7 @@ func (x *timeIndex) last() timeEntry {
 func (x *timeIndex) truncateTo(offset int64) {
 	i := sort.Search(len(x.entries), func(i int) bool { return int64(x.entries[i].offset) >= offset })
 	x.entries = x.entries[:i]
-	x.written = min(x.written, i)
+	x.indexFile = indexFile{written: min(x.written, i)}
 }
 
 // full reports whether only one more entry fits. That place is for the entry that is added when the segment is rolled.
@@ -94,6 +94,6 @@ func decodeTimeIndex(path string, b []byte) (timeIndex, error) {
 		}
 		x.entries = append(x.entries, e)
 	}
-	x.written = len(x.entries)
+	x.indexFile = indexFile{written: len(x.entries), exact: len(b) == len(x.entries)*timeEntrySize}
 	return x, nil
 }

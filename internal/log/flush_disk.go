@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -9,8 +10,9 @@ import (
 	"gregor/internal/log/vfs"
 )
 
-// lateSync is the file system of one log directory. While the logs are closed, it replaces their fsyncs with a single sync of
-// the whole disk. Ten thousand logs with new records would need fifty thousand fsyncs, which take half a minute.
+// lateSync is the file system of one log directory. While the logs are closed, or synced after a recovery, it replaces their
+// fsyncs with a single sync of the whole disk.
+// Ten thousand logs with new records would need fifty thousand fsyncs, which take half a minute.
 type lateSync struct {
 	vfs.FS
 	disk vfs.Disk
@@ -55,7 +57,7 @@ func newLateSync(fsys vfs.FS, dir string) (vfs.FS, *lateSync) {
 	return l, l
 }
 
-// begin is called before the logs are closed, when nobody writes to them. It syncs the disk, as required before a log renames a
+// begin is called when nobody writes to the logs. It syncs the disk, as required before a log renames a
 // snapshot or raises its recovery point. After that, fsyncs are delayed, unless the disk had an error or does not report errors
 // reliably. It works on nil.
 func (l *lateSync) begin() {
@@ -90,19 +92,20 @@ func (l *lateSync) writeMeanwhile() (stop func()) {
 	}
 }
 
-// end does the delayed sync.
+// end does the delayed sync. It works on nil.
 func (l *lateSync) end() error {
+	if l == nil || !l.late.Swap(false) {
+		return nil
+	}
+	return l.syncDisk()
+}
+
+// close is end for the last time.
+func (l *lateSync) close() error {
 	if l == nil {
 		return nil
 	}
-	var err error
-	if l.late.Swap(false) {
-		err = l.syncDisk()
-	}
-	if cerr := l.disk.Close(); err == nil {
-		err = cerr
-	}
-	return err
+	return cmp.Or(l.end(), l.disk.Close())
 }
 
 func (l *lateSync) file(f vfs.File, err error) (vfs.File, error) {
@@ -117,6 +120,9 @@ func (l *lateSync) Open(name string) (vfs.File, error)      { return l.file(l.FS
 func (l *lateSync) OpenWrite(name string) (vfs.File, error) { return l.file(l.FS.OpenWrite(name)) }
 func (l *lateSync) Reopen(name string) (vfs.File, error)    { return l.file(l.FS.Reopen(name)) }
 func (l *lateSync) Create(name string) (vfs.File, error)    { return l.file(l.FS.Create(name)) }
+
+// ReadSmall implements vfs.SmallReader.
+func (l *lateSync) ReadSmall(name string) ([]byte, error) { return vfs.ReadSmall(l.FS, name) }
 
 func (l *lateSync) SyncDir(name string) error {
 	if l.late.Load() {

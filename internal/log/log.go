@@ -148,6 +148,9 @@ func (l *Log) Config() *Config { return l.config.Load() }
 // SetConfig replaces the configuration. The caller must not change c afterwards. If it switches tiered storage off, with
 // remote.log.delete.on.disable, the log starts at its local start when SetConfig returns.
 func (l *Log) SetConfig(c *Config) {
+	if c.FlushMs != math.MaxInt64 && l.o.flushMs != nil {
+		l.o.flushMs.Store(true)
+	}
 	switched := l.config.Swap(c).Tiering.Enabled != c.Tiering.Enabled
 	if switched || c.Tiering.Enabled != l.remote.confirmed.Load() || !c.Tiering.Enabled && l.remote.possible.Load() {
 		l.tieringChanged(switched)

@@ -87,6 +87,7 @@ type Options struct {
 	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
 
 	files    *openFiles    // of all logs of a node; nil: not counted
+	flushMs  *atomic.Bool  // the same; set when a log gets a flush.ms
 	repaired *atomic.Int64 // the same, for damaged ranges
 }
 

@@ -20,13 +20,20 @@ func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && len(l.producers.byID) == 0 {
 		return nil
 	}
-	path := segmentPath(l.dir, offset, snapshotSuffix) + vfs.TmpSuffix
+	// After lateSync.begin the records are on disk, so the file may have its name at once. Its checksum shows if a crash tears it.
+	final := syncsLater(l.fs)
+	path := segmentPath(l.dir, offset, snapshotSuffix)
+	if !final {
+		path += vfs.TmpSuffix
+	}
 	if err := vfs.WriteFile(l.fs, path, encodeSnapshot(l.producers.snapshot()), false); err != nil {
 		removeFile(l.fs, path)
 		return err
 	}
 	l.snapshots = append(l.snapshots, offset)
-	l.unsyncedSnapshots = append(l.unsyncedSnapshots, offset)
+	if !final {
+		l.unsyncedSnapshots = append(l.unsyncedSnapshots, offset)
+	}
 	return nil
 }
 

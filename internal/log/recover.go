@@ -147,6 +147,7 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 			return 0, last, corrupt(s.path(logSuffix), "position %d: offset %d after offset %d", pos, b.BaseOffset(), next-1)
 		}
 		next, last = b.NextOffset(), lastWritten{b.BaseOffset(), b.LeaderEpoch()}
+		s.producers = s.producers || b.HasProducerID()
 		if pos == 0 {
 			s.firstTs = b.MaxTimestamp()
 		}
@@ -163,6 +164,10 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 
 // loadClean loads the producers from the snapshot of the shutdown, or from an earlier one and the records after it.
 func (l *Log) loadClean(list []*segment) error {
+	if !l.needsLastSnapshot() {
+		l.producers.reset(l.next)
+		return nil
+	}
 	if n := len(l.snapshots); l.next > l.LocalStartOffset() && (n == 0 || l.snapshots[n-1] < l.next) {
 		l.slog.Warn("producer snapshot of the last shutdown is missing; rebuilding it from the records", "dir", l.dir, "end", l.next)
 	}
@@ -296,6 +301,7 @@ func (r *recovery) run() error {
 		if err := r.apply(b); err != nil {
 			return err
 		}
+		s.producers = s.producers || b.HasProducerID()
 		r.epoch = max(r.epoch, b.LeaderEpoch())
 		l.epochs.found(b.LeaderEpoch(), b.BaseOffset())
 		s.noteLocked(b, int(bytes), pos, l.config.Load().IndexIntervalBytes)
@@ -366,7 +372,7 @@ func (r *recovery) save(size int64) error {
 	s.trust.from.Store(0) // all of it was checked
 	s.loaded, s.dirtyIndex = true, size > 0 || r.cut > 0
 	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
-	err := s.writeIndexes(int64(len(s.idx.entries))*offsetEntrySize, int64(len(s.tidx.entries))*timeEntrySize, false)
+	err := s.writeIndexes(false)
 	if err != nil && !isNoSpace(err) { // a full disk has no room for them; they stay in memory, and are written later
 		return err
 	}

@@ -13,7 +13,8 @@ import (
 
 // load reads the directory, and recovers the log after a crash.
 func (l *Log) load() error {
-	switch _, err := l.fs.Stat(l.dir); {
+	names, err := l.fs.ReadDir(l.dir)
+	switch {
 	case isNotExist(err) && l.o.mustExist:
 		return errNoLog
 	case isNotExist(err):
@@ -22,12 +23,13 @@ func (l *Log) load() error {
 		return err
 	}
 	l.flush.neverFlushed.Store(l.o.RecoveryPoint == 0)
-	if err := l.finishSwap(); err != nil {
-		return err
-	}
-	names, err := l.fs.ReadDir(l.dir)
-	if err != nil {
-		return err
+	if slices.ContainsFunc(names, isUnfinished) {
+		if err := l.finishSwap(names); err != nil {
+			return err
+		}
+		if names, err = l.fs.ReadDir(l.dir); err != nil {
+			return err
+		}
 	}
 	if err := l.takeNote(names); err != nil {
 		return err
@@ -126,14 +128,19 @@ func (l *Log) loadTopicID() error {
 	return nil
 }
 
+// isUnfinished reports whether a file is one for finishSwap.
+func isUnfinished(e fs.DirEntry) bool {
+	switch filepath.Ext(e.Name()) {
+	case deletedSuffix, vfs.TmpSuffix, cleanedSuffix, swapSuffix:
+		return true
+	}
+	return false
+}
+
 // finishSwap finishes a deletion of files, or a replacement of segments by the cleaner, that a crash interrupted. It removes
 // files that the cleaner was still writing (.cleaned), and replaces segments with finished ones (.swap). cleanSwap describes
 // the possible states.
-func (l *Log) finishSwap() error {
-	names, err := l.fs.ReadDir(l.dir)
-	if err != nil {
-		return err
-	}
+func (l *Log) finishSwap(names []fs.DirEntry) error {
 	minCleaned := int64(-1)
 	var leftovers, cleaned, swaps, undone []string
 	for _, e := range names {

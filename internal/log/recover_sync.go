@@ -1,6 +1,7 @@
 package log
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +55,11 @@ func (d *Dirs) notePagesLost(dir *logDir) {
 
 // syncRecoveredLogs syncs the recovered logs of a directory.
 func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
-	list, threads := d.list(dir), syncThreads
+	list := slices.DeleteFunc(d.list(dir), func(p placed) bool { return !p.l.recovered })
+	if len(list) >= manyLogs {
+		dir.late.begin() // the raised recovery points reach the checkpoint only after end
+	}
+	threads := syncThreads
 	if d.o.Stepped {
 		threads = 1
 	}
@@ -65,6 +70,9 @@ func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 			dir.notSynced.Store(true)
 		}
 	})
+	if err := dir.late.end(); err != nil {
+		return &syncError{err}
+	}
 	return dir.offline()
 }
 

@@ -63,7 +63,8 @@ type segment struct {
 	firstTs   int64 // largest timestamp of the first append; -1 if none
 	jitterMs  int64
 	flushed   bool  // sealed, and synced with its indexes
-	allocated bool  // the index files have their full size
+	appending bool  // see beginAppends; until it is sealed
+	producers bool  // a batch that was appended, or read by the start, has a producer id
 	tooLong   bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
 	zeroedTo  int64 // end of the zeros after the records, if there are any; see zeroAhead
 }
@@ -203,8 +204,7 @@ func (s *segment) rest() {
 	}
 }
 
-// createSegment creates the files of an active segment. The indexes get their full size with the first append, so that an
-// unused partition needs no disk space.
+// createSegment creates the files of an active segment.
 func createSegment(fsys vfs.FS, files *openFiles, dir string, base int64, cfg *Config, now time.Time) (*segment, error) {
 	s := newSegment(fsys, files, dir, base, cfg)
 	f, err := fsys.Create(s.path(logSuffix))
@@ -224,7 +224,7 @@ func createSegment(fsys vfs.FS, files *openFiles, dir string, base int64, cfg *C
 	// A crash can leave a transaction index without its segment.
 	err = removeFile(fsys, s.path(txnIndexSuffix))
 	if err == nil {
-		err = s.writeIndexes(0, 0, false)
+		err = s.writeIndexes(false)
 	}
 	if err != nil {
 		s.retire()
@@ -236,8 +236,7 @@ func createSegment(fsys vfs.FS, files *openFiles, dir string, base int64, cfg *C
 	return s, nil
 }
 
-// seal ends the appends: it adds the largest timestamp to the time index, and truncates both index files to their entries. sync
-// makes them durable.
+// seal ends the appends: it adds the largest timestamp to the time index, and writes both indexes. sync makes them durable.
 func (s *segment) seal() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -246,20 +245,13 @@ func (s *segment) seal() error {
 	}
 	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
 	s.seals++
-	s.dirtyIndex, s.allocated, s.recent = true, false, nil
-	return s.writeIndexes(int64(len(s.idx.entries))*offsetEntrySize, int64(len(s.tidx.entries))*timeEntrySize, false)
+	s.dirtyIndex, s.appending, s.recent = true, false, nil
+	return s.writeIndexes(false)
 }
 
 // sync syncs the file, and for a sealed segment the indexes.
 func (s *segment) sync(sealed bool) error {
-	s.mu.Lock()
-	f, err := s.acquireUnused()
-	s.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	defer f.release()
-	if err := syncOpen(f); err != nil || !sealed {
+	if err := s.syncRecords(); err != nil || !sealed {
 		return err
 	}
 	s.mu.Lock()
@@ -277,6 +269,20 @@ func (s *segment) sync(sealed bool) error {
 		return errGone
 	}
 	return s.txn.sync(s.fs, s.path(txnIndexSuffix))
+}
+
+func (s *segment) syncRecords() error {
+	if syncsLater(s.fs) {
+		return nil // without opening the file
+	}
+	s.mu.Lock()
+	f, err := s.acquireUnused()
+	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	return syncOpen(f)
 }
 
 // syncIndex syncs an index file. mu is held, except during the fsync: on a busy disk readers and retention would wait for long.
@@ -298,6 +304,7 @@ func (s *segment) syncIndex(suffix string) error {
 func (s *segment) note(b record.Batch, size int, position int64, interval int) {
 	s.mu.Lock()
 	s.noteLocked(b, size, position, interval)
+	s.producers = s.producers || b.HasProducerID()
 	if s.recent == nil {
 		s.recent = new(recent)
 	}
@@ -322,7 +329,7 @@ func (s *segment) fits(offset int64) bool {
 
 // truncate truncates the file at the position of the batch that holds an offset, and the indexes too. The segment becomes the
 // active one. The log's mutex is held.
-func (s *segment) truncate(position, offset int64, cfg *Config, now time.Time) error {
+func (s *segment) truncate(position, offset int64, now time.Time) error {
 	f, err := s.acquire()
 	if err != nil {
 		return err
@@ -358,5 +365,5 @@ func (s *segment) truncate(position, offset int64, cfg *Config, now time.Time) e
 		return err
 	}
 	s.idx.written, s.tidx.written = 0, 0
-	return s.allocateIndexes(cfg)
+	return s.prepareIndexes()
 }

@@ -3,22 +3,12 @@ package log
 import (
 	"errors"
 
-	"gregor/internal/log/vfs"
 	"gregor/internal/record"
 )
 
-// allocateIndexes gives the index files of an active segment their full size.
-func (s *segment) allocateIndexes(cfg *Config) error {
-	size := int64(cfg.SegmentIndexBytes)
-	err := s.writeIndexes(max(size/offsetEntrySize, int64(len(s.idx.entries)))*offsetEntrySize,
-		max(size/timeEntrySize, int64(len(s.tidx.entries)))*timeEntrySize, false)
-	s.allocated = err == nil
-	return err
-}
-
-// allocate loads and enlarges the indexes of a segment before its first append. The log's mutex is held.
-func (s *segment) allocate(cfg *Config) error {
-	if s.allocated {
+// beginAppends loads and prepares the indexes of a segment before its first append. The log's mutex is held.
+func (s *segment) beginAppends() error {
+	if s.appending {
 		return nil
 	}
 	s.mu.Lock()
@@ -26,47 +16,31 @@ func (s *segment) allocate(cfg *Config) error {
 	if err := s.load(); err != nil {
 		return err
 	}
-	return s.allocateIndexes(cfg)
+	return s.prepareIndexes()
 }
 
-// writeIndexes writes new entries to the files; a size of -1 keeps the size of a file.
-func (s *segment) writeIndexes(indexSize, timeIndexSize int64, sync bool) error {
-	write := func(suffix string, b []byte, at, size int64) error {
-		if len(b) == 0 && size < 0 && !sync {
-			return nil
+// prepareIndexes brings the index files of an active segment up to date. A time index without entries gets the zeros of one, which
+// take no space: they tell a recovery that the segment may have had records, see syncEmptied.
+func (s *segment) prepareIndexes() error {
+	err := s.writeIndexes(false)
+	if err == nil && len(s.tidx.entries) == 0 {
+		s.tidx.exact = false
+		err = cutFile(s.fs, s.path(timeIndexSuffix), timeEntrySize)
+	}
+	s.appending = err == nil
+	return err
+}
+
+// writeIndexes makes the index files hold the entries and nothing else. Without sync it does not touch a file that already does.
+func (s *segment) writeIndexes(sync bool) error {
+	if x := &s.idx; sync || !x.holds(len(x.entries)) {
+		if err := x.extend(s.fs, s.path(indexSuffix), x.encode(nil, x.written), offsetEntrySize, sync); err != nil {
+			return err
 		}
-		return updateFile(s.fs, s.path(suffix), func(f vfs.File) error {
-			if len(b) > 0 {
-				if _, err := f.WriteAt(b, at); err != nil {
-					return err
-				}
-			}
-			if size >= 0 {
-				// Old entries behind the new ones must not become visible again.
-				end := at + int64(len(b))
-				if err := f.Truncate(end); err != nil {
-					return err
-				}
-				if size > end {
-					if err := f.Truncate(size); err != nil {
-						return err
-					}
-				}
-			}
-			if sync {
-				return f.Sync()
-			}
-			return nil
-		})
 	}
-	if err := write(indexSuffix, s.idx.encode(nil, s.idx.written), int64(s.idx.written)*offsetEntrySize, indexSize); err != nil {
-		return err
+	if x := &s.tidx; sync || !x.holds(len(x.entries)) {
+		return x.extend(s.fs, s.path(timeIndexSuffix), x.encode(nil, x.written), timeEntrySize, sync)
 	}
-	s.idx.written = len(s.idx.entries)
-	if err := write(timeIndexSuffix, s.tidx.encode(nil, s.tidx.written), int64(s.tidx.written)*timeEntrySize, timeIndexSize); err != nil {
-		return err
-	}
-	s.tidx.written = len(s.tidx.entries)
 	return nil
 }
 
@@ -77,7 +51,7 @@ func (s *segment) saveIndexes() error {
 	if !s.loaded || s.idx.written == len(s.idx.entries) && s.tidx.written == len(s.tidx.entries) {
 		return nil
 	}
-	return s.writeIndexes(-1, -1, false)
+	return s.writeIndexes(false)
 }
 
 // largestTimestamp is the largest timestamp in the segment; -1 if there is none.
@@ -118,17 +92,19 @@ func (s *segment) load() error {
 }
 
 func (s *segment) loadIndexes() error {
-	b, err := readFile(s.fs, s.path(indexSuffix))
+	path := s.path(indexSuffix)
+	b, err := readFile(s.fs, path)
 	if err != nil {
 		return err
 	}
-	if s.idx, err = decodeOffsetIndex(s.path(indexSuffix), b, s.size.Load()); err != nil {
+	if s.idx, err = decodeOffsetIndex(path, b, s.size.Load()); err != nil {
 		return err
 	}
-	if b, err = readFile(s.fs, s.path(timeIndexSuffix)); err != nil {
+	path = s.path(timeIndexSuffix)
+	if b, err = readFile(s.fs, path); err != nil {
 		return err
 	}
-	if s.tidx, err = decodeTimeIndex(s.path(timeIndexSuffix), b); err != nil {
+	if s.tidx, err = decodeTimeIndex(path, b); err != nil {
 		return err
 	}
 	if len(s.tidx.entries) == 0 && s.size.Load() > 0 {
@@ -209,7 +185,7 @@ func (s *segment) rebuild() error {
 		pos += bytes
 	}
 	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
-	return s.writeIndexes(int64(len(s.idx.entries))*offsetEntrySize, int64(len(s.tidx.entries))*timeEntrySize, true)
+	return s.writeIndexes(true)
 }
 
 // findMaxTimestamp searches for a larger timestamp after the last entry of the time index.

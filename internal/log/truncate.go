@@ -103,7 +103,7 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 			return err
 		}
 	}
-	if err := list[i].truncate(position, end, l.config.Load(), l.now()); err != nil {
+	if err := list[i].truncate(position, end, l.now()); err != nil {
 		return err
 	}
 	if err := l.epochs.truncateFromEnd(end); err != nil {

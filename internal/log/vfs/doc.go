@@ -31,7 +31,7 @@
 //
 //	vfs.go       the interfaces
 //	errors.go    the errors of this package
-//	files.go     writing and replacing whole files
+//	files.go     reading, writing and replacing whole files
 //	rewrite.go   syncing what an earlier process wrote
 //	probe*.go    whether a lock is held, without taking it
 //	owner.go     the content of a lock file

@@ -1,6 +1,9 @@
 package vfs
 
-import "path/filepath"
+import (
+	"errors"
+	"path/filepath"
+)
 
 // TmpSuffix is the suffix of files that ReplaceFile has not finished. Code that opens a directory removes such files.
 const TmpSuffix = ".tmp"
@@ -35,6 +38,23 @@ func WriteFile(fsys FS, path string, content []byte, sync bool) error {
 		err = closeErr
 	}
 	return err
+}
+
+// SmallReader is a file system that reads a small file at less cost than a File has. A start reads several for each partition.
+type SmallReader interface {
+	// ReadSmall returns the content of a file, or ErrNotSmall.
+	ReadSmall(name string) ([]byte, error)
+}
+
+// ErrNotSmall says that a file must be read as a File.
+var ErrNotSmall = errors.New("not a small file")
+
+// ReadSmall is SmallReader.ReadSmall for any file system.
+func ReadSmall(fsys FS, name string) ([]byte, error) {
+	if r, ok := fsys.(SmallReader); ok {
+		return r.ReadSmall(name)
+	}
+	return nil, ErrNotSmall
 }
 
 // SyncAbove makes a new directory survive a power failure, also if an earlier process has created it and was killed before it

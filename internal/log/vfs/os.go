@@ -50,17 +50,16 @@ func (OS) Create(name string) (File, error) {
 	return newOSFile(openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644))
 }
 
-// Remove implements FS.
-func (OS) Remove(name string) error { return os.Remove(name) }
-
 // RemoveAll implements FS.
 func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
 
 // MkdirAll implements FS.
-func (OS) MkdirAll(name string) error { return os.MkdirAll(name, 0o755) }
-
-// ReadDir implements FS.
-func (OS) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(name) }
+func (OS) MkdirAll(name string) error {
+	if os.Mkdir(name, 0o755) == nil { // the usual case needs no look at the directories
+		return nil
+	}
+	return os.MkdirAll(name, 0o755)
+}
 
 // Stat implements FS.
 func (OS) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }

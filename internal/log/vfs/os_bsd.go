@@ -9,6 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// noAccessTime is a flag that only Linux has.
+const noAccessTime = 0
+
 func datasync(f *os.File) error { return f.Sync() }
 
 // Lock implements FS, with flock(2).

@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const noAccessTime = unix.O_NOATIME
+
 // datasync leaves out the times of the file, which nobody here needs, and so often saves a write to the journal of the
 // file system. A changed size is written.
 func datasync(f *os.File) error {

@@ -4,7 +4,10 @@ package vfs
 
 import (
 	"errors"
+	"io/fs"
 	"os"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,15 +15,76 @@ import (
 // openFile is os.OpenFile without the attempt to have the runtime wait for the file, which costs six system calls and is
 // refused for a file on a disk.
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
+	fd, err := openDescriptor(name, flag, perm)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), name), nil
+}
+
+// openDescriptor opens a file so that reads leave its access time alone, if that is allowed. Otherwise a start would change the inode of
+// each file that it reads, and the system would have to write them all.
+func openDescriptor(name string, flag int, perm os.FileMode) (int, error) {
+	optional := noAccessTime
 	for {
-		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm))
-		if err == nil {
-			return os.NewFile(uintptr(fd), name), nil
-		}
-		if !errors.Is(err, unix.EINTR) {
-			return nil, &os.PathError{Op: "open", Path: name, Err: err}
+		fd, err := unix.Open(name, flag|optional|unix.O_CLOEXEC, uint32(perm))
+		switch {
+		case err == nil:
+			return fd, nil
+		case errors.Is(err, unix.EPERM) && optional != 0: // the file is another user's
+			optional = 0
+		case !errors.Is(err, unix.EINTR):
+			return -1, &os.PathError{Op: "open", Path: name, Err: err}
 		}
 	}
+}
+
+// ReadDir implements FS.
+func (OS) ReadDir(name string) ([]fs.DirEntry, error) {
+	d, err := openFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	list, err := d.ReadDir(-1)
+	slices.SortFunc(list, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return list, err
+}
+
+// Remove implements FS. Unlike os.Remove it looks for a missing file only once.
+func (OS) Remove(name string) error {
+	switch err := unix.Unlink(name); {
+	case err == nil:
+		return nil
+	case errors.Is(err, unix.ENOENT):
+		return &os.PathError{Op: "remove", Path: name, Err: err}
+	}
+	return os.Remove(name)
+}
+
+// smallFileBytes is the size from which a file is too large for ReadSmall.
+const smallFileBytes = 2048
+
+// ReadSmall implements SmallReader.
+func (OS) ReadSmall(name string) ([]byte, error) {
+	fd, err := openDescriptor(name, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer unix.Close(fd)
+	var buf [smallFileBytes]byte
+	for size := 0; size < len(buf); {
+		switch n, err := unix.Pread(fd, buf[size:], int64(size)); {
+		case errors.Is(err, unix.EINTR):
+		case err != nil:
+			return nil, &os.PathError{Op: "read", Path: name, Err: err}
+		case n == 0:
+			return append([]byte{}, buf[:size]...), nil
+		default:
+			size += n
+		}
+	}
+	return nil, ErrNotSmall
 }
 
 // Rename implements FS. Unlike os.Rename it does not look first whether a directory is in the way.

@@ -36,6 +36,12 @@ func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
 // Rename implements FS.
 func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 
+// Remove implements FS.
+func (OS) Remove(name string) error { return os.Remove(name) }
+
+// ReadDir implements FS.
+func (OS) ReadDir(name string) ([]os.DirEntry, error) { return os.ReadDir(name) }
+
 func datasync(f *os.File) error { return f.Sync() }
 
 // SyncDir implements FS. NTFS journals its directories; there is nothing to ask for.
