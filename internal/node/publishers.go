@@ -27,7 +27,7 @@ func (n *Node) settingsPublishers() []metadata.Publisher {
 // Retention and compaction begin here, so the broker must have caught up with its own registration. An older image, such as the
 // node's own copy of the metadata log, may lack a setting that keeps records.
 func (n *Node) openReplicas(ctx context.Context) error {
-	for _, p := range []metadata.Publisher{
+	publishers := inOrder{
 		n.broker.groupSettings,
 		n.broker.transactions,
 		settings.ReplicaPublisher{NodeID: n.NodeID(), Replicas: n.broker.replicas},
@@ -35,11 +35,12 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		n.broker.transactions.MarkersPublisher(),
 		broker.QuotaPublisher{Server: n.broker.server},
 		telemetryPublisher{n.broker.server.Telemetry(), n.log, &n.problems},
-		inOrder{n.broker.registration, n.broker.balancer, n.tiering},
-	} {
-		if err := n.plane.Controller().AddPublisher(ctx, p); err != nil {
-			return err
-		}
+		n.broker.registration,
+		n.broker.balancer,
+		n.tiering,
+	}
+	if err := n.plane.Controller().AddPublisher(ctx, publishers); err != nil {
+		return err
 	}
 	n.watchDirs()
 	n.watchBalance()
