@@ -74,9 +74,8 @@ func (b *background) begin() {
 		b.run(b.remove)
 	}
 	for _, dir := range b.d.dirs {
-		if o.Stepped {
-			b.every(o.FlushCheckInterval, func() { b.flushDue(dir) })
-		} else {
+		b.every(o.FlushCheckInterval, func() { b.flushDue(dir) })
+		if !o.Stepped {
 			b.run(func() { b.flusher(dir) })
 		}
 	}
@@ -362,11 +361,9 @@ func (b *background) flushSoon(dir *logDir, l *Log, offset int64) {
 	wakeUp(q.wake)
 }
 
-// flusher flushes the logs of one directory, so that a slow disk holds up no other.
+// flusher flushes the rolled segments of one directory, so that a slow disk holds up no other.
 func (b *background) flusher(dir *logDir) {
 	q := b.flushes[dir]
-	tick := time.NewTicker(b.d.o.FlushCheckInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-b.ctx.Done():
@@ -382,8 +379,6 @@ func (b *background) flusher(dir *logDir) {
 				}
 				b.flushQueued(l, offset)
 			}
-		case <-tick.C:
-			b.flushDue(dir)
 		}
 	}
 }
@@ -394,7 +389,11 @@ func (b *background) flushQueued(l *Log, offset int64) {
 		b.flushed(l, l.syncFirstNameEarly())
 		return
 	}
-	b.flushed(l, l.Flush(offset))
+	err := l.syncInPieces(b.ctx, offset)
+	if err == nil {
+		err = l.Flush(offset)
+	}
+	b.flushed(l, err)
 }
 
 // flushDue flushes the logs with flush.ms.

@@ -206,6 +206,7 @@ func (d *Dirs) removeDir(path string) { d.removeUntilGone(path, false) }
 
 // removeUntilGone tries once a minute. logged says that a failure has been logged.
 func (d *Dirs) removeUntilGone(path string, logged bool) {
+	removeLargeSegments(d.fs, path)
 	err := d.fs.RemoveAll(path)
 	if err == nil {
 		d.failures.Clear(health.FileOperationFailed, path)

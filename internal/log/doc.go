@@ -36,7 +36,7 @@
 //	read_*       by offset or by time, and sendfile; read_aborted.go: the aborted transactions of a range
 //	             read_check.go: the check of batches before they are served
 //	producer_*   idempotence and transactions; epochs.go: leader epochs
-//	flush_*      fsync, shared by the appends that wait for it
+//	flush_*      fsync, shared by the appends that wait for it; flush_pieces.go: large files, without holding up the disk
 //	recover_*    what a start does after a crash; truncate*: what a follower does after a change of the leader, and what it keeps
 //	retention*   deletion of old records, and timestamps in the future that block it
 //	remote*      tiered storage: remote_start.go: a log that starts below its first segment; segments for copying, local retention,

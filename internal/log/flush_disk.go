@@ -124,6 +124,14 @@ func (l *lateSync) Create(name string) (vfs.File, error)    { return l.file(l.FS
 // ReadSmall implements vfs.SmallReader.
 func (l *lateSync) ReadSmall(name string) ([]byte, error) { return vfs.ReadSmall(l.FS, name) }
 
+// SyncPiece implements vfs.Piecewise.
+func (l *lateSync) SyncPiece(name string, position int64) error {
+	return vfs.InPieces(l.FS).SyncPiece(name, position)
+}
+
+// RemoveInPieces implements vfs.Piecewise.
+func (l *lateSync) RemoveInPieces(name string) error { return vfs.InPieces(l.FS).RemoveInPieces(name) }
+
 func (l *lateSync) SyncDir(name string) error {
 	if l.late.Load() {
 		return nil

@@ -25,7 +25,9 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &flushRound{list: *l.segments.Load(), next: l.next, whole: true, gen: l.truncations}
-	if n := floor(r.list, upTo-1) + 1; n > 0 && n < len(r.list) && !closing {
+	n := floor(r.list, upTo-1) + 1 // 0 if retention was faster
+	empty := r.list[0].base == l.next
+	if n < len(r.list) && !empty && !closing {
 		r.next, r.list, r.whole = r.list[n].base, r.list[:n], false
 	}
 	// The segments before the one with the last flushed record are on disk with their indexes, see sealForRoll.

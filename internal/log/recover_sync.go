@@ -56,8 +56,8 @@ func (d *Dirs) notePagesLost(dir *logDir) {
 // syncRecoveredLogs syncs the recovered logs of a directory.
 func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	list := slices.DeleteFunc(d.list(dir), func(p placed) bool { return !p.l.recovered })
-	if len(list) >= manyLogs {
-		dir.late.begin() // the raised recovery points reach the checkpoint only after end
+	if len(list) >= manyLogs && dir.boot && !dir.pagesLost {
+		dir.late.begin() // only the process has ended, so nothing is written, and the order of the syncs does not matter
 	}
 	threads := syncThreads
 	if d.o.Stepped {

@@ -44,6 +44,8 @@ type segment struct {
 	openTxns      atomic.Pointer[openTxns] // nil until a reader needs it
 	savedTxns     txnChecksum              // its entry in the file of checksums, or zero; the log's mutex guards it
 
+	inPieces sync.Mutex // see removeInPieces; taken before mu
+
 	mu         sync.Mutex
 	file       *segmentFile // nil while not open
 	gone       bool

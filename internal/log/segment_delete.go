@@ -47,11 +47,7 @@ func (s *segment) markDeleted() (remove func(), err error) {
 		}
 		paths = append(paths, path+deletedSuffix)
 	}
-	return func() {
-		for _, path := range paths {
-			removeFile(s.fs, path)
-		}
-	}, nil
+	return func() { s.removeInPieces(paths) }, nil
 }
 
 // markDeletedNow removes the files of a segment without readers.

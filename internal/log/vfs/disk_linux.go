@@ -18,16 +18,21 @@ func (OS) OpenDisk(name string) (Disk, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Overlayfs does not pass on the errors of the file system below it, nor a network's those of a server.
+	return &osDisk{f, isLocal(int(f.Fd())) && syncfsTellsErrors()}, nil
+}
+
+// isLocal reports whether a file is in one of the usual file systems that have a disk to themselves.
+func isLocal(fd int) bool {
 	var st unix.Statfs_t
-	reliable := false
-	if err := unix.Fstatfs(int(f.Fd()), &st); err == nil {
-		switch uint32(st.Type) {
-		case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC:
-			// Not so others: overlayfs does not pass on the errors of the file system below it, nor a network's those of a server.
-			reliable = syncfsTellsErrors()
-		}
+	if err := unix.Fstatfs(fd, &st); err != nil {
+		return false
 	}
-	return &osDisk{f, reliable}, nil
+	switch uint32(st.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC:
+		return true
+	}
+	return false
 }
 
 func (d *osDisk) Sync() error {

@@ -38,6 +38,7 @@
 //	private.go   files that only their owner may read
 //	identity*.go what tells a file from its copies
 //	disk*.go     syncing a whole disk
+//	pieces*.go   syncing and removing a large file without holding up the disk
 //	os*.go       the operating system's file system
 //	timed.go     the same, with the duration of each sync
 //	mem.go       the file system in memory, and its power failures
