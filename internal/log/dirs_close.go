@@ -26,6 +26,7 @@ func (d *Dirs) closeDir(dir *logDir) error {
 		}
 	}()
 	list := d.list(dir)
+	sortPlaced(list) // the logs of a topic are neighbours on the disk, so their writes merge and share blocks of inodes
 	if dir.offline() == nil {
 		dir.late.begin()
 	}
