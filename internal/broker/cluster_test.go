@@ -289,9 +289,13 @@ func TestFollowerSession(t *testing.T) {
 	tb.waitParked(id)
 	tb.publish(&metadata.PartitionChangeRecord{TopicID: topicID("t"), PartitionID: 2, Leader: 2, LeaderRecoveryState: -1})
 	want("another leader", "2: FENCED_LEADER_EPOCH", c.fetched(0))
-	// The end of the connection closes the session and removes its waiters from the partitions.
-	c.Send(followerFetch(id, 9, 60_000, "t", nil))
+	// As in Kafka, the error is repeated until the follower takes the partition out of its session.
+	want("the error again", "2: FENCED_LEADER_EPOCH", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 9, 0, "t", nil)))
+	forget := followerFetch(id, 10, 60_000, "t", nil)
+	forget.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{TopicID: topicID("t"), Partitions: []int32{2}}}
+	c.Send(forget)
 	tb.waitParked(id)
+	// The end of the connection closes the session and removes its waiters from the partitions.
 	c.Net.Close()
 	kit.Until(t, "the session ends", func() bool { return len(tb.b.fetches.Sessions()) == 0 })
 	kit.Until(t, "the partitions have no waiters", func() bool { return p.Waiters() == 0 })

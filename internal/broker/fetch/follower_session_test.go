@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/metadata"
 	"gregor/internal/replica"
 	"gregor/test/kit"
 )
@@ -57,6 +58,29 @@ func TestSessionThatAFollowerHasLeftEnds(t *testing.T) {
 		f.send(followerBody(0, initialEpoch, 0, 0))
 		if got := f.Sessions(); len(got) != 1 || got[0].ID == left {
 			t.Errorf("the sessions are %v, want only the new one", got)
+		}
+	})
+}
+
+// A follower of Apache Kafka names a partition again only if a request was without it. None is, if its pause after an error is over
+// before it builds the next one.
+func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		replicas := []int32{1, testFollower}
+		f := newFixture(t, 1, replicas, replica.Options{})
+		session := f.send(followerBody(0, initialEpoch, 0, 0)).session
+		f.produce(0)
+		early := followerBody(session, 1, 0, 1, 0)
+		early.Topics[0].Partitions[0].CurrentLeaderEpoch = testEpoch + 1
+		f.send(early).expect("0: UNKNOWN_LEADER_EPOCH, 1: UNKNOWN_TOPIC_OR_PARTITION", 0)
+		f.publish(
+			&metadata.PartitionChangeRecord{TopicID: testTopicID, Leader: 1, LeaderRecoveryState: -1},
+			&metadata.PartitionRecord{TopicID: testTopicID, PartitionID: 1, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: testEpoch},
+		)
+		f.produce(1)
+		f.send(followerBody(session, 2, 0)).expect("1: records", 0)
+		if got := f.replica(0).Log().HighWatermark(); got != 1 {
+			t.Errorf("the high watermark is %d, although the follower has the record", got)
 		}
 	})
 }

@@ -100,7 +100,10 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	}
 	switch {
 	case p.removed:
-	case s.isFollower() && answer.ErrorCode != 0: // the follower sends its position again, after a pause
+	case s.isFollower() && answer.ErrorCode != 0:
+		// The leader may not have taken the position, and a follower of Apache Kafka need not send it again.
+		p.newPosition = true
+		s.markChanged(p)
 	case p.isNews(answer) || in.awaitsTier:
 		s.markChanged(p)
 	case !in.replica.IsReadable(&in.options):
