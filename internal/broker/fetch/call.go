@@ -32,6 +32,7 @@ type Call struct {
 	maxBytes  int
 	minBytes  int64
 	maxWait   time.Duration
+	idleWait  time.Duration // how long a follower may wait while nothing changes: see [replica.SetIdleWait]
 	committed bool
 	follower  *replica.ReplicaRead // the follower that fetches; nil: a client fetches
 	client    *replica.ClientRead  // the client, if it may be sent to the nearest replica; else nil
@@ -113,6 +114,9 @@ func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 	c.maxBytes = min(int(max(body.MaxBytes, 0)), r.MaxBytes(c.follower != nil))
 	c.minBytes = min(int64(body.MinBytes), int64(c.maxBytes))
 	c.maxWait = time.Duration(max(body.MaxWaitMillis, 0)) * time.Millisecond
+	if c.follower != nil {
+		c.idleWait = replica.IdleWait(body)
+	}
 	if c.follower == nil && c.version >= versionFromFollowers {
 		c.memory.client = replica.ClientRead{Rack: strings.Clone(body.Rack), Listener: r.Listener()}
 		c.client = &c.memory.client

@@ -27,6 +27,10 @@ func (c *Call) reportAgainElsewhere(keys []partitionKey) {
 				s.markChanged(p)
 			}
 		}
+		parked := s.parked
 		s.mu.Unlock()
+		if parked != nil && parked.idle {
+			parked.end(woken)
+		}
 	}
 }

@@ -30,6 +30,7 @@ type poll struct {
 	minBytes   int64
 	available  atomic.Int64 // the readable bytes of all partitions
 	timeout    time.Duration
+	idle       bool          // it waits beyond the maximum wait, so every change of its session ends it
 	waiters    []partWaiter  // one for each of call.parts; none in a session, which watches the partitions itself
 	stopNotify []func() bool // one for each download that it waits for
 
@@ -54,7 +55,7 @@ func (c *Call) wait(timeout time.Duration, minBytes int64, pending []log.Pending
 		p.stopNotify = append(p.stopNotify, download.Notify(func() { p.end(downloaded) }))
 	}
 	c.request.OnEnd(p.connectionClosed, func() { p.end(draining) })
-	p.start(c.service.AfterFunc(timeout, func() { p.end(timedOut) }))
+	p.start(c.service.AfterFunc(p.timeout, func() { p.end(timedOut) }))
 }
 
 func (p *poll) connectionClosed() {

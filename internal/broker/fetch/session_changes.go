@@ -41,7 +41,7 @@ func (p *sessionPartition) Wake(*replica.Partition) {
 	}
 	s.markChanged(p)
 	p.throttled = false
-	ends := parked != nil && p.ends(parked)
+	ends := parked != nil && (parked.idle || p.ends(parked))
 	s.mu.Unlock()
 	if ends {
 		parked.end(woken)
@@ -74,6 +74,10 @@ func (s *session) park(waiting *poll) bool {
 		if p.ends(waiting) {
 			return false
 		}
+	}
+	if len(s.changed) == 0 && waiting.call.idleWait > waiting.timeout {
+		waiting.idle = true
+		waiting.timeout = waiting.call.idleWait
 	}
 	s.parked = waiting
 	return true
