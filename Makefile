@@ -31,7 +31,8 @@ export RAPID_SEED ?= 1
 #   internal/auth/keystore, balance/plan, zookeeper/tree, the registry's formats and state machine, and test/docs have no goroutine,
 #                and would take up to ten times as long.
 #   internal/registry/rest would take ten times as long too. test/registry runs it in whole brokers, with the detector.
-NORACE := (test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
+#   bench/growth counts allocations, which the detector changes.
+NORACE := (bench/growth|test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 
@@ -39,7 +40,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -292,6 +293,10 @@ bench-registry: build
 bench-controller: export GREGOR_BINARY = build/gregor
 bench-controller: build
 	GREGOR_COMPARE=1 $(GO) test ./bench/controller -vet=off -count=1 -v -timeout 30m $(BENCHFLAGS)
+
+# A small request of every API while a broker holds 1,000 and 10,000 of one thing. CASES chooses the things.
+bench-growth:
+	GREGOR_COMPARE=1 $(GO) test ./bench/growth -vet=off -count=1 -v -timeout 30m -run 'TestGrowth/($(CASES))' $(BENCHFLAGS)
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.

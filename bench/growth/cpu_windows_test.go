@@ -1,0 +1,5 @@
+package growth
+
+import "time"
+
+func cpuTime() time.Duration { return 0 }

@@ -1,0 +1,36 @@
+package growth
+
+import (
+	"bytes"
+
+	"gregor/internal/log/vfs"
+)
+
+// unsynced is a disk that ignores syncs. In a vfs.Mem they copy the whole file or directory, which would look like growth.
+type unsynced struct{ vfs.FS }
+
+func (unsynced) SyncDir(string) error { return nil }
+
+func (d unsynced) Create(name string) (vfs.File, error)    { return withoutSync(d.FS.Create(name)) }
+func (d unsynced) OpenWrite(name string) (vfs.File, error) { return withoutSync(d.FS.OpenWrite(name)) }
+func (d unsynced) Reopen(name string) (vfs.File, error)    { return withoutSync(d.FS.Reopen(name)) }
+
+type unsyncedFile struct{ vfs.File }
+
+func (unsyncedFile) Sync() error { return nil }
+
+// WriteAt makes a hole of the zeros that a log writes ahead of its records, because a vfs.Mem copies a file to overwrite a part of it.
+func (f unsyncedFile) WriteAt(p []byte, off int64) (int, error) {
+	size, err := f.Size()
+	if err == nil && off >= size && bytes.Count(p, []byte{0}) == len(p) {
+		return len(p), f.Truncate(off + int64(len(p)))
+	}
+	return f.File.WriteAt(p, off)
+}
+
+func withoutSync(f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return unsyncedFile{f}, nil
+}

@@ -1,0 +1,18 @@
+// Package growth checks that a request costs as much as what it returns or changes, and not as much as what the broker holds.
+//
+//	make bench-growth                           # under two minutes
+//	make bench-growth CASES='topics|groups'     # only these things
+//	make bench-growth BENCHFLAGS='-n 3000 -requests Share'
+//
+// It sends small requests of every API for clients to a broker that holds N of one thing, and again with 10N. It prints the processor time
+// and the allocations of each, and marks those that grow although their answer does not. The broker runs in the process of the test,
+// with its disk and its remote store in memory, so the figures include the client and leave the disk out.
+//
+// The gate does the same with all things at once, and compares only the allocations.
+//
+//	growth_test.go   the benchmark, the gate's test, and what is allowed to grow
+//	held_test.go     the things that a broker holds
+//	records_test.go, groups_test.go, admin_test.go, web_test.go   the requests
+//	broker_test.go   the broker and its client; disk_test.go: its disk
+//	cost_test.go     measuring with cpu_*_test.go
+package growth
