@@ -119,18 +119,19 @@ func compareMarker(txn AbortedTxn, offset int64) int { return cmp.Compare(txn.La
 // it returns what the local batches say.
 func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
 	s := list[len(list)-1]
+	snapshots = slices.DeleteFunc(snapshots, func(at int64) bool { return at > list[0].base && l.mayBePlaceholder(at) })
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
 	for _, before := range list[max(floor(list, from), 0):] {
 		replay := replayer(ps, before, func(txn completedTxn, lso int64) error {
-			if before == s {
+			if before == s && txn.lastOffset < end {
 				txns = append(txns, txn.indexEntry(lso))
 			}
 			return nil
 		})
-		err := walkBatches(before, before.size.Load(), from, end, func(b record.Batch, w *record.Scanner, pos, limit int64) error {
+		err := l.walkChecked(before, from, func(b record.Batch, w *record.Scanner, pos, limit int64) error {
 			return cmp.Or(ctx.Err(), replay(b, w, pos, limit))
 		})
 		if err != nil {
@@ -138,6 +139,40 @@ func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots 
 		}
 	}
 	return txns, err
+}
+
+// walkChecked is walkBatches up to the end of a segment, but also checks the offsets, which no checksum covers. A damaged one must
+// not hide a marker. mu is not held.
+func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
+	size := s.size.Load()
+	top, _, err := l.topOf(s)
+	if err != nil {
+		return err
+	}
+	f, err := s.acquire()
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	w := record.NewScanner(f, scanChunk)
+	defer w.Close()
+	for pos, next := s.positionNear(from), s.base; pos < size; {
+		b, bytes, err := w.Check(pos, size)
+		if err != nil {
+			return corruptBatch(s, err)
+		}
+		if b.BaseOffset() < next || b.LastOffset() >= top {
+			return corrupt(s.path(logSuffix), "position %d: offset %d, expected from %d to below %d", pos, b.BaseOffset(), next, top)
+		}
+		next = b.NextOffset()
+		if next > from {
+			if err := do(b, w, pos, size); err != nil {
+				return err
+			}
+		}
+		pos += bytes
+	}
+	return nil
 }
 
 // errRemoteProducersLost: only a snapshot knows the transactions that began in the remote part. An index that is rebuilt without it

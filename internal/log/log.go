@@ -57,6 +57,8 @@ type Log struct {
 	truncations       int     // number of truncations, for running flushes
 	txnChecksums      int     // number of entries in their file; -1 if it must be written anew
 
+	oldestSnapshots []int64 // the first two when the log was opened; see mayBePlaceholder
+
 	totals     atomic.Pointer[sealedTotals]
 	hole       atomic.Pointer[Hole] // see recover_removed.go
 	gap        atomic.Pointer[gap]  // at the end of the log, after a truncation

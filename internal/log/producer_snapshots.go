@@ -95,6 +95,16 @@ func (l *Log) readSnapshot(offset int64) ([]snapshotEntry, error) {
 	return decodeSnapshot(path, b)
 }
 
+// mayBePlaceholder reports whether the snapshot at an offset may lack open transactions although it is intact. If Apache Kafka finds
+// no snapshot after a clean stop, it writes empty ones at the bases of the last two segments. Those are then the oldest of the log.
+func (l *Log) mayBePlaceholder(offset int64) bool {
+	if !slices.Contains(l.oldestSnapshots, offset) {
+		return false
+	}
+	entries, _ := l.readSnapshot(offset) // one that cannot be read proves nothing either
+	return len(entries) == 0
+}
+
 // removeSnapshots deletes the snapshots that which selects. mu is held.
 func (l *Log) removeSnapshots(which func(offset int64) bool) error {
 	return l.removeSnapshotFiles(l.forgetSnapshots(which))

@@ -3,7 +3,6 @@ package log
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"sort"
 
@@ -23,7 +22,7 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]AbortedTxn, err
 		return txns, err
 	}
 	search := markerSearch{from: from, to: to}
-	err = search.run(list)
+	err = search.run(l, list)
 	if errors.Is(err, errMarkersFar) || record.IsBadBatch(err) {
 		return l.abortedIn(list, from, to, transactional)
 	}
@@ -86,7 +85,7 @@ func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 
 // openTxns is what the producer snapshot at the base of a segment says about transactions.
 type openTxns struct {
-	known        bool    // the snapshot is there and intact
+	known        bool    // the snapshot is there, intact, and no placeholder
 	firstOffsets []int64 // ascending
 }
 
@@ -98,7 +97,7 @@ func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known b
 		if err != nil && !isNotExist(err) && !errors.Is(err, ErrCorrupt) {
 			return nil, false // the next try may succeed
 		}
-		open = &openTxns{known: err == nil}
+		open = &openTxns{known: err == nil && (len(entries) > 0 || !l.mayBePlaceholder(s.base))}
 		for _, e := range entries {
 			if e.txnFirstOffset >= 0 {
 				open.firstOffsets = append(open.firstOffsets, e.txnFirstOffset)
@@ -130,16 +129,12 @@ type markerSearch struct {
 }
 
 // run searches. Errors: errMarkersFar, and those of reading.
-func (m *markerSearch) run(list []*segment) error {
+func (m *markerSearch) run(l *Log, list []*segment) error {
 	m.producers.reset(m.from)
 	for _, s := range list[max(floor(list, m.from), 0):] {
 		replay := replayer(&m.producers, s, m.noteAborted)
-		err := walkBatches(s, s.size.Load(), m.from, math.MaxInt64, func(_ record.Batch, w *record.Scanner, pos, limit int64) error {
-			b, bytes, err := w.Header(pos, limit)
-			if err != nil {
-				return err
-			}
-			if err := m.goOnWith(b.BaseOffset(), bytes); err != nil {
+		err := l.walkChecked(s, m.from, func(b record.Batch, w *record.Scanner, pos, limit int64) error {
+			if err := m.goOnWith(b.BaseOffset(), sizeOr0(b)); err != nil {
 				return err
 			}
 			return replay(b, w, pos, limit)

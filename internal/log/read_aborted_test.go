@@ -251,3 +251,56 @@ func TestFollowerAppendsTransactionsOfManyProducersAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// expectCommitted checks the offsets that a consumer of committed records gets.
+func (x *txnLog) expectCommitted(want ...int64) {
+	x.t.Helper()
+	seen, err := readKeyed(x.l, true, 1)
+	x.check(err)
+	if !slices.EqualFunc(seen, want, func(r keyed, offset int64) bool { return r.offset == offset }) {
+		x.t.Errorf("got %v, want the offsets %v", seen, want)
+	}
+}
+
+func TestEmptySnapshotsOfApacheKafkaHideNoAbort(t *testing.T) {
+	x := newTxnLog(t)
+	x.write(1, 1)
+	x.write(2, 1)
+	x.check(x.l.Roll())
+	x.end(1, false)
+	x.check(x.l.Roll())
+	x.end(2, false)
+	x.restart(true)
+	for _, offset := range x.l.snapshots {
+		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), false))
+	}
+	x.restart(true, txnChecksumFile)
+	x.expectCommitted()
+	_, err := x.l.LocalAborted(0, 4) // verifies the indexes
+	x.check(err)
+	x.expectCommitted()
+}
+
+func TestDamagedOffsetOfAMarkerHidesNoAbort(t *testing.T) {
+	for name, bit := range map[string]int{"too high": 6, "too low": 7} {
+		t.Run(name, func(t *testing.T) {
+			x := newTxnLog(t)
+			x.write(1, 1)
+			x.check(x.l.Roll())
+			x.end(1, false)
+			committed := x.write(1, 1)
+			x.end(1, true)
+			x.check(x.l.Roll())
+			x.restart(true, txnChecksumFile)
+			path := segmentPath(x.opts.Dir, 1, logSuffix)
+			flip(t, x.fs, path, 0, bit)
+			x.expectAborted(0, 100)
+			_, err := x.l.LocalAborted(0, 4) // verifies the indexes
+			x.check(err)
+
+			flip(t, x.fs, path, 0, bit) // as a repair does
+			x.restart(true)
+			x.expectCommitted(committed)
+		})
+	}
+}

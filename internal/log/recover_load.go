@@ -313,5 +313,6 @@ func (l *Log) listSegments(names []fs.DirEntry) ([]*segment, error) {
 	}
 	slices.SortFunc(list, func(a, b *segment) int { return int(min(max(a.base-b.base, -1), 1)) })
 	slices.Sort(l.snapshots)
+	l.oldestSnapshots = slices.Clone(l.snapshots[:min(2, len(l.snapshots))])
 	return list, nil
 }

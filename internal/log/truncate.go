@@ -319,6 +319,16 @@ func (l *Log) walkHeaders(s *segment, from, end int64, do func(b record.Batch, w
 	return walkBatches(s, max(s.written, s.size.Load()), from, end, do)
 }
 
+// positionNear returns the position of a batch at or before an offset; 0 if the index is not in memory.
+func (s *segment) positionNear(offset int64) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if offset <= s.base || !s.loaded {
+		return 0
+	}
+	return s.idx.lookup(offset - s.base)
+}
+
 // walkBatches is walkHeaders for the bytes below limit. It needs no lock.
 func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	f, err := s.acquire()
@@ -329,15 +339,7 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 	w := record.NewScanner(f, scanChunk)
 	defer w.Close()
 	own := s.trust.from.Load()
-	pos := int64(0)
-	if from > s.base {
-		s.mu.Lock()
-		if s.loaded {
-			pos = s.idx.lookup(from - s.base)
-		}
-		s.mu.Unlock()
-	}
-	for pos < limit {
+	for pos := s.positionNear(from); pos < limit; {
 		b, bytes, err := w.Header(pos, limit)
 		if err != nil {
 			return corruptBatch(s, err)
