@@ -301,7 +301,10 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	}
 	if !served || !api.Pooled {
 		c.flush() // the handler may take long, and finished responses must not wait for it
-		frame.Own()
+		if frame.Borrowed() {
+			// The handler may keep the bytes, so a buffer of the pool would never return, and most are far too large.
+			frame.Bytes = bytes.Clone(frame.Bytes)
+		}
 		body = frame.Bytes[len(frame.Bytes)-len(body):]
 	}
 	began, stats := c.server.count(api, len(frame.Bytes)), c.server.stats.of(h.Key)
