@@ -54,7 +54,7 @@ var mutations = []mutation{
 	{"write the same batch twice", "log/append.go",
 		"if err != nil || !b.HasProducerID() {", "if err != nil || true {", ""},
 	{"do not sync a partition's log", "log/segment.go",
-		"if err := syncOpen(f); err != nil || !sealed {", "if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
+		"if err := s.syncRecords(); err != nil || !sealed {", "if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
 	{"a follower's session does not report new positions", "broker/fetch/session_read.go",
 		"added.options.Replica.Again = !p.newPosition", "added.options.Replica.Again = true", ""},
 
