@@ -84,9 +84,8 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// A reader is not suspended while TLS holds whole requests, and half a record survives a suspension.
-func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
-	const requests, requestBytes = 20, 1 << 10 // the reader's buffer ends between two of them
+func listenTLS(t *testing.T) net.Listener {
+	t.Helper()
 	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
 	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -96,8 +95,15 @@ func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return tls.NewListener(l, secure)
+}
+
+// A reader is not suspended while TLS holds whole requests, and half a record survives a suspension.
+func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
+	const requests, requestBytes = 20, 1 << 10 // the reader's buffer ends between two of them
+	l := listenTLS(t)
 	ts := start(t, nil)
-	go func() { _ = ts.Serve("SSL", tls.NewListener(l, secure)) }()
+	go func() { _ = ts.Serve("SSL", l) }()
 	socket := kit.Dial(t, l.Addr().String())
 	out := &heldConn{Conn: socket.Net}
 	c := kit.Over(t, stdtls.Client(out, &stdtls.Config{InsecureSkipVerify: true}))
@@ -113,4 +119,45 @@ func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
 	ts.awaitSuspended(1)
 	socket.Write(out.held.Bytes())
 	kit.Until(t, "the last request is served", func() bool { return ts.produced.Load() == requests })
+}
+
+// revocableListener hands the test the function that a revocation calls. The real check runs only every ten seconds.
+type revocableListener struct {
+	net.Listener
+	onRevoked chan func()
+}
+
+func (l revocableListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return revocableConn{c.(*tls.Conn), l.onRevoked}, nil
+}
+
+type revocableConn struct {
+	*tls.Conn
+	onRevoked chan func()
+}
+
+func (c revocableConn) OnRevoked(closeConn func()) { c.onRevoked <- closeConn }
+
+// A revocation ends a suspended connection, and leaves neither its descriptor in the poller nor its place in the limits.
+func TestRevocationEndsASuspendedConnection(t *testing.T) {
+	l := revocableListener{listenTLS(t), make(chan func(), 1)}
+	ts := start(t, nil)
+	go func() { _ = ts.Serve("SSL", l) }()
+	socket := kit.Dial(t, l.Addr().String())
+	c := kit.Over(t, stdtls.Client(socket.Net, &stdtls.Config{InsecureSkipVerify: true}))
+	ask(c)
+	ts.awaitSuspended(1)
+	select {
+	case revoke := <-l.onRevoked:
+		revoke()
+	default:
+		t.Fatal("the server has not asked to be told of a revocation")
+	}
+	c.Ended()
+	ts.awaitSuspended(0)
+	kit.Until(t, "the reader has ended", func() bool { return ts.connections() == 0 })
 }

@@ -77,8 +77,17 @@ func (v *verifier) checkOwn(chains [][]*x509.Certificate) error {
 	return nil
 }
 
-// OnRevoked names the function that closes the connection when the client's certificate is revoked. Call it before Authenticate.
-func (c *Conn) OnRevoked(closeConn func()) { c.watch.closeConn = closeConn }
+// OnRevoked names the function that closes the connection when the client's certificate is revoked. If that has happened already,
+// it calls the function at once.
+func (c *Conn) OnRevoked(closeConn func()) {
+	c.watch.mu.Lock()
+	c.watch.closeConn = closeConn
+	revoked := c.watch.revoked
+	c.watch.mu.Unlock()
+	if revoked {
+		closeConn()
+	}
+}
 
 // watchRevocation has the connection closed when the client's certificate is revoked.
 func (c *Conn) watchRevocation(certs []*x509.Certificate) error {
@@ -96,11 +105,11 @@ func (c *Client) watchRevocation(conn *clientConn) (net.Conn, error) {
 
 // revocationWatch checks the peer of a connection from its handshake until it is closed.
 type revocationWatch struct {
+	mu        sync.Mutex
 	closeConn func() // nil: the watch closes the socket
-
-	mu    sync.Mutex
-	ended bool
-	stop  func() // nil if there is nothing to stop
+	revoked   bool
+	ended     bool
+	stop      func() // nil if there is nothing to stop
 }
 
 // begin does nothing if the settings ask for no checks.
@@ -121,13 +130,21 @@ func (w *revocationWatch) begin(conn net.Conn, certs []*x509.Certificate, curren
 	checker := func() *revocation.Checker { return current().revocation }
 	w.stop = revocation.Watch(checker, chains, func(err *revocation.RevokedError) {
 		log.Warn("connection closed, because the certificate of the peer is revoked", "address", conn.RemoteAddr().String(), "error", err.Error())
-		if w.closeConn != nil {
-			w.closeConn()
-			return
-		}
-		_ = conn.Close()
+		w.closeRevoked(conn)
 	})
 	return nil
+}
+
+func (w *revocationWatch) closeRevoked(socket net.Conn) {
+	w.mu.Lock()
+	w.revoked = true
+	closeConn := w.closeConn
+	w.mu.Unlock()
+	if closeConn != nil {
+		closeConn()
+		return
+	}
+	_ = socket.Close()
 }
 
 func (w *revocationWatch) end() {

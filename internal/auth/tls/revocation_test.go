@@ -130,6 +130,39 @@ func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
 	}
 }
 
+// The server takes connections over that were authenticated while the broker started. It learns of a revocation before or after that.
+func TestALateOwnerOfAConnectionLearnsOfItsRevocation(t *testing.T) {
+	for _, takenOverAfter := range []time.Duration{0, time.Minute} {
+		kit.Bubble(t, func(t *testing.T) {
+			ca := newRevokingAuthority(t)
+			settings, _ := ca.member("server")
+			_, ann := ca.member("ann")
+			server, err := tls.NewServer(settings, slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			near, far := net.Pipe()
+			cert := gotls.Certificate{Certificate: [][]byte{ann.Cert.Raw}, PrivateKey: ann.Key}
+			client := gotls.Client(near, &gotls.Config{InsecureSkipVerify: true, Certificates: []gotls.Certificate{cert}})
+			go func() { _, _ = io.Copy(io.Discard, client) }()
+			conn := server.Accept(far)
+			defer conn.Close()
+			if _, err := conn.Authenticate(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			ca.revoke(ann.Cert)
+			<-time.After(takenOverAfter)
+			told := make(chan struct{})
+			conn.OnRevoked(func() { close(told) })
+			select {
+			case <-told:
+			case <-time.After(time.Minute):
+				t.Errorf("an owner that came %v after the revocation was not told of it", takenOverAfter)
+			}
+		})
+	}
+}
+
 func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 	for _, version := range []uint16{gotls.VersionTLS12, gotls.VersionTLS13} {
 		kit.Bubble(t, func(t *testing.T) {
