@@ -2,9 +2,10 @@ package load
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -35,45 +36,71 @@ func byLeader(all []Partition) map[string][]Partition {
 	return led
 }
 
-// Serving returns the topics' partitions when all are in sync and their leaders serve. It waits for one topic after the other, so
-// that its questions do not slow down a server that is opening thousands of partitions.
+// Serving returns the topics' partitions when all are in sync and their preferred leaders serve. It waits for one topic after the
+// other, so that its questions do not slow down a server that is opening thousands of partitions.
 func (t Topics) Serving(ctx context.Context, addr string) (all []Partition, err error) {
 	for _, name := range t.Names() {
-		err := Await(ctx, func() error {
-			leaders, err := leadersNow(ctx, addr, []string{name}, t.Partitions, t.Replicas)
-			for i, leader := range leaders[name] {
-				all = append(all, Partition{name, int32(i), leader})
-			}
-			return err
-		})
+		leaders, err := awaitPreferred(ctx, addr, name, t.Partitions, t.Replicas)
 		if err != nil {
 			return nil, err
+		}
+		for i, leader := range leaders {
+			all = append(all, Partition{name, int32(i), leader})
 		}
 	}
 	return all, nil
 }
 
-// AwaitLeaders waits until all partitions of some topics are in sync, and are served by the leaders of the list, which must be
-// the preferred ones. It asks for elections where they are not.
+// AwaitLeaders waits until partitions are again as Serving has returned them.
 func AwaitLeaders(ctx context.Context, addr string, all []Partition, replicas int) error {
 	for _, topic := range ByTopic(all) {
-		name := topic[0].Topic
-		err := Await(ctx, func() error {
-			leaders, err := leadersNow(ctx, addr, []string{name}, len(topic), replicas)
-			if err != nil || slices.EqualFunc(topic, leaders[name], func(p Partition, leader string) bool { return p.Leader == leader }) {
-				return err
-			}
-			// Without topics, the election is for all partitions. The next try shows its result.
-			elect := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000}
-			return Ask(ctx, addr, NewQuery(elect, func(resp *kmsg.ElectLeadersResponse) error {
-				return fmt.Errorf("%s has other leaders; the election's error code is %d", name, resp.ErrorCode)
-			}))
-		})
-		if err != nil {
+		if _, err := awaitPreferred(ctx, addr, topic[0].Topic, len(topic), replicas); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+var errNotPreferred = errors.New("the leader is not the preferred one")
+
+// awaitPreferred returns the leaders of a topic when they are the preferred ones. It asks for elections until then.
+func awaitPreferred(ctx context.Context, addr, topic string, partitions, replicas int) ([]string, error) {
+	var leaders map[string][]string
+	err := Await(ctx, func() (err error) {
+		errPreferred := Ask(ctx, addr, preferredLeaders(topic))
+		if leaders, err = leadersNow(ctx, addr, []string{topic}, partitions, replicas); err != nil {
+			return err
+		}
+		if errors.Is(errPreferred, errNotPreferred) {
+			err = Ask(ctx, addr, electAll())
+		}
+		return errors.Join(errPreferred, err)
+	})
+	return leaders[topic], err
+}
+
+// preferredLeaders wants each partition of a topic to be led by its first replica.
+func preferredLeaders(topic string) Query {
+	req := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	return NewQuery(req, func(resp *kmsg.MetadataResponse) error {
+		for _, t := range resp.Topics {
+			if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+				return err
+			}
+			for _, p := range t.Partitions {
+				if len(p.Replicas) == 0 || p.Leader != p.Replicas[0] {
+					return fmt.Errorf("%s-%d: %w", topic, p.Partition, errNotPreferred)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// electAll elects the preferred leader of every partition where that is possible.
+func electAll() Query {
+	req := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000}
+	return NewQuery(req, func(resp *kmsg.ElectLeadersResponse) error { return kerr.ErrorForCode(resp.ErrorCode) })
 }
 
 // WriteEach writes a batch to each partition.

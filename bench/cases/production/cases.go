@@ -40,7 +40,8 @@ func Cases() []harness.Case {
 // cluster configures so many brokers. Apache Kafka gets twice the heap of its scripts. Its compiler threads stay, because the time
 // of a thread that has ended could not be told from the broker's.
 func cluster(nodes int, extra ...string) harness.Config {
-	lines := []string{"socket.listen.backlog.size=4096"}
+	// Java processes that start together on few processors can need more than the default minute to find their controller.
+	lines := []string{"socket.listen.backlog.size=4096", "initial.broker.registration.timeout.ms=300000"}
 	if nodes > 1 {
 		lines = append(lines, "min.insync.replicas=2", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2")
 	}

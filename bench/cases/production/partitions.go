@@ -42,6 +42,10 @@ func manyPartitions(ctx context.Context, t *harness.Target) error {
 }
 
 func measurePartitions(ctx context.Context, t *harness.Target, all []load.Partition, size string) error {
+	// Leaders may have moved while the brokers were busy with new partitions.
+	if err := load.AwaitLeaders(ctx, t.Addrs()[0], all, replicas(t)); err != nil {
+		return err
+	}
 	conn, err := load.Open(ctx, load.DialTCP, t.Addrs()[0])
 	if err != nil {
 		return err
