@@ -143,7 +143,7 @@ func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
 }
 
 // CopiedEnd returns the first offset at or above from whose record no finished segment of the lineage has, and the epoch of the
-// record before it. If the record at from is missing, it returns from and -1. It visits the segments between from and end.
+// record before it. If the record at from is missing, it returns from and -1. It passes each run of segments in few steps.
 func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 	end = from
 	for s := range v.Skim(l, from, func(tiered.Segment) bool { return true }) {
