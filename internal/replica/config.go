@@ -49,7 +49,7 @@ func (m *Manager) setConfig(t *topic, image *metadata.Image) {
 	for _, p := range t.partitions {
 		if p != nil {
 			p.setConfig(&c)
-			p.wakeClients() // the end of tiered storage moves the log start, and a restore refuses reads
+			p.wakeAll() // the end of tiered storage moves the log start, and a restore refuses reads
 		}
 	}
 }
