@@ -68,7 +68,8 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []epochEntry, err erro
 }
 
 // startAfter returns the log start for a checkpointed one. Each move of the start is stored in the leader epochs before the
-// checkpoint. So a checkpoint that is higher than the first epoch's start is damaged, and would delete records.
+// checkpoint. So a checkpoint that is higher than the first epoch's start is damaged, and would delete records. Or it has
+// overtaken saveFollowedStart; then the leader tells the start again.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].start && checkpointed > base {
 		start := max(known[0].start, base)

@@ -108,7 +108,10 @@ func (b *background) begin() {
 		}
 		b.checkpoint(b.d.checkpointRecovery)
 	})
-	b.every(o.StartCheckpointInterval, func() { b.checkpoint(b.d.checkpointStarts) })
+	b.every(o.StartCheckpointInterval, func() {
+		b.saveFollowedStarts()
+		b.checkpoint(b.d.checkpointStarts)
+	})
 	b.every(o.RetentionCheckInterval, b.retention)
 	if o.RetentionCheckInterval > firstFutureReview && !o.Stepped {
 		b.run(b.reviewTimestampsEarly)
@@ -205,6 +208,16 @@ func (b *background) checkpoint(write func(*logDir) error) {
 			b.d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
 			b.d.noteFailure(dir.path, err)
 		}
+	}
+}
+
+// saveFollowedStarts prepares the checkpoint of the log starts, which counts only as far as the leader epochs confirm it.
+func (b *background) saveFollowedStarts() {
+	for _, p := range b.d.list(nil) {
+		if b.ctx.Err() != nil {
+			return
+		}
+		b.flushed(p.l, p.l.saveFollowedStart())
 	}
 }
 

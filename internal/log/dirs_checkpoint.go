@@ -10,6 +10,7 @@ import (
 
 // Checkpoint writes the checkpoint files now.
 func (d *Dirs) Checkpoint() error {
+	d.background.saveFollowedStarts()
 	var errs []error
 	for _, dir := range d.dirs {
 		errs = append(errs, d.checkpoint(dir, true))

@@ -175,3 +175,44 @@ func TestFlushOfADeletedSegmentLeavesLaterOnes(t *testing.T) {
 		t.Errorf("the recovery point is %d, want 1: %v", l.RecoveryPoint(), err)
 	}
 }
+
+// A follower takes over its leader's start without a file operation. The start survives from the next checkpoint or stop on.
+func TestFollowedStartIsSavedLater(t *testing.T) {
+	periodic := func(d *Dirs) error {
+		for _, p := range d.background.periodic {
+			p.do()
+		}
+		return nil
+	}
+	for name, save := range map[string]func(*Dirs) error{"periodic": periodic, "checkpoint": (*Dirs).Checkpoint, "stop": (*Dirs).Close} {
+		t.Run(name, func(t *testing.T) {
+			disk := newCountingDisk(vfs.NewMem(nil))
+			d := openStepped(t, disk)
+			cfg := DefaultConfig()
+			cfg.RetentionMs = -1
+			l, err := d.Create("t", [16]byte{1}, 0, [16]byte{}, cfg)
+			if err == nil {
+				_, err = l.AppendLeader(benchBatch(3, 100), 0, Client)
+			}
+			if err == nil {
+				err = l.Flush(3)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			clear(disk.ops)
+			if err := l.FollowStart(2); err != nil {
+				t.Fatal(err)
+			}
+			disk.expect(t, "follow", nil)
+			if err := save(d); err != nil {
+				t.Fatal(err)
+			}
+			after := openStepped(t, disk.mem.Crash(nil))
+			defer after.Close()
+			if start := after.list(nil)[0].l.StartOffset(); start != 2 {
+				t.Errorf("the log starts at %d, want 2", start)
+			}
+		})
+	}
+}

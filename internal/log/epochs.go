@@ -28,6 +28,7 @@ type epochs struct {
 	list atomic.Pointer[[]epochEntry] // never changed in place
 
 	compared atomic.Bool // the entries match the records, see compareEpochs
+	followed atomic.Bool // the file may lack the start that FollowStart has set
 
 	writing sync.Mutex   // guards what follows, and the file; taken after the log's mutex
 	saved   []epochEntry // the entries in the file

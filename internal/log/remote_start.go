@@ -15,7 +15,7 @@ import (
 // destroys records, while one that is too low only shows deleted records for a while. A log without tiered storage starts at its
 // first segment or later; a log with it must never conclude that from its files. Only these raise its start:
 //
-//   - DeleteRecordsBefore, SetStartOffset, TruncateFullyAndStartAt and ContinueAfter, to the offset that the caller names;
+//   - DeleteRecordsBefore, SetStartOffset, FollowStart, TruncateFullyAndStartAt and ContinueAfter, to the offset that the caller names;
 //   - retention.ms and retention.bytes, while copying is disabled;
 //   - remote.log.delete.on.disable.
 //

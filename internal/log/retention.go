@@ -35,6 +35,41 @@ func (l *Log) SetStartOffset(offset int64) error {
 	return l.raiseStart(min(offset, l.end.Load()))
 }
 
+// FollowStart is SetStartOffset for a fetcher, which must not wait for the disk: acks=all waits for it. Without tiered storage a
+// start survives a crash only through the checkpoint, so the leader epochs can wait for that too, see saveFollowedStart.
+func (l *Log) FollowStart(offset int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	offset = min(offset, l.end.Load())
+	if l.remote.possible.Load() {
+		return l.raiseStart(offset)
+	}
+	if l.moveStart(offset) {
+		l.epochs.followed.Store(true)
+	}
+	return nil
+}
+
+// saveFollowedStart writes the leader epochs after FollowStart, unless the first segment tells the start. Appends do not wait for it.
+func (l *Log) saveFollowedStart() error {
+	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
+		return nil
+	}
+	l.structure.Lock() // the directory stays where it is
+	defer l.structure.Unlock()
+	if err := l.gone(); err != nil {
+		return err
+	}
+	err := l.epochs.save()
+	if err != nil {
+		l.epochs.followed.Store(true)
+	}
+	return l.writeFailed(err)
+}
+
 // raiseStart is moveStart for a start inside a segment. It writes the leader epochs, whose first entry starts with the log:
 // startAfter compares the checkpoint with it. A full disk, or a lack of descriptors, does not stop the deletion. mu
 // is held.

@@ -106,7 +106,7 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 	f.p.noteAnswer(l, highWatermark)
 	moved := l.SetHighWatermark(highWatermark)
 	if leaderStart > l.StartOffset() {
-		if err := l.SetStartOffset(leaderStart); err != nil {
+		if err := l.FollowStart(leaderStart); err != nil {
 			return err
 		}
 	}
