@@ -49,7 +49,8 @@ func (m *Manager) setConfig(t *topic, image *metadata.Image) {
 	for _, p := range t.partitions {
 		if p != nil {
 			p.setConfig(&c)
-			p.wakeAll() // the end of tiered storage moves the log start, and a restore refuses reads
+			m.watchAgain(p) // a lower min.insync.replicas may commit records
+			p.wakeAll()     // the end of tiered storage moves the log start, and a restore refuses reads
 		}
 	}
 }

@@ -121,19 +121,28 @@ func (pr *proposal) stands() bool {
 	return pr.ld.proposed == pr && !pr.ld.resigned
 }
 
-// review checks whether followers must leave the ISR or can return. It reports whether some are missing.
+// review checks whether followers must leave the ISR or can return. It reports whether some are missing that are not fenced.
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
+	missing = !ld.resigned && slices.ContainsFunc(ld.replicas, ld.mayReturn) // first, so that settle sees every fence that this has seen
 	ld.settle(now, &todo)
 	if shrink {
 		ld.shrink(now, &todo)
 	}
 	ld.expand(now, &todo)
-	missing = !ld.resigned && len(ld.isr) < len(ld.replicas)
 	ld.mu.Unlock()
 	ld.do(&todo)
 	return missing
+}
+
+// mayReturn reports whether a replica is outside of the ISR although its broker is not fenced. ld.mu is held.
+func (ld *leader) mayReturn(id int32) bool {
+	if slices.Contains(ld.isr, id) {
+		return false
+	}
+	b := ld.p.manager.broker(id)
+	return b == nil || !b.Fenced
 }
 
 // broker returns a registered broker from the newest metadata.

@@ -273,6 +273,7 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.reviewLosses()
 	if returned(delta) {
 		m.reviewNearest()
+		m.All(m.watchAgain)
 		m.reviewWatched()
 	}
 }

@@ -191,6 +191,31 @@ func TestISRChangesThatAreRefused(t *testing.T) {
 	}
 }
 
+// Ticks leave a leader alone while its missing follower is fenced, but it still notices what changes in the metadata.
+func TestFencedFollowerIsNotWatched(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.topic("t", 1, 2)
+	m := w.brokers[1].manager
+	setMinISR := func(n string) {
+		w.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "min.insync.replicas", Value: &n})
+		m.Tick()
+	}
+	w.fence(2)
+	setMinISR("2")
+	if n := len(m.watched.leaders); n != 0 {
+		t.Errorf("each tick visits %d leaders", n)
+	}
+	w.produce(1, "t", AcksLeader, nil, "a")
+	setMinISR("1")
+	if hw := w.partition(1, "t").Log().HighWatermark(); hw != 1 {
+		t.Errorf("the high watermark is %d with a lower min.insync.replicas, want 1", hw)
+	}
+	w.fetch(2, 1)
+	w.fetch(2, 1)
+	w.publish(&metadata.BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: w.brokers[2].epoch, Fenced: -1})
+	w.isr("t", 1, 2)
+}
+
 // DeleteRecords is answered when every follower that is alive has moved its log start.
 func TestDeleteRecordsReachesFollowers(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)

@@ -116,7 +116,8 @@ func (m *Manager) Tick() time.Duration {
 	return wait
 }
 
-// watched are the leaders with followers outside of the ISR.
+// watched are the leaders with followers outside of the ISR. If all those are fenced, time changes nothing, and the leader is left
+// out until a broker returns or the topic's settings change: see watchAgain.
 type watched struct {
 	mu      sync.Mutex
 	leaders map[*leader]struct{}
@@ -127,6 +128,19 @@ func (m *Manager) watch(ld *leader) {
 	m.watched.mu.Lock()
 	defer m.watched.mu.Unlock()
 	m.watched.leaders[ld] = struct{}{}
+}
+
+// watchAgain adds the leader of a partition, if this broker leads it and followers are missing.
+func (m *Manager) watchAgain(p *Partition) {
+	ld := p.role.Load().leader
+	if ld == nil {
+		return
+	}
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	if len(ld.isr) < len(ld.replicas) {
+		m.watch(ld)
+	}
 }
 
 // reviewWatched checks whether missing followers can return to the ISR. Their own fetches may have come before the broker was
