@@ -32,7 +32,6 @@ var Page = []h.Line{
 	{Text: "`kafka-topics --list`", Case: "list", Figure: h.Millis, Unit: "ms"},
 	{Text: "memory of an idle broker", Case: "cluster-idle", Figure: h.RSSMost, Unit: "MB"},
 	{Text: "memory of a broker under load", Case: "cluster-large", Figure: h.RSSMost, Unit: "MB"},
-	{Text: "memory of an idle connection", Case: "idle", Figure: h.PerConn, Unit: "KB"},
 }
 
 // Apache is the column of Apache Kafka.
