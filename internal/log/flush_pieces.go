@@ -2,7 +2,10 @@ package log
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"gregor/internal/log/vfs"
 )
@@ -58,12 +61,24 @@ func (s *segment) removeInPieces(paths []string) {
 // removeLargeSegments begins the removal of a deleted partition's directory. RemoveAll does the rest, and reports errors.
 func removeLargeSegments(fsys vfs.FS, dir string) {
 	names, _ := fsys.ReadDir(dir)
+	if !slices.ContainsFunc(names, isLargeSegment) {
+		return
+	}
+	// Like RemoveAll, this removes a symbolic link and leaves its target alone. Only a real directory is refused as not empty.
+	if err := fsys.Remove(dir); !errors.Is(err, fs.ErrExist) {
+		return
+	}
 	for _, e := range names {
-		if filepath.Ext(e.Name()) != logSuffix {
-			continue
-		}
-		if info, err := e.Info(); err == nil && info.Size() > vfs.PieceBytes {
+		if isLargeSegment(e) {
 			_ = vfs.InPieces(fsys).RemoveInPieces(filepath.Join(dir, e.Name()))
 		}
 	}
+}
+
+func isLargeSegment(e fs.DirEntry) bool {
+	if filepath.Ext(e.Name()) != logSuffix {
+		return false
+	}
+	info, err := e.Info()
+	return err == nil && info.Size() > vfs.PieceBytes
 }
