@@ -14,5 +14,5 @@
 //	held_test.go     the things that a broker holds
 //	records_test.go, groups_test.go, admin_test.go, web_test.go   the requests
 //	broker_test.go   the broker and its client; disk_test.go: its disk
-//	cost_test.go     measuring with cpu_*_test.go
+//	cost_test.go     the processor time and the allocations of a request
 package growth

@@ -306,7 +306,7 @@ func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, e
 
 // patience is the time after which a run of a production case is taken to hang.
 func (o *Options) patience() time.Duration {
-	return 4*time.Minute + 2*o.Settle + 4*time.Duration(o.Rounds)*o.Time
+	return 4*time.Minute + 2*longestSettling*o.Settle + 4*time.Duration(o.Rounds)*o.Time
 }
 
 func (t *Target) topics() []Topic {

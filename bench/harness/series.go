@@ -31,15 +31,37 @@ func (t *Target) Rounds(measure func() (Figures, error)) error {
 	return nil
 }
 
-// Settle does work that does not count: once, and on a Settler again until the time of Options.Settle has passed.
+const (
+	// calmCompilers is the share of a processor below which Java's compilers no longer slow the server down much.
+	calmCompilers = 0.25
+	// longestSettling is how many times Options.Settle a server may take for that.
+	longestSettling = 10
+)
+
+// Settle does work that does not count: once, and on a Settler for periods of Options.Settle until its compilers are calm in one. Three
+// Java processes on two processors need minutes for that.
 func (t *Target) Settle(work func() error) error {
-	end := time.Now().Add(t.Options.Settle)
-	for {
-		if err := work(); err != nil {
+	if !t.settles || t.Options.Small {
+		return work()
+	}
+	for range longestSettling {
+		period := newMeter(t.Pids(), true)
+		if err := repeatFor(t.Options.Settle, work); err != nil {
 			return err
 		}
-		if !t.settles || !time.Now().Before(end) {
-			return nil
+		if used := period.stop(); used.Cores(used.JIT) < calmCompilers {
+			break
+		}
+	}
+	return nil
+}
+
+// repeatFor does work at least once.
+func repeatFor(d time.Duration, work func() error) error {
+	end := time.Now().Add(d)
+	for {
+		if err := work(); err != nil || !time.Now().Before(end) {
+			return err
 		}
 	}
 }

@@ -3,6 +3,7 @@ package production
 import (
 	"context"
 	"errors"
+	"time"
 
 	"gregor/bench/harness"
 	"gregor/bench/load"
@@ -22,13 +23,14 @@ func idleBrokers(ctx context.Context, t *harness.Target) error {
 	if _, err := createWritten(ctx, t, "idle", len(t.Addrs())); err != nil {
 		return err
 	}
-	wait := oneRound(ctx, t)
-	if err := t.Settle(wait); err != nil {
+	// A round includes one long poll of each of gregor's idle followers.
+	round := max(t.Time, time.Duration(t.Size(10, 0))*time.Second)
+	if err := t.Settle(oneRound(ctx, t)); err != nil {
 		return err
 	}
 	return t.Rounds(func() (harness.Figures, error) {
 		stop := t.Measured()
-		err := wait()
+		err := load.Sleep(ctx, round)
 		used := stop()
 		// A broker that has died uses nothing.
 		for _, addr := range t.Addrs() {
