@@ -68,7 +68,7 @@ type Use struct {
 
 // Of returns nil unless a broker serves a registry from the topic, or another topic is validated against it. The topic need not exist.
 func Of(image *metadata.Image, topic string) *Use {
-	if b := image.BrokerSupporting(servesPrefix+topic); b != nil {
+	if b := image.BrokerSupporting(servesPrefix + topic); b != nil {
 		return &Use{
 			Cause:  fmt.Sprintf("the schema registry of broker %d keeps its schemas there", b.ID),
 			WayOut: "restart all brokers without schema.registry.listener (gregor up: --registry-port off), and unregister those that are gone",
