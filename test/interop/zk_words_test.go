@@ -5,6 +5,7 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +37,39 @@ var zkMonitored = []string{"zk_version", "zk_server_state", "zk_avg_latency", "z
 	"zk_num_alive_connections", "zk_outstanding_requests", "zk_znode_count", "zk_watch_count", "zk_ephemerals_count", "zk_approximate_data_size",
 	"zk_open_file_descriptor_count", "zk_max_file_descriptor_count", "zk_global_sessions"}
 
+var (
+	zkBusy        = regexp.MustCompile(`(queued=|Outstanding: |zk_outstanding_requests\t)[^0]`)
+	zkConnections = regexp.MustCompile(`(?:Connections: |zk_num_alive_connections\t)(\d+)`)
+)
+
+// zkAtRest reports whether the answer to a word shows no request in progress, and no connection but those of the sessions and the word.
+func zkAtRest(text string, sessions int) bool {
+	if count := zkConnections.FindStringSubmatch(text); count != nil && count[1] != strconv.Itoa(sessions+1) {
+		return false
+	}
+	listed := strings.Count(text, "(queued=")
+	reading := strings.Count(text, "[1](queued=")
+	if listed > 0 && (listed != sessions+1 || reading != sessions) {
+		return false
+	}
+	return !zkBusy.MatchString(text)
+}
+
+// wordAtRest asks until the server is at rest. A server counts a request or a connection as ended only after the client has seen its end.
+func wordAtRest(s *side, word string) string {
+	var text string
+	kit.Eventually(s.t, func() error {
+		text = s.server.Word(s.t, word)
+		if !zkAtRest(text, len(s.order)) {
+			return fmt.Errorf("the server with %d sessions is not at rest; %s says:\n%s", len(s.order), word, text)
+		}
+		return nil
+	})
+	return text
+}
+
 func scriptWords(s *side, word string) {
-	text := s.server.Word(s.t, word)
+	text := wordAtRest(s, word)
 	for id, name := range s.ids() {
 		text = regexp.MustCompile(fmt.Sprintf("(?i)0x%x", uint64(id))).ReplaceAllString(text, name)
 	}
