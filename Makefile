@@ -40,7 +40,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release pgo manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -78,15 +78,24 @@ uninstall:
 	-rmdir "$(home)"
 
 # All packages of these sources, in build/dist. `make release TAG=v1.2.0` builds those of a tag.
+# With a profile the compiler needs minutes more, so only packages get one. PGO=off builds them without it.
 ARCHS ?= amd64 arm64
+PGO   ?= packaging/default.pgo
 
 dist:
 	rm -rf build/dist
 	$(GO) -C packaging build -ldflags=-s -o ../build/packager ./release
-	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)'
+	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)' -pgo '$(PGO)'
 
 release:
 	+@packaging/from-tag '$(TAG)'
+
+# Records the profile again. An old one still gives a correct program, but gains less. The name of the binary replaces its absolute path.
+pgo: build build/bench
+	rm -rf build/profiles
+	build/bench -gregor build/gregor -servers gregor -cases 'large|small|fetch|cluster-small|tail-100|prod-compression|prod-transactions' \
+		-rounds 1 -discard 0 -seconds 3 -quiet -profiles build/profiles
+	$(GO) tool pprof -proto -symbolize none -output packaging/default.pgo build/gregor build/profiles/*/*.pprof
 
 # The plain manifests are the chart with its defaults.
 manifests:
@@ -94,6 +103,7 @@ manifests:
 
 # Installs, runs, upgrades and removes each package of this architecture. Needs Linux, root, mmdebstrap, iproute2, skopeo, helm, keytool and Python.
 packages: ARCHS = $(shell $(GO) env GOARCH)
+packages: export PGO = off
 packages: dist
 	$(GO) -C packaging test ./shell
 	GREGOR_PACKAGES=1 $(GO) test ./test/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)

@@ -26,8 +26,9 @@ const description = "Apache Kafka's protocol, formats, tools and guarantees in o
 func main() {
 	out := flag.String("out", "build/dist", "directory for the packages")
 	archs := flag.String("archs", "amd64 arm64", "architectures, separated by spaces")
+	profile := flag.String("pgo", "off", "profile that guides the compiler, or off")
 	flag.Parse()
-	if err := run(*out, strings.Fields(*archs)); err != nil {
+	if err := run(*out, *profile, strings.Fields(*archs)); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
@@ -36,7 +37,7 @@ func main() {
 // artifacts are the files of a release: a function for each name.
 type artifacts map[string]func() ([]byte, error)
 
-func run(out string, archs []string) error {
+func run(out, profile string, archs []string) error {
 	s, err := readSource()
 	if err != nil {
 		return err
@@ -46,15 +47,15 @@ func run(out string, archs []string) error {
 		"gregor-" + s.version + "-kubernetes.yaml": s.manifests,
 	}
 	for _, arch := range archs {
-		if err := all.add(s, arch); err != nil {
+		if err := all.add(s, arch, profile); err != nil {
 			return fmt.Errorf("%s: %w", arch, err)
 		}
 	}
 	return all.write(out)
 }
 
-func (a artifacts) add(s *source, arch string) error {
-	gregor, shell, err := s.compile(arch)
+func (a artifacts) add(s *source, arch, profile string) error {
+	gregor, shell, err := s.compile(arch, profile)
 	if err != nil {
 		return err
 	}

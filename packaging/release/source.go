@@ -57,8 +57,8 @@ type program struct {
 	module string
 }
 
-// compile builds gregor, and the shell of the image.
-func (s *source) compile(arch string) (gregor, shell program, err error) {
+// compile builds gregor, guided by the profile, and the shell of the image.
+func (s *source) compile(arch, profile string) (gregor, shell program, err error) {
 	dir, err := os.MkdirTemp("", "gregor-release-")
 	if err != nil {
 		return gregor, shell, err
@@ -75,7 +75,7 @@ func (s *source) compile(arch string) (gregor, shell program, err error) {
 		data, err := os.ReadFile(out)
 		return program{data, module}, err
 	}
-	if gregor, err = build(".", "cmd/gregor/build.sh", "-o", out); err != nil {
+	if gregor, err = build(".", "cmd/gregor/build.sh", "-o", out, "-pgo", profile); err != nil {
 		return gregor, shell, err
 	}
 	shell, err = build("packaging", goCommand(), "-C", "packaging", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", out, "./shell")
