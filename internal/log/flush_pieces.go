@@ -80,5 +80,5 @@ func isLargeSegment(e fs.DirEntry) bool {
 		return false
 	}
 	info, err := e.Info()
-	return err == nil && info.Size() > vfs.PieceBytes
+	return err == nil && info.Size() > vfs.RemovalBytes
 }

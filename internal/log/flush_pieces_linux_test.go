@@ -14,7 +14,7 @@ func TestRemoveLargeSegmentsFollowsNoLink(t *testing.T) {
 	dir := t.TempDir()
 	link := filepath.Join(t.TempDir(), "t-0")
 	path := segmentPath(dir, 0, logSuffix)
-	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, 2*vfs.PieceBytes), os.Symlink(dir, link)); err != nil {
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, 2*vfs.RemovalBytes), os.Symlink(dir, link)); err != nil {
 		t.Fatal(err)
 	}
 	removeLargeSegments(vfs.OS{}, link)

@@ -4,8 +4,12 @@ package vfs
 // where freed blocks are discarded. A small sync that a client waits for, such as that of the metadata log, then takes half a second.
 // So background work on large files goes to the disk one piece at a time.
 
-// PieceBytes is the size of a piece: some milliseconds of a disk's time.
-const PieceBytes = 4 << 20
+const (
+	// PieceBytes is the size of a piece that is synced: some milliseconds of a disk's time.
+	PieceBytes = 4 << 20
+	// RemovalBytes is the size of a piece that is freed. It is larger, because many small truncations raise the latency of producers.
+	RemovalBytes = 8 * PieceBytes
+)
 
 // Piecewise is a file system that can work on a large file in pieces.
 type Piecewise interface {

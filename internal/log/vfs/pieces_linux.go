@@ -50,10 +50,10 @@ func (o OS) RemoveInPieces(name string) error {
 		return err
 	}
 	var st unix.Stat_t
-	if unix.Fstat(fd, &st) != nil || st.Nlink > 0 || st.Size <= PieceBytes || os.Getpagesize() != 4096 || !isOnlyUser(fd) {
+	if unix.Fstat(fd, &st) != nil || st.Nlink > 0 || st.Size <= RemovalBytes || os.Getpagesize() != 4096 || !isOnlyUser(fd) {
 		return nil
 	}
-	for size := (st.Size - 1) / PieceBytes * PieceBytes; size > 0; size -= PieceBytes {
+	for size := (st.Size - 1) / RemovalBytes * RemovalBytes; size > 0; size -= RemovalBytes {
 		if unix.Ftruncate(fd, size) != nil {
 			break
 		}

@@ -9,7 +9,7 @@ import (
 
 // A file that is removed in pieces stays whole for whoever can still read it.
 func TestRemoveInPiecesSparesOtherUsers(t *testing.T) {
-	const size = 3 * PieceBytes
+	const size = 3 * RemovalBytes
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
 	for _, name := range []string{"alone", "open", "linked", "target"} {
