@@ -24,6 +24,7 @@
 //	metalog.go, segment.go, recover.go, torn.go, sharedread.go    the log on disk
 //	storage.go, control.go, quorumstate.go                        what Raft needs of it, in Kafka's format
 //	snapshot.go, checkpoint.go, snapshot_fetch.go                 snapshots, also from the leader
+//	snapshot_wait.go                                              the wait for observers before a snapshot
 //	rebuild.go, rebuild_read.go                                   the log of a stopped node, for gregor recover
 //	problems.go                                                   what is wrong, for the metrics and gregor doctor
 package raft

@@ -323,6 +323,7 @@ func (e *Engine) propose(b record.Batch, turn uint64) {
 // Save implements journal.Journal.
 func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
 	c := checkpoint{end: s.LastOffset + 1, epoch: s.Epoch}
+	e.awaitObservers(ctx, c.end)
 	var voters voterSet
 	var err error
 	doErr := e.do(ctx, func() error {

@@ -1,0 +1,43 @@
+package raft
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	maxObserverWait      = time.Second // for each snapshot, so that a slow observer cannot make the log grow
+	observerWaitInterval = 5 * time.Millisecond
+	observerSilence      = 2 * time.Second // after which an observer is not waited for
+)
+
+// awaitObservers gives running observers the time to fetch the log up to the end of a coming snapshot. Afterwards they could get only
+// the whole snapshot, even if they lack a single batch. And a snapshot does not say that a topic was deleted, so a broker would keep the
+// topic's logs as strays, and its objects in the remote store.
+func (e *Engine) awaitObservers(ctx context.Context, end int64) {
+	if e.o.Stepped {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxObserverWait)
+	defer cancel()
+	for e.hasObserverBelow(end) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(observerWaitInterval):
+		}
+	}
+}
+
+// hasObserverBelow reports whether an observer that has fetched lately lacks records below an offset.
+func (e *Engine) hasObserverBelow(offset int64) bool {
+	sinceMs := e.o.Now().Add(-observerSilence).UnixMilli()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, o := range e.observers {
+		if o.offset < offset && o.lastFetchMs > sinceMs {
+			return true
+		}
+	}
+	return false
+}
