@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
+	"gregor/test/kit"
 )
 
 // A snapshot does not take the last batch away from a running observer, and no observer prevents a snapshot.
@@ -22,7 +23,7 @@ func TestSnapshotWaitsForObservers(t *testing.T) {
 		{"stuck", 0, false, maxObserverWait},
 		{"stopped", observerSilence, false, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		kit.Bubble(t, func(t *testing.T) {
 			e, f, behind := start(t, Options{Dir: "/data", FS: vfs.NewMem(nil)})
 			e.ObserverFetched(1, journal.DirectoryID{}, behind, time.Now().UnixMilli())
 			time.Sleep(c.silentFor)
