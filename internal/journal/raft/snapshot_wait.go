@@ -3,6 +3,8 @@ package raft
 import (
 	"context"
 	"time"
+
+	"gregor/internal/clock"
 )
 
 const (
@@ -14,6 +16,8 @@ const (
 // awaitObservers gives running observers the time to fetch the log up to the end of a coming snapshot. Afterwards they could get only
 // the whole snapshot, even if they lack a single batch. And a snapshot does not say that a topic was deleted, so a broker would keep the
 // topic's logs as strays, and its objects in the remote store.
+//
+// It polls, because await would need a notify for each fetch, which wakes the long polls of all other observers.
 func (e *Engine) awaitObservers(ctx context.Context, end int64) {
 	if e.o.Stepped {
 		return
@@ -21,10 +25,8 @@ func (e *Engine) awaitObservers(ctx context.Context, end int64) {
 	ctx, cancel := context.WithTimeout(ctx, maxObserverWait)
 	defer cancel()
 	for e.hasObserverBelow(end) {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, observerWaitInterval) {
 			return
-		case <-time.After(observerWaitInterval):
 		}
 	}
 }
