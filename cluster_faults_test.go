@@ -63,7 +63,8 @@ func TestDrop(t *testing.T) {
 		want.fault.Drop = true
 		i := inject(t, c, want.fault)
 		offset := produce(t, cl)
-		if i.Remove(); i.Hits() != want.hits || int(offset-last) != want.copies {
+		i.Remove()
+		if i.Hits() != want.hits || int(offset-last) != want.copies {
 			t.Errorf("%+v: %d hits, %d copies", want, i.Hits(), offset-last)
 		}
 		last = offset
@@ -90,13 +91,15 @@ func TestDelay(t *testing.T) {
 			t.Error("the producer was answered during the delay")
 		}
 		held.Remove()
-		if must(t, <-done); (r.Offset < other) != response {
+		must(t, <-done)
+		if (r.Offset < other) != response {
 			t.Errorf("delay of the response %v: offset %d, and a later record has %d", response, r.Offset, other)
 		}
 	}
 	inject(t, c, gregor.Fault{Delay: 100 * time.Millisecond})
 	began := time.Now()
-	if produce(t, slow); time.Since(began) < 100*time.Millisecond {
+	produce(t, slow)
+	if time.Since(began) < 100*time.Millisecond {
 		t.Errorf("answered after %v", time.Since(began))
 	}
 }
@@ -111,7 +114,8 @@ func TestKillIsNoCleanStop(t *testing.T) {
 		snapshots, _ := filepath.Glob(filepath.Join(n.Dir(), topic+"-0", "*.snapshot"))
 		return append(clean, snapshots...)
 	}
-	if n.Kill(); len(marks()) > 0 || n.Err() != nil {
+	n.Kill()
+	if len(marks()) > 0 || n.Err() != nil {
 		t.Errorf("Kill left %v, error %v", marks(), n.Err())
 	}
 	if _, err := net.Dial("tcp", n.Addr()); !peer.IsRefused(err) {
@@ -121,7 +125,8 @@ func TestKillIsNoCleanStop(t *testing.T) {
 	if offset := produce(t, cl); offset != 1 {
 		t.Errorf("the second record has offset %d", offset)
 	}
-	if must(t, n.Stop()); len(marks()) < 2 {
+	must(t, n.Stop())
+	if len(marks()) < 2 {
 		t.Errorf("Stop left only %v", marks())
 	}
 }

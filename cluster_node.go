@@ -74,7 +74,8 @@ func (n *Node) start(ctx context.Context) error {
 func (n *Node) begin(ctx context.Context) (r *run, own bool, err error) {
 	for {
 		n.mu.Lock()
-		if r = n.last; r == nil || isClosed(r.ended) {
+		r = n.last
+		if r == nil || isClosed(r.ended) {
 			break
 		}
 		n.mu.Unlock()
@@ -101,7 +102,8 @@ func (n *Node) live(starting context.Context, r *run) {
 		r.process.Kill()
 		close(r.ended)
 	}()
-	if r.node, r.refusal = n.open(starting, r); r.refusal != nil {
+	r.node, r.refusal = n.open(starting, r)
+	if r.refusal != nil {
 		return
 	}
 	close(r.serving)

@@ -57,7 +57,8 @@ func list(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 				times = append(times, took)
 			}
 		}
-		if slices.Sort(times); times != nil {
+		slices.Sort(times)
+		if times != nil {
 			f[name] = harness.Ms(times[len(times)/2])
 		}
 	}

@@ -45,7 +45,8 @@ func startCluster(ctx context.Context, c Config, command func(node Config, file 
 				return
 			}
 			b := &broker{}
-			if _, errs[i] = b.start(ctx, cmd, node); errs[i] == nil {
+			_, errs[i] = b.start(ctx, cmd, node)
+			if errs[i] == nil {
 				cl.nodes[i] = b
 			}
 		})

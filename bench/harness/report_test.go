@@ -44,7 +44,8 @@ func TestRatios(t *testing.T) {
 	one := outcome()
 	for _, c := range one.Columns {
 		for _, run := range c.Runs {
-			if run[Requests] *= 4; c.Server == "apache" {
+			run[Requests] *= 4
+			if c.Server == "apache" {
 				run[Requests] /= 4
 			}
 		}

@@ -92,7 +92,8 @@ func decode(req kmsg.Request, body []byte) (kmsg.Response, error) {
 	resp := req.ResponseKind()
 	if resp.IsFlexible() && req.Key() != int16(kmsg.ApiVersions) {
 		b := kbin.Reader{Src: body}
-		if kmsg.SkipTags(&b); b.Complete() != nil {
+		kmsg.SkipTags(&b)
+		if b.Complete() != nil {
 			return nil, fmt.Errorf("tags of a reply to %T: %w", req, b.Complete())
 		}
 		body = b.Src

@@ -17,7 +17,8 @@ func Fill(ctx context.Context, topic string, addrs []string, batch []byte, times
 	var wg sync.WaitGroup
 	for p, addr := range addrs {
 		wg.Go(func() {
-			if errs[p] = fill(ctx, addr, topic, int32(p), batch, times); errs[p] != nil {
+			errs[p] = fill(ctx, addr, topic, int32(p), batch, times)
+			if errs[p] != nil {
 				errs[p] = fmt.Errorf("fill %s-%d: %w", topic, p, errs[p])
 			}
 		})

@@ -49,7 +49,8 @@ func readReply(r *bufio.Reader, buf []byte) (id uint32, body []byte, err error) 
 	if _, err := r.Discard(8); err != nil {
 		return 0, nil, err
 	}
-	if size -= 4; cap(buf) < size {
+	size -= 4
+	if cap(buf) < size {
 		buf = make([]byte, size)
 	}
 	buf = buf[:size]

@@ -67,7 +67,8 @@ func (l *loop) add(ctx context.Context, dial Dialer, addr string, r role) (*stre
 		return nil, err
 	}
 	s := &stream{fd: fd, addr: addr, role: r}
-	if s.tls, _ = c.(*tlsSocket); s.tls != nil {
+	s.tls, _ = c.(*tlsSocket)
+	if s.tls != nil {
 		s.tls.moveTo(fd)
 	}
 	l.streams = append(l.streams, s)
@@ -209,7 +210,8 @@ func (l *loop) drain(s *stream) error {
 			return io.ErrUnexpectedEOF
 		}
 		if flags&unix.MSG_TRUNC != 0 {
-			if s.rest -= n; s.rest == 0 {
+			s.rest -= n
+			if s.rest == 0 {
 				if err := s.finished(l); err != nil {
 					return err
 				}

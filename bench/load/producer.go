@@ -75,7 +75,8 @@ func (q *queue) len() int { return len(q.items) - q.head }
 
 func (q *queue) pop() int64 {
 	v := q.items[q.head]
-	if q.head++; q.head == len(q.items) {
+	q.head++
+	if q.head == len(q.items) {
 		q.items, q.head = q.items[:0], 0
 	} else if q.head >= 1024 && q.head*2 >= len(q.items) {
 		q.items = q.items[:copy(q.items, q.items[q.head:])]

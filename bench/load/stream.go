@@ -39,7 +39,8 @@ func (s *stream) feed(l *loop, b []byte) error {
 		if s.rest > 0 {
 			n := min(s.rest, len(b))
 			b = b[n:]
-			if s.rest -= n; s.rest > 0 {
+			s.rest -= n
+			if s.rest > 0 {
 				return nil
 			}
 			if err := s.finishedAt(l, now); err != nil {
@@ -53,7 +54,8 @@ func (s *stream) feed(l *loop, b []byte) error {
 		}
 		n := copy(s.head[s.have:want], b)
 		b = b[n:]
-		if s.have += n; s.have < want {
+		s.have += n
+		if s.have < want {
 			return nil
 		}
 		if s.have == 4 {
@@ -62,7 +64,8 @@ func (s *stream) feed(l *loop, b []byte) error {
 			}
 			continue
 		}
-		if s.rest = 4 + s.size() - s.have; s.rest == 0 {
+		s.rest = 4 + s.size() - s.have
+		if s.rest == 0 {
 			if err := s.finishedAt(l, now); err != nil {
 				return err
 			}

@@ -33,7 +33,8 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.unwritten.Store(1)
 	p.caughtUp = false
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
-	if p.postponing = r.MayPostpone() && p.TransactionID == nil; !p.postponing {
+	p.postponing = r.MayPostpone() && p.TransactionID == nil
+	if !p.postponing {
 		r.Conn.RunPostponed() // earlier batches come first
 	}
 	inTransaction := p.mayUseTransaction()

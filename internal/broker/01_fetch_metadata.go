@@ -105,7 +105,8 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		s.Leader = -1 // it has restarted, and Apache Kafka stops if it is told that it leads
 	}
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
-	if p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch); p.ErrorCode != 0 {
+	p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch)
+	if p.ErrorCode != 0 {
 		if at, ok := l.voterEndpoint(s.Leader, listener); ok {
 			n := kmsg.NewFetchResponseBroker()
 			n.NodeID, n.Host, n.Port = s.Leader, at.Host, int32(at.Port)
@@ -120,7 +121,8 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 	}
 	read, err := l.quorum.ReadLog(from, int(limit))
 	if err != nil {
-		if p.ErrorCode = metadataReadError(err); p.ErrorCode == kerr.UnknownServerError.Code {
+		p.ErrorCode = metadataReadError(err)
+		if p.ErrorCode == kerr.UnknownServerError.Code {
 			l.failures.Note(health.MetadataFilesFailed, "reading the log", err.Error())
 			l.log.Error("cannot read the metadata log for an observer", "offset", from.Offset, "error", err.Error())
 		}

@@ -133,7 +133,8 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 				continue
 			}
 			seenID[requested.TopicID] = true
-			if t = image.TopicByID(metadata.UUID(requested.TopicID)); t == nil {
+			t = image.TopicByID(metadata.UUID(requested.TopicID))
+			if t == nil {
 				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
 			} else if denied[t.Name] { // an id is no secret, a name is
 				t, bad.Name, bad.ErrorCode = nil, nil, noTopic
@@ -149,7 +150,8 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 				bad.ErrorCode = noTopic
 				break
 			}
-			if t = image.Topic(*requested.Topic); t == nil {
+			t = image.Topic(*requested.Topic)
+			if t == nil {
 				bad.ErrorCode = kerr.UnknownTopicOrPartition.Code
 				if !validTopicName(*requested.Topic) {
 					bad.ErrorCode = kerr.InvalidTopicException.Code

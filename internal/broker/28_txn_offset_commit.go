@@ -32,7 +32,8 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 		rt.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(topic.Partitions))
 		t, unknown := image.Topic(topic.Topic), kerr.UnknownTopicOrPartition
 		if r.Version >= 6 {
-			if t = image.TopicByID(topic.TopicID); t == nil {
+			t = image.TopicByID(topic.TopicID)
+			if t == nil {
 				unknown = kerr.UnknownTopicID
 			}
 		}

@@ -49,7 +49,8 @@ func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 			if err == nil && res.ResourceType == kmsg.ConfigResourceTypeBroker {
 				err = n.checkBrokerAlteration(res)
 			}
-			if answers[i].fail(err); err == nil {
+			answers[i].fail(err)
+			if err == nil {
 				forward.Resources = append(forward.Resources, *res)
 			}
 		}

@@ -42,12 +42,14 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	var amend func(kmsg.Response)
 	if p.authorizer != nil { // the client in the Envelope; the broker that sent it has been authorized
 		var refusal kmsg.Response
-		if refusal, amend = p.rules[h.Key](&client, req); refusal != nil {
+		refusal, amend = p.rules[h.Key](&client, req)
+		if refusal != nil {
 			answer(refusal)
 			return
 		}
 		if tokenFor, ok := req.(*kmsg.CreateDelegationTokenRequest); ok {
-			if refusal = checkTokenOwner(client, tokenFor); refusal != nil {
+			refusal = checkTokenOwner(client, tokenFor)
+			if refusal != nil {
 				answer(refusal)
 				return
 			}

@@ -44,7 +44,8 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 	}
 	s := l.quorum.Status()
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch // Apache Kafka ignores an answer without its epoch
-	if p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch); p.ErrorCode != 0 {
+	p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch)
+	if p.ErrorCode != 0 {
 		if at, ok := l.voterEndpoint(s.Leader, listener); ok {
 			n := kmsg.NewFetchSnapshotResponseNodeEndpoint()
 			n.NodeID, n.Host, n.Port = s.Leader, at.Host, at.Port
@@ -59,7 +60,8 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 	id := journal.SnapshotID{End: requested.SnapshotID.EndOffset, Epoch: requested.SnapshotID.Epoch}
 	data, size, err := l.quorum.ReadSnapshot(id, requested.Position, int(min(max(req.MaxBytes, 1), maxSnapshotChunk)))
 	if err != nil {
-		if p.ErrorCode = metadataReadError(err); p.ErrorCode == kerr.UnknownServerError.Code {
+		p.ErrorCode = metadataReadError(err)
+		if p.ErrorCode == kerr.UnknownServerError.Code {
 			l.failures.Note(health.MetadataFilesFailed, "reading a snapshot", err.Error())
 			l.log.Error("cannot read a metadata snapshot", "end_offset", id.End, "epoch", id.Epoch, "error", err.Error())
 		}

@@ -43,7 +43,8 @@ func (b *Broker) partitionProducers(topic string, partition int32) kmsg.Describe
 	if err == nil {
 		states, err = part.Producers()
 	}
-	if out.ErrorCode = b.errorCode("DescribeProducers", err); err != nil {
+	out.ErrorCode = b.errorCode("DescribeProducers", err)
+	if err != nil {
 		if out.ErrorCode == kerr.UnknownTopicOrPartition.Code {
 			out.ErrorMessage = &kerr.UnknownTopicOrPartition.Description
 		}

@@ -25,7 +25,8 @@ func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
 		case !c.MayDescribeAll(topicsOfConsumerGroup(&resp.Groups[0])):
 			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new(hiddenTopicsText)
 		default:
-			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+			g = resp.Groups[0]
+			if req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
 				g.AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, *id)
 			}
 		}

@@ -24,7 +24,8 @@ func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 		case !c.MayDescribeAll(topicsOfShareGroup(&resp.Groups[0])):
 			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new(hiddenTopicsText)
 		default:
-			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+			g = resp.Groups[0]
+			if req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
 				g.AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, *id)
 			}
 		}

@@ -114,7 +114,8 @@ func (s *shareCall) fetchResponse(named []share.TopicPartition, fetched []share.
 	}
 	for _, f := range fetched {
 		p := entry(f.TopicPartition)
-		if p.ErrorCode, p.ErrorMessage = errorOf(f.Err); f.Err != nil {
+		p.ErrorCode, p.ErrorMessage = errorOf(f.Err)
+		if f.Err != nil {
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicPartition)
 			continue
 		}

@@ -25,7 +25,8 @@ func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 		case !c.MayDescribeAll(topicsOfStreamsGroup(&resp.Groups[0])):
 			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new("The described group uses topics that the client is not authorized to describe.")
 		default:
-			if g = resp.Groups[0]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
+			g = resp.Groups[0]
+			if req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
 				g.AuthorizedOperations = c.Operations(authorize.GroupOperations, groups, *id)
 			}
 		}

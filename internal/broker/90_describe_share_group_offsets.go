@@ -67,7 +67,8 @@ func (b *Broker) shareOffsets(c caller, asked kmsg.DescribeShareGroupOffsetsRequ
 func (b *Broker) readShareOffset(ctx context.Context, key sharestate.Key, topic string, p *shareOffsetsPartition) {
 	p.StartOffset, p.Lag = -1, -1
 	s := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: key})
-	if p.ErrorCode, p.ErrorMessage = s.Fields(); s.Err != nil || s.StartOffset < 0 {
+	p.ErrorCode, p.ErrorMessage = s.Fields()
+	if s.Err != nil || s.StartOffset < 0 {
 		return
 	}
 	p.StartOffset, p.LeaderEpoch = s.StartOffset, s.LeaderEpoch

@@ -65,7 +65,8 @@ func quotaClient(r *server.Request) quota.Client {
 // countProduced counts a Produce request, and mutes a client that sends too much. It returns the throttle time for the response. Without a
 // response, the client is only muted.
 func (p *produceState) countProduced() (throttleMs int32) {
-	if p.room = 0; !p.b.quotas.produced.IsOn() {
+	p.room = 0
+	if !p.b.quotas.produced.IsOn() {
 		return 0
 	}
 	size := float64(p.request.Size())

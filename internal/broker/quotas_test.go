@@ -88,7 +88,8 @@ func TestConsumerQuota(t *testing.T) {
 	session, epoch := int32(0), int32(0)
 	ask := func(offsets ...int64) *kmsg.FetchResponse {
 		req := fetchRequest(12, "t", offsets...)
-		if req.SessionID, req.SessionEpoch = session, epoch; len(offsets) == 0 {
+		req.SessionID, req.SessionEpoch = session, epoch
+		if len(offsets) == 0 {
 			req.Topics = nil
 		}
 		resp := kit.Do[*kmsg.FetchResponse](c.Conn, req)

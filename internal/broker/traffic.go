@@ -9,7 +9,8 @@ import (
 )
 
 func countWritten(t *replica.Traffic, batch record.Batch, duplicate bool) {
-	if t.Produces.Add(1); !duplicate {
+	t.Produces.Add(1)
+	if !duplicate {
 		t.RecordsIn.Add(int64(batch.NumRecords()))
 		t.BytesIn.Add(int64(len(batch)))
 	}

@@ -57,7 +57,8 @@ func TestTextsAlone(t *testing.T) {
 		allFitted := strings.HasPrefix(d.Name(), "judge_") || d.Name() == "advice.go"
 		ast.PreorderStack(file, nil, func(n ast.Node, parents []ast.Node) bool {
 			if text, ok := n.(*ast.BasicLit); ok && namesFileOfClone(text.Value) {
-				if texts++; never.MatchString(text.Value) || !allFitted && !slices.ContainsFunc(parents, fits) {
+				texts++
+				if never.MatchString(text.Value) || !allFitted && !slices.ContainsFunc(parents, fits) {
 					t.Errorf("%s: %s names a file that may not be installed; use tool.Advice, and name no page", files.Position(n.Pos()), text.Value)
 				}
 			}

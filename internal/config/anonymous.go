@@ -30,7 +30,8 @@ func OpenListeners(setting func(key string) string) (open []Listener) {
 		if err != nil || l.IsLoopback() {
 			continue
 		}
-		if l.Protocol = protocols[l.Name]; l.Protocol == "" {
+		l.Protocol = protocols[l.Name]
+		if l.Protocol == "" {
 			l.Protocol = "PLAINTEXT" // a controller's listener need not be in the default map
 		}
 		auth := setting(l.ClientAuthKey())

@@ -19,7 +19,8 @@ func (v *Values) SuperUsers() []string { return splitPrincipals(v.String(superUs
 
 func splitPrincipals(text string) (users []string) {
 	for user := range strings.SplitSeq(text, ";") { // names of certificates have commas
-		if user = strings.TrimSpace(user); user != "" {
+		user = strings.TrimSpace(user)
+		if user != "" {
 			users = append(users, user)
 		}
 	}

@@ -102,7 +102,8 @@ func (v *Values) protocolMap() (map[string]string, error) {
 	}
 	if v.Source(key) == SourceDefault {
 		for _, name := range v.List("controller.listener.names") {
-			if name = strings.ToUpper(name); m[name] == "" {
+			name = strings.ToUpper(name)
+			if m[name] == "" {
 				m[name] = "PLAINTEXT"
 			}
 		}
@@ -136,7 +137,8 @@ func (v *Values) parseListeners(key string, protocols map[string]string) ([]List
 		if err != nil {
 			return nil, err
 		}
-		if l.Protocol = protocols[l.Name]; l.Protocol == "" {
+		l.Protocol = protocols[l.Name]
+		if l.Protocol == "" {
 			return nil, &Error{Key: key, Value: &text, Reason: fmt.Sprintf("no security protocol for listener %s; add %s:PLAINTEXT to listener.security.protocol.map", l.Name, l.Name)}
 		}
 		list = append(list, l)

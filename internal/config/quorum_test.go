@@ -21,7 +21,8 @@ func with(props map[string]string, changes ...string) map[string]string {
 	}
 	for _, c := range changes {
 		k, v, _ := strings.Cut(c, "=")
-		if m[k] = v; v == "-" {
+		m[k] = v
+		if v == "-" {
 			delete(m, k)
 		}
 	}

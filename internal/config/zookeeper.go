@@ -49,7 +49,8 @@ func (z ZooKeeper) Servers() (addrs []string, chroot string, err error) {
 		return &Error{Key: "zookeeper.connect", Value: &z.Connect, Reason: reason + "; expected host:port, ... and an optional path, such as zk1:2181,zk2:2181,zk3:2181/kafka"}
 	}
 	hosts, path, _ := strings.Cut(z.Connect, "/")
-	if path = strings.TrimRight(path, "/"); path != "" {
+	path = strings.TrimRight(path, "/")
+	if path != "" {
 		chroot = "/" + path
 		for part := range strings.SplitSeq(path, "/") {
 			if part == "" || part == "." || part == ".." || strings.ContainsFunc(part, func(r rune) bool { return r < ' ' || r == 0x7f }) {

@@ -94,7 +94,8 @@ func BenchmarkMachine(b *testing.B) {
 			req := kmsg.NewPtrAlterPartitionRequest()
 			req.Version, req.BrokerID, req.BrokerEpoch = 3, 1, 0
 			req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: first.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{want}}}
-			if c.ask(req); c.m.hard.image.TopicByID(first.ID).Partitions[i%10].PartitionEpoch == p.PartitionEpoch {
+			c.ask(req)
+			if c.m.hard.image.TopicByID(first.ID).Partitions[i%10].PartitionEpoch == p.PartitionEpoch {
 				b.Fatal("the ISR did not change")
 			}
 		})

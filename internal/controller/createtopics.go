@@ -240,7 +240,8 @@ func (b *topicBatch) assignManually(t *kmsg.CreateTopicsRequestTopic) ([]*metada
 	}
 	partitions := make([]*metadata.Partition, len(made))
 	for i := range partitions {
-		if partitions[i] = made[int32(i)]; partitions[i] == nil {
+		partitions[i] = made[int32(i)]
+		if partitions[i] == nil {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
 	}

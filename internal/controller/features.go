@@ -133,7 +133,8 @@ func (m *machine) updateFeatures(e env, req *kmsg.UpdateFeaturesRequest) decisio
 		levels[u.Feature] = u.MaxVersionLevel
 	}
 	for _, u := range req.FeatureUpdates {
-		if failed = m.checkFeature(e, req, u, levels); failed != nil {
+		failed = m.checkFeature(e, req, u, levels)
+		if failed != nil {
 			break
 		}
 		if u.Feature == metadata.KRaftVersionFeature {

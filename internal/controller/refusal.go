@@ -33,7 +33,8 @@ func IsNotController(resp kmsg.Response) bool {
 	case *kmsg.AlterClientQuotasResponse:
 		code = first(resp.Entries, func(e kmsg.AlterClientQuotasResponseEntry) int16 { return e.ErrorCode })
 	case *kmsg.ElectLeadersResponse:
-		if code = resp.ErrorCode; code == 0 {
+		code = resp.ErrorCode
+		if code == 0 {
 			code = first(resp.Topics, func(t kmsg.ElectLeadersResponseTopic) int16 {
 				return first(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) int16 { return p.ErrorCode })
 			})
@@ -77,7 +78,8 @@ func IsNotController(resp kmsg.Response) bool {
 	case *kmsg.ControllerRegistrationResponse:
 		code = resp.ErrorCode
 	case *kmsg.DescribeQuorumResponse:
-		if code = resp.ErrorCode; code == 0 {
+		code = resp.ErrorCode
+		if code == 0 {
 			code = first(resp.Topics, func(t kmsg.DescribeQuorumResponseTopic) int16 {
 				return first(t.Partitions, func(p kmsg.DescribeQuorumResponseTopicPartition) int16 { return p.ErrorCode })
 			})

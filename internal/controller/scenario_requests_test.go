@@ -194,7 +194,8 @@ func (s *scenario) assignDirOf(d *datadriven.TestData) kmsg.Request {
 	req.BrokerID = int32(number(d, "id", 0))
 	req.BrokerEpoch = s.epochOf(d, req.BrokerID)
 	dir := kmsg.NewAssignReplicasToDirsRequestDirectory()
-	if dir.ID = dirID(int32(number(d, "dir", 0))); flagged(d, "lost") {
+	dir.ID = dirID(int32(number(d, "dir", 0)))
+	if flagged(d, "lost") {
 		dir.ID = metadata.DirLost
 	}
 	topic := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()

@@ -125,7 +125,8 @@ func (h *hardState) lead(broker int32, n int) {
 	if broker == metadata.NoLeader {
 		return
 	}
-	if h.leading[broker] += n; h.leading[broker] == 0 {
+	h.leading[broker] += n
+	if h.leading[broker] == 0 {
 		delete(h.leading, broker)
 	}
 }

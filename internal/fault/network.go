@@ -89,7 +89,8 @@ func (m *Machine) Reach() Reach {
 func (m *Machine) SetReach(r Reach) {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
-	switch m.reach = r; {
+	m.reach = r
+	switch {
 	case r == Nobody && m.silence == nil:
 		m.silence = make(chan struct{})
 	case r != Nobody && m.silence != nil:

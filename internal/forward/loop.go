@@ -29,7 +29,8 @@ func (f *Forwarder) run() {
 		}
 		busy := f.step()
 		if busy != ticking {
-			if ticking = busy; busy {
+			ticking = busy
+			if busy {
 				look.Reset(leaderCheck)
 			} else {
 				look.Stop()

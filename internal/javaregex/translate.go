@@ -114,7 +114,8 @@ const maxDepth = 200
 
 // alternatives reads up to the end or a closing parenthesis.
 func (t *translator) alternatives() error {
-	if t.depth++; t.depth > maxDepth {
+	t.depth++
+	if t.depth > maxDepth {
 		return errors.New("too many groups inside each other")
 	}
 	defer func() { t.depth-- }()

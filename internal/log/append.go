@@ -134,7 +134,8 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 		if first < 0 {
 			first = b.BaseOffset()
 		}
-		if last = b.LastOffset(); last-first > math.MaxInt32 {
+		last = b.LastOffset()
+		if last-first > math.MaxInt32 {
 			return l.appendInParts(records, leaderEpoch)
 		}
 	}

@@ -38,7 +38,8 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 		if err != nil {
 			return corruptBatch(s, err)
 		}
-		if unpaid += len(b); unpaid >= throttleChunk {
+		unpaid += len(b)
+		if unpaid >= throttleChunk {
 			if err := c.pay(unpaid); err != nil {
 				return err
 			}

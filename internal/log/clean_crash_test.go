@@ -319,7 +319,8 @@ func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	}
 	f.fs = f.fs.(*vfs.Mem).Crash(nil)
 	f.opts.FS, f.opts.SameBoot, f.opts.RecoveryPoint = f.fs, false, l.RecoveryPoint()
-	if l = f.open(); l.EndOffset() != 2 {
+	l = f.open()
+	if l.EndOffset() != 2 {
 		t.Fatalf("the log ends at %d", l.EndOffset())
 	}
 }

@@ -76,7 +76,8 @@ func TestCompactionBesideAppendsAndReads(t *testing.T) {
 				}
 				for _, r := range got {
 					var n int
-					if fmt.Sscan(r.value, &n); r.key == "txn" && n%2 != 0 {
+					fmt.Sscan(r.value, &n)
+					if r.key == "txn" && n%2 != 0 {
 						t.Errorf("read %+v, which was rolled back", r)
 						return
 					}

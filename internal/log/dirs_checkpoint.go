@@ -117,7 +117,8 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind checkpointKind, value func(*Log
 	maps.Copy(c, broken)
 	offsets := make([]int64, len(list))
 	for i, p := range list {
-		if offsets[i] = value(p.l); offsets[i] >= 0 {
+		offsets[i] = value(p.l)
+		if offsets[i] >= 0 {
 			c[partitionKey{p.l.Topic(), p.l.Partition()}] = offsets[i]
 		}
 	}

@@ -36,7 +36,8 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	}
 	errs := make([]error, len(list))
 	parallel(len(list), d.closeThreads(), func(i int) {
-		if errs[i] = list[i].l.Close(); errs[i] != nil {
+		errs[i] = list[i].l.Close()
+		if errs[i] != nil {
 			list[i].l.abandon()
 		}
 	})

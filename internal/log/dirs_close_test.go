@@ -44,7 +44,8 @@ type failingDisk struct {
 }
 
 func (f failingDisk) Sync() error {
-	if f.d.fails--; f.d.fails == 0 {
+	f.d.fails--
+	if f.d.fails == 0 {
 		return syscall.EIO
 	}
 	return f.Disk.Sync()

@@ -102,7 +102,8 @@ func TestSecondRestartDoesNotHideALoss(t *testing.T) {
 	_, _ = OpenDirs(o) // whether it fails does not matter
 	f.disk.Kill()
 	for _, epoch := range []int64{-1, 8} { // the first one ends before it has registered
-		if d = f.open(); d.IntactSince() != -1 {
+		d = f.open()
+		if d.IntactSince() != -1 {
 			t.Fatalf("intact since %d after a torn write, want -1", d.IntactSince())
 		}
 		d.SetBrokerEpoch(epoch)
@@ -135,7 +136,8 @@ func TestStopIsNotCleanWithoutTheFirstSegment(t *testing.T) {
 	threeSegments(f, d).SetHighWatermark(6)
 	f.close(d)
 	f.must(f.disk.Remove(segmentPath("/a/t-0", 0, logSuffix)))
-	if d = f.open(); d.PreviousBrokerEpoch() != -1 || d.IntactSince() != -1 {
+	d = f.open()
+	if d.PreviousBrokerEpoch() != -1 || d.IntactSince() != -1 {
 		t.Errorf("clean with epoch %d and intact since %d, want -1 and -1", d.PreviousBrokerEpoch(), d.IntactSince())
 	}
 	d.SetBrokerEpoch(4)
@@ -167,13 +169,15 @@ func TestOwnChangesLeaveTheStopClean(t *testing.T) {
 	f.must(err)
 	f.must(copyAll(l, future))
 	f.close(d)
-	if d = f.open(); d.PreviousBrokerEpoch() != 3 || d.IntactSince() != 3 {
+	d = f.open()
+	if d.PreviousBrokerEpoch() != 3 || d.IntactSince() != 3 {
 		t.Fatalf("during a move: clean with epoch %d and intact since %d, want 3 and 3", d.PreviousBrokerEpoch(), d.IntactSince())
 	}
 	_, err = d.Promote("t", 0)
 	f.must(err)
 	f.disk.Kill()
-	if d = f.open(); d.IntactSince() != 3 || len(d.NotOpen()) > 0 {
+	d = f.open()
+	if d.IntactSince() != 3 || len(d.NotOpen()) > 0 {
 		t.Errorf("after a move: intact since %d with %v not open, want 3 and none", d.IntactSince(), d.NotOpen())
 	}
 }
@@ -190,7 +194,8 @@ func TestCopyOnARealDiskIsNotIntact(t *testing.T) {
 	if runtime.GOOS == "linux" {
 		want = 3
 	}
-	if d = f.open(); d.IntactSince() != want {
+	d = f.open()
+	if d.IntactSince() != want {
 		t.Errorf("intact since %d, want %d", d.IntactSince(), want)
 	}
 	f.close(d)

@@ -214,7 +214,8 @@ func TestDeleteLog(t *testing.T) {
 		if b, err := readFile(f.disk, "/a/recovery-point-offset-checkpoint"); err != nil || string(b) != "0\n0\n" {
 			t.Fatalf("%q %v", b, err)
 		}
-		if l = f.create(d, "t", 0); l.EndOffset() != 0 {
+		l = f.create(d, "t", 0)
+		if l.EndOffset() != 0 {
 			t.Fatal(l.EndOffset())
 		}
 		pass(61 * time.Second)

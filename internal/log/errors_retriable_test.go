@@ -31,14 +31,16 @@ func TestErrorsThatPass(t *testing.T) {
 					if !h.serving || !c.hits(op) {
 						return nil
 					}
-					if count++; count <= at || count > at+2 {
+					count++
+					if count <= at || count > at+2 {
 						return nil
 					}
 					where += fmt.Sprint(" ", op, " ", name)
 					return c.errno
 				}}
 				h.run()
-				if more = where != ""; t.Failed() {
+				more = where != ""
+				if t.Failed() {
 					t.Fatalf("access %d failed:%s", at, where)
 				}
 			}

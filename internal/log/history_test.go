@@ -67,7 +67,8 @@ func (h *history) hook(op vfs.Op, name string) error {
 	// The process does not end between a sync that fails and the note of it, which is the one write without a defence.
 	if h.fuse > 0 && !h.dead && !strings.HasSuffix(name, lockFile) {
 		h.fuse--
-		if h.dead = h.fuse == 0; h.dead && op == vfs.OpWrite {
+		h.dead = h.fuse == 0
+		if h.dead && op == vfs.OpWrite {
 			return &vfs.ShortWrite{N: h.rnd.IntN(100), Err: errPower}
 		}
 	}
@@ -112,7 +113,8 @@ func (h *history) start(lost bool) {
 	if err := h.d.Broken("t", 0); err != nil {
 		h.failf("the log does not open: %v", err)
 	}
-	if h.l = h.d.Get("t", 0); h.l == nil {
+	h.l = h.d.Get("t", 0)
+	if h.l == nil {
 		if h.flushed > 0 || !lost && h.acked > 0 {
 			h.failf("the log is gone; %d were flushed, %d acknowledged", h.flushed, h.acked)
 		}
@@ -175,7 +177,8 @@ func (h *history) step() {
 	case k == 10:
 		h.loseSync = true
 		err = h.l.Flush(h.end)
-		if h.loseSync = false; err == nil {
+		h.loseSync = false
+		if err == nil {
 			h.flushed = len(h.written)
 		}
 		h.note("flush with a disk that may fail: %v", err)

@@ -68,7 +68,8 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 
 	// A new epoch is another transaction, even while one of the old is open; an old epoch is refused.
 	ok(try(f.guard(l, 1, 0, 2), 0, 2))
-	if g = f.guard(l, 1, 1, 0); g == 0 {
+	g = f.guard(l, 1, 1, 0)
+	if g == 0 {
 		t.Fatal("no guard for a new epoch")
 	}
 	expectError(t, try(0, 1, 0), ErrInvalidTxnState)

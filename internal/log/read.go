@@ -49,7 +49,8 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 			slice, err = l.readSegments(list, offset, limit, maxBytes, atLeastOne)
 		}
 		if errors.Is(err, errReadAgain) {
-			if looks++; looks < maxReadAgain {
+			looks++
+			if looks < maxReadAgain {
 				continue
 			}
 			err = corrupt(l.dir, "offset %d: the records or their index change while they are read", offset)
@@ -120,7 +121,8 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	lo, hi, first := int64(0), size, s.base
 	if len(s.trust.damaged) > 0 {
 		var bad *Damage
-		if lo, hi, first, bad = s.trust.window(s.base, offset, size); bad != nil {
+		lo, hi, first, bad = s.trust.window(s.base, offset, size)
+		if bad != nil {
 			s.mu.Unlock()
 			return Slice{}, bad
 		}
@@ -129,7 +131,8 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	var entry offsetEntry
 	var indexed bool
 	known, isKnown := s.recent.at(offset-s.base, hi)
-	if isKnown = isKnown && int64(known.position) >= lo; isKnown {
+	isKnown = isKnown && int64(known.position) >= lo
+	if isKnown {
 		from = int64(known.position)
 	} else if s.loaded {
 		entry, indexed = s.idx.entry(offset - s.base)

@@ -27,7 +27,8 @@ func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
 		l.SetHighWatermark(2)
 		_, errStart := l.DeleteRecordsBefore(2)
 		_, errDelete := l.DeleteOldSegments()
-		if reopen(true); seed%4 < 2 {
+		reopen(true)
+		if seed%4 < 2 {
 			f.append(l, batch("kept"))
 			err = errors.Join(err, l.Flush(3))
 		}
@@ -37,7 +38,8 @@ func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
 		want := l.EndOffset()
 		f.fs = f.fs.(*vfs.Mem).Crash(rand.New(rand.NewPCG(seed, 1)))
 		f.opts.FS = f.fs
-		if reopen(false); l.EndOffset() != want {
+		reopen(false)
+		if l.EndOffset() != want {
 			t.Fatalf("seed %d: the log ends at %d, want %d", seed, l.EndOffset(), want)
 		}
 	}

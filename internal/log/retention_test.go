@@ -110,7 +110,8 @@ func TestDeleteRecords(t *testing.T) {
 	}
 	// A checkpoint that is ahead of the leader epochs is damaged: it hides nothing.
 	f.opts.LogStartOffset = 20
-	if l = f.open(); l.StartOffset() != 9 || l.EndOffset() != 10 {
+	l = f.open()
+	if l.StartOffset() != 9 || l.EndOffset() != 10 {
 		t.Fatal(l.StartOffset(), l.EndOffset())
 	}
 	// The segments were removed by hand: the log goes on where it is known to have been.

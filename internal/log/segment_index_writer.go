@@ -18,7 +18,8 @@ func (x *indexProgress) count(b record.Batch, sizeBytes int, base int64, interva
 	if ts := b.MaxTimestamp(); ts > x.maxTs.timestampMs {
 		x.maxTs = timeEntry{ts, last}
 	}
-	if due = x.sinceIndex > interval; due {
+	due = x.sinceIndex > interval
+	if due {
 		x.sinceIndex = 0
 	}
 	x.sinceIndex += sizeBytes

@@ -108,7 +108,8 @@ func (l *Logs) Keep() func() []byte {
 type lastLines struct{ text []byte }
 
 func (k *lastLines) Write(line []byte) (int, error) {
-	if k.text = append(k.text, line...); len(k.text) > 1<<20 {
+	k.text = append(k.text, line...)
+	if len(k.text) > 1<<20 {
 		_, k.text, _ = bytes.Cut(k.text[len(k.text)-1<<19:], []byte("\n"))
 	}
 	return len(line), nil

@@ -207,7 +207,8 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		}
 		resp = &peer.HelloResponse{Identity: who}
 	case h.Key == int16(kmsg.DescribeCluster) && h.Version == 0 && from.isDoctor && from.mayAsk():
-		if resp = g.describeProblems(body, from); resp == nil {
+		resp = g.describeProblems(body, from)
+		if resp == nil {
 			return nil
 		}
 	case h.Key == wire.ApiVersionsKey:
@@ -228,7 +229,8 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 		}
 		resp = r
 	default:
-		if resp = from.logIn(h, body); resp == nil {
+		resp = from.logIn(h, body)
+		if resp == nil {
 			return nil
 		}
 	}

@@ -234,7 +234,8 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 			req.CordonedLogDirs = append([][16]byte{}, cordoned...)
 		}
 	}
-	if req.WantFence = g.lostZooKeeper() && !shutdown; req.WantFence {
+	req.WantFence = g.lostZooKeeper() && !shutdown
+	if req.WantFence {
 		// A delayed request must not fence the broker after it has reconnected to ZooKeeper.
 		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
 		defer cancel()
@@ -299,7 +300,8 @@ func (g *Registration) heartbeats() {
 				fenced = resp.IsFenced
 				if before := warned; fenced && g.lostZooKeeper() {
 					// Keep the usual interval until ZooKeeper is back.
-					if warned, fenced = true, false; !before {
+					warned, fenced = true, false
+					if !before {
 						g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one; it leads no partition until it has reconnected")
 					}
 				} else {

@@ -95,7 +95,8 @@ func (f *Family) line(suffix string, l Labels, value []byte) {
 		b = make([]byte, 0, max(need, min(4*cap(b), maxChunk)))
 		f.chunks = append(f.chunks, nil)
 	}
-	if b = append(append(b, f.name...), suffix...); l != "" {
+	b = append(append(b, f.name...), suffix...)
+	if l != "" {
 		b = append(append(append(b, '{'), l...), '}')
 	}
 	f.chunks[len(f.chunks)-1] = append(append(append(b, ' '), value...), '\n')

@@ -56,7 +56,8 @@ func TestOrdersInZooKeeper(t *testing.T) {
 		kit.Eventually(t, func() error {
 			topics, err := adm.ListTopics(ctx, "moved")
 			if err == nil {
-				if p = topics["moved"].Partitions[0]; !holds(p) {
+				p = topics["moved"].Partitions[0]
+				if !holds(p) {
 					err = fmt.Errorf("%s: %+v", what, p)
 				}
 			}

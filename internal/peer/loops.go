@@ -109,7 +109,8 @@ func (c *Conn) answer(frame *wire.Frame) error {
 	}
 	p := c.pending[0]
 	c.pending[0] = pending{}
-	if c.pending = c.pending[1:]; len(c.pending) == 0 {
+	c.pending = c.pending[1:]
+	if len(c.pending) == 0 {
 		c.pending = nil
 		_ = c.net.SetReadDeadline(time.Time{})
 	} else {

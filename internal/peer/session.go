@@ -47,7 +47,8 @@ func (c *Conn) hold(b []byte, p pending) bool {
 	if key := kmsg.Key(p.resp.Key()); key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate {
 		return false
 	}
-	if c.held = append(c.held, heldRequest{b, p}); len(c.held) == 1 {
+	c.held = append(c.held, heldRequest{b, p})
+	if len(c.held) == 1 {
 		c.wg.Go(c.renew)
 	}
 	return true

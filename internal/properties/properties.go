@@ -156,7 +156,8 @@ func unescape(s string) (string, error) {
 		flush()
 		c := s[i]
 		if c == '\\' {
-			if i++; i == len(s) {
+			i++
+			if i == len(s) {
 				break
 			}
 			c = s[i]

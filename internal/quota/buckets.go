@@ -29,7 +29,8 @@ func (b *Buckets) Take(l Limits, w Window, c Client, tokens int, strict bool, no
 	}
 	it.tokens = min(it.tokens+limit*now.Sub(it.filled).Seconds(), full)
 	it.filled = now
-	if wait = milliseconds(-it.tokens / limit); strict && wait > 0 {
+	wait = milliseconds(-it.tokens / limit)
+	if strict && wait > 0 {
 		return wait, false
 	}
 	it.tokens -= float64(tokens)

@@ -36,7 +36,8 @@ func (r *Rate) Add(value float64, now time.Time) {
 		r.samples = append(r.samples, sample{start: now})
 	}
 	if now.Sub(r.samples[r.at].start) >= r.window.Width {
-		if r.at = (r.at + 1) % (r.window.Samples + 1); r.at == len(r.samples) {
+		r.at = (r.at + 1) % (r.window.Samples + 1)
+		if r.at == len(r.samples) {
 			r.samples = append(r.samples, sample{})
 		}
 		r.samples[r.at], r.others = sample{start: now}, 0

@@ -16,17 +16,20 @@ var (
 func TestRateAllowsBursts(t *testing.T) {
 	r := NewRate(kafkas)
 	for i := range 100 {
-		if r.Add(1, begin); r.Wait(10, begin) != 0 {
+		r.Add(1, begin)
+		if r.Wait(10, begin) != 0 {
 			t.Fatalf("value %d waits %v", i+1, r.Wait(10, begin))
 		}
 	}
 	for i := range 3 {
 		want := time.Duration(i+1) * 100 * time.Millisecond
-		if r.Add(1, begin); r.Wait(10, begin) != want {
+		r.Add(1, begin)
+		if r.Wait(10, begin) != want {
 			t.Errorf("value %d waits %v, want %v", 101+i, r.Wait(10, begin), want)
 		}
 	}
-	if r.Add(-3, begin); r.Wait(10, begin) != 0 {
+	r.Add(-3, begin)
+	if r.Wait(10, begin) != 0 {
 		t.Errorf("it waits %v for values that were taken back", r.Wait(10, begin))
 	}
 }

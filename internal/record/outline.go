@@ -21,7 +21,8 @@ func quickOutline(p []byte) (o outline, size int, ok bool) {
 	u, i = number(p, skip(p, i, u), maxVarint)
 	headers := signed(u)
 	for ; headers > 0 && i <= len(p); headers-- {
-		if u, i = number(p, i, maxVarint); signed(u) < 0 { // a header needs a key
+		u, i = number(p, i, maxVarint)
+		if signed(u) < 0 { // a header needs a key
 			return outline{}, 0, false
 		}
 		u, i = number(p, skip(p, i, u), maxVarint)

@@ -154,7 +154,8 @@ func (w *walker) number(limit int) int64 {
 		w.err = err
 		return 0
 	}
-	if w.left -= int64(n); w.left < 0 {
+	w.left -= int64(n)
+	if w.left < 0 {
 		w.fail(invalidf("record ends inside a number"))
 		return 0
 	}

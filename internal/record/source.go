@@ -85,13 +85,15 @@ func (s *source) read() error {
 	}
 	room := s.buf[len(s.buf):cap(s.buf)]
 	got, err := s.dec.Read(room)
-	if s.idle++; got > 0 || err != nil {
+	s.idle++
+	if got > 0 || err != nil {
 		s.idle = 0
 	} else if s.idle == maxIdleReads {
 		err = io.ErrNoProgress
 	}
 	s.buf = s.buf[:len(s.buf)+got]
-	if s.budget -= int64(got); s.budget < 0 {
+	s.budget -= int64(got)
+	if s.budget < 0 {
 		return fmt.Errorf("%w: decompressed payload exceeds its limit", ErrTooLarge)
 	}
 	if errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -125,7 +127,8 @@ func (s *source) skip(n int) error {
 	for {
 		have := min(n, len(s.buf)-s.pos)
 		s.pos += have
-		if n -= have; n == 0 {
+		n -= have
+		if n == 0 {
 			return nil
 		}
 		if s.eof {

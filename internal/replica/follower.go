@@ -35,7 +35,8 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 		f.p.roleMu.RUnlock()
 		return nil, nil, errRoleEnded
 	}
-	if l = f.p.log.Load(); l == nil {
+	l = f.p.log.Load()
+	if l == nil {
 		f.p.roleMu.RUnlock()
 		return nil, nil, f.p.errorf(ErrStorage)
 	}
@@ -92,7 +93,8 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 	if err := f.truncateAtHole(l); err != nil {
 		return err
 	}
-	if records = wholeBatches(records); len(records) > 0 {
+	records = wholeBatches(records)
+	if len(records) > 0 {
 		_, err := l.AppendFetched(records, f.epoch)
 		if errors.Is(err, log.ErrUnexpectedOffset) {
 			if err = appendAcrossStart(l, records, f.epoch, err); errors.Is(err, log.ErrUnexpectedOffset) {

@@ -116,7 +116,8 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 		m.preferDir(p.topic, p.index, dir) // for the next attempt
 	}
 	if errors.Is(err, log.ErrExists) {
-		if l = m.o.Dirs.Get(p.topic, p.index); l != nil {
+		l = m.o.Dirs.Get(p.topic, p.index)
+		if l != nil {
 			return l, nil
 		}
 	}

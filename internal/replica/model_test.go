@@ -306,7 +306,8 @@ func (m *model) copyAnew(id int32) {
 		return
 	}
 	p := m.partition(id, "t")
-	if m.brokers[id].manager.copyAgain(p, l); p.Log() != l {
+	m.brokers[id].manager.copyAgain(p, l)
+	if p.Log() != l {
 		m.anew++
 		delete(m.damaged, id)
 		delete(m.highest, id)

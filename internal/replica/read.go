@@ -110,7 +110,8 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 		return res, p.errorf(ErrMovedToTier)
 	}
 	if o.Client != nil {
-		if res.Preferred = ld.preferredReplica(o.Client, o.Offset); res.Preferred != nil {
+		res.Preferred = ld.preferredReplica(o.Client, o.Offset)
+		if res.Preferred != nil {
 			return res, nil
 		}
 	}
@@ -182,7 +183,8 @@ func (p *Partition) IsReadable(o *ReadOptions) bool {
 
 // readable returns the log and the offset up to which it may be read; -1 if it cannot be read here.
 func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
-	if l = p.following(o); l == nil {
+	l = p.following(o)
+	if l == nil {
 		ld, err := p.lead(NoEpoch)
 		if err != nil {
 			return nil, -1

@@ -110,7 +110,8 @@ func (m *Manager) turn(p *Partition) (r *repairing, now bool) {
 	if m.repairs.under == nil {
 		m.repairs.under = make(map[partitionKey]*repairing)
 	}
-	if r = m.repairs.under[p.key()]; r == nil {
+	r = m.repairs.under[p.key()]
+	if r == nil {
 		r = &repairing{}
 		m.repairs.under[p.key()] = r
 	}
@@ -212,7 +213,8 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 			return err
 		}
 		// An answer also ends at the end of a segment of the other replica.
-		if next = endOf(whole, next); len(whole) == 0 || next >= highWatermark {
+		next = endOf(whole, next)
+		if len(whole) == 0 || next >= highWatermark {
 			return fmt.Errorf("%w: only %d bytes from offset %d on", errShort, len(records), d.Offset)
 		}
 	}
@@ -271,7 +273,8 @@ func askRange(ctx context.Context, remote Remote, p *Partition, offset int64, by
 			a.err = errProtocol
 		default:
 			got := &resp.Topics[0].Partitions[0]
-			if a.err = kerr.ErrorForCode(got.ErrorCode); a.err == nil {
+			a.err = kerr.ErrorForCode(got.ErrorCode)
+			if a.err == nil {
 				a.records, a.highWatermark = slices.Clone(got.RecordBatches), got.HighWatermark
 			}
 		}

@@ -56,7 +56,8 @@ func TestQuotaModel(t *testing.T) {
 func TestQuotaWithoutLimit(t *testing.T) {
 	q := newQuota(11, time.Second)
 	q.record(math.MaxInt32, time.UnixMilli(1))
-	if q.setLimit(unlimited); q.exceeded(time.UnixMilli(1)) || q.wait(time.UnixMilli(1)) != 0 {
+	q.setLimit(unlimited)
+	if q.exceeded(time.UnixMilli(1)) || q.wait(time.UnixMilli(1)) != 0 {
 		t.Error("exceeded without a limit")
 	}
 }

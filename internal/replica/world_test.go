@@ -287,7 +287,8 @@ func (w *world) alter(_ context.Context, req *kmsg.AlterPartitionRequest, done f
 	lost := w.alterLost
 	if w.alterBy != nil {
 		var fail bool
-		if fail, lost = w.alterBy(req.BrokerID); fail {
+		fail, lost = w.alterBy(req.BrokerID)
+		if fail {
 			done(nil, errors.New("the controller cannot be reached"))
 			return
 		}

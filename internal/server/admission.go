@@ -20,7 +20,8 @@ func (s *Server) admit(c *Conn) bool {
 	refused, delay := s.await(c, now), time.Duration(0)
 	if refused == "" {
 		now = time.Now()
-		if delay = s.quotas.countAddress(c.listener, c.host[1:], now); delay > 0 {
+		delay = s.quotas.countAddress(c.listener, c.host[1:], now)
+		if delay > 0 {
 			refused = "the address exceeds its connection_creation_rate"
 		} else if quota, ok := s.quotas.add(c.listener, c.host[1:]); ok {
 			c.quota = quota

@@ -105,7 +105,8 @@ func (q *connQuotas) open(name string) {
 // close removes a listener. Its connections may still be open.
 func (q *connQuotas) close(name string) {
 	if l := q.listeners[name]; l != nil {
-		if l.open--; l.open == 0 {
+		l.open--
+		if l.open == 0 {
 			delete(q.listeners, name)
 		}
 	}
@@ -199,7 +200,8 @@ func (q *connQuotas) add(listener, ip string) (l *listenerQuota, ok bool) {
 func (q *connQuotas) remove(l *listenerQuota, ip string) {
 	q.total--
 	l.count--
-	if q.byIP[ip]--; q.byIP[ip] == 0 {
+	q.byIP[ip]--
+	if q.byIP[ip] == 0 {
 		delete(q.byIP, ip)
 	}
 }

@@ -282,7 +282,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 		frame.Release()
 		return err
 	}
-	if c.clientID = h.ClientID; h.Key != c.postponedKey {
+	c.clientID = h.ClientID
+	if h.Key != c.postponedKey {
 		c.RunPostponed()
 	}
 	work := c.startWork()

@@ -180,7 +180,8 @@ func (r *Request) refuseVersion(api *API) {
 func (r *Request) finish(out outgoing) {
 	r.observe(nil)
 	if s := r.Conn.server; r.began != 0 {
-		if s.reached(&s.stats.of(r.Key).Answered, r.began); !r.pooled {
+		s.reached(&s.stats.of(r.Key).Answered, r.began)
+		if !r.pooled {
 			s.stats.Responses.Add(1)
 			s.stats.Sent.Add(int64(len(out.head)))
 		}

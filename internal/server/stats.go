@@ -66,7 +66,8 @@ func (s *Server) Connections() (byListener, muted map[string]int) {
 		byListener[name] = 0
 	}
 	for c := range s.conns {
-		if byListener[c.listener]++; c.mutedUntil.Load() > now {
+		byListener[c.listener]++
+		if c.mutedUntil.Load() > now {
 			muted[*c.mutedAs.Load()]++
 		}
 	}

@@ -28,7 +28,8 @@ func (c *Conn) write() {
 			return
 		}
 		var began time.Duration
-		if c.writes++; c.writes%sampleEvery == 1 {
+		c.writes++
+		if c.writes%sampleEvery == 1 {
 			began = time.Since(c.server.began)
 		}
 		err := c.out.replies(batch)

@@ -168,10 +168,12 @@ func (q *poll) acquire(ready []*visit, out []Fetched) []Fetched {
 		p := ready[0].p
 		g.Ranges = nil
 		f := Fetched{TopicPartition: TopicPartition{p.key.TopicID, p.key.Partition}}
-		if f.Records, f.Err = p.read(&g, left, left == q.MaxBytes); f.Err == nil {
+		f.Records, f.Err = p.read(&g, left, left == q.MaxBytes)
+		if f.Err == nil {
 			f.Ranges = g.Ranges
 		}
-		if left -= len(f.Records); f.Err != nil || f.Ranges != nil {
+		left -= len(f.Records)
+		if f.Err != nil || f.Ranges != nil {
 			out = append(out, f)
 			ready[0].delivered = true
 		}

@@ -99,7 +99,8 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if extents != nil {
 			return res.Slice, extents, nil
 		}
-		if res.Slice.Close(); err != nil {
+		res.Slice.Close()
+		if err != nil {
 			return log.Slice{}, nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
 		}
 		previous = offset

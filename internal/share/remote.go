@@ -66,7 +66,8 @@ func (m *Manager) State(ctx context.Context, e sharestate.Event) sharestate.Resu
 		if !lags && r.Err != kerr.CoordinatorNotAvailable && r.Err != kerr.NotCoordinator && r.Err != kerr.CoordinatorLoadInProgress {
 			return r
 		}
-		if clock.Sleep(ctx, pause); ctx.Err() != nil {
+		clock.Sleep(ctx, pause)
+		if ctx.Err() != nil {
 			return r
 		}
 	}

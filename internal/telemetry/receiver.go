@@ -138,7 +138,8 @@ func (r *Receiver) Receive(c Client, req *kmsg.PushTelemetryRequest, maxBytes in
 		err = kerr.UnknownSubscriptionID
 	}
 	in.TimeMs, in.mayPush, in.terminating = nowMs, false, req.Terminating && err == nil
-	if in.mustAsk = err == kerr.UnknownSubscriptionID || err == kerr.UnsupportedCompressionType; err == nil && len(in.metrics) > 0 {
+	in.mustAsk = err == kerr.UnknownSubscriptionID || err == kerr.UnsupportedCompressionType
+	if err == nil && len(in.metrics) > 0 {
 		r.bytes += cap(metrics) - cap(in.Metrics)
 		in.Metrics = metrics
 	}

@@ -85,7 +85,8 @@ func orderFor(c *Client, all []Subscription) order {
 		}
 	}
 	slices.Sort(o.metrics)
-	if o.metrics = slices.Compact(o.metrics); slices.Contains(o.metrics, "*") {
+	o.metrics = slices.Compact(o.metrics)
+	if slices.Contains(o.metrics, "*") {
 		o.metrics = []string{"*"}
 	}
 	o.id = int32(crc32.ChecksumIEEE(fmt.Appendf(nil, "%q %d %s", o.metrics, o.intervalMs, c.Instance)))

@@ -193,7 +193,8 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 func (s *Server) fill(ctx context.Context, page *metrics.Page) {
 	s.scraping.Lock()
 	defer s.scraping.Unlock()
-	if metrics.Process(page); !s.closed {
+	metrics.Process(page)
+	if !s.closed {
 		s.o.Metrics(ctx, page)
 	}
 }

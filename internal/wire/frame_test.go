@@ -122,7 +122,8 @@ func TestBorrowedFrames(t *testing.T) {
 	reads := 0
 	in := append(append(frame(10), frame(20)...), frame(5)[:6]...)
 	fr := NewFrameReader(readerFunc(func(p []byte) (int, error) {
-		if reads++; reads > 1 {
+		reads++
+		if reads > 1 {
 			return 0, io.EOF
 		}
 		return copy(p, in), nil
@@ -215,7 +216,8 @@ func FuzzFrameReader(f *testing.F) {
 			if err != nil {
 				break
 			}
-			if total += 4 + len(fm.Bytes); total > len(in) {
+			total += 4 + len(fm.Bytes)
+			if total > len(in) {
 				t.Fatal("more was read than there is")
 			}
 			fm.Release()

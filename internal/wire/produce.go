@@ -77,7 +77,8 @@ func (d *produceDecoder) count(memory, least int) int {
 		d.fail(fmt.Errorf("%w: array of %d elements, but %d bytes left", errShort, n, len(d.b)))
 		return 0
 	}
-	if d.memory += n*memory + sliceGrain; d.memory > maxDecoded {
+	d.memory += n*memory + sliceGrain
+	if d.memory > maxDecoded {
 		d.fail(fmt.Errorf("decodes to more than %d bytes", maxDecoded))
 		return 0
 	}

@@ -15,7 +15,8 @@ type socket struct {
 }
 
 func (s *socket) Read(p []byte) (int, error) {
-	if s.reads++; len(s.rest) == 0 {
+	s.reads++
+	if len(s.rest) == 0 {
 		return 0, io.EOF
 	}
 	n := copy(p[:min(len(p), s.piece())], s.rest)

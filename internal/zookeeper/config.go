@@ -137,7 +137,8 @@ func (r *reader) parse(java map[string]string) (*Config, error) {
 		ContainerUnused:   r.millis("znode.container.maxNeverUsedIntervalMs", 0, 0),
 	}
 	for _, w := range strings.Split(r.text("4lw.commands.whitelist"), ",") {
-		if w = strings.TrimSpace(w); w != "" {
+		w = strings.TrimSpace(w)
+		if w != "" {
 			c.Whitelist = append(c.Whitelist, w)
 		}
 	}

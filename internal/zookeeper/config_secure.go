@@ -143,7 +143,8 @@ func (r *reader) requiredSchemes(s *Secure) {
 		return
 	}
 	for scheme := range strings.SplitSeq(schemes, ",") {
-		if scheme = strings.TrimSpace(scheme); scheme != "" {
+		scheme = strings.TrimSpace(scheme)
+		if scheme != "" {
 			s.RequiredSchemes = append(s.RequiredSchemes, scheme)
 		}
 	}

@@ -81,7 +81,8 @@ server.1=localhost:2888:3888
 	if len(c.Warnings) != 0 {
 		t.Error(c.Warnings)
 	}
-	if c.Warnings = nil; !reflect.DeepEqual(*c, want) {
+	c.Warnings = nil
+	if !reflect.DeepEqual(*c, want) {
 		t.Errorf("%+v, want %+v", *c, want)
 	}
 }

@@ -305,7 +305,8 @@ func (c *conn) write() {
 		if wake {
 			c.s.post(event{kind: evDrained, c: c})
 		}
-		if spare = nil; cap(b) <= readStepBytes {
+		spare = nil
+		if cap(b) <= readStepBytes {
 			spare = b
 		}
 	}

@@ -270,7 +270,8 @@ func TestLinearizable(t *testing.T) {
 						history = append(history, op)
 						mu.Unlock()
 					}
-					if done.Add(1); err != nil {
+					done.Add(1)
+					if err != nil {
 						return
 					}
 				}

@@ -40,7 +40,8 @@ func (c *secureConn) begin() (subject string, err error) {
 		return "", err
 	}
 	if first[0] != firstTLSByte {
-		if c.stream = (&replay{c.Conn, first}); c.port.optional {
+		c.stream = (&replay{c.Conn, first})
+		if c.port.optional {
 			return "", c.SetDeadline(time.Time{})
 		}
 		return "", errNoTLS

@@ -256,7 +256,8 @@ func (s *Server) dropped(c *conn) {
 	defer s.mu.Unlock()
 	delete(s.open, c)
 	addr := c.remote.Addr()
-	if s.clients[addr]--; s.clients[addr] <= 0 {
+	s.clients[addr]--
+	if s.clients[addr] <= 0 {
 		delete(s.clients, addr)
 	}
 }

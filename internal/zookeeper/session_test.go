@@ -175,7 +175,8 @@ func TestExpiryQueue(t *testing.T) {
 		}
 	}
 	for ; len(e.at) > 0; now += 100 {
-		if e.due(now); now > 62_000 {
+		e.due(now)
+		if now > 62_000 {
 			t.Fatal("it lives for ever")
 		}
 	}

@@ -130,7 +130,8 @@ func rootCertificates() (text []byte) {
 func (s *source) chart() ([]byte, error) {
 	t := s.files.only("packaging/helm")
 	for i, f := range t {
-		if t[i].path = strings.TrimPrefix(f.path, "packaging/helm/"); t[i].path == "gregor/Chart.yaml" {
+		t[i].path = strings.TrimPrefix(f.path, "packaging/helm/")
+		if t[i].path == "gregor/Chart.yaml" {
 			t[i].data = bytes.ReplaceAll(f.data, []byte("0.0.0"), []byte(s.version))
 		}
 	}

@@ -25,7 +25,8 @@ func readSource() (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.version, s.commit, _ = strings.Cut(described, " "); s.version == "unknown" {
+	s.version, s.commit, _ = strings.Cut(described, " ")
+	if s.version == "unknown" {
 		return nil, errors.New("git cannot read this directory; build packages in a clone that belongs to you")
 	}
 	date, err := output(nil, "git", "log", "-1", "--no-show-signature", "--format=%ct")

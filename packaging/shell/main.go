@@ -62,7 +62,8 @@ func sh(args []string) error {
 func splitOptions(args []string) (options []string, inline bool, rest []string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		letters := args[0][1:]
-		if args = args[1:]; letters == "-" {
+		args = args[1:]
+		if letters == "-" {
 			break
 		}
 		for _, letter := range letters {

@@ -45,7 +45,8 @@ func readCommands(runner *interp.Runner, show func(string)) (status error) {
 			continue
 		}
 		for _, s := range statements {
-			if status = runner.Run(context.Background(), s); runner.Exited() {
+			status = runner.Run(context.Background(), s)
+			if runner.Exited() {
 				return status
 			}
 		}

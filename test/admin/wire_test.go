@@ -146,7 +146,8 @@ func tidy(v any) any {
 				}
 				continue
 			}
-			if e = tidy(e); e != nil {
+			e = tidy(e)
+			if e != nil {
 				out[k] = e
 			}
 		}

@@ -87,7 +87,8 @@ func join(t *testing.T, addr, kind, topic string) (leave func()) {
 	var epoch int32
 	kit.Eventually(t, func() error {
 		next, assigned, code := heartbeat(epoch)
-		if epoch = max(0, next); !assigned {
+		epoch = max(0, next)
+		if !assigned {
 			return fmt.Errorf("the %s member has no partition: %v", kind, kerr.ErrorForCode(code))
 		}
 		return nil

@@ -142,7 +142,8 @@ func (s *script) batch(b record.Batch) string {
 		if err != nil {
 			return out + " " + err.Error()
 		}
-		if last = r.Offset; len(offsets) < 4 {
+		last = r.Offset
+		if len(offsets) < 4 {
 			offsets = append(offsets, fmt.Sprint(last))
 		}
 	}

@@ -63,7 +63,8 @@ func fetchScene(s *script) {
 	with("isolation level 2", func(r *kmsg.FetchRequest) { r.IsolationLevel = 2 })
 	s.everyFetch("by a replica that is none", func(v int16) string {
 		req := s.fetchRequest(from{topic: topic, offset: 7})
-		if req.ReplicaID = 5; v >= 15 {
+		req.ReplicaID = 5
+		if v >= 15 {
 			req.ReplicaState.ID = 5
 		}
 		return s.fetchAs(v, req)
@@ -114,7 +115,8 @@ func fetchWaits(s *script) {
 		s.t.Helper()
 		s.everyFetch(what, func(v int16) string {
 			req := s.fetchRequest(parts...)
-			if req.MinBytes = minBytes; minBytes > 1<<20 {
+			req.MinBytes = minBytes
+			if minBytes > 1<<20 {
 				req.MaxBytes = size
 			}
 			return s.waits(v, wait, req)

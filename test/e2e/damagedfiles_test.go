@@ -123,7 +123,8 @@ func TestDamagedFiles(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if b = harms[harm](b); b == nil {
+			b = harms[harm](b)
+			if b == nil {
 				err = os.Remove(path)
 			} else {
 				err = os.WriteFile(path, b, 0o644)

@@ -60,7 +60,8 @@ func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 		if err != nil {
 			return err
 		}
-		if id = m.ControllerID; id < 0 || id == not {
+		id = m.ControllerID
+		if id < 0 || id == not {
 			return fmt.Errorf("the controller is %d", id)
 		}
 		return nil

@@ -79,7 +79,8 @@ func ask[R kmsg.Response](r *reader, id int32, req kmsg.Request) (resp R) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Second/2)
 	defer cancel()
 	if r.conns[id] == nil {
-		if r.conns[id], _ = raw.Dial(ctx, r.c.seeds()[id-1]); r.conns[id] == nil {
+		r.conns[id], _ = raw.Dial(ctx, r.c.seeds()[id-1])
+		if r.conns[id] == nil {
 			return resp
 		}
 	}
@@ -121,7 +122,8 @@ func (r *reader) heartbeat() {
 	r.locked(func() {
 		for _, p := range r.owned {
 			o := ownership{r.group, r.epoch, p}
-			if r.owners[o] = cmp.Or(r.owners[o], r.id); r.owners[o] != r.id && r.group != shareGroup {
+			r.owners[o] = cmp.Or(r.owners[o], r.id)
+			if r.owners[o] != r.id && r.group != shareGroup {
 				r.t.Errorf("%+v has two owners: %s and %s", o, r.owners[o], r.id)
 			}
 		}
@@ -214,7 +216,8 @@ func (r *reader) share(p int32) {
 		Version: 2, GroupID: &r.group, MemberID: &r.id, ShareSessionEpoch: r.sessions[id], MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500,
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: r.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: p}}}},
 	})
-	if r.sessions[id]++; resp == nil || resp.ErrorCode != 0 {
+	r.sessions[id]++
+	if resp == nil || resp.ErrorCode != 0 {
 		r.sessions[id] = 0
 		return
 	}
@@ -259,7 +262,8 @@ func (r *reader) acknowledge(id int32, got *kmsg.ShareFetchResponseTopicPartitio
 	resp := ask[*kmsg.ShareAcknowledgeResponse](r, id, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: &r.group, MemberID: &r.id, ShareSessionEpoch: r.sessions[id],
 		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: r.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}}})
 	confirmed := 0
-	switch r.sessions[id]++; {
+	r.sessions[id]++
+	switch {
 	case resp == nil:
 	case resp.ErrorCode != 0, resp.Topics[0].Partitions[0].ErrorCode == kerr.InvalidRecordState.Code:
 		return

@@ -47,7 +47,8 @@ func (v *view) add(r *kgo.Record) error {
 		}
 		return nil
 	}
-	if v.moves[name] = append(v.moves[name], int(n)); len(v.moves[name]) > 2 {
+	v.moves[name] = append(v.moves[name], int(n))
+	if len(v.moves[name]) > 2 {
 		return fmt.Errorf("%s: transfer %s has the records %v", place, name, v.moves[name])
 	}
 	if first, ok := v.pending[name]; ok {

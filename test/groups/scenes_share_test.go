@@ -139,7 +139,8 @@ func shareIsolation(s *script) {
 	producer := kit.Client(s.t, s.addr, kgo.TransactionalID(s.group))
 	for i := range 3 { // aborted, committed, open
 		err := producer.BeginTransaction()
-		if kit.Produce(s.t, producer, &kgo.Record{Topic: s.topic}); i < 2 {
+		kit.Produce(s.t, producer, &kgo.Record{Topic: s.topic})
+		if i < 2 {
 			err = errors.Join(err, producer.EndTransaction(kit.Context(s.t), i == 1))
 		}
 		if err != nil {

@@ -273,7 +273,8 @@ func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string)
 			await(t, fmt.Sprintf("the group has read %s-%d", topic, id), func(context.Context) error {
 				l.mu.Lock()
 				defer l.mu.Unlock()
-				if read = l.read[loadPartition{topic, id}]; !slices.Contains(read, strconv.Itoa(len(rounds)-1)) {
+				read = l.read[loadPartition{topic, id}]
+				if !slices.Contains(read, strconv.Itoa(len(rounds)-1)) {
 					return fmt.Errorf("%d records of %d rounds", len(read), len(rounds))
 				}
 				return nil

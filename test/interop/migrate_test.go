@@ -36,7 +36,8 @@ func TestMigration(t *testing.T) {
 	// Each node stops while the other two must elect a leader and commit, whatever they run.
 	switchTo := func(program string, until int) {
 		migrate(t, func(action string, id int) bool {
-			if load.progress(); steps == until {
+			load.progress()
+			if steps == until {
 				return false
 			}
 			steps++
@@ -111,7 +112,8 @@ func TestMigrationToNewNodes(t *testing.T) {
 			m := map[int]*machine{1: old, 11: broker}[id]
 			roles := map[string]string{"join 11": "broker", "leave 1": "controller", "join 1": "broker,controller"}[done[len(done)-1]]
 			if action == "join" || action == "leave" {
-				if m.stop(syscall.SIGTERM); roles != "" {
+				m.stop(syscall.SIGTERM)
+				if roles != "" {
 					m.configure(roles, quorum)
 					m.start(program)
 				}

@@ -38,7 +38,8 @@ func TestMixedCluster(t *testing.T) {
 		}
 		start()
 		t.Cleanup(func() {
-			if theirs.Kill(); t.Failed() {
+			theirs.Kill()
+			if t.Failed() {
 				t.Logf("Apache Kafka wrote:\n%s", theirs.Log())
 			}
 		})
@@ -66,7 +67,8 @@ func TestMixedCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			if theirs.Kill(); t.Failed() {
+			theirs.Kill()
+			if t.Failed() {
 				t.Logf("Apache Kafka wrote:\n%s", theirs.Log())
 			}
 		})

@@ -105,7 +105,8 @@ func TestGroupsChangeHands(t *testing.T) {
 		if gone, err := kadm.NewClient(cl).DeleteGroups(kit.Context(t), "consumer-gone", "share-gone", "streams-gone"); err != nil || gone.Error() != nil {
 			t.Fatal(err, gone)
 		}
-		if before = describe(); strings.Contains(s.Log(), "ERROR org.apache.kafka.coordinator") {
+		before = describe()
+		if strings.Contains(s.Log(), "ERROR org.apache.kafka.coordinator") {
 			t.Error("Apache Kafka complains about our records")
 		}
 		if err := s.Stop(); err != nil {

@@ -173,7 +173,8 @@ func zkSame(t *testing.T, what string, want, got []string) {
 		its, not []string
 	}{{"want", want, got}, {"got ", got, want}} {
 		for _, line := range one.its {
-			if shown++; !slices.Contains(one.not, line) && shown < 1000 {
+			shown++
+			if !slices.Contains(one.not, line) && shown < 1000 {
 				t.Errorf("%s, of %d nodes wanted and %d there:\n  %s %s", what, len(want), len(got), one.who, line)
 				shown += 300
 			}

@@ -59,7 +59,8 @@ func (g *zkRandom) step() {
 		for range 1 + g.r.IntN(8) {
 			r := g.request(name)
 			// Until a setACL is committed, Apache's server checks the writes behind it against the old ACL.
-			if all = append(all, r); r.Op == zk.OpSetACL {
+			all = append(all, r)
+			if r.Op == zk.OpSetACL {
 				g.s.burst(name, all...)
 				all = nil
 			}

@@ -125,7 +125,8 @@ func sampleText(field string) string {
 
 // errorsIn returns the names of all errors in a response.
 func errorsIn(v reflect.Value) (names []string) {
-	switch v = reflect.Indirect(v); v.Kind() {
+	v = reflect.Indirect(v)
+	switch v.Kind() {
 	case reflect.Slice:
 		for _, element := range v.Seq2() {
 			names = append(names, errorsIn(element)...)

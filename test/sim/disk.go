@@ -60,7 +60,8 @@ func (d *disk) change(name string) error {
 		return fs.ErrClosed
 	}
 	if d.fuse > 0 && !d.quiet && strings.HasPrefix(name, d.fuseDir) {
-		if d.fuse--; d.fuse == 0 {
+		d.fuse--
+		if d.fuse == 0 {
 			d.dead = true
 			d.diedAt = name
 			panic(died{d})

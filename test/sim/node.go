@@ -164,7 +164,8 @@ func (p *process) poke() {
 		lives := p.n.guard(func() {
 			first := p.n.c.w.rnd.IntN(3)
 			for i := range 3 {
-				if did = p.step((first + i) % 3); did != "" {
+				did = p.step((first + i) % 3)
+				if did != "" {
 					return
 				}
 			}

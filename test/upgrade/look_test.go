@@ -156,7 +156,8 @@ func (s *survey) transactions() {
 	s.check(err)
 	delete(all, loadName)
 	for id, x := range all {
-		if s.check(x.Err); strings.HasPrefix(x.State, "Prepare") {
+		s.check(x.Err)
+		if strings.HasPrefix(x.State, "Prepare") {
 			s.check(fmt.Errorf("transaction %s is in %s", id, x.State))
 		}
 		s.say("transaction %s %s %d/%d %d %v", id, x.State, x.ProducerID, x.ProducerEpoch, x.TimeoutMillis, x.Topics.Sorted())

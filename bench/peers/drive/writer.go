@@ -155,7 +155,8 @@ func (w *driven) closed(ctx context.Context, inFlight int) error {
 		if err := w.take(sent[i]); err != nil {
 			return err
 		}
-		if sent[i] = time.Now(); !sent[i].Before(w.end) || ctx.Err() != nil {
+		sent[i] = time.Now()
+		if !sent[i].Before(w.end) || ctx.Err() != nil {
 			return nil
 		}
 		if err := w.Send(sent[i]); err != nil {

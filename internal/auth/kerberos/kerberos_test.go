@@ -90,7 +90,8 @@ func TestLogin(t *testing.T) {
 	for damaged := range sent {
 		step := 0
 		user, err := play(annWith(t, "right", "kafka/host", realm, time.Hour), a.Begin(), func(m []byte) {
-			if step++; step == damaged+1 {
+			step++
+			if step == damaged+1 {
 				m[len(m)-1] ^= 1
 			}
 		})

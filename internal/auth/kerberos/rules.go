@@ -26,7 +26,8 @@ var ruleSyntax = regexp.MustCompile(`^RULE:\[([12]):([^\]]*)\](?:\(([^)]*)\))?(?
 
 func parseRules(list string) (rules []rule, err error) {
 	for text := range strings.SplitSeq(cmp.Or(list, "DEFAULT"), ",") {
-		if text = strings.TrimSpace(text); text == "DEFAULT" {
+		text = strings.TrimSpace(text)
+		if text == "DEFAULT" {
 			rules = append(rules, rule{})
 			continue
 		}
@@ -42,7 +43,8 @@ func parseRules(list string) (rules []rule, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", rulesKey, err)
 		}
-		if r.replace = from.ReplaceFirst; m[6] != "" {
+		r.replace = from.ReplaceFirst
+		if m[6] != "" {
 			r.replace = from.Replace
 		}
 		rules = append(rules, r)

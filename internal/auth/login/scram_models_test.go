@@ -96,7 +96,8 @@ func TestAnswersToStrangersDependOnNoPassword(t *testing.T) {
 	if ids != otherIDs {
 		t.Error("the answers for unknown tokens depend on delegation.token.secret.key")
 	}
-	if otherUsers, _ = answers("other", "one"); users == otherUsers {
+	otherUsers, _ = answers("other", "one")
+	if users == otherUsers {
 		t.Error("the answers for unknown users can be computed without the id of the cluster")
 	}
 }

@@ -48,7 +48,8 @@ func (p provider) token(t testing.TB, changes jwt.MapClaims) string {
 	now := time.Now().Unix()
 	claims := jwt.MapClaims{"sub": "alice", "iss": "https://login", "aud": []string{"other", "kafka"}, "iat": now, "exp": now + 3600}
 	for name, value := range changes {
-		if claims[name] = value; value == nil {
+		claims[name] = value
+		if value == nil {
 			delete(claims, name)
 		}
 	}
@@ -262,7 +263,8 @@ func TestSource(t *testing.T) {
 		t.Errorf("the last token is gone: %v", err)
 	}
 	next := newSource()
-	if next.Keep(s); next.token != second {
+	next.Keep(s)
+	if next.token != second {
 		t.Error("a new connection forgets the token")
 	}
 	s.window, s.renew = 0.8, time.Time{}

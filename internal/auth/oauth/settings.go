@@ -45,7 +45,8 @@ func (s Settings) get(name string) string {
 
 func (s Settings) list(name string) (list []string) {
 	for item := range strings.SplitSeq(s.get(name), ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			list = append(list, item)
 		}
 	}

@@ -68,7 +68,8 @@ func (c *signed) check(token string, now time.Time) (user string, expires time.T
 		return "", expires, err
 	}
 	user, _ = claims[c.sub].(string)
-	if user = strings.TrimSpace(user); user == "" {
+	user = strings.TrimSpace(user)
+	if user == "" {
 		return "", expires, fmt.Errorf("the token does not say whose it is (claim %s)", c.sub)
 	}
 	return user, until.Time, nil

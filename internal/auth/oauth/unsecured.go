@@ -107,7 +107,8 @@ func (u *unsecured) check(token string, now time.Time) (user string, expires tim
 	if err := u.expected.check(claims); err != nil {
 		return "", expires, err
 	}
-	if user, _ = claims[u.sub].(string); strings.TrimSpace(user) == "" {
+	user, _ = claims[u.sub].(string)
+	if strings.TrimSpace(user) == "" {
 		return "", expires, fmt.Errorf("the token does not say whose it is (claim %s)", u.sub)
 	}
 	return user, expires, nil

@@ -38,7 +38,8 @@ func directives(message []byte) (map[string]string, error) {
 			return values, nil
 		}
 		name, after, ok := strings.Cut(rest, "=")
-		if name = strings.ToLower(strings.TrimSpace(name)); !ok || name == "" || strings.ContainsAny(name, `", `) {
+		name = strings.ToLower(strings.TrimSpace(name))
+		if !ok || name == "" || strings.ContainsAny(name, `", `) {
 			return nil, fmt.Errorf("%w: a directive has no name or no value", errDigest)
 		}
 		value, after, err := directiveValue(strings.TrimLeft(after, " \t\r\n"))
@@ -70,7 +71,8 @@ func directiveValue(text string) (value, rest string, err error) {
 			}
 			return b.String(), rest, nil
 		case '\\':
-			if i++; i == len(text) {
+			i++
+			if i == len(text) {
 				continue
 			}
 		}

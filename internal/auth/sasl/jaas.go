@@ -53,7 +53,8 @@ func ParseJAASFile(text string) (map[string][]LoginModule, error) {
 		if _, twice := sections[name]; twice {
 			return nil, p.errorf("a section is there twice")
 		}
-		if p.next(); p.kind != '{' {
+		p.next()
+		if p.kind != '{' {
 			return nil, p.errorf("a { must follow the name of a section")
 		}
 		var modules []LoginModule
@@ -64,7 +65,8 @@ func ParseJAASFile(text string) (map[string][]LoginModule, error) {
 			}
 			modules = append(modules, m)
 		}
-		if p.next(); p.kind != ';' {
+		p.next()
+		if p.kind != ';' {
 			return nil, p.errorf("a section must end with };")
 		}
 		p.next()
@@ -119,10 +121,12 @@ func (p *jaasParser) module() (LoginModule, error) {
 		if !p.isText() {
 			return m, p.errorf(`an option such as username="alice" must stand here, or a semicolon at the end`)
 		}
-		if p.next(); p.kind != '=' {
+		p.next()
+		if p.kind != '=' {
 			return m, p.errorf("an equals sign must follow the name of an option; a value with blanks or quotes must be in quotes")
 		}
-		if p.next(); !p.isText() {
+		p.next()
+		if !p.isText() {
 			return m, p.errorf("an option has no value")
 		}
 		m.Options[name] = p.value
@@ -170,11 +174,13 @@ func (p *jaasParser) skip() {
 		case rest[0] <= ' ':
 			end = 1
 		case strings.HasPrefix(rest, "/*"):
-			if end = strings.Index(rest[2:], "*/") + 4; end < 4 {
+			end = strings.Index(rest[2:], "*/") + 4
+			if end < 4 {
 				end = len(rest)
 			}
 		case strings.HasPrefix(rest, "//"), rest[0] == '/' && p.kind != '=': // a value may be a path without quotes, which Java does not allow
-			if end = strings.IndexAny(rest, "\r\n"); end < 0 {
+			end = strings.IndexAny(rest, "\r\n")
+			if end < 0 {
 				end = len(rest)
 			}
 		default:

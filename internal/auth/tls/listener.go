@@ -146,7 +146,8 @@ func (g *gatherer) Read(b []byte) (int, error) { return g.in.Read(b) }
 func (g *gatherer) hold(pool *sync.Pool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.held, _ = pool.Get().(*[]byte); g.held == nil {
+	g.held, _ = pool.Get().(*[]byte)
+	if g.held == nil {
 		g.held = new([]byte)
 	}
 }

@@ -117,7 +117,8 @@ func memoryPipe() (near, far *memoryConn) {
 func (c *memoryConn) Read(b []byte) (int, error) {
 	for len(c.unread) == 0 {
 		var open bool
-		if c.unread, open = <-c.in; !open {
+		c.unread, open = <-c.in
+		if !open {
 			return 0, io.EOF
 		}
 	}

@@ -31,7 +31,8 @@ func ParsePrincipalRules(text string) (*PrincipalRules, error) {
 	}
 	p := &PrincipalRules{}
 	for rest := text; ; {
-		if rest = strings.TrimLeft(rest, ", \t\n"); rest == "" {
+		rest = strings.TrimLeft(rest, ", \t\n")
+		if rest == "" {
 			return p, nil
 		}
 		m := oneRule.FindStringSubmatch(rest)

@@ -29,7 +29,8 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 		return resp
 	case *kmsg.OffsetFetchRequest:
 		resp := kmsg.NewPtrOffsetFetchResponse()
-		if resp.ErrorCode = err.Code; req.Version < 2 {
+		resp.ErrorCode = err.Code
+		if req.Version < 2 {
 			resp.Topics = failedOffsetsOfOne(req.Topics, err.Code)
 		}
 		return resp

@@ -112,7 +112,8 @@ func OnTransactional(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Resp
 func Both(rules ...Rule) Rule {
 	return func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response)) {
 		for _, r := range rules {
-			if refusal, amend = r(c, req); refusal != nil {
+			refusal, amend = r(c, req)
+			if refusal != nil {
 				return refusal, nil
 			}
 		}

@@ -215,7 +215,8 @@ func (f *options) entries(ops []kmsg.ACLOperation) ([]entry, error) {
 			hosts = o.hosts.Values()
 		}
 		for _, principal := range o.principals.Values() {
-			if principal = strings.TrimSpace(principal); !strings.Contains(principal, ":") {
+			principal = strings.TrimSpace(principal)
+			if !strings.Contains(principal, ":") {
 				return nil, tool.Failure(f.io, "Error while executing ACL command: ", fmt.Errorf("expected a string in format principalType:principalName but got %s", principal))
 			}
 			for _, host := range hosts {

@@ -131,7 +131,8 @@ func describeControllers(ctx context.Context, seeds *kgo.Client) (*kmsg.Describe
 			continue
 		}
 		resp := raw.(*kmsg.DescribeClusterResponse)
-		if last = tool.Answer(resp.ErrorCode, resp.ErrorMessage); last == nil {
+		last = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+		if last == nil {
 			return resp, nil
 		}
 		if errors.Is(last, kerr.MismatchedEndpointType) {

@@ -75,7 +75,8 @@ func controllerListeners(props map[string]string) ([]kmsg.AddRaftVoterRequestLis
 	at := map[string]kmsg.AddRaftVoterRequestListener{}
 	for _, key := range []string{"listeners", "advertised.listeners"} {
 		for _, word := range strings.Split(props[key], ",") {
-			if word = strings.TrimSpace(word); word == "" {
+			word = strings.TrimSpace(word)
+			if word == "" {
 				continue
 			}
 			name, address, _ := strings.Cut(word, "://")

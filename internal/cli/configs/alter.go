@@ -45,7 +45,8 @@ func (f *options) change(io tool.IO) (configChange, error) {
 	}
 	for _, list := range f.deleteConfig.Values() {
 		for _, key := range strings.Split(list, ",") {
-			if key = strings.TrimSpace(key); key != "" && !slices.Contains(c.delete, key) {
+			key = strings.TrimSpace(key)
+			if key != "" && !slices.Contains(c.delete, key) {
 				c.delete = append(c.delete, key)
 			}
 		}
@@ -101,7 +102,8 @@ func parseConfigList(text string) ([]configValue, error) {
 			continue
 		}
 		key, value, ok := strings.Cut(text[start:i], "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
 			return nil, errors.New(`Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`) //nolint:staticcheck // Kafka's words
 		}
 		value = strings.NewReplacer("[", "", "]", "").Replace(strings.TrimSpace(value))

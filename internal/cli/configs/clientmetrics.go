@@ -117,7 +117,8 @@ func (f *metricsTool) runDescribe(ctx context.Context, c *configsClient) error {
 		return err
 	}
 	if f.name.Seen() {
-		if names = slices.DeleteFunc(names, func(name string) bool { return name != f.name.Value() }); len(names) == 0 {
+		names = slices.DeleteFunc(names, func(name string) bool { return name != f.name.Value() })
+		if len(names) == 0 {
 			fmt.Fprintf(c.io.Failures(), "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", f.name.Value())
 		}
 	}

@@ -120,7 +120,8 @@ func (f *defaultFormatter) Write(w io.Writer, r *kgo.Record) error {
 	line := make([]byte, 0, 64+len(r.Key)+len(r.Value))
 	columns := 0
 	next := func() {
-		if columns++; columns > 1 {
+		columns++
+		if columns > 1 {
 			line = append(line, f.keySeparator...)
 		}
 	}

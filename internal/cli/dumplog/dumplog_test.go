@@ -176,11 +176,13 @@ func TestDumpLogOfDamagedLog(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "isvalid: false\n") {
 		t.Error("bad checksum:", code, errs, out)
 	}
-	if _, errs, code = runDumpLog(t, "--files", stem+".log", "--deep-iteration"); code != 1 || !strings.Contains(errs, "at position 0") {
+	_, errs, code = runDumpLog(t, "--files", stem+".log", "--deep-iteration")
+	if code != 1 || !strings.Contains(errs, "at position 0") {
 		t.Error("bad payload:", code, errs)
 	}
 	changeFile(t, stem+".log", func(b []byte) []byte { b[8] = 0x80; return b })
-	if _, errs, code = runDumpLog(t, "--files", stem+".log"); code != 1 || !strings.Contains(errs, "batch length") {
+	_, errs, code = runDumpLog(t, "--files", stem+".log")
+	if code != 1 || !strings.Contains(errs, "batch length") {
 		t.Error("negative length:", code, errs)
 	}
 }

@@ -268,7 +268,8 @@ func (d *dumper) dumpSnapshot(b []byte) error {
 		return fmt.Errorf("Snapshot is corrupt (CRC is no longer valid). Stored crc: %d. Computed crc: %d", stored, computed) //nolint:staticcheck // Kafka's words
 	}
 	count := int64(int32(binary.BigEndian.Uint32(b[6:])))
-	if b = b[head:]; count < 0 || count*size != int64(len(b)) {
+	b = b[head:]
+	if count < 0 || count*size != int64(len(b)) {
 		return fmt.Errorf("%d producers in %d bytes", count, len(b))
 	}
 	for ; len(b) > 0; b = b[size:] {

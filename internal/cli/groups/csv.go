@@ -137,7 +137,8 @@ func parsePlanned(row, groups []string) (p plannedOffset, err error) {
 	case len(row) != 4:
 		return p, errors.New("expected " + planForm)
 	}
-	if p.Group, p.Topic = row[0], row[1]; p.Group == "" || p.Topic == "" {
+	p.Group, p.Topic = row[0], row[1]
+	if p.Group == "" || p.Topic == "" {
 		return p, errors.New("the topic or the group is empty: expected " + planForm)
 	}
 	partition, err := csvNumber("partition", row[2], 32)

@@ -51,7 +51,8 @@ func ParseDatetime(text string) (time.Time, error) {
 	if m[9] == "-" {
 		zone = -zone
 	}
-	if at = at.Add(-zone); at.UnixMilli() < 0 {
+	at = at.Add(-zone)
+	if at.UnixMilli() < 0 {
 		return time.Time{}, fmt.Errorf("--to-datetime: %w", BeforeEpoch(text))
 	}
 	return at, nil

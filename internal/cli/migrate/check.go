@@ -155,7 +155,8 @@ func (g goal) judgeReplicas(r *report, c *cluster, all []resource) {
 			topics = append(topics, p.Topic)
 		}
 	}
-	if topics = slices.Compact(topics); len(topics) > 0 {
+	topics = slices.Compact(topics)
+	if len(topics) > 0 {
 		r.warn("Producers of topic %s wait while a node restarts: there are no more replicas than min.insync.replicas. Add replicas, or use --replace.", some(topics))
 	}
 }

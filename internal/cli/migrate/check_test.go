@@ -52,7 +52,8 @@ func TestFindings(t *testing.T) {
 		}
 		r := goal{to: gregor}.judge(state, c.settings)
 		var out bytes.Buffer
-		if r.print(&out); !strings.Contains(out.String(), c.want) || len(r.Problems)+len(r.Warnings) != min(len(c.want), 1) {
+		r.print(&out)
+		if !strings.Contains(out.String(), c.want) || len(r.Problems)+len(r.Warnings) != min(len(c.want), 1) {
 			t.Errorf("want only %q:\n%s", c.want, &out)
 		}
 	}

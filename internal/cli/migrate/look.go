@@ -107,7 +107,8 @@ func (n *nodes) lookFrom(ctx context.Context, a address) (*cluster, error) {
 			return nil, err
 		}
 	}
-	if n.clusterID = cmp.Or(n.clusterID, c.id); n.clusterID != c.id {
+	n.clusterID = cmp.Or(n.clusterID, c.id)
+	if n.clusterID != c.id {
 		return nil, fmt.Errorf("it belongs to cluster %s, not %s", c.id, n.clusterID)
 	}
 	slices.SortFunc(c.nodes, func(a, b *member) int { return cmp.Compare(a.ID, b.ID) })
@@ -146,7 +147,8 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 		a := n.member(m)
 		asking.Go(func() {
 			var resp *kmsg.ApiVersionsResponse
-			switch resp, m.silent = versions(ctx, a); {
+			resp, m.silent = versions(ctx, a)
+			switch {
 			case m.silent != nil:
 			case peer.HasGregorTag(resp):
 				m.Program = gregor

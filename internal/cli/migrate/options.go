@@ -67,7 +67,8 @@ func (o *options) open() (g goal, n *nodes, err error) {
 	if n.brokerProps, err = o.connection.Properties(); err != nil {
 		return g, nil, err
 	}
-	if n.controllerProps = n.brokerProps; o.controllerConfig.Seen() {
+	n.controllerProps = n.brokerProps
+	if o.controllerConfig.Seen() {
 		n.controllerProps, err = client.LoadClient(o.controllerConfig.Value())
 	}
 	return g, n, err

@@ -41,7 +41,8 @@ func runCommand() tool.Command {
 			if err != nil {
 				return err
 			}
-			if r.print(io.Failures()); len(r.Problems) > 0 && !force.Seen() {
+			r.print(io.Failures())
+			if len(r.Problems) > 0 && !force.Seen() {
 				return &tool.ExitError{Code: exitProblems, Err: errors.New("Nothing was changed. Solve the problems, and run this command again.")}
 			}
 			return (&guide{goal: g, nodes: n, io: io, handled: map[int32]bool{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)

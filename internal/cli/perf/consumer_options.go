@@ -65,7 +65,8 @@ func (f *consumerPerfFlags) properties() (map[string]string, error) {
 	if f.fromLatest.Seen() {
 		props["auto.offset.reset"] = "latest"
 	}
-	if props["group.id"] = f.group.Value(); !f.group.Seen() {
+	props["group.id"] = f.group.Value()
+	if !f.group.Seen() {
 		props["group.id"] = fmt.Sprintf("perf-consumer-%d", rand.IntN(100_000))
 	}
 	if props["client.id"] == "" {

@@ -161,7 +161,8 @@ func (p *producerPerf) fail(err error) {
 	text := tool.Explain(err)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.failed[text]++; p.failed[text] == 1 && !errors.Is(err, context.Canceled) {
+	p.failed[text]++
+	if p.failed[text] == 1 && !errors.Is(err, context.Canceled) {
 		fmt.Fprintln(p.io.Err, text)
 	}
 }

@@ -207,7 +207,8 @@ func checkHost(host string) error {
 // list splits a list with commas.
 func list(text string) (items []string) {
 	for _, item := range strings.Split(text, ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			items = append(items, item)
 		}
 	}

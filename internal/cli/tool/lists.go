@@ -27,7 +27,8 @@ func Duplicates[T comparable](items []T) []T {
 	seen := map[T]int{}
 	var twice []T
 	for _, item := range items {
-		if seen[item]++; seen[item] == 2 {
+		seen[item]++
+		if seen[item] == 2 {
 			twice = append(twice, item)
 		}
 	}

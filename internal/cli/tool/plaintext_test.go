@@ -25,7 +25,8 @@ func TestNamesStayText(t *testing.T) {
 		t.Errorf("%q, want %q", errs, want)
 	}
 	c.Raw = true
-	if _, _, errs = tooltest.Run(t, c, ""); errs != "no group \u009b2J\x7f\n" {
+	_, _, errs = tooltest.Run(t, c, "")
+	if errs != "no group \u009b2J\x7f\n" {
 		t.Errorf("%q", errs)
 	}
 }

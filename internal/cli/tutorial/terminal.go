@@ -176,7 +176,8 @@ func (t *tutorial) runShown(ctx context.Context, show bool, script string, args 
 	if err != nil {
 		return o, fmt.Errorf("%s: %w", o.command, err)
 	}
-	if c.WaitOrKill(ctx); ctx.Err() != nil {
+	c.WaitOrKill(ctx)
+	if ctx.Err() != nil {
 		return o, &finding{wrong: fmt.Sprintf("%s has not ended within %v", o.command, patience)}
 	}
 	o.text, o.code = text.String(), cmd.ProcessState.ExitCode()

@@ -125,7 +125,8 @@ func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
 }
 
 func put[K comparable, V any](in map[K]V, key K, value V, deleted bool) {
-	if in[key] = value; deleted {
+	in[key] = value
+	if deleted {
 		delete(in, key)
 	}
 }

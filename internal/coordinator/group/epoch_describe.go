@@ -22,7 +22,8 @@ func (m *Machine) describeConsumer(id string) kmsg.ConsumerGroupDescribeResponse
 	r := kmsg.NewConsumerGroupDescribeResponseGroup()
 	r.Group = id
 	g, f := m.find(id, Consumer)
-	if r.ErrorCode, r.ErrorMessage = f.fields(); f != nil {
+	r.ErrorCode, r.ErrorMessage = f.fields()
+	if f != nil {
 		return r
 	}
 	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = m.state(g), g.epoch, g.targetEpoch, m.assignor(g)
@@ -45,7 +46,8 @@ func (m *Machine) describeShare(id string) kmsg.ShareGroupDescribeResponseGroup 
 	r := kmsg.NewShareGroupDescribeResponseGroup()
 	r.GroupID = id
 	g, f := m.find(id, Share)
-	if r.ErrorCode, r.ErrorMessage = f.fields(); f != nil {
+	r.ErrorCode, r.ErrorMessage = f.fields()
+	if f != nil {
 		return r
 	}
 	r.GroupState, r.GroupEpoch, r.AssignmentEpoch, r.Assignor = m.state(g), g.epoch, g.targetEpoch, m.assignor(g)

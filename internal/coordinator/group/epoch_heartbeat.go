@@ -147,7 +147,8 @@ func (m *Machine) sender(g *epochGroup, b *beat) (*epochMember, *failure) {
 // enter stores what a member says about itself, and adds a new one. changed says that the group needs a new assignment. A heartbeat changes
 // nothing before enter has accepted it, and does not fail afterwards.
 func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, f *failure) {
-	if mb, f = m.sender(g, b); f != nil {
+	mb, f = m.sender(g, b)
+	if f != nil {
 		return nil, false, f
 	}
 	var old profile

@@ -29,7 +29,8 @@ func (f *follower) beat(t *rapid.T, w *world, kind Kind, lost bool) {
 	case a.code != 0:
 		t.Fatalf("%s: %+v", f.id, a)
 	default:
-		if f.epoch, f.given = a.epoch, a.tasks; a.tasks == nil {
+		f.epoch, f.given = a.epoch, a.tasks
+		if a.tasks == nil {
 			f.given = f.has
 		}
 		_, revoking := f.has.Split(f.given.HasInAnyRole)
@@ -91,7 +92,8 @@ func TestEpochGroupsAtRandom(t *testing.T) {
 		var active assign.Tasks
 		for _, f := range all {
 			own, _ := f.has.Split(func(t assign.Task) bool { return t.Role == assign.Active })
-			if active = append(active, own...); own == nil {
+			active = append(active, own...)
+			if own == nil {
 				t.Fatalf("%s has nothing: %s", f.id, w.summary(w.m.epochGroups["g"]))
 			}
 		}

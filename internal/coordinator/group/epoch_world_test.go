@@ -171,7 +171,8 @@ func (w *world) takeWork(r kmsg.Response) kmsg.Response {
 func (w *world) summary(g *epochGroup) string {
 	text := fmt.Sprintf("%s %s %d", g.kind, w.m.state(g), g.epoch)
 	for _, mb := range g.sorted() {
-		if text += fmt.Sprintf(", %s@%d%s", mb.id, mb.epoch, showTasks(mb.assigned)); len(mb.revoking) > 0 {
+		text += fmt.Sprintf(", %s@%d%s", mb.id, mb.epoch, showTasks(mb.assigned))
+		if len(mb.revoking) > 0 {
 			text += " revokes " + showTasks(mb.revoking)
 		}
 	}
@@ -200,7 +201,8 @@ func (s *scenario) runEpoch(a args, c Caller, group string) {
 	case "offload-all":
 		cluster.OffloadAll = true
 	case "finished":
-		if w.token++; a.has("error") {
+		w.token++
+		if a.has("error") {
 			w.work = Work{Group: group, Error: a.text("error", "")}
 		}
 		w.decide(Event{Finished: &w.work})

@@ -75,7 +75,8 @@ func (m *Machine) setOffset(position int64, p place, to *offset) {
 	of := m.offsets[p.group]
 	var s *slot
 	if to == nil {
-		if s = of.get(p.topic, p.partition); s == nil {
+		s = of.get(p.topic, p.partition)
+		if s == nil {
 			return
 		}
 	} else {
@@ -103,7 +104,8 @@ func (m *Machine) removeIfEmpty(p place) {
 	if s := of.get(p.topic, p.partition); s == nil || s.changes > 0 || s.visible != nil {
 		return
 	}
-	if delete(of[p.topic], p.partition); len(of[p.topic]) > 0 {
+	delete(of[p.topic], p.partition)
+	if len(of[p.topic]) > 0 {
 		return
 	}
 	m.removeGroupOfTopic(p)

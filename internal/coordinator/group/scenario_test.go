@@ -127,7 +127,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		for _, who := range a.list("members") {
 			id, instance, static := strings.Cut(who, "@")
 			m := kmsg.NewLeaveGroupRequestMember()
-			if m.MemberID = id; static {
+			m.MemberID = id
+			if static {
 				m.InstanceID = &instance
 			}
 			req.Members = append(req.Members, m)

@@ -31,7 +31,8 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 		return f
 	}
 	if b.epoch < 0 {
-		if f = m.depart(g, b); f == nil {
+		f = m.depart(g, b)
+		if f == nil {
 			r.MemberID, r.MemberEpoch = &b.member, b.epoch
 		}
 		return f

@@ -26,7 +26,8 @@ func (m *Machine) describeStreams(id string, withDescription bool) kmsg.StreamsG
 	r := kmsg.NewStreamsGroupDescribeResponseGroup()
 	r.Group = id
 	g, f := m.find(id, Streams)
-	if r.ErrorCode, r.ErrorMessage = f.fields(); f != nil {
+	r.ErrorCode, r.ErrorMessage = f.fields()
+	if f != nil {
 		return r
 	}
 	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = m.state(g), g.epoch, g.targetEpoch, new(m.assignor(g))

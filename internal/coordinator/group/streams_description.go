@@ -32,7 +32,8 @@ func (m *Machine) storeDescription(req *kmsg.StreamsGroupTopologyDescriptionUpda
 		return fail(kerr.UnsupportedVersion, "The broker has no streams group topology description plugin configured.")
 	}
 	g, f := m.find(req.Group, Streams)
-	if f = cmp.Or((&beat{group: req.Group, member: req.MemberID}).check(), f); f != nil {
+	f = cmp.Or((&beat{group: req.Group, member: req.MemberID}).check(), f)
+	if f != nil {
 		return f
 	}
 	switch _, f := g.identify(req.MemberID, nil); {

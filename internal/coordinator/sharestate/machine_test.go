@@ -23,10 +23,12 @@ func TestWritesAgainstAList(t *testing.T) {
 				m.Apply(0, r)
 			}
 			var out effects
-			if m.Decide(1, e, clock.Time{}, &out); e.Op == snapshotAll {
+			m.Decide(1, e, clock.Time{}, &out)
+			if e.Op == snapshotAll {
 				stored = stored[len(stored)-1:] // an update may lose its snapshot
 			}
-			if stored = append(stored, out.Records...); out.Replies[0].Body.Err != nil {
+			stored = append(stored, out.Records...)
+			if out.Replies[0].Body.Err != nil {
 				t.Fatalf("%+v: %+v", e, out.Replies[0].Body)
 			}
 			return out.Replies[0].Body.State

@@ -79,7 +79,8 @@ func combine(batches []Batch, start int64) (out []Batch) {
 		for ; len(batches) > 0 && batches[0].First <= at; batches = batches[1:] {
 			open = append(open, batches[0])
 		}
-		if open = slices.DeleteFunc(open, func(b Batch) bool { return b.Last < at || b.Last == math.MaxInt64 }); len(open) == 0 {
+		open = slices.DeleteFunc(open, func(b Batch) bool { return b.Last < at || b.Last == math.MaxInt64 })
+		if len(open) == 0 {
 			if len(batches) == 0 {
 				return out
 			}
@@ -87,7 +88,8 @@ func combine(batches []Batch, start int64) (out []Batch) {
 			continue
 		}
 		b := slices.MaxFunc(open, compareProgress)
-		if b.First = at; len(batches) > 0 {
+		b.First = at
+		if len(batches) > 0 {
 			b.Last = min(b.Last, batches[0].First-1)
 		}
 		if n := len(out) - 1; n >= 0 && out[n].Last+1 == at && compareProgress(out[n], b) == 0 {

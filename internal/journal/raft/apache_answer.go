@@ -45,7 +45,8 @@ func (e *Engine) answerApache(req kmsg.Request, reply func(kmsg.Response)) error
 	}
 	var granted bool
 	var err error
-	if e.learnEpoch(q.epoch); uint64(q.epoch) >= e.node.BasicStatus().GetTerm() {
+	e.learnEpoch(q.epoch)
+	if uint64(q.epoch) >= e.node.BasicStatus().GetTerm() {
 		switch r := req.(type) {
 		case *kmsg.VoteRequest:
 			granted, err = e.vote(r.Topics[0].Partitions[0])
@@ -90,7 +91,8 @@ func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error
 	complete = complete && e.mayVoteFor(m, Offsets{End: v.LastOffset})
 	if s := e.node.BasicStatus(); v.PreVote || !complete {
 		// A pre-vote promises nothing. It only keeps a voter from disturbing a leader that works.
-		if granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0); granted {
+		granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0)
+		if granted {
 			e.quick.turn = 0 // see yield
 		}
 		return granted, nil
@@ -155,7 +157,8 @@ func (e *Engine) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.
 		return err
 	}
 	p.waiting, p.silent = &waitingFetch{req, min(from.HighWatermark, e.status.Committed), reply}, 0
-	if p.fetchedIn = q.epoch; !e.isLeader || q.epoch != e.quorum.LeaderEpoch {
+	p.fetchedIn = q.epoch
+	if !e.isLeader || q.epoch != e.quorum.LeaderEpoch {
 		return nil
 	}
 	if dir := e.directoryOf(p.id); dir != (journal.DirectoryID{}) && dir != q.fromDirectory {

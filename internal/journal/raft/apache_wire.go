@@ -21,7 +21,8 @@ func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
 	var cluster *string
 	switch r := req.(type) {
 	case *kmsg.VoteRequest:
-		if cluster, to = r.ClusterID, r.VoterID; len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+		cluster, to = r.ClusterID, r.VoterID
+		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{p.CandidateID, p.CandidateEpoch, p.CandidateDirectoryID, p.VoterDirectoryID}
 			if p.LastOffset < 0 || p.LastOffsetEpoch < 0 || p.LastOffsetEpoch > q.epoch || p.LastOffsetEpoch == q.epoch && !p.PreVote {
@@ -29,17 +30,20 @@ func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
 			}
 		}
 	case *kmsg.BeginQuorumEpochRequest:
-		if cluster, to = r.ClusterID, r.VoterID; len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+		cluster, to = r.ClusterID, r.VoterID
+		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{from: p.LeaderID, epoch: p.LeaderEpoch, toDirectory: p.VoterDirectoryID}
 		}
 	case *kmsg.EndQuorumEpochRequest:
-		if cluster = r.ClusterID; len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+		cluster = r.ClusterID
+		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{from: p.LeaderID, epoch: p.LeaderEpoch}
 		}
 	case *kmsg.FetchRequest:
-		if cluster = r.ClusterID; len(r.Topics) == 1 && r.Topics[0].TopicID == topicID && len(r.Topics[0].Partitions) == 1 {
+		cluster = r.ClusterID
+		if len(r.Topics) == 1 && r.Topics[0].TopicID == topicID && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{from: max(r.ReplicaID, r.ReplicaState.ID), epoch: p.CurrentLeaderEpoch, fromDirectory: p.ReplicaDirectoryID}
 			if p.FetchOffset < 0 || p.LastFetchedEpoch < 0 {
@@ -101,17 +105,20 @@ func answerOf(resp kmsg.Response, err error) answer {
 	a, whole := none, int16(0)
 	switch r := resp.(type) {
 	case *kmsg.VoteResponse:
-		if whole = r.ErrorCode; len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+		whole = r.ErrorCode
+		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID, granted: p.VoteGranted}
 		}
 	case *kmsg.BeginQuorumEpochResponse:
-		if whole = r.ErrorCode; len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+		whole = r.ErrorCode
+		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID}
 		}
 	case *kmsg.FetchResponse:
-		if whole = r.ErrorCode; len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+		whole = r.ErrorCode
+		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.CurrentLeader.LeaderEpoch, leader: p.CurrentLeader.LeaderID}
 			a.read = journal.LogRead{Records: p.RecordBatches, HighWatermark: p.HighWatermark}

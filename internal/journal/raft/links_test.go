@@ -298,7 +298,8 @@ func write(t *testing.T, nodes []*voterProcess, value string) (int64, *voterProc
 		var epoch int32
 		var err error
 		p.change(func() {
-			if at, epoch = p.next, p.epoch; epoch > 0 {
+			at, epoch = p.next, p.epoch
+			if epoch > 0 {
 				err = p.e.Append(epoch, at, int64(crc32.ChecksumIEEE([]byte(value))), [][]byte{[]byte(value)}) // other values have other timestamps
 				p.next++
 			} else {

@@ -165,7 +165,8 @@ func (e *Engine) step() error {
 	if err := e.saveLeadership(); err != nil {
 		return err
 	}
-	if e.appended = (appended{}); len(batches) > 0 {
+	e.appended = (appended{})
+	if len(batches) > 0 {
 		e.unsaved = unsaved{rd.Entries[0].GetIndex(), batches}
 	}
 	// These messages do not depend on the sync. They are sent first, so that followers write at the same time as the leader.

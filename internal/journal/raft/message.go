@@ -99,7 +99,8 @@ func (r *MessageRequest) ReadFrom(b []byte) error {
 	}
 	r.FromPort, b = binary.BigEndian.Uint16(b), b[2:]
 	n := binary.BigEndian.Uint32(b)
-	if b = b[4:]; n > maxMessages || uint64(n)*4 > uint64(len(b)) {
+	b = b[4:]
+	if n > maxMessages || uint64(n)*4 > uint64(len(b)) {
 		return fmt.Errorf("%w: %d messages in %d bytes", errMessage, n, len(b))
 	}
 	r.Messages, r.Offsets = nil, nil

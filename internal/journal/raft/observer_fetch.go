@@ -204,7 +204,8 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: behind offset %d: %w", errAnswer, end, err)
 		}
-		if rest = next; b.NextOffset() <= end {
+		rest = next
+		if b.NextOffset() <= end {
 			continue // Kafka returns the whole batch that contains the offset
 		}
 		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > maxEpoch {
@@ -286,7 +287,8 @@ func (e *Observer) takeSnapshot(to target) error {
 		return err
 	}
 	header, err := readCheckpointHeader(e.o.FS, f.path)
-	if f.c.index = header.raftIndex; f.c.index == 0 {
+	f.c.index = header.raftIndex
+	if f.c.index == 0 {
 		f.c.index = uint64(f.c.end)
 	}
 	if err == nil {

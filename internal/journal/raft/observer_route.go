@@ -163,7 +163,8 @@ func (e *Observer) lost(to target) {
 		}
 		e.follow(e.epoch, -1)
 	}
-	if e.route.tried++; e.route.tried > 1 {
+	e.route.tried++
+	if e.route.tried > 1 {
 		// All controllers are asked in turn, at first quickly, then less often.
 		rounds := e.route.tried / max(len(e.candidates()), 1)
 		delay = min(minLook<<min(rounds, 10), maxLook)

@@ -40,7 +40,8 @@ func TestAcknowledgesWhatIsOnDisk(t *testing.T) {
 			}
 			follower.start()
 			for range 1000 {
-				if w.unit(); w.highest != before {
+				w.unit()
+				if w.highest != before {
 					break
 				}
 			}

@@ -241,7 +241,8 @@ func (l *metaLog) replace(path string, c checkpoint) error {
 // offerAgain makes Raft repeat the offer of a snapshot to voters that have not confirmed it: the offer may be lost, or the
 // fetch may have failed. A running fetch continues.
 func (e *Engine) offerAgain() {
-	if e.offered++; e.offered < electionTicks || !e.isLeader {
+	e.offered++
+	if e.offered < electionTicks || !e.isLeader {
 		return
 	}
 	e.offered = 0

@@ -59,7 +59,8 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	var size uint64
 	for index := lo; index < hi; index++ {
 		e := s.at(index)
-		if size += uint64(e.size); size > maxSize && len(entries) > 0 {
+		size += uint64(e.size)
+		if size > maxSize && len(entries) > 0 {
 			break
 		}
 		batch, err := s.read(e)

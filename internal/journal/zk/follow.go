@@ -151,7 +151,8 @@ func (e *Engine) readEntries(s *session, first, last int64) ([][]byte, error) {
 	data := make([][]byte, last-first+1)
 	err := parallel(len(data), window, func(i int) error {
 		n, err := s.get(e.ctx, entryPath(first+int64(i)))
-		if data[i] = n.data; err != nil && !ended(err) {
+		data[i] = n.data
+		if err != nil && !ended(err) {
 			err = fmt.Errorf("znode %s: %w", e.c.path(entryPath(first+int64(i))), err)
 		}
 		return err

@@ -68,7 +68,8 @@ func (m *OffsetMap) find(key []byte) (*slot, [2]uint64) {
 		if s.next == 0 || s.hash == h {
 			return s, h
 		}
-		if at++; at == uint64(len(m.slots)) {
+		at++
+		if at == uint64(len(m.slots)) {
 			at = 0
 		}
 	}

@@ -19,7 +19,8 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 				continue
 			}
 			if p.Leader != old.Leader && p.Leader != metadata.NoLeader && c.Controller.Active() {
-				if c.elections.Add(1); !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) && !slices.Contains(old.Adding, p.Leader) {
+				c.elections.Add(1)
+				if !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) && !slices.Contains(old.Adding, p.Leader) {
 					c.unclean.Add(1)
 				}
 			}

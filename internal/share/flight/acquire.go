@@ -72,12 +72,15 @@ func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
 			n = min(n, g.Wanted)
 		}
 		most, suspect := w.suspect(s.deliveries, last-first+1)
-		if n = min(n, most-suspects); n <= 0 || len(g.Ranges) > 0 && suspect != (suspects > 0) {
+		n = min(n, most-suspects)
+		if n <= 0 || len(g.Ranges) > 0 && suspect != (suspects > 0) {
 			return acquired, false
 		}
 		w.lock(g, Range{at, at + n - 1, s.deliveries + 1})
-		if at, acquired = at+n, true; suspect {
-			if suspects += n; suspects == most {
+		at, acquired = at+n, true
+		if suspect {
+			suspects += n
+			if suspects == most {
 				break
 			}
 		}

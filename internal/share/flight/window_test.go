@@ -39,7 +39,8 @@ func (m *model) fetch(t *rapid.T, g Grant) []Range {
 	for _, r := range g.Ranges {
 		for o := r.First; o <= r.Last; o++ {
 			e := &m.records[o]
-			if wanted--; e.owner != "" || e.accepted || e.dead || r.Deliveries != e.deliveries+1 || g.Exact && wanted < 0 || o >= m.w.start+m.w.MaxLocks+batchSize {
+			wanted--
+			if e.owner != "" || e.accepted || e.dead || r.Deliveries != e.deliveries+1 || g.Exact && wanted < 0 || o >= m.w.start+m.w.MaxLocks+batchSize {
 				t.Fatalf("%+v delivers offset %d, which is %+v", g, o, *e)
 			}
 			*e = entry{owner: g.Owner, untilMs: m.now + m.w.LockMs, deliveries: r.Deliveries}

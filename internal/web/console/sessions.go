@@ -42,7 +42,8 @@ func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Sche
 	oldest, own := "", 0
 	for token, s := range all.byToken {
 		if s.user == user {
-			if own++; oldest == "" || s.began.Before(all.byToken[oldest].began) {
+			own++
+			if oldest == "" || s.began.Before(all.byToken[oldest].began) {
 				oldest = token
 			}
 		}

@@ -47,7 +47,8 @@ func (a *aclTable) use(list []proto.ACL) *aclEntry {
 }
 
 func (a *aclTable) release(e *aclEntry) {
-	if e.refs--; e.refs == 0 {
+	e.refs--
+	if e.refs == 0 {
 		delete(a.byKey, e.key)
 	}
 }

@@ -204,7 +204,8 @@ func validSubject(name string) bool {
 			}
 		}
 		attribute, _, ok := strings.Cut(name[:min(end, len(name))], "=")
-		if attribute = strings.TrimSpace(attribute); !ok || attribute == "" || strings.ContainsAny(attribute, ` "\\`) {
+		attribute = strings.TrimSpace(attribute)
+		if !ok || attribute == "" || strings.ContainsAny(attribute, ` "\\`) {
 			return false
 		}
 		if end >= len(name) {

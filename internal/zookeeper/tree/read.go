@@ -171,7 +171,8 @@ func (t *Tree) multiRead(ws *Watches, req *proto.MultiRequest, c Reader) (proto.
 			op.Watch = false
 		}
 		p := proto.MultiPart{Op: op.Op()}
-		if p.Reply, p.Err = t.read(ws, op, c); p.Err != proto.OK {
+		p.Reply, p.Err = t.read(ws, op, c)
+		if p.Err != proto.OK {
 			p.Op, p.Reply = proto.OpError, nil
 		}
 		switch r := p.Reply.(type) {

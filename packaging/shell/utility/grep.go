@@ -33,7 +33,8 @@ func grep(args []string) error {
 			if pattern.Match(lines.Bytes()) == o.has('v') {
 				continue
 			}
-			if found, count = true, count+1; o.has('q') {
+			found, count = true, count+1
+			if o.has('q') {
 				return nil
 			}
 			if !o.has('c') {

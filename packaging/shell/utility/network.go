@@ -106,7 +106,8 @@ func wget(args []string) error {
 	if _, err := answer.ReadMIMEHeader(); err != nil {
 		return err
 	}
-	if _, status, _ = strings.Cut(status, " "); !strings.HasPrefix(status, "2") {
+	_, status, _ = strings.Cut(status, " ")
+	if !strings.HasPrefix(status, "2") {
 		reason, _ := answer.ReadLine()
 		return fmt.Errorf("%s: %s", status, reason)
 	}

@@ -33,7 +33,8 @@ func parse(args []string, known string) (o options, words []string, err error) {
 	o = options{}
 	for len(args) > 0 {
 		word := args[0]
-		if args = args[1:]; word == "--" {
+		args = args[1:]
+		if word == "--" {
 			break
 		}
 		if len(word) < 2 || word[0] != '-' {
@@ -42,7 +43,8 @@ func parse(args []string, known string) (o options, words []string, err error) {
 		}
 		for rest := word[1:]; rest != ""; {
 			letter := rest[0]
-			switch rest = rest[1:]; {
+			rest = rest[1:]
+			switch {
 			case !strings.Contains(known, string(letter)):
 				return nil, nil, fmt.Errorf("the option %s is not supported in this image", word)
 			case !strings.Contains(known, string(letter)+":"):

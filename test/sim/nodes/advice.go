@@ -25,7 +25,8 @@ func (w *world) awaitAdvice(advice *regexp.Regexp, since int, needless func() er
 		if err == nil {
 			return nil
 		}
-		if _, groups = w.history.find(since, advice); groups != nil {
+		_, groups = w.history.find(since, advice)
+		if groups != nil {
 			return nil
 		}
 		return err

@@ -89,7 +89,8 @@ func (c *conversion) tokens() {
 		for _, renewer := range t.Renewers {
 			r.Renewers = append(r.Renewers, c.unescape(path, renewer))
 		}
-		if c.add(path, r); !c.settings.Has("delegation.token.secret.key") {
+		c.add(path, r)
+		if !c.settings.Has("delegation.token.secret.key") {
 			c.note(path, "the token works only if delegation.token.secret.key is set")
 		}
 	}

@@ -78,10 +78,12 @@ func (c *conversion) partitionState(path string, r *metadata.PartitionRecord) {
 		return
 	}
 	// A broker without a clean shutdown may have lost records that were not on disk.
-	if r.ISR = slices.DeleteFunc(slices.Clone(s.ISR), func(id int32) bool { return !c.standbys[id].Clean }); len(r.ISR) == 0 {
+	r.ISR = slices.DeleteFunc(slices.Clone(s.ISR), func(id int32) bool { return !c.standbys[id].Clean })
+	if len(r.ISR) == 0 {
 		r.ISR = s.ISR
 	}
-	if r.Leader = s.Leader; !slices.Contains(r.ISR, r.Leader) {
+	r.Leader = s.Leader
+	if !slices.Contains(r.ISR, r.Leader) {
 		r.Leader = r.ISR[0]
 	}
 	// The version of the znode is the partition epoch. A new leader epoch makes followers compare their logs.

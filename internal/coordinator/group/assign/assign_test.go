@@ -33,7 +33,8 @@ func holders(t *rapid.T, members []Member, sizes Sizes, result []Tasks) map[Task
 	of := map[Task][]int{}
 	for i, tasks := range result {
 		for _, task := range tasks {
-			if of[task] = append(of[task], i); !sizes.tasks(members[i].Topics...).Has(task) {
+			of[task] = append(of[task], i)
+			if !sizes.tasks(members[i].Topics...).Has(task) {
 				t.Fatalf("member %d got %v", i, task)
 			}
 		}
@@ -159,7 +160,8 @@ func checkSticky(t *rapid.T, threads []Thread, app Application) (warmups int) {
 	of, loads := map[Task][]Thread{}, make([]int, len(threads))
 	for i, th := range threads {
 		for _, task := range th.Had {
-			if of[task] = append(of[task], th); task.Role == Active {
+			of[task] = append(of[task], th)
+			if task.Role == Active {
 				loads[i]++
 			}
 		}
@@ -170,7 +172,8 @@ func checkSticky(t *rapid.T, threads []Thread, app Application) (warmups int) {
 		for _, th := range slices.Concat(active, standby, warm) {
 			processes[th.Process] = true
 		}
-		if warmups += len(warm); len(active) != 1 || len(processes) != 1+len(standby)+len(warm) {
+		warmups += len(warm)
+		if len(active) != 1 || len(processes) != 1+len(standby)+len(warm) {
 			t.Fatalf("%v: active %v, standby %v, warm-up %v", task, active, standby, warm)
 		}
 		if app.Stateful[task.Set] && app.Standbys > 0 && len(threads) > 2 && warm == nil && (len(standby) != 1 || standby[0].Tags[0] == active[0].Tags[0]) {

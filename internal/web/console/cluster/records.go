@@ -66,7 +66,8 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 					return r.Offset + 1, nil
 				}
 			}
-			if offset = max(offset, batch.NextOffset()); offset >= end || s.Spent() {
+			offset = max(offset, batch.NextOffset())
+			if offset >= end || s.Spent() {
 				break
 			}
 		}

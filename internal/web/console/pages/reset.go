@@ -21,7 +21,8 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 	}
 	name, current := r.Query.Get("topic"), map[int32]int64{}
 	for _, at := range progress.Positions {
-		if name = cmp.Or(name, at.Partition.Topic.Name); name == at.Partition.Topic.Name {
+		name = cmp.Or(name, at.Partition.Topic.Name)
+		if name == at.Partition.Topic.Name {
 			current[at.Partition.Partition] = at.Offset
 		}
 	}
