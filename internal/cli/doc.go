@@ -26,7 +26,7 @@
 //	gregor schemas                                                             schemas
 //	gregor tutorial                                                            tutorial
 //	zookeeper-security-migration                                               zkadmin
-//	zookeeper-shell                                                            internal/zookeeper/shell
+//	zookeeper-shell                                                            zkshell
 //
 // Shared by them: tool (options, output, errors), client (the connection to a cluster), input (files that people write), java
 // (formats of Java), process (child processes), screen (lines over a status).

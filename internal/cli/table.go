@@ -26,7 +26,7 @@ import (
 	"gregor/internal/cli/tutorial"
 	"gregor/internal/cli/up"
 	"gregor/internal/cli/zkadmin"
-	"gregor/internal/zookeeper/shell"
+	"gregor/internal/cli/zkshell"
 )
 
 // Commands are the tools that start no server, in the order in which help lists them.
@@ -34,7 +34,7 @@ func Commands() []tool.Command {
 	return []tool.Command{
 		topics.Command(),
 		transactions.Command(),
-		shell.Command(),
+		zkshell.Command(),
 		zkadmin.SecurityMigrationCommand(),
 		console.ProducerCommand(),
 		console.ConsumerCommand(),

@@ -208,7 +208,7 @@ var rules = []rule{
 	{"internal/zookeeper/secure", []string{"internal/auth/loginconfig", "internal/auth/sasl", "internal/auth/tls", "internal/config", "internal/properties", "internal/zookeeper/proto"},
 		"what a client and a server agree on before the first request; it knows neither"},
 	{"internal/zookeeper/client", []string{"internal/zookeeper/proto"}, "a client knows the protocol, and neither the server nor the shell"},
-	{"internal/zookeeper/shell", []string{"internal/zookeeper/client", "internal/zookeeper/proto", "internal/zookeeper/secure", "internal/cli/tool", "internal/cli/client", "internal/config/jvm"},
+	{"internal/cli/zkshell", []string{"internal/zookeeper/client", "internal/zookeeper/proto", "internal/zookeeper/secure", "internal/cli/tool", "internal/cli/client", "internal/config/jvm"},
 		"the shell is a tool like Kafka's: it has their output and their settings"},
 	{"internal/zookeeper/proto", nil, "a leaf: the protocol and the transactions of its files"},
 	{"internal/zookeeper/tree", []string{"internal/zookeeper/proto"},

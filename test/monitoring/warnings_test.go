@@ -150,7 +150,7 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 
 // logsForAServer leaves out the tools, and the reader of key stores, whose caller logs its remarks under one message.
 func logsForAServer(pkg string) bool {
-	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server" || pkg == "zookeeper/shell"
+	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server"
 	return !isTool && pkg != "auth/keystore"
 }
 

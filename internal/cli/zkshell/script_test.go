@@ -1,4 +1,4 @@
-package shell_test
+package zkshell_test
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/zkshell"
 	"gregor/internal/zookeeper"
-	"gregor/internal/zookeeper/shell"
 
 	"github.com/rogpeppe/go-internal/testscript"
 )
@@ -20,7 +20,7 @@ import (
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"zookeeper-shell": func() {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		code := shell.Command().Exec(ctx, os.Args[1:], tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+		code := zkshell.Command().Exec(ctx, os.Args[1:], tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 		stop()
 		os.Exit(code)
 	}})

@@ -1,4 +1,4 @@
-// Package shell is zookeeper-shell, with the commands and the output of ZooKeeper's own.
+// Package zkshell is zookeeper-shell, with the commands and the output of ZooKeeper's own.
 //
 //	shell.go     the options; one command, or a dialogue
 //	commands.go  the table of commands, and those about nodes
@@ -7,5 +7,5 @@
 //	session.go   close, connect, history, redo, ...
 //	print.go     a node as text and as JSON
 //	editor.go    editing a line, with history and completion
-//	dialer.go       -zk-tls-config-file
-package shell
+//	dialer.go    -zk-tls-config-file
+package zkshell
