@@ -1,0 +1,142 @@
+package page
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// A site adds one offset to all ports of the examples, because tools such as `gregor up` derive their ports from each other.
+// The results stay below the ports of test/kit, and below those that the system gives to clients.
+const (
+	firstOffset = 220
+	lastOffset  = 880
+	portsInRow  = 20
+	claimPort   = 18000 // a site listens on this port plus its offset, so that no other site takes that offset
+	kitPorts    = 20000 // the ports of kit.FreePort and of mock servers begin here
+)
+
+// examplePorts has the first port of each row that examples may use.
+var examplePorts = []int{2180, 8080, 9090, 19090}
+
+func isExamplePort(port int) bool {
+	return slices.ContainsFunc(examplePorts, func(first int) bool { return first <= port && port < first+portsInRow })
+}
+
+// claimPorts returns an offset at which all ports are free.
+func claimPorts(t *testing.T) (offset int) {
+	t.Helper()
+	kit.Until(t, "ports for a page are free", func() bool {
+		for offset = firstOffset; offset <= lastOffset; offset += portsInRow {
+			claim, err := net.Listen("tcp", fmt.Sprint("localhost:", claimPort+offset))
+			if err != nil {
+				continue
+			}
+			if portsFree(offset) {
+				t.Cleanup(func() { claim.Close() })
+				return true
+			}
+			claim.Close()
+		}
+		return false
+	})
+	return offset
+}
+
+func portsFree(offset int) bool {
+	for _, first := range examplePorts {
+		for i := range portsInRow {
+			l, err := net.Listen("tcp", fmt.Sprint("localhost:", first+i+offset))
+			if err != nil {
+				return false
+			}
+			l.Close()
+		}
+	}
+	return true
+}
+
+// Port returns the port that stands for one of the examples.
+func (s *Site) Port(example int) int { return example + s.portOffset }
+
+// Addr returns the address that stands for localhost with a port of the examples.
+func (s *Site) Addr(example int) string { return fmt.Sprint("localhost:", s.Port(example)) }
+
+type replacement struct{ placeholder, value string }
+
+// Replace fills in a placeholder of the following commands, such as an id that the reader takes from earlier output.
+// The latest replacement is applied first.
+func (s *Site) Replace(placeholder, value string) {
+	s.replacements = slices.Insert(s.replacements, 0, replacement{placeholder, value})
+}
+
+var (
+	number      = regexp.MustCompile(`\b\d{4,5}\b`)
+	exampleHost = regexp.MustCompile(`\b(?:kafka|zk)\d(?:\.example\.(?:com|org))?([:,;)\s]|$)`)
+	examplePath = regexp.MustCompile(`(^|[\s='"@,:<>(]|file://)(/(?:tmp|etc|var|run|opt|srv|mnt|home|data|backup|disk\d*|usr/local)\b[\w./-]*)`)
+)
+
+// Localize replaces the ports, hosts and absolute paths of the examples with those of the site.
+func (s *Site) Localize(text string) string {
+	text = number.ReplaceAllStringFunc(text, func(digits string) string {
+		if port, _ := strconv.Atoi(digits); isExamplePort(port) {
+			return strconv.Itoa(s.Port(port))
+		}
+		return digits
+	})
+	text = exampleHost.ReplaceAllString(text, "localhost$1")
+	text = strings.ReplaceAll(text, "://:", "://localhost:")
+	return examplePath.ReplaceAllStringFunc(text, func(match string) string {
+		parts := examplePath.FindStringSubmatch(match)
+		if strings.HasPrefix(parts[2], filepath.Dir(s.Dir)) { // one of the test's temporary directories
+			return match
+		}
+		return parts[1] + s.Path("/") + parts[2]
+	})
+}
+
+// defaultPorts has the tools that use a port which their command line does not show, and the option that shows it.
+var defaultPorts = []struct{ tool, unless, option string }{
+	{`gregor up\b`, `--port`, "--port 9092"},
+	{`gregor secure\b`, `--port|--add-client|--add-node|--renew`, "--port 9092"},
+	{`gregor schemas [a-z][a-z-]*`, `--url`, "--url http://localhost:8081"},
+	{`(avro|protobuf|json-schema)-console-(producer|consumer)`, `schema\.registry\.url`, "--property schema.registry.url=http://localhost:8081"},
+	{`zookeeper-security-migration(\.sh)?`, `--zookeeper\.connect`, "--zookeeper.connect localhost:2181"},
+}
+
+var (
+	beyondSite = regexp.MustCompile(`(?:^|[\s(])(?:sudo|systemctl|docker|kubectl|ssh|dpkg|rpm|pkill|killall) |server-stop.* --all\b|s3://`)
+	address    = regexp.MustCompile(`(?:https?://(?:\S+@)?([\w.-]+)(?::(\d+))?)|(?:^|[\s=,@/'"])([a-z][\w.-]*|[\d.]{7,}):(\d{4,5})\b`)
+)
+
+// localCommand returns a command as the site runs it. The error catches an example that was left pointing at the real machine or
+// at another one. It is no sandbox: it does not look into files.
+func (s *Site) localCommand(text string) (string, error) {
+	for _, r := range s.replacements {
+		text = strings.ReplaceAll(text, r.placeholder, r.value)
+	}
+	for _, d := range defaultPorts {
+		if !regexp.MustCompile(d.unless).MatchString(text) {
+			text = regexp.MustCompile(d.tool).ReplaceAllString(text, "$0 "+d.option)
+		}
+	}
+	text = s.Localize(text)
+	if found := beyondSite.FindString(text); found != "" {
+		return "", fmt.Errorf("%q would act outside the test; list the command in %s", found, ExceptionsFile)
+	}
+	for _, m := range address.FindAllStringSubmatch(text, -1) {
+		host := m[1] + m[3]
+		port, _ := strconv.Atoi(m[2] + m[4])
+		if host != "localhost" && host != "127.0.0.1" || port < kitPorts && !isExamplePort(port-s.portOffset) {
+			return "", fmt.Errorf("%q is not an address of the test; use one such as localhost:9092, or Replace it", m[0])
+		}
+	}
+	return text, nil
+}

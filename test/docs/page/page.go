@@ -1,0 +1,109 @@
+package page
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// Page is a page of the manual whose commands a test goes through. Its methods name a command by a part of its text. They first run
+// the commands before that one, which must succeed.
+type Page struct {
+	*Site
+	name string
+	left []Command
+}
+
+// Open installs gregor for a page, which is named by its path in the repository. If one of the programs that the page needs is
+// missing, the test is skipped, or with GREGOR_MANUAL=1, as in the gate, it fails.
+func Open(t *testing.T, name string, needs ...string) *Page {
+	t.Helper()
+	need(t, needs...)
+	p := &Page{Site: NewSite(t), name: name, left: ToRun(t, name)}
+	t.Cleanup(func() {
+		if t.Failed() {
+			return
+		}
+		for _, c := range p.left {
+			t.Errorf("%s:%d: the test has not run this command, and %s does not list it: %s", name, c.Line, ExceptionsFile, c.Text)
+		}
+	})
+	return p
+}
+
+func need(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, program := range programs {
+		_, err := exec.LookPath(program)
+		if err != nil && os.Getenv("GREGOR_MANUAL") != "" {
+			t.Fatalf("the page needs %s: %v", program, err)
+		} else if err != nil {
+			t.Skipf("the page needs %s, which is not installed", program)
+		}
+	}
+}
+
+// Before runs the commands before the next one that contains part.
+func (p *Page) Before(part string) {
+	p.t.Helper()
+	for i, c := range p.left {
+		if strings.Contains(c.Text, part) {
+			p.runNext(i)
+			return
+		}
+	}
+	p.t.Fatalf("%s has no further command with %q; these are left: %v", p.name, part, p.left)
+}
+
+// Rest runs all remaining commands.
+func (p *Page) Rest() {
+	p.t.Helper()
+	p.runNext(len(p.left))
+}
+
+func (p *Page) runNext(count int) {
+	p.t.Helper()
+	for range count {
+		p.startNext().Exits(0)
+	}
+}
+
+func (p *Page) startNext() *Job {
+	p.t.Helper()
+	c := p.left[0]
+	p.left = p.left[1:]
+	return p.start(fmt.Sprintf("%s:%d", p.name, c.Line), c.Text)
+}
+
+// Start starts a command and does not wait for it: a server, a consumer, one that reads what is typed, or one that must fail.
+func (p *Page) Start(part string) *Job {
+	p.t.Helper()
+	p.Before(part)
+	return p.startNext()
+}
+
+// Run runs a command, which must succeed and print each of the texts.
+func (p *Page) Run(part string, prints ...string) *Job {
+	p.t.Helper()
+	return p.Start(part).Exits(0).Prints(prints...)
+}
+
+// Await repeats a command until it succeeds and prints each of the texts. It is for commands that look at a changing state.
+func (p *Page) Await(part string, prints ...string) *Job {
+	p.t.Helper()
+	return p.Start(part).Until(prints...)
+}
+
+// Block returns the first block of code that contains part, such as the settings that the page tells its reader to add.
+func (p *Page) Block(part string) string {
+	p.t.Helper()
+	for _, c := range codeIn(Read(p.t, p.name)) {
+		if text := strings.Join(c.lines, "\n"); !c.inline && strings.Contains(text, part) {
+			return text
+		}
+	}
+	p.t.Fatalf("%s has no block with %q", p.name, part)
+	return ""
+}
