@@ -58,7 +58,9 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
+	stop := EndWith(ctx, client)
 	return ctx, client, func() {
+		defer stop()
 		warned.ended.Store(true)
 		changed.await(ctx, client)
 		cancel()
@@ -83,7 +85,9 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	if err != nil {
 		return nil, nil, err
 	}
+	_, stop := WithGrace(ctx, client)
 	return client, func() {
+		defer stop()
 		warned.ended.Store(true)
 		changed.await(ctx, client)
 		client.Close()
@@ -157,7 +161,7 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	// A tool runs for a short time: it asks for the metadata that it needs, and retries soon.
 	all := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.Dialer(connect), kgo.ClientID("adminclient-1"), kgo.DisableClientMetrics(),
-		kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.MetadataMinAge(50 * time.Millisecond), abortable(),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 	}
 	fromProps, err := clientOptions(props)

@@ -5,6 +5,7 @@
 //
 //	client.go          the options, and a client's settings
 //	changes.go         the wait until all brokers know a change
+//	close.go           how a client ends in time when no broker answers
 //	controllers.go     --bootstrap-controller
 //	dialer.go          connecting, and what is said when no broker answers
 //	dryrun.go          the requests that a dry run may send
@@ -15,6 +16,7 @@
 //	groupprotocol.go   group.protocol and the assignors
 //	share.go           a share consumer's settings
 //	producer.go        a producer's settings; partitioner.go: partitioner.class
+//	sender.go          a producer's time limits, and its count of unacknowledged records
 //	registry.go        the client of a schema registry; registry_login.go: its login
 //	topics.go          the topics of a cluster, topic ids
 //	topicpartition.go  a partition by its topic and number

@@ -7,6 +7,7 @@
 // Command line:
 //
 //	command.go    Command, IO, and how a tool is run
+//	input.go      a read of standard input that Ctrl-C ends
 //	family.go     a command with subcommands
 //	flags.go      options, read with the rules of Kafka's tools
 //	dryrun.go     --dry-run is never overlooked

@@ -89,6 +89,10 @@ func Explain(err error) string {
 		return BrokenOff + "\nThe error was: " + err.Error()
 	case errors.Is(err, kerr.MismatchedEndpointType) && !strings.Contains(err.Error(), "--bootstrap-controller"):
 		return "--bootstrap-server names a controller's listener: " + err.Error() + ". Give a broker's address, or use --bootstrap-controller."
+	case errors.Is(err, context.Canceled):
+		return strings.ReplaceAll(err.Error(), context.Canceled.Error(), "interrupted")
+	case errors.Is(err, kgo.ErrClientClosed): // a tool closes its client under a request only when it cannot wait any longer
+		return "The brokers had not answered when the tool timed out or was interrupted."
 	case errors.Is(err, context.DeadlineExceeded):
 		return "Timed out: " + err.Error() + ". If the cluster is only slow, a longer default.api.timeout.ms in the --command-config file helps."
 	case errors.As(err, &dns):

@@ -1,0 +1,80 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A context does not end every call of the client library. A request waits for the answers to earlier requests on its connection,
+// and Close waits for a join or a leave of the group. Only the end of the client's own context ends them all, so each client of this
+// package has one.
+
+// CloseTimeout is how long a tool that ends waits for the brokers: to send its last records, to commit, and to leave its group.
+const CloseTimeout = 3 * time.Second
+
+// abortKey is the key under which a client's context has the function that cancels it.
+type abortKey struct{}
+
+// abortable is the option that lets abort end a client.
+func abortable() kgo.Opt {
+	ctx, cancel := context.WithCancel(context.Background())
+	return kgo.WithContext(context.WithValue(ctx, abortKey{}, cancel))
+}
+
+// abort makes all present and future calls of a client fail. The client must still be closed.
+func abort(cl *kgo.Client) {
+	if cancel, ok := cl.Context().Value(abortKey{}).(context.CancelFunc); ok {
+		cancel()
+	}
+}
+
+// WithGrace returns the context for a tool's last requests, which ends CloseTimeout after ctx. At that time every call of the client
+// fails, whichever context it has. After stop, the end of ctx no longer affects the client.
+func WithGrace(ctx context.Context, cl *kgo.Client) (_ context.Context, stop func()) {
+	return abortAfter(ctx, cl, CloseTimeout)
+}
+
+// Closing is WithGrace for a tool that ends now.
+func Closing(cl *kgo.Client) (_ context.Context, stop func()) {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return WithGrace(ended, cl)
+}
+
+// EndWith makes every call of a client fail when ctx has ended. It is for a tool that has nothing to clean up.
+func EndWith(ctx context.Context, cl *kgo.Client) (stop func()) {
+	const delay = 250 * time.Millisecond // most calls notice the end of ctx by themselves, and their error says more
+	_, stop = abortAfter(ctx, cl, delay)
+	return stop
+}
+
+func abortAfter(ctx context.Context, cl *kgo.Client, delay time.Duration) (_ context.Context, stop func()) {
+	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	unwatch := context.AfterFunc(ctx, func() {
+		select {
+		case <-later.Done():
+		case <-time.After(delay):
+			cancel()
+			abort(cl)
+		}
+	})
+	return later, func() {
+		unwatch()
+		cancel()
+	}
+}
+
+// Close leaves a consumer's group and closes the client, within CloseTimeout. The client's own Close has no time limit.
+func Close(cl *kgo.Client) {
+	if !hasAnswered(cl) {
+		abort(cl)
+	}
+	_, stop := Closing(cl)
+	defer stop()
+	cl.CloseAllowingRebalance()
+}
+
+// hasAnswered reports whether the client has ever got metadata from a broker.
+func hasAnswered(cl *kgo.Client) bool { return len(cl.DiscoveredBrokers()) > 0 }

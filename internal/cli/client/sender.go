@@ -1,0 +1,127 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Sender sends a tool's records, and limits each of its waits for the brokers. The client library alone waits without end for a record
+// that a broker may have got. The Sender gives up when one call has waited for delivery.timeout.ms, or CloseTimeout after Ctrl-C.
+//
+// One goroutine calls its methods.
+type Sender struct {
+	client             *kgo.Client
+	delivery, maxBlock time.Duration
+
+	tool    context.Context // ends with Ctrl-C
+	sending context.Context // ends when the Sender gives up
+	stop    func()
+
+	calls    atomic.Int64 // grows at the start and at the end of each call, so it is odd during one
+	sent     int64
+	answered atomic.Int64 // the records that were stored or refused
+}
+
+// NewSender takes over a client that was made with the ProducerOptions of props. Call Close unless there is an error.
+func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*Sender, error) {
+	maxBlock, err := Duration(props, "max.block.ms", time.Minute)
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+	delivery, _ := cl.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
+	grace, stop := WithGrace(ctx, cl)
+	sending, giveUp := context.WithCancelCause(grace)
+	s := &Sender{client: cl, delivery: delivery, maxBlock: maxBlock, tool: ctx, sending: sending, stop: stop}
+	go func() {
+		giveUp(s.awaitTimeout())
+		abort(cl)
+	}()
+	return s, nil
+}
+
+// awaitTimeout returns an error when one call has taken too long, or nil when the Sender has ended. It polls, because a timer for
+// each record would slow a performance test down.
+func (s *Sender) awaitTimeout() error {
+	const margin = 500 * time.Millisecond // where the library keeps the limit itself, it fails only the late records
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	var call int64
+	var since time.Time
+	for {
+		select {
+		case <-s.sending.Done():
+			return nil
+		case <-tick.C:
+		}
+		waited := time.Since(since) - margin
+		switch current := s.calls.Load(); {
+		case current != call || current%2 == 0:
+			call = current
+			since = time.Now()
+		case s.delivery > 0 && waited > s.delivery:
+			return fmt.Errorf("the brokers did not answer within delivery.timeout.ms (%d)", s.delivery.Milliseconds())
+		case waited > s.maxBlock && !hasAnswered(s.client):
+			return fmt.Errorf("no broker answered within max.block.ms (%d)", s.maxBlock.Milliseconds())
+		}
+	}
+}
+
+// Ended reports whether the tool must send no more: it was interrupted, or the Sender has given up.
+func (s *Sender) Ended() bool { return s.tool.Err() != nil || s.sending.Err() != nil }
+
+// Send waits until the client's buffer has room for a record. done gets the result later, unless the Sender gives up before.
+func (s *Sender) Send(r *kgo.Record, done func(*kgo.Record, error)) {
+	s.calls.Add(1)
+	defer s.calls.Add(1)
+	s.sent++
+	s.client.Produce(s.sending, r, func(r *kgo.Record, err error) {
+		if err != nil && s.sending.Err() != nil {
+			return
+		}
+		if err == nil || tool.IsBrokerAnswer(err) && !errors.Is(err, kgo.ErrRecordTimeout) {
+			s.answered.Add(1)
+		}
+		done(r, err)
+	})
+}
+
+// Wait makes another call of the client that waits for the brokers, such as Flush. If the Sender gives up, the error says why.
+func (s *Sender) Wait(call func(context.Context) error) error {
+	s.calls.Add(1)
+	defer s.calls.Add(1)
+	err := call(s.sending)
+	switch {
+	case s.sending.Err() == nil:
+		return err
+	case s.tool.Err() != nil:
+		return fmt.Errorf("the brokers did not answer within %v after the interruption", CloseTimeout)
+	}
+	return context.Cause(s.sending)
+}
+
+// Flush waits for the results of all records. It fails if any of them was neither stored nor refused.
+func (s *Sender) Flush() error {
+	err := s.Wait(s.client.Flush)
+	missing := s.sent - s.answered.Load()
+	if missing == 0 {
+		return err
+	}
+	if err == nil {
+		err = errors.New("see the errors above")
+	}
+	return fmt.Errorf("%d of %d records were not acknowledged, and may be missing from the topic: %w", missing, s.sent, err)
+}
+
+// Close closes the client, and drops the records that Flush has not waited for.
+func (s *Sender) Close() {
+	s.stop()
+	s.client.Close()
+}
