@@ -1,0 +1,12 @@
+package runclass
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/windows"
+)
+
+// detached lets a process outlive its console.
+func detached() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{CreationFlags: windows.DETACHED_PROCESS}
+}
