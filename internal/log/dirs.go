@@ -351,6 +351,9 @@ func (d *Dirs) reserve(key partitionKey, dir [16]byte) (*logDir, error) {
 	}
 	place, err := d.choose(dir)
 	if err == nil {
+		err = d.checkCaseOfUnopened(place, key)
+	}
+	if err == nil {
 		d.making[key] = place
 		place.logs++
 	}
@@ -362,10 +365,14 @@ func (d *Dirs) make(place *logDir, key partitionKey, id [16]byte, c *Config) (*L
 	if err := d.forgetMissing(key); err != nil {
 		return nil, err
 	}
-	if id != [16]byte{} {
-		if err := d.clearLeftover(place, key, id); err != nil {
-			return nil, d.explain(place, err)
-		}
+	var err error
+	if id == [16]byte{} {
+		err = d.checkCase(place, key)
+	} else {
+		err = d.clearLeftover(place, key, id)
+	}
+	if err != nil {
+		return nil, d.explain(place, err)
 	}
 	l, err := d.makeIn(place, place.pathOf(key), key, id, c)
 	if err == nil {

@@ -34,6 +34,9 @@ func (d *Dirs) explain(dir *logDir, err error) error {
 		d.fail(dir, err)
 		return dir.offline()
 	}
+	if vfs.IsBadName(err) {
+		return fmt.Errorf("%w: the file system cannot hold this name; delete the topic and choose another name, or move its replicas to other brokers", err)
+	}
 	return err
 }
 

@@ -81,6 +81,9 @@ func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*Log, 
 // name goes into a file.
 func (d *Dirs) makeFuture(place *logDir, of *Log) (*Log, error) {
 	name := Name{of.Topic(), of.Partition()}
+	if err := d.checkCase(place, name.key()); err != nil {
+		return nil, d.explain(place, err)
+	}
 	path := newRetiredPath(place.path, name, futureDirSuffix)
 	l, err := d.makeIn(place, path, name.key(), of.TopicID(), of.Config().ForFuture())
 	if err != nil || len(filepath.Base(path)) < maxNameLen {

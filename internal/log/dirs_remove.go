@@ -99,6 +99,7 @@ func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 		d.moving.Lock()
 		defer d.moving.Unlock()
 		inUse := slices.ContainsFunc(d.filesOf(l.Name), func(now removedLog) bool { return now.path == l.path })
+		inUse = inUse || l.path == dir.pathOf(l.key()) && errors.Is(d.checkCase(dir, l.key()), errCaseCollision)
 		if dir.offline() == nil && !inUse && exists(d.fs, l.path) {
 			_ = d.retire(dir, []removedLog{l})
 		}
@@ -171,6 +172,9 @@ func (d *Dirs) clearLeftover(dir *logDir, key partitionKey, keep [16]byte) error
 	l := removedLog{Name: Name{key.topic, key.partition}, dir: dir, path: dir.pathOf(key), offsets: noOffsets}
 	if !exists(d.fs, l.path) {
 		return nil
+	}
+	if err := d.checkCase(dir, key); err != nil {
+		return err
 	}
 	id, err := readTopicID(d.fs, l.path)
 	if err != nil || keep != [16]byte{} && isOfTopic(id, keep) {

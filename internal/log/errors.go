@@ -187,7 +187,7 @@ func mayConcernOneLog(err error) bool {
 			return !isSyncError(err)
 		}
 	}
-	return false
+	return (vfs.IsBadName(err) || vfs.IsInUse(err)) && !isSyncError(err)
 }
 
 // corrupt returns an ErrCorrupt about a place in a file.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -54,7 +55,8 @@ func (d *directory) pathOf(key string) (string, error) {
 	if err := CheckKey(key); err != nil {
 		return "", err
 	}
-	if !fs.ValidPath(key) || strings.Contains(key, `\`) || !filepath.IsLocal(key) || isOwnFile(key) {
+	namesDriveOrStream := runtime.GOOS == "windows" && strings.Contains(key, ":")
+	if !fs.ValidPath(key) || strings.Contains(key, `\`) || namesDriveOrStream || isOwnFile(key) {
 		return "", fmt.Errorf("%w: the key %q is no name for a file below %s", ErrRefused, key, d.root)
 	}
 	return filepath.Join(d.root, filepath.FromSlash(key)), nil
@@ -150,7 +152,7 @@ func (d *directory) explain(action, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.ENAMETOOLONG) {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || vfs.IsBadName(err) {
 		err = fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return fmt.Errorf("%s %q in %s: %w", action, key, d, err)

@@ -40,6 +40,7 @@
 //	disk*.go     syncing a whole disk
 //	pieces*.go   syncing and removing a large file without holding up the disk
 //	os*.go       the operating system's file system
+//	names*.go    the names that it treats specially or refuses
 //	timed.go     the same, with the duration of each sync
 //	mem.go       the file system in memory, and its power failures
 //	mem_lock.go  its locks

@@ -51,10 +51,11 @@ func (OS) Create(name string) (File, error) {
 }
 
 // RemoveAll implements FS.
-func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
+func (OS) RemoveAll(name string) error { return os.RemoveAll(systemPath(name)) }
 
 // MkdirAll implements FS.
 func (OS) MkdirAll(name string) error {
+	name = systemPath(name)
 	if os.Mkdir(name, 0o755) == nil { // the usual case needs no look at the directories
 		return nil
 	}
@@ -62,4 +63,4 @@ func (OS) MkdirAll(name string) error {
 }
 
 // Stat implements FS.
-func (OS) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
+func (OS) Stat(name string) (fs.FileInfo, error) { return os.Stat(systemPath(name)) }

@@ -3,14 +3,15 @@ package vfs
 import (
 	"errors"
 	"os"
-	"path/filepath"
+	"strings"
+	"time"
 
 	"golang.org/x/sys/windows"
 )
 
 // openFile lets others rename and delete the file while it is open, as the log does with segments that are still read.
 func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
-	p, err := windows.UTF16PtrFromString(name)
+	p, err := windows.UTF16PtrFromString(systemPath(name))
 	if err != nil {
 		return nil, &os.PathError{Op: "open", Path: name, Err: err}
 	}
@@ -33,14 +34,24 @@ func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
 	return os.NewFile(uintptr(h), name), nil
 }
 
-// Rename implements FS.
-func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
+// Rename implements FS. Windows refuses while a reader or a virus scanner has the target or a file in the directory open, so Rename
+// tries for about two seconds.
+func (OS) Rename(oldName, newName string) error {
+	for pause := time.Millisecond; ; pause *= 2 {
+		err := os.Rename(systemPath(oldName), systemPath(newName))
+		mayBeOpen := IsInUse(err) || errors.Is(err, windows.ERROR_ACCESS_DENIED)
+		if !mayBeOpen || pause > 2*time.Second {
+			return err
+		}
+		time.Sleep(pause)
+	}
+}
 
 // Remove implements FS.
-func (OS) Remove(name string) error { return os.Remove(name) }
+func (OS) Remove(name string) error { return os.Remove(systemPath(name)) }
 
 // ReadDir implements FS.
-func (OS) ReadDir(name string) ([]os.DirEntry, error) { return os.ReadDir(name) }
+func (OS) ReadDir(name string) ([]os.DirEntry, error) { return os.ReadDir(systemPath(name)) }
 
 func datasync(f *os.File) error { return f.Sync() }
 
@@ -49,7 +60,7 @@ func (OS) SyncDir(string) error { return nil }
 
 // FreeBytes implements FS.
 func (OS) FreeBytes(name string) (free, total int64, err error) {
-	p, err := windows.UTF16PtrFromString(filepath.Clean(name))
+	p, err := windows.UTF16PtrFromString(strings.TrimSuffix(systemPath(name), `\`) + `\`)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -20,7 +20,7 @@ func CreatePrivate(fsys FS, name string) (File, error) {
 	if err := errors.Join(f.Close(), fsys.Remove(name)); err != nil {
 		return nil, err
 	}
-	private, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	private, err := os.OpenFile(systemPath(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,49 @@
+package vfs
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/windows"
+)
+
+// systemPath returns a path with the prefix \\?\, which makes Windows pass it to the file system unchanged. Without the prefix a name
+// such as aux.events-0 is a device, and a path may have only 260 characters.
+func systemPath(name string) string {
+	if name == "" {
+		return name
+	}
+	// Windows looks for a device only in the last part of a path, so that part is a harmless one while the path is made absolute.
+	below, err := filepath.Abs(filepath.Join(name, "_"))
+	if err != nil {
+		return name // the operation reports what is wrong with it
+	}
+	path := filepath.Dir(below)
+	switch {
+	case strings.HasPrefix(path, `\\?\`), strings.HasPrefix(path, `\\.\`):
+		return path
+	case strings.HasPrefix(path, `\\`):
+		return `\\?\UNC` + path[1:]
+	}
+	return `\\?\` + path
+}
+
+// IsBadName reports whether an error says that the file system cannot hold a name.
+func IsBadName(err error) bool {
+	return isOneOf(err, windows.ERROR_INVALID_NAME, windows.ERROR_BAD_PATHNAME, windows.ERROR_FILENAME_EXCED_RANGE, windows.ERROR_DIRECTORY)
+}
+
+// IsInUse reports whether an error says that another program, such as a virus scanner, has a file open.
+func IsInUse(err error) bool {
+	return isOneOf(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_DELETE_PENDING)
+}
+
+func isOneOf(err error, targets ...error) bool {
+	for _, target := range targets {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return false
+}
