@@ -30,7 +30,7 @@ func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopi
 	for _, t := range req.Topics {
 		times[t.Topic]++
 	}
-	b := topicBatch{machine: m, env: e, quota: quota, colliding: map[string]string{}, placer: m.startPlacing(e)}
+	b := topicBatch{machine: m, env: e, quota: quota, colliding: map[string]string{}, byLowerCase: map[string]string{}, placer: m.startPlacing(e)}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		if times[t.Topic] == 0 {
@@ -67,6 +67,8 @@ type topicBatch struct {
 	placer    *placer
 	colliding map[string]string // collision keys of this request, see metadata.CollisionKey
 	records   []metadata.Record
+
+	byLowerCase map[string]string // the topics of this request, see checkCase
 
 	// The topics of a request mostly have the same settings, which cost more to check and to describe than a topic costs to create.
 	valid       map[string]string // the last settings that were found valid
@@ -119,6 +121,7 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	if key := metadata.CollisionKey(t.Topic); key != "" {
 		b.colliding[key] = t.Topic
 	}
+	b.byLowerCase[strings.ToLower(t.Topic)] = t.Topic
 	result.TopicID = id
 	result.NumPartitions, result.ReplicationFactor = int32(len(partitions)), int16(len(partitions[0].Replicas))
 	result.Configs = description
@@ -161,7 +164,7 @@ func (b *topicBatch) checkName(name string) *apiError {
 	if key != "" && other != "" {
 		return refuse(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other)
 	}
-	return nil
+	return b.checkCase(name)
 }
 
 func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]string, *apiError) {

@@ -27,6 +27,7 @@
 //	alterpartition.go, reassign.go, placement.go           ISR changes, reassignments, new replicas
 //	registration.go, heartbeat.go, dirs.go                 brokers: registration, fencing, log directories
 //	createtopics.go, createpartitions.go, deletetopics.go  topics
+//	topiccase.go  topics whose names differ only in upper and lower case
 //	configs.go, features.go, elr.go                        configurations, feature levels
 //	tiered.go                                              guards __remote_log_metadata
 //	schemas.go                                             guards _schemas, and checks where schemas can be validated

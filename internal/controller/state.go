@@ -19,6 +19,7 @@ type hardState struct {
 	imbalanced  partitionSet      // partitions whose leader is not the preferred one
 	reassigning partitionSet      // partitions that are being reassigned
 	colliding   map[string]string // metadata.CollisionKey -> topic that uses it
+	spellings   spellings
 	dirOwner    map[metadata.UUID]int32
 	acls        *acl.Index
 
@@ -34,6 +35,7 @@ func newHardState(image *metadata.Image) (*hardState, error) {
 		imbalanced:  partitionSet{},
 		reassigning: partitionSet{},
 		colliding:   map[string]string{},
+		spellings:   spellings{},
 		dirOwner:    map[metadata.UUID]int32{},
 		acls:        acl.NewIndex(),
 	}
@@ -69,6 +71,7 @@ func (h *hardState) apply(records []metadata.Record, lastOffset int64, epoch int
 // updateIndexes applies a delta to the indexes, except replicasOn.
 func (h *hardState) updateIndexes(delta *metadata.Delta) {
 	for t := range delta.Topics() {
+		h.spellings.update(t.Name(), t.Created(), t.Deleted())
 		key := metadata.CollisionKey(t.Name())
 		if t.Deleted() {
 			for id, p := range t.Old.Partitions {

@@ -1,0 +1,70 @@
+package controller
+
+import (
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ignoresCaseFeature is in the registration of a broker whose file system ignores upper and lower case. It is never finalized, so
+// controllers that do not know it only store it.
+const ignoresCaseFeature = "gregor.log.dirs.ignore.case"
+
+// AnnounceCase adds to a broker's registration whether its file system ignores upper and lower case.
+func AnnounceCase(req *kmsg.BrokerRegistrationRequest, ignoresCase bool) {
+	if ignoresCase {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: ignoresCaseFeature, MaxSupportedVersion: 1})
+	}
+}
+
+// spellings has the names of topics with upper-case letters, by their lower-case form. The image finds all other topics by that form.
+type spellings map[string][]string
+
+func (s spellings) update(name string, created, deleted bool) {
+	lower := strings.ToLower(name)
+	if lower == name {
+		return
+	}
+	if created {
+		s[lower] = append(s[lower], name)
+	}
+	if i := slices.Index(s[lower], name); deleted && i >= 0 {
+		s[lower] = slices.Delete(s[lower], i, i+1)
+	}
+	if len(s[lower]) == 0 {
+		delete(s, lower)
+	}
+}
+
+// checkCase refuses a new topic whose directories a broker could not tell from those of another topic. Every registered broker counts,
+// because replicas move.
+func (b *topicBatch) checkCase(name string) *apiError {
+	other := b.otherSpelling(name)
+	if other == "" {
+		return nil
+	}
+	for broker := range b.hard.image.Brokers() {
+		if broker.Features[ignoresCaseFeature].Max > 0 {
+			return refuse(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s. The names differ only in upper and lower case, "+
+				"which the file system of broker %d ignores. Choose another name.", name, other, broker.ID)
+		}
+	}
+	return nil
+}
+
+// otherSpelling returns a topic that differs from a new one only in case, or "". Internal topics count before they are created.
+func (b *topicBatch) otherSpelling(name string) string {
+	lower := strings.ToLower(name)
+	internal := []string{metadataTopic, "__consumer_offsets", "__transaction_state", "__share_group_state", metadata.RemoteLogTopic}
+	if lower != name && (b.hard.image.Topic(lower) != nil || slices.Contains(internal, lower)) {
+		return lower
+	}
+	if others := b.hard.spellings[lower]; len(others) > 0 {
+		return slices.Min(others)
+	}
+	return b.byLowerCase[lower]
+}
