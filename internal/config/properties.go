@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 
@@ -11,17 +12,33 @@ import (
 )
 
 // ReadProperties reads a properties file as Java does (see [properties.Parse]). Blanks at the end of a value are part
-// of it.
+// of it. A path that loses its backslashes is refused with [ErrBackslashes].
 func ReadProperties(path string) (map[string]string, error) {
+	props, _, err := ReadServerProperties(path, nil)
+	return props, err
+}
+
+// ReadServerProperties is [ReadProperties] with the key=value pairs of a command line. The warnings are about paths that lose their
+// backslashes, and are accepted because the server already has data.
+func ReadServerProperties(path string, pairs []string) (map[string]string, []Warning, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	props, err := properties.Parse(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return props, nil
+	overrides := map[string]string{}
+	if err := Override(overrides, pairs); err != nil {
+		return nil, nil, err
+	}
+	maps.Copy(props, overrides)
+	warnings, err := checkBackslashes(data, props, overrides)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return props, warnings, nil
 }
 
 // ReadClientProperties reads the settings of a consumer, a producer or a tool. Blanks around a value are removed, as

@@ -60,9 +60,10 @@ const blanks = " \t\f"
 
 // reader returns the logical lines of a text: without comments and empty lines, and with continued lines joined.
 type reader struct {
-	text string
-	at   int
-	line int // number of the line at position at, starting with 1
+	text  string
+	at    int
+	line  int // number of the line at position at, starting with 1
+	begin int // position of the logical line that next has returned last
 }
 
 // next returns a logical line and the number of its first line.
@@ -80,6 +81,7 @@ func (r *reader) next() (line string, number int, ok bool) {
 				continue
 			}
 			number = r.line - 1
+			r.begin = start
 		}
 		if !continued {
 			joined.WriteString(part)
