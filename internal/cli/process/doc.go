@@ -5,4 +5,5 @@
 //	logfile*.go  its file, and when that is rotated
 //	service.go   this process as a server: what it reports to systemd
 //	running*.go  the processes of this machine
+//	signal*.go   how they are asked to stop
 package process

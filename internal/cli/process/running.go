@@ -2,7 +2,10 @@ package process
 
 import (
 	"cmp"
+	"context"
+	"os"
 	"path/filepath"
+	"time"
 )
 
 // Running is one process of this machine.
@@ -11,12 +14,16 @@ type Running struct {
 	Args    []string
 	Dir     string // its working directory; "" if it is not known
 	Program string // the file that it runs; "" if it is not known
+	Denied  bool   // on Windows: it is a server that this user may not look at, so only Pid is known
 }
 
 // Path makes a path that the process was given absolute.
 func (p *Running) Path(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return filepath.Clean(name)
+	}
+	if os.IsPathSeparator(name[0]) { // on Windows, a path without its drive
+		return filepath.Clean(filepath.VolumeName(p.Dir) + name)
 	}
 	return filepath.Join(p.Dir, name)
 }
@@ -29,4 +36,16 @@ func (p *Running) Runs(program string) bool {
 		file = target
 	}
 	return file == program || !filepath.IsAbs(file)
+}
+
+// AwaitEnd waits until a process has ended, so that its ports and locks are free.
+func AwaitEnd(ctx context.Context, pid int) error {
+	for !hasEnded(pid) {
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
 }

@@ -35,3 +35,9 @@ func List() ([]Running, error) {
 	}
 	return all, nil
 }
+
+// hasEnded is also true of a zombie, once its other threads have gone: they keep its files open.
+func hasEnded(pid int) bool {
+	status, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "status"))
+	return err != nil || strings.Contains(string(status), "\nState:\tZ") && strings.Contains(string(status), "\nThreads:\t1\n")
+}

@@ -1,11 +1,13 @@
-//go:build !linux
+//go:build !linux && !windows
 
 package process
 
 import (
+	"errors"
 	"os/exec"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // List lists the processes of this machine, as ps tells them: an argument with spaces is split.
@@ -25,4 +27,10 @@ func List() ([]Running, error) {
 		}
 	}
 	return all, nil
+}
+
+// hasEnded is also true of a zombie.
+func hasEnded(pid int) bool {
+	state, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output() // it fails if there is no such process
+	return strings.Contains(string(state), "Z") || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }

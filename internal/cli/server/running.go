@@ -1,6 +1,7 @@
 package server
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/properties"
 	"gregor/internal/zookeeper"
 )
 
@@ -90,7 +92,7 @@ func readBroker(p process.Running, args []string) runningServer {
 	}
 	f.file = p.Path(f.file)
 	s.file = f.file
-	props, err := fileProperties(f) // the variables of this process are not those of the broker
+	props, err := fileProperties(f)
 	if err != nil {
 		return s
 	}
@@ -108,6 +110,20 @@ func readBroker(p process.Running, args []string) runningServer {
 		s.data = append(s.data, p.Path(dir))
 	}
 	return s
+}
+
+// fileProperties returns the settings of a broker's command line. It adds no variables and checks no paths, because the broker has
+// another environment and working directory than this process.
+func fileProperties(f serverFlags) (map[string]string, error) {
+	data, err := os.ReadFile(f.file)
+	if err != nil {
+		return nil, err
+	}
+	props, err := properties.Parse(data)
+	if err != nil {
+		return nil, err
+	}
+	return props, config.Override(props, f.overrides)
 }
 
 // upData finds the data directory in the arguments of gregor up.

@@ -30,7 +30,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	if err != nil {
 		return notStarted(err, serverStartUsage, io)
 	}
-	props, err := serverProperties(f)
+	props, pathWarnings, err := serverProperties(f)
 	if err != nil {
 		fmt.Fprintln(io.Err, "server-start:", err)
 		return 1
@@ -38,12 +38,15 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	values, warnings, err := config.ParseBroker(props)
 	if err != nil {
 		fmt.Fprintf(io.Err, "server-start: %s: %v\n", f.origin(err), err)
+		for _, w := range pathWarnings { // one of them may be the cause
+			fmt.Fprintf(io.Err, "server-start: %s: %s\n", f.file, w.Message)
+		}
 		return 1
 	}
 	if f.daemon {
 		return process.StartDaemon(ctx, "server-start", nodeLogName(values, f.file), args, io)
 	}
-	b := broker{command: "server-start", values: values, log: f.log, warnings: warnings, warning: leftBehind(f, values)}
+	b := broker{command: "server-start", values: values, log: f.log, warnings: append(pathWarnings, warnings...), warning: leftBehind(f, values)}
 	return b.run(ctx, io, serve)
 }
 
@@ -59,6 +62,8 @@ type broker struct {
 
 // run runs the node until ctx ends, and returns the exit code.
 func (b *broker) run(ctx context.Context, io tool.IO, serve func()) int {
+	ctx, release := process.AcceptStop(ctx)
+	defer release()
 	service := process.StartService(ctx, serve)
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
@@ -130,30 +135,22 @@ func leftBehind(f serverFlags, v *config.Values) string {
 }
 
 // serverProperties returns the settings of a start in this environment.
-func serverProperties(f serverFlags) (map[string]string, error) {
-	props, err := fileProperties(f)
+func serverProperties(f serverFlags) (map[string]string, []config.Warning, error) {
+	props, warnings, err := config.ReadServerProperties(f.file, f.overrides)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, errors.New(tool.NoSuchFile(f.file, "server.properties"))
+	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
-	return props, nil
-}
-
-// fileProperties returns the settings of the command line alone.
-func fileProperties(f serverFlags) (map[string]string, error) {
-	props, err := config.ReadProperties(f.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.New(tool.NoSuchFile(f.file, "server.properties"))
-	}
-	if err != nil {
-		return nil, err
-	}
-	return props, config.Override(props, f.overrides)
+	return props, warnings, nil
 }
 
 // Properties returns the settings that server-start would use with this file and these values of --override.
 func Properties(file string, overrides []string) (map[string]string, error) {
-	return serverProperties(serverFlags{file: file, overrides: overrides})
+	props, _, err := serverProperties(serverFlags{file: file, overrides: overrides})
+	return props, err
 }
 
 // ServeUntil waits until the context ends or the node fails, and closes the node.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-const serverStopUsage = `USAGE: kafka-server-stop [--node-id=N | --process-role=broker|controller] [--config=FILE] [--data=DIR] [--all]
+const serverStopUsage = `USAGE: kafka-server-stop [--node-id=N | --process-role=broker|controller] [--config=FILE] [--data=DIR] [--all] [--wait] [--signal=NAME]
 
 Sends SIGTERM (or $SIGNAL: TERM, INT, KILL, ...) to the brokers and controllers on this machine that run this program, and
 names each of them. Those of another installation are left alone.
@@ -24,6 +25,8 @@ names each of them. Those of another installation are left alone.
   --config=FILE      Only the node that was started with this properties file, of any installation.
   --data=DIR         Only nodes that keep their data in this directory, of any installation.
   --all              Nodes of other installations too.
+  --wait             Return only when they have ended.
+  --signal=NAME      The signal, in place of $SIGNAL. On Windows, all but KILL ask for a clean stop.
 
 Examples
   kafka-server-stop.sh
@@ -40,7 +43,7 @@ func StopCommand() tool.Command {
 	}
 }
 
-func runServerStop(_ context.Context, args []string, io tool.IO) int {
+func runServerStop(ctx context.Context, args []string, io tool.IO) int {
 	var nodeID, role string
 	s := stopping{
 		command: "server-stop", nobody: "No kafka server to stop", usage: serverStopUsage,
@@ -49,7 +52,7 @@ func runServerStop(_ context.Context, args []string, io tool.IO) int {
 			return slices.DeleteFunc(brokersAmong(all), func(s runningServer) bool { return !isNode(s, nodeID, role) })
 		},
 	}
-	return s.run(args, io)
+	return s.run(ctx, args, io)
 }
 
 // isNode tells whether a broker has a node id or, without one, a role; its configuration says so. As for Apache Kafka's
@@ -74,9 +77,11 @@ type stopping struct {
 	options map[string]*string // the command's own options
 	find    func([]process.Running) []runningServer
 	scope   scope
+	signal  string
+	wait    bool
 }
 
-func (s *stopping) run(args []string, io tool.IO) int {
+func (s *stopping) run(ctx context.Context, args []string, io tool.IO) int {
 	fail := func(err error) int {
 		fmt.Fprintf(io.Err, "%s: %v\n", s.command, err)
 		return 1
@@ -88,7 +93,7 @@ func (s *stopping) run(args []string, io tool.IO) int {
 		fmt.Fprintf(io.Err, "%v\n%s", err, tool.Advice(s.usage))
 		return 1
 	}
-	signal, err := signalNamed(os.Getenv("SIGNAL"))
+	signal, err := signalNamed(cmp.Or(s.signal, os.Getenv("SIGNAL")))
 	if err != nil {
 		return fail(err)
 	}
@@ -100,6 +105,11 @@ func (s *stopping) run(args []string, io tool.IO) int {
 		return fail(err)
 	}
 	all = slices.DeleteFunc(all, func(p process.Running) bool { return p.Pid == os.Getpid() })
+	for _, p := range all {
+		if p.Denied {
+			fmt.Fprintf(io.Err, "Process %d is a server of another user; run this command as that user or as an administrator to stop it.\n", p.Pid)
+		}
+	}
 	var elsewhere []string
 	found := slices.DeleteFunc(s.find(all), func(r runningServer) bool {
 		if s.scope.has(r) {
@@ -115,11 +125,25 @@ func (s *stopping) run(args []string, io tool.IO) int {
 		}
 		return 1
 	}
-	code := 0
-	for _, r := range found {
+	return s.stop(ctx, found, signal, io)
+}
+
+// stop signals all servers before it waits for any, and returns the exit code.
+func (s *stopping) stop(ctx context.Context, servers []runningServer, signal os.Signal, io tool.IO) (code int) {
+	var awaited []runningServer
+	for _, r := range servers {
 		fmt.Fprintf(io.Err, "Sending %s to %s\n", signalName(signal), r)
-		if err := sendSignal(r.Pid, signal); err != nil {
-			code = fail(fmt.Errorf("process %d: %w", r.Pid, err))
+		if err := process.Signal(r.Pid, signal); err != nil {
+			fmt.Fprintf(io.Err, "%s: process %d: %v\n", s.command, r.Pid, err)
+			code = 1
+		} else if s.wait {
+			awaited = append(awaited, r)
+		}
+	}
+	for _, r := range awaited {
+		if process.AwaitEnd(ctx, r.Pid) != nil {
+			fmt.Fprintf(io.Err, "%s: interrupted before %s has ended\n", s.command, r)
+			return tool.Interrupted
 		}
 	}
 	return code
@@ -133,6 +157,9 @@ func (s *stopping) parse(args []string) (err error) {
 		switch name {
 		case "--help", "-h":
 			return tool.ErrHelp
+		case "--wait":
+			s.wait = true
+			continue
 		case "--all":
 			s.scope.all = true
 			continue
@@ -144,6 +171,8 @@ func (s *stopping) parse(args []string) (err error) {
 		switch name {
 		case "--config":
 			into = &s.scope.config
+		case "--signal":
+			into = &s.signal
 		case "--data":
 			into = &s.scope.data
 		}
@@ -164,17 +193,6 @@ func (s *stopping) parse(args []string) (err error) {
 		*into = value
 	}
 	return nil
-}
-
-func sendSignal(pid int, signal os.Signal) error {
-	p, err := os.FindProcess(pid)
-	if err == nil {
-		err = p.Signal(signal)
-	}
-	if errors.Is(err, os.ErrProcessDone) {
-		return nil
-	}
-	return err
 }
 
 var signals = []struct {

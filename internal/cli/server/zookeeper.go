@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 	"gregor/internal/config/jvm"
 	"gregor/internal/health"
 	"gregor/internal/zookeeper"
@@ -34,7 +35,7 @@ Examples
   zookeeper-server-start.sh -daemon config/zookeeper.properties
 `
 
-const zookeeperStopUsage = `USAGE: zookeeper-server-stop [--port=N] [--config=FILE] [--data=DIR] [--all]
+const zookeeperStopUsage = `USAGE: zookeeper-server-stop [--port=N] [--config=FILE] [--data=DIR] [--all] [--wait] [--signal=NAME]
 
 Sends SIGTERM (or $SIGNAL: TERM, INT, KILL, ...) to the ZooKeeper servers on this machine that run this program, and names
 each of them. Those of another installation are left alone.
@@ -43,6 +44,8 @@ each of them. Those of another installation are left alone.
   --config=FILE  Only the server that was started with this properties file, of any installation.
   --data=DIR     Only servers that keep their data in this directory, of any installation.
   --all          Servers of other installations too.
+  --wait         Return only when they have ended.
+  --signal=NAME  The signal, in place of $SIGNAL. On Windows, all but KILL ask for a clean stop.
 
 Examples
   zookeeper-server-stop.sh
@@ -151,12 +154,17 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 	if f.daemon {
 		return process.StartDaemon(ctx, "zookeeper-server-start", zookeeperLogName(c, f.file), args, io)
 	}
+	ctx, release := process.AcceptStop(ctx)
+	defer release()
 	service := process.StartService(ctx, serve)
 	defer service.Close()
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
 	var problems health.Board
-	log := f.log.open(service, &io, &problems).Part("zookeeper")
+	logs := f.log.open(service, &io, &problems)
+	_, pathWarnings, _ := config.ReadServerProperties(f.file, nil) // ParseConfig has reported any error
+	warn(logs, pathWarnings)
+	log := logs.Part("zookeeper")
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}
@@ -201,7 +209,7 @@ func serveZookeeper(ctx context.Context, s *zookeeper.Server, io tool.IO) int {
 	return code
 }
 
-func runZookeeperStop(_ context.Context, args []string, io tool.IO) int {
+func runZookeeperStop(ctx context.Context, args []string, io tool.IO) int {
 	var port string
 	s := stopping{
 		command: "zookeeper-server-stop", nobody: "No zookeeper server to stop", usage: zookeeperStopUsage,
@@ -210,5 +218,5 @@ func runZookeeperStop(_ context.Context, args []string, io tool.IO) int {
 			return slices.DeleteFunc(zookeepersAmong(all), func(s runningServer) bool { return port != "" && s.id != port })
 		},
 	}
-	return s.run(args, io)
+	return s.run(ctx, args, io)
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -303,7 +304,11 @@ func upClusterText(l layout, data string, took time.Duration) string {
 	}
 	kill := ""
 	if l.brokers > 1 {
-		kill = fmt.Sprintf("\nOr kill a broker and see the others take over: SIGNAL=KILL %s --config=%s", tool.ScriptPath("kafka-server-stop.sh"), tool.FromHere(l.file(2)))
+		command := "SIGNAL=KILL %s --config=%s"
+		if runtime.GOOS == "windows" {
+			command = "%s --signal KILL --config %s"
+		}
+		kill = "\nOr kill a broker and see the others take over: " + fmt.Sprintf(command, tool.ScriptPath("kafka-server-stop.sh"), tool.FromHere(l.file(2)))
 	}
 	return fmt.Sprintf(`A Kafka cluster of %[1]d broker%[9]s listens at %[2]s; its data is in %[3]s (started in %[4]d ms).
 %[10]s

@@ -25,6 +25,8 @@ import (
 // single machine better.
 func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	began := time.Now()
+	ctx, release := process.AcceptStop(ctx)
+	defer release()
 	f := newOptions()
 	data, port, brokers, level := f.data, f.port, f.brokers, f.level
 	if err := f.Parse(args); err != nil {

@@ -1,0 +1,27 @@
+//go:build !windows
+
+package process
+
+import (
+	"context"
+	"errors"
+	"os"
+)
+
+// AcceptStop returns a context that also ends when another process calls [Signal]. Here that is a real signal, which ends ctx.
+func AcceptStop(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+
+// Signal sends a signal to a server. It is no error if the server has ended.
+func Signal(pid int, signal os.Signal) error {
+	p, err := os.FindProcess(pid)
+	if err == nil {
+		err = p.Signal(signal)
+	}
+	if errors.Is(err, os.ErrProcessDone) {
+		return nil
+	}
+	return err
+}
+
+// Signal sends a signal to the child. The error is [os.ErrProcessDone] if it has ended.
+func (c *Child) Signal(signal os.Signal) error { return c.Cmd.Process.Signal(signal) }

@@ -1,0 +1,71 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+
+	"golang.org/x/sys/windows"
+)
+
+// Windows has no SIGTERM, and Ctrl-C reaches only the processes of the sender's console. So each server waits for an event that has its
+// process id in the name. The event has the default permissions of the server's user, and disappears with the server.
+
+func stopEventName(pid int) *uint16 {
+	return windows.StringToUTF16Ptr(`Global\gregor-stop-` + strconv.Itoa(pid))
+}
+
+func openStopEvent(pid int) (windows.Handle, error) {
+	return windows.OpenEvent(windows.EVENT_MODIFY_STATE, false, stopEventName(pid))
+}
+
+// AcceptStop returns a context that also ends when another process calls [Signal]. Until the function is called, [List] has this process.
+func AcceptStop(ctx context.Context) (context.Context, func()) {
+	event, err := windows.CreateEvent(nil, 1, 0, stopEventName(os.Getpid()))
+	if err != nil { // an event that exists already may be another user's, so only Ctrl-C stops this server
+		return ctx, func() { _ = windows.CloseHandle(event) }
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_, _ = windows.WaitForSingleObject(event, windows.INFINITE)
+		cancel()
+	}()
+	return ctx, func() {
+		_ = windows.SetEvent(event)
+		<-done
+		_ = windows.CloseHandle(event)
+	}
+}
+
+// Signal kills a server if the signal is [os.Kill], and otherwise asks it to stop cleanly. It is no error if the server has ended.
+func Signal(pid int, signal os.Signal) error {
+	event, err := openStopEvent(pid)
+	if errors.Is(err, windows.ERROR_FILE_NOT_FOUND) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer windows.CloseHandle(event)
+	if signal != os.Kill {
+		return windows.SetEvent(event)
+	}
+	server, err := windows.OpenProcess(windows.PROCESS_TERMINATE, false, uint32(pid))
+	if err != nil {
+		return err
+	}
+	defer windows.CloseHandle(server)
+	return windows.TerminateProcess(server, 1)
+}
+
+// Signal kills the child if the signal is [os.Kill], and otherwise asks it to end by closing its input.
+func (c *Child) Signal(signal os.Signal) error {
+	if signal == os.Kill {
+		return c.Cmd.Process.Kill()
+	}
+	c.stop()
+	return nil
+}
