@@ -2,4 +2,5 @@
 //
 //	version.go  gregor version
 //	links.go    gregor links: the names of Kafka's scripts for a binary that was installed alone
+//	link_*.go   one link: a symbolic link, or on Windows a batch file
 package install

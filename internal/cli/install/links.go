@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"gregor/internal/cli/tool"
 )
@@ -16,7 +18,7 @@ func LinksCommand(scripts func() []string) tool.Command {
 	return tool.Command{
 		Name: "links", Summary: "Create links to this program under the names of Kafka's scripts.", NoArgs: true,
 		Build: func(f *tool.Flags) tool.Action {
-			f.About = "Creates links to this program under the names of Kafka's scripts. It never replaces or removes another file."
+			f.About = "Creates links to this program under the names of Kafka's scripts, with and without .sh. On Windows they are .bat files.\nIt never replaces or removes another file."
 			dir := f.String("dir", "DIR", "Where the links are. By default beside this program.")
 			remove := f.Switch("remove", "Remove the links.")
 			f.TakesWords()
@@ -25,10 +27,22 @@ func LinksCommand(scripts func() []string) tool.Command {
 				if len(f.Rest) > 0 {
 					return tool.Usagef("%s: no such argument; give a directory with --dir", f.Rest[0])
 				}
-				return runLinks(dir.Value(), scripts(), remove.Seen(), io)
+				return runLinks(dir.Value(), withShortNames(scripts()), remove.Seen(), io)
 			}
 		},
 	}
+}
+
+// withShortNames adds the names without .sh, under which Confluent ships the tools.
+func withShortNames(scripts []string) []string {
+	names := slices.Clone(scripts)
+	for _, script := range scripts {
+		short := strings.TrimSuffix(script, ".sh")
+		if linkName(short) != linkName(script) {
+			names = append(names, short)
+		}
+	}
+	return names
 }
 
 func runLinks(dir string, names []string, remove bool, io tool.IO) error {
@@ -75,38 +89,44 @@ func Link(program, dir string, names []string) (int, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return 0, err
 	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return 0, err
-	}
-	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return 0, err
-	}
-	target, err := filepath.Rel(dir, program)
-	if err != nil {
-		target = program // on another drive
-	}
 	var missing []string
 	for _, name := range names {
-		link := filepath.Join(dir, name)
+		link := filepath.Join(dir, linkName(name))
 		if _, err := os.Lstat(link); err != nil {
 			missing = append(missing, link)
-		} else if !tool.SameFile(link, program) {
+		} else if !isLink(program, link) && !tool.SameFile(link, program) {
 			return 0, fmt.Errorf("%s exists and is not a link to this program; remove it, or use another directory", link)
 		}
 	}
 	for i, link := range missing {
-		if err := os.Symlink(target, link); err != nil {
+		if err := createLink(program, link); err != nil {
 			return i, err
 		}
 	}
 	return len(missing), nil
 }
 
+// targetOf returns the path of the program from the directory of a link. It is absolute if there is no other, as on another drive.
+func targetOf(program, link string) string {
+	dir, err := filepath.Abs(filepath.Dir(link))
+	if err != nil {
+		return program
+	}
+	dir, err = filepath.EvalSymlinks(dir)
+	if err != nil {
+		return program
+	}
+	target, err := filepath.Rel(dir, program)
+	if err != nil {
+		return program
+	}
+	return target
+}
+
 func unlink(program, dir string, names []string) (removed int, _ error) {
 	for _, name := range names {
-		link := filepath.Join(dir, name)
-		if _, err := os.Readlink(link); err != nil || !tool.SameFile(link, program) {
+		link := filepath.Join(dir, linkName(name))
+		if !isLink(program, link) {
 			continue
 		}
 		if err := os.Remove(link); err != nil {
