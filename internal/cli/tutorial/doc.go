@@ -3,7 +3,8 @@
 //	options.go   the options
 //	tutorial.go  the course of it, and the result
 //	steps.go     the steps; faults.go: those that end a process
-//	stage.go     directories, configuration files and ports
+//	place.go     the directory and the ports
+//	stage.go     the scripts and configuration files there
 //	terminal.go  the processes, and what they print
 //	facts.go     what the cluster says of itself
 //	narrator.go  what is said to the reader

@@ -21,6 +21,9 @@ func Command(scripts func() []string) tool.Command {
 func buildTutorial(f *tool.Flags, scripts func() []string) tool.Action {
 	f.About = "Plays the whole tutorial with real processes and Kafka's commands, on ports and in a directory of its own, and checks every outcome.\nIt takes about ten seconds, ends every process that it started, and leaves nothing behind unless --keep is given or a step fails."
 	zookeeper := f.String("zookeeper", "ours|HOST:PORT", "The ZooKeeper server that the brokers use: one of ours, which the tutorial starts, or one that runs.").Default("ours")
+	port := f.Int("port", "PORT", "The port of broker 0; brokers 1 and 2 take the next two. By default free ports are chosen.")
+	zookeeperPort := f.Int("zookeeper-port", "PORT", "The port of the ZooKeeper server that the tutorial starts. By default the one after the brokers'.")
+	dir := f.String("dir", "DIR", "A new or empty directory for the properties files, logs and data. By default a temporary one.")
 	short := f.Switch("short", "Skip the slowest steps: the consumer that ends, the broker that is killed.")
 	keep := f.Switch("keep", "Leave the directory with its properties files, logs and data.")
 	f.TakesWords()
@@ -30,6 +33,7 @@ func buildTutorial(f *tool.Flags, scripts func() []string) tool.Action {
 		"gregor tutorial --short --output json",
 		"gregor tutorial --zookeeper localhost:2181",
 		"gregor tutorial --keep",
+		"gregor tutorial --port 9092 --zookeeper-port 2181 --dir tutorial --keep",
 	}
 	return func(ctx context.Context, io tool.IO) error {
 		if len(f.Rest) > 0 {
@@ -39,7 +43,8 @@ func buildTutorial(f *tool.Flags, scripts func() []string) tool.Action {
 		if err != nil {
 			return err
 		}
-		return play(ctx, io, scripts(), foreign, short.Seen(), keep.Seen(), f.JSON())
+		at := place{dir: dir.Value(), port: port.Int(), zookeeperPort: zookeeperPort.Int(), foreign: foreign}
+		return play(ctx, io, scripts(), at, short.Seen(), keep.Seen(), f.JSON())
 	}
 }
 

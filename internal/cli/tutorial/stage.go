@@ -4,9 +4,10 @@ import (
 	"embed"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 
@@ -24,6 +25,9 @@ var samples embed.FS
 // runs on this machine.
 type stage struct {
 	dir       string
+	created   bool     // the tutorial has made dir
+	contents  []string // what it has made in dir
+	program   string
 	zookeeper string         // zookeeper.connect
 	ours      bool           // the ZooKeeper server is the stage's own
 	zkPort    int            // of our own
@@ -36,59 +40,71 @@ type replacedLine struct{ file, was, is string }
 
 const brokerCount = 3
 
-// setStage makes the directory. foreign is somebody's ZooKeeper, host:port, or "" for one of our own; the brokers then
-// keep what they write there in a node of their own.
-func setStage(foreign string, scripts []string) (*stage, error) {
-	dir, err := os.MkdirTemp("", "gregor-tutorial-")
+// setStage makes the directory. In a foreign ZooKeeper the brokers keep what they write in a node of their own.
+func setStage(at place, scripts []string) (*stage, error) {
+	ports, err := at.choosePorts()
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{dir: dir, ours: foreign == ""}
-	if err := s.fill(foreign, scripts); err != nil {
+	s := &stage{ours: at.foreign == "", ports: ports[:brokerCount]}
+	if s.ours {
+		s.zkPort = ports[brokerCount]
+		s.zookeeper = fmt.Sprintf("localhost:%d", s.zkPort)
+	} else {
+		s.zookeeper = fmt.Sprintf("%s/gregor-tutorial-%d", at.foreign, rand.Uint64())
+	}
+	s.program, err = tool.ThisProgram()
+	if err != nil {
+		return nil, err
+	}
+	s.dir, s.created, err = at.makeDir()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.fill(scripts); err != nil {
 		s.remove()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *stage) fill(foreign string, scripts []string) error {
-	ports, err := neighbouringPorts(brokerCount + 1)
-	if err != nil {
-		return err
-	}
-	s.zkPort, s.ports = ports[0], ports[1:]
-	s.zookeeper = fmt.Sprintf("localhost:%d", s.zkPort)
-	if !s.ours {
-		s.zookeeper = foreign + "/" + filepath.Base(s.dir)
-	}
-	self, err := tool.ThisProgram()
-	if err != nil {
-		return err
-	}
-	for _, d := range []string{"bin", "config", "logs"} {
-		if err := os.Mkdir(filepath.Join(s.dir, d), 0o755); err != nil {
+func (s *stage) fill(scripts []string) error {
+	for _, name := range []string{"bin", "config", "logs"} {
+		if err := os.Mkdir(filepath.Join(s.dir, name), 0o755); err != nil {
 			return err
 		}
+		s.contents = append(s.contents, name)
 	}
-	if err := s.addScripts(self, scripts); err != nil {
+	if err := s.addScripts(scripts); err != nil {
 		return err
 	}
-	err = s.config("zookeeper.properties", map[string]string{
-		"dataDir": filepath.Join(s.dir, "zookeeper"), "clientPort": strconv.Itoa(s.zkPort),
-	})
+	var err error
+	if s.ours {
+		err = s.config("zookeeper.properties", map[string]string{"dataDir": s.addDataDir("zookeeper"), "clientPort": strconv.Itoa(s.zkPort)})
+	}
 	for id := 0; id < brokerCount && err == nil; id++ {
 		err = s.config(fmt.Sprintf("server%d.properties", id), map[string]string{
 			"listeners":         "PLAINTEXT://" + s.broker(id),
-			"log.dirs":          filepath.Join(s.dir, fmt.Sprintf("kafka-logs-%d", id)),
+			"log.dirs":          s.addDataDir(fmt.Sprintf("kafka-logs-%d", id)),
 			"zookeeper.connect": s.zookeeper,
 		})
 	}
 	return err
 }
 
+// addDataDir returns the path of a server's directory as it is written in a properties file.
+func (s *stage) addDataDir(name string) string {
+	s.contents = append(s.contents, name)
+	return strings.ReplaceAll(filepath.ToSlash(filepath.Join(s.dir, name)), `\`, `\\`)
+}
+
 // addScripts fills bin/ with links to the program. A program in the build directory of a clone plays with that clone's scripts.
-func (s *stage) addScripts(program string, scripts []string) error {
-	links, dir := []string{"gregor"}, filepath.Dir(program)
+func (s *stage) addScripts(scripts []string) error {
+	if runtime.GOOS == "windows" {
+		_, err := install.Link(s.program, filepath.Join(s.dir, "bin", "windows"), scripts)
+		return err
+	}
+	links, dir := []string{"gregor"}, filepath.Dir(s.program)
 	for _, name := range scripts {
 		text, err := []byte(nil), os.ErrNotExist
 		if filepath.Base(dir) == "build" {
@@ -100,7 +116,7 @@ func (s *stage) addScripts(program string, scripts []string) error {
 			return err
 		}
 	}
-	_, err := install.Link(program, filepath.Join(s.dir, "bin"), links)
+	_, err := install.Link(s.program, filepath.Join(s.dir, "bin"), links)
 	return err
 }
 
@@ -136,35 +152,27 @@ func (s *stage) brokers() (all []string) {
 	return all
 }
 
-func (s *stage) remove() { _ = os.RemoveAll(s.dir) }
+// remove deletes what the tutorial has made, and nothing else.
+func (s *stage) remove() {
+	for _, name := range s.contents {
+		_ = os.RemoveAll(filepath.Join(s.dir, name))
+	}
+	if s.created {
+		_ = os.Remove(s.dir)
+	}
+}
 
 // script is where a command of bin/ is.
 func (s *stage) script(name string) string { return filepath.Join(s.dir, "bin", name) }
 
-// neighbouringPorts finds free ports in a row, below those that systems give to outgoing connections: one of these could
-// take a port between now and the server's start.
-func neighbouringPorts(n int) ([]int, error) {
-	const from, to = 16_000, 32_000
-	for range 200 {
-		first := from + rand.IntN(to-from-n)
-		var ports []int
-		for p := first; p < first+n && portIsFree(p); p++ {
-			ports = append(ports, p)
-		}
-		if len(ports) == n {
-			return ports, nil
-		}
+// command returns the process for a script, and the line that the reader would type.
+func (s *stage) command(script string, args []string) (cmd *exec.Cmd, typed string) {
+	cmd, typed = exec.Command(s.script(script), args...), "bin/"+script
+	if runtime.GOOS == "windows" {
+		// The process of a batch file is cmd.exe, and killing that would leave the server running.
+		cmd = exec.Command(s.program, append([]string{script}, args...)...)
+		typed = `bin\windows\` + strings.TrimSuffix(script, ".sh") + ".bat"
 	}
-	return nil, fmt.Errorf("no %d free ports in a row from %d to %d", n, from, to)
-}
-
-func portIsFree(port int) bool {
-	for _, host := range []string{"", "localhost"} {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-		if err != nil {
-			return false
-		}
-		_ = l.Close()
-	}
-	return true
+	cmd.Dir = s.dir
+	return cmd, strings.Join(append([]string{typed}, args...), " ")
 }

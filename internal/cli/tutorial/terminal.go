@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -61,7 +60,8 @@ func (t *tutorial) openServer(name, script string, args ...string) (*terminal, e
 }
 
 func (t *tutorial) openShowing(shows func(line string) bool, name, script string, args ...string) (*terminal, error) {
-	n := &terminal{name: name, command: strings.Join(append([]string{"bin/" + script}, args...), " "), shows: shows}
+	cmd, typed := t.stage.command(script, args)
+	n := &terminal{name: name, command: typed, shows: shows}
 	n.log = filepath.Join("logs", strings.ReplaceAll(name, " ", "-")+".log")
 	file, err := os.OpenFile(filepath.Join(t.stage.dir, n.log), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
@@ -77,8 +77,6 @@ func (t *tutorial) openShowing(shows func(line string) bool, name, script string
 			t.say.output(name, text)
 		}
 	}}
-	cmd := exec.Command(t.stage.script(script), args...)
-	cmd.Dir = t.stage.dir
 	n.Child, err = process.Start(cmd, io.MultiWriter(file, show), func() {
 		show.End()
 		_ = file.Close()
@@ -109,7 +107,7 @@ func (t *tutorial) interrupt(ctx context.Context, n *terminal) error {
 
 // end sends a signal to a terminal's command and waits until it has ended.
 func (t *tutorial) end(ctx context.Context, n *terminal, signal os.Signal) error {
-	if err := n.Cmd.Process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := n.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -157,14 +155,13 @@ func (t *tutorial) ask(ctx context.Context, script string, args ...string) (outc
 }
 
 func (t *tutorial) runShown(ctx context.Context, show bool, script string, args ...string) (outcome, error) {
-	o := outcome{command: strings.Join(append([]string{"bin/" + script}, args...), " ")}
+	cmd, typed := t.stage.command(script, args)
+	o := outcome{command: typed}
 	if show {
 		t.say.command("", o.command)
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	cmd := exec.Command(t.stage.script(script), args...)
-	cmd.Dir = t.stage.dir
 	var text strings.Builder
 	lines := &screen.LineWriter{Line: func(line string) {
 		if show {

@@ -69,7 +69,7 @@ type result struct {
 	Steps     []stepResult `json:"steps"`
 }
 
-func play(ctx context.Context, command tool.IO, scripts []string, foreign string, short, keep, json bool) error {
+func play(ctx context.Context, command tool.IO, scripts []string, at place, short, keep, json bool) error {
 	began := time.Now()
 	out := command.Out
 	if json {
@@ -78,7 +78,7 @@ func play(ctx context.Context, command tool.IO, scripts []string, foreign string
 	colour := tool.IsTerminal(out) && os.Getenv("NO_COLOR") == ""
 	t := &tutorial{short: short, say: &narrator{screen: &screen.Screen{Out: out}, colour: colour}}
 	var err error
-	if t.stage, err = setStage(foreign, scripts); err != nil {
+	if t.stage, err = setStage(at, scripts); err != nil {
 		return err
 	}
 	t.client, err = kgo.NewClient(kgo.SeedBrokers(t.stage.brokers()...), kgo.ClientID("gregor-tutorial"), kgo.DialTimeout(time.Second),

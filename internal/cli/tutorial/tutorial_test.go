@@ -74,7 +74,7 @@ func TestClusterFacts(t *testing.T) {
 
 // The stage is the shipped files, but for ports and directories.
 func TestStage(t *testing.T) {
-	s, err := setStage("", []string{"kafka-topics.sh"})
+	s, err := setStage(place{}, []string{"kafka-topics.sh"})
 	if err != nil {
 		t.Fatal(err)
 	}
