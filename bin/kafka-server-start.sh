@@ -1,2 +1,6 @@
 #!/bin/sh
-exec "$(dirname -- "$(readlink -f -- "$0")")/gregor" server-start "$@"
+self=$0
+while target=$(readlink -- "$self"); do
+	case $target in /*) self=$target ;; *) self=$(dirname -- "$self")/$target ;; esac
+done
+exec "$(dirname -- "$self")/gregor" server-start "$@"

@@ -35,7 +35,15 @@ func TestLauncher(t *testing.T) {
 	}
 	t.Cleanup(func() { os.RemoveAll(root) })
 	files := map[string]string{"tools/go": fakeGo, "internal/x.go": "", "gregor.go": "", "go.mod": "", "go.sum": ""}
-	for _, name := range []string{"bin/gregor", "cmd/gregor/build.sh", "cmd/gregor/version.sh"} {
+	readlink, err := exec.LookPath("readlink")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// As on older versions of macOS, flock and readlink -f fail.
+	files["tools/flock"] = "#!/bin/sh\nexit 127\n"
+	files["tools/readlink"] = "#!/bin/sh\n[ \"$1\" != -f ] && exec " + readlink + " \"$@\"\n"
+	files["build/.building"] = "99999999\n" // the lock of a build that was killed
+	for _, name := range []string{"bin/gregor", "bin/kafka-topics.sh", "cmd/gregor/build.sh", "cmd/gregor/version.sh"} {
 		script, err := os.ReadFile(filepath.Join(kit.Root(), name))
 		if err != nil {
 			t.Fatal(err)
@@ -54,8 +62,13 @@ func TestLauncher(t *testing.T) {
 	if err := os.Chmod(root, 0o755); err != nil {
 		t.Fatal(err)
 	}
+	for link, target := range map[string]string{"my topics": filepath.Join(root, "tools", "topics"), "tools/topics": "../bin/kafka-topics.sh"} {
+		if err := os.Symlink(target, filepath.Join(root, link)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	run := func(as *syscall.Credential, env ...string) (string, error) {
-		cmd := exec.CommandContext(kit.Context(t), filepath.Join(root, "bin", "gregor"), "topics", "--list")
+		cmd := exec.CommandContext(kit.Context(t), filepath.Join(root, "my topics"), "--list")
 		cmd.Env = append([]string{"PATH=" + filepath.Join(root, "tools") + ":" + os.Getenv("PATH")}, env...)
 		cmd.Dir = root
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as}
@@ -81,6 +94,21 @@ func TestLauncher(t *testing.T) {
 		"gregor: 200 packages compiled\n", "gregor: built in ", "built runs with topics --list\n")
 	if out, err = run(nil); err != nil || out != "built runs with topics --list\n" {
 		t.Errorf("the second run: %v\n%s", err, out)
+	}
+
+	if err := os.Remove(filepath.Join(root, "build", "gregor")); err != nil {
+		t.Fatal(err)
+	}
+	outputs := make(chan string)
+	for range 3 {
+		go func() {
+			out, _ := run(nil) // the output shows a failure
+			outputs <- out
+		}()
+	}
+	out = <-outputs + <-outputs + <-outputs
+	if strings.Count(out, "gregor: building ") != 1 || strings.Count(out, "built runs") != 3 {
+		t.Errorf("three scripts at once must build once and run three times:\n%s", out)
 	}
 
 	later := time.Now().Add(time.Hour)
