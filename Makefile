@@ -32,7 +32,7 @@ export RAPID_SEED ?= 1
 #                and would take up to ten times as long.
 #   internal/registry/rest would take ten times as long too. test/registry runs it in whole brokers, with the detector.
 #   bench/growth counts allocations, which the detector changes.
-NORACE := (bench/growth|test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
+NORACE := (bench/growth|test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs|docs/page)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 
@@ -40,7 +40,7 @@ GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release pgo manifests packages upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release pgo manifests packages platforms upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -79,13 +79,15 @@ uninstall:
 
 # All packages of these sources, in build/dist. `make release TAG=v1.2.0` builds those of a tag.
 # With a profile the compiler needs minutes more, so only packages get one. PGO=off builds them without it.
-ARCHS ?= amd64 arm64
-PGO   ?= packaging/default.pgo
+# ARCHS are those of Linux.
+ARCHS    ?= amd64 arm64
+DESKTOPS ?= darwin/amd64 darwin/arm64 windows/amd64
+PGO      ?= packaging/default.pgo
 
 dist:
 	rm -rf build/dist
 	$(GO) -C packaging build -ldflags=-s -o ../build/packager ./release
-	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)' -pgo '$(PGO)'
+	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)' -desktops '$(DESKTOPS)' -pgo '$(PGO)'
 
 release:
 	+@packaging/from-tag '$(TAG)'
@@ -103,10 +105,18 @@ manifests:
 
 # Installs, runs, upgrades and removes each package of this architecture. Needs Linux, root, mmdebstrap, iproute2, skopeo, helm, keytool and Python.
 packages: ARCHS = $(shell $(GO) env GOARCH)
+packages: DESKTOPS =
 packages: export PGO = off
 packages: dist
 	$(GO) -C packaging test ./shell
 	GREGOR_PACKAGES=1 $(GO) test ./test/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
+
+# Part of the soak: the archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
+# amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.
+platforms: ARCHS = arm64
+platforms: PGO = off
+platforms: dist
+	GREGOR_PLATFORMS=1 $(GO) test ./test/packages -vet=off -count=1 -run TestPlatform -v -timeout 40m $(TESTFLAGS)
 
 # Tests that start a broker as a process start the one that was just built.
 test soak upgrade s3 crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor

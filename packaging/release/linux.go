@@ -68,7 +68,7 @@ func (s *source) contents(home tree, staging string) (all files.Contents, _ erro
 		}
 	}
 	for _, f := range home.only("bin") {
-		if !isConfluents(f.path) { // Confluent's package has those in /usr/bin, and both must be installed for a takeover
+		if !isConfluents(f.path) { // Confluent's package may own those in /usr/bin, so postinstall links only the free ones
 			add(files.TypeSymlink, "../lib/gregor/bin/gregor", "/usr/"+f.path, 0o777)
 		}
 	}

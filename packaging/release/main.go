@@ -2,8 +2,9 @@
 // sources, their commit and tag, and the version of Go.
 //
 //	source.go     the version, the files and the programs of a clone
-//	tree.go       lists of files, and tar archives of them
+//	tree.go       lists of files, and tar and zip archives of them
 //	linux.go      deb and rpm
+//	desktop.go    the archives for macOS and Windows
 //	image.go      the container image, the chart and the manifests
 //	inventory.go  the modules in the programs: SBOM and licenses
 package main
@@ -25,10 +26,11 @@ const description = "Apache Kafka's protocol, formats, tools and guarantees in o
 
 func main() {
 	out := flag.String("out", "build/dist", "directory for the packages")
-	archs := flag.String("archs", "amd64 arm64", "architectures, separated by spaces")
+	archs := flag.String("archs", "amd64 arm64", "architectures of Linux, separated by spaces")
+	desktops := flag.String("desktops", "", "platforms of macOS and Windows, such as darwin/arm64, separated by spaces")
 	profile := flag.String("pgo", "off", "profile that guides the compiler, or off")
 	flag.Parse()
-	if err := run(*out, *profile, strings.Fields(*archs)); err != nil {
+	if err := run(*out, *profile, strings.Fields(*archs), strings.Fields(*desktops)); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
@@ -37,7 +39,7 @@ func main() {
 // artifacts are the files of a release: a function for each name.
 type artifacts map[string]func() ([]byte, error)
 
-func run(out, profile string, archs []string) error {
+func run(out, profile string, archs, desktops []string) error {
 	s, err := readSource()
 	if err != nil {
 		return err
@@ -51,19 +53,27 @@ func run(out, profile string, archs []string) error {
 			return fmt.Errorf("%s: %w", arch, err)
 		}
 	}
+	for _, platform := range desktops {
+		if err := all.addDesktop(s, platform); err != nil {
+			return fmt.Errorf("%s: %w", platform, err)
+		}
+	}
 	return all.write(out)
 }
 
 func (a artifacts) add(s *source, arch, profile string) error {
-	gregor, shell, err := s.compile(arch, profile)
+	gregor, err := compileGregor("linux", arch, profile)
 	if err != nil {
 		return err
 	}
-	licenses, err := thirdPartyLicenses(gregor)
+	shell, err := compileShell(arch)
 	if err != nil {
 		return err
 	}
-	home := slices.Concat(s.programs(gregor), s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses})
+	home, err := s.home(gregor, s.programs(gregor))
+	if err != nil {
+		return err
+	}
 	name := "gregor-" + s.version + "-linux-" + arch
 	a[name+".tar.gz"] = func() ([]byte, error) { return home.under("gregor-" + s.version).tarGz(s.time) }
 	a[name+".deb"] = func() ([]byte, error) { return s.linuxPackage("deb", arch, home) }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -58,45 +59,60 @@ type program struct {
 	module string
 }
 
-// compile builds gregor, guided by the profile, and the shell of the image.
-func (s *source) compile(arch, profile string) (gregor, shell program, err error) {
+// compileGregor builds gregor, guided by the profile.
+func compileGregor(system, arch, profile string) (program, error) {
+	return compile(system, arch, ".", func(out string) []string { return []string{"cmd/gregor/build.sh", "-o", out, "-pgo", profile} })
+}
+
+// compileShell builds the shell of the image.
+func compileShell(arch string) (program, error) {
+	return compile("linux", arch, "packaging", func(out string) []string {
+		return []string{goCommand(), "-C", "packaging", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", out, "./shell"}
+	})
+}
+
+// compile runs a command that writes a program to the file out.
+func compile(system, arch, module string, command func(out string) []string) (program, error) {
 	dir, err := os.MkdirTemp("", "gregor-release-")
 	if err != nil {
-		return gregor, shell, err
+		return program{}, err
 	}
 	defer os.RemoveAll(dir)
 	// The builder's own settings must not change the result.
-	env := []string{"GOOS=linux", "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-mod=readonly", "GOWORK=off",
+	env := []string{"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-mod=readonly", "GOWORK=off",
 		"GOEXPERIMENT=", "GOFIPS140=off", "GO_LDFLAGS="}
 	out := filepath.Join(dir, "program")
-	build := func(module string, command ...string) (program, error) {
-		if _, err := output(env, command...); err != nil {
-			return program{}, err
-		}
-		data, err := os.ReadFile(out)
-		return program{data, module}, err
+	if _, err := output(env, command(out)...); err != nil {
+		return program{}, err
 	}
-	if gregor, err = build(".", "cmd/gregor/build.sh", "-o", out, "-pgo", profile); err != nil {
-		return gregor, shell, err
-	}
-	shell, err = build("packaging", goCommand(), "-C", "packaging", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", out, "./shell")
-	return gregor, shell, err
+	data, err := os.ReadFile(out)
+	return program{data, module}, err
 }
 
-// programs is bin/: gregor, and a link to it for each of Kafka's scripts.
+// home is the tree of an archive: the programs, the samples, the manual and the licenses.
+func (s *source) home(gregor program, programs tree) (tree, error) {
+	licenses, err := thirdPartyLicenses(gregor)
+	return slices.Concat(programs, s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses}), err
+}
+
+// programs is bin/: gregor, and links to it for each of Kafka's scripts, with and without .sh.
 func (s *source) programs(gregor program) tree {
 	t := tree{{path: "bin/gregor", mode: 0o755, data: gregor.data}}
 	for _, script := range s.files.only("bin") {
-		if strings.HasSuffix(script.path, ".sh") || isConfluents(script.path) {
+		short, hasSuffix := strings.CutSuffix(script.path, ".sh")
+		if hasSuffix {
 			t = append(t, link(script.path, "gregor"))
+		}
+		if isConfluents(short) {
+			t = append(t, link(short, "gregor"))
 		}
 	}
 	return t
 }
 
-// isConfluents is true of the tools that have the names of Confluent's, such as bin/kafka-avro-console-consumer.
+// isConfluents is true of the names without .sh, which Confluent's tools have, such as bin/kafka-topics.
 func isConfluents(path string) bool {
-	return strings.HasPrefix(path, "bin/kafka-") && !strings.HasSuffix(path, ".sh")
+	return (strings.HasPrefix(path, "bin/kafka-") || strings.HasPrefix(path, "bin/zookeeper-")) && !strings.HasSuffix(path, ".sh")
 }
 
 func goCommand() string { return cmp.Or(os.Getenv("GO"), "go") }

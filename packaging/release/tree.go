@@ -2,9 +2,11 @@ package main
 
 import (
 	"archive/tar"
+	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -56,8 +58,8 @@ func (t tree) withParents() tree {
 
 func (t tree) tarGz(modified time.Time) ([]byte, error) {
 	var out bytes.Buffer
-	zip := gzip.NewWriter(&out)
-	archive := tar.NewWriter(zip)
+	compressed := gzip.NewWriter(&out)
+	archive := tar.NewWriter(compressed)
 	for _, f := range t.withParents() {
 		h := &tar.Header{Name: f.path, Mode: f.mode, Size: int64(len(f.data)), Linkname: f.target, Uid: f.uid, ModTime: modified}
 		switch {
@@ -73,6 +75,25 @@ func (t tree) tarGz(modified time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	err := errors.Join(archive.Close(), zip.Close())
+	err := errors.Join(archive.Close(), compressed.Close())
+	return out.Bytes(), err
+}
+
+// zip packs a tree that has no links.
+func (t tree) zip(modified time.Time) ([]byte, error) {
+	var out bytes.Buffer
+	archive := zip.NewWriter(&out)
+	for _, f := range t {
+		h := &zip.FileHeader{Name: f.path, Method: zip.Deflate, Modified: modified}
+		h.SetMode(fs.FileMode(f.mode))
+		w, err := archive.CreateHeader(h)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(f.data); err != nil {
+			return nil, err
+		}
+	}
+	err := archive.Close()
 	return out.Bytes(), err
 }

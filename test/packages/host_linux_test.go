@@ -49,7 +49,7 @@ func read(t *testing.T, name string) string {
 
 func shell(dir, script string, args ...string) (string, error) {
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "MAKEFLAGS=", "ARCHS="+runtime.GOARCH)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "MAKEFLAGS=", "DESKTOPS=", "ARCHS="+runtime.GOARCH)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %w\n%s", script, err, out)

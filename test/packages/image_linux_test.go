@@ -54,6 +54,7 @@ func TestImage(t *testing.T) {
 	m.start("touch", "/tmp/x").await("read-only file system")
 	m.start("KAFKA_NUM_PARTITIONS=many", i.Config.Cmd[0]).await("KAFKA_NUM_PARTITIONS: .*many").wait(1)
 	broker := m.start(i.Config.Cmd...).await(started)
+	m.sh("kafka-broker-api-versions --bootstrap-server localhost:9092 && kafka-topics --bootstrap-server localhost:9092 --list")
 	m.sh("nc -z localhost 9092 && /opt/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092 | grep -q 5L6g3nShT-eMCtK--X86sw || exit 1")
 	m.produce(local, "old")
 	broker.stop(0)

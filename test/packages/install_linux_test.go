@@ -24,6 +24,7 @@ func TestRPM(t *testing.T) {
 func lifeOfPackage(t *testing.T, format, install, remove, keptConfig string) *machine {
 	begin(t)
 	m := newMachine(t, "debian", debian(t))
+	m.write("/usr/bin/kafka-configs", "#!/bin/sh\necho another program\n")
 	m.sh(install + " " + m.receive(dist(), format))
 	m.sh("systemd-analyze verify gregor.service gregor-zookeeper.service", `^$`)
 	m.sh("stat -c '%U:%G %a' /etc/gregor/server.properties /var/lib/gregor", `^root:gregor 640\ngregor:gregor 750\n$`)
@@ -37,6 +38,7 @@ func lifeOfPackage(t *testing.T, format, install, remove, keptConfig string) *ma
 
 	m.sh(install+" "+m.receive(nextRelease(t), format)+"; gregor version; systemctl is-enabled gregor; cat /etc/gregor/*.properties",
 		nextVersion, "hours=17", "a new default")
+	user.sh("kafka-topics --version; kafka-configs", `^4\.4\.0\nanother program`)
 	user.produce(local, "upgraded")
 	broker.stop()
 	zookeeper.stop()
@@ -51,7 +53,7 @@ func lifeOfPackage(t *testing.T, format, install, remove, keptConfig string) *ma
 	m.startUnit("gregor").expect("STATUS=starting: .*waiting for the other voters").stop()
 
 	m.sh(remove + "; grep hours=17 " + keptConfig + "; test -d /var/lib/gregor/data/t-0; id gregor")
-	m.sh("find /usr /etc/systemd -name '*gregor*' -o -name 'kafka*'", `^$`)
+	m.sh("find /usr /etc/systemd -name '*gregor*' -o -name 'kafka*' -o -name 'zookeeper*'", `^/usr/bin/kafka-configs\n$`)
 	return m
 }
 
@@ -79,7 +81,7 @@ func TestArchive(t *testing.T) {
 	broker = user.start("gregor", "up", "--data", "/tmp/up").await("Ctrl-C")
 	advice := regexp.MustCompile(`(?m)^  .*--topic hello.*`).FindAllString(broker.Out.String(), -1)
 	user.sh(strings.Join(advice, "\n")+" --max-messages 1", "hello, world")
-	m.sh("gregor links; kafka-topics.sh --list --bootstrap-server "+local, "\nhello\n")
+	m.sh("gregor links; kafka-topics --version; kafka-topics.sh --list --bootstrap-server "+local, "\nhello\n")
 	broker.stop(0)
 }
 

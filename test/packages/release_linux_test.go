@@ -25,11 +25,14 @@ func TestMakeInstall(t *testing.T) {
 	host(t, clone, "umask 077\n"+cloneHere+"touch config/local.properties", kit.Root())
 	host(t, clone, `set -x; umask 077; prefix="$1/my programs"
 		mkdir build; tar -C build --strip-components=2 --touch --wildcards -xf "$2" '*/bin/gregor' # saves a build
+		(umask 022; mkdir -p "$prefix/bin"; echo other >"$prefix/bin/kafka-configs")
 		make install PREFIX="$prefix"; make install PREFIX="$prefix"
 		"$prefix/bin/gregor" version | grep "$(git rev-parse HEAD)"
 		"$prefix/bin/kafka-server-start.sh" none 2>&1 | grep "$prefix/lib/gregor/config/server.properties is a sample"
 		test -z "$(find "$prefix" ! -perm -o=r)"
+		"$prefix/bin/kafka-topics" --version
 		make uninstall PREFIX="$prefix"
+		grep -x other "$prefix/bin/kafka-configs"; rm "$prefix/bin/kafka-configs"
 		test -z "$(find "$prefix" ! -type d)"`, t.TempDir(), artifact(t, dist(), platform+".tar.gz"))
 }
 

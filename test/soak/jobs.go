@@ -32,6 +32,7 @@ var suites = []job{
 	{name: "upgrade", kind: "releases", command: "make upgrade", narrow: narrowMake},
 	{name: "s3", kind: "interop", command: "make s3", narrow: narrowMake},
 	{name: "packages", kind: "releases", command: "make packages", narrow: narrowMake},
+	{name: "platforms", kind: "platforms", command: "make platforms", narrow: narrowMake, once: true},
 	{name: "web", kind: "releases", command: "make web", narrow: narrowMake},
 	{name: "bench-short", kind: "speed", command: "make bench-short", once: true},
 	{name: "bench-small", kind: "speed", command: "make bench-small", once: true},
