@@ -1,0 +1,59 @@
+package properties
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf16"
+)
+
+// Without returns the text of a file in UTF-8, without the entries whose keys drop accepts. Comments and all other lines stay. More
+// entries can be appended to the result, also if the last line of the file is continued.
+func Without(data []byte, drop func(key string) bool) (string, error) {
+	text, err := Decode(data)
+	if err != nil {
+		return "", err
+	}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) + "\n\n"
+	physical := strings.SplitAfter(text, "\n")
+	lines := reader{text: text, line: 1}
+	for {
+		line, first, ok := lines.next()
+		if !ok {
+			return strings.TrimRight(strings.Join(physical, ""), "\n") + "\n\n", nil
+		}
+		escaped, _ := split(line)
+		key, err := unescape(escaped)
+		if err != nil {
+			return "", fmt.Errorf("line %d: %w", first, err)
+		}
+		if drop(key) {
+			clear(physical[first-1 : lines.line-1])
+		}
+	}
+}
+
+// Line returns an entry as a line of a file, in ASCII.
+func Line(key, value string) string {
+	value = escapeText(value, `\`)
+	if strings.HasPrefix(value, " ") {
+		value = `\` + value
+	}
+	return escapeText(key, `\ =:#!`) + "=" + value + "\n"
+}
+
+func escapeText(text, special string) string {
+	var b strings.Builder
+	for _, unit := range utf16.Encode([]rune(text)) {
+		switch r := rune(unit); {
+		case r == '\n':
+			b.WriteString(`\n`)
+		case r < ' ' || r > '~':
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		case strings.ContainsRune(special, r):
+			b.WriteString(`\` + string(r))
+		default:
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
