@@ -44,6 +44,11 @@ func FormatAs(fsys vfs.FS, dir, clusterID string, nodeID int32, directoryID [16]
 	if directoryID == [16]byte{} {
 		newID(&m.DirectoryID)
 	}
+	return WriteMetaProperties(fsys, dir, m)
+}
+
+// WriteMetaProperties replaces the meta.properties of a directory, atomically and durably.
+func WriteMetaProperties(fsys vfs.FS, dir string, m MetaProperties) error {
 	return vfs.ReplaceFile(fsys, MetaPropertiesPath(dir), m.encode(time.Now()), true)
 }
 

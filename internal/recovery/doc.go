@@ -8,6 +8,7 @@
 //	prepare.go    the options, and which recovery a node needs
 //	sources.go    reading log directories, metadata logs and snapshots
 //	export.go     all of that in one file, for another machine
+//	shared.go     the readers that gregor migrate to-controllers uses too
 //	cluster.go    which cluster the sources belong to
 //	peers.go      nodes that still run
 //	quorum.go     new metadata on a controller

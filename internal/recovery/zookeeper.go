@@ -27,6 +27,13 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	switch move := stored.Move; {
+	case move == nil:
+	case move.Returning: // the voters that it waits for may be lost for good
+		old.Damage = append(old.Damage, "the rollback from the controllers has not ended, so their last changes may be missing")
+	default:
+		return fmt.Errorf("%s: %w", where, move.Err())
+	}
 	if r.prepareOlderCopy(old) {
 		return nil
 	}

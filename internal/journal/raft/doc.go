@@ -26,5 +26,6 @@
 //	snapshot.go, checkpoint.go, snapshot_fetch.go                 snapshots, also from the leader
 //	snapshot_wait.go                                              the wait for observers before a snapshot
 //	rebuild.go, rebuild_read.go                                   the log of a stopped node, for gregor recover
+//	seed.go                                                       the first log of a voter that comes from ZooKeeper
 //	problems.go                                                   what is wrong, for the metrics and gregor doctor
 package raft

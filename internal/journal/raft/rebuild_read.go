@@ -17,6 +17,7 @@ type Stored struct {
 	Epoch       int32           // the highest epoch that a file names
 	Voters      []journal.Voter // of the log; without any there, the ids in quorum-state
 	IsCommitted bool            // all of it is, because its node has written it as an observer
+	IsJoining   bool            // its voter may have forgotten what it has acknowledged
 	Damage      []string        // what could not be read, or keeps a node from opening the log
 }
 
@@ -56,6 +57,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 	}
 	r.reach(0, state.LeaderEpoch)
 	r.Voters, r.IsCommitted = r.voters.voters, state.Observer
+	r.IsJoining = state.Joining != nil
 	if len(r.Voters) == 0 {
 		for _, v := range state.CurrentVoters {
 			r.Voters = append(r.Voters, journal.Voter{ID: v.VoterID})

@@ -46,6 +46,9 @@ func (c *Client) prepare(ctx context.Context) error {
 	if err := c.prepareLog(ctx, s); err != nil {
 		return err
 	}
+	if err := s.refuseMoved(ctx); err != nil {
+		return err
+	}
 	if err := s.readOwners(ctx); err != nil { // another broker may have created the log
 		return err
 	}

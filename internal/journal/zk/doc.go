@@ -33,5 +33,6 @@
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka
 //	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it
 //	rebuild.go                                     reading and replacing the log, for gregor recover
+//	move.go                                        closing the log while the cluster runs on controllers
 //	outage.go                                      why there is no connection to ZooKeeper
 package zk

@@ -26,7 +26,11 @@ const (
 	znodeCostBytes = 2 << 10
 )
 
-const layoutVersion = 1
+const (
+	layoutVersion = 1
+	// movedVersion is that of a head with a Move. Releases that know no move refuse it, and so cannot run beside the controllers.
+	movedVersion = 2
+)
 
 // about is the data of ownPath.
 type about struct {
@@ -64,6 +68,8 @@ type head struct {
 	EndOffset int64 `json:"endOffset"` // offset of the next record
 
 	Snapshot *snapshotRef `json:"snapshot,omitempty"`
+
+	Move *Move `json:"movedToControllers,omitempty"`
 }
 
 // snapshotRef refers to a snapshot, stored in the znodes 0 to Chunks-1 below snapshotsPath/Name.
@@ -76,8 +82,16 @@ type snapshotRef struct {
 	Bytes       int64  `json:"bytes"`
 }
 
+// version returns the version with which the head is stored.
+func (h head) version() int {
+	if h.Move != nil {
+		return movedVersion
+	}
+	return layoutVersion
+}
+
 func (h head) encode() []byte {
-	h.Version = layoutVersion
+	h.Version = h.version()
 	b, err := json.Marshal(h)
 	if err != nil {
 		panic("zk: " + err.Error()) // numbers and strings can always be encoded
@@ -85,12 +99,22 @@ func (h head) encode() []byte {
 	return b
 }
 
-func parseHead(b []byte) (h head, err error) {
+// parseHead returns the head of a log that brokers may use.
+func parseHead(b []byte) (head, error) {
+	h, err := decodeHead(b)
+	if err == nil && h.Move != nil {
+		err = h.Move.Err()
+	}
+	return h, err
+}
+
+// decodeHead also accepts the head of a log that has moved to controllers.
+func decodeHead(b []byte) (h head, err error) {
 	if err := json.Unmarshal(b, &h); err != nil {
 		return h, fmt.Errorf("znode %s: %w", headPath, err)
 	}
 	switch {
-	case h.Version != layoutVersion:
+	case h.Version != h.version():
 		err = fmt.Errorf("znode %s has version %d, but this release supports only %d; use the newer release that wrote it", headPath, h.Version, layoutVersion)
 	case h.First < 1 || h.Last < h.First-1 || h.EndOffset < 0 || h.Epoch < 0:
 		err = fmt.Errorf("znode %s has invalid values: %s", headPath, b)

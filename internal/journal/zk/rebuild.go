@@ -12,7 +12,7 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Rebuilder reads and replaces the metadata log while no broker runs, for `gregor recover`.
+// Rebuilder reads and replaces the metadata log while no broker runs, for `gregor recover` and `gregor migrate to-controllers`.
 type Rebuilder struct{ c *Client }
 
 // OpenRebuilder connects to ZooKeeper and creates nothing there. The caller must call Close.
@@ -35,9 +35,11 @@ type Stored struct {
 	End       int64
 	Epoch     int32
 	Damage    []string // what could not be read
+	Move      *Move    // nil if brokers may use the log
 
-	head     head
-	headZxid int64 // of the head's last change; 0 if there is no head
+	head        head
+	headZxid    int64 // of the head's last change; 0 if there is no head
+	headVersion int32
 }
 
 // Read passes the snapshot to load and the batches after it to commit, as far as they can be read.
@@ -58,12 +60,13 @@ func (r *Rebuilder) Read(ctx context.Context, load func(journal.Snapshot) error,
 	case err != nil:
 		return st, err
 	case missed:
-		return st, errChangedMeanwhile
+		return st, ErrChanged
 	}
 	return st, nil
 }
 
-var errChangedMeanwhile = errors.New("the metadata in ZooKeeper has changed since it was read; stop all brokers, and run the command again")
+// ErrChanged is returned if somebody else has written the log.
+var ErrChanged = errors.New("the metadata in ZooKeeper has changed since it was read; stop all brokers, and run the command again")
 
 // look reads everything but the records.
 func (r *Rebuilder) look(ctx context.Context, s *session) (st Stored, err error) {
@@ -96,14 +99,16 @@ func (r *Rebuilder) look(ctx context.Context, s *session) (st Stored, err error)
 	st.Apache = hasOwn && phaseOf(own.data) != PhaseDone || !hasOwn && st.Epoch > 0
 	if n, ok := found[headPath]; ok {
 		st.headZxid = n.stat.Mzxid
-		h, err := parseHead(n.data)
+		st.headVersion = n.stat.Version
+		h, err := decodeHead(n.data)
 		switch {
-		case h.Version > layoutVersion:
+		case err != nil && h.Version > layoutVersion:
 			return st, err
 		case err != nil:
 			st.Damage = append(st.Damage, err.Error())
 		default:
 			st.head, st.End, st.Epoch = h, h.EndOffset, max(st.Epoch, h.Epoch)
+			st.Move = h.Move
 		}
 	}
 	return st, nil
@@ -149,18 +154,13 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 		return err
 	}
 	if len(now.Running) > 0 || now.headZxid != before.headZxid || now.ClusterID != before.ClusterID {
-		return errChangedMeanwhile
+		return ErrChanged
 	}
-	snap := next.Snapshot
-	end := snap.LastOffset + 1
-	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, snap.Epoch, randomID()), LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs}
-	if err := f.writeChunks(ctx, ref, snap); err != nil {
-		return fmt.Errorf("znode %s: %w", r.c.path(snapshotPath(ref.Name)), err)
+	h, err := f.writeWholeLog(ctx, now.head, next.Snapshot)
+	if err != nil {
+		return err
 	}
-	// The numbers of the znodes jump with the offsets, so that they are above those of every older log too.
-	last := max(end, now.head.Last)
-	h := head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref}
-	o := ops{s.set(controllerEpochPath, strconv.AppendInt(nil, int64(snap.Epoch), 10), f.epochVersion)}
+	o := ops{s.set(controllerEpochPath, strconv.AppendInt(nil, int64(h.Epoch), 10), f.epochVersion)}
 	for _, n := range []struct {
 		path string
 		data []byte
@@ -178,11 +178,23 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	_, err = s.try(ctx, o)
 	switch {
 	case errors.Is(lostIfRefused(err), errLost):
-		return errChangedMeanwhile
+		return ErrChanged
 	case err != nil && !answered(err):
 		return fmt.Errorf("ZooKeeper did not confirm the last step, so it has the old metadata or the new: %w", err)
 	}
 	return err
+}
+
+// writeWholeLog stores a snapshot, and returns the head that would make it the whole log in place of the old one.
+func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapshot) (head, error) {
+	end := snap.LastOffset + 1
+	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, snap.Epoch, randomID()), LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs}
+	if err := f.writeChunks(ctx, ref, snap); err != nil {
+		return head{}, fmt.Errorf("znode %s: %w", f.s.c.path(snapshotPath(ref.Name)), err)
+	}
+	// The numbers of the znodes jump with the offsets, so that they are above those of every older log too.
+	last := max(end, old.Last)
+	return head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref}, nil
 }
 
 // prepareReplace creates the missing parents, and returns a fence that ends with the next election.

@@ -27,8 +27,8 @@ func TestARebuilderReplacesOnlyTheLogThatItHasRead(t *testing.T) {
 	if len(running.Running) != 1 || batches == 0 {
 		t.Errorf("got %+v and %d batches, want the controller and its log", running, batches)
 	}
-	if err := r.Replace(t.Context(), running, next); !errors.Is(err, errChangedMeanwhile) {
-		t.Errorf("got %v beside a controller, want %v", err, errChangedMeanwhile)
+	if err := r.Replace(t.Context(), running, next); !errors.Is(err, ErrChanged) {
+		t.Errorf("got %v beside a controller, want %v", err, ErrChanged)
 	}
 	first.close()
 	var stopped Stored
@@ -36,8 +36,8 @@ func TestARebuilderReplacesOnlyTheLogThatItHasRead(t *testing.T) {
 		stopped, _ = read()
 		return len(stopped.Running) == 0
 	})
-	if err := r.Replace(t.Context(), empty, next); !errors.Is(err, errChangedMeanwhile) {
-		t.Errorf("got %v for a log that was not read, want %v", err, errChangedMeanwhile)
+	if err := r.Replace(t.Context(), empty, next); !errors.Is(err, ErrChanged) {
+		t.Errorf("got %v for a log that was not read, want %v", err, ErrChanged)
 	}
 
 	w.succeeds(r.Replace(t.Context(), stopped, next))

@@ -101,6 +101,9 @@ const changeVersion = 2
 
 // announce writes the znode of an entity and the announcement in one step, and returns the path of the latter.
 func (s *session) announce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (announcement string, err error) {
+	if err := s.refuseMoved(ctx); err != nil { // no controller would ever apply the change
+		return "", err
+	}
 	for range maxConflicts {
 		announcement, err = s.announceOnce(ctx, change, check)
 		if !errors.Is(err, gozk.ErrBadVersion) && !errors.Is(err, gozk.ErrNodeExists) && !errors.Is(err, gozk.ErrNoNode) {

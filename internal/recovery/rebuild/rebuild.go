@@ -89,7 +89,7 @@ func (b *builder) chooseBase() error {
 		b.Chosen = b.ranked[0]
 		b.base = b.Chosen.Image
 		b.Differs = b.Chosen.Kind != Replaced || len(b.Chosen.Damage) > 0
-		b.change("Take the metadata from %s: %s.", b.Chosen.Path, contentOf(b.base))
+		b.change("Take the metadata from %s: %s.", b.Chosen.Path, ContentOf(b.base))
 		return nil
 	}
 	delta := metadata.NewDelta(metadata.NewImage(b.ClusterID))
@@ -111,7 +111,8 @@ func (b *builder) lose(format string, args ...any) {
 	b.Losses = append(b.Losses, fmt.Sprintf(format, args...))
 }
 
-func contentOf(image *metadata.Image) string {
+// ContentOf counts what an image has.
+func ContentOf(image *metadata.Image) string {
 	return strings.Join([]string{
 		words.Count(image.NumTopics(), "topic"), words.Count(image.NumPartitions(), "partition"), words.Count(sizeOf(image.ACLs()), "ACL"),
 		words.Count(sizeOf(image.ScramCredentials()), "SCRAM credential"), words.Count(sizeOf(image.Quotas()), "quota"),
