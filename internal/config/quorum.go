@@ -71,23 +71,10 @@ func (v *Values) IsAlone() bool {
 // Quorum parses controller.quorum.voters and controller.quorum.bootstrap.servers.
 func (v *Values) Quorum() (Quorum, error) {
 	const votersKey, serversKey = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
-	var q Quorum
-	for _, text := range v.List(votersKey) {
-		id, addr, ok := strings.Cut(text, "@")
-		n, err := strconv.ParseInt(id, 10, 32)
-		host, port, hostErr := splitAddr(addr)
-		if !ok || err != nil || n < 0 || hostErr != "" {
-			return q, &Error{Key: votersKey, Value: &text, Reason: "expected id@host:port, such as 1@localhost:9093"}
-		}
-		for _, other := range q.Voters {
-			if other.ID == int32(n) {
-				return q, &Error{Key: votersKey, Value: &text, Reason: fmt.Sprintf("voter %d is listed twice; each node needs its own id", n)}
-			}
-			if other.Host == host && other.Port == port {
-				return q, &Error{Key: votersKey, Value: &text, Reason: fmt.Sprintf("voters %d and %d have the same address", other.ID, n)}
-			}
-		}
-		q.Voters = append(q.Voters, Voter{ID: int32(n), Host: host, Port: port})
+	voters, err := ParseVoters(v.List(votersKey))
+	q := Quorum{Voters: voters}
+	if err != nil {
+		return q, err
 	}
 	for _, text := range v.List(serversKey) {
 		host, port, reason := splitAddr(text)
@@ -99,6 +86,29 @@ func (v *Values) Quorum() (Quorum, error) {
 		}
 	}
 	return q, nil
+}
+
+// ParseVoters parses the entries of controller.quorum.voters.
+func ParseVoters(entries []string) (voters []Voter, err error) {
+	const votersKey = "controller.quorum.voters"
+	for _, text := range entries {
+		id, addr, ok := strings.Cut(text, "@")
+		n, err := strconv.ParseInt(id, 10, 32)
+		host, port, hostErr := splitAddr(addr)
+		if !ok || err != nil || n < 0 || hostErr != "" {
+			return voters, &Error{Key: votersKey, Value: &text, Reason: "expected id@host:port, such as 1@localhost:9093"}
+		}
+		for _, other := range voters {
+			if other.ID == int32(n) {
+				return voters, &Error{Key: votersKey, Value: &text, Reason: fmt.Sprintf("voter %d is listed twice; each node needs its own id", n)}
+			}
+			if other.Host == host && other.Port == port {
+				return voters, &Error{Key: votersKey, Value: &text, Reason: fmt.Sprintf("voters %d and %d have the same address", other.ID, n)}
+			}
+		}
+		voters = append(voters, Voter{ID: int32(n), Host: host, Port: port})
+	}
+	return voters, nil
 }
 
 // ownVoterHost returns the host that controller.quorum.voters has for this node; "" if it has none.

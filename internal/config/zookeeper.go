@@ -90,7 +90,7 @@ func checkZooKeeper(v *Values) error {
 	case v.Has("process.roles"):
 		return refuse("process.roles", "stores the metadata on controllers, but zookeeper.connect stores it in ZooKeeper; remove one of them")
 	case v.Bool("zookeeper.metadata.migration.enable"):
-		return refuse("zookeeper.metadata.migration.enable", "migrating a running cluster away from ZooKeeper "+ErrNotYet.Error()+"; set it to false")
+		return refuse("zookeeper.metadata.migration.enable", "migrating a running cluster away from ZooKeeper "+ErrNotYet.Error()+"; set it to false, and see gregor migrate to-controllers")
 	case len(v.List("controller.quorum.voters")) > 0:
 		return refuse("controller.quorum.voters", "a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
 	case len(v.List("controller.quorum.bootstrap.servers")) > 0:

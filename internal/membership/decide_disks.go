@@ -82,8 +82,13 @@ func otherKindOfCluster(s *situation) *Finding {
 		if meta == nil {
 			continue
 		}
-		if err := meta.CheckEngine(file, s.Settings.ZooKeeper != nil); err != nil {
-			return because("%v", err).as(ErrIdentity)
+		err := meta.CheckEngine(file, s.Settings.ZooKeeper != nil)
+		switch {
+		case err == nil:
+		case s.Settings.ZooKeeper != nil:
+			return because("%v", err).as(ErrIdentity).advise("after gregor migrate to-controllers, start the node with the file that this command has written")
+		default:
+			return because("%v", err).as(ErrIdentity).advise("to leave ZooKeeper, or to finish that, run gregor migrate to-controllers --config FILE with the broker's old file")
 		}
 	}
 	return nil

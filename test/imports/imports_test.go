@@ -64,7 +64,7 @@ var rules = []rule{
 		"with --zookeeper it writes what the controller reads, and checks it as the controller will"},
 	{"internal/cli/migrate/znodes", []string{"internal/cli", "internal/config", "internal/journal/zk", "internal/log/vfs", "internal/metadata", "internal/controlplane", "internal/standby", "internal/tiered/setup"},
 		"it writes the first metadata of a cluster into ZooKeeper, with the settings of a broker"},
-	{"internal/cli/migrate", []string{"internal/balance", "internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
+	{"internal/cli/migrate", []string{"internal/log/vfs", "internal/tocontrollers", "internal/balance", "internal/cli", "internal/config", "internal/controller", "internal/metadata", "internal/peer"},
 		"a client of the cluster, which also knows what a node of this program would refuse"},
 	{"internal/cli/balance", []string{"internal/balance", "internal/cli/client", "internal/cli/screen", "internal/cli/tool"},
 		"only options and output: the console and the automatic mode do the same work without them"},
@@ -79,6 +79,8 @@ var rules = []rule{
 		"only the options of gregor recover: the simulation calls the same recovery without them"},
 	{"internal/recovery", []string{"internal/config", "internal/controller", "internal/controlplane", "internal/holder", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/settings"},
 		"it reads and writes the files of stopped nodes, and starts none"},
+	{"internal/tocontrollers", []string{"internal/auth/loginconfig", "internal/auth/sasl", "internal/config", "internal/controlplane", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/properties", "internal/recovery"},
+		"it changes ZooKeeper and the files of stopped nodes, and starts none"},
 	{"internal/recovery/rebuild", []string{"internal/controller", "internal/journal", "internal/metadata"},
 		"what the metadata becomes is a function of the evidence, wherever that was read"},
 	{"internal/cli/configs", []string{"internal/cli", "internal/config"}, "a client of the cluster, which knows the forms of settings"},
@@ -223,9 +225,9 @@ var keep = []struct {
 	for_   []string
 	reason string
 }{
-	{"gregor/internal/journal/raft", []string{"internal/controlplane", "internal/format", "internal/membership", "internal/recovery", "internal/journal", "test", "bench"},
+	{"gregor/internal/journal/raft", []string{"internal/tocontrollers", "internal/controlplane", "internal/format", "internal/membership", "internal/recovery", "internal/journal", "test", "bench"},
 		"the parts that serve clients do not know which engine runs"},
-	{"gregor/internal/journal/zk", []string{"internal/controlplane", "internal/membership", "internal/standby", "internal/recovery", "internal/cli/configs", "internal/cli/migrate/znodes", "internal/cli/zkadmin", "internal/journal", "test", "bench"},
+	{"gregor/internal/journal/zk", []string{"internal/tocontrollers", "internal/controlplane", "internal/membership", "internal/standby", "internal/recovery", "internal/cli/configs", "internal/cli/migrate/znodes", "internal/cli/zkadmin", "internal/journal", "test", "bench"},
 		"the parts that serve clients do not know which engine runs"},
 	{"github.com/go-zookeeper/zk", []string{"internal/journal/zk", "test", "bench"},
 		"one engine of the journal is on ZooKeeper; nothing else may come to need it"},

@@ -24,7 +24,7 @@ type mutation struct {
 
 func (m mutation) change() Change { return Change{File: m.file, Old: m.old, New: m.new} }
 
-var mutations = slices.Concat(durability, permissions, remoteData, schemas)
+var mutations = slices.Concat(durability, permissions, remoteData, schemas, toControllers)
 
 // Each mutation has a name of its own, still fits the source, and names a test that exists.
 func TestMutationsFit(t *testing.T) {

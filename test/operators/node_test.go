@@ -22,6 +22,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if order := os.Getenv(doomedMoveVariable); order != "" {
+		os.Exit(runDoomedMove(order))
+	}
 	// The tests mostly wait for elections and warnings, so more of them run at once than there are cores.
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
@@ -46,6 +49,7 @@ type node struct {
 	addr           string // for clients
 	controllerAddr string
 	command        string   // the tool that runs it; empty: server-start
+	fileName       string   // of its properties; empty: server.properties
 	properties     []string // the lines of its file
 	process        *kit.Process
 }
@@ -74,7 +78,7 @@ func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
 // path returns the name of a file or directory that belongs to the node, such as a second disk.
 func (n *node) path(name string) string { return filepath.Join(n.dir, name) }
 
-func (n *node) file() string { return n.path("server.properties") }
+func (n *node) file() string { return n.path(cmp.Or(n.fileName, "server.properties")) }
 
 // configure writes the node's properties anew, and returns the file.
 func (n *node) configure(roles string, extra ...string) string {

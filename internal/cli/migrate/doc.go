@@ -9,5 +9,6 @@
 //	run.go                   shows each step, does its part, and waits
 //	move.go                  has package run move the replicas of the brokers that leave
 //	cordon.go                keeps new partitions away from a broker that leaves
-//	znodes/                  clusters on ZooKeeper
+//	znodes/                  clusters of Apache Kafka on ZooKeeper
+//	tocontrollers.go         the options of the move from ZooKeeper to controllers, which package tocontrollers does
 package migrate

@@ -7,10 +7,10 @@ import (
 
 // subcommands have names like "migrate check".
 func subcommands() []tool.Command {
-	return []tool.Command{checkCommand(), runCommand(), znodes.Command()}
+	return []tool.Command{checkCommand(), runCommand(), znodes.Command(), toControllersCommand()}
 }
 
 // Command is `gregor migrate`.
 func Command() tool.Command {
-	return tool.Family("migrate", "Move a running cluster from Apache Kafka to gregor, or back", subcommands)
+	return tool.Family("migrate", "Move a running cluster from Apache Kafka to gregor or back, or from ZooKeeper to controllers", subcommands)
 }

@@ -1,0 +1,23 @@
+//go:build unix
+
+package tocontrollers
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// otherOwner returns the user who owns a file, unless this process runs as that user.
+func otherOwner(info fs.FileInfo) (uid int, isOther bool) {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return 0, false
+	}
+	return int(stat.Uid), int(stat.Uid) != os.Geteuid()
+}
+
+// checkWritable returns why this user cannot create a file in a directory.
+func checkWritable(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }

@@ -1,0 +1,40 @@
+package docs
+
+import (
+	"fmt"
+	"testing"
+
+	"gregor/test/docs/page"
+)
+
+func TestToControllersPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/to-controllers.md")
+	p.Background("bin/zookeeper-server-start.sh config/zookeeper.properties")
+	var brokers [3]*page.Job
+	start := func(run func(string) *page.Job, file string) {
+		for i := range brokers {
+			brokers[i] = run(fmt.Sprintf("bin/kafka-server-start.sh config/"+file+".properties", i))
+		}
+		for _, b := range brokers {
+			b.Serves()
+		}
+	}
+	readAndStop := func() {
+		p.Sh("bin/kafka-console-consumer.sh --bootstrap-server localhost:9094 --topic orders --partition 0 --offset 0 --max-messages 1", "first order")
+		for _, b := range brokers {
+			b.Interrupt()
+		}
+	}
+
+	start(p.Background, "server%d")
+	p.Topic("orders", 1, "first order")
+	p.Run("to-controllers", "All checks have passed", "0@localhost:19092,1@localhost:19093,2@localhost:19094")
+	readAndStop()
+	p.Run("--execute", "Start node 2")
+	start(p.Start, "server%d-controllers")
+	readAndStop()
+	p.Run("--rollback", "ZooKeeper is open")
+	start(p.Background, "server%d")
+	readAndStop()
+}
