@@ -99,6 +99,7 @@ func fits(n ast.Node) bool {
 func TestScriptsAreInBin(t *testing.T) {
 	t.Chdir("../../bin")
 	files, err := filepath.Glob("*-*")
+	files = slices.DeleteFunc(files, func(name string) bool { return slices.Contains(Scripts(), name+".sh") })
 	if want := slices.Sorted(slices.Values(Scripts())); err != nil || !slices.Equal(files, want) {
 		t.Errorf("bin/ has %v (%v), want %v", files, err, want)
 	}

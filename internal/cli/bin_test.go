@@ -22,13 +22,14 @@ exec "$(dirname -- "$self")/gregor" %s "$@"
 // batchScript does not use call, which would expand % and ^ in the arguments a second time.
 const batchScript = "@\"%%~dp0gregor.bat\" %s %%*\r\n"
 
-// Each of Kafka's tools has a script in bin/ and a batch file in bin/windows/, and no other batch file is there.
+// Each of Kafka's tools has a script in bin/, with and without .sh, and a batch file in bin/windows/, and no other batch file is there.
 func TestScriptsAreCurrent(t *testing.T) {
 	tools := 0
 	for _, c := range append(ServerCommands(nil), Commands()...) {
 		if c.Script != "" {
 			tools++
 			expectScript(t, c.ScriptFile(), fmt.Sprintf(shellScript, c.Name), 0o755)
+			expectScript(t, c.Script, fmt.Sprintf(shellScript, c.Name), 0o755)
 			expectScript(t, "windows/"+c.Script+".bat", fmt.Sprintf(batchScript, c.Name), 0o644)
 		}
 	}

@@ -99,12 +99,8 @@ func (s *source) home(gregor program, programs tree) (tree, error) {
 func (s *source) programs(gregor program) tree {
 	t := tree{{path: "bin/gregor", mode: 0o755, data: gregor.data}}
 	for _, script := range s.files.only("bin") {
-		short, hasSuffix := strings.CutSuffix(script.path, ".sh")
-		if hasSuffix {
+		if strings.HasSuffix(script.path, ".sh") || isConfluents(script.path) {
 			t = append(t, link(script.path, "gregor"))
-		}
-		if isConfluents(short) {
-			t = append(t, link(short, "gregor"))
 		}
 	}
 	return t

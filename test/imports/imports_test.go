@@ -53,7 +53,7 @@ var rules = []rule{
 		"it runs before the parts of a node, and changes nothing that Apache Kafka reads"},
 	{"internal/cli", []string{"internal/registry/client", "internal/registry/framing", "internal/registry/schema", "internal/registry/serde", "internal/recordjson", "internal/auth/acl", "internal/javahash", "internal/javaregex", "internal/log", "internal/metadata", "internal/placement", "internal/record", "internal/tiered", "internal/zookeeper"},
 		"a tool is a client of a broker or a reader of its files; it never reaches into a running broker"},
-	{"internal/cli/server", []string{"internal/cli", "internal/config", "internal/controlplane", "internal/metadata", "internal/logging", "internal/node", "internal/zookeeper", "internal/web", "internal/metrics"},
+	{"internal/cli/server", []string{"internal/cli", "internal/config", "internal/controlplane", "internal/metadata", "internal/logging", "internal/node", "internal/properties", "internal/zookeeper", "internal/web", "internal/metrics"},
 		"the commands that run a server are the only tools that start a node"},
 	{"internal/cli/container", []string{"internal/auth/sasl", "internal/config", "internal/properties"}, "variables and files as settings: it starts no node"},
 	{"internal/cli/up", []string{"internal/cli", "internal/config", "internal/freeport", "internal/holder", "internal/logging", "internal/node"},

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/process"
+	"gregor/internal/cli/runclass"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/properties"
@@ -165,6 +166,7 @@ func zookeepersAmong(all []process.Running) (found []runningServer) {
 // serverArgs returns what follows the command in a command line of this program that runs a server: the script's name, or
 // gregor and the command.
 func serverArgs(args []string, script, command string) (rest []string, ok bool) {
+	args = runclass.Rewrite(args)
 	if len(args) == 0 {
 		return nil, false
 	}

@@ -30,7 +30,7 @@ func TestBrokersAmong(t *testing.T) {
 		{Pid: 4, Args: []string{"kafka-server-start.sh", "s.properties", "--override", "node.id=5"}, Dir: dir},
 		{Pid: 5, Args: []string{"vi", "server-start"}, Dir: dir},
 		{Pid: 6},
-		{Pid: 8, Args: []string{"gregor", "server-start", "controller.properties"}, Dir: dir},
+		{Pid: 8, Args: []string{"gregor", "run-class", "kafka.Kafka", "controller.properties"}, Dir: dir},
 		{Pid: 9, Args: []string{"gregor", "server-start", "gone.properties"}, Dir: dir},
 	})
 	for _, c := range []struct {

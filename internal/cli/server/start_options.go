@@ -26,6 +26,7 @@ type serverFlags struct {
 	overrides []string
 	log       logOptions
 	daemon    bool
+	name      string // of the log in the background
 }
 
 const serverStartUsage = `USAGE: kafka-server-start [-daemon] server.properties [--override property=value]* [--log-level LEVEL]
@@ -86,7 +87,8 @@ func parseServerStart(args []string) (serverFlags, error) {
 			return f, tool.ErrVersion
 		case word == "-loggc":
 		case word == "-name":
-			if _, err := take(); err != nil {
+			var err error
+			if f.name, err = take(); err != nil {
 				return f, err
 			}
 		case strings.HasPrefix(word, "-"):

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/holder"
 )
 
 const maxPort = 65535
@@ -96,11 +95,8 @@ func (p place) portsFrom(first int) (ports []int, _ error) {
 func checkFree(port int) error {
 	for _, host := range []string{"", "localhost"} {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-		if holder.IsAddrInUse(err) {
-			return fmt.Errorf("port %d is in use", port)
-		}
 		if err != nil {
-			return err
+			return fmt.Errorf("port %d is not available: %w", port, err)
 		}
 		_ = l.Close()
 	}

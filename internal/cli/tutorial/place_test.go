@@ -24,7 +24,7 @@ func TestChosenPlace(t *testing.T) {
 		if err == nil {
 			s, err = setStage(place{dir: dir, zookeeperPort: ports[0], port: ports[1]}, nil)
 		}
-		if err != nil && (ctx.Err() != nil || !strings.Contains(err.Error(), "is in use")) {
+		if err != nil && (ctx.Err() != nil || !strings.Contains(err.Error(), "is not available")) {
 			t.Fatal(err)
 		}
 	}
@@ -55,7 +55,7 @@ func TestUnusablePlaceIsRefused(t *testing.T) {
 		"--dir config":                        "give a new or empty directory",
 		"--dir a,b":                           "comma",
 		"--port 65534":                        "must be from 0 to 65532",
-		"--dir new --port " + taken:           "port " + taken + " is in use",
+		"--dir new --port " + taken:           "port " + taken + " is not available",
 		"--port 20000 --zookeeper-port 20002": "the brokers need the ports 20000 to 20002",
 		"--zookeeper-port 20000 --zookeeper localhost:" + taken: "give either",
 	} {

@@ -1,0 +1,20 @@
+package docs
+
+import (
+	"testing"
+
+	"gregor/test/docs/page"
+)
+
+func TestInstallPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/install.md")
+	p.Broker()
+	p.Run("--create", "Created topic orders")
+	p.Sh("kafka-server-stop.sh --wait") // the next broker needs its port
+	p.Start("kafka-server-start.sh").Serves()
+	p.Run("gregor version", "commit")
+	p.Run("gregor links", "Created")
+	p.Sh("~/.local/bin/kafka-broker-api-versions --bootstrap-server localhost:9092", "Produce")
+	p.Rest()
+}
