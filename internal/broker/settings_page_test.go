@@ -1,60 +1,45 @@
 package broker
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"gregor/internal/config"
 )
 
-// settingsSection returns the part of docs/compatibility.md that is generated from internal/config/facts. It says for every
-// setting of Apache Kafka what this broker does with it.
+// settingsSection returns the part of docs/compatibility.md that is generated from internal/config/facts. It lists the
+// settings of Apache Kafka that do not work as they do there.
 func settingsSection() string {
-	var b strings.Builder
-	b.WriteString("\n## Settings\n\n" +
-		"Every setting of Apache Kafka 4.4.0 works, is refused, has no meaning here, or waits for a later version. The broker refuses\n" +
-		"to start with a value that asks for security, durability or a place for data that it cannot give. It warns of settings that\n" +
-		"wait for a later version, and of names that it does not know.\n\n" +
-		"| settings of | work | refused | no meaning | later |\n|---|---:|---:|---:|---:|\n")
-	scopes := []config.Scope{config.ScopeBroker, config.ScopeTopic, config.ScopeGroup, config.ScopeClientMetrics}
-	var refused []string
-	reasons := map[config.Status]map[string][]string{config.Irrelevant: {}, config.Later: {}}
-	for _, scope := range scopes {
-		count := map[config.Status]int{}
-		for _, k := range config.Keys(scope) {
-			if k.Removed || k.Own && k.Status == config.Used {
-				continue
-			}
-			count[k.Status]++
-			name := "`" + k.Name + "`"
-			switch k.Status {
-			case config.Refused:
-				refused = append(refused, "| "+name+" | "+k.Why+" |\n")
-			case config.Irrelevant, config.Later:
-				why := strings.TrimPrefix(k.Effect(), "without effect: ")
-				if !slices.Contains(reasons[k.Status][why], name) {
-					reasons[k.Status][why] = append(reasons[k.Status][why], name)
-				}
-			}
-		}
-		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d |\n", scope, count[config.Used], count[config.Refused], count[config.Irrelevant], count[config.Later])
+	var keys []*config.Key
+	for _, scope := range []config.Scope{config.ScopeBroker, config.ScopeTopic, config.ScopeGroup, config.ScopeClientMetrics} {
+		keys = append(keys, config.Keys(scope)...)
 	}
-	b.WriteString("\n### Refused\n\nOnly the default is accepted.\n\n| setting | why, and what to do |\n|---|---|\n" + strings.Join(refused, ""))
-	for _, part := range []struct {
-		status config.Status
-		head   string
-	}{
-		{config.Irrelevant, "\n### No meaning here\n\nThey are accepted.\n\n| why | settings |\n|---|---|\n"},
-		{config.Later, "\n### Later\n\nThey are accepted with a warning, and have no effect yet.\n\n| what | settings |\n|---|---|\n"},
-	} {
-		b.WriteString(part.head)
-		var rows []string
-		for why, names := range reasons[part.status] {
-			rows = append(rows, "| "+why+" | "+strings.Join(names, ", ")+" |\n")
+	return "\n## Settings\n\nEvery setting of Apache Kafka 4.4.0 works, unless it is listed below. The broker warns of names that it does not know.\n" +
+		"\n### Refused\n\nThe broker starts only if these settings have their default values.\n" + settingsTable(keys, config.Refused) +
+		"\n### No meaning here\n\nThese settings are accepted without a warning, and have no effect.\n" + settingsTable(keys, config.Irrelevant) +
+		"\n### Later\n\nThese settings are accepted with a warning, and have no effect yet.\n" + settingsTable(keys, config.Later)
+}
+
+// settingsTable lists the settings of one status, with a row for each reason.
+func settingsTable(keys []*config.Key, status config.Status) string {
+	names := map[string][]string{}
+	for _, k := range keys {
+		if k.Removed || k.Status != status {
+			continue
 		}
-		slices.Sort(rows)
-		b.WriteString(strings.Join(rows, ""))
+		why := k.Why
+		if status != config.Refused {
+			why = strings.TrimPrefix(k.Effect(), "without effect: ")
+		}
+		name := "`" + k.Name + "`"
+		if !slices.Contains(names[why], name) {
+			names[why] = append(names[why], name)
+		}
 	}
-	return b.String()
+	var rows []string
+	for why, row := range names {
+		rows = append(rows, "| "+strings.Join(row, ", ")+" | "+why+" |\n")
+	}
+	slices.Sort(rows)
+	return "\n| settings | why |\n|---|---|\n" + strings.Join(rows, "")
 }

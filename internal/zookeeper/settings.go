@@ -25,7 +25,7 @@ type setting struct {
 	why    string
 }
 
-// settings has all settings of ZooKeeper 3.8 and 3.9. docs/zookeeper.md lists them: go test ./internal/zookeeper -run
+// settings has all settings of ZooKeeper 3.8 and 3.9. docs/zookeeper.md lists those with an effect: go test ./internal/zookeeper -run
 // TestSettingsPage -update writes its table. All other settings are unknown and cause a warning.
 var settings = []setting{
 	{"dataDir dataLogDir clientPort clientPortAddress maxClientCnxns maxCnxns tickTime minSessionTimeout maxSessionTimeout " +

@@ -13,11 +13,11 @@ var update = flag.Bool("update", false, "write the table of settings in docs/zoo
 
 const (
 	settingsPage  = "../../docs/zookeeper.md"
-	settingsBegin = "<!-- settings: written by go test ./internal/zookeeper -run TestSettingsPage -update -->\n"
+	settingsBegin = "<!-- settings: generated from internal/zookeeper/settings.go -->\n"
 	settingsEnd   = "<!-- end of settings -->\n"
 )
 
-// TestSettingsPage: the page lists what the code does.
+// The page lists the settings that work, and those that the server refuses or warns of.
 func TestSettingsPage(t *testing.T) {
 	page, err := os.ReadFile(settingsPage)
 	if err != nil {
@@ -29,10 +29,13 @@ func TestSettingsPage(t *testing.T) {
 		t.Fatalf("%s has no place for the settings", settingsPage)
 	}
 	var b strings.Builder
-	b.WriteString("\n| setting | here | because |\n|---|---|---|\n")
-	words := map[effect]string{works: "works", refused: "refused", later: "accepted with a warning", without: "accepted, no effect"}
+	b.WriteString("\n| setting | result | note |\n|---|---|---|\n")
+	words := map[effect]string{works: "works", refused: "refused", later: "a warning"}
 	for _, s := range settings {
-		here := words[s.effect]
+		here, listed := words[s.effect]
+		if !listed {
+			continue
+		}
 		if s.off != "" {
 			here += ", except `" + s.off + "`"
 		}
