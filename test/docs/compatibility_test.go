@@ -1,0 +1,14 @@
+package docs
+
+import (
+	"testing"
+
+	"gregor/test/docs/page"
+)
+
+func TestCompatibilityPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/compatibility.md")
+	p.Broker()
+	p.Run("api-versions", "Fetch(1): 4 to 18")
+}
