@@ -44,9 +44,13 @@ func (s *survey) planForward(ctx context.Context) error {
 		}
 	}
 	if move == nil {
+		if err := checkDynamicListeners(s.metadata.Image); err != nil {
+			return err
+		}
 		if err := s.needAllStopped(ctx, s.metadata.Image); err != nil {
 			return err
 		}
+		s.describeSilentVoters(quorum)
 		if err := s.checkNoOrders(ctx, "start a broker until they are gone, or delete them with zookeeper-shell"); err != nil {
 			return err
 		}
@@ -106,6 +110,7 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 		return err
 	}
 	if move != nil {
+		s.describeMissingDirectory(n)
 		return nil // the broker can no longer start on ZooKeeper, as the next errors ask; its start with controllers finds the same
 	}
 	if dir := n.missingDirectory(); dir != "" {
@@ -196,6 +201,14 @@ func (s *survey) describeQuorum(quorum voters) {
 	s.plan.found("The voters are %s. These ports get the security settings of listener %s (%s); give them its firewall rules too.", quorum, model.Name, model.Protocol)
 	if len(quorum) < usualVoters && len(slices.Collect(s.metadata.Image.Brokers())) > 1 {
 		s.plan.found("With fewer than three voters, no partition gets a new leader while a voter is down.")
+	}
+}
+
+// describeSilentVoters names the voters that may be gone for good. That shows only while the other brokers run.
+func (s *survey) describeSilentVoters(quorum voters) {
+	silent := slices.DeleteFunc(quorum.ids(), func(id int32) bool { return slices.Contains(s.plan.Running, fmt.Sprint(id)) })
+	if len(silent) > 0 && len(s.plan.Running) > 0 {
+		s.plan.found("The cluster needs most voters, and has no answer from %s. If a broker is gone for good, choose others with --voters.", words.Named("broker", silent))
 	}
 }
 

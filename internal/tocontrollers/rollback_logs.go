@@ -34,10 +34,17 @@ func (s *survey) readLogs() (logs []nodeLog, err error) {
 			s.plan.found("The directories of broker %d are those of a broker on ZooKeeper.", n.id)
 			continue
 		}
-		if l.dir != "" && l.copy == nil {
+		known := s.metadata
+		switch {
+		case l.copy != nil:
+			known = l.copy
+		case l.dir == "":
+			s.plan.found("Node %d has no metadata log in %s. If that disk is not mounted, mount it, and run this command again.", n.id, n.settings.MetadataDir())
+		default:
 			s.plan.found("The metadata log of node %d is damaged, or older than what the node has seen. It does not count.", n.id)
 		}
-		if err := s.checkOldSettings(n); err != nil {
+		s.describeMissingDirectory(n)
+		if err := n.checkOldSettings(known.Image); err != nil {
 			return nil, err
 		}
 		if err := s.willChange(n); err != nil {

@@ -50,29 +50,42 @@ func (s *survey) checkNewSettings(n *node, text string) error {
 	return nil
 }
 
-// checkDynamicSettings refuses what kafka-configs has set in place of the settings that changes copies or extends. The new listener
-// would get the outdated ones of the file, which may trust more.
-func (n *node) checkDynamicSettings(image *metadata.Image) error {
+// checkDynamicListeners refuses listeners that kafka-configs has set. It looks at the brokers of all machines, because nobody can remove
+// such a setting from ZooKeeper once that is closed.
+func checkDynamicListeners(image *metadata.Image) error {
+	for b := range image.Brokers() {
+		for _, key := range []string{"listeners", protocolMapKey} {
+			if _, isSet := dynamicSettings(image, b.ID)[key]; isSet {
+				return fmt.Errorf("kafka-configs has set %s for broker %d, which would hide the controllers' listener; write that into its file, restart it, and remove the setting with --delete-config", key, b.ID)
+			}
+		}
+	}
+	return nil
+}
+
+func dynamicSettings(image *metadata.Image, id int32) map[string]string {
 	dynamic := map[string]string{}
 	maps.Copy(dynamic, image.Config(metadata.BrokerConfig, ""))
-	maps.Copy(dynamic, image.Config(metadata.BrokerConfig, fmt.Sprint(n.id)))
+	maps.Copy(dynamic, image.Config(metadata.BrokerConfig, fmt.Sprint(id)))
+	return dynamic
+}
+
+// checkDynamicSettings refuses what kafka-configs has set in place of the settings that changes copies. The new listener
+// would get the outdated ones of the file, which may trust more.
+func (n *node) checkDynamicSettings(image *metadata.Image) error {
+	dynamic := dynamicSettings(image, n.id)
 	prefix, static := prefixOf(n.settings.ControllerListener().Name), n.settings.Static()
-	var replacing, differing []string
+	var differing []string
 	for _, key := range slices.Sorted(maps.Keys(dynamic)) {
 		general, isOfListener := strings.CutPrefix(key, prefix)
 		from := key
 		if _, inFile := static[key]; !inFile {
 			from = general
 		}
-		switch value := strings.TrimSpace(dynamic[key]); {
-		case key == "listeners" || key == protocolMapKey:
-			replacing = append(replacing, key)
-		case isOfListener && value != strings.TrimSpace(static[from]) && value != strings.TrimSpace(n.written[from]):
+		value := strings.TrimSpace(dynamic[key])
+		if isOfListener && value != strings.TrimSpace(static[from]) && value != strings.TrimSpace(n.written[from]) {
 			differing = append(differing, key)
 		}
-	}
-	if len(replacing) > 0 {
-		return fmt.Errorf("kafka-configs has set %s, which would hide the controllers' listener; write that into the file, restart the broker, and remove it with --delete-config", words.Some(replacing, 2))
 	}
 	if len(differing) > 0 {
 		return fmt.Errorf("kafka-configs has set %s, but the controllers' listener gets the values of the file; write the current ones there", words.Some(differing, 8))
@@ -98,19 +111,26 @@ func checkLoginSections(before, after *config.Values) error {
 	return fmt.Errorf("%s has the logins between the nodes; add a copy of that section with the name %s", where, sectionOf(after))
 }
 
-// checkOldSettings compares the file for ZooKeeper with the one that the move has written, if that is still there. A rollback must not
-// drop protection or disks that the operator has added since.
-func (s *survey) checkOldSettings(n *node) error {
+// checkOldSettings compares the file for ZooKeeper with the one for controllers. A rollback must not drop protection or disks that the
+// operator has added since the move. image is the newest metadata that the node has.
+func (n *node) checkOldSettings(image *metadata.Image) error {
 	edited, err := config.ReadProperties(n.newFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		s.plan.found("There is no %s to compare with. Check yourself that %s has the disks and the security settings that broker %d has now.", n.newFile, n.file, n.id)
-		return nil
+		return fmt.Errorf("there is no %s to compare with %s; copy the file with which node %d runs to that name, or name its directory with --output-dir", n.newFile, n.file, n.id)
 	}
 	if err != nil {
 		return err
 	}
 	if keys := differences(n.written, edited); len(keys) > 0 {
 		return fmt.Errorf("%s and %s differ in %s; make them equal there, so that the rollback drops nothing by mistake", n.file, n.newFile, words.Some(keys, 20))
+	}
+	if dynamicSettings(image, n.id)["listeners"] == "" {
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(edited)) {
+		if strings.HasPrefix(key, "listener.name.") && strings.TrimSpace(edited[key]) != strings.TrimSpace(n.written[key]) {
+			return fmt.Errorf("kafka-configs has set the listeners of broker %d, so the controllers' port would stay open, but without %s; copy the settings of that listener to %s", n.id, key, n.file)
+		}
 	}
 	return nil
 }

@@ -107,7 +107,6 @@ func TestDynamicSettingsThatTheFileLacksAreRefused(t *testing.T) {
 		"listener.name.ssl.ssl.truststore.location=/old":   false,
 		"listener.name.ssl.ssl.truststore.location=/new":   true,
 		"listener.name.other.ssl.truststore.location=/new": false,
-		"listeners=SSL://:9092":                            true,
 	} {
 		key, value, _ := strings.Cut(line, "=")
 		image := imageOf(t, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: key, Value: &value})

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"gregor/internal/journal"
+	"gregor/internal/journal/raft"
 	"gregor/internal/journal/zk"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
@@ -80,7 +82,19 @@ func (s *survey) checkNotOlder(n *node) error {
 	if s.metadata.Covers(n.dirs) {
 		return nil
 	}
+	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) { // gregor recover refuses this node's old file
+		return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
+			"stop all brokers, run gregor recover --config FILE on a broker that has returned, with a copy of %s as --from, and then this command again",
+			n.id, s.where, filepath.Join(dirs[0], raft.TopicDir))
+	}
 	return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back, or see gregor recover --config FILE", n.id, s.where)
+}
+
+// describeMissingDirectory does not refuse, because the disk may be broken, and the node may be unable to start once without it.
+func (s *survey) describeMissingDirectory(n *node) {
+	if dir := n.missingDirectory(); dir != "" {
+		s.plan.found("Broker %d had %s at its last start, but log.dirs in %s lacks it. Unless that disk is lost, add it, and run this command again.", n.id, dir, n.file)
+	}
 }
 
 // checkNoOrders refuses while ZooKeeper has orders for its next controller. A move would drop them, such as the removal of a user. A

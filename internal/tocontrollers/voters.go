@@ -57,6 +57,9 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 	if len(items) == 0 {
 		return nil, errors.New("there is no voter; name registered brokers with --voters")
 	}
+	isTaken := func(v config.Voter) bool {
+		return listenerAt(v, image) != nil || slices.ContainsFunc(items, func(item string) bool { return strings.HasSuffix(item, "@"+v.Addr()) })
+	}
 	for i, item := range items {
 		idText, _, hasAddress := strings.Cut(item, "@")
 		id, err := strconv.ParseInt(idText, 10, 32)
@@ -68,14 +71,35 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 			continue
 		}
 		e, ok := b.Endpoint(listener)
-		if !ok || int(e.Port)+portDistance > math.MaxUint16 {
+		v := config.Voter{ID: b.ID, Host: e.Host, Port: int(e.Port) + portDistance}
+		for isTaken(v) {
+			v.Port++
+		}
+		if !ok || v.Port > math.MaxUint16 {
 			return nil, fmt.Errorf("no address for a controller follows from listener %s of broker %d; give --voters ID@HOST:PORT,...", listener, id)
 		}
-		items[i] = config.Voter{ID: b.ID, Host: e.Host, Port: int(e.Port) + portDistance}.String()
+		items[i] = v.String()
 	}
 	chosen, err := config.ParseVoters(items)
+	for _, v := range chosen {
+		if b := listenerAt(v, image); b != nil {
+			return nil, fmt.Errorf("--voters: %s is the address of a listener of broker %d; give the controller a port of its own", v.Addr(), b.ID)
+		}
+	}
 	slices.SortFunc(chosen, func(a, b config.Voter) int { return cmp.Compare(a.ID, b.ID) })
 	return chosen, err
+}
+
+// listenerAt returns the broker that has registered the address of a voter, or nil. While that broker is stopped, the port seems free.
+func listenerAt(v config.Voter, image *metadata.Image) *metadata.Broker {
+	for b := range image.Brokers() {
+		for _, e := range b.Endpoints {
+			if int(e.Port) == v.Port && (e.Host == v.Host || b.ID == v.ID) {
+				return b
+			}
+		}
+	}
+	return nil
 }
 
 // defaultVoters returns the brokers with the lowest ids, from different racks if possible. Brokers without replicas come last, because

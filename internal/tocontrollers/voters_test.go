@@ -63,3 +63,16 @@ func TestAwaitedVoters(t *testing.T) {
 		}
 	}
 }
+
+// TestVotersAvoidThePortsOfBrokers: 19092 and 29092 are usual ports for a second listener, and for further brokers on one machine.
+func TestVotersAvoidThePortsOfBrokers(t *testing.T) {
+	var records []metadata.Record
+	for id, port := range []uint16{9092, 9093, 29092} {
+		at := []metadata.RecordEndpoint{{Name: "IN", Host: "k", Port: port}, {Name: "OUT", Host: "public", Port: 19092 + 100*uint16(id)}}
+		records = append(records, &metadata.RegisterBrokerRecord{BrokerID: int32(id), EndPoints: at})
+	}
+	got, err := chooseVoters("", imageOf(t, records...), "IN")
+	if want := "0@k:19093,1@k:19094,2@k:39092"; err != nil || got.String() != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+}

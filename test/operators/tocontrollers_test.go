@@ -185,9 +185,7 @@ func TestMoveChecksFirst(t *testing.T) {
 	expectNoMove(nodes, "--rollback", "has seen later metadata")
 	expectNoMove(nodes, quorum, "already uses controllers")
 	useZooKeeper(newest)
-	text, err := os.ReadFile(n.path(movedFile))
-	must(t, err)
-	must(t, os.WriteFile(n.path(movedFile), append(text, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"...), 0o600))
+	appendTo(n, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
 	expectNoMove(nodes, "--rollback", "differ in authorizer.class.name;")
 }
 

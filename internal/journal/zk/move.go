@@ -84,7 +84,7 @@ func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) er
 	return nil
 }
 
-// WaitingOrders returns the znodes with changes of users and settings, and with deletions of topics, that no controller has applied.
+// WaitingOrders returns the znodes with changes of users and settings, deletions of topics and reassignments that no controller has finished.
 func (r *Rebuilder) WaitingOrders(ctx context.Context) (paths []string, err error) {
 	s, err := r.c.live(ctx)
 	if err != nil {
@@ -101,5 +101,9 @@ func (r *Rebuilder) WaitingOrders(ctx context.Context) (paths []string, err erro
 			}
 		}
 	}
-	return paths, nil
+	stat, err := s.exists(ctx, reassignPath)
+	if stat != nil {
+		paths = append(paths, r.c.path(reassignPath))
+	}
+	return paths, err
 }

@@ -1,0 +1,87 @@
+package operators
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// appendTo adds lines to the file that the move has written.
+func appendTo(n *node, lines ...string) {
+	n.t.Helper()
+	text, err := os.ReadFile(n.path(movedFile))
+	must(n.t, err)
+	must(n.t, os.WriteFile(n.path(movedFile), append(text, strings.Join(lines, "\n")+"\n"...), 0o600))
+}
+
+// TestMoveChecksBeforeItClosesZooKeeper: the first machine finds what would stop the move after ZooKeeper is closed.
+func TestMoveChecksBeforeItClosesZooKeeper(t *testing.T) {
+	t.Parallel()
+	zooKeeper, nodes := onZooKeeper(t, 2)
+	first, quorum := nodes[:1], votersOption(nodes...)
+	alterSecond := []string{"--bootstrap-server", nodes[1].addr, "--alter", "--broker", "2"}
+	kit.MustTool(t, "configs", append(alterSecond, "--add-config", "listeners=PLAINTEXT://"+nodes[1].addr)...)
+	migrate(first, quorum, 1, "has set listeners for broker 2")
+	kit.MustTool(t, "configs", append(alterSecond, "--delete-config", "listeners")...)
+
+	stop(nodes[1])
+	migrate(first, quorum, 0, "needs most voters, and has no answer from broker 2")
+	stop(nodes[0])
+	migrate(first, "--voters=1@"+nodes[1].addr, 1, "is the address of a listener of broker 2")
+	kit.MustTool(t, "zookeeper-shell", zooKeeper.addr, "create", "/kafka/admin/reassign_partitions", `{"version":1,"partitions":[]}`)
+	migrate(first, quorum, 1, "reassign_partitions")
+}
+
+// TestRollbackChecksFirst: a rollback drops no protection, and its check tells of each disk that is missing.
+func TestRollbackChecksFirst(t *testing.T) {
+	t.Parallel()
+	_, nodes := onZooKeeper(t, 1)
+	n := nodes[0]
+	stop(n)
+	n.set("metadata.log.dir=" + n.path("metadata"))
+	migrate(nodes, votersOption(n)+" --execute", 0)
+	bothDisks := logDirs(n.dataDir(), n.path("second"))
+	appendTo(n, bothDisks)
+	upWith(movedFile, n)
+	kit.MustTool(t, "configs", "--bootstrap-server", n.addr, "--alter", "--broker", "1", "--add-config",
+		"listeners=[PLAINTEXT://"+n.addr+",CONTROLLER://"+n.controllerAddr+"],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT]")
+	stop(n)
+
+	migrate(nodes, "--rollback --output-dir "+t.TempDir(), 1, "copy the file with which node 1 runs")
+	appendTo(n, logDirs(n.dataDir()))
+	migrate(nodes, "--rollback", 0, "second at its last start")
+	mount := unmount(t, n.path("metadata"))
+	migrate(nodes, "--rollback", 0, "has no metadata log", "not enough to open ZooKeeper")
+	mount()
+
+	const protection = "listener.name.controller.ssl.client.auth=required"
+	appendTo(n, bothDisks, protection)
+	n.set(bothDisks)
+	migrate(nodes, "--rollback", 1, "would stay open.*listener.name.controller.ssl.client.auth")
+	n.set(protection)
+	migrate(nodes, "--rollback --execute", 0, "ZooKeeper is open")
+}
+
+// TestRollbackWithRestoredVoter: a voter from a backup opens ZooKeeper with old metadata. The last voter says how to bring the rest back.
+func TestRollbackWithRestoredVoter(t *testing.T) {
+	t.Parallel()
+	_, nodes := onZooKeeper(t, 3, fastElections)
+	stop(nodes...)
+	migrate(nodes, votersOption(nodes...)+" --execute", 0)
+	older := backUp(t, nodes[1].dataDir())
+	upWith(movedFile, nodes[1:]...)
+	orders := createTopic(t, nodes[2], "orders", "3")
+	stop(nodes[1:]...)
+	putInPlace(t, nodes[1].dataDir(), older)
+
+	migrate(nodes[:2], "--rollback --execute", 0, "ZooKeeper is open")
+	newest := filepath.Join(nodes[2].dataDir(), "__cluster_metadata-0")
+	expectNoMove(nodes[2:], "--rollback", "on a broker that has returned, with a copy of .*__cluster_metadata-0 as --from")
+	recoverOn(nodes[0], nodes, []string{"--from", backUp(t, newest)})
+	migrate(nodes[2:], "--rollback --execute", 0, "ZooKeeper is open")
+	up(nodes...)
+	orders.expectWorking(nodes[0])
+}
