@@ -149,6 +149,10 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 	if err == nil && string(existing) != text && !n.isWholly(onControllers) {
 		return fmt.Errorf("%s exists, and is not what this move would write; delete or rename it", n.newFile)
 	}
+	written, _ := properties.Parse(existing) // a start reports a mistake in it
+	if named := written["controller.quorum.voters"]; named != "" && named != quorum.String() {
+		s.plan.found("%s names other voters. If it is from an earlier move, rename it, and run this command again.", n.newFile)
+	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

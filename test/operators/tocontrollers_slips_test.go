@@ -85,3 +85,21 @@ func TestRollbackWithRestoredVoter(t *testing.T) {
 	up(nodes...)
 	orders.expectWorking(nodes[0])
 }
+
+// TestBrokerMissesRollbackAndNextMove: a broker whose file has the voters of an earlier move is told how to join the new ones.
+func TestBrokerMissesRollbackAndNextMove(t *testing.T) {
+	t.Parallel()
+	_, nodes := onZooKeeper(t, 2, fastElections)
+	orders := createTopic(t, nodes[1], "orders", "2")
+	stop(nodes...)
+	migrate(nodes, "--execute --voters=1@"+freeAddr(t), 0)
+	migrate(nodes[:1], "--rollback --execute", 0, "ZooKeeper is open")
+	must(t, os.Remove(nodes[0].path(movedFile)))
+	migrate(nodes[:1], votersOption(nodes[0])+" --execute", 0)
+
+	migrate(nodes[1:], "--execute", 0, "names other voters")
+	must(t, os.Remove(nodes[1].path(movedFile)))
+	migrate(nodes[1:], "--execute", 0)
+	upWith(movedFile, nodes...)
+	orders.expectWorking(nodes[1])
+}
