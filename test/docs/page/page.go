@@ -99,11 +99,17 @@ func (p *Page) Await(part string, prints ...string) *Job {
 // Block returns the first block of code that contains part, such as the settings that the page tells its reader to add.
 func (p *Page) Block(part string) string {
 	p.t.Helper()
-	for _, c := range codeIn(Read(p.t, p.name)) {
+	return Block(p.t, p.name, part)
+}
+
+// Block is [Page.Block] for a page that the test does not go through.
+func Block(t testing.TB, name, part string) string {
+	t.Helper()
+	for _, c := range codeIn(Read(t, name)) {
 		if text := strings.Join(c.lines, "\n"); !c.inline && strings.Contains(text, part) {
 			return text
 		}
 	}
-	p.t.Fatalf("%s has no block with %q", p.name, part)
+	t.Fatalf("%s has no block with %q", name, part)
 	return ""
 }
