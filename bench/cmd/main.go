@@ -181,11 +181,8 @@ func (c *command) writeDocument(outcomes []harness.Outcome) error {
 
 // page puts the machine and the tables into a document.
 func page(text string, r harness.Report, server string) (string, error) {
-	text, err := harness.Document(text, "goals", harness.Goals(cases.Goals, r.Cases))
-	if err != nil {
-		return "", err
-	}
 	if slices.ContainsFunc(r.Cases, func(o harness.Outcome) bool { return strings.HasPrefix(o.Name, production.Prefix) }) {
+		var err error
 		text, err = harness.Document(text, "production", harness.SideBySide(production.Page, r.Cases, server, cases.Apache))
 		if err != nil {
 			return "", err

@@ -56,7 +56,7 @@ func TestLines(t *testing.T) {
 // TestDocumentWithoutMeasuring writes a page from the file of -json alone.
 func TestDocumentWithoutMeasuring(t *testing.T) {
 	document := t.TempDir() + "/page.md"
-	if err := os.WriteFile(document, []byte("<!-- bench goals -->\n<!-- /bench -->\n<!-- bench production -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
+	if err := os.WriteFile(document, []byte("<!-- bench production -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := run(t.Context(), []string{"-cases", "", "-json", "../../docs/performance/figures.json", "-document", document}); err != nil {
