@@ -86,6 +86,7 @@ func (m *Member) registrationRequest(dirs *log.Dirs, first bool) *kmsg.BrokerReg
 	req.PreviousBrokerEpoch = dirs.PreviousBrokerEpoch()
 	logreport.Announce(req, dirs.IntactSince())
 	usage.Announce(req, m.o.Live.Load())
+	controller.AnnounceCase(req, dirs.IgnoresCase())
 	return req
 }
 
