@@ -54,6 +54,13 @@ var tools = map[string]string{
 	"console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
 	"share-groups":           "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
 	"streams-groups":         "org.apache.kafka.tools.streams.StreamsGroupCommand",
+
+	"e2e-latency":               "org.apache.kafka.tools.EndToEndLatency",
+	"metadata-shell":            "org.apache.kafka.shell.MetadataShell", // needs the artifact kafka-shell
+	"share-consumer-perf-test":  "org.apache.kafka.tools.ShareConsumerPerformance",
+	"streams-application-reset": "org.apache.kafka.tools.StreamsResetter",
+	"verifiable-consumer":       "org.apache.kafka.tools.VerifiableConsumer",
+	"verifiable-producer":       "org.apache.kafka.tools.VerifiableProducer",
 }
 
 // Tools names the tools that Tool and Runner know, sorted.
