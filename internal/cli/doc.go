@@ -33,5 +33,6 @@
 //
 //	table.go       the commands
 //	execute.go     the one binary: which command runs
+//	interrupt.go   how a tool ends after Ctrl-C
 //	completion.go  completion in a shell
 package cli

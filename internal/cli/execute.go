@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/cli/runclass"
 	"gregor/internal/cli/tool"
 
 	"github.com/spf13/cobra"
@@ -16,14 +17,18 @@ import (
 // suggestions, completion.
 func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Command) int {
 	if len(argv) > 0 {
+		if _, ok := tool.Lookup(commands, argv[0]); !ok {
+			argv = append([]string{"gregor"}, argv[1:]...) // the file may have any name
+		}
+		argv = runclass.Rewrite(argv)
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
-			return c.Exec(ctx, argv[1:], io)
+			return run(ctx, c, argv[1:], io)
 		}
 		argv = argv[1:]
 	}
 	if len(argv) > 0 {
 		if c, ok := tool.Lookup(commands, argv[0]); ok {
-			return c.Exec(ctx, argv[1:], io)
+			return run(ctx, c, argv[1:], io)
 		}
 		// Whatever follows is ignored. Cobra would refuse it.
 		if argv[0] == "--version" || argv[0] == "-v" {

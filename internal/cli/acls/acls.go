@@ -60,20 +60,33 @@ func lines(entries []entry) string {
 	return b.String()
 }
 
+// askAndRemove removes the ACLs of each resource for which the user agrees. It connects after each answer, so that the time to think
+// does not count towards default.api.timeout.ms.
+func (f *options) askAndRemove(ctx context.Context, resources []resource) error {
+	in := bufio.NewReader(f.io.Input(ctx))
+	for _, r := range resources {
+		if len(r.entries) > 0 {
+			fmt.Fprintf(f.io.Out, "Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)\n", lines(r.entries), r.pattern)
+		} else {
+			fmt.Fprintf(f.io.Out, "Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)\n", r.pattern)
+		}
+		answer, _ := in.ReadString('\n')
+		if ctx.Err() != nil {
+			return tool.Exit(tool.Interrupted)
+		}
+		if !strings.EqualFold(strings.TrimSpace(answer), "y") {
+			continue
+		}
+		if err := f.perform(ctx, []resource{r}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // removeACLs removes the entries that the options name, or all of a resource.
 func (f *options) removeACLs(ctx context.Context, cluster *client.Cluster, resources []resource) error {
-	in := bufio.NewReader(f.io.In)
 	for _, r := range resources {
-		question := fmt.Sprintf("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)", r.pattern)
-		if len(r.entries) > 0 {
-			question = fmt.Sprintf("Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)", lines(r.entries), r.pattern)
-		}
-		if !f.yes.Seen() {
-			fmt.Fprintln(f.io.Out, question)
-			if answer, _ := in.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(answer), "y") {
-				continue
-			}
-		}
 		req := kmsg.NewPtrDeleteACLsRequest()
 		filter := kmsg.NewDeleteACLsRequestFilter()
 		filter.ResourceType, filter.ResourceName, filter.ResourcePatternType = r.kind, &r.name, r.patternType

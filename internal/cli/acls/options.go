@@ -121,7 +121,15 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	ctx, cluster, done, err := f.connection.DialCluster(ctx, io)
+	if f.remove.Seen() && !f.yes.Seen() {
+		return f.askAndRemove(ctx, resources)
+	}
+	return f.perform(ctx, resources)
+}
+
+// perform connects to the cluster, and runs the action that the command line names.
+func (f *options) perform(ctx context.Context, resources []resource) error {
+	ctx, cluster, done, err := f.connection.DialCluster(ctx, f.io)
 	if err != nil {
 		return err
 	}
@@ -135,7 +143,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		err = f.listACLs(ctx, cluster, resources)
 	}
 	if err != nil {
-		return tool.Failure(io, "Error while executing ACL command: ", err)
+		return tool.Failure(f.io, "Error while executing ACL command: ", err)
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	changed := new(changes)
 	warned := &warnings{to: io.Err}
 	io.Err = warned
-	client, err := New(io, c.Bootstrap.Value(), props, kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes))
+	client, err := New(io, c.Bootstrap.Value(), LimitEachWait(props), kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,6 +93,31 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 		client.Close()
 	}, nil
 }
+
+// LimitEachWait returns the settings for a tool whose whole run has no time limit. With them, neither a connection nor an answer may
+// take longer than default.api.timeout.ms. Invalid values stay, so that New reports them.
+func LimitEachWait(props map[string]string) map[string]string {
+	limit, err := Duration(props, "default.api.timeout.ms", 0)
+	if err != nil || limit == 0 {
+		return props
+	}
+	limit = max(limit, minRequestTimeout)
+	props = tool.Merge(props)
+	for key, fallback := range map[string]time.Duration{"request.timeout.ms": defaultRequestTimeout, setupTimeoutKey: dialTimeout} {
+		if own, err := Duration(props, key, fallback); err == nil && own > limit {
+			props[key] = strconv.FormatInt(limit.Milliseconds(), 10)
+		}
+	}
+	return props
+}
+
+// The client library's default and minimum of request.timeout.ms.
+const (
+	defaultRequestTimeout = 10 * time.Second
+	minRequestTimeout     = 100 * time.Millisecond
+)
+
+const setupTimeoutKey = "socket.connection.setup.timeout.ms"
 
 // defaultUnreachable is how long a tool tries to reach any broker before it gives up, unless default.api.timeout.ms is
 // set. Kafka's tools try for 60 s; a broker that has just been started answers within this time.
@@ -153,7 +178,11 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 	if err != nil {
 		return nil, err
 	}
-	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, patience: patience}
+	setup, err := Duration(props, setupTimeoutKey, dialTimeout)
+	if err != nil {
+		return nil, err
+	}
+	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, patience: patience, setup: setup}
 	connect := dial.DialContext
 	if io.DryRun {
 		connect = readOnly(connect)

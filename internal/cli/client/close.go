@@ -2,9 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"gregor/internal/cli/tool"
+
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A context does not end every call of the client library. A request waits for the answers to earlier requests on its connection,
@@ -71,9 +76,35 @@ func Close(cl *kgo.Client) {
 	if !hasAnswered(cl) {
 		abort(cl)
 	}
-	_, stop := Closing(cl)
+	ctx, stop := Closing(cl)
 	defer stop()
+	leave := time.AfterFunc(CloseTimeout/3, func() { leaveDuringRebalance(ctx, cl) })
+	defer leave.Stop()
 	cl.CloseAllowingRebalance()
+}
+
+// leaveDuringRebalance takes a closing member out of a classic group. The library does that only after the rebalance, which may wait
+// minutes for another member. If the tool just ended, the group would assign partitions to it. A static member must not leave.
+func leaveDuringRebalance(ctx context.Context, cl *kgo.Client) {
+	member, _ := cl.GroupMetadata()
+	instance, _ := cl.OptValue(kgo.InstanceID).(string)
+	if member == "" || instance != "" {
+		return
+	}
+	req := kmsg.NewPtrLeaveGroupRequest()
+	req.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
+	req.MemberID = member
+	req.Members = []kmsg.LeaveGroupRequestMember{{MemberID: member}}
+	_, _ = req.RequestWith(ctx, cl) // otherwise the session times out
+}
+
+// WarnNotCommitted reports that the commit of a consumer that ends has failed.
+func WarnNotCommitted(io tool.IO, err error) {
+	cause := tool.KafkaMessage(err, nil)
+	if errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {
+		cause = fmt.Sprintf("the brokers did not answer within %v. The group may get the last records again.", CloseTimeout)
+	}
+	fmt.Fprintf(io.Err, "WARN Offsets could not be committed: %s\n", cause)
 }
 
 // hasAnswered reports whether the client has ever got metadata from a broker.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,7 @@ type dialer struct {
 	seeds    []string
 	tls      *tls.Client   // nil for plaintext
 	patience time.Duration // 0 for no limit
+	setup    time.Duration // for one connection, and again for its TLS handshake; 0 for dialTimeout
 
 	mu     sync.Mutex
 	ever   bool
@@ -140,13 +142,14 @@ func (e *tlsError) Complete() {}
 func (e *tlsError) Unwrap() error { return e.err }
 
 func (d *dialer) once(ctx context.Context, network, address string) (net.Conn, error) {
-	plain := &net.Dialer{Timeout: dialTimeout}
+	timeout := cmp.Or(d.setup, dialTimeout)
+	plain := &net.Dialer{Timeout: timeout}
 	conn, err := plain.DialContext(ctx, network, address)
 	if err != nil || d.tls == nil {
 		return conn, err
 	}
 	host, _, _ := net.SplitHostPort(address)
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	secured, err := d.tls.Connect(ctx, conn, host)
 	if err != nil {

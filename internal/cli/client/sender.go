@@ -23,6 +23,7 @@ type Sender struct {
 	tool    context.Context // ends with Ctrl-C
 	sending context.Context // ends when the Sender gives up
 	stop    func()
+	closed  chan struct{}
 
 	calls    atomic.Int64 // grows at the start and at the end of each call, so it is odd during one
 	sent     int64
@@ -39,10 +40,12 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 	delivery, _ := cl.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
 	grace, stop := WithGrace(ctx, cl)
 	sending, giveUp := context.WithCancelCause(grace)
-	s := &Sender{client: cl, delivery: delivery, maxBlock: maxBlock, tool: ctx, sending: sending, stop: stop}
+	s := &Sender{client: cl, delivery: delivery, maxBlock: maxBlock, tool: ctx, sending: sending, stop: stop, closed: make(chan struct{})}
 	go func() {
+		defer close(s.closed)
 		giveUp(s.awaitTimeout())
 		abort(cl)
+		cl.Close() // only this fails every buffered record, and so ends a ProduceSync
 	}()
 	return s, nil
 }
@@ -123,5 +126,5 @@ func (s *Sender) Flush() error {
 // Close closes the client, and drops the records that Flush has not waited for.
 func (s *Sender) Close() {
 	s.stop()
-	s.client.Close()
+	<-s.closed
 }

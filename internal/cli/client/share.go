@@ -1,11 +1,15 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/cli/tool"
 )
@@ -39,4 +43,22 @@ func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
 		opts = append(opts, kgo.ShareMaxRecords(int32(n)))
 	}
 	return opts, nil
+}
+
+// CheckShareGroup finds the reasons for which the client library would try to join without end, and say nothing. Other
+// errors are left to the attempt to join.
+func CheckShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
+	req := kmsg.NewPtrShareGroupDescribeRequest()
+	req.GroupIDs = []string{group}
+	resp, err := req.RequestWith(ctx, cl)
+	if err == nil && len(resp.Groups) > 0 {
+		err = tool.Answer(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+	}
+	switch {
+	case err != nil && tool.TooOld(err):
+		return errors.New(tool.Advice("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher."))
+	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"): // a new group has the same code
+		return fmt.Errorf(tool.Advice("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use."), group)
+	}
+	return nil
 }

@@ -41,13 +41,12 @@ type consoleConsumer struct {
 	count int
 }
 
-// closeTimeout is how long the last commit and the leave may take.
-const closeTimeout = 5 * time.Second
-
 func (c *consoleConsumer) run(ctx context.Context) error {
 	// With `... | head -1` the reader of the pipe ends early. The consumer must still commit its offsets and leave the
 	// group.
 	defer tool.SurvivePipe()()
+	_, stop := client.WithGrace(ctx, c.client)
+	defer stop()
 	out := bufio.NewWriterSize(c.io.Out, 64<<10)
 	err := c.consume(ctx, out)
 	if flushErr := out.Flush(); flushErr != nil && err == nil {
@@ -80,7 +79,9 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 		return nil
 	}
 	idle := c.idleFrom(time.Now())
-	if err := c.awaitTopic(ctx, idle); err != nil {
+	var err error
+	c.waitUntil(ctx, idle, func(ctx context.Context) { err = c.awaitTopic(ctx) })
+	if err != nil {
 		return err
 	}
 	nextCommit := time.Now().Add(c.commitEvery)
@@ -93,9 +94,12 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 		if c.max > 0 {
 			limit = min(limit, c.max-c.count)
 		}
-		poll, cancel := context.WithDeadline(ctx, wake)
-		fetches := c.client.PollRecords(poll, limit)
-		cancel()
+		var fetches kgo.Fetches
+		c.waitUntil(ctx, idle, func(ctx context.Context) {
+			poll, cancel := context.WithDeadline(ctx, wake)
+			defer cancel()
+			fetches = c.client.PollRecords(poll, limit)
+		})
 		if err := c.print(fetches, out); err != nil {
 			return err
 		}
@@ -112,10 +116,19 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 			return errIdle
 		}
 		if c.autoCommit && !time.Now().Before(nextCommit) {
-			c.commit(ctx, c.client)
+			c.waitUntil(ctx, idle, func(ctx context.Context) { c.commit(ctx, c.client) })
 			nextCommit = time.Now().Add(c.commitEvery)
 		}
 	}
+}
+
+// waitUntil makes a call that waits for the brokers. It ends the client if the call ignores the end of --timeout-ms.
+func (c *consoleConsumer) waitUntil(ctx context.Context, idle time.Time, call func(context.Context)) {
+	ctx, cancel := context.WithDeadline(ctx, idle)
+	defer cancel()
+	_, stop := client.WithGrace(ctx, c.client)
+	defer stop()
+	call(ctx)
 }
 
 // idleFrom is when --timeout-ms has passed; far away without it.
@@ -182,15 +195,13 @@ func (c *consoleConsumer) flush(out *bufio.Writer) error {
 }
 
 // awaitTopic waits until the topic is there. As a Java consumer does, it lets the brokers create it.
-func (c *consoleConsumer) awaitTopic(ctx context.Context, until time.Time) error {
+func (c *consoleConsumer) awaitTopic(ctx context.Context) error {
 	if c.topic == "" {
 		return nil
 	}
-	ctx, cancel := context.WithDeadline(ctx, until)
-	defer cancel()
 	partitions, err := awaitTopic(ctx, c.client, c.topic, c.createTopic, c.io)
 	if err == nil && c.shareGroup != "" {
-		err = checkShareGroup(ctx, c.client, c.shareGroup)
+		err = client.CheckShareGroup(ctx, c.client, c.shareGroup)
 	}
 	if err == nil && c.partition >= partitions {
 		fmt.Fprintf(c.io.Err, "WARN Topic %s has no partition %d yet: it has %d, counted from 0. Waiting for it.\n", c.topic, c.partition, partitions)
@@ -212,20 +223,19 @@ func (c *consoleConsumer) commit(ctx context.Context, client *kgo.Client) {
 
 // close commits what has been printed, leaves the group and ends the client.
 func (c *consoleConsumer) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
+	ctx, stop := client.Closing(c.client)
+	defer stop()
 	if c.autoCommit {
-		c.commit(ctx, c.client)
-		c.positions = newPositions()
+		if err := c.positions.commit(ctx, c.client); err != nil {
+			client.WarnNotCommitted(c.io, err)
+		}
+		c.positions.forget()
 	}
 	c.client.AllowRebalance()
 	if err := c.client.FlushAcks(ctx); err != nil {
-		fmt.Fprintf(c.io.Err, "WARN The last records were not acknowledged within %v, and may be delivered again.\n", closeTimeout)
+		fmt.Fprintf(c.io.Err, "WARN The last records were not acknowledged within %v, and may be delivered again.\n", client.CloseTimeout)
 	}
-	if id, _ := c.client.GroupMetadata(); id != "" || c.shareGroup != "" {
-		_ = c.client.LeaveGroupContext(ctx)
-	}
-	c.client.CloseAllowingRebalance()
+	client.Close(c.client)
 }
 
 func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {

@@ -95,6 +95,14 @@ func (p *positions) revoke(partitions map[string][]int32) {
 	}
 }
 
+// forget drops all positions, so that nothing is left to commit.
+func (p *positions) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clear(p.at)
+	clear(p.lost)
+}
+
 // lose keeps the positions of partitions that are gone without a commit.
 func (p *positions) lose(partitions map[string][]int32) {
 	p.mu.Lock()

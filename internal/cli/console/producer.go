@@ -47,12 +47,16 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	}
 	// A producer waits for its brokers as long as max.block.ms says.
 	props["default.api.timeout.ms"] = strconv.FormatInt(maxBlock.Milliseconds(), 10)
-	client, err := client.New(io, f.connection.Bootstrap.Value(), props, opts...)
+	cl, err := client.New(io, f.connection.Bootstrap.Value(), props, opts...)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	p := &consoleProducer{Client: client, io: io, sync: f.sync.Seen(), maxBlock: maxBlock}
+	sender, err := client.NewSender(ctx, cl, props)
+	if err != nil {
+		return err
+	}
+	defer sender.Close()
+	p := &consoleProducer{client: cl, sender: sender, io: io, sync: f.sync.Seen(), maxBlock: maxBlock}
 	return p.run(ctx, f.topic.Value(), reader)
 }
 
@@ -95,7 +99,8 @@ func prompter(io tool.IO) func() {
 }
 
 type consoleProducer struct {
-	*kgo.Client
+	client   *kgo.Client
+	sender   *client.Sender
 	io       tool.IO
 	sync     bool
 	maxBlock time.Duration
@@ -127,18 +132,18 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 		}
 	}()
 	known := false
-	for {
+	for !p.sender.Ended() {
 		var next line
 		select {
 		case <-ctx.Done():
-			return p.finish(tool.Exit(tool.Interrupted))
+			return p.finish(ctx, nil)
 		case next = <-lines:
 		}
 		if next.err == io.EOF {
-			return p.finish(nil)
+			return p.finish(ctx, nil)
 		}
 		if next.err != nil {
-			return p.finish(next.err)
+			return p.finish(ctx, next.err)
 		}
 		if !known {
 			if err := p.waitForTopic(ctx, topic); err != nil {
@@ -147,34 +152,36 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 			known = true
 		}
 		if !p.sync {
-			p.Produce(ctx, next.record, p.log)
+			p.sender.Send(next.record, p.log)
 			continue
 		}
-		if err := p.ProduceSync(ctx, next.record).FirstErr(); err != nil {
-			if ctx.Err() != nil {
-				return tool.Exit(tool.Interrupted)
-			}
-			return fmt.Errorf("Error when sending message to topic %s: %s", topic, sendError(next.record, err)) //nolint:staticcheck // Kafka's words
+		err := p.sender.Wait(func(ctx context.Context) error { return p.client.ProduceSync(ctx, next.record).FirstErr() })
+		if err != nil {
+			return tool.OrInterrupted(ctx, fmt.Errorf("Error when sending message to topic %s: %s", topic, sendError(next.record, err))) //nolint:staticcheck // Kafka's words
 		}
 	}
+	return p.finish(ctx, nil)
 }
 
-// finish waits until what was sent is acknowledged.
-func (p *consoleProducer) finish(err error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	_ = p.Flush(ctx) // every record that fails is reported by itself
-	return err
+// finish waits until what was sent is acknowledged. readErr is why the input has ended early.
+func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
+	if ctx.Err() != nil {
+		readErr = nil // it only repeats that
+	}
+	return tool.OrInterrupted(ctx, errors.Join(readErr, p.sender.Flush()))
 }
 
 // waitForTopic waits max.block.ms for the topic: brokers make it on demand if they are set to.
 func (p *consoleProducer) waitForTopic(ctx context.Context, topic string) error {
 	limited, cancel := context.WithTimeout(ctx, p.maxBlock)
 	defer cancel()
-	_, err := awaitTopic(limited, p.Client, topic, true, p.io)
+	defer client.EndWith(limited, p.client)()
+	_, err := awaitTopic(limited, p.client, topic, true, p.io)
 	switch {
 	case ctx.Err() != nil:
-		return tool.Exit(tool.Interrupted)
+		return tool.OrInterrupted(ctx, fmt.Errorf("The input was not sent, because topic %s was not available yet.", topic)) //nolint:staticcheck // a sentence for the user
+	case errors.Is(err, context.DeadlineExceeded) && len(p.client.DiscoveredBrokers()) == 0:
+		return fmt.Errorf("Topic %s not present in metadata after %d ms. No broker has answered, so the input was not sent. Check --bootstrap-server", topic, p.maxBlock.Milliseconds()) //nolint:staticcheck // Kafka's words
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("Topic %s not present in metadata after %d ms. Create it, or set auto.create.topics.enable=true on the brokers", topic, p.maxBlock.Milliseconds()) //nolint:staticcheck // Kafka's words
 	}

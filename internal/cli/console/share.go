@@ -4,17 +4,13 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (f *shareFlags) run(ctx context.Context, io tool.IO) error {
@@ -44,24 +40,6 @@ func (f *shareFlags) run(ctx context.Context, io tool.IO) error {
 	ctx, stop := process.EndWithInput(ctx, io)
 	defer stop()
 	return c.run(ctx)
-}
-
-// checkShareGroup finds the reasons for which the client library would try to join without end, and say nothing. Other
-// errors are left to the attempt to join.
-func checkShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
-	req := kmsg.NewPtrShareGroupDescribeRequest()
-	req.GroupIDs = []string{group}
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil && len(resp.Groups) > 0 {
-		err = tool.Answer(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
-	}
-	switch {
-	case err != nil && tool.TooOld(err):
-		return errors.New(tool.Advice("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher."))
-	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"): // a new group has the same code
-		return fmt.Errorf(tool.Advice("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use."), group)
-	}
-	return nil
 }
 
 // shareConsumer is a console consumer that acknowledges single records, and commits no offsets.

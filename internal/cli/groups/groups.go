@@ -34,6 +34,7 @@ func (f *options) perform(ctx context.Context, io tool.IO, a actions) error {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, client.Milliseconds(f.timeout.Int64()))
 		defer cancel()
+		defer client.EndWith(ctx, cl)()
 	}
 	c := &groupsClient{kadm.NewClient(cl), cl, io}
 	switch {

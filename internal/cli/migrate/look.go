@@ -60,7 +60,7 @@ func (a address) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 
 func (n *nodes) at(addr string, props map[string]string) address {
 	if n.clients[addr] == nil {
-		c, err := client.NewProbe(addr, props)
+		c, err := client.NewProbe(addr, client.LimitEachWait(props))
 		if err != nil {
 			return address{err: err}
 		}

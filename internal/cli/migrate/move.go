@@ -61,11 +61,13 @@ func (g *guide) finishMoves(ctx context.Context) {
 
 // execute carries a goal out with connections of its own, because each look of the migration closes the others.
 func (g *guide) execute(ctx context.Context, goal plan.Goal, c *cluster) error {
-	kafka, err := client.New(g.io, strings.Join(g.nodes.brokers, ","), g.nodes.brokerProps)
+	kafka, err := client.New(g.io, strings.Join(g.nodes.brokers, ","), client.LimitEachWait(g.nodes.brokerProps))
 	if err != nil {
 		return err
 	}
 	defer kafka.Close()
+	_, stop := client.WithGrace(ctx, kafka)
+	defer stop()
 	brokers := connect.Through(kafka)
 	say := func(sentence string) { g.say(tool.Cell(sentence)) }
 	if g.hasMovesToTurnBack(c) {

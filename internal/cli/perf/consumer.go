@@ -61,27 +61,29 @@ func (f *consumerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	}
 	now := time.Now()
 	c.start, c.joinStart = now, now
-	client, err := client.New(io, f.connection.Bootstrap.Value(), props, opts...)
+	cl, err := client.New(io, f.connection.Bootstrap.Value(), props, opts...)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
+	defer client.Close(cl)
+	_, stopGrace := client.WithGrace(ctx, cl)
+	defer stopGrace()
 	if topics != nil {
 		following, stop := context.WithCancel(ctx)
 		defer stop()
-		go topics.Follow(following, client, io)
+		go topics.Follow(following, cl, io)
 	}
-	if err := c.consume(ctx, client); err != nil {
+	if err := c.consume(ctx, cl); err != nil {
 		return err
 	}
 	if !c.detailed {
 		c.printTotal(time.Now())
 	}
 	// Kafka's consumer commits when it closes.
-	limited, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	if err := client.CommitUncommittedOffsets(limited); err != nil && ctx.Err() == nil {
-		fmt.Fprintf(io.Err, "WARN Offsets could not be committed: %s\n", tool.KafkaMessage(err, nil))
+	closing, stopClosing := client.Closing(cl)
+	defer stopClosing()
+	if err := cl.CommitUncommittedOffsets(closing); err != nil {
+		client.WarnNotCommitted(io, err)
 	}
 	if f.metrics.Seen() {
 		metrics.print(io.Out, "consumer-metrics", props["client.id"])

@@ -2,7 +2,6 @@ package perf
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"sync"
@@ -53,16 +52,20 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
+	sender, err := client.NewSender(ctx, cl, props)
+	if err != nil {
+		return err
+	}
+	defer sender.Close()
 	if f.warmup.Int64() > 0 {
 		fmt.Fprintf(io.Out, "Warmup first %d records. Steady state results will print after the complete test summary.\n", f.warmup.Int64())
 	}
 	p := &producerPerf{
-		client: cl, io: io, topic: f.topic.Value(), records: f.records.Int64(), warmup: f.warmup.Int64(), rate: f.throughput.Float(),
+		client: cl, sender: sender, io: io, topic: f.topic.Value(), records: f.records.Int64(), warmup: f.warmup.Int64(), rate: f.throughput.Float(),
 		interval: client.Milliseconds(f.interval.Int64()), transaction: duration, payloads: payloads, transactional: id != "",
 	}
-	if err := p.run(ctx); err != nil {
-		return err
+	if err := p.run(ctx); err != nil || ctx.Err() != nil {
+		return tool.OrInterrupted(ctx, err)
 	}
 	if f.printMetrics.Seen() {
 		metrics.print(io.Out, "producer-metrics", props["client.id"])
@@ -88,6 +91,7 @@ func (f *producerPerfFlags) transaction(props map[string]string) (id string, dur
 // producerPerf is one run.
 type producerPerf struct {
 	client                *kgo.Client
+	sender                *client.Sender
 	io                    tool.IO
 	topic                 string
 	records, warmup       int64
@@ -108,8 +112,11 @@ func (p *producerPerf) run(ctx context.Context) error {
 	limit := throttle{p.rate, start}
 	var begun time.Time // of the open transaction; zero: none is open
 	for i := range p.records {
+		if p.sender.Ended() {
+			break
+		}
 		if p.transactional && begun.IsZero() {
-			if err := p.client.BeginTransaction(); err != nil {
+			if err := p.sender.Wait(func(context.Context) error { return p.client.BeginTransaction() }); err != nil {
 				return err
 			}
 			begun = time.Now()
@@ -118,10 +125,10 @@ func (p *producerPerf) run(ctx context.Context) error {
 			p.steady = newPerfStats(p.io.Out, p.records-p.warmup, p.interval, true, time.Now())
 			p.all.silence()
 		}
-		p.send(ctx, p.payloads.next(i), p.steady)
+		p.send(p.payloads.next(i), p.steady)
 		now := time.Now()
 		if p.transactional && now.Sub(begun) >= p.transaction {
-			if err := p.commit(ctx); err != nil {
+			if err := p.endTransaction(kgo.TryCommit); err != nil {
 				return err
 			}
 			begun = time.Time{}
@@ -132,17 +139,14 @@ func (p *producerPerf) run(ctx context.Context) error {
 			case <-time.After(d):
 			}
 		}
-		if ctx.Err() != nil {
-			break
-		}
 	}
 	return p.finish(ctx, !begun.IsZero())
 }
 
-func (p *producerPerf) send(ctx context.Context, value []byte, steady *perfStats) {
+func (p *producerPerf) send(value []byte, steady *perfStats) {
 	sent := time.Now()
 	size := len(value)
-	p.client.Produce(ctx, &kgo.Record{Topic: p.topic, Value: value}, func(_ *kgo.Record, err error) {
+	p.sender.Send(&kgo.Record{Topic: p.topic, Value: value}, func(_ *kgo.Record, err error) {
 		now := time.Now()
 		p.payloads.release(value)
 		if err != nil {
@@ -162,27 +166,28 @@ func (p *producerPerf) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.failed[text]++
-	if p.failed[text] == 1 && !errors.Is(err, context.Canceled) {
+	if p.failed[text] == 1 {
 		fmt.Fprintln(p.io.Err, text)
 	}
 }
 
-func (p *producerPerf) commit(ctx context.Context) error {
-	if err := p.client.Flush(ctx); err != nil {
+func (p *producerPerf) endTransaction(how kgo.TransactionEndTry) error {
+	if err := p.sender.Flush(); err != nil {
 		return err
 	}
-	return p.client.EndTransaction(ctx, kgo.TryCommit)
+	return p.sender.Wait(func(ctx context.Context) error { return p.client.EndTransaction(ctx, how) })
 }
 
+// finish prints the totals. After Ctrl-C it aborts an open transaction, which would hold consumers up until it times out.
 func (p *producerPerf) finish(ctx context.Context, open bool) error {
-	if ctx.Err() == nil {
-		if err := p.client.Flush(ctx); err != nil && ctx.Err() == nil {
-			return err
+	unsent := p.sender.Flush()
+	if open && unsent == nil {
+		how := kgo.TryCommit
+		if ctx.Err() != nil {
+			how = kgo.TryAbort
 		}
-		if open && ctx.Err() == nil {
-			if err := p.commit(ctx); err != nil {
-				return err
-			}
+		if err := p.endTransaction(how); err != nil {
+			return err
 		}
 	}
 	now := time.Now()
@@ -198,8 +203,8 @@ func (p *producerPerf) finish(ctx context.Context, open bool) error {
 		}
 	}
 	switch {
-	case ctx.Err() != nil:
-		return tool.Exit(tool.Interrupted)
+	case unsent != nil, ctx.Err() != nil:
+		return unsent
 	case len(p.failed) > 0 && p.all.count == 0:
 		return tool.Exit(1)
 	}

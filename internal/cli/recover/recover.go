@@ -137,7 +137,7 @@ func (o *options) elect(ctx context.Context, io tool.IO) error {
 	}
 	// The question is what this very broker has, so the client must not route the request.
 	e.Ask = func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
-		c, err := client.New(io, addr, props)
+		c, err := client.New(io, addr, client.LimitEachWait(props))
 		if err != nil {
 			return nil, err
 		}

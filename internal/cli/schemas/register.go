@@ -23,7 +23,7 @@ func buildRegister(f *tool.Flags) tool.Action {
 	o.subject.Required()
 	file := newFileOptions(f)
 	return o.action(func(ctx context.Context, s *session) error {
-		given, err := file.read(s.In)
+		given, err := file.read(s.Input(ctx))
 		if err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func buildCheck(f *tool.Flags) tool.Action {
 		if err != nil {
 			return err
 		}
-		given, err := file.read(s.In)
+		given, err := file.read(s.Input(ctx))
 		if err != nil {
 			return err
 		}

@@ -134,6 +134,14 @@ func Failure(io IO, prefix string, err error) error {
 // Interrupted is the exit code of a program that Ctrl-C ended.
 const Interrupted = 130
 
+// OrInterrupted returns err, which may be nil. If ctx has ended, the result has the exit code Interrupted.
+func OrInterrupted(ctx context.Context, err error) error {
+	if ctx.Err() == nil {
+		return err
+	}
+	return &ExitError{Code: Interrupted, Err: err}
+}
+
 // Cause is the innermost error: of a failed connection, "connection refused".
 func Cause(err error) error {
 	for {

@@ -7,5 +7,6 @@
 //	session.go   close, connect, history, redo, ...
 //	print.go     a node as text and as JSON
 //	editor.go    editing a line, with history and completion
+//	keyboard.go  Ctrl-C while the editor has the terminal
 //	dialer.go    -zk-tls-config-file
 package zkshell

@@ -19,8 +19,8 @@ import (
 type lineEditor struct{ terminal *term.Terminal }
 
 // newLineEditor takes the terminal of a shell; nil if there is none. What the shell prints meanwhile goes through it, so
-// that the line that is being typed stays in its place. restore gives the terminal back.
-func newLineEditor(s *shell) (e *lineEditor, restore func()) {
+// that the line that is being typed stays in its place. restore gives the terminal back. Ctrl-C calls interrupt.
+func newLineEditor(s *shell, interrupt func()) (e *lineEditor, restore func()) {
 	in, ok := s.io.In.(*os.File)
 	if !ok || !tool.IsTerminal(s.io.In) || !tool.IsTerminal(s.io.Out) {
 		return nil, func() {}
@@ -32,7 +32,7 @@ func newLineEditor(s *shell) (e *lineEditor, restore func()) {
 	e = &lineEditor{terminal: term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{in, s.io.Out}, "")}
+	}{newKeyboard(in, interrupt), s.io.Out}, "")}
 	if width, height, err := term.GetSize(int(in.Fd())); err == nil && width > 0 {
 		_ = e.terminal.SetSize(width, height)
 	}

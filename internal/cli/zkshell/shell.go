@@ -182,10 +182,12 @@ func run(ctx context.Context, args []string, io tool.IO) int {
 			return exitFailed
 		}
 	}
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
 	if len(f.command) > 0 {
 		s.execute(ctx, f.command)
 	} else {
-		s.dialogue(ctx)
+		s.dialogue(ctx, interrupt)
 	}
 	if ctx.Err() != nil {
 		s.code = tool.Interrupted
@@ -314,9 +316,9 @@ func (s *shell) run(ctx context.Context, words []string) error {
 }
 
 // dialogue reads commands until the input ends.
-func (s *shell) dialogue(ctx context.Context) {
+func (s *shell) dialogue(ctx context.Context, interrupt func()) {
 	s.print("Welcome to ZooKeeper!\n")
-	editor, restore := newLineEditor(s)
+	editor, restore := newLineEditor(s, interrupt)
 	defer restore()
 	if editor == nil {
 		s.print("JLine support is disabled\n")
