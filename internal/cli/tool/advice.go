@@ -23,7 +23,7 @@ func Advice(text string) string {
 			return path.Base(sample)
 		}
 		if _, ok := installedScript(name); ok {
-			return name
+			return scriptOfSystem(name)
 		}
 		if _, err := exec.LookPath(name); err == nil {
 			return name

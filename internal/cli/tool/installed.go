@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 )
 
@@ -45,7 +46,19 @@ func installed(dir, name string) (string, bool) {
 	return file, err == nil && isFile(file)
 }
 
+// scriptOfSystem is the name that one of Kafka's scripts has on this system.
+func scriptOfSystem(name string) string {
+	if runtime.GOOS == "windows" {
+		return strings.TrimSuffix(name, ".sh") + ".bat"
+	}
+	return name
+}
+
 func installedScript(name string) (string, bool) {
+	name = scriptOfSystem(name)
+	if file, ok := installed("bin/windows", name); ok {
+		return file, true
+	}
 	if file, ok := installed("bin", name); ok {
 		return file, true
 	}

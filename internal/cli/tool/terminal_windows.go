@@ -1,0 +1,31 @@
+package tool
+
+import (
+	"os"
+
+	"golang.org/x/sys/windows"
+)
+
+// IsTerminal tells whether a reader or writer is a console. It also makes the console interpret colours and cursor movements, which
+// the window of cmd.exe would otherwise print as text.
+func IsTerminal(v any) bool {
+	f, ok := v.(*os.File)
+	var mode uint32
+	if !ok || windows.GetConsoleMode(windows.Handle(f.Fd()), &mode) != nil {
+		return false
+	}
+	return f == os.Stdin || windows.SetConsoleMode(windows.Handle(f.Fd()), mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) == nil
+}
+
+// Columns is the width of the console at the other end of a writer, 80 when it is not known.
+func Columns(v any) int {
+	f, ok := v.(*os.File)
+	var info windows.ConsoleScreenBufferInfo
+	if !ok || windows.GetConsoleScreenBufferInfo(windows.Handle(f.Fd()), &info) != nil {
+		return 80
+	}
+	return int(info.Window.Right-info.Window.Left) + 1
+}
+
+// SurvivePipe does nothing: without SIGPIPE a write to a pipe that nobody reads is an error anyway.
+func SurvivePipe() (stop func()) { return func() {} }
