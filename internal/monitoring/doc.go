@@ -2,6 +2,9 @@
 //
 // The caller must call Drain before it stops the node's parts, and Close afterwards.
 //
+// No client can block the health checks. A port keeps 100 connections, and each further one closes an idle or old connection of the host
+// that has the most. It serves 100 requests at once, 16 on one connection, and /health and /ready do not count.
+//
 //	listener.go   opening and closing the listener
 //	port.go       opens and serves one port
 //	readiness.go  should the node get traffic, and may a node be restarted?

@@ -8,6 +8,10 @@
 //
 // Files:
 //
+// By default the topic has 50 partitions and 3 replicas, or as many as __consumer_offsets if that has fewer. The controller refuses to
+// delete it while a topic is tiered, to add partitions, and to give it a retention. The file remote-log-metadata-snapshot only shortens a
+// start, and can be deleted at any time.
+//
 //	feed.go      what the other parts ask
 //	topic.go     creates the topic, and keeps a fetcher for each leader
 //	fetcher.go   reads the partitions that one broker leads

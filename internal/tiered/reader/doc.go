@@ -9,6 +9,12 @@
 //
 // Reader.mu guards all state. No request to the store, no check and no copy is made under it.
 //
+// The reader runs ahead of a consumer by 8 times what that has read in sequence, and by at most three quarters of the cache. Several
+// consumers share half of it. Partitions that do not fit take turns: their records are kept for a second, or for 30 s once their consumer
+// has come too late. Beyond the cache, a client that does not read can hold 4 MiB, and 8 more responses of 256 KiB or one batch.
+//
+// A segment takes 2 requests to open, and one for each 4 MiB, or up to four times as many while more than 16 partitions are read.
+//
 //	reader.go    the options, and the life of a Reader
 //	read.go      a read by offset
 //	walk.go      steps through the batches of a segment, and checks them

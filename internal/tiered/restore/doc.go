@@ -8,6 +8,11 @@
 // The records of the schema registry are written before any topic is created. They keep their offsets, so the end of their topic says
 // where to go on.
 //
+// They keep their ids and times too, but no headers, and NOOP records fill the gaps of compaction. The copy of the last leader is used.
+//
+// An unfinished topic takes no records and has no retention, and deleting it leaves its objects in the store. After an unclean election,
+// the history of the last leader that copied a segment is restored. The offsets of groups move to the nearest restored record.
+//
 //	plan.go       what a restore does, and what is missing afterwards
 //	survey.go     reads the store and the cluster
 //	choose.go     which topics are restored; pure

@@ -4,6 +4,9 @@
 // What to copy and what to delete are pure functions of the catalog and the log. Each step reads those anew, so it may fail or be
 // killed at any point, and any broker can go on from there. Nothing here is kept on disk.
 //
+// Before a leader raises the log start or deletes, the controller must accept a heartbeat of its broker. So a former leader that is cut
+// off deletes nothing. A segment is checked while it is copied, and a damaged one is first repaired from another replica.
+//
 //	options.go       the parts that it works with, and its settings
 //	tasks.go         the list of replicas, and the loop that notices what has changed
 //	facts.go         what a step knows about a replica

@@ -3,6 +3,11 @@
 // It has no private API. Each session is a Kafka client with the name and password of its user, so the brokers apply that user's
 // ACLs and quotas.
 //
+// The console must not slow its broker down. It takes 64 requests at a time, 4 logins a second and forms of 256 KiB. It works on 3 pages
+// or actions and 1 search or plan at once, and each then rests as long as it took, up to a second. One step of a search ends after 32 MiB
+// or 2 s, and waits at most 2.5 s for a registry. All sessions together keep about 64 MiB of schemas, for up to five minutes. The
+// doctor's checks run only while somebody looks at them: once a minute, plus 10 s for each 1,000 partitions.
+//
 // Where things are:
 //
 //	console.go    the options, the routes, and Close
