@@ -1,0 +1,43 @@
+package docs
+
+import (
+	"testing"
+
+	"gregor/test/docs/page"
+)
+
+func TestMonitoringPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/monitoring.md", "curl", "prometheus")
+	p.Broker(p.Block("web.listener="))
+	p.Await("/ready")
+	p.Run("/metrics", "kafka_brokers 1")
+
+	// Prometheus begins to scrape only after several seconds. TestPrometheus in test/monitoring waits for that.
+	prometheus := p.Start("prometheus")
+	p.Background("curl -fsS localhost:9090/api/v1/rules").Until("NodeDown", "DamagedRecords")
+	prometheus.Kill()
+
+	p.Run("client-metrics", "producers")
+	p.Append("config/zookeeper.properties", p.Block("metricsProvider"))
+	p.Background("zookeeper-server-start.sh config/zookeeper.properties")
+	p.Background("curl -fsS localhost:8090/metrics").Until("znode_count")
+}
+
+func TestProblemsPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/problems.md")
+	p.Broker("web.listener=http://localhost:8092", "web.console=insecure")
+	doctor := p.Start("doctor")
+	doctor.Wait() // the exit code depends on the free space of this machine
+	doctor.Prints("web.console", "Correct the setting, unless it is intended.")
+}
+
+func TestConsolePage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/console.md", "curl")
+	p.Start("gregor up").Prints("Ctrl-C", "http://localhost:8092").Interrupt()
+	p.Broker(p.Block("web.console=open"))
+	p.Topic("orders", 1)
+	p.Background("curl -fsS localhost:8092/topics").Until("orders")
+}
