@@ -1,4 +1,4 @@
-// Package groups is kafka-consumer-groups, kafka-share-groups, kafka-streams-groups and kafka-groups.
+// Package groups is kafka-consumer-groups, kafka-share-groups, kafka-streams-groups, kafka-groups and kafka-streams-application-reset.
 //
 // Shared by the first three:
 //
@@ -30,4 +30,11 @@
 //	streams_offsets.go   --reset-offsets and --delete-offsets
 //	streams_delete.go    deletion of groups and their internal topics
 //	kafkagroups.go       kafka-groups: groups of all types
+//
+// kafka-streams-application-reset:
+//
+//	application_reset.go          the order of its steps, and the topics that it deletes
+//	application_reset_options.go  its options
+//	application_reset_members.go  the check that the application has stopped, and --force
+//	application_reset_offsets.go  the new offsets
 package groups
