@@ -132,6 +132,8 @@ func (c *consumerPerf) revoked(context.Context, *kgo.Client, map[string][]int32)
 // maxPollRecords is Kafka's max.poll.records: the tool may read so many more than it was asked for.
 const maxPollRecords = 500
 
+const timeoutWarning = "WARNING: Exiting before consuming the expected number of records: timeout (%d ms) exceeded. You can use the --timeout option to increase the timeout.\n"
+
 func (c *consumerPerf) consume(ctx context.Context, client *kgo.Client) error {
 	last := time.Now()
 	c.reported.at = last
@@ -139,7 +141,7 @@ func (c *consumerPerf) consume(ctx context.Context, client *kgo.Client) error {
 		limited, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		fetches := client.PollRecords(limited, maxPollRecords)
 		cancel()
-		if err := c.fetchErrors(fetches); err != nil {
+		if err := fatalFetchError(fetches); err != nil {
 			return err
 		}
 		now := time.Now()
@@ -157,13 +159,13 @@ func (c *consumerPerf) consume(ctx context.Context, client *kgo.Client) error {
 		client.AllowRebalance()
 	}
 	if c.records < c.want && ctx.Err() == nil {
-		fmt.Fprintf(c.io.Out, "WARNING: Exiting before consuming the expected number of records: timeout (%d ms) exceeded. You can use the --timeout option to increase the timeout.\n", c.timeout.Milliseconds())
+		fmt.Fprintf(c.io.Out, timeoutWarning, c.timeout.Milliseconds())
 	}
 	return nil
 }
 
-// fetchErrors returns the first error that a retry cannot fix.
-func (c *consumerPerf) fetchErrors(fetches kgo.Fetches) (failed error) {
+// fatalFetchError returns the first error that a retry cannot fix.
+func fatalFetchError(fetches kgo.Fetches) (failed error) {
 	fetches.EachError(func(topic string, partition int32, err error) {
 		switch {
 		case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, kgo.ErrClientClosed):

@@ -33,6 +33,7 @@ func buildConsumerPerf(flags *tool.Flags) tool.Action {
 		"kafka-consumer-perf-test.sh --bootstrap-server localhost:9092 --topic orders --num-records 1000000 --show-detailed-stats --reporting-interval 1000",
 	}
 	f := &consumerPerfFlags{Flags: flags, connection: client.NewConnection(flags, "consumer.config")}
+	f.Alias(f.connection.Bootstrap, "broker-list")
 	f.topic = f.String("topic", "topic", "The topic to consume from.")
 	f.include = f.String("include", "regex", "A regular expression for the topics to consume from.")
 	f.group = f.String("group", "group id", "The group to consume with; perf-consumer- and a random number if missing.")
