@@ -1,0 +1,52 @@
+package verifiable
+
+import (
+	"fmt"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+)
+
+// options are those that both tools have.
+type options struct {
+	*tool.Flags
+	role                          string // "producer" or "consumer"
+	connection                    *client.Connection
+	oldConfig, topic, maxMessages *tool.Flag
+}
+
+func newOptions(flags *tool.Flags, role string) options {
+	flags.LastWins()
+	f := options{Flags: flags, role: role, connection: client.NewConnection(flags)}
+	f.Alias(f.connection.Bootstrap, "broker-list")
+	f.oldConfig = f.String(role+".config", "file", "(DEPRECATED) The same as --command-config.")
+	f.topic = f.String("topic", "topic", "REQUIRED: The topic.")
+	f.maxMessages = f.Int("max-messages", "count", "End after this many records. With -1 the tool runs until it is stopped.").Default("-1")
+	return f
+}
+
+// readConfig checks the common options and the required ones, and returns the settings of the file.
+func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]string, error) {
+	if len(f.Given)+len(f.Rest) == 0 { // unlike Kafka's other tools, these two then succeed
+		return nil, tool.ErrHelp
+	}
+	for _, option := range append([]*tool.Flag{f.topic, f.connection.Bootstrap}, required...) {
+		if option.Value() == "" {
+			return nil, tool.Usagef("verifiable-%s: error: argument --%s is required", f.role, option.Name())
+		}
+	}
+	if err := tool.Exclude(f.oldConfig, f.connection.Config); err != nil {
+		return nil, err
+	}
+	if f.oldConfig.Seen() {
+		fmt.Fprintf(io.Out, "Option --%s has been deprecated and will be removed in a future version. Use --command-config instead.\n", f.oldConfig.Name())
+		f.connection.Config = f.oldConfig
+	}
+	return f.connection.Properties()
+}
+
+// wantsMore reports whether the tool goes on after this many records.
+func (f *options) wantsMore(records int64) bool {
+	limit := f.maxMessages.Int64()
+	return limit < 0 || records < limit
+}

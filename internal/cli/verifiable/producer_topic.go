@@ -1,0 +1,52 @@
+package verifiable
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// watchTopic asks for a topic until ctx ends. It closes the channel when the topic exists, or when asking again is useless.
+//
+// The client library counts a failed request for metadata as a try of the waiting records. With retries=0 the first records would
+// fail while the topic is created or the broker starts. Java's producer waits for max.block.ms instead.
+func watchTopic(ctx context.Context, cl *kgo.Client, topic string) <-chan struct{} {
+	settled := make(chan struct{})
+	go func() {
+		for !isTopicSettled(ctx, cl, topic) {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(100 * time.Millisecond):
+			}
+		}
+		close(settled)
+	}()
+	return settled
+}
+
+func isTopicSettled(ctx context.Context, cl *kgo.Client, topic string) bool {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	req.AllowAutoTopicCreation = true
+	resp, err := req.RequestWith(ctx, cl)
+	if err == nil && len(resp.Topics) > 0 {
+		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+	}
+	return err == nil || isPermanent(err)
+}
+
+// isPermanent reports whether waiting does not help. Like Kafka's, both tools wait for brokers that are not running yet.
+func isPermanent(err error) bool {
+	if tool.IsBrokerAnswer(err) {
+		return client.IsFatal(err)
+	}
+	return client.IsFinal(err) && !errors.As(err, new(*client.UnreachableError))
+}
