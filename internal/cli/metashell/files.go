@@ -1,0 +1,125 @@
+package metashell
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// Where a log directory has the metadata, with controllers and on ZooKeeper.
+const (
+	metadataLog   = "__cluster_metadata-0"
+	zookeeperCopy = "gregor-metadata.checkpoint"
+)
+
+// logFile is a segment with its first offset, or a snapshot with the first offset after it.
+type logFile struct {
+	path   string
+	offset int64
+	epoch  int32 // of a snapshot
+}
+
+// load reads the metadata at a path that the user has named.
+func load(ctx context.Context, path string, warnings io.Writer) (state, error) {
+	r := newReplay(warnings)
+	if err := r.readPath(ctx, metadataIn(path)); err != nil {
+		return state{}, err
+	}
+	loaded := r.state()
+	if len(loaded.image.Features()) == 0 {
+		return state{}, fmt.Errorf("%s has no metadata of a cluster. Give --snapshot the directory %s of a node that has run, or a .checkpoint or .log file in it.", path, metadataLog)
+	}
+	return loaded, nil
+}
+
+// metadataIn returns the place of the metadata if path is a log directory, and else path.
+func metadataIn(path string) string {
+	for _, name := range []string{metadataLog, zookeeperCopy} {
+		inside := filepath.Join(path, name)
+		if _, err := os.Stat(inside); err == nil {
+			return inside
+		}
+	}
+	return path
+}
+
+func (r *replay) readPath(ctx context.Context, path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.IsDir() {
+		return r.readLog(ctx, path, math.MaxInt64)
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file. Copy the data into a file, and give --snapshot that.", path)
+	}
+	if segment, ok := asSegment(path); ok && segment.offset > 0 { // it has only the changes since the files before it
+		return r.readLog(ctx, filepath.Dir(path), segment.offset)
+	}
+	return r.readFile(ctx, path)
+}
+
+// readLog reads a metadata log up to the end of the segment that has the given offset. It begins at the newest snapshot that is
+// not beyond that end.
+func (r *replay) readLog(ctx context.Context, dir string, offset int64) error {
+	snapshots, segments, err := listLog(dir)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(segments, func(s logFile) bool { return s.offset > offset }); i >= 0 {
+		end := segments[i].offset
+		segments = segments[:i]
+		snapshots = slices.DeleteFunc(snapshots, func(s logFile) bool { return s.offset > end })
+	}
+	if len(snapshots) > 0 {
+		newest := snapshots[len(snapshots)-1]
+		if err := r.readFile(ctx, newest.path); err != nil {
+			return err
+		}
+		r.continueAfter(newest)
+	}
+	for i, segment := range segments {
+		if i+1 < len(segments) && segments[i+1].offset <= r.next {
+			continue
+		}
+		if err := r.readFile(ctx, segment.path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listLog returns the files of a metadata log, the oldest first. It leaves out the snapshot of offset 0, whose records the first
+// controller appends to the log.
+func listLog(dir string) (snapshots, segments []logFile, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		if segment, ok := asSegment(path); ok {
+			segments = append(segments, segment)
+		}
+		if snapshot, ok := asSnapshot(path); ok && snapshot.offset > 0 {
+			snapshots = append(snapshots, snapshot)
+		}
+	}
+	return snapshots, segments, err
+}
+
+func asSegment(path string) (logFile, bool) {
+	const form = "%020d.log"
+	f := logFile{path: path}
+	_, err := fmt.Sscanf(filepath.Base(path), form, &f.offset)
+	return f, err == nil && filepath.Base(path) == fmt.Sprintf(form, f.offset)
+}
+
+func asSnapshot(path string) (logFile, bool) {
+	const form = "%020d-%010d.checkpoint"
+	f := logFile{path: path}
+	_, err := fmt.Sscanf(filepath.Base(path), form, &f.offset, &f.epoch)
+	return f, err == nil && filepath.Base(path) == fmt.Sprintf(form, f.offset, f.epoch)
+}

@@ -1,0 +1,189 @@
+package metashell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+)
+
+// state is an image, and what the shell shows besides.
+type state struct {
+	image        *metadata.Image
+	timestampMs  int64          // of the last record
+	cordonsKnown map[int32]bool // by broker; an image does not tell "not reported" from "none"
+}
+
+// position is that of a record in its file.
+type position struct {
+	offset      int64
+	epoch       int32
+	timestampMs int64
+}
+
+// replay applies the records of one file after the other.
+type replay struct {
+	warnings     io.Writer
+	delta        *metadata.Delta
+	cordonsKnown map[int32]bool
+	applied      position // of the last record in delta
+	next         int64    // the offset that is read next
+	inSnapshot   bool     // between a snapshot's header and its footer
+
+	// The records of a transaction count only when it has ended (KIP-868).
+	inTransaction bool
+	pending       []metadata.Record
+}
+
+func newReplay(warnings io.Writer) *replay {
+	return &replay{warnings: warnings, delta: metadata.NewDelta(metadata.NewImage("")), cordonsKnown: map[int32]bool{}}
+}
+
+func (r *replay) state() state {
+	return state{r.delta.Image(r.applied.offset, r.applied.epoch), r.applied.timestampMs, r.cordonsKnown}
+}
+
+// continueAfter changes to the offsets of the log. Those inside a snapshot begin at 0.
+func (r *replay) continueAfter(snapshot logFile) {
+	r.next = snapshot.offset
+	r.applied.offset = snapshot.offset - 1
+	r.applied.epoch = snapshot.epoch
+}
+
+func (r *replay) readFile(ctx context.Context, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	unread, err := r.readBatches(ctx, f, info.Size())
+	if err == nil && (r.inSnapshot || isSnapshotWithoutHeader(path, info.Size(), unread)) {
+		err = errors.New("the snapshot is incomplete")
+	}
+	switch {
+	case ctx.Err() != nil:
+		return tool.Exit(tool.Interrupted)
+	case err != nil:
+		return fmt.Errorf("%s cannot be read as metadata: %v. Give --snapshot an intact snapshot, or the whole directory %s of a node.", path, err, metadataLog)
+	case unread > 0:
+		fmt.Fprintf(r.warnings, "WARN The last %d bytes of %s are not an intact batch, and are ignored.\n", unread, path)
+	}
+	return nil
+}
+
+func isSnapshotWithoutHeader(path string, sizeBytes, unreadBytes int64) bool {
+	_, isSnapshot := asSnapshot(path)
+	return isSnapshot && unreadBytes == sizeBytes
+}
+
+// readBatches returns the size of a torn write at the end. A bad batch before an intact one is damage, and an error.
+func (r *replay) readBatches(ctx context.Context, f io.ReaderAt, size int64) (unreadBytes int64, err error) {
+	s := record.NewScanner(f, 1<<20)
+	defer s.Close()
+	for pos := int64(0); pos < size && ctx.Err() == nil; {
+		batch, err := intactBatch(s, pos, size)
+		if record.IsBadBatch(err) {
+			_, found, findErr := s.Find(pos+1, size, func(record.Batch) bool { return true })
+			if !found {
+				return size - pos, findErr
+			}
+		}
+		if err == nil {
+			err = r.readBatch(batch)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("at byte %d: %w", pos, err)
+		}
+		pos += int64(len(batch))
+	}
+	return 0, nil
+}
+
+func intactBatch(s *record.Scanner, pos, size int64) (record.Batch, error) {
+	if _, _, err := s.Check(pos, size); err != nil {
+		return nil, err
+	}
+	return s.Batch(pos, size)
+}
+
+func (r *replay) readBatch(b record.Batch) error {
+	if b.BaseOffset() > r.next {
+		return fmt.Errorf("the records from offset %d to %d are missing", r.next, b.BaseOffset()-1)
+	}
+	for rec, err := range b.Records() {
+		switch {
+		case err != nil:
+		case rec.Offset < r.next: // the snapshot has it
+		case b.IsControl():
+			err = r.readControl(rec.Key)
+		default:
+			err = r.readValue(rec.Value, position{rec.Offset, b.LeaderEpoch(), b.MaxTimestamp()})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	r.next = max(r.next, b.NextOffset())
+	return nil
+}
+
+func (r *replay) readControl(key []byte) error {
+	_, kind, err := record.ParseControlKey(key)
+	switch kind {
+	case record.ControlSnapshotHeader:
+		r.inSnapshot = true
+	case record.ControlSnapshotFooter:
+		r.inSnapshot = false
+	}
+	return err
+}
+
+func (r *replay) readValue(value []byte, at position) error {
+	parsed, err := metadata.Parse(value)
+	if err != nil {
+		return err
+	}
+	switch parsed.Record.(type) {
+	case *metadata.BeginTransactionRecord:
+		r.inTransaction = true
+	case *metadata.EndTransactionRecord:
+		r.inTransaction = false
+	case *metadata.AbortTransactionRecord:
+		r.inTransaction = false
+		r.pending = nil
+	default:
+		r.pending = append(r.pending, parsed.Record)
+	}
+	if r.inTransaction {
+		return nil
+	}
+	for _, rec := range r.pending {
+		if err := r.apply(rec); err != nil {
+			return err
+		}
+	}
+	r.pending = r.pending[:0]
+	r.applied = at
+	return nil
+}
+
+func (r *replay) apply(rec metadata.Record) error {
+	switch rec := rec.(type) {
+	case *metadata.RegisterBrokerRecord:
+		r.cordonsKnown[rec.BrokerID] = rec.CordonedLogDirs != nil
+	case *metadata.BrokerRegistrationChangeRecord:
+		if rec.CordonedLogDirs != nil {
+			r.cordonsKnown[rec.BrokerID] = true
+		}
+	}
+	return r.delta.Apply(rec)
+}
