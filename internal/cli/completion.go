@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"gregor/internal/cli/tool"
@@ -55,10 +56,10 @@ func scriptCompletion(w io.Writer, template string, commands []tool.Command) err
 	var names []string
 	for _, c := range commands {
 		if c.Script != "" {
-			names = append(names, c.ScriptFile())
+			names = append(names, c.ScriptFile(), c.Script)
 		}
 	}
-	_, err := io.WriteString(w, strings.ReplaceAll(template, "SCRIPTS", strings.Join(names, " ")))
+	_, err := io.WriteString(w, strings.ReplaceAll(template, "SCRIPTS", strings.Join(slices.Compact(names), " ")))
 	return err
 }
 

@@ -21,7 +21,7 @@ func TestCompleteServers(t *testing.T) {
 		{"server-start", "-", []string{"-daemon", "--override", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
 		{"kafka-server-start.sh", "--o", []string{"--override"}},
 		{"server-start", "", nil},
-		{"server-stop", "--", []string{"--node-id", "--process-role", "--config", "--data", "--all"}},
+		{"server-stop", "--", []string{"--node-id", "--process-role", "--config", "--data", "--all", "--wait", "--signal"}},
 		{"zookeeper-server-start", "-", []string{"-daemon", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
 		{"zookeeper-server-stop", "--p", []string{"--port"}},
 	} {

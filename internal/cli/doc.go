@@ -5,7 +5,7 @@
 //
 //	kafka-topics, kafka-get-offsets, kafka-delete-records                      topics
 //	kafka-consumer-groups, kafka-share-groups, kafka-streams-groups,
-//	kafka-groups                                                               groups
+//	kafka-groups, kafka-streams-application-reset                              groups
 //	kafka-console-producer, kafka-console-consumer,
 //	kafka-console-share-consumer, kafka-avro-console-* and the like            console
 //	kafka-configs, kafka-client-metrics                                        configs
@@ -13,7 +13,10 @@
 //	kafka-cluster, kafka-metadata-quorum, kafka-features,
 //	kafka-broker-api-versions                                                  cluster
 //	kafka-transactions                                                         transactions
-//	kafka-producer-perf-test, kafka-consumer-perf-test                         perf
+//	kafka-*-perf-test, kafka-e2e-latency                                       perf
+//	kafka-verifiable-producer, kafka-verifiable-consumer                       verifiable
+//	kafka-metadata-shell                                                       metashell
+//	kafka-run-class                                                            runclass
 //	kafka-dump-log                                                             dumplog
 //	kafka-storage, gregor check                                                storage
 //	kafka-server-start, kafka-server-stop, and the same two of ZooKeeper       server

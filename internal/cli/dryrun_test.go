@@ -94,6 +94,9 @@ var dryRuns = map[string]map[string]string{
 		"--delete-offsets --group app --input-topic in":                                                  "Only Option [reset-offsets]",
 		"--reset-offsets --group app --input-topic in --to-latest --delete-internal-topic app-changelog": "NEW-OFFSET",
 	},
+	"streams-application-reset": {
+		"--application-id app --input-topics in": "Deleting inferred internal topics [app-changelog]",
+	},
 	"features": {
 		"upgrade --feature streams.version=1": "can be upgraded",
 		"downgrade --feature share.version=1": "can be downgraded",

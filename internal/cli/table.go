@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+
 	"gregor/internal/cli/acls"
 	"gregor/internal/cli/balance"
 	"gregor/internal/cli/cluster"
@@ -10,10 +12,12 @@ import (
 	"gregor/internal/cli/dumplog"
 	"gregor/internal/cli/groups"
 	"gregor/internal/cli/install"
+	"gregor/internal/cli/metashell"
 	"gregor/internal/cli/migrate"
 	"gregor/internal/cli/perf"
 	"gregor/internal/cli/recover"
 	"gregor/internal/cli/replicas"
+	"gregor/internal/cli/runclass"
 	"gregor/internal/cli/schemas"
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/server"
@@ -25,6 +29,7 @@ import (
 	"gregor/internal/cli/transactions"
 	"gregor/internal/cli/tutorial"
 	"gregor/internal/cli/up"
+	"gregor/internal/cli/verifiable"
 	"gregor/internal/cli/zkadmin"
 	"gregor/internal/cli/zkshell"
 )
@@ -48,6 +53,7 @@ func Commands() []tool.Command {
 		groups.Command(),
 		groups.ShareCommand(),
 		groups.StreamsCommand(),
+		groups.ApplicationResetCommand(),
 		configs.Command(),
 		configs.ClientMetricsCommand(),
 		acls.Command(),
@@ -63,8 +69,13 @@ func Commands() []tool.Command {
 		cluster.FeaturesCommand(),
 		groups.ListCommand(),
 		dumplog.Command(),
+		metashell.Command(),
 		perf.ProducerCommand(),
 		perf.ConsumerCommand(),
+		perf.ShareConsumerCommand(),
+		perf.LatencyCommand(),
+		verifiable.ProducerCommand(),
+		verifiable.ConsumerCommand(),
 		storage.Command(),
 		storage.CheckCommand(),
 		doctor.Command(),
@@ -91,6 +102,9 @@ func ServerCommands(serve func()) []tool.Command {
 		tutorial.Command(Scripts),
 		server.ZookeeperStartCommand(serve),
 		server.ZookeeperStopCommand(),
+		runclass.Command(func(ctx context.Context, argv []string, io tool.IO) int {
+			return Execute(ctx, argv, io, append(ServerCommands(serve), Commands()...))
+		}),
 	}
 }
 

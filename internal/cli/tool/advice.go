@@ -9,7 +9,7 @@ import (
 )
 
 var fileNames = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`\b(kafka|zookeeper)-[a-z-]+\.sh\b|\bkafka-[a-z-]+-console-(producer|consumer)\b|\bconfig/[\w/-]+\.properties\b`)
+	return regexp.MustCompile(`\b(kafka|zookeeper)-[a-z0-9-]+\.sh\b|\bkafka-[a-z-]+-console-(producer|consumer)\b|\bconfig/[\w/-]+\.properties\b`)
 })
 
 // Advice fits a text of the program to this installation. A script that is not installed becomes a command of gregor. A sample file

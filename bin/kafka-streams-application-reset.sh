@@ -1,0 +1,6 @@
+#!/bin/sh
+self=$0
+while target=$(readlink -- "$self"); do
+	case $target in /*) self=$target ;; *) self=$(dirname -- "$self")/$target ;; esac
+done
+exec "$(dirname -- "$self")/gregor" streams-application-reset "$@"

@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"gregor/internal/cli/runclass"
+)
+
+// Kafka's scripts that stop a server run no class, and those without a suffix are Confluent's.
+func TestEachScriptHasAClassAndEachClassACommand(t *testing.T) {
+	hasClass := map[string]bool{}
+	for _, word := range runclass.Command(nil).Words() {
+		hasClass[runclass.Rewrite([]string{"gregor", "run-class", word})[1]] = true
+	}
+	for _, c := range append(ServerCommands(nil), Commands()...) {
+		if c.Script != "" && !c.NoSuffix && !strings.HasSuffix(c.Name, "-stop") && !hasClass[c.Name] {
+			t.Errorf("%s has no class", c.Script)
+		}
+		delete(hasClass, c.Name)
+	}
+	if len(hasClass) > 0 {
+		t.Errorf("classes name commands that do not exist: %v", hasClass)
+	}
+}
