@@ -113,12 +113,14 @@ func (n *Node) live(starting context.Context, r *run) {
 		r.stop()
 	}
 	// The errors of a killed node are those of the disk and the network that were taken from it.
-	if err := r.node.Err(); !r.process.Killed() {
+	err := r.node.Err()
+	if !r.process.Killed() {
 		r.failure = err
 	}
 	closing, cancel := context.WithTimeout(r.process.Context(), closeTimeout)
 	defer cancel()
-	if err := r.node.Close(closing); !r.process.Killed() && r.failure == nil {
+	err = r.node.Close(closing)
+	if !r.process.Killed() && r.failure == nil {
 		r.failure = err
 	}
 }

@@ -44,7 +44,8 @@ func group(ctx context.Context, t *harness.Target) (f harness.Figures, err error
 	g := &load.Group{Addr: addr, Name: name, Topic: t.Topic, Partitions: t.Case.Workload.Partitions, Heartbeat: heartbeat}
 	g.Start(ctx)
 	defer func() {
-		if errClose := g.Close(); err == nil {
+		errClose := g.Close()
+		if err == nil {
 			err = errClose
 		}
 	}()

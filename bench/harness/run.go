@@ -286,7 +286,8 @@ func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, e
 			return nil, err
 		}
 		defer func() {
-			if errDrop := t.Drop(ctx, topics[i]); err == nil {
+			errDrop := t.Drop(ctx, topics[i])
+			if err == nil {
 				err = errDrop
 			}
 		}()

@@ -137,7 +137,8 @@ func follow(ctx context.Context, t *harness.Target, s system) (harness.Figures, 
 	l.Began, l.Ended = func() { d.since.Store(time.Now().UnixNano()); stop = t.Measured() }, func() { used = stop() }
 	r, err := s.produce(ctx, t, l, record)
 	cancel(errEnough)
-	if errRead := <-failed; err == nil && !errors.Is(context.Cause(ctx), errEnough) {
+	errRead := <-failed
+	if err == nil && !errors.Is(context.Cause(ctx), errEnough) {
 		err = errRead
 	}
 	if err == nil && fetched.Records == 0 {

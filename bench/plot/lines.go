@@ -47,7 +47,8 @@ func latency(r harness.Report, o harness.Outcome, kind string) string {
 	for _, q := range harness.Quantiles {
 		at := x.at(100 / (100 - q))
 		c.line("grid", at, top, at, bottom)
-		if label := strings.TrimSuffix(harness.Quantile(q), " ms"); q >= 90 || q == 50 {
+		label := strings.TrimSuffix(harness.Quantile(q), " ms")
+		if q >= 90 || q == 50 {
 			c.text("dim", "middle", at, bottom+18, label)
 		}
 	}

@@ -280,7 +280,8 @@ func (c *Controller) firstRecords() ([]metadata.Record, error) {
 
 func (c *Controller) follow(leader int32) {
 	c.drop()
-	if before := c.leader.Swap(leader); leader >= 0 {
+	before := c.leader.Swap(leader)
+	if leader >= 0 {
 		c.o.Logger.Info("another node is the active controller", "leader", leader)
 	} else if before >= 0 {
 		c.o.Logger.Info("there is no active controller for now")

@@ -26,7 +26,8 @@ type fillable struct {
 }
 
 func (d fillable) FreeBytes(name string) (free, total int64, err error) {
-	if free, total, err = d.FS.FreeBytes(name); d.machine.DiskFull.Load() {
+	free, total, err = d.FS.FreeBytes(name)
+	if d.machine.DiskFull.Load() {
 		free = 0
 	}
 	return free, total, err

@@ -116,7 +116,10 @@ func (r *remote) serve(c net.Conn) {
 			}
 			r.w.mu.Unlock()
 			resp = v
-		} else if resp = r.request(h, body); resp == nil {
+		} else {
+			resp = r.request(h, body)
+		}
+		if resp == nil {
 			continue // it hangs
 		}
 		frame := wire.AppendResponse(nil, h.CorrelationID, resp)

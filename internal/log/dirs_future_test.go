@@ -197,13 +197,12 @@ func TestFutureLogs(t *testing.T) {
 	if name := filepath.Base(f.Dir()); !strings.HasPrefix(name, "t-0.") || !strings.HasSuffix(name, "-future") || d.DirOf(f) != b || d.Get("t", 0) == f {
 		t.Error(f.Dir())
 	}
-	if n := 0; true {
-		for range d.All() {
-			n++
-		}
-		if n != 1 || d.Dirs()[1].Logs != 1 || len(d.Futures()) != 1 {
-			t.Error(n, d.Dirs())
-		}
+	n := 0
+	for range d.All() {
+		n++
+	}
+	if n != 1 || d.Dirs()[1].Logs != 1 || len(d.Futures()) != 1 {
+		t.Error(n, d.Dirs())
 	}
 	_, err = d.CreateFuture("t", 0, b)
 	expectError(t, err, ErrExists)

@@ -128,7 +128,8 @@ func (d *Dirs) identityAtStart(dir *logDir, key partitionKey) string {
 func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 	logs := make(map[string]string, len(dir.identities))
 	for _, p := range d.current() {
-		switch name := filepath.Base(p.l.Dir()); {
+		name := filepath.Base(p.l.Dir())
+		switch {
 		case p.dir != dir:
 		case p.l.TopicID() == [16]byte{}: // loading may have removed a torn partition.metadata
 			logs[name] = noIdentity

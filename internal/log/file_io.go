@@ -44,7 +44,8 @@ func updateFile(fsys vfs.FS, path string, do func(vfs.File) error) error {
 		return err
 	}
 	err = do(f)
-	if cerr := f.Close(); err == nil {
+	cerr := f.Close()
+	if err == nil {
 		err = cerr
 	}
 	return err

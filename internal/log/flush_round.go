@@ -32,7 +32,8 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	}
 	// The segments before the one with the last flushed record are on disk with their indexes, see sealForRoll.
 	for _, s := range r.list[max(floor(r.list, l.flush.point.Load()-1), 0):] {
-		if sealed := closing || s != l.active(); !s.flushed {
+		sealed := closing || s != l.active()
+		if !s.flushed {
 			r.spans = append(r.spans, flushSpan{s, s.written, sealed})
 		}
 	}

@@ -23,7 +23,8 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 		return nil
 	}
 	var found *Finding
-	switch connect := s.Settings.ZooKeeper.Connect; {
+	connect := s.Settings.ZooKeeper.Connect
+	switch {
 	case s.ZooKeeper.ID == "" && s.past != nil:
 		found = because("%s has been part of cluster %s, but ZooKeeper at %s has no cluster", s.past.Path, cmp.Or(s.clusterID, "(unknown)"), connect)
 	case s.ZooKeeper.ID == "" && s.clusterID != "" && s.Settings.ClusterID == "":

@@ -298,7 +298,8 @@ func (g *Registration) heartbeats() {
 			switch {
 			case err == nil:
 				fenced = resp.IsFenced
-				if before := warned; fenced && g.lostZooKeeper() {
+				before := warned
+				if fenced && g.lostZooKeeper() {
 					// Keep the usual interval until ZooKeeper is back.
 					warned, fenced = true, false
 					if !before {

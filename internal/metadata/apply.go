@@ -243,7 +243,8 @@ func (d *Delta) setQuota(r *ClientQuotaRecord) {
 	} else {
 		next.Values[r.Key] = r.Value
 	}
-	if key := quotaKey(r.Entity); len(next.Values) == 0 {
+	key := quotaKey(r.Entity)
+	if len(next.Values) == 0 {
 		d.next.quotas.delete(d.owner, key)
 	} else {
 		d.next.quotas.set(d.owner, key, next)

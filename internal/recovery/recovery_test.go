@@ -493,7 +493,8 @@ func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 		must(t, log.Format(d, "/1", ownCluster, 1))
 		d.metadataLog("/1/"+raft.TopicDir, records...)
 		must(t, recoverWith(t.Context(), d.options()))
-		if own := d.ownLog().Image; records != nil {
+		own := d.ownLog().Image
+		if records != nil {
 			elected := &metadata.PartitionChangeRecord{TopicID: ordersID, Leader: 2, LeaderRecoveryState: -1}
 			b, err := journal.Encode(own.Epoch(), own.Offset()+1, 2000, [][]byte{metadata.Versioned{Record: elected}.Append(nil)})
 			must(t, err)

@@ -25,7 +25,8 @@ func (s *Server) SetIPQuotas(limits map[string]int) {
 	s.quotas.ipLimits = known
 	s.ipQuotaVersion++
 	s.problems.Clear(health.SettingNotApplied, hostQuotas)
-	if set := s.ipQuotaVersion; len(named) > 0 && !s.closing {
+	set := s.ipQuotaVersion
+	if len(named) > 0 && !s.closing {
 		s.wg.Go(func() { s.addHostQuotas(set, named) }) // in the background: name resolution can take long
 	}
 }

@@ -179,7 +179,8 @@ func (r *Request) refuseVersion(api *API) {
 // to write, it writes the response: here if this goroutine may block, otherwise on a worker.
 func (r *Request) finish(out outgoing) {
 	r.observe(nil)
-	if s := r.Conn.server; r.began != 0 {
+	s := r.Conn.server
+	if r.began != 0 {
 		s.reached(&s.stats.of(r.Key).Answered, r.began)
 		if !r.pooled {
 			s.stats.Responses.Add(1)

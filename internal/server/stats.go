@@ -38,7 +38,8 @@ func (s *Stats) of(key int16) *APIStats { return &s.APIs[min(uint16(key), maxCou
 
 // count counts a request. It returns the time if the request is one whose stages are measured, otherwise 0.
 func (s *Server) count(api *API, size int) time.Duration {
-	if n := s.stats.of(int16(api.Key)).Requests.Add(1); !api.Pooled {
+	n := s.stats.of(int16(api.Key)).Requests.Add(1)
+	if !api.Pooled {
 		s.stats.Received.Add(int64(size))
 	} else if n%sampleEvery != 1 {
 		return 0

@@ -174,7 +174,8 @@ func (s *Server) serve(l *loop, accepting *sync.WaitGroup) {
 	s.goes.Wait()
 	// Do not write a snapshot: that takes seconds for a large tree, and the next start can read the log as quickly.
 	err := s.reason()
-	if closeErr := l.store.Close(); err == nil {
+	closeErr := l.store.Close()
+	if err == nil {
 		err = errors.Join(closing, closeErr)
 	}
 	s.mu.Lock()

@@ -54,7 +54,8 @@ func (s *source) contents(home tree, staging string) (all files.Contents, _ erro
 		return info
 	}
 	for i, f := range home.under("gregor").withParents() {
-		switch to := "/usr/lib/" + f.path; {
+		to := "/usr/lib/" + f.path
+		switch {
 		case f.dir:
 			add(files.TypeDir, "", to, f.mode)
 		case f.target != "":

@@ -34,7 +34,8 @@ func runScript(name, text string, params []string) error {
 	if err != nil {
 		return err
 	}
-	if err = runner.Run(ctx, script); ctx.Err() == nil {
+	err = runner.Run(ctx, script)
+	if ctx.Err() == nil {
 		return err
 	}
 	p.running.Lock()

@@ -88,7 +88,8 @@ func TestFailover(t *testing.T) {
 	}
 	for _, round := range []string{"a leader", "the controller", "node 1", "node 2", "node 3", "the controller"} {
 		var node int32
-		switch controller := activeController(t, p); round {
+		controller := activeController(t, p)
+		switch round {
 		case "a leader":
 			node = controller%3 + 1
 		case "the controller":

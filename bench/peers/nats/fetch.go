@@ -46,7 +46,8 @@ func (f Fetch) read(ctx context.Context, partition, reader int) (got load.Result
 		return got, err
 	}
 	defer func() { // a consumer of this name would go on where this one ended
-		if _, errDelete := request(context.WithoutCancel(ctx), f.Addr, "$JS.API.CONSUMER.DELETE."+f.name(partition)+"."+name, nil); err == nil {
+		_, errDelete := request(context.WithoutCancel(ctx), f.Addr, "$JS.API.CONSUMER.DELETE."+f.name(partition)+"."+name, nil)
+		if err == nil {
 			err = errDelete
 		}
 	}()

@@ -49,7 +49,8 @@ func ParseRange(text string) (netip.Prefix, error) {
 	if !strings.Contains(address, ":") {
 		parts := strings.Split(address, ".")
 		for i, part := range parts {
-			if trimmed := strings.TrimLeft(part, "0"); part != "" {
+			trimmed := strings.TrimLeft(part, "0")
+			if part != "" {
 				parts[i] = trimmed
 				if trimmed == "" {
 					parts[i] = "0"

@@ -80,7 +80,8 @@ func (r rule) apply(parts []string, realm, defaultRealm string) (name string, fi
 		return parts[0], r.parts == 0 && realm == defaultRealm && realm != "", nil
 	}
 	name = strings.NewReplacer("$0", realm, "$1", parts[0], "$2", parts[len(parts)-1]).Replace(r.format)
-	if fits, err = r.pattern.Matches(name); !fits {
+	fits, err = r.pattern.Matches(name)
+	if !fits {
 		return "", false, err
 	}
 	name, err = r.replace(name, r.to)

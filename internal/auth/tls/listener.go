@@ -97,7 +97,8 @@ func (c *Conn) Write(b []byte) (int, error) {
 	pool := c.server.buffers.of(len(b))
 	c.out.hold(pool)
 	n, err := c.Conn.Write(b)
-	if ferr := c.out.flush(pool); err == nil {
+	ferr := c.out.flush(pool)
+	if err == nil {
 		err = ferr
 	}
 	if err != nil {

@@ -21,7 +21,8 @@ func (f *quorumFlags) run(ctx context.Context, io tool.IO) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	if path := f.connection.Config.Value(); f.connection.Config.Seen() {
+	path := f.connection.Config.Value()
+	if f.connection.Config.Seen() {
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("Properties file %s does not exists!", path)
 		}

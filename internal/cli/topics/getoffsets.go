@@ -79,7 +79,8 @@ func parsePartitionRule(text string) (partitionRule, error) {
 	}
 	r := partitionRule{topics: topics, high: math.MaxInt}
 	number := func(text string, into *int) {
-		if n, convErr := strconv.ParseInt(text, 10, 32); text != "" {
+		n, convErr := strconv.ParseInt(text, 10, 32)
+		if text != "" {
 			*into, err = int(n), cmp.Or(err, convErr)
 		}
 	}

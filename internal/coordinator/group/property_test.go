@@ -241,7 +241,8 @@ func (h *history) check() {
 		delete(h.commits, token)
 		for i := range r.Topics {
 			for j := range r.Topics[i].Partitions {
-				if p := (place{c.places[0].group, r.Topics[i].Topic, r.Topics[i].Partitions[j].Partition}); r.Topics[i].Partitions[j].ErrorCode == 0 {
+				p := (place{c.places[0].group, r.Topics[i].Topic, r.Topics[i].Partitions[j].Partition})
+				if r.Topics[i].Partitions[j].ErrorCode == 0 {
 					h.acknowledged[p] = max(h.acknowledged[p], c.at)
 				}
 			}

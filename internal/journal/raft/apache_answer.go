@@ -89,7 +89,8 @@ func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error
 	m.LogTerm = new(uint64(v.LastOffsetEpoch))
 	e.noteReport(m, nil)
 	complete = complete && e.mayVoteFor(m, Offsets{End: v.LastOffset})
-	if s := e.node.BasicStatus(); v.PreVote || !complete {
+	s := e.node.BasicStatus()
+	if v.PreVote || !complete {
 		// A pre-vote promises nothing. It only keeps a voter from disturbing a leader that works.
 		granted = complete && (s.Lead == 0 || s.Lead == raftID(v.CandidateID) || s.LeadTransferee != 0)
 		if granted {
@@ -98,7 +99,7 @@ func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error
 		return granted, nil
 	}
 	err = e.handleAt(m, Offsets{End: v.LastOffset})
-	s := e.node.BasicStatus()
+	s = e.node.BasicStatus()
 	return s.GetTerm() == m.GetTerm() && s.GetVote() == m.GetFrom(), err
 }
 

@@ -300,7 +300,8 @@ func (e *Engine) shownLeader() int32 {
 // leaderCommitted returns Status.LeaderCommitted.
 func (e *Engine) leaderCommitted() int64 {
 	end, ownEpoch := e.offsetAfter(e.applied), false
-	if l := e.guard.leader; !e.isLeader {
+	l := e.guard.leader
+	if !e.isLeader {
 		if !l.confirmed || l.term != uint64(e.quorum.LeaderEpoch) {
 			return e.guard.told
 		}

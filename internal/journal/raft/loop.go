@@ -84,7 +84,8 @@ func (e *Engine) work(queue []func() error) (err error) {
 		switch r := recover().(type) {
 		case nil:
 		case broken:
-			if err = r.error; e.storage.failed != nil {
+			err = r.error
+			if e.storage.failed != nil {
 				err = e.storage.failed
 			}
 		default:

@@ -33,7 +33,8 @@ func writeCheckpoint(fsys vfs.FS, dir string, c checkpoint, voters voterSet, s j
 	if err == nil {
 		err = f.Sync()
 	}
-	if closeErr := f.Close(); err == nil {
+	closeErr := f.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err != nil {

@@ -82,7 +82,8 @@ func (e *Engine) stepOffer(m *pb.Message) error {
 		return nil // the leader repeats the offer
 	}
 	m.Snapshot.Metadata.Index = &index
-	if cs := m.GetSnapshot().GetMetadata().GetConfState(); e.config.find(e.o.NodeID) == nil {
+	cs := m.GetSnapshot().GetMetadata().GetConfState()
+	if e.config.find(e.o.NodeID) == nil {
 		cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.GetVoters()})
 		me := raftID(e.o.NodeID)
 		listed := false
@@ -145,7 +146,8 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 		return nil
 	}
 	e.fetch = nil
-	if closeErr := f.file.Close(); err == nil {
+	closeErr := f.file.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err == nil {

@@ -136,7 +136,8 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 // can start again.
 func (m *Migration) Begin(ctx context.Context) error {
 	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
-		switch s := st.s; st.Phase {
+		s := st.s
+		switch st.Phase {
 		case PhaseDone:
 			return nil, ErrMigrated
 		case PhaseNone:

@@ -31,7 +31,8 @@ func (m *Migration) Read(ctx context.Context, earlier Znodes) (all Znodes, err e
 			nodes, below := make([]znode, len(level)), make([][]string, len(level))
 			if err := parallel(len(level), window, func(i int) (err error) {
 				p := level[i]
-				if nodes[i], err = s.find(ctx, p); nodes[i].stat == nil || nodes[i].stat.NumChildren == 0 || path.Dir(p) == openPath {
+				nodes[i], err = s.find(ctx, p)
+				if nodes[i].stat == nil || nodes[i].stat.NumChildren == 0 || path.Dir(p) == openPath {
 					return err
 				}
 				names, err := s.list(ctx, p)

@@ -114,7 +114,8 @@ func (o *orders) serve() error {
 		}
 		if err == nil && (reassignments == nil || pending) {
 			var watch <-chan gozk.Event
-			if watch, pending, err = o.reassign(reassignments == nil); watch != nil {
+			watch, pending, err = o.reassign(reassignments == nil)
+			if watch != nil {
 				reassignments = watch
 			}
 		}

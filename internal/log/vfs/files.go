@@ -34,7 +34,8 @@ func WriteFile(fsys FS, path string, content []byte, sync bool) error {
 	if err == nil && sync {
 		err = f.Sync()
 	}
-	if closeErr := f.Close(); err == nil {
+	closeErr := f.Close()
+	if err == nil {
 		err = closeErr
 	}
 	return err

@@ -183,7 +183,8 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 func (n *memNode) mixed(rnd *rand.Rand, block int, size int64) []byte {
 	data := slices.Clone(n.written()[:min(size, int64(len(n.data)))])
 	for at := 0; at < len(data); at += block {
-		if b := data[at:min(at+block, len(data))]; rnd.IntN(2) == 0 {
+		b := data[at:min(at+block, len(data))]
+		if rnd.IntN(2) == 0 {
 			clear(b)
 			copy(b, n.syncedData[min(at, len(n.syncedData)):])
 		}

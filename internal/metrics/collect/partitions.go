@@ -33,7 +33,8 @@ func (s *scrape) topics() {
 	}
 	unregistered := s.Counter("gregor_schema_validation_refused_records_total", "Records of the batches that schema validation has refused.")
 	for _, p := range slices.CompactFunc(s.replicas(), func(a, b *replica.Partition) bool { return a.Topic() == b.Topic() }) {
-		if t, l := p.Traffic(), metrics.Label("topic", p.Topic()); s.admit(len(families)) {
+		t, l := p.Traffic(), metrics.Label("topic", p.Topic())
+		if s.admit(len(families)) {
 			for i, n := range []*atomic.Int64{&t.RecordsIn, &t.BytesIn, &t.BytesOut, &t.ReplicatedBytes, &t.Produces, &t.FailedProduces, &t.Fetches, &t.FailedFetches} {
 				families[i].Int(l, n.Load())
 			}

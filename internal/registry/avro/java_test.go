@@ -27,7 +27,8 @@ func javaCases(t testing.TB) []javaCase {
 	}
 	var cases []javaCase
 	for line := range strings.Lines(string(file)) {
-		if c := strings.Split(strings.TrimSuffix(line, "\n"), "\t"); line[0] != '#' {
+		c := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
+		if line[0] != '#' {
 			cases = append(cases, javaCase{c[0], c[1], c[2], c[3], c[4], c[5], c[6], c[7:]})
 		}
 	}

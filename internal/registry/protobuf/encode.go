@@ -155,7 +155,8 @@ func (e *encoder) appendItems(out []byte, s *slot, v *jsontree.Value) []byte {
 	var packed []byte
 	for i, item := range v.Items {
 		e.at(strconv.Itoa(i), func() {
-			if d := e.single(s.field, item); s.isPacked {
+			d := e.single(s.field, item)
+			if s.isPacked {
 				packed = s.appendValue(packed, d)
 			} else {
 				out = s.appendTo(out, d)

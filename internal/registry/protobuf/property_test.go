@@ -53,7 +53,8 @@ func (d design) mutated(t *rapid.T) design {
 	for range rapid.IntRange(1, 2).Draw(t, "changes") {
 		m := rapid.IntRange(0, 2).Draw(t, "message")
 		f := &d.messages[m][rapid.IntRange(0, 3).Draw(t, "field")]
-		if other := d.draw(t, m); rapid.Bool().Draw(t, "changes the type") {
+		other := d.draw(t, m)
+		if rapid.Bool().Draw(t, "changes the type") {
 			f.typ = other.typ
 		} else {
 			f.form = other.form
@@ -70,7 +71,8 @@ func (d design) String() string {
 func bodyOf(fields [4]sketch) string {
 	parts := map[string]string{}
 	for i, f := range fields {
-		switch rest := fmt.Sprintf(" f%d = %[1]d; ", i+1); {
+		rest := fmt.Sprintf(" f%d = %[1]d; ", i+1)
+		switch {
 		case f.typ == "":
 		case f.isInOneof():
 			parts[f.form] += f.typ + rest
@@ -196,7 +198,8 @@ func findLoss(got, want protoreflect.Message) error {
 
 // flatten relies on a random map having one entry.
 func flatten(m protoreflect.Message, f protoreflect.FieldDescriptor) (values []any) {
-	switch v := m.Get(f); {
+	v := m.Get(f)
+	switch {
 	case f.IsMap():
 		for key, value := range v.Map().Range {
 			values = append(values, key.Interface(), value.Interface())

@@ -26,7 +26,8 @@ func TestTornBatch(t *testing.T) {
 		f.must(f.put(s, acked+1, acked+60))
 		f.patch("log.1", func(b []byte) []byte {
 			for at := 0; at < len(b); at += sectorBytes {
-				if end := min(at+sectorBytes, len(b)); rnd.IntN(2) == 0 {
+				end := min(at+sectorBytes, len(b))
+				if rnd.IntN(2) == 0 {
 					copy(b[at:end], before[at:])
 				}
 			}

@@ -320,7 +320,8 @@ func (w *tierWorld) checkNobodyWaits() {
 		if err == nil {
 			err = w.producer.write(v, name)
 		}
-		if owed := w.ledger.owed(name); err == nil {
+		owed := w.ledger.owed(name)
+		if err == nil {
 			_, err = r.read(owed[len(owed)-1].offset)
 		}
 		if took := time.Since(began); err != nil || took > localLatency {
