@@ -2,8 +2,8 @@
 // the fields.
 //
 // Recording never blocks. An event passes two limits, and what they drop is counted in a later event. The first is on the rate of the
-// events that any client can cause at no cost, so that these do not age the others out of the files. The second is the queue of each
-// destination, which fills only while that is slow or fails.
+// events that any client can cause at no cost, so that these do not push the other events out of the rotated files. The second is the
+// queue of each destination, which fills only while that is slow or fails.
 //
 //	log.go       Log: the limit on rates, and the start and the stop
 //	event.go     an event, its bounds and its JSON

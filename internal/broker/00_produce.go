@@ -97,7 +97,7 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 			refusal = p.validate(rules, batch)
 		}
 	}
-	w := produced{p, part, batch, t, in, out, refusal}
+	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
 		p.request.Conn.RunPostponed() // sequenceGaps needs the results in order
@@ -124,7 +124,7 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 }
 
 // write appends the batch.
-func (w produced) write(guard log.Guard) {
+func (w producedBatch) write(guard log.Guard) {
 	p := w.request
 	if err := p.gaps().check(p.key(w.topic, w.in), w.batch); err != nil {
 		p.fail(w.topic, w.in, w.out, err)
@@ -138,7 +138,7 @@ func (w produced) write(guard log.Guard) {
 }
 
 // written puts the result of the append into the response, and waits for the commit if acks requires that.
-func (w produced) written(info replica.Appended, err error) {
+func (w producedBatch) written(info replica.Appended, err error) {
 	p, part, batch, t, in, out := w.request, w.part, w.batch, w.topic, w.in, w.out
 	if err != nil {
 		p.fail(t, in, out, err)

@@ -27,7 +27,7 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 		r.Reply(b.metadataOfAll(r))
 		return
 	}
-	denied := b.undescribable(r, req)
+	denied := b.deniedTopics(r, req)
 	missing := slices.DeleteFunc(b.missingTopics(r, req), func(name string) bool { return denied[name] })
 	if len(missing) == 0 || !b.config.Load().Bool("auto.create.topics.enable") || r.Version >= 4 && !req.AllowAutoTopicCreation {
 		r.Reply(b.metadataOf(r, req, denied, nil))
@@ -53,8 +53,8 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 	})
 }
 
-// undescribable returns the names of the topics that a request is about and that the client may not describe, whether they exist or not.
-func (b *Broker) undescribable(r *server.Request, req *kmsg.MetadataRequest) map[string]bool {
+// deniedTopics returns the names of the topics that a request is about and that the client may not describe, whether they exist or not.
+func (b *Broker) deniedTopics(r *server.Request, req *kmsg.MetadataRequest) map[string]bool {
 	if b.authorizer == nil {
 		return nil
 	}

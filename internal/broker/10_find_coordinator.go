@@ -31,7 +31,7 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 		r.Reply(b.coordinators(r, req))
 		return
 	}
-	b.autoCreate(ctx, b.caller(r), b.itself(r), []string{topic.name}, func(failed map[string]int16) {
+	b.autoCreate(ctx, b.caller(r), b.brokerCaller(r), []string{topic.name}, func(failed map[string]int16) {
 		if err := kerr.ErrorForCode(failed[topic.name]); err != nil && err != kerr.LeaderNotAvailable {
 			b.failures.Note(health.InternalTopicMissing, topic.name, err.Error()+" Its settings: "+topic.settings)
 			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok { // clients ask again and again

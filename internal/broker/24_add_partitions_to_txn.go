@@ -47,7 +47,7 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 		done(resp)
 	})
 	image := b.image()
-	// The connection of a producer is its own. That of a broker may carry the requests of many.
+	// A producer has its own connection. A broker's connection may carry the requests of many producers.
 	mayWait := version <= protocol.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()

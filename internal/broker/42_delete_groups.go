@@ -17,7 +17,7 @@ func (b *Broker) deleteGroups(_ context.Context, r *server.Request) {
 			r.Reply(resp)
 			return
 		}
-		b.later(r, func() kmsg.Response {
+		b.answerOnWorker(r, func() kmsg.Response {
 			for _, w := range work {
 				i := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == w.Group })
 				resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage = b.deleteShareGroup(groupCaller(r), w)
@@ -32,7 +32,7 @@ func (b *Broker) deleteShareGroup(c group.Caller, w group.Work) (code int16, tex
 	if failed := b.changeShareState(w); failed.Err != nil {
 		return failed.Fields()
 	}
-	resp, _ := wait(func(done func(*kmsg.DeleteGroupsResponse, []group.Work)) {
+	resp, _ := awaitCallback(func(done func(*kmsg.DeleteGroupsResponse, []group.Work)) {
 		b.groups.DeleteGroups(c, &kmsg.DeleteGroupsRequest{Groups: []string{w.Group}}, done)
 	})
 	return resp.Groups[0].ErrorCode, nil

@@ -13,7 +13,7 @@ import (
 func (p *controlPlane) brokerRegistration(ctx context.Context, r *server.Request) {
 	id := r.Body.(*kmsg.BrokerRegistrationRequest).BrokerID
 	from := callerOf(r)
-	from.IDInUse = p.watch.hearsOther(r.Conn, id)
+	from.IDInUse = p.watch.hasOtherProcess(r.Conn, id)
 	p.controller.Do(context.WithoutCancel(ctx), from, r.Body, func(resp kmsg.Response) {
 		if a := resp.(*kmsg.BrokerRegistrationResponse); a.ErrorCode == 0 {
 			p.watch.noteConnection(r.Conn, id)

@@ -13,7 +13,7 @@ import (
 func (b *Broker) listTransactions(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListTransactionsRequest)
 	if req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {
-		b.later(r, func() kmsg.Response { return b.txns.ListMatching(ctx, req) })
+		b.answerOnWorker(r, func() kmsg.Response { return b.txns.ListMatching(ctx, req) })
 		return
 	}
 	b.txns.List(req, outsideLoopIfLarge(b, r, func(resp *kmsg.ListTransactionsResponse) { r.Reply(resp) }))

@@ -32,7 +32,7 @@ func (b *Broker) consumerGroupDescribe(_ context.Context, r *server.Request) {
 		}
 		return g
 	}
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		return &kmsg.ConsumerGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.Groups), describe)}
 	})
 }

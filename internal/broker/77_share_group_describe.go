@@ -31,7 +31,7 @@ func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 		}
 		return g
 	}
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		return &kmsg.ShareGroupDescribeResponse{Groups: protocol.AnswerAll(distinct(req.GroupIDs), describe)}
 	})
 }

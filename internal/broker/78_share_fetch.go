@@ -29,7 +29,7 @@ func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	}
 	named := s.update(req)
 	if req.ShareSessionEpoch != share.OpenEpoch {
-		named = nil // only the first response has the partitions without news
+		named = nil // only the first response has the partitions without changes
 	}
 	fetch := share.Fetch{
 		MinBytes: int(min(req.MinBytes, req.MaxBytes)), MaxBytes: int(min(req.MaxBytes, b.fetchMaxBytes.Load())),
@@ -39,7 +39,7 @@ func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	polling, stop := context.WithTimeout(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	r.Park()
 	r.OnEnd(nil, stop)
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		defer stop()
 		var fetched []share.Fetched
 		if fetch.MaxRecords > 0 && fetch.MaxBytes > 0 {

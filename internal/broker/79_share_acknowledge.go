@@ -36,7 +36,7 @@ func (b *Broker) shareAcknowledge(ctx context.Context, r *server.Request) {
 	if req.ShareSessionEpoch == share.CloseEpoch {
 		s.session.Close()
 	}
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		s.confirm(ctx)
 		return s.acknowledgeResponse(b.shares.LockMs(*req.GroupID))
 	})

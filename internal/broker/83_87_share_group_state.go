@@ -11,5 +11,5 @@ import (
 // InitializeShareGroupState, ReadShareGroupState, DeleteShareGroupState: version 0. WriteShareGroupState, ReadShareGroupStateSummary:
 // versions 0-1 (KIP-932; KIP-1226 the count for the lag in 1). Other brokers send them to this broker's share coordinator.
 func (b *Broker) shareGroupState(_ context.Context, r *server.Request) {
-	b.later(r, func() kmsg.Response { return b.shares.Coordinate(r.Body) })
+	b.answerOnWorker(r, func() kmsg.Response { return b.shares.Coordinate(r.Body) })
 }

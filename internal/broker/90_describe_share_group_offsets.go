@@ -22,7 +22,7 @@ type (
 // DescribeShareGroupOffsets: versions 0-1 (KIP-932; KIP-1226 lag in 1).
 func (b *Broker) describeShareGroupOffsets(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.DescribeShareGroupOffsetsRequest), b.caller(r)
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		resp, seen := kmsg.NewPtrDescribeShareGroupOffsetsResponse(), map[string]bool{}
 		for _, g := range req.Groups {
 			if !seen[g.GroupID] {

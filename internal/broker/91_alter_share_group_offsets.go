@@ -14,7 +14,7 @@ import (
 
 // AlterShareGroupOffsets: version 0 (KIP-932).
 func (b *Broker) alterShareGroupOffsets(_ context.Context, r *server.Request) {
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		resp, failed := b.changeShareOffsets(r)
 		if code, text := failed.Fields(); code != 0 {
 			return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: text}
@@ -29,7 +29,7 @@ func (b *Broker) changeShareOffsets(r *server.Request) (kmsg.Response, sharestat
 	if id == "" {
 		return nil, sharestate.Result{Err: kerr.InvalidGroupID, Text: "The group id is invalid."}
 	}
-	resp, work := wait(func(done func(kmsg.Response, group.Work)) {
+	resp, work := awaitCallback(func(done func(kmsg.Response, group.Work)) {
 		b.groups.Ask(groupCaller(r), group.Share, id, r.Body, done)
 	})
 	return resp, b.changeShareState(work)

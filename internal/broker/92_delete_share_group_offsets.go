@@ -10,7 +10,7 @@ import (
 
 // DeleteShareGroupOffsets: version 0 (KIP-932).
 func (b *Broker) deleteShareGroupOffsets(_ context.Context, r *server.Request) {
-	b.later(r, func() kmsg.Response {
+	b.answerOnWorker(r, func() kmsg.Response {
 		resp, failed := b.changeShareOffsets(r)
 		if code, text := failed.Fields(); code != 0 {
 			return &kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: text}

@@ -111,7 +111,7 @@ func (n *node) isRoutine(r *server.Request) bool {
 	case *kmsg.OffsetCommitRequest:
 		return req.Generation >= 0 || r.Conn.State.(*connState).commits.isRoutine(req.Group, n.now())
 	case *kmsg.WriteTxnMarkersRequest:
-		// The client ids of coordinators, here and in Apache Kafka. Only who may act as a broker can pass for one.
+		// The client ids of coordinators, here and in Apache Kafka. They count only for a principal that may act as a broker.
 		coordinator := strings.HasPrefix(r.ClientID, "broker-") && (strings.HasSuffix(r.ClientID, "-transactions") || strings.HasSuffix(r.ClientID, "-txn-marker-sender"))
 		return coordinator && n.caller(r).SeesCluster(toAct)
 	}

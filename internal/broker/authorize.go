@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The words of the tables of APIs.
+// Short names for the tables of APIs.
 const (
 	toRead            = kmsg.ACLOperationRead
 	toWrite           = kmsg.ACLOperationWrite
@@ -125,7 +125,7 @@ func (n *node) tableOf(rows []api) *server.Table {
 // authorize applies the rule of a request. It reports whether the request goes on to its function.
 func (n *node) authorize(r *server.Request) bool {
 	if key := kmsg.Key(r.Key); n.isBroker && (key == kmsg.Produce || key == kmsg.Fetch) {
-		return true // their functions ask, and the caller below would be an allocation
+		return true // their handlers check the permissions, and the caller below would allocate
 	}
 	c := n.caller(r)
 	refusal, amend := n.rules[r.Key](&c, r.Body)

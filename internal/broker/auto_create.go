@@ -90,7 +90,7 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, configs map[strin
 	return b.createTopics(ctx, caller{ClientID: "broker"}, Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: b.authorizer != nil}, req)
 }
 
-// createTopics blocks, and returns the first error. A topic that exists is none.
+// createTopics blocks, and returns the first error. It is not an error if a topic already exists.
 func (b *Broker) createTopics(ctx context.Context, client caller, from Caller, req *kmsg.CreateTopicsRequest) error {
 	answered := make(chan kmsg.Response, 1)
 	b.createAutomatically(ctx, client, from, req, func(resp kmsg.Response) { answered <- resp })

@@ -90,7 +90,7 @@ type Broker struct {
 	shareWork   groupLocks    // see changeShareState
 	telemetry   telemetry.Receiver
 	produces    sync.Pool         // finished Produce requests for reuse
-	togethers   sync.Pool         // of *together
+	appendsPool sync.Pool         // of *postponedAppends
 	control     *zooKeeperControl // nil unless the metadata is in ZooKeeper
 
 	fetchMaxBytes atomic.Int32 // fetch.max.bytes, cached because every Fetch reads it

@@ -51,9 +51,9 @@ func (w *brokerWatch) noteConnection(c *server.Conn, broker int32) {
 	context.AfterFunc(c.Context(), func() { w.connectionLost(c, broker) })
 }
 
-// hearsOther reports whether the registered process of a broker is alive, and is not the one on this connection. The
+// hasOtherProcess reports whether the registered process of a broker is alive, and is not the one on this connection. The
 // connection of a process that was killed is closed before the next one can start.
-func (w *brokerWatch) hearsOther(c *server.Conn, broker int32) bool {
+func (w *brokerWatch) hasOtherProcess(c *server.Conn, broker int32) bool {
 	if broker == w.self {
 		return true // it reaches its own controller without a connection
 	}

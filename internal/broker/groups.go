@@ -37,15 +37,15 @@ func (b *Broker) askGroup(r *server.Request, kind group.Kind) {
 	})
 }
 
-// later answers a request on a worker, where answer may wait for other parts of the cluster.
-func (b *Broker) later(r *server.Request, answer func() kmsg.Response) {
+// answerOnWorker answers a request on a worker, where answer may wait for other parts of the cluster.
+func (b *Broker) answerOnWorker(r *server.Request, answer func() kmsg.Response) {
 	if !b.server.Start(func() { r.Reply(answer()) }) {
 		r.Drop()
 	}
 }
 
-// wait starts something and blocks until its callback.
-func wait[A, B any](start func(done func(A, B))) (a A, b B) {
+// awaitCallback starts something and blocks until its callback.
+func awaitCallback[A, B any](start func(done func(A, B))) (a A, b B) {
 	called := make(chan struct{})
 	start(func(gotA A, gotB B) {
 		a, b = gotA, gotB
@@ -60,7 +60,7 @@ func describeGroup[R kmsg.Response](b *Broker, c caller, kind group.Kind, id str
 	if b.groups.Enabled(kind) && !c.May(toDescribe, groups, id) {
 		return resp, kerr.GroupAuthorizationFailed
 	}
-	answer, err := wait(func(done func(kmsg.Response, *kerr.Error)) { b.groups.Describe(kind, id, req, done) })
+	answer, err := awaitCallback(func(done func(kmsg.Response, *kerr.Error)) { b.groups.Describe(kind, id, req, done) })
 	resp, _ = answer.(R)
 	return resp, err
 }

@@ -15,8 +15,8 @@ import (
 // versions are those of Apache Kafka 4.4.0. A function is in the file NN_name.go, where NN is the API's key. Rows with
 // forward have no file, because the active controller answers.
 //
-// Each row also says what a client needs for the API: a rule of package authorize, such as OnTopics(toRead): ACLs that allow to
-// read each topic of the request. Without an authorizer every client may do everything. Last, it says what the request changes, for the
+// Each row also says what a client needs for the API: a rule of package authorize, such as OnTopics(toRead): ACLs that allow reading
+// each topic of the request. Without an authorizer every client may do everything. Last, it says what the request changes, for the
 // audit log: a Kind of package change, or None.
 
 // apis returns the APIs for clients of brokers.

@@ -31,7 +31,7 @@ func (l *logins) of(listener string) server.Login {
 	return l.byListener[listener]
 }
 
-// read reads the settings of all listeners with SASL. A listener whose altered settings are wrong keeps those before. The lock is held.
+// read reads the settings of all listeners with SASL. A listener whose new settings are invalid keeps its previous ones. The lock is held.
 func (l *logins) read(v *config.Values) {
 	l.values = v
 	ls, err := v.Listeners()

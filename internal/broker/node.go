@@ -91,8 +91,8 @@ func callerOf(r *server.Request) Caller {
 	return Caller{Principal: r.Conn.Principal(), ClientID: r.ClientID, ClientHost: r.Conn.ClientHost(), Listener: r.Conn.Listener()}
 }
 
-// itself returns the caller for what the broker does by itself because of a request, whatever the client may do.
-func (n *node) itself(r *server.Request) Caller {
+// brokerCaller returns the caller for what the broker does by itself because of a request, whatever the client may do.
+func (n *node) brokerCaller(r *server.Request) Caller {
 	c := callerOf(r)
 	c.Broker = n.authorizer != nil
 	return c

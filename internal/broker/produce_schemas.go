@@ -41,7 +41,7 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 }
 
 // refuse takes the place of the append, so that sequenceGaps sees the batches of a producer in order.
-func (w produced) refuse() {
+func (w producedBatch) refuse() {
 	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, w.refusal)
 	if errors.Is(err, w.refusal) && errors.Is(err, record.ErrInvalidRecord) {
 		w.part.Traffic().UnregisteredRecords.Add(int64(w.batch.NumRecords()))

@@ -83,11 +83,11 @@ func (p *produceState) Decode(body []byte, frame *wire.Frame) (err error) {
 
 // connState is what the broker keeps for a connection.
 type connState struct {
-	gaps     sequenceGaps
-	produced quota.Account
-	writable permission
-	together *together    // nil: no batch waits
-	commits  commitSeries // for the audit log
+	gaps      sequenceGaps
+	produced  quota.Account
+	writable  permission
+	postponed *postponedAppends // nil: no batch waits
+	commits   commitSeries      // for the audit log
 }
 
 func (p *produceState) conn() *connState { return p.request.Conn.State.(*connState) }

@@ -10,20 +10,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// together collects the batches of Produce requests that arrived at once on a connection, and appends those of each partition
+// postponedAppends collects the batches of Produce requests that arrived at once on a connection, and appends those of each partition
 // with one write. The write and its locks cost more than the rest of a small request.
-type together struct {
+type postponedAppends struct {
 	b       *Broker
 	conn    *connState
-	waiting []produced // in the order of the requests
-	same    []produced // those of one partition
-	joined  []byte     // their batches
+	waiting []producedBatch // in the order of the requests
+	same    []producedBatch // those of one partition
+	joined  []byte          // their batches
 
 	uncounted float64 // bytes that the quota has not seen yet
 }
 
-// produced is a batch, and its place in a request.
-type produced struct {
+// producedBatch is a batch, and its place in a request.
+type producedBatch struct {
 	request *produceState
 	part    *replica.Partition
 	batch   record.Batch
@@ -33,25 +33,25 @@ type produced struct {
 	refusal error // of schema validation
 }
 
-// postpone leaves the batch to together.Run.
-func (p *produceState) postpone(w produced) {
+// postpone leaves the batch to postponedAppends.Run.
+func (p *produceState) postpone(w producedBatch) {
 	conn := p.conn()
-	if conn.together == nil {
-		t, ok := p.b.togethers.Get().(*together)
+	if conn.postponed == nil {
+		t, ok := p.b.appendsPool.Get().(*postponedAppends)
 		if !ok {
-			t = &together{b: p.b}
+			t = &postponedAppends{b: p.b}
 		}
-		t.conn, conn.together = conn, t
+		t.conn, conn.postponed = conn, t
 		p.request.Postpone(t)
 	}
 	p.unwritten.Add(1)
-	conn.together.waiting = append(conn.together.waiting, w)
+	conn.postponed.waiting = append(conn.postponed.waiting, w)
 }
 
 // Run writes all batches. It implements [server.Task].
-func (t *together) Run() {
+func (t *postponedAppends) Run() {
 	t.count()
-	t.conn.together = nil
+	t.conn.postponed = nil
 	for left := t.waiting; len(left) > 0; {
 		part, rest := left[0].part, left[:0]
 		for _, w := range left {
@@ -73,7 +73,7 @@ func (t *together) Run() {
 	}
 	clear(t.waiting)
 	t.waiting, t.conn = t.waiting[:0], nil
-	t.b.togethers.Put(t)
+	t.b.appendsPool.Put(t)
 }
 
 // maxJoinedBatch is the size above which the copy of a batch costs more than a write of its own.
@@ -81,7 +81,7 @@ const maxJoinedBatch = 64 << 10
 
 // writeJoined appends the batches of one partition at once. It returns false if nothing was written because they may need different
 // answers: one of them is invalid or repeated, for example. The same holds if one is larger than maxJoinedBatch.
-func (t *together) writeJoined() bool {
+func (t *postponedAppends) writeJoined() bool {
 	first := t.same[0]
 	t.joined = t.joined[:0]
 	for _, w := range t.same {

@@ -70,8 +70,8 @@ func (p *produceState) countProduced() (throttleMs int32) {
 		return 0
 	}
 	size := float64(p.request.Size())
-	if t := p.conn().together; t != nil {
-		// The first of the requests that arrived at once knows how much may follow. It counts that in together.Run.
+	if t := p.conn().postponed; t != nil {
+		// The first of the requests that arrived at once knows how much may follow. It counts that in postponedAppends.Run.
 		if first := t.waiting[0].request; first.request.ClientID == p.request.ClientID && t.uncounted+size <= first.room {
 			t.uncounted += size
 			return 0
@@ -83,7 +83,7 @@ func (p *produceState) countProduced() (throttleMs int32) {
 }
 
 // count counts the bytes that countProduced has left to the first request.
-func (t *together) count() {
+func (t *postponedAppends) count() {
 	first := t.waiting[0].request
 	if t.uncounted > 0 {
 		first.count(t.uncounted)

@@ -50,21 +50,21 @@ type sequenceGap struct {
 // maxSequenceGaps limits the memory per connection. A producer has at most one gap in each partition.
 const maxSequenceGaps = 10_000
 
-// isBehind reports whether sequence number a comes after b. Sequence numbers run from 0 to 2^31-1 and then start at 0
+// sequenceAfter reports whether sequence number a comes after b. Sequence numbers run from 0 to 2^31-1 and then start at 0
 // again.
-func isBehind(a, b int32) bool {
+func sequenceAfter(a, b int32) bool {
 	distance := (a - b) & math.MaxInt32
 	return distance > 0 && distance < 1<<30
 }
 
 // precedes reports whether a batch comes after the first missing record.
 func (g *sequenceGap) precedes(b record.Batch) bool {
-	return b.ProducerEpoch() == g.epoch && isBehind(b.BaseSequence(), g.next)
+	return b.ProducerEpoch() == g.epoch && sequenceAfter(b.BaseSequence(), g.next)
 }
 
 // isFilledBy reports whether a batch contains the first missing record.
 func (g *sequenceGap) isFilledBy(b record.Batch) bool {
-	return b.ProducerEpoch() == g.epoch && !isBehind(b.BaseSequence(), g.next) && !isBehind(g.next, b.LastSequence())
+	return b.ProducerEpoch() == g.epoch && !sequenceAfter(b.BaseSequence(), g.next) && !sequenceAfter(g.next, b.LastSequence())
 }
 
 // check returns an error if the batch comes after a refused one. It returns nil if the log must check the sequence.
@@ -79,7 +79,7 @@ func (s *sequenceGaps) check(k partitionKey, b record.Batch) error {
 	if !ok || !g.precedes(b) {
 		return nil
 	}
-	if !isBehind(b.LastSequence(), g.seen) { // the producer retries this batch but not the one before it: it has given up that one
+	if !sequenceAfter(b.LastSequence(), g.seen) { // the producer retries this batch but not the one before it: it has given up that one
 		s.close(key)
 		return nil
 	}
@@ -108,7 +108,7 @@ func (s *sequenceGaps) noteRefused(k partitionKey, b record.Batch, err error) {
 		g.next, g.err = old.next, old.err
 		fallthrough
 	case ok && old.epoch == g.epoch:
-		if isBehind(old.last, g.last) {
+		if sequenceAfter(old.last, g.last) {
 			g.last = old.last
 		}
 	case !ok && len(s.byPart) >= maxSequenceGaps:
@@ -133,7 +133,7 @@ func (s *sequenceGaps) noteWritten(k partitionKey, b record.Batch) {
 	g, ok := s.byPart[key]
 	switch {
 	case !ok:
-	case b.ProducerEpoch() > g.epoch, g.isFilledBy(b) && !isBehind(g.last, b.LastSequence()):
+	case b.ProducerEpoch() > g.epoch, g.isFilledBy(b) && !sequenceAfter(g.last, b.LastSequence()):
 		s.close(key)
 	case g.isFilledBy(b):
 		g.next, g.seen = (b.LastSequence()+1)&math.MaxInt32, b.LastSequence()

@@ -13,7 +13,7 @@ import (
 func (m *machine) alterPartition(e env, req *kmsg.AlterPartitionRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
 	if _, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch); err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	var records []metadata.Record
@@ -25,7 +25,7 @@ func (m *machine) alterPartition(e env, req *kmsg.AlterPartitionRequest) decisio
 			p := kmsg.NewAlterPartitionResponseTopicPartition()
 			p.Partition = t.Partitions[i].Partition
 			record, err := m.alterISR(e, req, topic, &t.Partitions[i], &p)
-			p.ErrorCode = err.number()
+			p.ErrorCode = err.errorCode()
 			if record != nil {
 				records = append(records, record)
 			}
@@ -40,11 +40,11 @@ func (m *machine) alterPartition(e env, req *kmsg.AlterPartitionRequest) decisio
 // another broker, the old leader gets NEW_LEADER_ELECTED.
 func (m *machine) alterISR(e env, req *kmsg.AlterPartitionRequest, topic *metadata.Topic, want *kmsg.AlterPartitionRequestTopicPartition, answer *kmsg.AlterPartitionResponseTopicPartition) (metadata.Record, *apiError) {
 	if topic == nil {
-		return nil, plain(kerr.UnknownTopicID)
+		return nil, standardError(kerr.UnknownTopicID)
 	}
 	at, ok := m.at(e, topic, want.Partition)
 	if !ok {
-		return nil, plain(kerr.UnknownTopicOrPartition)
+		return nil, standardError(kerr.UnknownTopicOrPartition)
 	}
 	p := at.p
 	isr, err := m.checkISR(req, p, want)
@@ -59,7 +59,7 @@ func (m *machine) alterISR(e env, req *kmsg.AlterPartitionRequest, topic *metada
 		record = r
 		p = p.Merge(r)
 		if p.Leader != req.BrokerID {
-			return record, plain(kerr.NewLeaderElected)
+			return record, standardError(kerr.NewLeaderElected)
 		}
 	}
 	answer.LeaderID, answer.LeaderEpoch, answer.PartitionEpoch = p.Leader, p.LeaderEpoch, p.PartitionEpoch
@@ -83,25 +83,25 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 	switch {
 	// The leader has a newer epoch than this controller, so another controller is active.
 	case want.LeaderEpoch > p.LeaderEpoch || want.PartitionEpoch > p.PartitionEpoch:
-		return nil, plain(kerr.NotController)
+		return nil, standardError(kerr.NotController)
 	case want.LeaderEpoch < p.LeaderEpoch:
-		return nil, plain(kerr.FencedLeaderEpoch)
+		return nil, standardError(kerr.FencedLeaderEpoch)
 	case req.BrokerID != p.Leader:
-		return nil, plain(kerr.InvalidRequest)
+		return nil, standardError(kerr.InvalidRequest)
 	case want.PartitionEpoch < p.PartitionEpoch:
-		return nil, plain(kerr.InvalidUpdateVersion)
+		return nil, standardError(kerr.InvalidUpdateVersion)
 	case !isSubset(isr, p.Replicas) || !slices.Contains(isr, p.Leader):
-		return nil, plain(kerr.InvalidRequest)
+		return nil, standardError(kerr.InvalidRequest)
 	case want.LeaderRecoveryState < 0 || want.LeaderRecoveryState > int8(metadata.LeaderRecovering):
-		return nil, plain(kerr.InvalidRequest)
+		return nil, standardError(kerr.InvalidRequest)
 	case recovering && (len(isr) > 1 || p.RecoveryState == metadata.LeaderRecovered):
-		return nil, plain(kerr.InvalidRequest)
+		return nil, standardError(kerr.InvalidRequest)
 	}
 	for _, member := range members {
 		b := m.hard.image.Broker(member.BrokerID)
 		// A follower that restarted since the leader last heard from it may have lost records (KIP-903).
 		if b == nil || b.Fenced || b.ShuttingDown || !b.IsOnlineDir(p.Dir(member.BrokerID)) || member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
-			return nil, plain(kerr.IneligibleReplica)
+			return nil, standardError(kerr.IneligibleReplica)
 		}
 	}
 	return isr, nil

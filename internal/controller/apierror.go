@@ -20,8 +20,8 @@ func refuse(code *kerr.Error, format string, args ...any) *apiError {
 	return &apiError{code, fmt.Sprintf(format, args...)}
 }
 
-// plain returns an error with the standard text of the code.
-func plain(code *kerr.Error) *apiError { return &apiError{code, code.Description} }
+// standardError returns an error with the standard text of the code.
+func standardError(code *kerr.Error) *apiError { return &apiError{code, code.Description} }
 
 // put sets the error fields of a response.
 func (e *apiError) put(code *int16, message **string) {
@@ -53,8 +53,8 @@ func ClipText(text string) string {
 	return text[:n] + end
 }
 
-// number returns the error code, or 0 for success.
-func (e *apiError) number() int16 {
+// errorCode returns the error code, or 0 for success.
+func (e *apiError) errorCode() int16 {
 	if e == nil {
 		return 0
 	}
@@ -64,4 +64,4 @@ func (e *apiError) number() int16 {
 // errTooManyRecords is the answer to a request that would write more than maxRecordsPerRequest.
 var errTooManyRecords = refuse(kerr.PolicyViolation, "Unable to perform excessively large batch operation.")
 
-var errNotController = plain(kerr.NotController)
+var errNotController = standardError(kerr.NotController)

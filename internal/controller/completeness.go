@@ -19,7 +19,7 @@ import (
 //
 // A controller of Apache Kafka, or an older one of gregor, elects x in the first two forms, as it always has.
 //
-// The last leader stays in the record only while the shortcuts of electByReports may rely on it: see suspect.
+// The last leader stays in the record only while the shortcuts of electByReports may rely on it: see markPossiblyIncomplete.
 
 // logState is what the controller knows about the log of a replica.
 type logState int8
@@ -153,7 +153,7 @@ func (c *partitionChange) electByReports() int32 {
 		}
 	}
 	if lastLog.state == logPresent && lastLog.graceOver && c.canLead(last) {
-		// The last leader has lost nothing (see suspect), so whoever has as much has all committed records.
+		// The last leader has lost nothing (see markPossiblyIncomplete), so whoever has as much has all committed records.
 		return c.mostComplete(c.canLead)
 	}
 	anyLost := false
@@ -250,13 +250,13 @@ func (c *partitionChange) electLive() int32 {
 	return none
 }
 
-// suspect takes a replica out of those that are known to be complete, because its broker registers after an unclean stop or without
+// markPossiblyIncomplete takes a replica out of those that are known to be complete, because its broker registers after an unclean stop or without
 // the replica's directory.
 //
 // It also decides whether the replica stays in the record as the last leader. With that, it is elected although other replicas are
 // down. This is safe only if its log is intact. The decision is in the metadata log, so it holds after a failover. And a later
 // restart cannot undo it: a log that lost records in a power failure does not become intact by surviving a kill -9.
-func (m *machine) suspect(c *partitionChange, start brokerStart) {
+func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) {
 	id := start.broker
 	c.unclean = id
 	switch hasDir := start.hasDir(c.old.Dir(id)); {
@@ -267,13 +267,13 @@ func (m *machine) suspect(c *partitionChange, start brokerStart) {
 		c.notLast = id
 	case len(c.replicas) == 1:
 		c.staysInISR = true
-	case !start.intact && !m.hasSilentReplica(c.old, id):
+	case !start.intact && !m.hasNonReportingReplica(c.old, id):
 		c.notLast = id
 	}
 }
 
-// hasSilentReplica reports whether another replica is on a broker that sends no reports. Only Kafka's rule gives such a partition a
+// hasNonReportingReplica reports whether another replica is on a broker that sends no reports. Only Kafka's rule gives such a partition a
 // leader, and that needs the last leader.
-func (m *machine) hasSilentReplica(p *metadata.Partition, except int32) bool {
+func (m *machine) hasNonReportingReplica(p *metadata.Partition, except int32) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return id != except && neverReports(m.hard.image.Broker(id)) })
 }

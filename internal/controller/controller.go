@@ -82,7 +82,7 @@ type Controller struct {
 	machines  uint32   // how many there have been
 	stopped   bool
 	epoch     int32
-	waiting   []waiting // replies that wait for their records, ordered by offset
+	waiting   []pendingReply // replies that wait for their records, ordered by offset
 	postponed []postponed
 	published int64 // last offset that the publishers have
 	tickAfter int64 // the machine gets no tick until they have this offset
@@ -99,8 +99,8 @@ type event struct {
 	hosts map[string]bool
 }
 
-// waiting is a reply that is sent when its offset is committed.
-type waiting struct {
+// pendingReply is a reply that is sent when its offset is committed.
+type pendingReply struct {
 	offset int64
 	event
 	reply kmsg.Response

@@ -13,7 +13,7 @@ func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopi
 		if req.Version < 3 {
 			return decision{reply: failAll(req, refuse(kerr.InvalidRequest, "Topic deletion is disabled."))}
 		}
-		return decision{reply: failAll(req, plain(kerr.TopicDeletionDisabled))}
+		return decision{reply: failAll(req, standardError(kerr.TopicDeletionDisabled))}
 	}
 	d := topicDeletion{machine: m, quota: quota, resp: req.ResponseKind().(*kmsg.DeleteTopicsResponse), deleted: map[metadata.UUID]bool{}}
 	wanted := deleteTargets(req)
@@ -66,7 +66,7 @@ func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {
 		times[id] = 0 // one answer for all duplicates
 		d.answer(nil, id, refuse(kerr.InvalidRequest, "Duplicate topic id."))
 	case topic == nil:
-		d.answer(nil, id, plain(kerr.UnknownTopicID))
+		d.answer(nil, id, standardError(kerr.UnknownTopicID))
 	default:
 		d.remove(topic)
 	}
@@ -79,7 +79,7 @@ func (d *topicDeletion) byName(name string, times map[string]int) {
 		times[name] = 0
 		d.answer(&name, metadata.ZeroUUID, refuse(kerr.InvalidRequest, "Duplicate topic name."))
 	case topic == nil:
-		d.answer(&name, metadata.ZeroUUID, plain(kerr.UnknownTopicOrPartition))
+		d.answer(&name, metadata.ZeroUUID, standardError(kerr.UnknownTopicOrPartition))
 	default:
 		d.remove(topic)
 	}

@@ -62,7 +62,7 @@ func (m *machine) assignReplicasToDirs(e env, req *kmsg.AssignReplicasToDirsRequ
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
 	if err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	var records []metadata.Record
@@ -76,7 +76,7 @@ func (m *machine) assignReplicasToDirs(e env, req *kmsg.AssignReplicasToDirsRequ
 				result := kmsg.NewAssignReplicasToDirsResponseDirectoryTopicPartition()
 				result.Partition = p.Partition
 				r, err := m.assignDir(e, b, dir.ID, t.TopicID, p.Partition)
-				result.ErrorCode = err.number()
+				result.ErrorCode = err.errorCode()
 				if r != nil {
 					records = append(records, r)
 				}
@@ -92,14 +92,14 @@ func (m *machine) assignReplicasToDirs(e env, req *kmsg.AssignReplicasToDirsRequ
 func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUID, id int32) (metadata.Record, *apiError) {
 	topic := m.hard.image.TopicByID(topicID)
 	if topic == nil {
-		return nil, plain(kerr.UnknownTopicID)
+		return nil, standardError(kerr.UnknownTopicID)
 	}
 	at, ok := m.at(e, topic, id)
 	if !ok {
-		return nil, plain(kerr.UnknownTopicOrPartition)
+		return nil, standardError(kerr.UnknownTopicOrPartition)
 	}
 	if !at.p.IsReplica(b.ID) {
-		return nil, plain(kerr.NotLeaderForPartition)
+		return nil, standardError(kerr.NotLeaderForPartition)
 	}
 	c := m.changeOf(e, at)
 	wasLost := at.p.Dir(b.ID).IsLostDir()
@@ -111,7 +111,7 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}
 	if old := at.p.Dir(b.ID); neverReports(b) && old != dir && !old.IsReserved() && !b.IsOnlineDir(old) {
-		// The directory is gone, and the broker has created the replica again. It sends no report that would show how empty that is.
+		// The directory is gone, and the broker has created the replica again. It sends no report that would show how many records are missing.
 		c.notLast = b.ID
 	}
 	c.dir = func(id int32) metadata.UUID {

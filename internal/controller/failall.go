@@ -80,11 +80,11 @@ func failAll(req kmsg.Request, err *apiError) kmsg.Response {
 			resp.Results = append(resp.Results, result)
 		}
 	case *kmsg.CreateDelegationTokenResponse:
-		resp.ErrorCode, resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = err.number(), -1, -1, -1
+		resp.ErrorCode, resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = err.errorCode(), -1, -1, -1
 	case *kmsg.RenewDelegationTokenResponse:
-		resp.ErrorCode, resp.ExpiryTimestamp = err.number(), -1
+		resp.ErrorCode, resp.ExpiryTimestamp = err.errorCode(), -1
 	case *kmsg.ExpireDelegationTokenResponse:
-		resp.ErrorCode, resp.ExpiryTimestamp = err.number(), -1
+		resp.ErrorCode, resp.ExpiryTimestamp = err.errorCode(), -1
 	case *kmsg.UpdateFeaturesResponse:
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	case *kmsg.UnregisterBrokerResponse:
@@ -92,17 +92,17 @@ func failAll(req kmsg.Request, err *apiError) kmsg.Response {
 	case *kmsg.UnregisterControllerResponse:
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	case *kmsg.AllocateProducerIDsResponse:
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 	case *kmsg.BrokerRegistrationResponse:
-		resp.ErrorCode, resp.BrokerEpoch = err.number(), -1
+		resp.ErrorCode, resp.BrokerEpoch = err.errorCode(), -1
 	case *kmsg.BrokerHeartbeatResponse:
-		resp.ErrorCode, resp.IsFenced = err.number(), true
+		resp.ErrorCode, resp.IsFenced = err.errorCode(), true
 	case *kmsg.AlterPartitionResponse:
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 	case *kmsg.AssignReplicasToDirsResponse:
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 	case *logreport.Response:
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 	case *kmsg.ControllerRegistrationResponse:
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	case *kmsg.DescribeQuorumResponse:
@@ -112,14 +112,14 @@ func failAll(req kmsg.Request, err *apiError) kmsg.Response {
 	case *kmsg.RemoveRaftVoterResponse:
 		err.put(&resp.ErrorCode, &resp.ErrorMessage)
 	case *kmsg.UpdateRaftVoterResponse:
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 	}
 	return resp
 }
 
 func failElections(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse, err *apiError) {
 	if req.Version > 0 {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 	}
 	for _, t := range req.Topics {
 		result := kmsg.NewElectLeadersResponseTopic()

@@ -86,7 +86,7 @@ func BootstrapFrom(values [][]byte) ([]metadata.Versioned, error) {
 	return records, nil
 }
 
-// adoptLevel returns the level that a feature gets which had another one in a file of Apache Kafka.
+// adoptLevel returns the level to use for a feature, given its level in a file that Apache Kafka wrote.
 func adoptLevel(supported map[string]metadata.VersionRange, name string, level int16) (int16, error) {
 	r := supported[name]
 	if level <= r.Max && level >= r.Min {

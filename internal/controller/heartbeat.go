@@ -33,7 +33,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
 	if err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	now := stateOf(b)
@@ -163,7 +163,7 @@ func (m *machine) withoutPrevious(e env, start brokerStart) []metadata.Record {
 		}
 		c := m.withoutReplica(e, at, id)
 		if !start.clean || !start.hasDir(at.p.Dir(id)) {
-			m.suspect(c, start)
+			m.markPossiblyIncomplete(c, start)
 		}
 		records = c.appendTo(records)
 	}

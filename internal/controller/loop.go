@@ -155,7 +155,7 @@ func (c *Controller) decide(e event, d decision) {
 		return
 	}
 	if offset := c.machine.hard.image.Offset(); offset > c.published {
-		c.waiting = append(c.waiting, waiting{offset, e, d.reply})
+		c.waiting = append(c.waiting, pendingReply{offset, e, d.reply})
 	} else {
 		e.done(d.reply)
 	}
@@ -197,7 +197,7 @@ func (c *Controller) releaseReplies(offset int64) {
 	n := 0
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.waiting[n].done(c.waiting[n].reply)
-		c.waiting[n] = waiting{}
+		c.waiting[n] = pendingReply{}
 		n++
 	}
 	c.waiting = c.waiting[n:]
@@ -231,7 +231,7 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 	}
 	c.decide(event{}, decision{records: records})
 	if c.machine != nil {
-		c.waiting = append(c.waiting, waiting{offset: c.machine.hard.image.Offset(), event: event{done: func(kmsg.Response) { c.becameActive() }}})
+		c.waiting = append(c.waiting, pendingReply{offset: c.machine.hard.image.Offset(), event: event{done: func(kmsg.Response) { c.becameActive() }}})
 		c.releaseReplies(c.published)
 	}
 }

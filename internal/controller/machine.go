@@ -148,7 +148,7 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	case *kmsg.ExpireDelegationTokenRequest:
 		return m.expireToken(e, from, r)
 	}
-	return decision{reply: failAll(req, plain(kerr.UnsupportedVersion))}
+	return decision{reply: failAll(req, standardError(kerr.UnsupportedVersion))}
 }
 
 // tick handles timeouts. It returns in how many milliseconds the next tick is needed.

@@ -43,7 +43,7 @@ func (q *mutationQuota) take(partitions int) *apiError {
 	wait, ok := q.buckets.Take(q.limits, q.window, q.client, partitions, q.strict, q.now)
 	q.wait = max(q.wait, wait)
 	if !ok {
-		return plain(kerr.ThrottlingQuotaExceeded)
+		return standardError(kerr.ThrottlingQuotaExceeded)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func describeQuorum(req *kmsg.DescribeQuorumRequest, q journal.Quorum) kmsg.Resp
 			p := kmsg.NewDescribeQuorumResponseTopicPartition()
 			p.Partition = asked.Partition
 			if t.Topic != metadataTopic || asked.Partition != 0 {
-				plain(kerr.UnknownTopicOrPartition).put(&p.ErrorCode, &p.ErrorMessage)
+				standardError(kerr.UnknownTopicOrPartition).put(&p.ErrorCode, &p.ErrorMessage)
 			} else {
 				p.LeaderID, p.LeaderEpoch, p.HighWatermark = s.Leader, s.Epoch, s.HighWatermark
 				p.CurrentVoters, p.Observers = replicaStates(s.Voters), replicaStates(s.Observers)

@@ -8,7 +8,9 @@ import (
 )
 
 // Refusal answers every item of a request with the same error.
-func Refusal(req kmsg.Request, code *kerr.Error) kmsg.Response { return failAll(req, plain(code)) }
+func Refusal(req kmsg.Request, code *kerr.Error) kmsg.Response {
+	return failAll(req, standardError(code))
+}
 
 // RefusalText is Refusal with a text of its own, where the response has a place for one.
 func RefusalText(req kmsg.Request, code *kerr.Error, text string) kmsg.Response {

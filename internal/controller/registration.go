@@ -18,7 +18,7 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 	resp.BrokerEpoch = -1
 	record, err := m.registration(e, from, req)
 	if err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	var records []metadata.Record
@@ -181,7 +181,7 @@ const producerIDBlock = 1000
 func (m *machine) allocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
 	if _, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch); err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	first := m.hard.image.NextProducerID()

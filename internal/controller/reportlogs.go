@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// When the metadata is older than the logs, it has forgotten epochs and producer ids of which no log tells: clients and brokers that
+// When the metadata is older than the logs, it has forgotten epochs and producer ids that appear in no log: clients and brokers that
 // are down may know them. So the new values are far above the reported ones.
 const (
 	leaderEpochMargin = 1000
@@ -115,7 +115,7 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	resp.Tenure = m.tenure
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
 	if err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	d := decision{splittable: true, reply: resp}
@@ -205,4 +205,4 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 const reportedPerMs = 100
 
 // errReportsMissing stops an unclean election for a moment. Clients never see it: see decision.awaitsReports.
-var errReportsMissing = plain(kerr.EligibleLeadersNotAvailable)
+var errReportsMissing = standardError(kerr.EligibleLeadersNotAvailable)

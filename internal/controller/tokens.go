@@ -16,9 +16,9 @@ import (
 func (m *machine) checkTokens(e env) *apiError {
 	switch {
 	case e.config.String(token.SecretKey) == "":
-		return plain(kerr.DelegationTokenAuthDisabled)
+		return standardError(kerr.DelegationTokenAuthDisabled)
 	case !m.hard.image.HasDelegationTokens():
-		return plain(kerr.UnsupportedVersion)
+		return standardError(kerr.UnsupportedVersion)
 	}
 	return nil
 }
@@ -34,7 +34,7 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(owner, ":")
 	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName, _ = strings.Cut(from.Principal, ":")
 	if err := m.checkTokens(e); err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	r := &metadata.DelegationTokenRecord{Owner: owner, Requester: from.Principal, IssueTimestamp: e.wallMs(), Renewers: []string{}}
@@ -49,8 +49,8 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 	if req.MaxLifetimeMillis > 0 {
 		lifetime = min(lifetime, req.MaxLifetimeMillis)
 	}
-	r.MaxTimestamp = later(e.wallMs(), lifetime)
-	r.ExpirationTimestamp = min(r.MaxTimestamp, later(e.wallMs(), e.config.Int64("delegation.token.expiry.time.ms")))
+	r.MaxTimestamp = addCapped(e.wallMs(), lifetime)
+	r.ExpirationTimestamp = min(r.MaxTimestamp, addCapped(e.wallMs(), e.config.Int64("delegation.token.expiry.time.ms")))
 	r.TokenID = e.newUUID().String()
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = r.IssueTimestamp, r.ExpirationTimestamp, r.MaxTimestamp
 	resp.TokenID, resp.HMAC = r.TokenID, token.HMAC(e.config.String(token.SecretKey), r.TokenID)
@@ -64,7 +64,7 @@ func principalFits(principal string) bool {
 	return len(kind) <= maxText && len(name) <= maxText
 }
 
-// TokenOwner returns who shall own a new token: the requester, unless the request names somebody.
+// TokenOwner returns who will own a new token: the requester, unless the request names somebody.
 func TokenOwner(requester string, req *kmsg.CreateDelegationTokenRequest) string {
 	if req.OwnerPrincipalName == nil || *req.OwnerPrincipalName == "" {
 		return requester
@@ -80,8 +80,8 @@ func principal(kind *string, name string) string {
 	return *kind + ":" + name
 }
 
-// later adds a duration to a time, up to the end of time.
-func later(nowMs, durationMs int64) int64 {
+// addCapped adds a duration to a time, without overflow.
+func addCapped(nowMs, durationMs int64) int64 {
 	if nowMs > math.MaxInt64-durationMs {
 		return math.MaxInt64
 	}
@@ -93,14 +93,14 @@ func (m *machine) renewToken(e env, from Caller, req *kmsg.RenewDelegationTokenR
 	resp := req.ResponseKind().(*kmsg.RenewDelegationTokenResponse)
 	r, err := m.tokenOf(e, from, req.HMAC, true)
 	if err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	period := e.config.Int64("delegation.token.expiry.time.ms")
 	if req.RenewTimeMillis > 0 {
 		period = min(period, req.RenewTimeMillis)
 	}
-	resp.ExpiryTimestamp = min(r.MaxTimestamp, later(e.wallMs(), period))
+	resp.ExpiryTimestamp = min(r.MaxTimestamp, addCapped(e.wallMs(), period))
 	return decision{records: []metadata.Record{expiringAt(r, resp.ExpiryTimestamp)}, reply: resp}
 }
 
@@ -110,14 +110,14 @@ func (m *machine) expireToken(e env, from Caller, req *kmsg.ExpireDelegationToke
 	now := req.ExpiryPeriodMillis < 0
 	r, err := m.tokenOf(e, from, req.HMAC, !now)
 	if err != nil {
-		resp.ErrorCode = err.number()
+		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
 	if now {
 		resp.ExpiryTimestamp = e.wallMs()
 		return decision{records: []metadata.Record{&metadata.RemoveDelegationTokenRecord{TokenID: r.TokenID}}, reply: resp}
 	}
-	resp.ExpiryTimestamp = min(r.MaxTimestamp, later(e.wallMs(), req.ExpiryPeriodMillis))
+	resp.ExpiryTimestamp = min(r.MaxTimestamp, addCapped(e.wallMs(), req.ExpiryPeriodMillis))
 	return decision{records: []metadata.Record{expiringAt(r, resp.ExpiryTimestamp)}, reply: resp}
 }
 
@@ -129,11 +129,11 @@ func (m *machine) tokenOf(e env, from Caller, hmac []byte, mustBeValid bool) (*m
 	r := m.tokens.find(m.hard.image, e.config.String(token.SecretKey), hmac)
 	switch {
 	case r == nil:
-		return nil, plain(kerr.DelegationTokenNotFound)
+		return nil, standardError(kerr.DelegationTokenNotFound)
 	case mustBeValid && hasExpired(r, e.wallMs()):
-		return nil, plain(kerr.DelegationTokenExpired)
+		return nil, standardError(kerr.DelegationTokenExpired)
 	case r.Owner != from.Principal && !slices.Contains(r.Renewers, from.Principal):
-		return nil, plain(kerr.DelegationTokenOwnerMismatch)
+		return nil, standardError(kerr.DelegationTokenOwnerMismatch)
 	}
 	return r, nil
 }
@@ -152,10 +152,10 @@ func expiringAt(r *metadata.DelegationTokenRecord, ms int64) *metadata.Delegatio
 func (m *machine) removeExpiredTokens(e env) (records []metadata.Record, nextMs int64) {
 	interval := e.config.Int64("delegation.token.expiry.check.interval.ms")
 	if m.soft.tokensDueMs == 0 {
-		m.soft.tokensDueMs = later(e.nowMs, interval)
+		m.soft.tokensDueMs = addCapped(e.nowMs, interval)
 	}
 	if e.nowMs >= m.soft.tokensDueMs {
-		m.soft.tokensDueMs = later(e.nowMs, interval)
+		m.soft.tokensDueMs = addCapped(e.nowMs, interval)
 		for r := range m.hard.image.DelegationTokens() {
 			if hasExpired(r, e.wallMs()) {
 				records = append(records, &metadata.RemoveDelegationTokenRecord{TokenID: r.TokenID})

@@ -135,8 +135,8 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 	return ids
 }
 
-// electionWarnings tells of the elections in records whose winners were not known to be complete. It leaves out sole replicas, for
-// which there is no choice.
+// electionWarnings returns warnings about the elections in records whose winners were not known to be complete. It leaves out sole
+// replicas, for which there is no choice.
 func (m *machine) electionWarnings(records []metadata.Record) []warning {
 	var elected someNames
 	for _, record := range records {

@@ -46,7 +46,7 @@ func (v *visit) failed(err error, checks ...string) bool {
 	return v.missed(v.broker.String(), err, checks...)
 }
 
-func together[T any](items []T, do func(T)) {
+func inParallel[T any](items []T, do func(T)) {
 	var running sync.WaitGroup
 	for _, item := range items {
 		running.Go(func() { do(item) })
@@ -72,9 +72,9 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		defer v.conn.close()
 		visits = append(visits, v)
 	}
-	together(visits, func(v *visit) { v.probe(ctx) })
+	inParallel(visits, func(v *visit) { v.probe(ctx) })
 	visits = slices.DeleteFunc(visits, func(v *visit) bool { return v.broker.Unreachable != "" })
-	together(visits, func(v *visit) {
+	inParallel(visits, func(v *visit) {
 		if !v.failed(v.brokerSettings(ctx), checkSettings, checkHealth, checkClocks, checkFiles, inBundle) {
 			v.web(ctx)
 		}
@@ -83,10 +83,10 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		v.sample(ctx, &v.broker.Samples[0])
 	})
 	// A transaction that is open in both samples was open now, so its coordinator must list it.
-	together(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
+	inParallel(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
 
 	if c.Early != nil {
-		together(visits, func(v *visit) { v.failed(v.problems(ctx), checkProblems) })
+		inParallel(visits, func(v *visit) { v.failed(v.problems(ctx), checkProblems) })
 		c.Early(judge(&c.facts))
 	}
 	fmt.Fprintf(c.Progress, "Watching the cluster for %s.\n", c.Interval)
@@ -100,7 +100,7 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		return nil, ctx.Err()
 	case <-watched:
 	}
-	together(visits, func(v *visit) {
+	inParallel(visits, func(v *visit) {
 		v.failed(v.problems(ctx), checkProblems)
 		v.sample(ctx, &v.broker.Samples[1])
 	})
@@ -121,7 +121,7 @@ func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *conne
 	for _, seed := range seeds {
 		attempts = append(attempts, &attempt{conn: c.connect(seed)})
 	}
-	together(attempts, func(a *attempt) { a.resp, a.err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, a.conn) })
+	inParallel(attempts, func(a *attempt) { a.resp, a.err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, a.conn) })
 	for i, a := range attempts {
 		if a.err != nil {
 			c.failedSeeds = append(c.failedSeeds, seeds[i])

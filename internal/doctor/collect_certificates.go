@@ -20,7 +20,7 @@ func (c *collector) certificates(ctx context.Context, visits []*visit) {
 	if c.missed("", err, checkProblems) {
 		return
 	}
-	together(visits, func(v *visit) {
+	inParallel(visits, func(v *visit) {
 		if v.conn.failed != nil {
 			return
 		}

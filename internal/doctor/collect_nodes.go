@@ -40,7 +40,7 @@ func askNodes(ctx context.Context, conn *connection) ([]health.Node, error) {
 func (c *collector) askAddresses(ctx context.Context, addresses []string) map[string][]health.Node {
 	var mu sync.Mutex
 	answers := map[string][]health.Node{}
-	together(addresses, func(address string) {
+	inParallel(addresses, func(address string) {
 		conn := c.connect(address)
 		defer conn.close()
 		limit, cancel := context.WithTimeout(ctx, lastTry)

@@ -28,7 +28,7 @@ func judgeGroups(f *facts) (found findings) {
 			severity = StatusNote
 		}
 		title := fmt.Sprintf("Group %q (%s)", name, g.Type)
-		stuck := standing(before, g, ends)
+		stuck := stuckPartitions(before, g, ends)
 		switch {
 		case g.State == "Empty":
 			if len(stuck.lines) > 0 {
@@ -51,8 +51,8 @@ func judgeGroups(f *facts) (found findings) {
 	return found
 }
 
-// standing lists the partitions in which records waited, and the group's offset stayed the same.
-func standing(before, after *group, ends map[TopicPartition]int64) (stuck affected) {
+// stuckPartitions lists the partitions in which records waited, and the group's offset stayed the same.
+func stuckPartitions(before, after *group, ends map[TopicPartition]int64) (stuck affected) {
 	was := map[position]bool{}
 	for _, p := range before.Positions {
 		was[p] = true

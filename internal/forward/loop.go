@@ -162,8 +162,8 @@ func (f *Forwarder) drop() {
 	}
 }
 
-// disown makes sure that no further call uses a connection.
-func (f *Forwarder) disown(conn *peer.Conn) {
+// stopUsing makes sure that no further call uses a connection.
+func (f *Forwarder) stopUsing(conn *peer.Conn) {
 	f.mu.Lock()
 	if f.link == conn {
 		f.link = nil
@@ -240,11 +240,11 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 	case errors.Is(err, peer.ErrBusy):
 		f.retry(c)
 	case err != nil && refusal == nil: // the connection has ended, or is closed now
-		f.disown(conn)
+		f.stopUsing(conn)
 		f.retry(c)
 	case err != nil || controller.IsNotController(resp):
 		if conn != nil && f.leaderIsElsewhere(conn) {
-			f.disown(conn)
+			f.stopUsing(conn)
 		}
 		f.retry(c)
 	default:

@@ -101,9 +101,9 @@ type Status struct {
 	Committed   int64 // high watermark: first offset that is not committed
 	Snapshot    int64 // end offset of the newest snapshot, 0 if there is none
 
-	// LeaderCommitted is the last high watermark that a leader has told since this journal was opened; -1 until then. Only a leader
-	// counts that has committed a batch of its own epoch, and that has what this node knows to be committed. A node that has
-	// applied the log up to it has current metadata.
+	// LeaderCommitted is the last high watermark that a leader has told since this journal was opened; -1 until then. A leader counts
+	// only if it has committed a batch of its own epoch, and has what this node knows to be committed. A node that has applied the log up
+	// to it has current metadata.
 	LeaderCommitted int64
 
 	KRaftVersion int16 // 1: the voters are stored in the log (KIP-853)

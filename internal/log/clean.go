@@ -124,8 +124,8 @@ type cleanOptions struct {
 	throttle   *cleaner.Throttle // nil: none
 }
 
-// cleaned is the result of a cleaning.
-type cleaned struct {
+// cleanResult is the result of a cleaning.
+type cleanResult struct {
 	from, to    int64 // the dirty part that is clean now
 	bytesBefore int64 // of the segments that were copied
 	bytesAfter  int64
@@ -143,8 +143,8 @@ var (
 
 // clean compacts the log up to d.to, or as far as the keys fit the offset map. Errors: errCleanStopped, that of ctx,
 // ErrNoSpace, ErrDirOffline; ErrCorrupt if a segment cannot be read, which then stays as it is.
-func (l *Log) clean(ctx context.Context, d dirtiness, o cleanOptions) (cleaned, error) {
-	c := cleaning{l: l, ctx: ctx, o: o, cfg: l.config.Load(), now: l.now(), done: cleaned{from: d.from, to: d.from}}
+func (l *Log) clean(ctx context.Context, d dirtiness, o cleanOptions) (cleanResult, error) {
+	c := cleaning{l: l, ctx: ctx, o: o, cfg: l.config.Load(), now: l.now(), done: cleanResult{from: d.from, to: d.from}}
 	l.mu.Lock()
 	c.truncations = l.truncations
 	err := l.usable()
@@ -174,7 +174,7 @@ type cleaning struct {
 	cfg         *Config
 	now         time.Time
 	truncations int
-	done        cleaned
+	done        cleanResult
 }
 
 // stopped reports whether the log has changed, so that the data that was read may be wrong.

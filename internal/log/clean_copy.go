@@ -40,7 +40,7 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 		}
 		unpaid += len(b)
 		if unpaid >= throttleChunk {
-			if err := c.pay(unpaid); err != nil {
+			if err := c.waitForThrottle(unpaid); err != nil {
 				return err
 			}
 			unpaid = 0
@@ -53,11 +53,11 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 			return corruptBatch(s, err)
 		}
 	}
-	return c.pay(unpaid)
+	return c.waitForThrottle(unpaid)
 }
 
-// pay waits until n more bytes are within the rate limit. Error: that of the context.
-func (c *cleaning) pay(n int) error { return c.o.throttle.Wait(c.ctx, n) }
+// waitForThrottle waits until n more bytes are within the rate limit. Error: that of the context.
+func (c *cleaning) waitForThrottle(n int) error { return c.o.throttle.Wait(c.ctx, n) }
 
 // group copies a group of segments, and replaces the segments with the copy. If retention deleted one of them meanwhile, the
 // group stays as it is.
@@ -188,7 +188,7 @@ func (w *cleanWriter) flush() error {
 	n := len(w.buf)
 	w.at += int64(n)
 	w.buf = w.buf[:0]
-	return w.c.pay(n)
+	return w.c.waitForThrottle(n)
 }
 
 // finish syncs the segment and its indexes under their .cleaned names.

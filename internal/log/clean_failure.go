@@ -69,8 +69,8 @@ func (p *cleanerPool) failed(l *Log, under cleanConditions, err error) {
 	}
 }
 
-// findDamage reads a log in which the cleaner has met a bad batch. Only a range that is known is repaired, and the scrub may not come
-// by for days.
+// findDamage reads a log in which the cleaner has met a bad batch. Only a range that is known is repaired, and the scrub may not reach
+// it for days.
 func (p *cleanerPool) findDamage(l *Log) {
 	b := &p.d.background
 	b.run(func() {

@@ -48,7 +48,7 @@ func (d *Dirs) cleanerConfig() CleanerConfig {
 
 func (p *cleanerPool) begin(d *Dirs) {
 	p.d = d
-	p.stats.looked(d.o.Clock(), 0)
+	p.stats.noteSearch(d.o.Clock(), 0)
 	p.throttle = cleaner.NewThrottle(func() float64 { return d.cleanerConfig().BytesPerSecond })
 	b := &d.background
 	if d.o.Stepped {
@@ -116,7 +116,7 @@ func (p *cleanerPool) dirtiest() (*Log, dirtiness) {
 			best, most = l, dirt
 		}
 	}
-	p.stats.looked(now, largestRatio)
+	p.stats.noteSearch(now, largestRatio)
 	if best != nil {
 		best.compaction.running.Store(true)
 	}

@@ -21,14 +21,14 @@ type lastCompaction struct {
 	kept float64
 }
 
-func (c *cleanerCounters) compacted(done cleaned, took time.Duration) {
+func (c *cleanerCounters) compacted(done cleanResult, took time.Duration) {
 	c.compactions.Add(1)
 	c.readBytes.Add(done.bytesBefore)
 	c.removedBytes.Add(max(done.bytesBefore-done.bytesAfter, 0))
 	c.last.Store(&lastCompaction{took: took, kept: float64(done.bytesAfter) / float64(max(done.bytesBefore, 1))})
 }
 
-func (c *cleanerCounters) looked(now time.Time, dirtiest float64) {
+func (c *cleanerCounters) noteSearch(now time.Time, dirtiest float64) {
 	c.lookedMs.Store(now.UnixMilli())
 	c.dirtiest.Store(math.Float64bits(dirtiest))
 }

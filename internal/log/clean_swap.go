@@ -12,8 +12,8 @@ const (
 	swapIndexes              // .swap for the indexes only: the replaced segments are gone
 )
 
-// cleanSwap puts a segment in the place of those it was made from. If done is false its files are not needed: some of the
-// old ones are not of the log any more. Error: errCleanStopped if the log was truncated or closed since.
+// cleanSwap puts a segment in the place of those it was made from. If done is false its files are not needed: some of the old segments
+// are no longer in the log. Error: errCleanStopped if the log was truncated or closed since.
 //
 // A crash at any point leaves a directory that the next start, Apache Kafka's too, brings to the old state or to the new:
 //
@@ -25,8 +25,7 @@ const (
 //  4. The log loses .swap. On disk before the next step: as long as the log is .swap, an index without it is an old one.
 //  5. The indexes lose .swap.
 //
-// Appends go on meanwhile, since mu is held only to change the list. Nothing else that takes segments away can come
-// between, since structure is held.
+// Appends go on meanwhile, since mu is held only to change the list. Nothing else can remove segments meanwhile, since structure is held.
 func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -58,7 +57,7 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return nil
 	}
 	if err := rename(swapCleaned, swapAll, suffixes[:]...); err != nil {
-		// Some are .swap and the log is .cleaned: a start removes them; until then they are in nobody's way.
+		// Some files are .swap and the log is .cleaned. The next start removes them, and they do no harm until then.
 		return false, err
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {

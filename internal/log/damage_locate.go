@@ -8,18 +8,18 @@ import (
 	"gregor/internal/record"
 )
 
-// located is an error of the recovery, with the damaged range that caused it.
-type located struct {
+// locatedError is an error of the recovery, with the damaged range that caused it.
+type locatedError struct {
 	error
 	damage *Damage
 }
 
-func (l *located) Error() string {
+func (l *locatedError) Error() string {
 	d := l.damage
 	return fmt.Sprintf("%v; %s is damaged from position %d, offset %d%s", l.error, d.File, d.Position, d.Offset, offlineAdvice)
 }
 
-func (l *located) Unwrap() []error { return []error{l.error, l.damage} }
+func (l *locatedError) Unwrap() []error { return []error{l.error, l.damage} }
 
 // locate finds the damaged range that made a recovery fail. The range may begin before the place where the recovery failed,
 // because checksums do not cover offsets and leader epochs. If there is no such range, the error stays as it is.
@@ -37,7 +37,7 @@ func (l *Log) locate(list []*segment, top int64, cause error) error {
 			return errors.Join(cause, err)
 		}
 		if d != nil {
-			return &located{cause, d}
+			return &locatedError{cause, d}
 		}
 	}
 	return fmt.Errorf("%w%s", cause, offlineAdvice)

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/log/vfs"
 )
 
-// A start does not read old segments, so it would forget their damage until a consumer or the scrub comes by. Therefore the
+// A start does not read old segments, so it would forget their damage until a consumer or the scrub reads them. Therefore the
 // directory of a damaged log has a file with the base offsets of the damaged segments, one on each line.
 //
 // The file is only a hint. Meanwhile the operator may have restored a segment, or Apache Kafka may have compacted it. So the next

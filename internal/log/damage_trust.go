@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 )
 
-// trust records which bytes of a segment are known to be intact. Batches that this process wrote, or that a recovery read, were
+// verifiedRanges records which bytes of a segment are known to be intact. Batches that this process wrote, or that a recovery read, were
 // checked then. Other batches are checked before the first reader gets them, so that a flipped bit is never served. All bytes
 // at and after position from are trusted, so a reader at the log's end only compares one number.
-type trust struct {
+type verifiedRanges struct {
 	from atomic.Int64 // bytes at and after this position are trusted
 	// transactional: the segment has, or may have, transactional records among those that were checked or written.
 	transactional atomic.Bool
@@ -21,7 +21,7 @@ type trust struct {
 }
 
 // publish is called after each change of damaged. mu is held.
-func (t *trust) publish() {
+func (t *verifiedRanges) publish() {
 	if len(t.damaged) == 0 {
 		t.published.Store(nil)
 		return
@@ -87,7 +87,7 @@ func (s *segment) forgetChecked() {
 }
 
 // cut updates the ranges after the segment was truncated at a position. mu is held.
-func (t *trust) cut(position int64) {
+func (t *verifiedRanges) cut(position int64) {
 	t.from.Store(min(t.from.Load(), position))
 	t.damaged = slices.DeleteFunc(t.damaged, func(d *Damage) bool { return d.Position >= position })
 	t.publish()
@@ -99,7 +99,7 @@ func (t *trust) cut(position int64) {
 
 // window returns the range between damaged ones that holds an offset, and the first offset of that range. bad is set if the
 // offset lies in a damaged range. mu is held.
-func (t *trust) window(base, offset, size int64) (lo, hi, first int64, bad *Damage) {
+func (t *verifiedRanges) window(base, offset, size int64) (lo, hi, first int64, bad *Damage) {
 	first = base
 	for _, d := range t.damaged {
 		if offset < d.Offset {
@@ -114,7 +114,7 @@ func (t *trust) window(base, offset, size int64) (lo, hi, first int64, bad *Dama
 }
 
 // at returns the damage that starts at a position. mu is held.
-func (t *trust) at(position int64) *Damage {
+func (t *verifiedRanges) at(position int64) *Damage {
 	for _, d := range t.damaged {
 		if d.Position == position {
 			return d

@@ -59,7 +59,7 @@ func (b *background) start(d *Dirs) {
 	b.turn = make(chan struct{}, 1)
 	b.wake = make(chan struct{}, 1)
 	b.tooManyFiles = make(chan struct{}, 1)
-	b.d.files.over = func() { wakeUp(b.tooManyFiles) }
+	b.d.files.onOverLimit = func() { wakeUp(b.tooManyFiles) }
 	b.flushes = map[*logDir]*flushQueue{}
 	for _, dir := range d.dirs {
 		b.flushes[dir] = &flushQueue{logs: map[*Log]int64{}, wake: make(chan struct{}, 1)}

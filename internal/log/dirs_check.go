@@ -71,7 +71,7 @@ func Check(ctx context.Context, fsys vfs.FS, dir string, workers int, found func
 	}
 	if exists(fsys, filepath.Join(dir, lockFile)) {
 		lock, err := fsys.Lock(filepath.Join(dir, lockFile))
-		if err != nil && !errors.Is(err, fs.ErrPermission) { // what may not be changed may be read
+		if err != nil && !errors.Is(err, fs.ErrPermission) { // a read-only directory can still be checked
 			return Checked{}, err
 		}
 		if err == nil {
@@ -84,7 +84,7 @@ func Check(ctx context.Context, fsys vfs.FS, dir string, workers int, found func
 		defer mu.Unlock()
 		found(f)
 	}}
-	if err := c.own(names); err != nil {
+	if err := c.checkDirFiles(names); err != nil {
 		return Checked{}, err
 	}
 	var (
@@ -136,8 +136,8 @@ type checker struct {
 	clean    bool // the directory was closed, so no write can be torn
 }
 
-// own checks the files of the directory itself.
-func (c *checker) own(names []fs.DirEntry) error {
+// checkDirFiles checks the files of the directory itself.
+func (c *checker) checkDirFiles(names []fs.DirEntry) error {
 	for _, e := range names {
 		path := filepath.Join(c.dir, e.Name())
 		var check func([]byte) error
@@ -204,7 +204,7 @@ func (c *checker) partition(ctx context.Context, name string) (Checked, error) {
 			return p.sum, err
 		}
 	}
-	return p.sum, p.others(ctx, names)
+	return p.sum, p.checkOtherFiles(ctx, names)
 }
 
 type partitionCheck struct {
@@ -254,7 +254,7 @@ func (p *partitionCheck) segment(ctx context.Context, i int, base int64, files m
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	if bad != nil {
-		if err := p.bad(f, path, i, pos, size, bad); err != nil {
+		if err := p.reportBadBatch(f, path, i, pos, size, bad); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -286,8 +286,8 @@ func (p *partitionCheck) walk(ctx context.Context, f vfs.File, size int64, do fu
 	return pos, nil, nil
 }
 
-// bad reports a batch that cannot be read: as a torn write if a crash can leave it there, otherwise as damage.
-func (p *partitionCheck) bad(f vfs.File, path string, i int, pos, size int64, cause error) error {
+// reportBadBatch reports a batch that cannot be read: as a torn write if a crash can leave it there, otherwise as damage.
+func (p *partitionCheck) reportBadBatch(f vfs.File, path string, i int, pos, size int64, cause error) error {
 	if !p.clean && p.next >= p.recovery && p.last(i) && zeroed(f, pos, size) {
 		return nil // zeroAhead, or preallocate
 	}
@@ -354,8 +354,8 @@ func (p *partitionCheck) indexes(base, size int64, ends map[int32]int32, files m
 	return nil
 }
 
-// others checks the files without a segment.
-func (p *partitionCheck) others(ctx context.Context, names []fs.DirEntry) error {
+// checkOtherFiles checks the files without a segment.
+func (p *partitionCheck) checkOtherFiles(ctx context.Context, names []fs.DirEntry) error {
 	for _, e := range names {
 		path := filepath.Join(p.dir, e.Name())
 		base, suffix, ok := parseSegmentName(e.Name())

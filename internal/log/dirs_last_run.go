@@ -17,7 +17,7 @@ type lastRun struct {
 	notedSince  atomic.Int64 // the same for the next start, as the run files have it
 }
 
-// dirHistory is the part of one directory in that.
+// dirHistory is what the start has found out about the last run in one directory.
 type dirHistory struct {
 	noBoot      bool                    // its lock file had no boot id
 	isNew       bool                    // it had no checkpoints, so no broker has used it as it is
@@ -52,8 +52,7 @@ func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	}
 }
 
-// compareWithCheckpoints notes a log that has lost records. Those below the recovery point were on disk, so no crash took
-// them.
+// compareWithCheckpoints notes a log that has lost records. Those below the recovery point were on disk, so a crash cannot have lost them.
 func (d *Dirs) compareWithCheckpoints(dir *logDir, l *Log) {
 	end := l.EndOffset()
 	if end < l.o.RecoveryPoint {

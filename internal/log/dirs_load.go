@@ -146,7 +146,7 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o.unconfirmed = b.dir.unconfirmed
 	o.atStop = b.atStop
 	o.mustExist = true
-	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure takes files
+	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure can lose files
 	l, err := Open(o)
 	if offset := b.offsets[cleanerCheckpoint]; offset >= 0 && err == nil {
 		l.compaction.upTo.Store(min(offset, l.EndOffset()))

@@ -140,7 +140,7 @@ func (d *Dirs) NotOpen() []Name {
 	return slices.Compact(names)
 }
 
-// DirMayBeMissing reports whether this node may have had logs that no directory tells of: a directory is new or was emptied, or
+// DirMayBeMissing reports whether this node may have had logs of which no directory has a trace: a directory is new or was emptied, or
 // the caller knows that one is gone. It stays true, also after a restart, until ForgetMissingDir.
 func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
 

@@ -58,7 +58,7 @@ func (d *Dirs) reopen(key partitionKey) (*Log, error) {
 		err = l.syncRecovered()
 	}
 	if err == nil && l.EndOffset() < b.minEnd {
-		// Its replica may still lead or be in sync, and would take the loss to the others.
+		// Its replica may still lead or be in sync, and the other replicas would then lose the records too.
 		err = corrupt(b.path, "files were removed: the log ends at offset %d, but was committed up to %d; put them back and restart the broker", l.EndOffset(), b.minEnd)
 	}
 	if err != nil && l != nil {

@@ -234,7 +234,7 @@ func (d *Dirs) scrubLog(l *Log, pay func(int) error) error {
 	return nil
 }
 
-// logScrubFailure logs why a log was not read, and reports whether that is a failure. It is none if the log is no longer in use.
+// logScrubFailure logs why a log was not read, and reports whether that is a failure. It is not a failure if the log is no longer in use.
 func (d *Dirs) logScrubFailure(l *Log, err error) bool {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, ErrClosed) || errors.Is(err, ErrDirOffline) {
 		return false

@@ -82,7 +82,7 @@ func (l *lateSync) writeMeanwhile() (stop func()) {
 			case <-done:
 				return
 			case <-tick.C:
-				_ = l.syncDisk() // end tells of an error
+				_ = l.syncDisk() // end reports an error
 			}
 		}
 	})

@@ -10,9 +10,9 @@ import (
 // openFiles counts the open segment files of all logs of a node, and has idle ones closed before the process reaches its limit:
 // a node may have more replicas than it may open files. The methods work on nil, which counts nothing.
 type openFiles struct {
-	n     atomic.Int64
-	limit int64
-	over  func() // called when more than limit files are open; locks of a log are held, so it must return at once
+	n           atomic.Int64
+	limit       int64
+	onOverLimit func() // called when more than limit files are open; locks of a log are held, so it must return at once
 
 	mu    sync.Mutex
 	freed chan struct{} // closed after a sweep; nil if nobody waits
@@ -30,7 +30,7 @@ func (o *openFiles) await() error {
 		}
 		freed := o.freed
 		o.mu.Unlock()
-		o.over()
+		o.onOverLimit()
 		select {
 		case <-freed:
 		case <-timer.C:
@@ -68,7 +68,7 @@ func (s *segment) mayOpen() error {
 
 func (o *openFiles) opened() {
 	if o != nil && o.n.Add(1) > o.limit {
-		o.over()
+		o.onOverLimit()
 	}
 }
 
@@ -84,7 +84,7 @@ func (o *openFiles) failed(err error) error {
 		return err
 	}
 	if o != nil {
-		o.over()
+		o.onOverLimit()
 	}
 	return fmt.Errorf("%w: %w", ErrTooManyFiles, err)
 }

@@ -65,21 +65,21 @@ type Options struct {
 	// Failed is called once, when an I/O error takes the log offline.
 	Failed func(l *Log, err error)
 
-	// Full is called each time that a write fails because the disk is full; nil: nobody is.
+	// Full is called each time that a write fails because the disk is full; may be nil.
 	Full func(l *Log, err error)
 
 	// Room returns an error if so many bytes of clients or leaders must be refused, though the disk may not be full; nil:
 	// never.
 	Room func(bytes int) error
 
-	// Damaged is called each time that damaged records are found; nil: nobody is. It must return at once.
+	// Damaged is called each time that damaged records are found; may be nil. It must return at once.
 	Damaged func(l *Log)
 
 	unconfirmed bool // the high watermark is not to be trusted although the log was closed
 	mustExist   bool // Open returns errNoLog if the directory is missing
 	hadRecords  bool // Open returns errNoLog if there are no segments
 
-	startCheckpointed bool // the checkpoint has a line for LogStartOffset, be it 0
+	startCheckpointed bool // the checkpoint has a line for LogStartOffset, even if that is 0
 	foreign           bool // this program has never used the log directory
 
 	atStop segmentList // the segments at the last stop, if they are known
@@ -91,8 +91,8 @@ type Options struct {
 	repaired *atomic.Int64 // the same, for damaged ranges
 }
 
-// sound reports whether damage cannot come from a crash.
-func (o *Options) sound() bool { return o.SameBoot && !o.PagesLost }
+// keptAllWrites reports whether damage cannot come from a crash.
+func (o *Options) keptAllWrites() bool { return o.SameBoot && !o.PagesLost }
 
 // AppendInfo describes the appended records, or for a duplicate the ones of the first time.
 type AppendInfo struct {

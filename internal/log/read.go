@@ -289,7 +289,7 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 
 // header reads the header of the batch at a position. Positions must ascend.
 func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
-	if err := r.approach(pos); err != nil {
+	if err := r.readAheadTo(pos); err != nil {
 		return nil, 0, err
 	}
 	b, bytes, err := r.w.Header(pos, r.size)
@@ -305,11 +305,11 @@ const (
 	maxApproachBytes = 8 << 20   // longer jumps are too rare in a file to do harm
 )
 
-// approach keeps the reads of the file in order when the search jumps to a position. In a file that is not cached, a jump beyond
+// readAheadTo keeps the reads of the file in order when the search jumps to a position. In a file that is not cached, a jump beyond
 // the kernel's read-ahead is one more access to the disk. It also makes the kernel cache the range in single pages instead of large
 // folios, which takes three times the processor time. So batches that need a check get it first. Of trusted batches, one byte in
 // each window of the read-ahead is enough.
-func (r *rangeSearch) approach(pos int64) error {
+func (r *rangeSearch) readAheadTo(pos int64) error {
 	last := r.lastHeader
 	r.lastHeader = pos
 	if pos-last <= readAheadBytes {

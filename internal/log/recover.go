@@ -206,7 +206,7 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.removeSnapshotFiles(old); err != nil {
 		return nil, err
 	}
-	if n := len(old); n > 0 && old[n-1] > l.next { // it must not come back and vouch for records that are still to be written
+	if n := len(old); n > 0 && old[n-1] > l.next { // it must not reappear after a crash, and make later records look synced
 		return list, l.fs.SyncDir(l.dir)
 	}
 	return list, nil

@@ -122,7 +122,7 @@ func (l *Log) restoreStart(start, firstBase int64) {
 // segmentsAtStop returns what the last stop has left; false if that is unknown.
 func (l *Log) segmentsAtStop(list []*segment) (segmentList, bool) {
 	if had := l.o.atStop; len(had.bases) > 0 {
-		// With a segment that it has not had, it is a copy of another replica, whose segments begin at other offsets.
+		// If the log has a segment that is not in the list, it is a copy of another replica, whose segments begin at other offsets.
 		other := slices.ContainsFunc(list, func(s *segment) bool {
 			_, listed := slices.BinarySearch(had.bases, s.base)
 			return !listed

@@ -108,7 +108,7 @@ const writebackTime = 5 * time.Minute
 func (l *Log) needsSync() bool {
 	s := l.active()
 	if l.next > l.o.RecoveryPoint || s.tooLong {
-		return !l.o.sound()
+		return !l.o.keptAllWrites()
 	}
 	return l.now().UnixMilli()-s.createdMs < writebackTime.Milliseconds()
 }
@@ -129,7 +129,7 @@ func (l *Log) syncRecovered() error {
 		return nil
 	}
 	l.recovered = false
-	s, sound := l.active(), l.o.sound()
+	s, sound := l.active(), l.o.keptAllWrites()
 	if sound || l.next == s.base { // a flush skips a log without records, but its file may have been truncated
 		if err := s.sync(false); err != nil {
 			return l.syncFailed(err)

@@ -23,7 +23,7 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	if err != nil {
 		return err
 	}
-	if found && r.l.o.sound() {
+	if found && r.l.o.keptAllWrites() {
 		return corrupt(path, "position %d, offset %d: %v; %s, so this is damage and not a torn write", pos, r.next, cause, what)
 	}
 	r.cut = size - pos
@@ -48,7 +48,7 @@ const sectorBytes = 64
 // which the checksum does not cover.
 func (r *recovery) lostHead(b record.Batch, pos int64) bool {
 	lost := sectorBytes - pos%sectorBytes
-	return !r.l.o.sound() && r.next >= r.l.o.RecoveryPoint && b.BaseOffset() < r.next && lost <= 16 && bytes.Equal(b[:lost], zeros[:lost])
+	return !r.l.o.keptAllWrites() && r.next >= r.l.o.RecoveryPoint && b.BaseOffset() < r.next && lost <= 16 && bytes.Equal(b[:lost], zeros[:lost])
 }
 
 // intactBehind looks for intact batches behind a damaged one.
@@ -61,15 +61,15 @@ func (r *recovery) intactBehind(f io.ReaderAt, pos, size int64) (what string, fo
 		if s.size.Load() == 0 {
 			continue
 		}
-		if blank, err := r.blank(s); err != nil || !blank {
+		if blank, err := r.hasNoIntactBatch(s); err != nil || !blank {
 			return fmt.Sprintf("a later segment %s holds records", s.path(logSuffix)), err == nil, err
 		}
 	}
 	return "", false, nil
 }
 
-// blank reports whether a segment has no intact batch.
-func (r *recovery) blank(s *segment) (bool, error) {
+// hasNoIntactBatch reports whether a segment has no intact batch.
+func (r *recovery) hasNoIntactBatch(s *segment) (bool, error) {
 	f, err := s.acquire()
 	if err != nil {
 		return false, err

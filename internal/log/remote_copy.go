@@ -190,7 +190,7 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 const checkAheadBytes = 256 << 10
 
 // checkedRecords reads a sealed segment, and checks its batches and their index entries before it yields them. The local copy is
-// deleted on the strength of the remote one, so what is wrong must be found now, while another replica may still have it right.
+// deleted once the remote one exists, so damage must be found now, while another replica may still be intact.
 type checkedRecords struct {
 	l           *Log
 	s           *segment
@@ -247,7 +247,7 @@ func (r *checkedRecords) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := r.read(p)
-	// After a truncation the bytes may belong to other records, and what looks like damage is none.
+	// After a truncation the bytes may belong to other records, so a mismatch is not damage.
 	if _, truncations, gone := r.l.topOf(r.s); gone != nil || truncations != r.truncations {
 		err = errGone
 	}

@@ -36,7 +36,7 @@ type segment struct {
 
 	size    atomic.Int64 // readers may read below this position
 	written int64        // in the file; the log's mutex guards it
-	trust   trust
+	trust   verifiedRanges
 
 	verifying     sync.Mutex               // see verifyTxns; taken before the others
 	searchedBytes atomic.Int64             // see verifyTxnsIfWorthwhile

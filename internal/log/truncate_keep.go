@@ -40,7 +40,7 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 			return l.truncationNotBegun(err)
 		}
 	}
-	// The first segment of a log with a remote part stays, be it empty: the log ends there.
+	// The first segment of a log with a remote part stays, even if it is empty: the log ends there.
 	split := position > 0 || i == 0 && l.HasRemotePart()
 	if !split && i >= 0 { // the whole segment goes
 		offset = max(first, min(offset, l.start.Load()))

@@ -112,8 +112,8 @@ func (s *situation) isOtherCluster(id string) bool {
 	return id != "" && s.clusterID != "" && id != s.clusterID
 }
 
-// fellows returns the answers of the controllers that are what the settings say.
-func (s *situation) fellows() (fellows []peer.Identity) {
+// matchingControllers returns the answers of the controllers that match the settings.
+func (s *situation) matchingControllers() (fellows []peer.Identity) {
 	for _, p := range s.controllers() {
 		if who, ok := s.heard(p.Addr); ok && s.mismatch(p) == "" {
 			fellows = append(fellows, who)
@@ -136,7 +136,7 @@ func (s *situation) agreedClusterID() string {
 	controllers := s.controllers()
 	count := map[string]int{}
 	candidate := ""
-	for _, who := range s.fellows() {
+	for _, who := range s.matchingControllers() {
 		if who.ClusterID == "" {
 			continue
 		}
@@ -263,7 +263,7 @@ func calledByExistingCluster(s *situation) *Finding {
 		return nil
 	}
 	callers := slices.Clone(s.Callers)
-	for _, who := range s.fellows() {
+	for _, who := range s.matchingControllers() {
 		if who.HasPast {
 			callers = append(callers, Caller{NodeID: who.NodeID, ClusterID: who.ClusterID, HasPast: true})
 		}
@@ -302,7 +302,7 @@ func clusterIDUnknown(s *situation) *Finding {
 	}
 	onDisk := slices.ContainsFunc(s.Disks.claims(), func(c claim) bool { return c.clusterID != "" })
 	id := s.agreedClusterID()
-	if onDisk || id != "" && slices.ContainsFunc(s.fellows(), func(who peer.Identity) bool { return who.ClusterID == id }) {
+	if onDisk || id != "" && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.ClusterID == id }) {
 		return nil
 	}
 	return because("waiting for a controller that knows the cluster id; asked %s", s.statusOf(s.controllers())).

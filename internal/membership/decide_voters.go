@@ -114,7 +114,7 @@ func votersNotConfirmed(s *situation) *Finding {
 	}
 	old, now := s.oldVoters(), s.configuredVoters()
 	confirmed := []int32{s.nodeID}
-	for _, who := range s.fellows() {
+	for _, who := range s.matchingControllers() {
 		if who.HasLog && slices.Equal(who.Voters, now) {
 			confirmed = append(confirmed, who.NodeID)
 		}
@@ -141,7 +141,7 @@ func (s *situation) newcomers() []int32 {
 		return nil
 	}
 	newcomers, told := now, false
-	for _, who := range s.fellows() {
+	for _, who := range s.matchingControllers() {
 		if who.HasLog && slices.Equal(who.Voters, now) {
 			newcomers, told = common(newcomers, who.Newcomers), true
 		}
@@ -159,23 +159,23 @@ func (s *situation) newcomers() []int32 {
 // only after a leader has brought it up to date.
 func (s *situation) mustJoin() bool {
 	if s.isDynamicVoter() { // Apache Kafka's controllers always seem to have a log, and the first voters may be of both kinds
-		return s.past != nil || slices.ContainsFunc(s.fellows(), func(who peer.Identity) bool { return who.HasPast })
+		return s.past != nil || slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasPast })
 	}
 	id := s.agreedClusterID()
-	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.fellows(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
+	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
 }
 
 // quorumIsNew reports whether all other voters say that they have seen no metadata, and nothing else shows that there was some. Then
 // nothing was committed that this voter could have forgotten. A power failure during the first election leaves a voter that has
 // stored only an epoch. If the others joined because of that, no leader could ever be elected.
 func (s *situation) quorumIsNew() bool {
-	return len(s.fellows()) == len(s.controllers()) && !s.anybodyHasPast()
+	return len(s.matchingControllers()) == len(s.controllers()) && !s.anybodyHasPast()
 }
 
 // anybodyHasPast reports whether this node, or one that it has heard of, may have seen metadata.
 func (s *situation) anybodyHasPast() bool {
 	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 } // older versions tell neither
-	return s.past != nil || slices.ContainsFunc(s.fellows(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
+	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
 // A voter that has begun to join cannot take that back. If the first election is still open, it would never vote in it.
@@ -203,7 +203,7 @@ func noVoterHasTheLog(s *situation) *Finding {
 			witness = fmt.Sprintf("node %d", c.NodeID)
 		}
 	}
-	for _, who := range s.fellows() {
+	for _, who := range s.matchingControllers() {
 		if who.HasPast && !who.HasLog {
 			witness = fmt.Sprintf("node %d", who.NodeID)
 		}
@@ -225,7 +225,7 @@ func votersNotAgreed(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
 	}
-	others, fellows := s.controllers(), s.fellows()
+	others, fellows := s.controllers(), s.matchingControllers()
 	id := s.agreedClusterID()
 	inOtherCluster := func(who peer.Identity) bool { return who.ClusterID != "" && who.ClusterID != id }
 	running := 1 + len(fellows)

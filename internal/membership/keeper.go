@@ -143,7 +143,7 @@ func (k *keeper) registered(r KnownRegistration) {
 			}
 		}
 	})
-	k.hurry()
+	k.writeSoon()
 }
 
 // RememberTopics returns a publisher that has the memory written at once when a topic is created. Otherwise a node that is killed in
@@ -154,13 +154,13 @@ func (m *Member) RememberTopics() metadata.Publisher { return m.keeper }
 func (k *keeper) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	for t := range delta.Topics() {
 		if t.Created() {
-			k.hurry()
+			k.writeSoon()
 			return
 		}
 	}
 }
 
-func (k *keeper) hurry() {
+func (k *keeper) writeSoon() {
 	signal(k.urgent)
 	signal(k.m.history.changed)
 }

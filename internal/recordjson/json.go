@@ -16,7 +16,7 @@ var ErrShortRecord = errors.New("lengths do not fit")
 // converters do: no spaces, tagged fields only if they differ from their
 // default, bytes in base64, ids as 22 characters.
 func RecordJSON(s *Schema, body []byte, inside func(field string, value []byte) (string, bool)) (string, error) {
-	d := recordDecoder{p: body, inside: inside}
+	d := recordDecoder{p: body, decodeBytes: inside}
 	json := d.value(s, "")
 	if d.bad {
 		return "", fmt.Errorf("%w: %d bytes", ErrShortRecord, len(body))
@@ -28,8 +28,8 @@ func RecordJSON(s *Schema, body []byte, inside func(field string, value []byte) 
 type recordDecoder struct {
 	p   []byte
 	bad bool
-	// inside may replace the JSON of a bytes field by that of what the bytes hold.
-	inside func(field string, value []byte) (string, bool)
+	// decodeBytes may replace the JSON of a bytes field by that of what the bytes hold.
+	decodeBytes func(field string, value []byte) (string, bool)
 }
 
 func (d *recordDecoder) take(n uint64) []byte {
@@ -106,8 +106,8 @@ func (d *recordDecoder) value(s *Schema, name string) string {
 		if s.Kind == "string" {
 			return QuoteJSON(string(b))
 		}
-		if d.inside != nil {
-			if json, ok := d.inside(name, b); ok {
+		if d.decodeBytes != nil {
+			if json, ok := d.decodeBytes(name, b); ok {
 				return json
 			}
 		}
@@ -176,7 +176,7 @@ func (d *recordDecoder) structure(s *Schema) string {
 func (d *recordDecoder) tags(s *Schema, values []string) {
 	for n := d.uvarint(); n > 0 && !d.bad; n-- {
 		tag := d.uvarint()
-		section := recordDecoder{p: d.take(d.uvarint()), inside: d.inside}
+		section := recordDecoder{p: d.take(d.uvarint()), decodeBytes: d.decodeBytes}
 		for i, f := range s.Fields {
 			if f.Tag >= 0 && uint64(f.Tag) == tag {
 				values[i] = section.taggedValue(f)

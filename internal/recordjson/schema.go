@@ -59,7 +59,7 @@ var Records = sync.OnceValue(func() map[string]*RecordSchema {
 // schemaParser reads one description; the text is our own, so a mistake in it panics in the first test.
 type schemaParser struct{ s string }
 
-func (p *schemaParser) eat(prefix string) bool {
+func (p *schemaParser) skipPrefix(prefix string) bool {
 	if !strings.HasPrefix(p.s, prefix) {
 		return false
 	}
@@ -78,15 +78,15 @@ func (p *schemaParser) schema() *Schema {
 	s := &Schema{}
 	switch {
 	case strings.HasPrefix(p.s, "c["), strings.HasPrefix(p.s, "["):
-		s.Kind, s.Compact = "array", p.eat("c")
-		p.eat("[")
+		s.Kind, s.Compact = "array", p.skipPrefix("c")
+		p.skipPrefix("[")
 		s.element = p.schema()
-		p.eat("]")
-	case p.eat("{"):
+		p.skipPrefix("]")
+	case p.skipPrefix("{"):
 		s.Kind = "struct"
-		for !p.eat("}") {
-			p.eat(", ")
-			if p.eat("~") {
+		for !p.skipPrefix("}") {
+			p.skipPrefix(", ")
+			if p.skipPrefix("~") {
 				s.tagged = true
 				continue
 			}
@@ -100,7 +100,7 @@ func (p *schemaParser) schema() *Schema {
 				}
 				f.Tag, _ = strconv.Atoi(tag)
 			}
-			p.eat(" ")
+			p.skipPrefix(" ")
 			f.Schema = p.schema()
 			s.Fields = append(s.Fields, f)
 		}
@@ -110,6 +110,6 @@ func (p *schemaParser) schema() *Schema {
 			s.Kind, s.Compact = s.Kind[1:], true
 		}
 	}
-	s.nullable = p.eat("?")
+	s.nullable = p.skipPrefix("?")
 	return s
 }

@@ -1,4 +1,4 @@
-// Package registry is the schema registry. This package has only the words that its parts share.
+// Package registry is the schema registry. This package has only the types and errors that its parts share.
 //
 //	schema/       what the formats have in common, and their limits
 //	avro/, protobuf/, jsonschema/  parse, print, compare, decode and encode; formats/ chooses among them

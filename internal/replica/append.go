@@ -28,27 +28,27 @@ func (p *Partition) Append(records []byte, acks int16, epoch int32, origin log.O
 // AppendGuarded is Append for transactional batches, with the guard from Manager.Verify. It can also return
 // log.ErrInvalidTxnState if the transaction has ended.
 func (p *Partition) AppendGuarded(records []byte, acks int16, epoch int32, origin log.Origin, guard log.Guard) (Appended, error) {
-	return p.append(acks, epoch, appending{records: records, origin: origin, guard: guard})
+	return p.append(acks, epoch, appendArgs{records: records, origin: origin, guard: guard})
 }
 
 // RefuseUnlessDuplicate is Append for a client's batch that must not be written: see [log.Log.RefuseUnlessDuplicate].
 func (p *Partition) RefuseUnlessDuplicate(batch []byte, acks int16, refusal error) (Appended, error) {
-	return p.append(acks, NoEpoch, appending{records: batch, refusal: refusal})
+	return p.append(acks, NoEpoch, appendArgs{records: batch, refusal: refusal})
 }
 
 // AppendAt is Append with acks=all, for a batch that must get a certain offset. It can also return log.ErrUnexpectedOffset.
 func (p *Partition) AppendAt(batch []byte, epoch int32, offset int64) (Appended, error) {
-	return p.append(AcksAll, epoch, appending{records: batch, at: &offset})
+	return p.append(AcksAll, epoch, appendArgs{records: batch, at: &offset})
 }
 
 // AppendMarker ends a producer's transaction in this partition, with acks=all. The last stable offset moves when the marker is
 // committed, see [Partition.AwaitCommit]. Errors: log.ErrInvalidProducerEpoch, log.ErrCoordinatorFenced, those of Append.
 func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
-	return p.append(AcksAll, epoch, appending{marker: &m})
+	return p.append(AcksAll, epoch, appendArgs{marker: &m})
 }
 
-// appending is the argument of an append: batches or a marker.
-type appending struct {
+// appendArgs is the argument of an append: batches or a marker.
+type appendArgs struct {
 	records []byte
 	origin  log.Origin
 	guard   log.Guard
@@ -57,7 +57,7 @@ type appending struct {
 	refusal error
 }
 
-func (a *appending) to(ld *leader) (log.AppendInfo, error) {
+func (a *appendArgs) to(ld *leader) (log.AppendInfo, error) {
 	if a.marker != nil {
 		return ld.log.AppendMarker(*a.marker, ld.epoch)
 	}
@@ -71,14 +71,14 @@ func (a *appending) to(ld *leader) (log.AppendInfo, error) {
 }
 
 // checkRestored lets only markers pass during a restore, which aborts the transactions whose markers were not copied.
-func (a *appending) checkRestored(ld *leader) error {
+func (a *appendArgs) checkRestored(ld *leader) error {
 	if a.marker != nil {
 		return ld.checkContinued()
 	}
 	return ld.p.checkWritable()
 }
 
-func (p *Partition) append(acks int16, epoch int32, a appending) (Appended, error) {
+func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, error) {
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {
@@ -88,7 +88,7 @@ func (p *Partition) append(acks int16, epoch int32, a appending) (Appended, erro
 		p.roleMu.RUnlock()
 		return Appended{}, err
 	}
-	if acks == AcksAll && !ld.enough() {
+	if acks == AcksAll && !ld.hasMinISR() {
 		p.roleMu.RUnlock()
 		return Appended{}, p.errorf(ErrNotEnoughReplicas)
 	}

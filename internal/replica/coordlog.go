@@ -36,7 +36,7 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 
 // append appends with the same requirement for the ISR as acks=all. The epoch in which the coordinator got the log stands for all
 // later epochs of the leadership.
-func (c CoordinatorLog) append(leaderEpoch int32, a appending) (lastOffset int64, err error) {
+func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
 	c.p.epochMu.RLock()
 	defer c.p.epochMu.RUnlock()
 	if c.leadership != nil && leaderEpoch == c.firstEpoch {
@@ -54,12 +54,12 @@ func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int6
 // AppendGuarded is Append for transactional batches, with the guard from [Manager.Verify], or log.Unverified without
 // verification.
 func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard log.Guard) (lastOffset int64, err error) {
-	return c.append(leaderEpoch, appending{records: batch, origin: log.Coordinator, guard: guard})
+	return c.append(leaderEpoch, appendArgs{records: batch, origin: log.Coordinator, guard: guard})
 }
 
 // AppendMarker ends a producer's transaction in this partition.
 func (c CoordinatorLog) AppendMarker(leaderEpoch int32, m log.Marker) (lastOffset int64, err error) {
-	return c.append(leaderEpoch, appending{marker: &m})
+	return c.append(leaderEpoch, appendArgs{marker: &m})
 }
 
 // Committed returns the high watermark. After the end of the leadership it returns its last value: another leader may have

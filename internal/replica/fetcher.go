@@ -25,16 +25,16 @@ type fetcher struct {
 	manager *Manager
 	broker  int32
 	// startAfterTier has the log of a partition replaced as its tierStart says. The caller passes the result to continued.
-	startAfterTier func(*followed)
+	startAfterTier func(*followedPartition)
 	// leaderLacksTiering says that the broker runs a version without tiered storage: see fetcher_old_leader.go.
 	leaderLacksTiering bool
 
-	parts   map[partitionKey]*followed
+	parts   map[partitionKey]*followedPartition
 	byName  map[string]metadata.UUID // for responses that name topics
-	changed []*followed              // for the next request
-	forget  []*followed              // to remove from the session
+	changed []*followedPartition     // for the next request
+	forget  []*followedPartition     // to remove from the session
 	paused  pauseHeap
-	asking  []*followed // the leader does not have their position: see fetcher_ask.go
+	asking  []*followedPartition // the leader does not have their position: see fetcher_ask.go
 
 	session     int32 // 0: none
 	epoch       int32 // of the next request
@@ -49,14 +49,14 @@ type fetcher struct {
 // sentRequest is a request without a response yet.
 type sentRequest struct {
 	sequence uint64
-	full     bool        // began a session
-	session  int32       // that it belongs to
-	asked    []*followed // of a request of ask
-	question fetchState  // what they have asked
+	full     bool                 // began a session
+	session  int32                // that it belongs to
+	asked    []*followedPartition // of a request of ask
+	question fetchState           // what they have asked
 }
 
-// followed is a partition of a fetcher. Each leader epoch has a new one.
-type followed struct {
+// followedPartition is a partition of a fetcher. Each leader epoch has a new one.
+type followedPartition struct {
 	f   *follower
 	key partitionKey
 
@@ -93,7 +93,7 @@ const (
 const initialFetchEpoch int32 = 0
 
 func newFetcher(m *Manager, broker int32) *fetcher {
-	return &fetcher{manager: m, broker: broker, parts: make(map[partitionKey]*followed), byName: make(map[string]metadata.UUID)}
+	return &fetcher{manager: m, broker: broker, parts: make(map[partitionKey]*followedPartition), byName: make(map[string]metadata.UUID)}
 }
 
 // add starts to follow a partition. It replaces one of an older leader epoch.
@@ -105,7 +105,7 @@ func (m *fetcher) add(f *follower, now time.Time) {
 		}
 		m.take(old)
 	}
-	d := &followed{f: f, key: key, at: -1, leaderHW: math.MaxInt64}
+	d := &followedPartition{f: f, key: key, at: -1, leaderHW: math.MaxInt64}
 	m.parts[key] = d
 	m.byName[f.p.topic] = f.p.id
 	m.locate(d, now)
@@ -120,14 +120,14 @@ func (m *fetcher) remove(f *follower) {
 }
 
 // take removes a partition from the fetches.
-func (m *fetcher) take(d *followed) {
+func (m *fetcher) take(d *followedPartition) {
 	m.forgetFailures(d)
 	m.leave(d)
 	d.state = fetchStopped
 }
 
 // leave removes a partition from the session and from the pauses.
-func (m *fetcher) leave(d *followed) {
+func (m *fetcher) leave(d *followedPartition) {
 	if d.at >= 0 {
 		heap.Remove(&m.paused, d.at)
 	}
@@ -138,11 +138,11 @@ func (m *fetcher) leave(d *followed) {
 }
 
 // locate reads the partition's position, and adds it to the next request.
-func (m *fetcher) locate(d *followed, now time.Time) {
+func (m *fetcher) locate(d *followedPartition, now time.Time) {
 	// The replica was added again, after a move to another directory, and its log is about to be replaced. That would drop what it
 	// fetches now, although the leader counts on it.
 	if d.f.awaitsTier.Load() {
-		m.rest(d, now.Add(m.manager.fetching().Backoff))
+		m.pauseFor(d, now.Add(m.manager.fetching().Backoff))
 		return
 	}
 	at, err := d.f.position()
@@ -152,11 +152,11 @@ func (m *fetcher) locate(d *followed, now time.Time) {
 	}
 	d.position = at
 	if d.f.awaitsDisk(at.offset, d.leaderHW) {
-		m.rest(d, now.Add(syncPoll))
+		m.pauseFor(d, now.Add(syncPoll))
 		return
 	}
 	if pause := d.f.throttled(at.offset < d.leaderHW); pause > 0 {
-		m.rest(d, now.Add(pause))
+		m.pauseFor(d, now.Add(pause))
 		return
 	}
 	d.state = fetchReady
@@ -171,7 +171,7 @@ func (m *fetcher) locate(d *followed, now time.Time) {
 const minFetchPause = 10 * time.Millisecond
 
 // fail pauses a partition, longer after each failure in a row. The others continue.
-func (m *fetcher) fail(d *followed, err error, now time.Time) {
+func (m *fetcher) fail(d *followedPartition, err error, now time.Time) {
 	if errors.Is(err, errRoleEnded) || errors.Is(err, log.ErrClosed) {
 		m.stop(d)
 		return
@@ -187,22 +187,22 @@ func (m *fetcher) fail(d *followed, err error, now time.Time) {
 	}
 	d.failures++
 	m.manager.failures.Note(health.ReplicationFailed, d.f.p.subject(), fmt.Sprintf("from broker %d at offset %d: %v", m.broker, d.offset, err))
-	m.rest(d, now.Add(pause))
+	m.pauseFor(d, now.Add(pause))
 	if d.failures > quietFailures || !transient(err) {
 		m.logFailure(d, err, now, pause)
 	}
 }
 
 // forgetFailures is called when a partition was fetched, or is no longer fetched.
-func (m *fetcher) forgetFailures(d *followed) {
+func (m *fetcher) forgetFailures(d *followedPartition) {
 	if d.failures > 0 {
 		d.failures = 0
 		m.manager.failures.Clear(health.ReplicationFailed, d.f.p.subject())
 	}
 }
 
-// rest pauses a partition.
-func (m *fetcher) rest(d *followed, until time.Time) {
+// pauseFor pauses a partition.
+func (m *fetcher) pauseFor(d *followedPartition, until time.Time) {
 	m.leave(d)
 	d.state, d.until = fetchPaused, until
 	heap.Push(&m.paused, d)
@@ -215,7 +215,7 @@ const quietFailures = 8
 // failureInterval is how often the same failure is logged. Many partitions often fail for the same reason.
 const failureInterval = 30 * time.Second
 
-func (m *fetcher) logFailure(d *followed, err error, now time.Time, pause time.Duration) {
+func (m *fetcher) logFailure(d *followedPartition, err error, now time.Time, pause time.Duration) {
 	if m.lastFailure == err.Error() && now.Sub(m.lastFailureAt) < failureInterval {
 		return
 	}
@@ -238,7 +238,7 @@ func transient(err error) bool {
 }
 
 // stop ends the fetches of a partition in this leader epoch.
-func (m *fetcher) stop(d *followed) {
+func (m *fetcher) stop(d *followedPartition) {
 	m.forgetFailures(d)
 	m.leave(d)
 	d.state = fetchStopped
@@ -262,8 +262,8 @@ func (m *fetcher) deadline() time.Time {
 	return m.paused[0].until
 }
 
-// broken discards the requests in flight, because the connection has ended.
-func (m *fetcher) broken() {
+// connectionLost discards the requests in flight, because the connection has ended.
+func (m *fetcher) connectionLost() {
 	m.sent = m.sent[:0]
 	m.asking = m.asking[:0]
 	for _, d := range m.parts {

@@ -40,7 +40,7 @@ func (s fetchState) timestamp() int64 {
 }
 
 // askNext queues a question.
-func (m *fetcher) askNext(d *followed, question fetchState) {
+func (m *fetcher) askNext(d *followedPartition, question fetchState) {
 	d.state = question
 	m.asking = append(m.asking, d)
 }
@@ -57,13 +57,13 @@ func (m *fetcher) ask() kmsg.Request {
 		return nil
 	}
 	// Partitions that pause or were stopped meanwhile are skipped.
-	m.asking = slices.DeleteFunc(m.asking, func(d *followed) bool { return m.parts[d.key] != d || !d.state.isAsking() })
+	m.asking = slices.DeleteFunc(m.asking, func(d *followedPartition) bool { return m.parts[d.key] != d || !d.state.isAsking() })
 	if len(m.asking) == 0 {
 		return nil
 	}
 	question := m.asking[0].state
-	var asked []*followed
-	m.asking = slices.DeleteFunc(m.asking, func(d *followed) bool {
+	var asked []*followedPartition
+	m.asking = slices.DeleteFunc(m.asking, func(d *followedPartition) bool {
 		if d.state != question {
 			return false
 		}
@@ -79,8 +79,8 @@ func (m *fetcher) ask() kmsg.Request {
 }
 
 // byTopic groups partitions, in the order in which their topics first appear.
-func byTopic(list []*followed) [][]*followed {
-	var groups [][]*followed
+func byTopic(list []*followedPartition) [][]*followedPartition {
+	var groups [][]*followedPartition
 	at := make(map[string]int)
 	for _, d := range list {
 		i, found := at[d.f.p.topic]
@@ -94,7 +94,7 @@ func byTopic(list []*followed) [][]*followed {
 	return groups
 }
 
-func (m *fetcher) offsetsRequest(asked []*followed, timestamp int64) kmsg.Request {
+func (m *fetcher) offsetsRequest(asked []*followedPartition, timestamp int64) kmsg.Request {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = m.manager.o.NodeID
 	for _, group := range byTopic(asked) {
@@ -113,7 +113,7 @@ func (m *fetcher) offsetsRequest(asked []*followed, timestamp int64) kmsg.Reques
 }
 
 // epochsRequest asks for each partition where the epoch before that of its first wanted record ends.
-func (m *fetcher) epochsRequest(asked []*followed) kmsg.Request {
+func (m *fetcher) epochsRequest(asked []*followedPartition) kmsg.Request {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = m.manager.o.NodeID
 	for _, group := range byTopic(asked) {
@@ -162,7 +162,7 @@ func epochAnswers(r *kmsg.OffsetForLeaderEpochResponse) []leaderAnswer {
 
 // answered handles the answers to a request of ask.
 func (m *fetcher) answered(s *sentRequest, answers []leaderAnswer, now time.Time) {
-	open := make(map[partitionKey]*followed, len(s.asked))
+	open := make(map[partitionKey]*followedPartition, len(s.asked))
 	for _, d := range s.asked {
 		if m.parts[d.key] == d && d.state == s.question {
 			open[d.key] = d
@@ -185,7 +185,7 @@ func (m *fetcher) answered(s *sentRequest, answers []leaderAnswer, now time.Time
 	}
 }
 
-func (m *fetcher) answeredPartition(d *followed, a leaderAnswer, now time.Time) error {
+func (m *fetcher) answeredPartition(d *followedPartition, a leaderAnswer, now time.Time) error {
 	switch {
 	case d.state == fetchAskPending && (errors.Is(a.err, kerr.UnsupportedVersion) || a.err == nil && a.offset <= d.tierStart.logStart):
 		// The leader is older than Kafka 4.2, or has just been elected, or has copied nothing. Its local start is always right.
@@ -206,8 +206,8 @@ func (m *fetcher) answeredPartition(d *followed, a leaderAnswer, now time.Time) 
 	return m.learnedFirstWanted(d, a, now)
 }
 
-func (m *fetcher) learnedEnd(d *followed, end int64, now time.Time) error {
-	truncated, err := d.f.beyond(end)
+func (m *fetcher) learnedEnd(d *followedPartition, end int64, now time.Time) error {
+	truncated, err := d.f.truncateToLeaderEnd(end)
 	switch {
 	case err != nil:
 		return err
@@ -219,7 +219,7 @@ func (m *fetcher) learnedEnd(d *followed, end int64, now time.Time) error {
 	return nil
 }
 
-func (m *fetcher) learnedStart(d *followed, start int64, now time.Time) error {
+func (m *fetcher) learnedStart(d *followedPartition, start int64, now time.Time) error {
 	d.tierStart = tierStart{logStart: start}
 	switch {
 	case m.distrustsStart(d, start):
@@ -235,8 +235,8 @@ func (m *fetcher) learnedStart(d *followed, start int64, now time.Time) error {
 }
 
 // continueAtStart goes on without the remote tier.
-func (m *fetcher) continueAtStart(d *followed, now time.Time) error {
-	if err := d.f.below(d.tierStart.logStart); err != nil {
+func (m *fetcher) continueAtStart(d *followedPartition, now time.Time) error {
+	if err := d.f.restartAtLeaderStart(d.tierStart.logStart); err != nil {
 		return err
 	}
 	m.locate(d, now)
@@ -244,7 +244,7 @@ func (m *fetcher) continueAtStart(d *followed, now time.Time) error {
 }
 
 // learnedFirstWanted handles the offset from which the follower wants the leader's records, with its leader epoch.
-func (m *fetcher) learnedFirstWanted(d *followed, a leaderAnswer, now time.Time) error {
+func (m *fetcher) learnedFirstWanted(d *followedPartition, a leaderAnswer, now time.Time) error {
 	switch {
 	case a.offset <= d.offset && d.movedToTier:
 		return fmt.Errorf("%w: the leader says that offset %d is in the remote tier, and that its own records begin at %d",
@@ -266,20 +266,20 @@ func (m *fetcher) learnedFirstWanted(d *followed, a leaderAnswer, now time.Time)
 
 // learnedEpoch handles the end of the previous leader epoch. If the first wanted record is the first of its epoch, the record before it
 // is in that previous one.
-func (m *fetcher) learnedEpoch(d *followed, previous leaderAnswer) {
+func (m *fetcher) learnedEpoch(d *followedPartition, previous leaderAnswer) {
 	if previous.offset >= d.tierStart.offset {
 		d.tierStart.epoch = previous.epoch
 	}
 	m.awaitTier(d)
 }
 
-func (m *fetcher) awaitTier(d *followed) {
+func (m *fetcher) awaitTier(d *followedPartition) {
 	d.state = fetchAwaitsTier
 	m.startAfterTier(d)
 }
 
 // continued handles the result of startAfterTier.
-func (m *fetcher) continued(d *followed, err error, now time.Time) {
+func (m *fetcher) continued(d *followedPartition, err error, now time.Time) {
 	switch {
 	case m.parts[d.key] != d || d.state != fetchAwaitsTier:
 	case err != nil:

@@ -10,7 +10,7 @@ import (
 // Who was asking where the leader's log ends when the connection broke asks again on the next one.
 func TestBrokenConnectionAsksAgain(t *testing.T) {
 	for _, state := range []fetchState{fetchAskEnd, fetchAskStart} {
-		d := &followed{f: &follower{p: &Partition{topic: "t"}, epoch: 3}, at: -1, state: state}
+		d := &followedPartition{f: &follower{p: &Partition{topic: "t"}, epoch: 3}, at: -1, state: state}
 		m := newFetcher(&Manager{}, 2)
 		m.parts[d.key] = d
 		m.asking = append(m.asking, d)
@@ -18,7 +18,7 @@ func TestBrokenConnectionAsksAgain(t *testing.T) {
 			if m.ask() == nil {
 				t.Fatalf("state %d: nothing is asked", state)
 			}
-			m.broken()
+			m.connectionLost()
 			if len(m.asking) != 1 {
 				t.Fatalf("state %d: %d partitions ask", state, len(m.asking))
 			}

@@ -30,7 +30,7 @@ func (m *fetcher) leaderSubject() string {
 }
 
 // distrustsStart reports whether a partition must not raise its log start to the leader's.
-func (m *fetcher) distrustsStart(d *followed, leaderStart int64) bool {
+func (m *fetcher) distrustsStart(d *followedPartition, leaderStart int64) bool {
 	if !m.leaderLacksTiering || leaderStart <= d.start {
 		return false
 	}
@@ -39,7 +39,7 @@ func (m *fetcher) distrustsStart(d *followed, leaderStart int64) bool {
 }
 
 // keepOwnStart replaces a log start that cannot be trusted in the answer for a partition.
-func (m *fetcher) keepOwnStart(d *followed, answer *kmsg.FetchResponseTopicPartition) {
+func (m *fetcher) keepOwnStart(d *followedPartition, answer *kmsg.FetchResponseTopicPartition) {
 	if m.distrustsStart(d, answer.LogStartOffset) {
 		answer.LogStartOffset = d.start
 		m.manager.failures.Note(health.TieringMismatch, m.leaderSubject(), fmt.Sprintf("%s: %v", d.f.p.subject(), errLeaderLacksTiering))

@@ -26,7 +26,7 @@ func (m *fetcher) next(now time.Time) kmsg.Request {
 // resume ends the pauses whose time is over.
 func (m *fetcher) resume(now time.Time) {
 	for len(m.paused) > 0 && !m.paused[0].until.After(now) {
-		d := heap.Pop(&m.paused).(*followed)
+		d := heap.Pop(&m.paused).(*followedPartition)
 		m.locate(d, now)
 	}
 }
@@ -39,7 +39,7 @@ func (m *fetcher) fetch() kmsg.Request {
 			out++
 		}
 	}
-	m.changed = slices.DeleteFunc(m.changed, func(d *followed) bool {
+	m.changed = slices.DeleteFunc(m.changed, func(d *followedPartition) bool {
 		if d.state != fetchReady || m.parts[d.key] != d {
 			d.queued = false
 			return true
@@ -137,12 +137,12 @@ func nextFetchEpoch(e int32) int32 {
 }
 
 // pauseHeap is a heap by the end of the pauses.
-type pauseHeap []*followed
+type pauseHeap []*followedPartition
 
 func (h pauseHeap) Len() int           { return len(h) }
 func (h pauseHeap) Less(i, j int) bool { return h[i].until.Before(h[j].until) }
 func (h pauseHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i]; h[i].at, h[j].at = i, j }
-func (h *pauseHeap) Push(x any)        { d := x.(*followed); d.at = len(*h); *h = append(*h, d) }
+func (h *pauseHeap) Push(x any)        { d := x.(*followedPartition); d.at = len(*h); *h = append(*h, d) }
 func (h *pauseHeap) Pop() any {
 	old := *h
 	d := old[len(old)-1]
@@ -151,8 +151,8 @@ func (h *pauseHeap) Pop() any {
 	return d
 }
 
-func sortFollowed(list []*followed) {
-	slices.SortFunc(list, func(a, b *followed) int {
+func sortFollowed(list []*followedPartition) {
+	slices.SortFunc(list, func(a, b *followedPartition) int {
 		return cmp.Or(cmp.Compare(a.f.p.topic, b.f.p.topic), cmp.Compare(a.key.index, b.key.index))
 	})
 }

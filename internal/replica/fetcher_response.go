@@ -57,13 +57,13 @@ func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 		return fmt.Errorf("broker %d refuses fetches: %w", m.broker, err)
 	}
 	if s.full {
-		m.began(r.SessionID)
+		m.sessionStarted(r.SessionID)
 	}
 	if m.leaderLacksTiering {
 		m.each(s, r, m.keepOwnStart)
 	}
-	written := m.writeTogether(s, r)
-	m.each(s, r, func(d *followed, p *kmsg.FetchResponseTopicPartition) {
+	written := m.writeInParallel(s, r)
+	m.each(s, r, func(d *followedPartition, p *kmsg.FetchResponseTopicPartition) {
 		if err, ok := written[d]; ok {
 			delete(written, d) // listed twice: the second one is stale
 			m.appended(d, p, err, now)
@@ -78,7 +78,7 @@ func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 }
 
 // each calls do with the partitions of a response that match the current position. Answers to older positions are stale.
-func (m *fetcher) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followed, *kmsg.FetchResponseTopicPartition)) {
+func (m *fetcher) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		id := metadata.UUID(t.TopicID)
@@ -97,27 +97,27 @@ func (m *fetcher) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followed,
 // writesAtOnce is how many logs are written at the same time if each write waits for the disk.
 const writesAtOnce = 16
 
-// writeTogether appends the records of all partitions with flush.messages concurrently, because each append waits for an fsync.
+// writeInParallel appends the records of all partitions with flush.messages concurrently, because each append waits for an fsync.
 // It returns the results; the other partitions are written later, one after the other.
-func (m *fetcher) writeTogether(s *sentRequest, r *kmsg.FetchResponse) map[*followed]error {
+func (m *fetcher) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*followedPartition]error {
 	if m.manager.o.Inline {
 		return nil
 	}
-	var all map[*followed]*kmsg.FetchResponseTopicPartition
-	m.each(s, r, func(d *followed, p *kmsg.FetchResponseTopicPartition) {
+	var all map[*followedPartition]*kmsg.FetchResponseTopicPartition
+	m.each(s, r, func(d *followedPartition, p *kmsg.FetchResponseTopicPartition) {
 		c := d.f.p.config.Load()
 		if p.ErrorCode != 0 || p.DivergingEpoch.Epoch >= 0 || len(p.RecordBatches) == 0 || c.Log == nil || c.Log.FlushMessages == math.MaxInt64 {
 			return
 		}
 		if all == nil {
-			all = make(map[*followed]*kmsg.FetchResponseTopicPartition)
+			all = make(map[*followedPartition]*kmsg.FetchResponseTopicPartition)
 		}
 		all[d] = p
 	})
 	if len(all) < 2 {
 		return nil
 	}
-	written := make(map[*followed]error, len(all))
+	written := make(map[*followedPartition]error, len(all))
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	room := make(chan struct{}, writesAtOnce)
@@ -135,8 +135,8 @@ func (m *fetcher) writeTogether(s *sentRequest, r *kmsg.FetchResponse) map[*foll
 	return written
 }
 
-// began stores the session that a full request has started. Later changes are in the next request.
-func (m *fetcher) began(session int32) {
+// sessionStarted stores the session that a full request has started. Later changes are in the next request.
+func (m *fetcher) sessionStarted(session int32) {
 	m.session = session
 	m.epoch = initialFetchEpoch
 	if session != 0 {
@@ -144,7 +144,7 @@ func (m *fetcher) began(session int32) {
 	}
 }
 
-func (m *fetcher) fetchedPartition(d *followed, p *kmsg.FetchResponseTopicPartition, now time.Time) {
+func (m *fetcher) fetchedPartition(d *followedPartition, p *kmsg.FetchResponseTopicPartition, now time.Time) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {
 	case err == kerr.OffsetOutOfRange, err == kerr.OffsetMovedToTieredStorage:
@@ -169,7 +169,7 @@ func (m *fetcher) fetchedPartition(d *followed, p *kmsg.FetchResponseTopicPartit
 }
 
 // appended continues after the append of a partition's records.
-func (m *fetcher) appended(d *followed, p *kmsg.FetchResponseTopicPartition, err error, now time.Time) {
+func (m *fetcher) appended(d *followedPartition, p *kmsg.FetchResponseTopicPartition, err error, now time.Time) {
 	if err != nil {
 		m.fail(d, err, now)
 		return

@@ -132,10 +132,10 @@ type fetchLoop struct {
 	woken   chan struct{}
 	wg      sync.WaitGroup
 
-	mu        sync.Mutex
-	told      []followChange
-	responses []fetchReply
-	continued []tierResult
+	mu             sync.Mutex
+	pendingChanges []followChange
+	responses      []fetchReply
+	continued      []tierResult
 
 	driving    sync.Mutex // guards the machine and what follows
 	remote     Remote
@@ -144,7 +144,7 @@ type fetchLoop struct {
 	failures   int
 	reported   bool      // the failures are among the manager's
 	next       time.Time // when the goroutine continues without an event; zero: never
-	broke      error     // why the connection must be closed
+	connErr    error     // why the connection must be closed
 }
 
 // followChange is a change of the metadata for a fetcher.
@@ -155,7 +155,7 @@ type followChange struct {
 
 // tierResult is the end of an attempt to continue after remote records.
 type tierResult struct {
-	d   *followed
+	d   *followedPartition
 	err error
 }
 
@@ -174,7 +174,7 @@ func newFetchLoop(m *Manager, broker int32) *fetchLoop {
 	return l
 }
 
-func (l *fetchLoop) startAfterTier(d *followed) {
+func (l *fetchLoop) startAfterTier(d *followedPartition) {
 	l.manager.startAfterTier(d.f, d.tierStart, func(err error) {
 		l.mu.Lock()
 		l.continued = append(l.continued, tierResult{d, err})
@@ -189,7 +189,7 @@ func (l *fetchLoop) wake() { wakeUp(l.woken) }
 
 func (l *fetchLoop) tell(f *follower, follow bool) {
 	l.mu.Lock()
-	l.told = append(l.told, followChange{f, follow})
+	l.pendingChanges = append(l.pendingChanges, followChange{f, follow})
 	l.mu.Unlock()
 	l.wake()
 }
@@ -211,15 +211,15 @@ func (l *fetchLoop) reply(r fetchReply) {
 // takeNow handles a response and sends the next requests, and waits for nothing but the disk. It returns false if the fetcher's
 // goroutine must do it. driving is held.
 func (l *fetchLoop) takeNow(r fetchReply) bool {
-	if r.err != nil || r.generation != l.generation || l.remote == nil || l.broke != nil || l.waiting() {
+	if r.err != nil || r.generation != l.generation || l.remote == nil || l.connErr != nil || l.waiting() {
 		return false
 	}
 	l.handle(r)
 	var at time.Time
-	if l.broke == nil {
+	if l.connErr == nil {
 		at = l.sendAll()
 	}
-	if l.broke != nil || !l.machine.wanted() || !at.Equal(l.next) {
+	if l.connErr != nil || !l.machine.wanted() || !at.Equal(l.next) {
 		l.wake()
 	}
 	return true
@@ -229,7 +229,7 @@ func (l *fetchLoop) takeNow(r fetchReply) bool {
 func (l *fetchLoop) waiting() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.told)+len(l.responses) > 0
+	return len(l.pendingChanges)+len(l.responses) > 0
 }
 
 func (l *fetchLoop) run() {
@@ -262,8 +262,8 @@ func (l *fetchLoop) run() {
 // changes applies the changes of the metadata, and the results of the remote tier.
 func (l *fetchLoop) changes() {
 	l.mu.Lock()
-	told := l.told
-	l.told = nil
+	told := l.pendingChanges
+	l.pendingChanges = nil
 	continued := l.continued
 	l.continued = nil
 	l.mu.Unlock()
@@ -301,7 +301,7 @@ func (l *fetchLoop) handle(r fetchReply) {
 		if err == nil {
 			err = l.machine.received(r.resp, l.manager.now())
 		}
-		l.broke = err
+		l.connErr = err
 		if err == nil {
 			l.failures = 0
 			l.withdrawFailure()
@@ -313,8 +313,8 @@ func (l *fetchLoop) handle(r fetchReply) {
 }
 
 func (l *fetchLoop) endBroken() {
-	if err := l.broke; err != nil {
-		l.broke = nil
+	if err := l.connErr; err != nil {
+		l.connErr = nil
 		l.disconnect(err)
 	}
 }
@@ -401,7 +401,7 @@ func (l *fetchLoop) disconnect(cause error) {
 	}
 	l.remote.Close()
 	l.remote = nil
-	l.machine.broken()
+	l.machine.connectionLost()
 	if cause != nil {
 		l.pause(cause)
 	}

@@ -203,8 +203,8 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 	return l.TruncateAndKeep(to, fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch))
 }
 
-// beyond truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.
-func (f *follower) beyond(leaderEnd int64) (done bool, err error) {
+// truncateToLeaderEnd truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.
+func (f *follower) truncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 	l, release, err := f.hold()
 	if err != nil {
 		return false, err
@@ -220,9 +220,9 @@ func (f *follower) beyond(leaderEnd int64) (done bool, err error) {
 	return true, f.truncate(l, leaderEnd)
 }
 
-// below continues at the leader's log start when this log ends before it: retention or DeleteRecords has deleted the missing
+// restartAtLeaderStart continues at the leader's log start when this log ends before it: retention or DeleteRecords has deleted the missing
 // records. Nothing is set aside: the records of this log are older than those, and the leader has deleted them on purpose.
-func (f *follower) below(leaderStart int64) error {
+func (f *follower) restartAtLeaderStart(leaderStart int64) error {
 	l, release, err := f.hold()
 	if err != nil {
 		return err

@@ -114,8 +114,8 @@ func (ld *leader) refused(pr *proposal) {
 	ld.do(&todo)
 }
 
-// stands reports whether the leader still wants a proposal.
-func (pr *proposal) stands() bool {
+// isStillWanted reports whether the leader still wants a proposal.
+func (pr *proposal) isStillWanted() bool {
 	pr.ld.mu.Lock()
 	defer pr.ld.mu.Unlock()
 	return pr.ld.proposed == pr && !pr.ld.resigned

@@ -104,8 +104,8 @@ func (ld *leader) setISR(isr []int32) {
 // minISR returns how many replicas must be in sync for acks=all: min.insync.replicas, but at most the number of replicas.
 func (ld *leader) minISR() int { return min(ld.p.config.Load().MinInSyncReplicas, len(ld.replicas)) }
 
-// enough reports whether enough replicas are in sync for acks=all.
-func (ld *leader) enough() bool {
+// hasMinISR reports whether enough replicas are in sync for acks=all.
+func (ld *leader) hasMinISR() bool {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
 	return len(ld.isr) >= ld.minISR()
@@ -126,7 +126,7 @@ func (ld *leader) appended(offset int64) (committed bool) {
 	var todo effects
 	ld.mu.Lock()
 	ld.settle(ld.now(), &todo)
-	committed = !ld.resigned && ld.log.HighWatermark() >= offset && ld.maximal() >= ld.minISR()
+	committed = !ld.resigned && ld.log.HighWatermark() >= offset && ld.maximalISRSize() >= ld.minISR()
 	followers := len(ld.remote) > 0
 	ld.mu.Unlock()
 	if followers && !todo.moved { // otherwise do wakes them
@@ -166,7 +166,7 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 		return
 	}
 	ld.lagFrom(now)
-	if hw := ld.committed(now); hw >= 0 && ld.log.SetHighWatermark(hw) {
+	if hw := ld.nextHighWatermark(now); hw >= 0 && ld.log.SetHighWatermark(hw) {
 		todo.moved = true
 	}
 	if ld.flushes.len() > 0 {
@@ -174,17 +174,17 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 	}
 	if ld.acks.len() > 0 {
 		todo.due = ld.acks.upTo(ld.log.HighWatermark())
-		if len(todo.due) > 0 && ld.maximal() < ld.minISR() {
+		if len(todo.due) > 0 && ld.maximalISRSize() < ld.minISR() {
 			todo.err = ld.p.errorf(ErrNotEnoughReplicasAfterAppend)
 		}
 	}
 	ld.settleDeletions(todo)
 }
 
-// committed returns the new high watermark, or -1 if it must not move. It is the lowest log end of the replicas that the
+// nextHighWatermark returns the new high watermark, or -1 if it must not move. It is the lowest log end of the replicas that the
 // controller may elect next: the ISR, the proposed ISR, and followers that could join at any moment. Below min.insync.replicas
 // nothing is committed (KIP-966), because an eligible leader replica must have all committed records. ld.mu is held.
-func (ld *leader) committed(now time.Time) int64 {
+func (ld *leader) nextHighWatermark(now time.Time) int64 {
 	if len(ld.isr) < ld.minISR() {
 		return -1
 	}
@@ -207,8 +207,8 @@ func (ld *leader) inMaximal(id int32) bool {
 	return slices.Contains(ld.isr, id) || ld.proposed != nil && slices.Contains(ld.proposed.isr, id)
 }
 
-// maximal returns the size of the ISR or of the proposed one, whichever is larger. ld.mu is held.
-func (ld *leader) maximal() int {
+// maximalISRSize returns the size of the ISR or of the proposed one, whichever is larger. ld.mu is held.
+func (ld *leader) maximalISRSize() int {
 	if ld.proposed == nil {
 		return len(ld.isr)
 	}
@@ -237,7 +237,7 @@ func (ld *leader) await(offset int64, done func(error)) (cancel func() bool) {
 	}
 	if ld.log.HighWatermark() >= offset {
 		var err error
-		if ld.maximal() < ld.minISR() {
+		if ld.maximalISRSize() < ld.minISR() {
 			err = ld.p.errorf(ErrNotEnoughReplicasAfterAppend)
 		}
 		ld.mu.Unlock()

@@ -80,7 +80,7 @@ func (m *Manager) showsLoss(mp *metadata.Partition) bool {
 }
 
 // mayRefill reports whether a lost replica may be filled from the leader. The metadata must show the loss first, because that keeps
-// the new log from passing for a whole one: see report_filling.go.
+// the new log from being mistaken for a complete one: see report_filling.go.
 func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	me := m.o.NodeID
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
@@ -95,7 +95,7 @@ func (m *Manager) isGivenUp(p *Partition, mp *metadata.Partition) bool {
 	return elected && (m.showsLoss(mp) || m.losses.wasShown(p))
 }
 
-// prepareReplacing saves each lost replica that is about to get a new log a checkpoint of its own.
+// prepareReplacing writes the checkpoints once for all lost replicas that are about to get a new log, instead of once for each.
 func (m *Manager) prepareReplacing(steps []*step) {
 	var names []log.Name
 	for _, s := range steps {

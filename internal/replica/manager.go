@@ -140,7 +140,7 @@ type Manager struct {
 	repairs    repairs
 	losses     losses
 	followers  fetchers
-	watched    watched
+	watched    watchedLeaders
 	stalls     stalls
 	tiered     tieredReplicas
 	tierStarts tierStarts

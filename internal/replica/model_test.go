@@ -292,11 +292,11 @@ func (m *model) down(id int32) {
 func (m *model) damage(id int32) {
 	b := m.brokers[id]
 	p, err := b.manager.Partition("t", 0)
-	if !b.up || err != nil || m.damaged[id] != nil || p.Log() == nil || !b.manager.whole(b.manager.sources(p)) {
+	if !b.up || err != nil || m.damaged[id] != nil || p.Log() == nil || !b.manager.hasOtherCompleteReplica(b.manager.sources(p)) {
 		return
 	}
 	m.damaged[id] = p.Log()
-	b.manager.leave(p, &repairing{})
+	b.manager.leave(p, &repairState{})
 }
 
 // copyAnew has it begin again without a record, as soon as it may.

@@ -38,7 +38,7 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 			m.moves.add(p)
 			return nil
 		}
-		delete(m.moves.under, p.key())
+		delete(m.moves.inProgress, p.key())
 		m.failures.Clear(health.LogMoveFailed, p.subject())
 		if err := m.o.Dirs.DeleteFuture(topic, partition); err != nil && f.Err() == nil {
 			return err
@@ -51,7 +51,7 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 		return err
 	}
 	m.logger.Info("moving a replica to another log directory", "topic", topic, "partition", partition, "from", l.Dir(), "to", m.o.Dirs.Future(topic, partition).Dir())
-	delete(m.moves.under, p.key()) // a move that has just finished may still be listed, and would take this one with it
+	delete(m.moves.inProgress, p.key()) // a move that has just finished may still be listed, and would take this one with it
 	m.moves.add(p)
 	return nil
 }
@@ -83,11 +83,11 @@ func (m *Manager) preferredDir(topic string, partition int32) (metadata.UUID, bo
 type moves struct {
 	manager *Manager
 
-	mu        sync.Mutex
-	under     map[partitionKey]*move
-	preferred map[log.Name]metadata.UUID
-	running   bool
-	stepping  sync.Mutex // one step at a time
+	mu         sync.Mutex
+	inProgress map[partitionKey]*move
+	preferred  map[log.Name]metadata.UUID
+	running    bool
+	stepping   sync.Mutex // one step at a time
 }
 
 // move is one running move. Only the mover uses it.
@@ -100,11 +100,11 @@ type move struct {
 
 // add starts or continues a move. mu is held.
 func (ms *moves) add(p *Partition) {
-	if ms.under == nil {
-		ms.under = make(map[partitionKey]*move)
+	if ms.inProgress == nil {
+		ms.inProgress = make(map[partitionKey]*move)
 	}
-	if ms.under[p.key()] == nil {
-		ms.under[p.key()] = &move{p: p}
+	if ms.inProgress[p.key()] == nil {
+		ms.inProgress[p.key()] = &move{p: p}
 	}
 	if ms.running || ms.manager.o.Inline {
 		return
@@ -155,8 +155,8 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 	ms.stepping.Lock()
 	defer ms.stepping.Unlock()
 	ms.mu.Lock()
-	list := make([]*move, 0, len(ms.under))
-	for _, mv := range ms.under {
+	list := make([]*move, 0, len(ms.inProgress))
+	for _, mv := range ms.inProgress {
 		list = append(list, mv)
 	}
 	ms.mu.Unlock()
@@ -174,7 +174,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 			wait = min(wait, mv.until.Sub(now))
 			continue
 		}
-		done, progress, err := ms.manager.moveOn(mv)
+		done, progress, err := ms.manager.advanceMove(mv)
 		if err == nil && mv.failed != "" {
 			mv.failed = ""
 			ms.manager.failures.Clear(health.LogMoveFailed, mv.p.subject())
@@ -198,7 +198,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 	}
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	if len(ms.under) == 0 {
+	if len(ms.inProgress) == 0 {
 		ms.running = false
 		return 0, false
 	}
@@ -208,8 +208,8 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 func (ms *moves) end(mv *move) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	if ms.under[mv.p.key()] == mv {
-		delete(ms.under, mv.p.key())
+	if ms.inProgress[mv.p.key()] == mv {
+		delete(ms.inProgress, mv.p.key())
 	}
 }
 
@@ -219,8 +219,8 @@ const moveBytes = 1 << 20
 // errHole delays a move, because the future log would count as whole.
 var errHole = errors.New("segments of the log were removed; the move waits until the partition has a leader")
 
-// moveOn does one step of a move. done says that the move has ended: it is complete, or the replica was removed.
-func (m *Manager) moveOn(mv *move) (done, progress bool, err error) {
+// advanceMove does one step of a move. done says that the move has ended: it is complete, or the replica was removed.
+func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	p := mv.p
 	l, f := p.log.Load(), m.o.Dirs.Future(p.topic, p.index)
 	if l == nil || f == nil || p.role.Load().gone {

@@ -18,7 +18,7 @@ func TestMoverGivesFutureLogNoRetention(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, progress, err := d.manager.moveOn(&move{p: p}); err != nil || !progress {
+		if _, progress, err := d.manager.advanceMove(&move{p: p}); err != nil || !progress {
 			t.Fatalf("the first step returned progress %v and the error %v, want progress and no error", progress, err)
 		}
 		if future.Config().CleanupDelete {

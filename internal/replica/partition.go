@@ -41,7 +41,7 @@ type Partition struct {
 	refill   atomic.Int32
 	refilled *log.Log
 	waiters  waiters
-	held     held
+	held     heldAppends
 }
 
 // role is the current role of a replica. It is immutable; a new one replaces it.

@@ -87,7 +87,7 @@ func (ps *proposals) send() {
 	req.BrokerID, req.BrokerEpoch = ps.manager.o.NodeID, ps.manager.brokerEpoch()
 	at := make(map[metadata.UUID]int)
 	for _, pr := range waiting {
-		if !pr.stands() {
+		if !pr.isStillWanted() {
 			continue
 		}
 		p := pr.ld.p

@@ -46,7 +46,7 @@ func (p *Partition) reviewNearest() {
 	}
 }
 
-// reviewNearest is that of all partitions.
+// reviewNearest calls reviewNearest for all partitions.
 func (m *Manager) reviewNearest() {
 	if m.sendsToNearest() {
 		m.All((*Partition).wakeClients)

@@ -67,7 +67,7 @@ func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 			b, p := w.brokers[2], w.partition(2, "t")
 			l := p.Log()
 			stale := w.underWay(2, 1) // of the log before
-			b.manager.leave(p, &repairing{})
+			b.manager.leave(p, &repairState{})
 			w.settle()
 			b.manager.copyAgain(p, l)
 			if p.Log() == l {

@@ -26,14 +26,14 @@ import (
 
 // repairs is the state of the goroutine that repairs logs, which runs while something is damaged.
 type repairs struct {
-	mu      sync.Mutex
-	running bool
-	under   map[partitionKey]*repairing // only the goroutine uses it
-	broken  map[*Partition]struct{}     // replicas with a damaged log that could not be opened: see repair_closed.go
-	closed  map[*Partition]struct{}     // replicas whose logs could not be opened because of a temporary error: see retry.go
+	mu         sync.Mutex
+	running    bool
+	inProgress map[partitionKey]*repairState // only the goroutine uses it
+	broken     map[*Partition]struct{}       // replicas with a damaged log that could not be opened: see repair_closed.go
+	closed     map[*Partition]struct{}       // replicas whose logs could not be opened because of a temporary error: see retry.go
 }
 
-type repairing struct {
+type repairState struct {
 	lastLogged     string    // the last error that was logged
 	until          time.Time // not before
 	leaving        bool      // the controller was told that the replica is lost
@@ -41,7 +41,7 @@ type repairing struct {
 }
 
 // logOnce logs an error unless it was the last one.
-func (r *repairing) logOnce(m *Manager, p *Partition, d log.Damage, err error) {
+func (r *repairState) logOnce(m *Manager, p *Partition, d log.Damage, err error) {
 	if text := err.Error(); text != r.lastLogged {
 		r.lastLogged = text
 		m.logger.Error("cannot repair damaged records; trying again", "topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", text)
@@ -79,7 +79,7 @@ func (m *Manager) repair() {
 		}
 	}
 	m.repairs.mu.Lock()
-	m.repairs.running, m.repairs.under = false, nil
+	m.repairs.running, m.repairs.inProgress = false, nil
 	m.repairs.mu.Unlock()
 }
 
@@ -105,15 +105,15 @@ func (m *Manager) repairStep(ctx context.Context) (more bool) {
 	return len(logs)+len(broken)+len(closed) > 0
 }
 
-// turn returns the state of a partition's repair, and whether its pause is over.
-func (m *Manager) turn(p *Partition) (r *repairing, now bool) {
-	if m.repairs.under == nil {
-		m.repairs.under = make(map[partitionKey]*repairing)
+// repairOf returns the state of a partition's repair, and whether its pause is over.
+func (m *Manager) repairOf(p *Partition) (r *repairState, now bool) {
+	if m.repairs.inProgress == nil {
+		m.repairs.inProgress = make(map[partitionKey]*repairState)
 	}
-	r = m.repairs.under[p.key()]
+	r = m.repairs.inProgress[p.key()]
 	if r == nil {
-		r = &repairing{}
-		m.repairs.under[p.key()] = r
+		r = &repairState{}
+		m.repairs.inProgress[p.key()] = r
 	}
 	if m.now().Before(r.until) {
 		return r, false
@@ -123,7 +123,7 @@ func (m *Manager) turn(p *Partition) (r *repairing, now bool) {
 }
 
 func (m *Manager) repairPartition(ctx context.Context, p *Partition, l *log.Log) {
-	r, now := m.turn(p)
+	r, now := m.repairOf(p)
 	if !now {
 		return
 	}
@@ -288,20 +288,20 @@ func askRange(ctx context.Context, remote Remote, p *Partition, offset int64, by
 	}
 }
 
-// whole reports whether another replica has all acknowledged records: one in sync, or an eligible leader replica.
-func (m *Manager) whole(ids []int32, mp *metadata.Partition) bool {
+// hasOtherCompleteReplica reports whether another replica has all acknowledged records: one in sync, or an eligible leader replica.
+func (m *Manager) hasOtherCompleteReplica(ids []int32, mp *metadata.Partition) bool {
 	return mp != nil && slices.ContainsFunc(ids, func(id int32) bool { return mp.InISR(id) || slices.Contains(mp.ELR, id) })
 }
 
-// needed reports whether this replica leads, is in sync, or may be elected.
-func (m *Manager) needed(mp *metadata.Partition) bool {
+// isLeaderOrElectable reports whether this replica leads, is in sync, or may be elected.
+func (m *Manager) isLeaderOrElectable(mp *metadata.Partition) bool {
 	return mp.Leader == m.o.NodeID || mp.InISR(m.o.NodeID) || slices.Contains(mp.ELR, m.o.NodeID)
 }
 
 // giveUp removes the replica from the ISR and the leadership, if another replica has all records.
-func (m *Manager) giveUp(p *Partition, r *repairing) {
+func (m *Manager) giveUp(p *Partition, r *repairState) {
 	ids, mp := m.sources(p)
-	if m.o.AssignDirs == nil || !m.current.Load().HasDirectories() || !m.whole(ids, mp) {
+	if m.o.AssignDirs == nil || !m.current.Load().HasDirectories() || !m.hasOtherCompleteReplica(ids, mp) {
 		return
 	}
 	m.logger.Error("copying a damaged replica again from another one", "topic", p.topic, "partition", p.index)
@@ -309,7 +309,7 @@ func (m *Manager) giveUp(p *Partition, r *repairing) {
 }
 
 // leave takes the replica offline, and tells the controller that its log is lost.
-func (m *Manager) leave(p *Partition, r *repairing) {
+func (m *Manager) leave(p *Partition, r *repairState) {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
 	r.leaving = true
@@ -329,7 +329,7 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	if mp == nil || p.log.Load() != l || p.role.Load().gone || !mp.Dir(m.o.NodeID).IsLostDir() {
 		return // not yet: first the leader must learn that this replica has lost its log
 	}
-	switch whole, needed := m.whole(ids, mp), m.needed(mp); {
+	switch whole, needed := m.hasOtherCompleteReplica(ids, mp), m.isLeaderOrElectable(mp); {
 	case whole && !needed:
 		m.recreate(p, mp)
 	case needed && !whole && mp.Leader == metadata.NoLeader:
@@ -373,5 +373,5 @@ func (m *Manager) backInService(p *Partition, mp *metadata.Partition) {
 	p.leaving.Store(false)
 	m.place(p, mp)
 	p.become(m, mp)
-	delete(m.repairs.under, p.key())
+	delete(m.repairs.inProgress, p.key())
 }

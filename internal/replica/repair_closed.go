@@ -45,7 +45,7 @@ func (m *Manager) forgetBroken(p *Partition) {
 
 // repairClosed does the next step for a replica whose log could not be opened.
 func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
-	r, now := m.turn(p)
+	r, now := m.repairOf(p)
 	if !now {
 		return
 	}
@@ -55,10 +55,10 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 		return
 	}
 	ids, mp := m.sources(p)
-	if !m.whole(ids, mp) {
+	if !m.hasOtherCompleteReplica(ids, mp) {
 		return
 	}
-	if m.needed(mp) || !mp.Dir(m.o.NodeID).IsLostDir() {
+	if m.isLeaderOrElectable(mp) || !mp.Dir(m.o.NodeID).IsLostDir() {
 		r.until = m.now()
 		m.reportLost(p, r)
 		return
@@ -91,7 +91,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 }
 
 // reportLost tells the controller that the replica is lost.
-func (m *Manager) reportLost(p *Partition, r *repairing) {
+func (m *Manager) reportLost(p *Partition, r *repairState) {
 	if r.leaving || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
 		return
 	}
@@ -131,7 +131,7 @@ func (m *Manager) replaceBroken(p *Partition, d log.Damage, cause error) {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
 	ids, mp := m.sources(p)
-	if p.log.Load() != nil || p.role.Load().gone || !m.whole(ids, mp) || m.needed(mp) {
+	if p.log.Load() != nil || p.role.Load().gone || !m.hasOtherCompleteReplica(ids, mp) || m.isLeaderOrElectable(mp) {
 		return
 	}
 	m.logger.Error("copying a damaged replica again from another one", "topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", cause.Error())

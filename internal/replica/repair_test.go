@@ -210,7 +210,7 @@ func TestGivenUpReplicaIsNeeded(t *testing.T) {
 			m, p := w.brokers[1].manager, w.partition(1, "t")
 			l := p.Log()
 			c.fail(w)
-			r, _ := m.turn(p)
+			r, _ := m.repairOf(p)
 			m.leave(p, r)
 			for range 3 {
 				w.deliver(1)

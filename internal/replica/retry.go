@@ -37,7 +37,7 @@ func (m *Manager) forgetClosed(p *Partition) {
 
 // openAgain tries to open a replica's log.
 func (m *Manager) openAgain(ctx context.Context, p *Partition) {
-	r, now := m.turn(p)
+	r, now := m.repairOf(p)
 	if !now || ctx.Err() != nil {
 		return
 	}
@@ -95,14 +95,14 @@ func (m *Manager) takeBack(p *Partition) error {
 }
 
 // stillOffline makes another replica the leader, if one has all acknowledged records.
-func (m *Manager) stillOffline(p *Partition, r *repairing, cause error) {
+func (m *Manager) stillOffline(p *Partition, r *repairState, cause error) {
 	p.noteOffline(cause)
 	if text := cause.Error(); text != r.lastLogged {
 		r.lastLogged = text
 		m.logger.Warn("partition still offline; trying again every second", "topic", p.topic, "partition", p.index, "error", text)
 	}
 	ids, mp := m.sources(p)
-	if !r.leaving && m.o.AssignDirs != nil && m.current.Load().HasDirectories() && m.whole(ids, mp) && m.needed(mp) {
+	if !r.leaving && m.o.AssignDirs != nil && m.current.Load().HasDirectories() && m.hasOtherCompleteReplica(ids, mp) && m.isLeaderOrElectable(mp) {
 		m.leave(p, r)
 	}
 }

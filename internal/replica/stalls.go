@@ -10,8 +10,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// stalls finds reassignments that make no progress. A copy makes progress when it is closer to its leader than ever before. That it
-// grows says nothing: with a throttle below the producers' rate it grows for ever.
+// stalls finds reassignments that make no progress. A copy makes progress when it is closer to its leader than ever before. Growth
+// alone proves nothing: with a throttle below the producers' rate it grows for ever.
 //
 // The copies to one broker share its throttle, so one of them may stand still for long. They have stalled when none gets closer.
 type stalls struct {
@@ -23,7 +23,7 @@ type stalls struct {
 // sampleInterval is well below the patience of [health.MoveStalled].
 const sampleInterval = 10 * time.Second
 
-// target is a broker for which reassignments of the partitions that are led here wait.
+// target is a broker that must catch up before reassignments of partitions that this broker leads can finish.
 type target struct {
 	copies     map[partitionKey]copyLag
 	progressed time.Time
@@ -105,7 +105,7 @@ func (s *stalls) update(lags map[int32][]copyLag, now time.Time) {
 	s.targets = targets
 }
 
-// ReportMoves names each copy with the time of the last progress. The patience of the kind hides those that move.
+// ReportMoves names each copy with the time of the last progress. Package health shows only those whose last progress is too long ago.
 func (m *Manager) ReportMoves(report health.Report) {
 	s := &m.stalls
 	s.mu.Lock()

@@ -50,7 +50,7 @@ func (m *Manager) TakeFetched(broker int32, resp kmsg.Response) error {
 func (m *Manager) FetchBroken(broker int32) {
 	if l := m.followers.of(broker); l != nil {
 		l.changes()
-		l.machine.broken()
+		l.machine.connectionLost()
 	}
 }
 

@@ -116,9 +116,9 @@ func (m *Manager) Tick() time.Duration {
 	return wait
 }
 
-// watched are the leaders with followers outside of the ISR. If all those are fenced, time changes nothing, and the leader is left
+// watchedLeaders are the leaders with followers outside of the ISR. If all those are fenced, time changes nothing, and the leader is left
 // out until a broker returns or the topic's settings change: see watchAgain.
-type watched struct {
+type watchedLeaders struct {
 	mu      sync.Mutex
 	leaders map[*leader]struct{}
 }

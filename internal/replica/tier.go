@@ -43,7 +43,7 @@ type tieredReplicas struct {
 	set map[*Partition]struct{}
 }
 
-// Tiered returns the replicas that tiered storage has to do with, by name: their topics have it, or give up their remote records, or
+// Tiered returns the replicas that involve tiered storage, by name: their topics have it, or give up their remote records, or
 // their logs have a remote part. A replica in the list may have no log.
 func (m *Manager) Tiered() []*Partition {
 	m.tiered.mu.Lock()

@@ -77,8 +77,8 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// held are the appends of a partition that wait for the coordinators of their transactions.
-type held struct {
+// heldAppends are the appends of a partition that wait for the coordinators of their transactions.
+type heldAppends struct {
 	mu     sync.Mutex
 	queues map[heldKey]*heldQueue
 }

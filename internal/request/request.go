@@ -19,15 +19,15 @@ const (
 	longestPause = time.Second
 )
 
-type passing struct{ error }
+type transientError struct{ error }
 
-func (p passing) Unwrap() error { return p.error }
+func (p transientError) Unwrap() error { return p.error }
 
 // Passing marks an error that may be gone at the next attempt. The request may have had its effect.
-func Passing(err error) error { return passing{err} }
+func Passing(err error) error { return transientError{err} }
 
 // IsPassing reports whether an error is no refusal, but says that the cluster did not answer or was not ready.
-func IsPassing(err error) bool { return errors.As(err, new(passing)) }
+func IsPassing(err error) bool { return errors.As(err, new(transientError)) }
 
 // Send sends a request, and gives up on a broker that does not answer in time. Its errors are passing.
 func Send[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, timeout time.Duration, req kmsg.Request) (Response, error) {

@@ -17,7 +17,7 @@ import (
 func (s *Server) admit(c *Conn) bool {
 	s.mu.Lock()
 	now := time.Now()
-	refused, delay := s.await(c, now), time.Duration(0)
+	refused, delay := s.awaitRoom(c, now), time.Duration(0)
 	if refused == "" {
 		now = time.Now()
 		delay = s.quotas.countAddress(c.listener, c.host[1:], now)
@@ -47,21 +47,21 @@ func (s *Server) admit(c *Conn) bool {
 		}
 		return false
 	}
-	if !s.janitorStarted {
-		s.janitorStarted = true
-		s.wg.Go(s.janitor)
+	if !s.idleLoopStarted {
+		s.idleLoopStarted = true
+		s.wg.Go(s.closeIdleLoop)
 	}
 	s.conns[c] = struct{}{}
 	s.wg.Add(1)
-	shed := s.shed()
+	shed := s.selectExcess()
 	s.mu.Unlock()
 	closeShed(shed)
 	return true
 }
 
-// await returns "" when there is room for one more connection of the listener, or the reason why the connection is
-// refused. The caller holds s.mu, which await releases while it waits.
-func (s *Server) await(c *Conn, now time.Time) (refused string) {
+// awaitRoom returns "" when there is room for one more connection of the listener, or the reason why the connection is
+// refused. The caller holds s.mu, which awaitRoom releases while it waits.
+func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 	if s.quotas.listeners[c.listener] == nil {
 		return "the listener is closed"
 	}
@@ -106,7 +106,7 @@ func (s *Server) await(c *Conn, now time.Time) (refused string) {
 	}
 }
 
-// signalRoom wakes all callers of await. The caller holds s.mu.
+// signalRoom wakes all callers of awaitRoom. The caller holds s.mu.
 func (s *Server) signalRoom() {
 	if s.room != nil {
 		close(s.room)
@@ -140,15 +140,15 @@ func (s *Server) forget(c *Conn) {
 func (s *Server) limitConnections(l connLimits) {
 	s.mu.Lock()
 	s.quotas.configure(l)
-	shed := s.shed()
+	shed := s.selectExcess()
 	s.signalRoom()
 	s.mu.Unlock()
 	closeShed(shed)
 }
 
-// shed selects the connections to close while there are more than max.connections: the ones that were idle for longest,
+// selectExcess selects the connections to close while there are more than max.connections: the ones that were idle for longest,
 // but none of other brokers. The caller holds s.mu, and must close them after releasing it.
-func (s *Server) shed() []*Conn {
+func (s *Server) selectExcess() []*Conn {
 	excess := s.quotas.excess() - s.shedding
 	if excess <= 0 {
 		return nil

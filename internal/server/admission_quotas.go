@@ -44,7 +44,7 @@ func newConnLimits(v *config.Values, maximum func() int) connLimits {
 	}
 }
 
-// listenerInt returns a listener's override of a key, or otherwise if there is none.
+// listenerInt returns a listener's override of a key, or the argument otherwise if it has none.
 func listenerInt(v *config.Values, prefix, key string, otherwise int) int {
 	text, ok := v.Text(prefix + key)
 	if !ok {

@@ -45,7 +45,7 @@ func (c *Conn) authenticate() error {
 	defer c.chargeHandshake()()
 	principal, err := a.Authenticate(ctx)
 	if err != nil {
-		if !isDisconnect(err) { // a check of the port connects and leaves
+		if !isDisconnect(err) { // a port check connects and disconnects without a handshake
 			c.reportLogin(LoginResult{Mechanism: CertificateMechanism, Claimed: certificateSubject(err), Err: err})
 		}
 		return &handshakeError{err}

@@ -82,14 +82,14 @@ func (b *budget) resize(limit int64) {
 
 func (b *budget) grant() {
 	for len(b.begun) > 0 && (b.limit <= 0 || b.used <= b.limit) {
-		b.begun = b.give(b.begun)
+		b.begun = b.grantFirst(b.begun)
 	}
 	for len(b.begun) == 0 && len(b.notBegun) > 0 && (b.limit <= 0 || b.used == 0 || b.used+b.notBegun[0].n <= b.limit) {
-		b.notBegun = b.give(b.notBegun)
+		b.notBegun = b.grantFirst(b.notBegun)
 	}
 }
 
-func (b *budget) give(queue []*budgetWait) []*budgetWait {
+func (b *budget) grantFirst(queue []*budgetWait) []*budgetWait {
 	b.used += queue[0].n
 	close(queue[0].granted)
 	return queue[1:]
@@ -125,7 +125,7 @@ const (
 // limitFrameTime closes the connection if the next n bytes of a frame do not arrive in time.
 func (c *Conn) limitFrameTime(n int) {
 	l := c.server.limits.Load()
-	c.deadline(min(l.idle, l.frameGrace+time.Duration(n)*time.Second/slowestBytesPerSecond))
+	c.setReadTimeout(min(l.idle, l.frameGrace+time.Duration(n)*time.Second/slowestBytesPerSecond))
 }
 
 func (c *connBudget) Charge(n int)  { c.conn.server.budget.charge(int64(n)) }

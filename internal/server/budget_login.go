@@ -13,7 +13,7 @@ const (
 	// freeLoginBytes is what each connection may use outside the budget. A usual handshake and login need less, so any number of
 	// clients can reconnect at once. max.connections limits this memory.
 	freeLoginBytes = 16 << 10
-	// leastLoginBytes is what a request counts as at least, because its answer needs memory until the client reads it.
+	// leastLoginBytes is the minimum charge for a request, because its answer needs memory until the client reads it.
 	leastLoginBytes = 1 << 10
 )
 
@@ -22,7 +22,7 @@ var errLoginBudget = errors.New("the clients that have not logged in have sent t
 // loginBudget counts all that a connection receives until it is logged in, because a login can keep any part of it.
 //
 // Nobody waits for this budget: whoever had filled it would keep all others out. When it is used up, the connection that has the most
-// is closed instead. So a login is only interrupted if more than loginBudgetBytes of logins are going on that are all smaller.
+// is closed instead. So a login is interrupted only if it is the largest, and all logins together exceed loginBudgetBytes.
 type loginBudget struct {
 	mu      sync.Mutex
 	used    int
@@ -41,7 +41,7 @@ func (b *loginBudget) hold(c *Conn, n int) (excess []*Conn) {
 	for b.used > loginBudgetBytes {
 		largest, most := c, b.holders[c]
 		for other, held := range b.holders {
-			if held > most || held == most && largest == c { // of equal ones, the one that makes progress stays
+			if held > most || held == most && largest == c { // in a tie, the connection that makes progress stays open
 				largest, most = other, held
 			}
 		}

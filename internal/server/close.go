@@ -11,7 +11,7 @@ import (
 // Close stops accepting connections and reading requests. It answers the requests that were already read until ctx
 // ends, then closes every connection and waits for all goroutines.
 func (s *Server) Close(ctx context.Context) error {
-	if !s.isReady() { // and it never will be, so waiting requests cannot be answered
+	if !s.isReady() { // the server will never become ready, so waiting requests cannot be answered
 		ended, cancel := context.WithCancel(ctx)
 		cancel()
 		ctx = ended
@@ -39,9 +39,9 @@ func (s *Server) Close(ctx context.Context) error {
 	return nil
 }
 
-// janitor closes connections that were idle for connections.max.idle.ms. A connection that waits for a response is not
+// closeIdleLoop closes connections that were idle for connections.max.idle.ms. A connection that waits for a response is not
 // idle, nor one whose response is being written: progressConn limits that time.
-func (s *Server) janitor() {
+func (s *Server) closeIdleLoop() {
 	for {
 		idle := s.limits.Load().idle
 		t := time.NewTimer(min(max(idle/4, 10*time.Millisecond), 10*time.Second))

@@ -32,7 +32,7 @@ type Conn struct {
 	listener  string
 	principal string         // set by the reader, before requests that depend on it
 	quota     *listenerQuota // the listener's quota that counts this connection
-	shed      bool           // selected by Server.shed; guarded by Server.mu
+	shed      bool           // selected by Server.selectExcess; guarded by Server.mu
 	ctx       context.Context
 	cancel    context.CancelFunc
 	replies   replyQueue
@@ -55,7 +55,7 @@ type Conn struct {
 	loginBytes int         // what it has been charged before its login, see budget_login.go; used only by the reader
 	refused    bool        // a login has failed; used only by the reader
 
-	ofNode     atomic.Bool            // another node has the other end
+	ofNode     atomic.Bool            // the peer is another node
 	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
 	mutedAs    atomic.Pointer[string] // the principal at that time
 	writes     int                    // only for the goroutine that has the right to write
@@ -133,12 +133,12 @@ func (c *Conn) start() {
 
 // read runs the reader until it is suspended or has ended.
 func (c *Conn) read() {
-	err := c.requests()
+	err := c.serveRequests()
 	for err == errNoRequest {
 		if c.suspend() {
 			return
 		}
-		err = c.requests()
+		err = c.serveRequests()
 	}
 	c.frames.Close()
 	c.end(err)
@@ -159,9 +159,9 @@ func (c *Conn) end(err error) {
 	c.server.wg.Done()
 }
 
-// requests reads frames, calls their handlers in order, and writes the finished responses before it waits for more frames.
+// serveRequests reads frames, calls their handlers in order, and writes the finished responses before it waits for more frames.
 // It returns at the first error, or nil when the server shuts down.
-func (c *Conn) requests() error {
+func (c *Conn) serveRequests() error {
 	frames := c.frames
 	for {
 		if c.loginBytes > 0 && !c.mustLogIn() {
@@ -187,7 +187,7 @@ func (c *Conn) requests() error {
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
 			// frame.
-			c.deadline(l.idle)
+			c.setReadTimeout(l.idle)
 		}
 		if c.draining.Load() {
 			return nil
@@ -203,9 +203,9 @@ func (c *Conn) requests() error {
 	}
 }
 
-// deadline has reads fail once patience has passed. Only the reader calls it, and it sets or clears the deadline before
+// setReadTimeout makes reads fail after the given time. Only the reader calls it, and it sets or clears the deadline before
 // each wait for the client.
-func (c *Conn) deadline(patience time.Duration) { c.setDeadline(time.Now().Add(patience)) }
+func (c *Conn) setReadTimeout(patience time.Duration) { c.setDeadline(time.Now().Add(patience)) }
 
 func (c *Conn) clearDeadline() {
 	if c.timed {

@@ -37,10 +37,10 @@ var (
 	errLoginFailed = errors.New("login failed")
 )
 
-// againAfter is the shortest time between two logins of one connection, as in Kafka.
-const againAfter = time.Second
+// minReauthInterval is the shortest time between two logins of one connection, as in Kafka.
+const minReauthInterval = time.Second
 
-// loginState is where a connection stands that must log in. It belongs to the reader.
+// loginState is the progress of a connection's SASL login. It belongs to the reader.
 type loginState struct {
 	rules     Login
 	mechanism string
@@ -53,7 +53,7 @@ type loginState struct {
 	expires   time.Time   // of the session; zero: never
 }
 
-// admit checks whether a request may be served now. Only a login may come before the end of one (KIP-43, KIP-368).
+// admit checks whether a request may be served now. Until a login is complete, only its own requests are allowed (KIP-43, KIP-368).
 func (l *loginState) admit(key int16) error {
 	switch {
 	case l.exchange != nil:
@@ -70,12 +70,12 @@ func (l *loginState) admit(key int16) error {
 	return nil
 }
 
-// BeginLogin begins a login, or one after another, and returns the mechanisms that there are. With raw the client sends its messages as
+// BeginLogin begins a first login or a re-authentication, and returns the enabled mechanisms. With raw the client sends its messages as
 // they are, in place of requests. Only for the handler of SaslHandshake, before it returns.
 func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err error) {
 	l := c.login
 	now := time.Now()
-	if l == nil || l.exchange != nil || l.done && now.Sub(l.began) < againAfter {
+	if l == nil || l.exchange != nil || l.done && now.Sub(l.began) < minReauthInterval {
 		return nil, ErrNoLogin
 	}
 	if rules := c.server.login(c.listener); rules != nil { // a password may have been changed since the last login
@@ -162,12 +162,12 @@ func (c *Conn) Mechanism() string {
 func (r *Request) ReplyRefused(resp kmsg.Response) {
 	r.Conn.server.stats.FailedLogins.Add(1)
 	c := r.Conn
-	c.punish()
+	c.delayAfterFailedLogin()
 	r.Reply(resp)
 }
 
-// punish has the client wait. The connection ends when its handler returns.
-func (c *Conn) punish() {
+// delayAfterFailedLogin makes the client wait. The connection ends when its handler returns.
+func (c *Conn) delayAfterFailedLogin() {
 	t := time.NewTimer(c.server.limits.Load().failedLoginDelay)
 	defer t.Stop()
 	select {
@@ -182,7 +182,7 @@ func (c *Conn) loginMessage(frame *wire.Frame) error {
 	r := &Request{Conn: c, frame: *frame, slot: c.replies.add(false)}
 	answer, _, err := c.ContinueLogin(slices.Clone(r.frame.Bytes))
 	if err != nil {
-		c.punish()
+		c.delayAfterFailedLogin()
 		r.Drop()
 		return errLoginFailed
 	}

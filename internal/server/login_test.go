@@ -42,11 +42,11 @@ func TestLoginAgainAfter(t *testing.T) {
 	if err := login(); err != nil || c.Principal() != "User:alice" {
 		t.Fatalf("%v, principal %s", err, c.Principal())
 	}
-	c.login.began = time.Now().Add(againAfter / 2)
+	c.login.began = time.Now().Add(minReauthInterval / 2)
 	if err := login(); !errors.Is(err, ErrNoLogin) {
 		t.Errorf("a login soon after another: %v", err)
 	}
-	c.login.began = time.Now().Add(-againAfter)
+	c.login.began = time.Now().Add(-minReauthInterval)
 	if _, err := c.BeginLogin(sasl.ScramSHA256, false); !errors.Is(err, ErrMechanism) {
 		t.Errorf("a login with another mechanism: %v", err)
 	}
@@ -56,7 +56,7 @@ func TestLoginAgainAfter(t *testing.T) {
 	if len(results) != 3 || results[0].Again || results[1].Err == nil || results[2] != (LoginResult{Mechanism: sasl.Plain, Claimed: "alice", Again: true}) {
 		t.Errorf("reported %+v, want a first login, a failed one and a repeated one", results)
 	}
-	rules, c.login.began = nobody{}, time.Now().Add(-againAfter)
+	rules, c.login.began = nobody{}, time.Now().Add(-minReauthInterval)
 	if err := login(); !errors.Is(err, ErrMechanism) {
 		t.Errorf("a login with a mechanism that has been switched off: %v", err)
 	}

@@ -56,20 +56,20 @@ func (c *Conn) waitMuted() bool {
 	}
 }
 
-// work measures how long a request takes until it is answered, or until its handler returns and it waits for others. nil measures nothing.
-type work struct {
+// workTimer measures how long a request takes until it is answered, or until its handler returns and it waits for others. nil measures nothing.
+type workTimer struct {
 	began time.Time
-	took  atomic.Int64 // nanoseconds; 0: it goes on
+	took  atomic.Int64 // nanoseconds; 0: still running
 }
 
-func (c *Conn) startWork() *work {
+func (c *Conn) startWork() *workTimer {
 	if q := c.server.quota; q == nil || !q.IsOn() {
 		return nil
 	}
-	return &work{began: time.Now()}
+	return &workTimer{began: time.Now()}
 }
 
-func (w *work) end() {
+func (w *workTimer) end() {
 	if w != nil {
 		w.took.CompareAndSwap(0, max(int64(time.Since(w.began)), 1))
 	}

@@ -26,7 +26,7 @@ type poller struct {
 	descriptors map[*Conn]int32 // the reverse
 }
 
-// add has the reader of a connection resumed when its socket is readable. It returns false if that is not possible.
+// add arranges to resume the reader of a connection when its socket is readable. It returns false if that is not possible.
 func (p *poller) add(c *Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,7 +1,7 @@
 package server
 
 // A client often sends several requests at once. Their handler may postpone a part of its work until the reader has seen them
-// all, and then do it once. Nothing waits for more requests: only those count that are in memory already.
+// all, and then do it once. Nothing waits for more requests: only those that are already in memory count.
 
 // MayPostpone reports whether the handler may call Postpone, and whether that can be of use.
 func (r *Request) MayPostpone() bool {

@@ -25,7 +25,7 @@ type Request struct {
 	pooled bool
 	began  time.Duration // see Server.count
 	slot   slotID        // its position in the order of responses
-	work   *work         // nil: its time is not measured
+	work   *workTimer    // nil: its time is not measured
 	// Amend completes the response before Reply sends it; nil: nothing is missing.
 	Amend func(kmsg.Response)
 	// Observe is called once when the request ends, also if its client is gone: with the complete response, or with nil if there is

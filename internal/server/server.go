@@ -31,7 +31,8 @@ type Options struct {
 	Login func(listener string) Login
 	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must not block, and may be nil.
 	OnLogin func(*Conn, LoginResult)
-	// Authorize decides, before its function, what is left of a request. If nothing is, it ends the request and returns false. nil:
+	// Authorize runs before the handler, and removes the parts of a request that are denied. If all are denied, it ends the request and
+	// returns false. nil:
 	// everybody may do everything.
 	Authorize func(*Request) bool
 	// Quota limits the time that the server works for a client. nil: there is no limit.
@@ -68,18 +69,18 @@ type Server struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // readers, the janitor, and tasks of [Server.Start]
+	wg     sync.WaitGroup // readers, closeIdleLoop, and tasks of [Server.Start]
 
-	mu             sync.Mutex
-	closing        bool
-	janitorStarted bool                    // the janitor was started
-	listeners      map[net.Listener]string // names of the open listeners
-	conns          map[*Conn]struct{}
-	quotas         *connQuotas
-	room           chan struct{} // closed to wake the callers of await; nil if there are none
-	ipQuotaVersion int           // number of calls of SetIPQuotas
-	shedding       int           // connections that shed has selected and that have not ended yet
-	workers        workers
+	mu              sync.Mutex
+	closing         bool
+	idleLoopStarted bool                    // closeIdleLoop was started
+	listeners       map[net.Listener]string // names of the open listeners
+	conns           map[*Conn]struct{}
+	quotas          *connQuotas
+	room            chan struct{} // closed to wake the callers of awaitRoom; nil if there are none
+	ipQuotaVersion  int           // number of calls of SetIPQuotas
+	shedding        int           // connections that selectExcess has selected and that have not ended yet
+	workers         workers
 }
 
 // limits are the current connection settings. A change of the configuration replaces them.

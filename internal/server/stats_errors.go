@@ -12,7 +12,7 @@ import (
 	"gregor/internal/wire"
 )
 
-// countedCodes is more than the protocol has. A higher code counts as UNKNOWN_SERVER_ERROR.
+// countedCodes is above the highest error code of the protocol. A higher code counts as UNKNOWN_SERVER_ERROR.
 const countedCodes = 256
 
 // ErrorCounts counts the error codes in the responses of one API: of the whole response, and of each topic, partition or group in it.
@@ -75,7 +75,8 @@ func (e *ErrorCounts) addFetch(resp *wire.FetchResponse) {
 	}
 }
 
-// codeFields says where a type has error codes. With it the responses of all other APIs are counted, and no handler can forget to.
+// codeFields says where a type has error codes. It is used to count the errors of all other APIs centrally, so that no handler can
+// forget that.
 type codeFields struct {
 	codes  []int // indexes of the fields that are error codes
 	nested []nestedCodes

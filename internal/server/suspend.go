@@ -24,7 +24,7 @@ var errNoRequest = errors.New("no request has arrived")
 // pace tells whether a connection is busy. Its times count from Server.began.
 type pace struct {
 	waits   int           // how often bytes have arrived since the last pause, up to busyWaits
-	arrived time.Duration // when they did last
+	arrived time.Duration // when bytes last arrived
 	renewAt time.Duration // from when the read deadline that notices a pause must be set again
 }
 
@@ -52,7 +52,7 @@ func (c *Conn) awaitRequest() error {
 	if !c.pace.isBusy() {
 		c.clearDeadline()
 	} else if c.pace.arrived >= c.pace.renewAt {
-		c.deadline(2 * pauseAfter)
+		c.setReadTimeout(2 * pauseAfter)
 		c.pace.renewAt = c.pace.arrived + pauseAfter
 	}
 	c.socket.setWaiting(c.pace.isBusy())

@@ -16,7 +16,7 @@ type Fetch struct {
 	Exact                 bool // no more than MaxRecords (KIP-1206)
 	// Check returns an error for a partition that the consumer may not read.
 	Check func(TopicPartition) error
-	// Access is comparable, and changes with the consumer's permissions. Then the partitions without news are checked too.
+	// Access is comparable, and changes with the consumer's permissions. Then the partitions without changes are checked too.
 	Access any
 }
 
@@ -116,7 +116,7 @@ func (q *poll) end() {
 	for _, v := range q.visits {
 		v.p.unwatch(q.wake)
 	}
-	q.quieten()
+	q.skipQuietSources()
 }
 
 // ready returns the partitions that can serve this session, and those that have failed.

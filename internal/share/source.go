@@ -82,8 +82,8 @@ func (src *source) forget() {
 	src.forgotten = true
 }
 
-// quieten leaves the sources of a fetch that has ended out of the next ones, if they have had nothing for a while.
-func (q *poll) quieten() {
+// skipQuietSources leaves the sources of a fetch that has ended out of the next ones, if they have had nothing for a while.
+func (q *poll) skipQuietSources() {
 	drained := slices.DeleteFunc(q.countEmpty(), func(v visit) bool { return !v.p.isDrained() })
 	if len(drained) == 0 {
 		return

@@ -82,7 +82,7 @@ func setLength(b []byte) []byte {
 func (l *loop) emit(a outgoing) {
 	a.zxid = l.tree.Zxid()
 	if a.zxid <= l.durable {
-		l.let(a, time.Now())
+		l.sendAnswer(a, time.Now())
 		return
 	}
 	if !a.watch {
@@ -100,7 +100,7 @@ func (l *loop) release() {
 	for ; n < len(l.held) && l.held[n].zxid <= l.durable; n++ {
 		a := &l.held[n]
 		a.c.heldBytes -= len(a.b)
-		l.let(*a, now)
+		l.sendAnswer(*a, now)
 		if len(a.c.deferred) > 0 {
 			l.resumes = append(l.resumes, a.c)
 		}
@@ -117,8 +117,8 @@ func (l *loop) release() {
 	l.resumes = l.resumes[:0]
 }
 
-// let passes an answer to its connection.
-func (l *loop) let(a outgoing, now time.Time) {
+// sendAnswer passes an answer to its connection.
+func (l *loop) sendAnswer(a outgoing, now time.Time) {
 	a.c.send(a.b)
 	a.c.stats.sent++
 	l.s.counters.sent.Add(1)
@@ -127,7 +127,7 @@ func (l *loop) let(a outgoing, now time.Time) {
 	if a.watch {
 		return
 	}
-	l.s.gate.leave(a.c.pass, a.size)
+	l.s.limiter.leave(a.c.limit, a.size)
 	ms := now.Sub(a.at).Milliseconds()
 	l.latency.add(ms)
 	a.c.stats.answered(a.op, a.cxid, a.zxid, now.UnixMilli(), ms)

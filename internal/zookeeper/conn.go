@@ -45,7 +45,7 @@ type conn struct {
 	net    net.Conn
 	remote netip.AddrPort
 	number uint64
-	pass   *pass
+	limit  *connLimit
 	since  time.Time
 
 	subject string // of the client's certificate; the reader sets it before the first request
@@ -81,7 +81,7 @@ type request struct {
 }
 
 func newConn(s *Server, nc net.Conn, number uint64) *conn {
-	c := &conn{s: s, net: nc, number: number, pass: newPass(), since: time.Now(), flushed: make(chan struct{})}
+	c := &conn{s: s, net: nc, number: number, limit: newConnLimit(), since: time.Now(), flushed: make(chan struct{})}
 	if a, ok := nc.RemoteAddr().(*net.TCPAddr); ok {
 		ap := a.AddrPort()
 		c.remote = netip.AddrPortFrom(ap.Addr().Unmap().WithZone(""), ap.Port())
@@ -158,7 +158,7 @@ func (c *conn) readAll() error {
 		c.received.Add(1)
 		c.s.counters.received.Add(1)
 		c.s.counters.receivedBytes.Add(int64(4 + len(frame)))
-		if !c.s.gate.enter(c.pass, len(frame)) {
+		if !c.s.limiter.enter(c.limit, len(frame)) {
 			return nil
 		}
 		if !c.s.post(event{kind: kind, c: c, frame: frame, at: time.Now()}) {
@@ -226,7 +226,7 @@ func (c *conn) send(b []byte) {
 func (c *conn) startWriter() {
 	if !c.writing {
 		c.writing = true
-		c.s.goes.Go(c.write)
+		c.s.goroutines.Go(c.write)
 	}
 }
 
@@ -250,7 +250,7 @@ func (c *conn) stall() bool {
 
 // finish closes the connection when everything is written.
 func (c *conn) finish() {
-	c.s.gate.close(c.pass)
+	c.s.limiter.close(c.limit)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.dead || c.ending {
@@ -263,7 +263,7 @@ func (c *conn) finish() {
 
 // close closes the connection at once.
 func (c *conn) close() {
-	c.s.gate.close(c.pass)
+	c.s.limiter.close(c.limit)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.dead {

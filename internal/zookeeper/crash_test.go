@@ -142,7 +142,7 @@ func TestNothingLeavesBeforeTheDisk(t *testing.T) {
 	writer.send(setData("/a", "new"))
 	<-entered
 	reader.send(&proto.GetDataRequest{Path: "/a"})
-	kit.Until(t, "the reader's request is there", func() bool { return ts.gate.waiting() == 2 })
+	kit.Until(t, "the reader's request is there", func() bool { return ts.limiter.waiting() == 2 })
 	if n := ts.counters.sent.Load(); n != 4 { // two sessions, two answers
 		t.Errorf("%d answers have left", n)
 	}

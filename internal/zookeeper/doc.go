@@ -13,7 +13,7 @@
 //	config_java.go                                settings as system properties of Java
 //	hooks.go                                      other ports and files, for a simulation
 //	config_secure.go, secure_conn.go, login.go    TLS, and who a client is
-//	conn.go, handshake.go, gate.go                a connection, and limits for waiting requests
+//	conn.go, handshake.go, limiter.go             a connection, and limits for waiting requests
 //	loop.go, answer.go, expiry.go                 the event loop: requests, answers, session timeouts
 //	load.go, snapshot.go                          the data directory
 //	words.go, mntr.go, stats.go                   four-letter words

@@ -120,14 +120,14 @@ func (l *loop) part(c *conn) {
 		delete(l.sessions, c.session)
 	}
 	for _, r := range c.deferred {
-		l.s.gate.leave(c.pass, len(r.frame))
+		l.s.limiter.leave(c.limit, len(r.frame))
 	}
 	c.deferred = nil
 }
 
 // drop closes a connection without an answer.
 func (l *loop) drop(c *conn, r request) {
-	l.s.gate.leave(c.pass, len(r.frame))
+	l.s.limiter.leave(c.limit, len(r.frame))
 	l.part(c)
 	c.close()
 }

@@ -318,7 +318,7 @@ func TestHostileFrames(t *testing.T) {
 		}
 	}
 	kit.Until(t, "the connections end", func() bool { return len(ts.connections()) == 2 })
-	kit.Until(t, "no request waits", func() bool { return ts.gate.waiting() == 0 }) // a request counts until after its answer is sent
+	kit.Until(t, "no request waits", func() bool { return ts.limiter.waiting() == 0 }) // a request counts until after its answer is sent
 }
 
 // TestConnectionsOfOneAddress refuses more connections than are allowed, and takes new ones when old ones end.
@@ -336,23 +336,23 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 
 // TestGlobalLimit holds readers back while many requests wait, and lets each client come in with one.
 func TestGlobalLimit(t *testing.T) {
-	g := newGate(32, 1000)
-	a, b := newPass(), newPass()
+	g := newRequestLimiter(32, 1000)
+	a, b := newConnLimit(), newConnLimit()
 	for range 16 {
 		g.enter(a, 1)
 	}
 	for range 16 {
 		g.enter(b, 1)
 	}
-	entered := make(chan *pass, 10)
-	for _, p := range []*pass{a, b} {
+	entered := make(chan *connLimit, 10)
+	for _, p := range []*connLimit{a, b} {
 		go func() {
 			if g.enter(p, 1) {
 				entered <- p
 			}
 		}()
 	}
-	if c := newPass(); !g.enter(c, 5000) { // one request always, whatever its size
+	if c := newConnLimit(); !g.enter(c, 5000) { // one request always, whatever its size
 		t.Error("kept out")
 	} else {
 		g.leave(c, 5000)

@@ -60,7 +60,7 @@ type loop struct {
 	chunk              []byte
 	sinceSnapshot      int
 	bytesSinceSnapshot int64
-	doomed             []string // nodes to delete, see expireNodes
+	nodesToDelete      []string // nodes to delete, see expireNodes
 }
 
 func hexOf(n int64) string { return fmt.Sprintf("0x%x", uint64(n)) }
@@ -78,7 +78,7 @@ func (l *loop) run() {
 	defer nodes.Stop()
 	for {
 		var more <-chan time.Time
-		if len(l.doomed) > 0 {
+		if len(l.nodesToDelete) > 0 {
 			more = time.After(0)
 		}
 		select {
@@ -91,7 +91,7 @@ func (l *loop) run() {
 			l.expireSessions()
 			tick.Reset(time.Duration(l.expiry.next-l.nowMs()) * time.Millisecond)
 		case <-nodes.C:
-			l.doomed = l.tree.Expired(l.wallMs(), l.s.config.ContainerUnused.Milliseconds())
+			l.nodesToDelete = l.tree.Expired(l.wallMs(), l.s.config.ContainerUnused.Milliseconds())
 		case <-more:
 			l.expireNodes()
 		case <-l.wanted():
@@ -144,7 +144,7 @@ func (l *loop) handle(e event) {
 	}
 	switch {
 	case c.gone:
-		l.s.gate.leave(c.pass, len(r.frame))
+		l.s.limiter.leave(c.limit, len(r.frame))
 	case e.kind == evConnect:
 		l.connect(c, r)
 	default:
@@ -260,8 +260,8 @@ func (l *loop) commit(h proto.TxnHeader, txn proto.Txn) tree.Result {
 
 // expireNodes deletes some of the empty containers and expired nodes.
 func (l *loop) expireNodes() {
-	for range min(len(l.doomed), 100) {
-		l.commit(l.tree.Decide(&proto.DeleteContainerRequest{Path: l.doomed[0]}, tree.Origin{TimeMs: l.wallMs()}))
-		l.doomed = l.doomed[1:]
+	for range min(len(l.nodesToDelete), 100) {
+		l.commit(l.tree.Decide(&proto.DeleteContainerRequest{Path: l.nodesToDelete[0]}, tree.Origin{TimeMs: l.wallMs()}))
+		l.nodesToDelete = l.nodesToDelete[1:]
 	}
 }

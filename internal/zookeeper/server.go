@@ -36,7 +36,7 @@ type Server struct {
 	ports        []*port
 	users        *users // nil: nobody can log in with SASL
 	refused      refusals
-	gate         *gate
+	limiter      *requestLimiter
 	inbox        chan event
 	durable      atomic.Int64  // last transaction on disk
 	synced       chan struct{} // has room for one signal: durable has grown
@@ -47,7 +47,7 @@ type Server struct {
 	overLimit    health.Recent // connections that were refused
 	certificates *tls.Monitor
 	started      time.Time
-	goes         sync.WaitGroup // all goroutines except the one that stops the server
+	goroutines   sync.WaitGroup // all goroutines except the one that stops the server
 
 	mu      sync.Mutex
 	err     error              // why the server stops; nil after Close
@@ -78,7 +78,7 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	s.certificates = tls.NewMonitor(log)
 	s.problems.Watch(s.certificates.ReportProblems)
 	s.problems.Watch(s.overLimit.Report)
-	s.gate = newGate(s.config.OutstandingLimit, waitingBytes)
+	s.limiter = newRequestLimiter(s.config.OutstandingLimit, waitingBytes)
 	for _, w := range c.Warnings {
 		log.Warn(w)
 	}
@@ -116,7 +116,7 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	}
 	s.certificates.Start()
 	if s.config.PurgeInterval > 0 {
-		s.goes.Go(func() { s.purge(store) })
+		s.goroutines.Go(func() { s.purge(store) })
 	}
 	go s.serve(l, accepting)
 	return s, nil
@@ -171,7 +171,7 @@ func (s *Server) serve(l *loop, accepting *sync.WaitGroup) {
 	for _, c := range s.connections() {
 		c.close()
 	}
-	s.goes.Wait()
+	s.goroutines.Wait()
 	// Do not write a snapshot: that takes seconds for a large tree, and the next start can read the log as quickly.
 	err := s.reason()
 	closeErr := l.store.Close()
@@ -214,12 +214,12 @@ func (s *Server) accept(p *port) {
 			}
 			continue
 		}
-		s.welcome(p.secured(nc))
+		s.admitConn(p.secured(nc))
 	}
 }
 
-// welcome passes a new connection to the event loop, unless the server or its address has too many.
-func (s *Server) welcome(nc net.Conn) {
+// admitConn passes a new connection to the event loop, unless the server or its address has too many.
+func (s *Server) admitConn(nc net.Conn) {
 	s.mu.Lock()
 	s.number++
 	c := newConn(s, nc, s.number)
@@ -247,7 +247,7 @@ func (s *Server) welcome(nc net.Conn) {
 	s.open[c] = struct{}{}
 	s.mu.Unlock()
 	s.post(event{kind: evOpened, c: c})
-	s.goes.Go(c.read)
+	s.goroutines.Go(c.read)
 }
 
 // dropped removes a closed connection.

@@ -41,7 +41,7 @@ func (l *loop) startSnapshot() {
 	sn.want <- struct{}{}
 	l.snapshot = sn
 	l.chunk = appendSnapshotHead(nil, snap)
-	l.s.goes.Go(func() {
+	l.s.goroutines.Go(func() {
 		began := time.Now()
 		err := sn.run(w, l.s.quit)
 		l.s.problems.Track(health.ZooKeeperStorageFaulty, "snapshots", err)

@@ -93,7 +93,7 @@ func (l *loop) server(b *strings.Builder) {
 	s := &l.s.counters
 	fmt.Fprintf(b, "Latency min/avg/max: %d/%s/%d\n", l.latency.least(), javaDouble(l.latency.average()), l.latency.max)
 	fmt.Fprintf(b, "Received: %d\nSent: %d\nConnections: %d\n", s.received.Load(), s.sent.Load(), len(l.conns))
-	fmt.Fprintf(b, "Outstanding: %d\nZxid: %s\nMode: standalone\nNode count: %d\n", l.s.gate.waiting(), hexOf(l.tree.Zxid()), l.nodeCount())
+	fmt.Fprintf(b, "Outstanding: %d\nZxid: %s\nMode: standalone\nNode count: %d\n", l.s.limiter.waiting(), hexOf(l.tree.Zxid()), l.nodeCount())
 }
 
 // nodeCount counts the root twice, like ZooKeeper, which has it under two names.
@@ -115,7 +115,7 @@ func (l *loop) describe(c *conn, asking, brief bool) string {
 	if asking {
 		reads = 0
 	}
-	fmt.Fprintf(&b, " %s[%d](queued=%d,recved=%d,sent=%d", c, reads, l.s.gate.waitingOf(c.pass), c.received.Load(), st.sent)
+	fmt.Fprintf(&b, " %s[%d](queued=%d,recved=%d,sent=%d", c, reads, l.s.limiter.waitingOf(c.limit), c.received.Load(), st.sent)
 	if !brief && c.session != 0 {
 		fmt.Fprintf(&b, ",sid=%s,lop=%s,est=%d,to=%d", hexOf(c.session), st.lastOp, c.since.UnixMilli(), c.timeoutMs)
 		if st.lastCxid >= 0 {

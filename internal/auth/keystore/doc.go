@@ -3,7 +3,7 @@
 //
 // [Store.Keys] gives the private keys with their chains, and [Store.Trusted] the certificates to trust. Neither returns an empty store
 // without an error, so a caller cannot mistake it for a store that was not set. Entries that cannot be used are left out with a warning,
-// if that only keeps peers out. The caller shows the warnings.
+// if the only effect is that peers are refused. The caller shows the warnings.
 //
 // The formats are read here because no Go library tells what Java's verdict depends on: the attributes of PKCS12 bags, several keys in a
 // store, passwords in UTF-16, BER, and JCEKS. testdata/verdicts.tsv has that verdict for each file of the corpus.
@@ -16,7 +16,7 @@
 //	jks.go          JKS and JCEKS; sealed.go skips the secret keys of JCEKS
 //	pkcs12.go       PKCS12; bags.go makes its entries; mac.go checks its integrity; ber.go turns BER into DER
 //	pem.go          blocks in PEM text; pementries.go makes entries of them
-//	password.go     the ways in which a password may have been meant
+//	password.go     the possible encodings of a password
 //	encryption.go   encryption with a password; kdf.go derives its keys; rc2.go is its oldest cipher
 //	privatekey.go   private keys, and which of them TLS can use
 //	certificate.go  certificates and their chains

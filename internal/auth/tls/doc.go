@@ -18,7 +18,7 @@
 //	revocation.go   revoked certificates, also of open connections
 //	path.go         chains that Java accepts and Go does not, and why a chain is refused
 //	usage.go        what a certificate is for; constraints.go: which names an authority may vouch for
-//	explain.go      why a handshake has failed, in plain words; warnings.go: what is wrong, but usable
+//	explain.go      why a handshake has failed, in plain words; warnings.go: settings that work but are doubtful
 //	expiry.go       the certificates whose expiry matters; monitor.go: the problems of all servers and clients of a process
 //	dn.go           distinguished names; principal.go: the user of a certificate
 package tls

@@ -1,10 +1,10 @@
 // Package auto balances a cluster without an operator, if balance.auto.enable is set: it fills new brokers, relieves disks that are
 // nearly full, and replaces the replicas of a dead broker. Package policy decides, and package run moves.
 //
-// Every broker follows the metadata, and one acts: the active controller, or the broker with the lowest id if the controllers are no
+// Every broker follows the metadata, and one acts: the active controller, or the broker with the lowest id if the controllers are not
 // brokers. Such a controller passes the settings of its file on (config.ControllerBalancingKey). The broker that acts is a client of
 // all brokers on the listener between them, so its requests are authorized and audited as any others.
-// For a moment two brokers may both take themselves for responsible. That is as safe as two operators who run gregor balance at once.
+// For a moment two brokers may both consider themselves responsible. That is as safe as two operators who run gregor balance at once.
 //
 // While the mode is off a Balancer has no goroutine and no connection. The caller must Close it.
 //

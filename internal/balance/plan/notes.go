@@ -192,7 +192,7 @@ func (m *model) noteOnDisks() string {
 func (m *model) noteOnTopics() string {
 	var names []string
 	for i, t := range m.topics {
-		if t.lopsided {
+		if t.wasUneven {
 			names = append(names, m.cluster.Topics[i].Name)
 		}
 	}

@@ -16,7 +16,7 @@ type topic struct {
 
 	replicas    float64   // those that are shared among the open brokers
 	parts       []float64 // each broker's part of them; nil if it is not selected
-	lopsided    bool      // a broker had much more or less than its share at the beginning of the round
+	wasUneven   bool      // a broker had much more or less than its share at the beginning of the round
 	unevenPrice float64   // the bytes that are worth copying to have one replica fewer beyond a rounded share
 
 	keepsRule bool // topicPenalty has found nothing, and neither the replicas nor the bands have changed since
@@ -46,8 +46,8 @@ func (m *model) setTopicShares() {
 		}
 		t.unevenPrice = math.Round(bytes / float64(t.endPartition-t.firstPartition) / 8)
 		t.keepsRule = false
-		t.lopsided = false // so that topicPenalty measures by the wide band
-		t.lopsided = m.topicPenalty(t) > 0
+		t.wasUneven = false // so that topicPenalty measures by the wide band
+		t.wasUneven = m.topicPenalty(t) > 0
 	}
 }
 
@@ -93,7 +93,7 @@ func (t *topic) evenGauge(b *broker, count int) gauge {
 // The band of a topic that is not lopsided includes what Kafka's placement makes of a new topic. That goes round the brokers, and
 // each full round gives a broker as many replicas as a partition has. The last round is cut short, so some get that many more.
 func (t *topic) ruleGauge(g gauge) gauge {
-	if !t.lopsided {
+	if !t.wasUneven {
 		factor := float64(t.factor)
 		g.low = min(g.low-1, factor*math.Floor(g.low/factor))
 		g.high = max(g.high+1, factor*math.Ceil(g.high/factor))

@@ -1,9 +1,9 @@
 // Package run looks at a cluster and carries a goal out, only through Kafka's APIs. So it also works on Apache Kafka.
 //
-// A run plans once, and checks each move against a fresh look before it starts it. When the moves are over it looks at the whole
-// cluster, and plans again if something has happened. It keeps its state in the cluster, as marks among the dynamic settings of all
-// brokers, so any process can go on with it or cancel it. It never changes a reassignment, a throttle entry or a lower rate of
-// somebody else, and it neither starts nor cancels a move if that would leave fewer replicas in sync.
+// A run plans once, and checks each move against the current state of the cluster before it starts it. When the moves are over it
+// looks at the whole cluster, and plans again if something has happened. It keeps its state in the cluster, as marks among the dynamic
+// settings of all brokers, so any process can go on with it or cancel it. It never changes a reassignment, a throttle entry or a lower
+// rate of somebody else, and it neither starts nor cancels a move if that would leave fewer replicas in sync.
 //
 // The API:
 //

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OnNewTopics needs Create on the cluster or on each topic. Who may not describe the configurations of a new topic is not told them.
+// OnNewTopics needs Create on the cluster or on each topic. The response has the configurations of a new topic only if the client may
+// describe them.
 func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.CreateTopicsRequest)
 	var denied []kmsg.CreateTopicsRequestTopic
@@ -46,7 +47,7 @@ func isRestore(t *kmsg.CreateTopicsRequestTopic) bool {
 	return slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
 }
 
-// OnOldTopics needs Delete on the cluster or on each topic. Who may not describe a topic does not learn which name an id has.
+// OnOldTopics needs Delete on the cluster or on each topic. A client that may not describe a topic does not learn the name for its id.
 func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DeleteTopicsRequest)
 	if c.SeesCluster(toDelete) {
@@ -64,7 +65,7 @@ func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 		switch {
 		case c.May(toDelete, topics, *name):
 			return true
-		case image.Topic(*name) == nil && c.Sees(toDescribe, topics, *name): // who may describe a topic may know that it does not exist
+		case image.Topic(*name) == nil && c.Sees(toDescribe, topics, *name): // a client that may describe a topic may know that it does not exist
 			return deny(name, [16]byte{}, kerr.UnknownTopicOrPartition)
 		}
 		return deny(name, [16]byte{}, kerr.TopicAuthorizationFailed)

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Rule decides what is left of a request. With a refusal nothing is left, and that is the answer. Otherwise the rule has taken out of the
-// request what the client may not use, and amend, if it is not nil, says so in the answer.
+// Rule authorizes a request. If it returns a refusal, that is the response to the whole request. Otherwise it has removed the denied
+// parts from the request, and amend, unless it is nil, adds their errors to the response.
 type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response))
 
 // Node is what the rules need of the node that serves a request.
@@ -72,8 +72,9 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 	return false
 }
 
-// isBroker reports whether the client has ClusterAction, which is all that brokers need for what else they do together. It takes an ACL
-// that allows it: where everybody may use a cluster without ACLs, the ACLs of a topic would otherwise protect nothing.
+// isBroker reports whether the client has ClusterAction, the only permission that brokers need for their other requests to each other.
+// An ACL must allow it explicitly: where everybody may use a cluster without ACLs, the ACLs of a topic would otherwise protect
+// nothing.
 func (c Caller) isBroker() bool {
 	return c.Authorizer.Authorize(c.Client, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allows()
 }
@@ -107,7 +108,7 @@ func (c Caller) Operations(possible int32, kind kmsg.ACLResourceType, name strin
 	return allowed
 }
 
-// ClusterOperations is Operations on the cluster. Who may not describe it is told nothing.
+// ClusterOperations is Operations on the cluster. A client that may not describe the cluster gets no operations.
 func (c Caller) ClusterOperations() int32 {
 	if !c.MayCluster(kmsg.ACLOperationDescribe) {
 		return 0

@@ -92,7 +92,7 @@ func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 	return refusal(req, err)
 }
 
-// Denial is Kafka's text for an error. That of kerr is made for other places.
+// Denial is Kafka's text for an error. The text of package kerr does not fit here.
 func Denial(err *kerr.Error) string {
 	switch err {
 	case kerr.TopicAuthorizationFailed:

@@ -44,8 +44,8 @@ func (c *Cache) View(image *metadata.Image, listener string, version int16) View
 	return View{image, a, topics}
 }
 
-// mostlyOutdated reports whether most of what is kept belongs to topics that have changed or were deleted. Starting again then costs
-// less than those have cost.
+// mostlyOutdated reports whether most of what is kept belongs to topics that have changed or were deleted. Then refilling the cache
+// costs less than encoding the outdated entries did.
 func (e *encodedTopics) mostlyOutdated(image *metadata.Image) bool {
 	return e.partitions.Load() > 2*int64(image.NumPartitions())
 }

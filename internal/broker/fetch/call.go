@@ -94,7 +94,7 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 }
 
 // readFirst reads when the request arrives.
-func (c *Call) readFirst(body *kmsg.FetchRequest) reading {
+func (c *Call) readFirst(body *kmsg.FetchRequest) readResult {
 	if c.session != nil {
 		return c.readSession()
 	}

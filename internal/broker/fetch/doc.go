@@ -1,5 +1,6 @@
 // Package fetch answers Fetch requests from the replicas of a broker, with sessions and long polls. It knows no socket and starts no
-// goroutine. Connections, workers, timers and chance come to it through [Request] and [Options], so the simulation runs it as it is.
+// goroutine. Connections, workers, timers and random numbers come to it through [Request] and [Options], so the simulation runs it as
+// it is.
 //
 //	service.go           Service, its options, and what it needs from a request
 //	call.go              one request: whether it is answered at once, or waits

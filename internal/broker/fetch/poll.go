@@ -8,13 +8,13 @@ import (
 	"gregor/internal/log"
 )
 
-// ending says why a long poll has ended.
-type ending uint8
+// endReason says why a long poll has ended.
+type endReason uint8
 
 const (
-	notEnded   ending = iota
-	woken             // there is something to tell, or the session has ended or has a newer request
-	downloaded        // remote records are worth another read
+	notEnded   endReason = iota
+	woken                // there is something to tell, or the session has ended or has a newer request
+	downloaded           // remote records are worth another read
 	timedOut
 	draining // the server shuts down
 	closed   // the connection has ended, and needs no response
@@ -35,7 +35,7 @@ type poll struct {
 	stopNotify []func() bool // one for each download that it waits for
 
 	mu     sync.Mutex
-	ending ending
+	ending endReason
 	timer  Timer // nil until start
 }
 
@@ -78,7 +78,7 @@ func (p *poll) start(timer Timer) {
 }
 
 // end ends the poll unless it has ended, or is nil.
-func (p *poll) end(why ending) {
+func (p *poll) end(why endReason) {
 	if p == nil {
 		return
 	}
@@ -136,7 +136,7 @@ func (p *poll) unregister() {
 }
 
 // readAgain reads at the end of a long poll.
-func (c *Call) readAgain() reading {
+func (c *Call) readAgain() readResult {
 	if c.session != nil {
 		return c.readSession()
 	}

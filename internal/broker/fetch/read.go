@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// reading is the result of reading all partitions of a request.
-type reading struct {
+// readResult is the result of reading all partitions of a request.
+type readResult struct {
 	answers []wire.FetchPartition // one for each of Call.parts; the caller sends or closes their records
 	ready   bool                  // the response must be sent at once
 	size    int                   // of the records
@@ -23,11 +23,11 @@ type reading struct {
 	movedBack []partitionKey // partitions in which a follower has reported a lower position than before
 }
 
-func (r *reading) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 }
+func (r *readResult) awaitsTier() bool { return len(r.pending) > 0 || r.failed > 0 }
 
 // read reads all partitions within the limits.
-func (c *Call) read() reading {
-	found := reading{answers: c.newAnswers()}
+func (c *Call) read() readResult {
+	found := readResult{answers: c.newAnswers()}
 	for i := range c.parts {
 		p := &c.parts[i]
 		answer := &found.answers[i]
@@ -51,7 +51,7 @@ func (c *Call) read() reading {
 		c.reportAgainElsewhere(found.movedBack)
 	}
 	enough := int64(found.size) >= c.minBytes
-	if found.size == 0 && len(found.pending) > 0 { // a client that asks for no bytes at least wants the remote records too
+	if found.size == 0 && len(found.pending) > 0 { // a client with min.bytes=0 wants the remote records too
 		enough = false
 	}
 	nothingToWaitFor := found.unknown == len(c.parts) && c.skipped == 0
@@ -60,7 +60,7 @@ func (c *Call) read() reading {
 }
 
 // readPart reads one partition, and counts the result in found.
-func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *reading) {
+func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult) {
 	options := p.options
 	options.MaxBytes = min(options.MaxBytes, max(c.maxBytes-found.size, 0))
 	options.AtLeastOne = found.size == 0 // KIP-74

@@ -23,7 +23,7 @@ const maxWaitingPerConnection = 8
 //
 // The request waits no longer than RemoteWait. It waits beyond its own max.wait.ms only for records that are on their way, and only
 // while it has nothing else to send: Kafka answers a fetch of remote records with them, however short its wait.
-func (c *Call) waitForTier(found *reading) {
+func (c *Call) waitForTier(found *readResult) {
 	now := c.service.Now()
 	if c.began == nil {
 		c.began = new(now.Add(-c.waited))

@@ -67,7 +67,7 @@ func (c *Call) countTraffic(answers []wire.FetchPartition) {
 	}
 }
 
-// changedTopics returns the answers that are news to the session, and stores them there.
+// changedTopics returns the answers that have changed since the session's last response, and stores them there.
 func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 	s := c.session
 	s.mu.Lock()

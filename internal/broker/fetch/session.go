@@ -222,8 +222,8 @@ func (s *session) state() SessionState {
 	return SessionState{ID: s.id, Waiting: s.parked != nil, Changed: len(s.changed) + len(s.backlog)}
 }
 
-// isNews reports whether an incremental response must contain an answer. The last stable offset moves only with one of the other two.
-func (p *sessionPartition) isNews(answer *wire.FetchPartition) bool {
+// hasChanges reports whether an incremental response must contain an answer. The last stable offset moves only with one of the other two.
+func (p *sessionPartition) hasChanges(answer *wire.FetchPartition) bool {
 	return !p.offsetsSent ||
 		p.highWatermark != answer.HighWatermark ||
 		p.logStartOffset != answer.LogStartOffset ||
@@ -233,10 +233,10 @@ func (p *sessionPartition) isNews(answer *wire.FetchPartition) bool {
 		answer.PreferredReadReplica >= 0
 }
 
-// noteAnswer stores what an answer says, and reports whether it is news.
+// noteAnswer stores what an answer says, and reports whether it has changes.
 func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
-	isNews = p.isNews(answer)
-	// The first answer after an error is news whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
+	isNews = p.hasChanges(answer)
+	// The first answer after an error counts as changed whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
 	p.offsetsSent = answer.ErrorCode == 0
 	p.highWatermark = answer.HighWatermark
 	p.logStartOffset = answer.LogStartOffset

@@ -148,7 +148,7 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 	return nil
 }
 
-// dropIdleFollowers ends the sessions that followers have left behind: nothing tells of a connection that ends between two long polls.
+// dropIdleFollowers ends the sessions that followers have left behind: the cache is not told when a connection ends between two long polls.
 func (c *sessionCache) dropIdleFollowers(now time.Time) {
 	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed) > maxFollowerIdle }) {
 		if !s.state().Waiting {

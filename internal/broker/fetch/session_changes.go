@@ -10,12 +10,12 @@ import (
 // number of changes, not on the size of the session. Between two reads a partition is in one of three states:
 //
 //   - Changed: the next read visits it.
-//   - Unread: it has records for which a response had no room, and no other news. It waits for its turn in the backlog.
+//   - Unread: it has records for which a response had no room, and no other changes. It waits for its turn in the backlog.
 //   - Idle: a read would tell the sender nothing.
 //
 // A partition leaves the first state only by a read, and is watched from before that read. The result of a read depends on the replica,
 // the position and the sender's view. The replica wakes the session, and the other two arrive with a request, so each of them marks the
-// partition as changed. A read that finds news marks it again, and only a later one finds that they were sent. So nothing is lost if a
+// partition as changed. A read that finds changes marks it again, and only a later one finds that they were sent. So nothing is lost if a
 // request goes on waiting, exceeds its quota or loses its connection.
 //
 // A changed partition needs its watch only while a long poll waits. At other times it gives the watch up when it is woken, so a session

@@ -12,7 +12,7 @@ const minFromBacklog = 16
 
 // readSession reads the changed partitions of the session, and the unread ones whose turn it is. A request waits only after it has read
 // all of them.
-func (c *Call) readSession() reading {
+func (c *Call) readSession() readResult {
 	for wholeBacklog := false; ; wholeBacklog = true {
 		unread := c.gatherChanged(wholeBacklog)
 		c.authorize()
@@ -77,7 +77,7 @@ func (c *Call) addFromSession(p *sessionPartition) {
 }
 
 // keepChanged decides which of the partitions that were read must be read again.
-func (c *Call) keepChanged(found *reading) {
+func (c *Call) keepChanged(found *readResult) {
 	s := c.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,7 +104,7 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 		// The leader may not have taken the position, and a follower of Apache Kafka need not send it again.
 		p.newPosition = true
 		s.markChanged(p)
-	case p.isNews(answer) || in.awaitsTier:
+	case p.hasChanges(answer) || in.awaitsTier:
 		s.markChanged(p)
 	case !in.replica.IsReadable(&in.options):
 	case mayBeFull:

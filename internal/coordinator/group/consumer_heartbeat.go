@@ -32,7 +32,7 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 		return f
 	}
 	if b.epoch < 0 {
-		if f := m.depart(g, b); f != nil {
+		if f := m.leaveEpochGroup(g, b); f != nil {
 			return f
 		}
 		r.MemberID = &b.member
@@ -68,8 +68,8 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 	return nil
 }
 
-func consumerBeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *beat {
-	b := &beat{kind: Consumer, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
+func consumerBeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *memberHeartbeat {
+	b := &memberHeartbeat{kind: Consumer, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
 	if req.Topics != nil {
 		b.owned = assign.Tasks{}
 		for _, t := range req.Topics {

@@ -16,7 +16,7 @@ import (
 // Later heartbeats of the same member wait behind it, and so do all joins and leaves of the group, which must keep their order when a
 // static member is replaced. The jobs of a group run one after the other. Other heartbeats that need no job are answered at once.
 
-// maxHeldHeartbeats limits the heartbeats of one group that wait. Clients send a further one again.
+// maxHeldHeartbeats limits the heartbeats of one group that wait. Further heartbeats are refused, and their clients retry.
 const maxHeldHeartbeats = 10_000
 
 // regexWork is what a machine has to do for regular expressions.
@@ -201,7 +201,7 @@ func (r *resolution) apply(m *Machine) {
 	work := &m.regexWork
 	group := r.heartbeat.request.Group
 	if r.matching.regex == "" && m.resolutionFor(&r.heartbeat) != nil {
-		m.resolveFirst(group) // it has come to need a job meanwhile
+		m.resolveFirst(group) // it needs a job now, although it did not before
 		return
 	}
 	if r.unfinished {

@@ -28,7 +28,7 @@ type matching struct {
 
 	found   *topicList // the same pointer for as long as the names are the same
 	version int64      // the TopicsVersion of found; 0: none, found is what the group had stored
-	scan    *scan      // the unfinished way to a newer version, or nil
+	scan    *scan      // the unfinished scan of a newer version, or nil
 }
 
 // topicList has sorted names.

@@ -44,8 +44,8 @@ func (m *Machine) deleteGroup(id string, work *[]Work) *kerr.Error {
 			return kerr.CoordinatorNotAvailable
 		}
 	}
-	for invited := range g.live.invited {
-		m.uninvite(g, invited)
+	for invited := range g.live.pendingIDs {
+		m.removePendingID(g, invited)
 	}
 	for _, p := range m.places(g, nil) {
 		m.out.Append(offsetTombstone(p.group, p.topic, p.partition))

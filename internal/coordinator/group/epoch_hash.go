@@ -52,7 +52,7 @@ func (h hasher) sum() uint64 {
 	return uint64(h ^ h>>31)
 }
 
-// hash covers what assignsUnlike compares. It leaves out the member's id: the successor of a static member needs no new epoch.
+// hash covers what differsForAssignor compares. It leaves out the member's id: the successor of a static member needs no new epoch.
 func (p *profile) hash() uint64 {
 	h := fnvOffset.add("member", p.regex, orEmpty(p.assignor), p.process)
 	h = h.addNumber(len(p.topics)).add(p.topics...)

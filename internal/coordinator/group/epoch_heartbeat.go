@@ -14,8 +14,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// beat is what the heartbeats of all kinds have in common. The JoinGroup of a classic member of a consumer group is one too.
-type beat struct {
+// memberHeartbeat is what the heartbeats of all kinds have in common. The JoinGroup of a classic member of a consumer group is one too.
+type memberHeartbeat struct {
 	kind          Kind
 	caller        Caller
 	group, member string
@@ -29,7 +29,7 @@ type beat struct {
 }
 
 // check refuses what no group accepts.
-func (b *beat) check() *failure {
+func (b *memberHeartbeat) check() *failure {
 	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	switch {
 	case blank(&b.member):
@@ -63,7 +63,7 @@ func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 
 // groupFor returns the group of a heartbeat. For a member that joins that may be a new group, or what a classic group would become.
 // It changes nothing, because the heartbeat may still be refused: only enter makes such a group real.
-func (m *Machine) groupFor(b *beat) (*epochGroup, *failure) {
+func (m *Machine) groupFor(b *memberHeartbeat) (*epochGroup, *failure) {
 	g, f := m.find(b.group, b.kind)
 	classic := m.groups[b.group]
 	switch {
@@ -104,7 +104,7 @@ func (g *epochGroup) identify(id string, instance *string) (*epochMember, *failu
 
 // checkEpoch fences a member that is behind. The previous epoch is accepted, because a response may be lost, if the member has nothing
 // that it should have given up.
-func (mb *epochMember) checkEpoch(b *beat) *failure {
+func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	const format = "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d)%s. The member must abandon all its partitions and rejoin."
 	_, foreign := b.owned.Split(func(t assign.Task) bool {
 		return mb.assigned.Has(t) || t.Role != assign.Active && mb.assigned.HasInAnyRole(t)
@@ -123,7 +123,7 @@ func (mb *epochMember) checkEpoch(b *beat) *failure {
 }
 
 // sender returns the member of a heartbeat, or the static member that it replaces, or nil for a new member.
-func (m *Machine) sender(g *epochGroup, b *beat) (*epochMember, *failure) {
+func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *failure) {
 	if b.epoch != joinEpoch {
 		mb, f := g.identify(b.member, b.instance)
 		if f == nil {
@@ -146,7 +146,7 @@ func (m *Machine) sender(g *epochGroup, b *beat) (*epochMember, *failure) {
 
 // enter stores what a member says about itself, and adds a new one. changed says that the group needs a new assignment. A heartbeat changes
 // nothing before enter has accepted it, and does not fail afterwards.
-func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, f *failure) {
+func (m *Machine) enter(g *epochGroup, b *memberHeartbeat) (mb *epochMember, changed bool, f *failure) {
 	mb, f = m.sender(g, b)
 	if f != nil {
 		return nil, false, f
@@ -177,11 +177,11 @@ func (m *Machine) enter(g *epochGroup, b *beat) (mb *epochMember, changed bool, 
 	if mb == nil {
 		m.logger.Info("member joined the group", "group", g.id, "type", g.kind.String(), "member", b.member, "client_id", p.clientID, "members", len(g.members))
 	}
-	return g.members[b.member], mb == nil || p.assignsUnlike(&old), nil
+	return g.members[b.member], mb == nil || p.differsForAssignor(&old), nil
 }
 
-// assignsUnlike reports whether two profiles differ in what assignors look at.
-func (p *profile) assignsUnlike(q *profile) bool {
+// differsForAssignor reports whether two profiles differ in what assignors look at.
+func (p *profile) differsForAssignor(q *profile) bool {
 	return !slices.Equal(p.topics, q.topics) || p.regex != q.regex || orEmpty(p.assignor) != orEmpty(q.assignor) ||
 		p.process != q.process || !slices.Equal(p.tags, q.tags)
 }
@@ -197,7 +197,7 @@ func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile r
 }
 
 // advance takes the three steps of epochGroup as far as it can for one member. It reports whether the member's tasks have changed.
-func (m *Machine) advance(g *epochGroup, mb *epochMember, b *beat, changed bool) bool {
+func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, changed bool) bool {
 	m.updateEpoch(g, changed)
 	m.updateTarget(g, mb)
 	m.leaveJoinEpoch(g)

@@ -3,8 +3,8 @@ package group
 import "slices"
 
 // inputs names a version of what a group reads and of the cluster's topics. Whoever derives something from the two keeps the inputs
-// beside the result, and asks isCurrent before it uses that again. Each reader has inputs of its own, so that no reader can take the
-// news of a change away from another. The zero value is never current.
+// beside the result, and asks isCurrent before it uses that again. Each reader has inputs of its own, so that each of them notices
+// every change. The zero value is never current.
 type inputs struct {
 	topicsVersion int64 // Cluster.TopicsVersion
 	readsVersion  int64 // epochGroup.readsVersion

@@ -4,7 +4,7 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// renewSession removes a member unless it is heard of within its session timeout.
+// renewSession removes a member unless it sends a heartbeat within its session timeout.
 func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
 	timeoutMs := m.limits(g).SessionTimeoutMs
 	if mb.classic != nil {
@@ -31,7 +31,7 @@ func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
 // heldGraceMs is how much longer a member gets, again and again, while a heartbeat of it waits for a job.
 const heldGraceMs = 1000
 
-// timeOut removes a member whose timer has fired, unless the heartbeat that it owes may be among those that the coordinator holds.
+// timeOut removes a member whose timer has fired, unless its next heartbeat may be among those that the coordinator holds.
 func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason string) {
 	if m.isHeld(g.id, mb.id) {
 		m.timers.schedule(t, m.now+heldGraceMs, nil)
@@ -40,8 +40,8 @@ func (m *Machine) timeOut(g *epochGroup, mb *epochMember, t *timer, reason strin
 	m.remove(g, reason, mb)
 }
 
-// depart handles a heartbeat with a negative epoch.
-func (m *Machine) depart(g *epochGroup, b *beat) *failure {
+// leaveEpochGroup handles a heartbeat with a negative epoch.
+func (m *Machine) leaveEpochGroup(g *epochGroup, b *memberHeartbeat) *failure {
 	mb, f := g.identify(b.member, b.instance)
 	switch {
 	case f != nil:

@@ -47,9 +47,9 @@ type live struct {
 	offered   map[string]int    // protocol -> number of members that offer it
 	awaitJoin int               // number of members that wait for the end of the join phase
 
-	invited  map[string]*timer   // assigned member ids (KIP-394) that have not joined yet
-	unsynced map[string]struct{} // members that have not sent SyncGroup yet
-	topics   map[string]struct{} // topics that the members subscribe to; nil: unknown
+	pendingIDs map[string]*timer   // assigned member ids (KIP-394) that have not joined yet
+	unsynced   map[string]struct{} // members that have not sent SyncGroup yet
+	topics     map[string]struct{} // topics that the members subscribe to; nil: unknown
 
 	newMemberAdded bool // since the initial rebalance delay started or was last extended
 	joinTimer      timer
@@ -60,7 +60,7 @@ func newLive(now int64) *live {
 	return &live{
 		state: Empty, previous: Dead, timestampMs: now,
 		members: map[string]*member{}, static: map[string]string{}, offered: map[string]int{},
-		invited: map[string]*timer{}, unsynced: map[string]struct{}{},
+		pendingIDs: map[string]*timer{}, unsynced: map[string]struct{}{},
 	}
 }
 
@@ -150,7 +150,7 @@ func (l *live) countProtocols(m *member, by int) {
 }
 
 // allJoined reports whether all expected members have joined.
-func (l *live) allJoined() bool { return l.awaitJoin == len(l.members) && len(l.invited) == 0 }
+func (l *live) allJoined() bool { return l.awaitJoin == len(l.members) && len(l.pendingIDs) == 0 }
 
 // rebalanceTimeoutMs returns how long members may take to join: the longest timeout of any member.
 func (l *live) rebalanceTimeoutMs() int64 {

@@ -41,13 +41,13 @@ func (m *Machine) checkHeartbeat(req *kmsg.HeartbeatRequest) *kerr.Error {
 func (m *Machine) expectHeartbeat(g *group, mb *member, timeoutMs int64) {
 	t := &mb.heartbeat
 	if t.fire == nil {
-		t.fire = func() { m.missed(g, mb) }
+		t.fire = func() { m.heartbeatExpired(g, mb) }
 	}
 	m.timers.schedule(t, m.now+timeoutMs, nil)
 }
 
-// missed is called when the heartbeat deadline of a member has passed.
-func (m *Machine) missed(g *group, mb *member) {
+// heartbeatExpired is called when the heartbeat deadline of a member has passed.
+func (m *Machine) heartbeatExpired(g *group, mb *member) {
 	if mb.needsNoHeartbeat() {
 		return // it gets a new deadline with its reply
 	}

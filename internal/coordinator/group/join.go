@@ -72,8 +72,8 @@ func readProtocols(offered []kmsg.JoinGroupRequestProtocol) []protocol {
 	return ps
 }
 
-// joining is a JoinGroup request that is being handled.
-type joining struct {
+// joinAttempt is a JoinGroup request that is being handled.
+type joinAttempt struct {
 	token     coordinator.Token
 	caller    Caller
 	req       *kmsg.JoinGroupRequest
@@ -82,7 +82,7 @@ type joining struct {
 }
 
 func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRequest, newID string) {
-	j := &joining{token: t, caller: c, req: req, protocols: readProtocols(req.Protocols), newID: newID}
+	j := &joinAttempt{token: t, caller: c, req: req, protocols: readProtocols(req.Protocols), newID: newID}
 	switch e := m.epochGroups[req.Group]; {
 	case e == nil:
 	case e.kind == Consumer && len(e.members) > 0:
@@ -113,7 +113,7 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 	switch {
 	case !g.live.accepts(req.MemberID, m.config().MaxSize):
 		m.refuseJoin(t, "", kerr.GroupMaxSizeReached)
-		m.dismiss(g, req.MemberID)
+		m.removeMemberOrPending(g, req.MemberID)
 		m.completeIfRebalanced(g) // no need to wait for this member (Kafka waits for the rebalance timeout)
 	case !g.live.supports(req.ProtocolType, j.protocols):
 		m.refuseJoin(t, req.MemberID, kerr.InconsistentGroupProtocol)
@@ -142,24 +142,24 @@ func (l *live) accepts(memberID string, maxSize int) bool {
 	return true
 }
 
-// dismiss removes a member or an assigned id, if it exists.
-func (m *Machine) dismiss(g *group, memberID string) {
+// removeMemberOrPending removes a member or an assigned id, if it exists.
+func (m *Machine) removeMemberOrPending(g *group, memberID string) {
 	if mb := g.live.members[memberID]; mb != nil {
 		m.timers.cancel(&mb.heartbeat)
 		g.live.remove(mb)
 	}
-	m.uninvite(g, memberID)
+	m.removePendingID(g, memberID)
 }
 
-func (m *Machine) uninvite(g *group, memberID string) {
-	if t := g.live.invited[memberID]; t != nil {
+func (m *Machine) removePendingID(g *group, memberID string) {
+	if t := g.live.pendingIDs[memberID]; t != nil {
 		m.timers.cancel(t)
-		delete(g.live.invited, memberID)
+		delete(g.live.pendingIDs, memberID)
 	}
 }
 
 // joinNew handles a member without an id.
-func (m *Machine) joinNew(g *group, j *joining) {
+func (m *Machine) joinNew(g *group, j *joinAttempt) {
 	instance := j.req.InstanceID
 	switch {
 	case instance != nil:
@@ -172,9 +172,9 @@ func (m *Machine) joinNew(g *group, j *joining) {
 	case j.caller.Version >= memberIDRequiredFrom:
 		id := j.caller.ClientID + "-" + j.newID
 		t := &timer{}
-		g.live.invited[id] = t
+		g.live.pendingIDs[id] = t
 		m.timers.schedule(t, m.now+int64(j.req.SessionTimeoutMillis), func() {
-			delete(g.live.invited, id)
+			delete(g.live.pendingIDs, id)
 			m.completeIfAllJoined(g)
 		})
 		m.refuseJoin(j.token, id, kerr.MemberIDRequired)
@@ -184,9 +184,9 @@ func (m *Machine) joinNew(g *group, j *joining) {
 }
 
 // joinAgain handles a member with an id: an id that was just assigned, or a member that rejoins.
-func (m *Machine) joinAgain(g *group, j *joining) {
+func (m *Machine) joinAgain(g *group, j *joinAttempt) {
 	l, id := g.live, j.req.MemberID
-	if l.invited[id] != nil {
+	if l.pendingIDs[id] != nil {
 		if j.req.InstanceID != nil {
 			// Only dynamic members get assigned ids.
 			m.refuseJoin(j.token, id, kerr.UnknownMemberID)
@@ -245,9 +245,9 @@ func (l *live) member(id string, instance *string) (*member, *kerr.Error) {
 	return mb, nil
 }
 
-func (m *Machine) addMember(g *group, j *joining, id string) {
+func (m *Machine) addMember(g *group, j *joinAttempt, id string) {
 	l := g.live
-	m.uninvite(g, id)
+	m.removePendingID(g, id)
 	if len(l.members) == 0 {
 		l.protocolType = j.req.ProtocolType
 	}
@@ -265,7 +265,7 @@ func (m *Machine) addMember(g *group, j *joining, id string) {
 }
 
 // updateMember stores the data of a member that joins again. Its request then waits.
-func (m *Machine) updateMember(g *group, mb *member, j *joining) {
+func (m *Machine) updateMember(g *group, mb *member, j *joinAttempt) {
 	l := g.live
 	l.countProtocols(mb, -1)
 	mb.protocols = j.protocols

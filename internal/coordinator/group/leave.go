@@ -50,8 +50,8 @@ func (m *Machine) leave(g *group, who *kmsg.LeaveGroupRequestMember, logged bool
 		return kerr.UnknownMemberID
 	}
 	l, id := g.live, who.MemberID
-	if l.invited[id] != nil {
-		m.uninvite(g, id)
+	if l.pendingIDs[id] != nil {
+		m.removePendingID(g, id)
 		return nil
 	}
 	if id == "" && who.InstanceID != nil {

@@ -11,15 +11,15 @@ import (
 // A group changes between the classic and the consumer protocol while it runs. It becomes a consumer group when the first member with
 // that protocol joins, and a classic group when the last one leaves. The offsets stay where they are.
 
-// dissolve ends a classic group. Members that wait are told to join again.
-func (m *Machine) dissolve(g *group) {
+// endClassicGroup ends a classic group. Members that wait are told to join again.
+func (m *Machine) endClassicGroup(g *group) {
 	for _, mb := range g.live.order {
 		m.failJoin(g, mb, mb.id, kerr.RebalanceInProgress)
 		m.failSync(mb, kerr.RebalanceInProgress)
 		m.timers.cancel(&mb.heartbeat)
 	}
-	for id := range g.live.invited {
-		m.uninvite(g, id)
+	for id := range g.live.pendingIDs {
+		m.removePendingID(g, id)
 	}
 	m.timers.cancel(&g.live.joinTimer)
 	m.timers.cancel(&g.live.syncTimer)
@@ -34,7 +34,7 @@ type conversion struct {
 
 // convert replaces a classic group by g.
 func (m *Machine) convert(c *conversion, g *epochGroup) {
-	m.dissolve(c.classic)
+	m.endClassicGroup(c.classic)
 	for _, r := range c.records {
 		m.out.Append(records.Encode(r))
 	}
@@ -47,7 +47,7 @@ func (m *Machine) convert(c *conversion, g *epochGroup) {
 }
 
 // planUpgrade returns the consumer group that a classic group with members would become. Its generation is the epoch.
-func (m *Machine) planUpgrade(old *group, b *beat) (*epochGroup, *failure) {
+func (m *Machine) planUpgrade(old *group, b *memberHeartbeat) (*epochGroup, *failure) {
 	refuse := func(why string) (*epochGroup, *failure) {
 		return nil, fail(kerr.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because %s.", old.id, why)
 	}

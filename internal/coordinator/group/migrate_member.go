@@ -15,7 +15,7 @@ import (
 // step, and SyncGroup returns the result. Its generation is its member epoch, and it is never the leader.
 
 // joinAsClassic handles JoinGroup in a consumer group with members.
-func (m *Machine) joinAsClassic(g *epochGroup, j *joining) {
+func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	req, id := j.req, cmp.Or(j.req.MemberID, j.newID)
 	subscription, ok := parseSubscription(j.protocols)
 	switch {
@@ -31,7 +31,7 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joining) {
 			return
 		}
 	}
-	b := &beat{caller: j.caller, group: g.id, member: id, instance: req.InstanceID, owned: assign.Tasks{}, classic: true, update: func(p *profile) {
+	b := &memberHeartbeat{caller: j.caller, group: g.id, member: id, instance: req.InstanceID, owned: assign.Tasks{}, classic: true, update: func(p *profile) {
 		p.setClassic(subscription, j.protocols, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis)
 	}}
 	for _, t := range subscription.OwnedPartitions {

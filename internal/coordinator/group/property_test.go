@@ -78,7 +78,7 @@ func (h *history) somebody(t *rapid.T, id string) (member string, generation int
 		for _, m := range g.live.order {
 			ids = append(ids, m.id)
 		}
-		for invited := range g.live.invited {
+		for invited := range g.live.pendingIDs {
 			ids = append(ids, invited)
 		}
 		slices.Sort(ids)

@@ -383,7 +383,7 @@ func (s *scenario) state(id string) string {
 			b.WriteString("(syncing)")
 		}
 	}
-	if n := len(l.invited); n > 0 {
+	if n := len(l.pendingIDs); n > 0 {
 		fmt.Fprintf(&b, ", invited: %d", n)
 	}
 	return b.String() + "\n"

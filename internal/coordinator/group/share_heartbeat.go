@@ -12,7 +12,7 @@ const MaxShareMemberID = 36
 
 // shareHeartbeat handles ShareGroupHeartbeat. Members share partitions, so each gets its target at once.
 func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest, r *kmsg.ShareGroupHeartbeatResponse, work *Work) *failure {
-	b := &beat{kind: Share, caller: c, group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, rack: req.RackID, update: func(p *profile) {
+	b := &memberHeartbeat{kind: Share, caller: c, group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, rack: req.RackID, update: func(p *profile) {
 		if req.SubscribedTopicNames != nil {
 			p.topics = sortedSet(req.SubscribedTopicNames)
 		}
@@ -31,7 +31,7 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 		return f
 	}
 	if b.epoch < 0 {
-		f = m.depart(g, b)
+		f = m.leaveEpochGroup(g, b)
 		if f == nil {
 			r.MemberID, r.MemberEpoch = &b.member, b.epoch
 		}

@@ -19,7 +19,7 @@ const (
 // alterShareOffsets sets where an empty share group starts, and creates it if necessary. The new epoch fences partition leaders that
 // still have the old state.
 func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *kmsg.AlterShareGroupOffsetsResponse, work *Work) *failure {
-	g, f := m.groupFor(&beat{kind: Share, group: req.GroupID})
+	g, f := m.groupFor(&memberHeartbeat{kind: Share, group: req.GroupID})
 	switch {
 	case f != nil:
 		return f

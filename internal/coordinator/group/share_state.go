@@ -86,7 +86,7 @@ func (m *Machine) checkState(g *epochGroup) Work {
 	return w
 }
 
-// stateChecked lets the partitions be initialized again that have lost their state.
+// stateChecked marks the partitions that have lost their state, so that they are initialized again.
 func (m *Machine) stateChecked(g *epochGroup, w *Work) {
 	if len(w.Missing) == 0 {
 		return

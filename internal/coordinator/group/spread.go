@@ -82,8 +82,8 @@ func (s *Service) OffsetFetch(c Caller, req *kmsg.OffsetFetchRequest, done func(
 	}, func() { done(r) })
 }
 
-// once removes duplicate names: the description of a large group is a million times as long as its name.
-func once(groups []string) []string {
+// withoutDuplicates removes duplicate names: the description of a large group is a million times as long as its name.
+func withoutDuplicates(groups []string) []string {
 	var wanted []string
 	seen := make(map[string]bool, len(groups))
 	for _, g := range groups {
@@ -98,7 +98,7 @@ func once(groups []string) []string {
 // DescribeGroups describes each group once.
 func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done func(*kmsg.DescribeGroupsResponse)) {
 	r := kmsg.NewPtrDescribeGroupsResponse()
-	wanted := once(req.Groups)
+	wanted := withoutDuplicates(req.Groups)
 	r.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(wanted))
 	parts := s.divide(len(wanted), func(i int) string { return wanted[i] })
 	s.spread(parts, func(p part) Event {
@@ -124,7 +124,7 @@ func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done
 func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse, []Work)) {
 	var work []Work
 	r := kmsg.NewPtrDeleteGroupsResponse()
-	wanted := once(req.Groups)
+	wanted := withoutDuplicates(req.Groups)
 	r.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(wanted))
 	parts := s.divide(len(wanted), func(i int) string { return wanted[i] })
 	s.spread(parts, func(p part) Event {

@@ -32,7 +32,7 @@ func (m *Machine) storeDescription(req *kmsg.StreamsGroupTopologyDescriptionUpda
 		return fail(kerr.UnsupportedVersion, "The broker has no streams group topology description plugin configured.")
 	}
 	g, f := m.find(req.Group, Streams)
-	f = cmp.Or((&beat{group: req.Group, member: req.MemberID}).check(), f)
+	f = cmp.Or((&memberHeartbeat{group: req.Group, member: req.MemberID}).check(), f)
 	if f != nil {
 		return f
 	}

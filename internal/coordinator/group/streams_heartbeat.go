@@ -27,7 +27,7 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 		return f
 	}
 	if b.epoch < 0 {
-		if f := m.depart(g, b); f != nil {
+		if f := m.leaveEpochGroup(g, b); f != nil {
 			return f
 		}
 		r.MemberID = b.member
@@ -92,8 +92,8 @@ func (m *Machine) answerStreams(g *epochGroup, mb *epochMember, c Caller, req *k
 	}
 }
 
-func streamsBeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *beat {
-	b := &beat{kind: Streams, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
+func streamsBeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *memberHeartbeat {
+	b := &memberHeartbeat{kind: Streams, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
 	if req.ActiveTasks != nil {
 		b.owned = assign.Tasks{}
 		for role, list := range [][]kmsg.TaskIDs{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {

@@ -29,7 +29,7 @@ func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int6
 	settings := m.cluster.settings(g.id)
 	index := g.topologyIndex()
 	threads := make([]assign.Thread, len(members))
-	warmths := make([]warmth, len(members))
+	warmths := make([]warmupSnapshot, len(members))
 	tags := make([][]records.KeyValue, len(members))
 	stepsForTags := tagCost * int64(len(settings.RackTags))
 	cost = int64(plan.TaskCount) * int64(1+settings.Standbys) * (taskCost + stepsForTags)

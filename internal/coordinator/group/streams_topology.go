@@ -98,7 +98,7 @@ func isReady(p *topology.Plan) bool { return p != nil && p.Problem == nil }
 
 // checkTasks refuses tasks that the topology does not have. A member may name those that it was given before their topic was created
 // again with fewer partitions: it cannot know yet, and the error would end its application.
-func (m *Machine) checkTasks(g *epochGroup, b *beat) *failure {
+func (m *Machine) checkTasks(g *epochGroup, b *memberHeartbeat) *failure {
 	plan := m.planOf(g)
 	if !isReady(plan) {
 		return nil

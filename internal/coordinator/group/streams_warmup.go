@@ -20,7 +20,7 @@ type progress struct {
 	offsets, ends  map[assign.Task]int64      // sums over the changelogs of a task
 	warmups        map[assign.Task]standstill // the warm-up tasks that it has; the key has the role Active
 	reports        bool                       // its client can report offsets: Kafka Streams from 4.4 on
-	knowsEndpoints bool                       // it has got the list from this coordinator, whose epochs of it start anew
+	knowsEndpoints bool                       // it has got the list from this coordinator, which counts the list's epochs from the start
 }
 
 // standstill says since when a warm-up task has been at an offset.
@@ -137,8 +137,8 @@ func (p *progress) lacksLag(graceMs int64) bool {
 	return false
 }
 
-// warmth is a copy of all that says which tasks a member may take over. It does not change, so a job may read it.
-type warmth struct {
+// warmupSnapshot is a copy of all that says which tasks a member may take over. It does not change, so a job may read it.
+type warmupSnapshot struct {
 	progress
 	heard       bool // the member has sent a heartbeat to this coordinator
 	measurement *Measurement
@@ -146,15 +146,15 @@ type warmth struct {
 	nowMs       int64
 }
 
-func (m *Machine) warmthOf(g *epochGroup, mb *epochMember) warmth {
+func (m *Machine) warmthOf(g *epochGroup, mb *epochMember) warmupSnapshot {
 	if mb.progress == nil {
-		return warmth{}
+		return warmupSnapshot{}
 	}
-	return warmth{progress: *mb.progress, heard: true, measurement: m.recentMeasurement(g), settings: m.cluster.settings(g.id), nowMs: m.now}
+	return warmupSnapshot{progress: *mb.progress, heard: true, measurement: m.recentMeasurement(g), settings: m.cluster.settings(g.id), nowMs: m.now}
 }
 
 // isWarm reports whether a member may take over a task that runs elsewhere. One whose client cannot report offsets always may.
-func (w *warmth) isWarm(t assign.Task) bool {
+func (w *warmupSnapshot) isWarm(t assign.Task) bool {
 	if !w.heard {
 		return false
 	}

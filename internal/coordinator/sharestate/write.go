@@ -45,7 +45,7 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 		out.Append(snapshot(k, next, e.nextSnapshotEpoch(), now))
 		return
 	}
-	// A failure may leave only the first updates. They are true without the others, and the leader repeats the write.
+	// A failure may leave only the first updates. They are valid without the others, and the leader repeats the write.
 	out.Divisible = true
 	if len(w.Batches) == 0 {
 		out.Append(update(k, next, e.snapshotEpoch))

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InitProducerID returns the producer id and the next epoch of a transactional id. expected is what the producer
-// believes to have, or nil for a new producer. Errors are those of version 4; older clients know
-// INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED.
+// InitProducerID returns the producer id and the next epoch of a transactional id. expected is the id and epoch that the producer
+// claims, or nil for a new producer. Errors are those of version 4; older clients know INVALID_PRODUCER_EPOCH instead of
+// PRODUCER_FENCED.
 func (s *Service) InitProducerID(id string, timeoutMs int32, expected *Producer, done func(Producer, *kerr.Error)) {
 	none := Producer{noProducerID, noProducerEpoch}
 	switch {

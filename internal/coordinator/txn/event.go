@@ -16,7 +16,7 @@ type Reply any
 type initProducer struct {
 	id        string
 	timeoutMs int32
-	expected  *Producer // what the producer believes to have (KIP-360); nil for a new producer
+	expected  *Producer // the id and epoch that the producer claims (KIP-360); nil for a new producer
 	newID     int64     // for an id that needs a new producer id; -1: not requested yet
 }
 

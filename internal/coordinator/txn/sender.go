@@ -44,7 +44,7 @@ type sender struct {
 
 	mu      sync.Mutex
 	closed  bool
-	pending map[senderKey]*sending
+	pending map[senderKey]*markerDelivery
 	queues  map[int32]*brokerQueue
 	retries []marker
 	backoff time.Duration
@@ -57,8 +57,8 @@ type senderKey struct {
 	id        string
 }
 
-// sending are the markers of one transaction.
-type sending struct {
+// markerDelivery are the markers of one transaction.
+type markerDelivery struct {
 	key       senderKey
 	epoch     int32 // coordinator epoch
 	markers   *Markers
@@ -71,7 +71,7 @@ type sending struct {
 
 // marker is the marker for one partition. Without a partition, it is the notice that all markers are written.
 type marker struct {
-	of *sending
+	of *markerDelivery
 	to TopicPartition
 }
 
@@ -84,7 +84,7 @@ type brokerQueue struct {
 func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written func(int32, *Markers, func(error))) *sender {
 	return &sender{
 		cluster: c, clock: clock, logger: logger, written: written,
-		pending: map[senderKey]*sending{}, queues: map[int32]*brokerQueue{}, backoff: minRetry,
+		pending: map[senderKey]*markerDelivery{}, queues: map[int32]*brokerQueue{}, backoff: minRetry,
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 			}
 			old.dropped = true
 		}
-		x := &sending{key: key, epoch: epoch, markers: m, remaining: make(map[TopicPartition]struct{}, len(m.Partitions))}
+		x := &markerDelivery{key: key, epoch: epoch, markers: m, remaining: make(map[TopicPartition]struct{}, len(m.Partitions))}
 		s.pending[key] = x
 		for _, p := range m.Partitions {
 			x.remaining[p] = struct{}{}
@@ -140,7 +140,7 @@ func (s *sender) drop(partition, epoch int32) {
 	})
 }
 
-func (s *sender) forget(x *sending) {
+func (s *sender) forget(x *markerDelivery) {
 	x.dropped = true
 	if s.pending[x.key] == x {
 		delete(s.pending, x.key)
@@ -215,7 +215,7 @@ func (s *sender) ask(q *brokerQueue) {
 // markersRequest returns one request for the markers of several transactions.
 func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
-	at := map[*sending]int{}
+	at := map[*markerDelivery]int{}
 	for _, p := range batch {
 		i, ok := at[p.of]
 		if !ok {
@@ -306,7 +306,7 @@ func (s *sender) delivered(p marker) {
 
 // report reports that all markers of a transaction are written. It retries until the machine has the event. The
 // caller must hold mu.
-func (s *sender) report(x *sending) {
+func (s *sender) report(x *markerDelivery) {
 	if x.dropped {
 		return
 	}

@@ -33,9 +33,9 @@ func stateNamed(name string) (State, bool) {
 	return State(i), i >= 0
 }
 
-// before lists the possible previous states for each state. With transactions version 2, a transaction without
+// validPrevious lists the possible previous states for each state. With transactions version 2, a transaction without
 // partitions may be aborted although it never started, because its client cannot know whether it has.
-var before = map[State][]State{
+var validPrevious = map[State][]State{
 	Empty:          {Empty, CompleteCommit, CompleteAbort},
 	Ongoing:        {Ongoing, Empty, CompleteCommit, CompleteAbort},
 	PrepareCommit:  {Ongoing},
@@ -44,7 +44,7 @@ var before = map[State][]State{
 	CompleteAbort:  {PrepareAbort},
 }
 
-func (s State) mayBecome(next State) bool { return slices.Contains(before[next], s) }
+func (s State) mayBecome(next State) bool { return slices.Contains(validPrevious[next], s) }
 
 // preparing reports whether markers are being sent.
 func (s State) preparing() bool { return s == PrepareCommit || s == PrepareAbort }

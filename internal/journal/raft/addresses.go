@@ -8,13 +8,13 @@ import (
 	"gregor/internal/peer"
 )
 
-// whereabouts are the addresses at which a voter may be. If the log names the voters, a voter that has moved gets its new
+// voterAddresses are the addresses at which a voter may be. If the log names the voters, a voter that has moved gets its new
 // address into the log only through a leader, and the election of a leader may need that voter. So when it is not at its stored
 // address, the others look for it where it says that it is, and where the configuration says that controllers are. They use such
 // an address only if the process there has the voter's node id and directory id.
 //
 // The stored address is always tried first. So a copy of a voter that runs elsewhere gets no messages while the voter answers.
-type whereabouts struct {
+type voterAddresses struct {
 	voter     journal.Voter
 	stored    string   // in the log, or in controller.quorum.voters if the log names no voters
 	announced string   // in the voter's last message
@@ -22,8 +22,8 @@ type whereabouts struct {
 	unnamed   []string // controller.quorum.bootstrap.servers, which does not say who is where
 }
 
-func (e *Engine) whereaboutsOf(v journal.Voter) whereabouts {
-	at := whereabouts{voter: v, stored: v.Addr(e.o.Listener)}
+func (e *Engine) whereaboutsOf(v journal.Voter) voterAddresses {
+	at := voterAddresses{voter: v, stored: v.Addr(e.o.Listener)}
 	if named := configured(&e.o).find(v.ID); named != nil {
 		at.named = named.Addr(e.o.Listener)
 	}
@@ -37,7 +37,7 @@ func (e *Engine) whereaboutsOf(v journal.Voter) whereabouts {
 
 // alternatives returns the addresses besides the stored one. There are none for a voter without a directory id: the
 // configuration is all that is known of it.
-func (w whereabouts) alternatives() (list []string) {
+func (w voterAddresses) alternatives() (list []string) {
 	if w.voter.DirectoryID == (journal.DirectoryID{}) {
 		return nil
 	}
@@ -49,8 +49,8 @@ func (w whereabouts) alternatives() (list []string) {
 	return list
 }
 
-// move gives the link the whereabouts of a newer set of voters.
-func (l *link) move(at whereabouts) {
+// move gives the link the addresses from a newer set of voters.
+func (l *link) move(at voterAddresses) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at.announced = l.at.announced
@@ -153,7 +153,7 @@ func (s *links) isConnected(addr string) bool {
 // confirms reports whether the process at the other end is a voter. It sends a request without messages, which only the
 // addressee accepts. The request also tells that voter where this one is.
 func (e *Engine) confirms(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
-	ctx, cancel := context.WithTimeout(ctx, e.patience())
+	ctx, cancel := context.WithTimeout(ctx, e.connectTimeout())
 	defer cancel()
 	resp, err := conn.Do(ctx, e.emptyRequest(v))
 	return err == nil && resp.(*MessageResponse).ErrorCode == 0

@@ -59,7 +59,7 @@ func (e *Engine) RunsApache(id int32) bool {
 	return e.apacheVoter(id) != nil && e.known.find(id) != nil
 }
 
-// setProgram reports what a voter runs that was just connected.
+// setProgram records which program a newly connected voter runs.
 func (e *Engine) setProgram(id int32, apache bool) {
 	e.enqueue(func() error {
 		p := e.apacheVoter(id)

@@ -110,7 +110,7 @@ type identity struct {
 
 // identify asks who is at an address.
 func (e *Engine) identify(ctx context.Context, addr string) (identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*e.patience())
+	ctx, cancel := context.WithTimeout(ctx, 2*e.connectTimeout())
 	defer cancel()
 	conn, err := peer.Dial(ctx, e.peerOptions(addr))
 	if err != nil {

@@ -19,14 +19,14 @@ import (
 type quickElection struct {
 	left int // ticks
 	turn int // ticks since it began
-	rank int // of this node among who may lead
+	rank int // of this node among the voters that may lead
 	of   int
 }
 
 // Campaign implements journal.Journal.
 func (e *Engine) Campaign() {
 	e.enqueue(func() error {
-		if e.alone() {
+		if e.isOnlyVoter() {
 			return e.node.Campaign()
 		}
 		e.electSoon(-1)
@@ -174,7 +174,7 @@ func (e *Engine) tick() error {
 	if e.join != nil {
 		return e.tickJoining()
 	}
-	if e.alone() {
+	if e.isOnlyVoter() {
 		return e.campaignAlone()
 	}
 	if e.voters.find(e.o.NodeID) == nil {

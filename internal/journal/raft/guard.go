@@ -8,7 +8,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// guard keeps a voter out of another history, see history.go. It stands before the Raft library, which would obey any leader.
+// guard keeps a voter from following a leader with another history, see history.go. It filters the messages for the Raft library,
+// which would follow any leader.
 //
 // A leader whose message contradicts this log is refused: all its messages of that epoch are dropped, so this voter neither changes
 // its log, nor acknowledges, nor names that leader to the node. To Raft that is a broken link, which is always safe. If the refused
@@ -154,7 +155,7 @@ func (e *Engine) isOutsider(m *pb.Message) bool {
 	if m.GetTerm()+RecoveryEpochGap <= uint64(e.log.snapshot.epoch) {
 		return true // the response to its request tells it that it is not a voter
 	}
-	if !e.alone() || !e.isLeader {
+	if !e.isOnlyVoter() || !e.isLeader {
 		return false
 	}
 	if m.GetType() == pb.MsgHeartbeat {
@@ -247,7 +248,7 @@ func (e *Engine) warnOfRefusal(id int32, r *refusedLeader) {
 		"cause", r.why, "directory", e.dir, "action", otherHistoryAction)
 }
 
-// tickGuard ends refusals whose leaders are gone, and reminds of the others.
+// tickGuard ends refusals whose leaders are gone, and repeats the warning for the others.
 func (e *Engine) tickGuard() {
 	e.guard.ticks++
 	e.guard.aside.tick()

@@ -44,7 +44,7 @@ type link struct {
 	wake   chan struct{} // has room for one signal
 
 	mu        sync.Mutex
-	at        whereabouts
+	at        voterAddresses
 	turn      int        // of the addresses that are tried when the first one fails
 	conn      *peer.Conn // the last one, which may be closed
 	confirmed bool       // the process at its other end is the voter
@@ -249,13 +249,13 @@ func (l *link) run(ctx context.Context) {
 }
 
 func (e *Engine) dial(ctx context.Context, addr string) (*peer.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, e.patience())
+	ctx, cancel := context.WithTimeout(ctx, e.connectTimeout())
 	defer cancel()
 	return peer.Dial(ctx, e.peerOptions(addr))
 }
 
-// patience is how long a node that runs may need to accept a connection, or to say who it is.
-func (e *Engine) patience() time.Duration { return max(e.o.ElectionTimeout, time.Second) }
+// connectTimeout is how long a node that runs may need to accept a connection, or to say who it is.
+func (e *Engine) connectTimeout() time.Duration { return max(e.o.ElectionTimeout, time.Second) }
 
 func (e *Engine) peerOptions(addr string) peer.Options {
 	return peer.Options{

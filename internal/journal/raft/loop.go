@@ -19,7 +19,7 @@ func (e *Engine) run() {
 	var ticker *time.Ticker // nil while this node is the only voter
 	var ticks <-chan time.Time
 	for ok := e.begin(); ok; ok = e.turn() {
-		if alone := e.alone(); !alone && ticker == nil {
+		if alone := e.isOnlyVoter(); !alone && ticker == nil {
 			ticker = time.NewTicker(e.o.ElectionTimeout / electionTicks)
 			defer ticker.Stop()
 			ticks = ticker.C
@@ -32,8 +32,8 @@ func (e *Engine) run() {
 	}
 }
 
-// alone reports whether this node is the only voter. Then it waits for nobody.
-func (e *Engine) alone() bool {
+// isOnlyVoter reports whether this node is the only voter. Then it waits for nobody.
+func (e *Engine) isOnlyVoter() bool {
 	return len(e.voters.voters) == 1 && e.voters.find(e.o.NodeID) != nil && e.join == nil
 }
 
@@ -83,7 +83,7 @@ func (e *Engine) work(queue []func() error) (err error) {
 		// process.
 		switch r := recover().(type) {
 		case nil:
-		case broken:
+		case raftPanic:
 			err = r.error
 			if e.storage.failed != nil {
 				err = e.storage.failed
@@ -196,7 +196,7 @@ func (e *Engine) step() error {
 	e.node.Advance(rd)
 	e.setStatus()
 	e.takeLead()
-	if led == e.o.NodeID && !e.isLeader && e.alone() {
+	if led == e.o.NodeID && !e.isLeader && e.isOnlyVoter() {
 		e.enqueue(e.campaignAlone)
 	}
 	return e.afterJoining()
@@ -413,10 +413,12 @@ func (l raftLogger) Warningf(format string, v ...any) { l.log.Warn(fmt.Sprintf(f
 func (l raftLogger) Error(v ...any)                   { l.log.Error(fmt.Sprint(v...)) }
 func (l raftLogger) Errorf(format string, v ...any)   { l.log.Error(fmt.Sprintf(format, v...)) }
 
-// broken is a panic of the library.
-type broken struct{ error }
+// raftPanic is a panic of the library.
+type raftPanic struct{ error }
 
 func (l raftLogger) Fatal(v ...any)                 { l.Panic(v...) }
 func (l raftLogger) Fatalf(format string, v ...any) { l.Panicf(format, v...) }
-func (l raftLogger) Panic(v ...any)                 { panic(broken{errors.New("raft: " + fmt.Sprint(v...))}) }
-func (l raftLogger) Panicf(format string, v ...any) { panic(broken{fmt.Errorf("raft: "+format, v...)}) }
+func (l raftLogger) Panic(v ...any)                 { panic(raftPanic{errors.New("raft: " + fmt.Sprint(v...))}) }
+func (l raftLogger) Panicf(format string, v ...any) {
+	panic(raftPanic{fmt.Errorf("raft: "+format, v...)})
+}

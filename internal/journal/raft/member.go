@@ -89,7 +89,7 @@ func (m *Member) change(vote bool) {
 	if m.closed || !m.started || m.changed != nil || (m.engine != nil) == vote {
 		return
 	}
-	if m.observer != nil && (m.observer.forgetful.Load() || m.observer.lacksRemoval()) {
+	if m.observer != nil && (m.observer.lacksSeenRecords.Load() || m.observer.lacksRemoval()) {
 		return // it asks again when it has caught up
 	}
 	old := journal.Journal(m.observer)

@@ -53,8 +53,8 @@ type Observer struct {
 
 	finished bool // Close was called
 
-	// forgetful says that the log has lacked Options.Seen, and has not caught up since. Such a controller must not vote.
-	forgetful atomic.Bool
+	// lacksSeenRecords says that the log has lacked Options.Seen, and has not caught up since. Such a controller must not vote.
+	lacksSeenRecords atomic.Bool
 
 	// What follows belongs to the goroutine, and to OpenObserver before it runs.
 	handler journal.Handler
@@ -104,8 +104,8 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 		e.log.close()
 		return nil, err
 	}
-	e.forgetful.Store(e.log.lacks(o.Seen))
-	e.check = leaderCheck{seen: o.Seen, told: -1, withheld: e.forgetful.Load() && e.log.endOffset() > 0}
+	e.lacksSeenRecords.Store(e.log.lacks(o.Seen))
+	e.check = leaderCheck{seen: o.Seen, told: -1, withheld: e.lacksSeenRecords.Load() && e.log.endOffset() > 0}
 	e.applied, e.epoch = e.log.first-1, e.lowestEpoch()
 	e.setStatus()
 	return e, nil

@@ -332,10 +332,10 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 	}
 	set := e.log.voters()
 	if !set.has(e.o.NodeID, e.o.DirectoryID) {
-		e.forgetful.Store(false)
+		e.lacksSeenRecords.Store(false)
 		return nil
 	}
-	if set.version > 0 && !e.forgetful.Load() {
+	if set.version > 0 && !e.lacksSeenRecords.Load() {
 		e.o.added() // it was added, but has got no message of the leader: it may have moved since
 		return nil
 	}
@@ -347,7 +347,7 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 	if err := state.write(e.o.FS, e.dir); err != nil {
 		return err
 	}
-	e.forgetful.Store(false)
+	e.lacksSeenRecords.Store(false)
 	e.o.added()
 	return nil
 }

@@ -121,7 +121,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 		e.lost(to)
 		return nil
 	}
-	if conn.IsApacheController() && e.o.added != nil && !e.forgetful.Load() && e.isAdded(batches) {
+	if conn.IsApacheController() && e.o.added != nil && !e.lacksSeenRecords.Load() && e.isAdded(batches) {
 		defer e.o.added()
 	}
 	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })

@@ -8,15 +8,15 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// promises reports whether a message depends on a sync of this node: a vote, or an acknowledgement of entries.
-func promises(t pb.MessageType) bool {
+// needsSync reports whether a message depends on a sync of this node: a vote, or an acknowledgement of entries.
+func needsSync(t pb.MessageType) bool {
 	return t == pb.MsgAppResp || t == pb.MsgVoteResp || t == pb.MsgPreVoteResp
 }
 
 // send sends the messages of one kind: those that depend on a sync, or the others.
 func (e *Engine) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
-		if promises(m.GetType()) != promising {
+		if needsSync(m.GetType()) != promising {
 			continue
 		}
 		if err := e.sendOne(m); err != nil {

@@ -75,7 +75,7 @@ func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Vote
 	if err != nil {
 		return err
 	}
-	timeout := 3 * e.patience()
+	timeout := 3 * e.connectTimeout()
 	if leader == e.o.NodeID {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()

@@ -20,7 +20,7 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	} else if f != nil {
 		e.log.Warn("no longer the leader of the metadata log", "error", errLost, "controller", e.controller.id)
 	}
-	e.depose()
+	e.endLeadership()
 	takeOver := int64(0)
 	switch {
 	case e.passive: // it learns of the leader when it is activated
@@ -259,7 +259,7 @@ func (e *Engine) resign(ctx context.Context) (began bool, err error) {
 	}
 	e.log.Info("handing over the leadership of the metadata log", "epoch", f.epoch)
 	e.yieldUntil = time.Now().Add(yieldFor)
-	e.depose()
+	e.endLeadership()
 	if err == nil {
 		_, err = f.s.try(ctx, ops{f.check(), f.s.delete(controllerPath, -1)})
 	}

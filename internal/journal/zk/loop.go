@@ -33,7 +33,7 @@ func (e *Engine) run() {
 			return
 		}
 		err = e.serve(s)
-		e.depose()
+		e.endLeadership()
 		switch {
 		case e.ctx.Err() != nil || errors.Is(err, ErrClosed):
 			return
@@ -104,7 +104,7 @@ func (e *Engine) serve(s *session) error {
 		}
 		if err := e.work(); errors.Is(err, errLost) {
 			e.log.Warn("no longer the leader of the metadata log", "error", err)
-			e.depose()
+			e.endLeadership()
 			controller, changes = nil, nil
 			continue
 		} else if err != nil {
@@ -229,8 +229,8 @@ func voters(leader int32) []int32 {
 	return []int32{leader}
 }
 
-// depose ends the leadership of this node, if it leads. Appended batches that were not written are dropped.
-func (e *Engine) depose() {
+// endLeadership ends the leadership of this node, if it leads. Appended batches that were not written are dropped.
+func (e *Engine) endLeadership() {
 	e.mu.Lock()
 	led := e.reportedLeader == e.o.NodeID
 	e.fence, e.appends = nil, nil

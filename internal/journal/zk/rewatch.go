@@ -29,8 +29,8 @@ type zxidHider struct {
 	net.Conn
 	last *atomic.Int64 // of the session
 
-	greeted  bool // the handshake is written
-	accepted bool // its answer has begun; it has no zxid
+	handshakeWritten bool // the handshake is written
+	accepted         bool // its answer has begun; it has no zxid
 
 	header [zxidEnd]byte
 	unread []byte // of header
@@ -39,8 +39,8 @@ type zxidHider struct {
 
 // Write gets one whole request.
 func (h *zxidHider) Write(p []byte) (int, error) {
-	if !h.greeted {
-		h.greeted = true
+	if !h.handshakeWritten {
+		h.handshakeWritten = true
 		p = slices.Clone(p)
 		binary.BigEndian.PutUint64(p[zxidStart:], uint64(h.last.Load()))
 	}

@@ -4,6 +4,6 @@
 //
 // The rules are those of Apache Kafka's log cleaner: a record is kept if its key has no later one in the part of the log
 // that the offset map was made of; a tombstone, and the marker of a transaction of which nothing else is left, stays until
-// its delete horizon has passed (KIP-534); what an aborted transaction wrote goes; the last batch of a producer that may
+// its delete horizon has passed (KIP-534); the records of an aborted transaction are removed; the last batch of a producer that may
 // still write is kept without records, for its sequence number. Offsets never change.
 package cleaner

@@ -18,7 +18,7 @@ func (OS) OpenDisk(name string) (Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Overlayfs does not pass on the errors of the file system below it, nor a network's those of a server.
+	// Overlayfs does not pass on the errors of the file system below it, and a network file system does not pass on those of its server.
 	return &osDisk{f, isLocal(int(f.Fd())) && syncfsTellsErrors()}, nil
 }
 
@@ -49,7 +49,7 @@ func (d *osDisk) Sync() error {
 
 func (d *osDisk) Reliable() bool { return d.reliable }
 
-// syncfsTellsErrors is so since Linux 5.8: syncfs tells of errors of writing since its descriptor was opened.
+// syncfsTellsErrors is true from Linux 5.8 on, where syncfs reports the write errors since its descriptor was opened.
 func syncfsTellsErrors() bool {
 	var u unix.Utsname
 	if err := unix.Uname(&u); err != nil {

@@ -101,7 +101,7 @@ func (m *Mem) Crash(rnd *rand.Rand) *Mem {
 	return m.crash(rnd, 64) // small, so that a batch in a test has several
 }
 
-// CrashSectors is Crash for who relies on the size of a disk's sectors: blocks have 512 bytes.
+// CrashSectors is Crash for code that relies on the size of a disk's sectors: blocks have 512 bytes.
 func (m *Mem) CrashSectors(rnd *rand.Rand) *Mem { return m.crash(rnd, 512) }
 
 func (m *Mem) crash(rnd *rand.Rand, block int) *Mem {

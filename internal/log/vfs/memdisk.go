@@ -4,7 +4,7 @@ import "maps"
 
 type memDisk struct{ m *Mem }
 
-// OpenDisk gives the one disk that there is.
+// OpenDisk returns the only disk of a Mem.
 func (m *Mem) OpenDisk(name string) (Disk, error) {
 	if _, err := m.Stat(name); err != nil {
 		return nil, err

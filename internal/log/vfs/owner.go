@@ -13,7 +13,7 @@ type Owner struct {
 	BootID string // as Lock.NoteBoot noted it last; empty if it never did
 }
 
-// maxOwnerBytes is more than an owner's text has.
+// maxOwnerBytes is an upper limit for the size of a lock file.
 const maxOwnerBytes = 128
 
 func (o Owner) encode() []byte { return fmt.Appendf(nil, "%d\n%s\n", o.PID, o.BootID) }

@@ -14,7 +14,7 @@ const (
 // Piecewise is a file system that can work on a large file in pieces.
 type Piecewise interface {
 	// SyncPiece writes the piece at a position, a multiple of PieceBytes, to the disk. It promises nothing, and only leaves less work
-	// for File.Sync. An error means the same as one of that, and files that were open before report it too.
+	// for File.Sync. An error means the same as an error of File.Sync, and files that were open before report it too.
 	SyncPiece(name string, position int64) error
 
 	// RemoveInPieces is Remove for a file.

@@ -49,7 +49,7 @@ type FS interface {
 	// Reopen opens an existing file for reading and writing.
 	Reopen(name string) (File, error)
 
-	// Create is OpenWrite of an empty file: what was there is cut to nothing.
+	// Create is like OpenWrite, but truncates an existing file.
 	Create(name string) (File, error)
 
 	// Remove deletes one file or one empty directory.

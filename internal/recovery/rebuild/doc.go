@@ -1,5 +1,5 @@
 // Package rebuild decides what the metadata of a cluster is after a recovery: from copies of the metadata, and from what log
-// directories hold and remember. It reads no file and no clock. It also words what it has found, changed and lost.
+// directories hold and remember. It reads no file and no clock. It also describes what it has found, changed and lost.
 //
 //	evidence.go  the input: directories, their replicas, and copies of the metadata
 //	loader.go    a copy from a snapshot and batches

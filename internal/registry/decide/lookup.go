@@ -73,7 +73,7 @@ func (d Decider) find(subject string, s subjects.Schema, normalize bool, f subje
 		_, err := d.open(subject, s, asImported) // for the permissions on its references; nothing is parsed
 		return Match{Version: v}, err
 	}
-	o, err := d.sought(subject, s, normalize)
+	o, err := d.openForSearch(subject, s, normalize)
 	if err != nil {
 		return Match{}, err
 	}
@@ -94,8 +94,8 @@ func (d Decider) findOpened(subject string, o opened, f subjects.Filter) (Match,
 	return d.equivalent(o, d.State.NewestFirst(subject, f))
 }
 
-// sought opens a schema for a search, which must also find one with flaws. It tries the strict way first, which a registration needs next.
-func (d Decider) sought(subject string, s subjects.Schema, normalize bool) (opened, error) {
+// openForSearch opens a schema for a search, which must also find one with flaws. It tries the strict way first, which a registration needs next.
+func (d Decider) openForSearch(subject string, s subjects.Schema, normalize bool) (opened, error) {
 	o, err := d.canonical(subject, s, asNew, normalize)
 	if CodeOf(err) == InvalidSchema {
 		return d.canonical(subject, s, asImported, normalize)

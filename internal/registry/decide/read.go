@@ -8,8 +8,8 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// namesakes returns the subjects of the same name in other contexts, where a subject without a context is also sought.
-func (d Decider) namesakes(subject string) (found []string) {
+// sameNameInOtherContexts returns the subjects of the same name in other contexts, where a subject without a context is also sought.
+func (d Decider) sameNameInOtherContexts(subject string) (found []string) {
 	if subject == "" || subjects.ContextOf(subject) != subjects.DefaultContext {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (d Decider) substitutes(subject string) []string {
 	if d.HasACLs {
 		return nil
 	}
-	return d.namesakes(subject)
+	return d.sameNameInOtherContexts(subject)
 }
 
 // isProtected reports whether no namesake may answer for an id, because records may mean the schema of the default context by it.
@@ -100,7 +100,7 @@ func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
 	scopes := []string{scope}
 	if d.State.FirstUse(scope, id) == nil && !d.isProtected(id) {
-		scopes = d.namesakes(scope)
+		scopes = d.sameNameInOtherContexts(scope)
 	}
 	if subjects.ContextOf(scope) == subjects.DefaultContext {
 		scopes = append(scopes, subjects.DefaultContext)

@@ -62,7 +62,7 @@ func (d Decider) existing(r Registration) (Match, error) {
 	if v == nil || isBlank(r.Text) || r.Version != subjects.Latest && r.ID == nil {
 		return Match{}, nil
 	}
-	o, err := d.sought(r.Subject, r.Schema, r.Normalize)
+	o, err := d.openForSearch(r.Subject, r.Schema, r.Normalize)
 	if err != nil {
 		return Match{}, err
 	}

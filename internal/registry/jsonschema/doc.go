@@ -3,8 +3,8 @@
 // A text becomes a graph of nodes, which serves both to compare schemas and to validate documents. The package has no code that opens
 // a file or a connection, so a $ref finds only the text and its imports. All work is taken from a schema.Budget.
 //
-// The validator santhosh-tekuri/jsonschema is only the judge of the tests. It compiles its metaschemas at every start of a program,
-// and its work cannot be limited.
+// The validator santhosh-tekuri/jsonschema is used only in tests, as the reference. It compiles its metaschemas at every start of a
+// program, and its work cannot be limited.
 //
 //	schema.go            Parse, the texts, Encode and Decode
 //	node.go              the graph

@@ -1,7 +1,7 @@
 // Package feed follows and writes __remote_log_metadata. Each broker reads all partitions of the topic from their leaders, with
 // Kafka's protocol, so a leader may be Apache Kafka. A snapshot on the local disk spares a start most of that reading.
 //
-// The topic is the only truth. A snapshot, and what was read from a former leader, is used only after the present leader has
+// Only the topic is authoritative. A snapshot, and what was read from a former leader, is used only after the present leader has
 // shown that it has the same batch at the same offset.
 //
 // The caller must call MetadataChanged after each change of the metadata, and Close at the end.

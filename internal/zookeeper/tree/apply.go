@@ -137,7 +137,7 @@ func (t *Tree) create(r *Result, h proto.TxnHeader, path string, data []byte, ac
 		data: bytes.Clone(data), acl: t.acls.use(acl), owner: owner,
 		czxid: h.Zxid, mzxid: h.Zxid, pzxid: h.Zxid, ctimeMs: h.TimeMs, mtimeMs: h.TimeMs,
 	}
-	t.plant(path, parent, n)
+	t.addNode(path, parent, n)
 	r.Stat = n.stat()
 	t.notify(proto.EventNodeCreated, path, n.acl)
 	t.notify(proto.EventNodeChildrenChanged, rootName(parentPath), parent.acl)
@@ -168,7 +168,7 @@ func (t *Tree) delete(path string, zxid int64) proto.Code {
 		return proto.NoNode
 	}
 	acl := n.acl
-	t.uproot(path, n)
+	t.removeNode(path, n)
 	t.notify(proto.EventNodeDeleted, path, acl)
 	t.notify(proto.EventNodeChildrenChanged, rootName(parentPath), parent.acl)
 	return proto.OK

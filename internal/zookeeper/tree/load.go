@@ -67,7 +67,7 @@ func (l *Loader) Node(n NodeImage) error {
 		return fmt.Errorf("zookeeper: snapshot: duplicate node %s", n.Path)
 	}
 	made.data, made.acl = bytes.Clone(n.Data), t.acls.use(acl)
-	t.plant(n.Path, l.parent, made)
+	t.addNode(n.Path, l.parent, made)
 	return nil
 }
 

@@ -59,7 +59,7 @@ func New(opts Options) *Tree {
 	t.digest, t.nodes, t.dataBytes = uint64(t.root.digest), 1, 1
 	for _, path := range []string{"/zookeeper", "/zookeeper/config", "/zookeeper/quota"} {
 		parent, _ := cut(path)
-		t.plant(path, t.find(parent), &node{data: []byte{}, acl: t.acls.open()})
+		t.addNode(path, t.find(parent), &node{data: []byte{}, acl: t.acls.open()})
 	}
 	t.root.data = []byte{}
 	config := t.find("/zookeeper/config")
@@ -173,8 +173,8 @@ func cut(path string) (parent, name string) {
 	return path[:i], path[i+1:]
 }
 
-// plant adds a node below its parent, which must not have a child with this name.
-func (t *Tree) plant(path string, parent, n *node) {
+// addNode adds a node below its parent, which must not have a child with this name.
+func (t *Tree) addNode(path string, parent, n *node) {
 	_, name := cut(path)
 	n.name = strings.Clone(name) // do not keep the whole path in memory
 	n.parent = parent
@@ -199,13 +199,13 @@ func (t *Tree) plant(path string, parent, n *node) {
 	}
 }
 
-// uproot removes a node and all nodes below it. A normal delete has no children. A delete that is replayed on a fuzzy
+// removeNode removes a node and all nodes below it. A normal delete has no children. A delete that is replayed on a fuzzy
 // snapshot may find children that were created after the node was created again; later transactions create them
 // again.
-func (t *Tree) uproot(path string, n *node) {
+func (t *Tree) removeNode(path string, n *node) {
 	for n.numChildren() > 0 {
 		c := n.kids.first()
-		t.uproot(path+"/"+c.name, c)
+		t.removeNode(path+"/"+c.name, c)
 	}
 	n.parent.removeChild(n)
 	n.parent = nil

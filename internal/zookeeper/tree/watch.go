@@ -205,12 +205,12 @@ func (ws *Watches) add(w Watcher, k watchKind, path string) {
 	own.live++
 	own.paths = append(own.paths, p)
 	if len(own.paths) >= 16 && len(own.paths) > 2*own.live {
-		own.sift(w)
+		own.dropStalePaths(w)
 	}
 }
 
-// sift removes duplicate paths and paths that the watcher no longer watches.
-func (own *watching) sift(w Watcher) {
+// dropStalePaths removes duplicate paths and paths that the watcher no longer watches.
+func (own *watching) dropStalePaths(w Watcher) {
 	own.paths = slices.DeleteFunc(own.paths, func(p *watched) bool { from, to := p.of(w); return from == to })
 	slices.SortFunc(own.paths, func(a, b *watched) int { return strings.Compare(a.path, b.path) })
 	own.paths = slices.Clip(slices.Compact(own.paths))

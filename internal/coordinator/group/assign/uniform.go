@@ -113,8 +113,8 @@ func (u *uniform) levelAll() {
 // twice.
 //
 // A member is in both queues, and only its entry in one of them follows its load. The other entry never matters. The highest load of a
-// holder only falls, and the lowest load only rises. So a member that has given is within one of the highest load from then on, and gets
-// nothing. One that has got is within one of the lowest, and gives nothing.
+// holder only falls, and the lowest load only rises. So a member that has lost a partition stays within one of the highest load, and
+// never receives one. A member that has received one stays within one of the lowest load, and never loses one.
 func (u *uniform) level(pool int) (changed []int) {
 	members := u.pools[pool].members
 	held := u.held[pool]

@@ -19,7 +19,7 @@ const (
 // Plan is a topology with the sizes of its topics. It is immutable.
 type Plan struct {
 	Problem    *Status                 // nil: tasks can be assigned
-	Tasks      assign.Sizes            // nil if the existing topics do not allow to say it
+	Tasks      assign.Sizes            // nil if the existing topics do not determine it
 	TaskCount  int32                   // their sum
 	Partitions map[string]int32        // of each internal topic
 	Missing    []records.InternalTopic // to be created
