@@ -194,7 +194,7 @@ func TestEventsWaitForABrokenDestination(t *testing.T) {
 		to.mu.Lock()
 		to.broken = false
 		to.mu.Unlock()
-		kit.AwaitText(t, out.String, "written again")
+		kit.AwaitText(t, out.String, "works again")
 		l.Close()
 		if written, dropped := tally(to.events(t), Change, "User:ann"); written != 1 || dropped != 1 {
 			t.Errorf("%d changes are written and %d dropped, want one, and the one that is too large", written, dropped)

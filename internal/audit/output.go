@@ -88,7 +88,7 @@ func (o *output) drain(ctx context.Context) {
 		o.faults.Track(health.AuditLogFailing, o.name, err)
 		if err == nil {
 			if warned {
-				o.log.Info("the audit log is written again", "destination", o.name)
+				o.log.Info("writing the audit log works again", "destination", o.name)
 			}
 			pause, warned, warnAt = firstPause, false, time.Now().Add(quietFailure)
 			continue

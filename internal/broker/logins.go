@@ -36,7 +36,7 @@ func (l *logins) read(v *config.Values) {
 	l.values = v
 	ls, err := v.Listeners()
 	if err != nil {
-		l.n.log.Warn("the settings of the listeners are wrong, and those before stay in force", "error", err.Error())
+		l.n.log.Warn("the settings of the listeners are wrong, so the previous ones stay in force", "error", err.Error())
 		return
 	}
 	var wrong error
@@ -57,8 +57,8 @@ func (l *logins) read(v *config.Values) {
 			next[listener.Name] = old
 		}
 		if err != nil {
-			wrong = fmt.Errorf("those before stay in force: %w", err)
-			l.n.log.Warn("the SASL settings of a listener are wrong, and those before stay in force", "listener", listener.Name, "error", err.Error())
+			wrong = fmt.Errorf("the previous settings stay in force: %w", err)
+			l.n.log.Warn("the SASL settings of a listener are wrong, so the previous ones stay in force", "listener", listener.Name, "error", err.Error())
 		}
 	}
 	l.byListener = next

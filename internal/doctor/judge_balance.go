@@ -39,7 +39,7 @@ func judgeBalance(f *facts) (found findings) {
 	found.addFor(off, StatusWarning, uneven.Summary, uneven.Advice)
 
 	if f.interval >= minMoveInterval {
-		found.addAbout(stalled(b.running), StatusWarning, fmt.Sprintf("Reassignments have come no closer to their end in %s.", f.interval),
+		found.addAbout(stalled(b.running), StatusWarning, fmt.Sprintf("Reassignments have made no progress in %s.", f.interval),
 			describeKind(health.Tally{Kind: health.MoveStalled}).Advice)
 	}
 	if len(b.running[0]) == 0 {

@@ -44,7 +44,7 @@ func judgeGroups(f *facts) (found findings) {
 		default:
 			stuck.Groups = []string{name}
 			found.addAbout(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.", title, words.Count(len(stuck.lines), "partition"), f.interval),
-				fmt.Sprintf("Find the member with %s --describe, and read its log. If it commits seldom, use a longer --interval-ms.", g.script()))
+				fmt.Sprintf("Find the member with %s --describe, and read its log. If it rarely commits, use a longer --interval-ms.", g.script()))
 		}
 	}
 	found.addAbout(affected{idle, Targets{Groups: idle}}, StatusNote, "Groups without members have unread records.", "Start their consumers, or delete the groups that are no longer used.")

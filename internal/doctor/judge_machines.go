@@ -63,7 +63,7 @@ func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	fullWithin := func(t time.Duration) bool { return bytesPerSecond > 0 && bytesPerSecond*t.Seconds() > free }
 	problem := fmt.Sprintf("Directory %q of %s has %s free (%.0f%%).", d.Path, b, words.Size(free), 100*share)
 	if fullWithin(diskNoteTime) {
-		problem += fmt.Sprintf(" At %s/s it is full in %s, unless retention deletes segments before.", words.Size(bytesPerSecond), roughly(free/bytesPerSecond))
+		problem += fmt.Sprintf(" At %s/s it is full in %s, unless retention deletes segments first.", words.Size(bytesPerSecond), roughly(free/bytesPerSecond))
 	}
 	const advice = "Lower retention.ms or retention.bytes of the largest topics (kafka-log-dirs.sh --describe), move partitions, or add space."
 	switch {

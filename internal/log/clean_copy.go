@@ -164,7 +164,7 @@ func (c *cleaning) create(base int64) (*cleanWriter, error) {
 func (w *cleanWriter) add(b record.Batch) error {
 	position := w.at + int64(len(w.buf))
 	if position+int64(len(b)) > math.MaxInt32 {
-		return fmt.Errorf("%w: compacted, segment %d of %s would have more than %d bytes", errBroken, w.s.base, w.c.l.dir, math.MaxInt32)
+		return fmt.Errorf("%w: after compaction, segment %d of %s would have more than %d bytes", errBroken, w.s.base, w.c.l.dir, math.MaxInt32)
 	}
 	if position == 0 {
 		w.s.firstTs = b.MaxTimestamp()

@@ -332,7 +332,7 @@ func (p *partitionCheck) indexes(base, size int64, ends map[int32]int32, files m
 			x, err := decodeTimeIndex(path, b)
 			for _, e := range x.entries {
 				if base+int64(e.offset) >= p.next {
-					return corrupt(path, "entry %v lies behind the segment's end, offset %d", e, p.next)
+					return corrupt(path, "entry %v is past the segment's end, offset %d", e, p.next)
 				}
 			}
 			return err

@@ -27,7 +27,7 @@ func readFile(fsys vfs.FS, path string) ([]byte, error) {
 		return nil, err
 	}
 	if size > maxFileBytes {
-		return nil, corrupt(path, "%d bytes are more than such a file can have", size)
+		return nil, corrupt(path, "a size of %d bytes is too large for this kind of file", size)
 	}
 	b := make([]byte, size)
 	n, err := f.ReadAt(b, 0)

@@ -40,7 +40,7 @@ func (s *segment) full(cfg *Config) bool {
 func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	old := l.active()
 	if old.base == base {
-		return nil, fmt.Errorf("%w: segment %d of %s is to be rolled at its own base", errBroken, base, l.dir)
+		return nil, fmt.Errorf("%w: segment %d of %s cannot be rolled at its own base offset", errBroken, base, l.dir)
 	}
 	if err := l.syncFirstName(); err != nil {
 		return nil, err

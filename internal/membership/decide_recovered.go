@@ -54,7 +54,7 @@ func formerVoterHasOwnQuorum(s *situation) *Finding {
 			continue
 		}
 		return because("a recovery has made this node the only voter, but %s has a quorum of its own, with the voters %v, so the cluster would have two leaders", p, who.Quorum).
-			advise("keep the metadata log of only one: to keep that one's, move %s out of this node's directories and start this node again; to keep this one's, stop that node and do the same there; "+
+			advise("keep only one metadata log: to keep the other node's, move %s out of this node's directories and start this node again; to keep this node's, stop the other node and do the same there; "+
 				"if both have served clients, first stop all nodes, and run %s on the one that you keep, with --from for the other",
 				filepath.Join(s.own.Path, raft.TopicDir), recoverCommand)
 	}

@@ -68,7 +68,7 @@ func (m *Member) noteAnswer(l config.Listener, err error) bool {
 	case failsRevocation(err):
 		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", rootOf(err))
 	case errors.As(err, &op) && op.Op == "dial":
-		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is right only if just other machines can use the address: %w", rootOf(err))
+		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is expected only if the address works from other machines alone: %w", rootOf(err))
 	}
 	subject := "advertised address " + l.String()
 	m.o.Problems.Track(health.RevocationCheckFailing, subject, revoked)

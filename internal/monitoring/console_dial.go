@@ -44,7 +44,7 @@ func (h *Listener) advertisedListener(name string) (config.Listener, error) {
 	if name == "" && h.o.Listeners.Configured.InterBroker != "" {
 		return h.advertisedListener(h.o.Listeners.Configured.InterBroker)
 	}
-	return config.Listener{}, fmt.Errorf("web.console.listener.name=%s is no advertised listener of this broker; use %s", name, strings.Join(names, " or "))
+	return config.Listener{}, fmt.Errorf("web.console.listener.name=%s is not an advertised listener of this broker; use %s", name, strings.Join(names, " or "))
 }
 
 // consoleDialer connects to the brokers at a listener.

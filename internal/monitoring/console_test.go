@@ -48,7 +48,7 @@ func TestUnsafeConsoleIsRefused(t *testing.T) {
 		{"open", "http://:1", "PLAINTEXT", "lets in everybody"},
 		{"open", "https://broker.invalid:1", "PLAINTEXT", "lets in everybody"},
 		{"open", "http://localhost:1", "SASL_PLAINTEXT", "has no password"},
-		{"open", "http://localhost:1", "OTHER", "no advertised listener"},
+		{"open", "http://localhost:1", "OTHER", "not an advertised listener"},
 		{"open", "http://:1", "PLAINTEXT", "web.console=insecure"},
 		{"insecure", "http://:1", "SASL_PLAINTEXT", "has no password"},
 		{"login", "http://0.0.0.0:1", "SASL_PLAINTEXT", "unencrypted"},

@@ -34,7 +34,7 @@ func CheckKey(key string) error {
 // CheckRange checks the arguments of Get.
 func CheckRange(offset, length int64) error {
 	if offset < 0 || length < -1 || length > 0 && offset+length < 0 {
-		return fmt.Errorf("%w: %d bytes from byte %d on are no valid range", ErrRefused, length, offset)
+		return fmt.Errorf("%w: %d bytes from byte %d on are not a valid range", ErrRefused, length, offset)
 	}
 	return nil
 }

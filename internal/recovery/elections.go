@@ -256,7 +256,7 @@ func describeElection(plan *Plan, p *leaderless) bool {
 		add(&plan.Losses, "%s: ALL RECORDS. It begins again at offset 0. %s", p, instead)
 	case w.state == logUnknown:
 		add(&plan.Steps, "Let broker %d lead %s.", w.broker, p)
-		add(&plan.Losses, "%s: the records that broker %d lacks. How many that are is not known.", p, w.broker)
+		add(&plan.Losses, "%s: the records that broker %d lacks. Their number is not known.", p, w.broker)
 	case len(absent) == 0:
 		add(&plan.Steps, "Let broker %d lead %s. No other replica has more.", w.broker, p)
 	case w.end == 0:

@@ -163,7 +163,7 @@ func (s *sources) readExport(path string, data []byte) error {
 		s.Directories = append(s.Directories, d)
 	}
 	if len(e.Directories) == 0 {
-		add(&s.notes, "%s: the directories of that node are empty or missing. If their disks are only not mounted, mount them and export again.", path)
+		add(&s.notes, "%s: the directories of that node are empty or missing. If their disks are just unmounted, mount them and export again.", path)
 		if e.NodeID >= 0 {
 			s.Empty = append(s.Empty, e.NodeID)
 		}

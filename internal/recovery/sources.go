@@ -73,7 +73,7 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 		case err != nil:
 			return nil, fmt.Errorf("%w. If that disk is broken for good, take %s out of the properties file", err, dir)
 		case d == nil:
-			add(&s.notes, "%s: empty or missing. If its disk is only not mounted, mount it instead of recovering.", dir)
+			add(&s.notes, "%s: empty or missing. If its disk is just unmounted, mount it instead of recovering.", dir)
 			continue
 		case s.nodeID == noNodeID:
 			s.nodeID = d.NodeID
@@ -89,7 +89,7 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 		}
 	}
 	if s.nodeID == noNodeID && (!v.OnZooKeeper() || len(s.own) > 0) {
-		return nil, errors.New("nothing tells which node this is; set node.id (broker.id with ZooKeeper) to the id that it had")
+		return nil, errors.New("the id of this node is not known; set node.id (broker.id with ZooKeeper) to the id that it had")
 	}
 	for _, d := range s.own {
 		d.NodeID = s.nodeID
@@ -128,7 +128,7 @@ func (s *sources) readPath(path string) error {
 	case err != nil:
 		return err
 	case d == nil:
-		add(&s.notes, "%s: has nothing of a node. --from takes a directory of log.dirs, which has meta.properties, and not one above or below it.", path)
+		add(&s.notes, "%s: has no files of a node. --from takes a directory of log.dirs, which has meta.properties, and not one above or below it.", path)
 	case d.NodeID == noNodeID && len(d.Replicas) > 0:
 		return fmt.Errorf("--from %s: no meta.properties tells which broker its partitions belong to; run `gregor recover --config FILE --export OUT` with that broker's properties, and give OUT", path)
 	case d.NodeID == noNodeID:

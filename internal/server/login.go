@@ -27,7 +27,7 @@ type Login interface {
 
 var (
 	// ErrNoLogin is a SaslHandshake or SaslAuthenticate that this connection has no use for.
-	ErrNoLogin = errors.New("this connection does not log in now")
+	ErrNoLogin = errors.New("no login is expected on this connection now")
 	// ErrMechanism is a SASL mechanism that the listener does not have.
 	ErrMechanism = errors.New("SASL mechanism not enabled")
 
@@ -89,7 +89,7 @@ func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err 
 	if !l.done {
 		l.mechanism = mechanism
 	} else if mechanism != l.mechanism {
-		err = fmt.Errorf("%w: the connection has logged in with %s, and must again", ErrMechanism, l.mechanism)
+		err = fmt.Errorf("%w: the connection has logged in with %s, and must use the same mechanism again", ErrMechanism, l.mechanism)
 		c.loginFailed(LoginResult{Mechanism: mechanism, Again: true, Err: err})
 		return mechanisms, err
 	}

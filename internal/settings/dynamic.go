@@ -74,7 +74,7 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 		report(health.Problem{Kind: health.SettingNotApplied, Subject: u.Key, Detail: "cannot be resolved: " + u.Cause.Error()})
 	}
 	if p.cleanupStale.Load() {
-		const detail = "suspended, because a setting of theirs was not in force; they go on with the next valid change of the broker's settings"
+		const detail = "suspended, because one of their settings could not be applied; they resume with the next valid change of the broker's settings"
 		report(health.Problem{Kind: health.SettingNotApplied, Subject: "retention and compaction", Detail: detail})
 	}
 }

@@ -90,7 +90,7 @@ func (d *delivery) run() {
 		d.p.noteBlocked(fmt.Sprint("cannot write to the dead-letter queue: ", err))
 		if pause > time.Second && d.p.mayLog("dead letters wait") {
 			d.p.logger().Warn("cannot write to the dead-letter queue; trying again. The partition stops when its window is full. "+
-				"To go on without letters, delete errors.deadletterqueue.topic.name of the group",
+				"To go on without dead letters, delete errors.deadletterqueue.topic.name of the group",
 				"queue", d.p.settings().DeadLetterTopic, "error", err.Error())
 		}
 		clock.Sleep(d.p.ctx, pause)

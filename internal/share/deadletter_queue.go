@@ -24,7 +24,7 @@ var (
 	// errRefused means that the queue's leader or the controller has answered, and would give the same answer again.
 	errRefused = errors.New("the dead-letter queue is refused")
 	// errLetterTooLarge means that a letter does not fit even without the copy of its record.
-	errLetterTooLarge = errors.New("the dead-letter topic does not take a letter of this size; raise its max.message.bytes")
+	errLetterTooLarge = errors.New("the dead-letter topic does not accept a record of this size; raise its max.message.bytes")
 )
 
 // queue is the partition that gets the letters of a share partition, with its settings at one time.

@@ -148,7 +148,7 @@ func TestBadTLSClients(t *testing.T) {
 	for _, c := range []struct{ trust, keys, client, server string }{
 		{ca.File, "", "certificate required", "didn't provide a certificate"},
 		{ca.File, foreign.Issue("app", tomorrow()), "refuses the client's certificate", "authority that ssl.trustStore does not have"},
-		{ca.File, ca.Issue("old", time.Now().Add(-time.Hour)), "refuses the client's certificate", "and not now"},
+		{ca.File, ca.Issue("old", time.Now().Add(-time.Hour)), "refuses the client's certificate", "but not now"},
 		{foreign.File, good, "an authority that is not trusted", "the client refuses the connection"},
 	} {
 		_, err := connect(t, ts.SecureAddr(), tlsDialer(t, c.trust, c.keys))

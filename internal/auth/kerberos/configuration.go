@@ -49,7 +49,7 @@ func readConfiguration(s Settings) (*configuration, error) {
 		}
 	}
 	if (s(realmKey) == "") != (s(kdcKey) == "") {
-		return nil, errors.New(realmKey + " and " + kdcKey + " must be set both, or neither")
+		return nil, errors.New(realmKey + " and " + kdcKey + " must both be set, or neither")
 	}
 	if realm := s(realmKey); realm != "" {
 		c.LibDefaults.DefaultRealm = realm

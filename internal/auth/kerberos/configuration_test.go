@@ -87,7 +87,7 @@ func TestSyntaxOfProfiles(t *testing.T) {
 		a + "[realms]*|A = {|kdc = a|}|[realms]|A = {|kdc = b|}":             "A [a:88]",
 		"[other]|anything|}|x = {|" + a:                                      "A []",
 		a + "opensesame":                                                     "line 3: it must have the form",
-		a + "}":                                                              "line 3: a } closes no {",
+		a + "}":                                                              "line 3: a } has no matching {",
 		"[realms]|A = {|" + a:                                                "line 3: a section begins, but",
 		"[libdefaults":                                                       "line 1: the name of a section",
 		"module /lib/x.so:y":                                                 "cannot load",
@@ -140,7 +140,7 @@ func TestRealmAndKDCsOfJavasProperties(t *testing.T) {
 	if got, want := summary(settingsOf(ConfigKey, conf, realmKey, "B", kdcKey, "a:b:1088")), "B [a:88 b:1088] [18] 5m0s"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if got := summary(settingsOf(ConfigKey, conf, realmKey, "B")); !strings.Contains(got, "both, or neither") {
+	if got := summary(settingsOf(ConfigKey, conf, realmKey, "B")); !strings.Contains(got, "both be set, or neither") {
 		t.Errorf("a realm without KDCs: got %s, want a refusal", got)
 	}
 }

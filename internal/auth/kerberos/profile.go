@@ -115,7 +115,7 @@ func (p *profileParser) line(line string) error {
 		p.open = p.open[:len(p.open)-1]
 		return nil
 	case line[0] == '}':
-		return p.mistake("a } closes no {")
+		return p.mistake("a } has no matching {")
 	}
 	return p.relation(line)
 }

@@ -16,7 +16,7 @@
 //	jks.go          JKS and JCEKS; sealed.go skips the secret keys of JCEKS
 //	pkcs12.go       PKCS12; bags.go makes its entries; mac.go checks its integrity; ber.go turns BER into DER
 //	pem.go          blocks in PEM text; pementries.go makes entries of them
-//	password.go     the possible encodings of a password
+//	password.go     the possible spellings of a password
 //	encryption.go   encryption with a password; kdf.go derives its keys; rc2.go is its oldest cipher
 //	privatekey.go   private keys, and which of them TLS can use
 //	certificate.go  certificates and their chains

@@ -49,7 +49,7 @@ func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
 		}
 		if b.commented {
 			if b.err == nil {
-				r.warn("the certificate in line %d is left out, because a # stands before it; Apache Kafka would use it", b.firstLine)
+				r.warn("the certificate in line %d is left out, because it is commented out with #; Apache Kafka would use it", b.firstLine)
 			}
 			continue
 		}

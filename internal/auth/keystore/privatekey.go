@@ -69,7 +69,7 @@ func (r *reader) privateKey(b block) (crypto.Signer, error) {
 	case r.form == formPEM || r.Password == "":
 		return nil, fmt.Errorf("it is encrypted; set %s", r.Names.KeyPassword)
 	}
-	return nil, fmt.Errorf("%w; if the key has another one than the store, set %s", err, r.Names.KeyPassword)
+	return nil, fmt.Errorf("%w; if the key's password differs from the store's, set %s", err, r.Names.KeyPassword)
 }
 
 // decryptTraditional opens a key that openssl has encrypted in its own old way, which the header DEK-Info describes.

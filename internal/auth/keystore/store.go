@@ -133,7 +133,7 @@ func (r *reader) parse(data []byte) (*entries, error) {
 		return nil, fmt.Errorf("it is a %s file, but %s is %s; set that to %s", r.form, r.Names.Type, r.Type, r.form)
 	}
 	if !slices.Contains([]string{"", formJKS, "CASEEXACTJKS", formJCEKS, formPKCS12, formPEM}, kind) {
-		r.warn("the type %q is not known, and the file is read as what it is; set %s=%s", r.Type, r.Names.Type, r.form)
+		r.warn("the type %q is not known, so the format is detected from the content; set %s=%s", r.Type, r.Names.Type, r.form)
 	}
 	switch r.form {
 	case formPEM:

@@ -55,7 +55,7 @@ func (r *reader) trustedCertificates(all *entries, usage x509.ExtKeyUsage) ([]*x
 			seen[string(c.raw)] = true
 			certs = append(certs, c.parsed)
 			if algorithm := c.parsed.PublicKeyAlgorithm; algorithm == x509.UnknownPublicKeyAlgorithm || algorithm == x509.DSA {
-				r.warn("peers whose certificate %q has signed stay out: its key is of the type %s, which Go cannot verify", c.name, keyTypeName(c.keyAlgorithm))
+				r.warn("peers with a certificate signed by %q are refused: its key is of the type %s, which Go cannot verify", c.name, keyTypeName(c.keyAlgorithm))
 			}
 		}
 	}
@@ -116,13 +116,13 @@ func (r *reader) warnOfUntrusted(all *entries, anchors []*certificate) {
 			inChain[string(c.raw)] = true
 		}
 		if len(issuers) > 0 && !slices.ContainsFunc(issuers, isTrusted) {
-			r.warn("of a private key only its own certificate %q is trusted, as in Java; to trust its authority %q too, add that with keytool -importcert",
+			r.warn("for a private key, only its own certificate %q is trusted, as in Java; to trust its authority %q too, add that with keytool -importcert",
 				key.own.name, issuers[len(issuers)-1].name)
 		}
 	}
 	for _, c := range all.unmarked {
 		if !isTrusted(c) && !inChain[string(c.raw)] {
-			r.warn("the certificate %q is not marked as trusted, so it is not, as in Java; to trust it, add it with keytool -importcert", c.name)
+			r.warn("the certificate %q is not marked as trusted, so it is not trusted, as in Java; to trust it, add it with keytool -importcert", c.name)
 		}
 	}
 }

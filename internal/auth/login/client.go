@@ -125,7 +125,7 @@ func (c *Client) Exchange(ctx context.Context, host string, ask func(kmsg.Reques
 		return 0, err
 	}
 	if h := resp.(*kmsg.SASLHandshakeResponse); h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
-		return 0, fmt.Errorf("%w: the other node does not have the mechanism %s, but %s", ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
+		return 0, fmt.Errorf("%w: the other node does not offer the mechanism %s; it offers %s", ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
 	} else if h.ErrorCode != 0 {
 		return 0, fmt.Errorf("%w: %w", ErrLogin, kerr.ErrorForCode(h.ErrorCode))
 	}

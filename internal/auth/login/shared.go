@@ -125,7 +125,7 @@ func (s *Shared) current() map[string]*oauth.Checker {
 		checkers, err := s.read(v, s.log)
 		s.faults.Track(health.SettingNotApplied, sasl.OAuthBearer, err)
 		if err != nil {
-			s.log.Warn("changed settings of OAUTHBEARER are wrong, and those before stay in force", "error", err.Error())
+			s.log.Warn("changed settings of OAUTHBEARER are wrong, so the previous ones stay in force", "error", err.Error())
 		}
 		s.use(checkers)
 	}

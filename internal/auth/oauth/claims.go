@@ -32,7 +32,7 @@ func newExpectations(s Settings, options map[string]string, scope string) expect
 
 func (e expectations) check(claims jwt.MapClaims) error {
 	if issuer, _ := claims.GetIssuer(); e.issuer != "" && issuer != e.issuer {
-		return fmt.Errorf("the token is of another issuer: %.100q, not %q (%s)", issuer, e.issuer, issuerKey)
+		return fmt.Errorf("the token is from another issuer: %.100q, not %q (%s)", issuer, e.issuer, issuerKey)
 	}
 	audience, _ := claims.GetAudience()
 	if e.audience != nil && !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(e.audience, a) }) {

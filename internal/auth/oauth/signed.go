@@ -62,7 +62,7 @@ func (c *signed) check(token string, now time.Time) (user string, expires time.T
 	until, _ := claims.GetExpirationTime() // it has been checked
 	begins, _ := claims.GetNotBefore()
 	if until.Before(issued.Time) || begins != nil && until.Before(begins.Time) {
-		return "", expires, errors.New("the token has expired before its beginning (claims exp, iat and nbf)")
+		return "", expires, errors.New("the token expires before it becomes valid (claims exp, iat and nbf)")
 	}
 	if err := c.expected.check(claims); err != nil {
 		return "", expires, err
@@ -70,7 +70,7 @@ func (c *signed) check(token string, now time.Time) (user string, expires time.T
 	user, _ = claims[c.sub].(string)
 	user = strings.TrimSpace(user)
 	if user == "" {
-		return "", expires, fmt.Errorf("the token does not say whose it is (claim %s)", c.sub)
+		return "", expires, fmt.Errorf("the token names no user (claim %s)", c.sub)
 	}
 	return user, until.Time, nil
 }

@@ -77,7 +77,7 @@ func NewSource(s Settings, options map[string]string) (*Source, error) {
 	case err != nil:
 		return nil, err
 	case class == "FileJwtRetriever" && !isFile(address), class == "ClientCredentialsJwtRetriever" && isFile(address):
-		return nil, fmt.Errorf("%s does not fit to %s", retrieverClass, tokenURL)
+		return nil, fmt.Errorf("%s cannot be used with %s", retrieverClass, tokenURL)
 	case isFile(address):
 		src.id, src.inFile = address.String(), true
 		src.fetch = func(context.Context) (string, error) {

@@ -88,7 +88,7 @@ func (u *unsecured) check(token string, now time.Time) (user string, expires tim
 	}
 	header, err := decode(parts[0])
 	if err != nil || header["alg"] != "none" {
-		return "", expires, errors.New("the token is not one without a signature: its algorithm must be none")
+		return "", expires, errors.New("an unsigned token must have the algorithm none")
 	}
 	claims, err := decode(parts[1])
 	if err != nil {
@@ -109,7 +109,7 @@ func (u *unsecured) check(token string, now time.Time) (user string, expires tim
 	}
 	user, _ = claims[u.sub].(string)
 	if strings.TrimSpace(user) == "" {
-		return "", expires, fmt.Errorf("the token does not say whose it is (claim %s)", u.sub)
+		return "", expires, fmt.Errorf("the token names no user (claim %s)", u.sub)
 	}
 	return user, expires, nil
 }

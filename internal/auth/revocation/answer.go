@@ -33,7 +33,7 @@ func (a *answer) checkTime(now time.Time, skew time.Duration) error {
 		until = a.thisUpdate.Add(max(handshakeMaxAge-skew, 0))
 	}
 	if a.thisUpdate.After(now.Add(skew)) || now.After(until.Add(skew)) {
-		return fmt.Errorf("the answer is valid from %s to %s, and not now", formatTime(a.thisUpdate), formatTime(until))
+		return fmt.Errorf("the answer is valid from %s to %s, but not now", formatTime(a.thisUpdate), formatTime(until))
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ type (
 	}
 )
 
-var errMalformedAnswer = errors.New("the answer is damaged, or no OCSP response")
+var errMalformedAnswer = errors.New("the answer is damaged, or is not an OCSP response")
 
 // readAnswer verifies that a response is about the certificate, and that its issuer stands behind it.
 func (r *responders) readAnswer(q *question, encoded, nonce []byte) (*answer, error) {
@@ -188,7 +188,7 @@ func (q *question) checkAppointed(responder *x509.Certificate) error {
 	case !slices.Contains(responder.ExtKeyUsage, x509.ExtKeyUsageOCSPSigning):
 		return fmt.Errorf("the answer is signed by %q, whose certificate lacks the extended key usage OCSPSigning", responder.Subject)
 	case now.Before(responder.NotBefore) || now.After(responder.NotAfter):
-		return fmt.Errorf("the answer is signed by %q, whose certificate is valid from %s to %s, and not now",
+		return fmt.Errorf("the answer is signed by %q, whose certificate is valid from %s to %s, but not now",
 			responder.Subject, formatTime(responder.NotBefore), formatTime(responder.NotAfter))
 	}
 	return q.checkAlgorithm(responder.SignatureAlgorithm, q.issuer)

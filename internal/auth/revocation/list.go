@@ -35,7 +35,7 @@ const (
 
 var (
 	errNoList    = errors.New("it has no revocation list, as PEM or DER")
-	errMalformed = errors.New("it is damaged, or no revocation list")
+	errMalformed = errors.New("it is damaged, or is not a revocation list")
 )
 
 // list is one revocation list. Its signature is verified when the issuer of a certificate is at hand.

@@ -75,10 +75,10 @@ func inEffect(revokedAt, now time.Time) bool { return !revokedAt.After(now.Add(c
 // checkSigner returns why a list is not the word of the certificate's issuer. As in Java, the key usage of a trust anchor is not asked.
 func (q *question) checkSigner(l *list) error {
 	if l.issuer != q.issuerName {
-		return fmt.Errorf("is of %q, and not of %q", l.header.Issuer, q.cert.Issuer)
+		return fmt.Errorf("was issued by %q, not by %q", l.header.Issuer, q.cert.Issuer)
 	}
 	if usage := q.issuer.KeyUsage; !q.issuerIsAnchor && usage != 0 && usage&x509.KeyUsageCRLSign == 0 {
-		return fmt.Errorf("is of %q, whose certificate lacks the key usage cRLSign", q.cert.Issuer)
+		return fmt.Errorf("was issued by %q, whose certificate lacks the key usage cRLSign", q.cert.Issuer)
 	}
 	if err := l.checkSignature(q.issuer); err != nil {
 		return fmt.Errorf("has no valid signature of %q (%v)", q.cert.Issuer, err)

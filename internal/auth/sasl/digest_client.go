@@ -68,7 +68,7 @@ func (c *digestClient) check(final []byte) error {
 		return err
 	}
 	if !hmac.Equal([]byte(values["rspauth"]), []byte(c.verify)) {
-		return errors.New("the server does not know the password that it accepts: it is not the one that it seems to be")
+		return errors.New("the server does not know the password although it accepts the login, so it may be an impostor")
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (p *jaasParser) errorf(format string, args ...any) error {
 func (p *jaasParser) module() (LoginModule, error) {
 	m := LoginModule{Class: p.value, Options: map[string]string{}}
 	if !p.isText() {
-		return m, p.errorf("the class of a login module must stand here, such as %s", PlainModule)
+		return m, p.errorf("expected the class of a login module, such as %s", PlainModule)
 	}
 	p.next()
 	switch flag := strings.ToLower(p.value); {

@@ -104,7 +104,7 @@ func readBearer(message []byte) (id, token string, err error) {
 	for pair := range strings.SplitSeq(pairs, "\x01") {
 		name, value, _ := strings.Cut(pair, "=")
 		if !extensionName.MatchString(name) || !extensionValue.MatchString(value) {
-			return "", "", fmt.Errorf("%w: an extension has characters that none may have", errBearer)
+			return "", "", fmt.Errorf("%w: an extension has characters that are not allowed", errBearer)
 		}
 		if name == "auth" {
 			found := bearerToken.FindStringSubmatch(value)
@@ -125,12 +125,12 @@ type oauthClient struct{ first []byte }
 // NewOAuthClient begins a login with a token. extensions are more values for the server, which Kafka's own does not use.
 func NewOAuthClient(token string, extensions map[string]string) (Client, error) {
 	if !bearerToken.MatchString("Bearer " + token) {
-		return nil, errors.New("the token has characters that none may have")
+		return nil, errors.New("the token has characters that are not allowed")
 	}
 	first := "n,,\x01auth=Bearer " + token + "\x01"
 	for _, name := range slices.Sorted(maps.Keys(extensions)) {
 		if !extensionName.MatchString(name) || name == "auth" || !extensionValue.MatchString(extensions[name]) {
-			return nil, fmt.Errorf("the extension extension_%s has characters that none may have", name)
+			return nil, fmt.Errorf("the extension extension_%s has characters that are not allowed", name)
 		}
 		first += name + "=" + extensions[name] + "\x01"
 	}

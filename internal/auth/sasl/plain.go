@@ -57,7 +57,7 @@ type plainClient struct{ c Credentials }
 
 func (c *plainClient) Next(challenge []byte) (message []byte, done bool, err error) {
 	if challenge != nil {
-		return nil, false, errors.New("the server asks for more than PLAIN has")
+		return nil, false, errors.New("the server asks for another step, but PLAIN has only one")
 	}
 	if bytes.IndexByte([]byte(c.c.User+c.c.Password), 0) >= 0 {
 		return nil, false, errors.New("a user or password with a zero byte cannot log in with PLAIN")

@@ -84,7 +84,7 @@ func (c *scramClient) check(final string) error {
 		return err
 	}
 	if signature, err := decode64(values[0]); err != nil || !hmac.Equal(signature, c.verify) {
-		return errors.New("the server does not know the password that it accepts: it is not the one that it seems to be")
+		return errors.New("the server does not know the password although it accepts the login, so it may be an impostor")
 	}
 	return nil
 }

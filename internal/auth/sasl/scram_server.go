@@ -79,7 +79,7 @@ func (s *scramServer) first(message string) ([]byte, error) {
 		return nil, err
 	}
 	if !isNonce(values[1]) {
-		return nil, fmt.Errorf("%w: the nonce has characters that none may have", errMessage)
+		return nil, fmt.Errorf("%w: the nonce has characters that are not allowed", errMessage)
 	}
 	s.claimed = name
 	token := slices.ContainsFunc(strings.Split(extensions, ","), func(e string) bool { return strings.EqualFold(e, "tokenauth=true") })

@@ -64,7 +64,7 @@ func (c subjectConstraints) allow(subject []byte) bool {
 	return ok && (len(c.permitted) == 0 || slices.ContainsFunc(c.permitted, begins)) && !slices.ContainsFunc(c.excluded, begins)
 }
 
-const outsideConstraints = "its certificate has a name for which its authority may not vouch (name constraints)"
+const outsideConstraints = "its certificate has a name that its authority may not certify (name constraints)"
 
 // checkNameConstraints applies the constraints of each authority of a chain to the subjects below it. Java ignores those of the trusted
 // certificate. Here its constraints on subjects count if they are critical.

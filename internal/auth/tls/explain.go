@@ -38,7 +38,7 @@ var errDates = errors.New("a certificate is not valid now")
 
 func refuseDates(c *x509.Certificate, what string) *refusal {
 	const layout = "2006-01-02 15:04"
-	return refuse(what+" has expired or is not valid yet", "%s: it is valid from %s to %s, and not now",
+	return refuse(what+" has expired or is not valid yet", "%s: it is valid from %s to %s, but not now",
 		shortName(c.RawSubject), c.NotBefore.Format(layout), c.NotAfter.Format(layout)).because(errDates)
 }
 

@@ -120,7 +120,7 @@ func checkSignature(c, parent *x509.Certificate) error {
 	}
 	if err := parent.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature); err != nil {
 		return refuse("its certificate is signed by an authority that is not trusted, although one of the same name is known; "+
-			"probably the authority was made anew: give both sides the same one", "%s, issued by %s: %v", shortName(c.RawSubject), shortName(c.RawIssuer), err).
+			"probably the authority was recreated: give both sides the same one", "%s, issued by %s: %v", shortName(c.RawSubject), shortName(c.RawIssuer), err).
 			because(x509.UnknownAuthorityError{Cert: c})
 	}
 	return nil
@@ -149,7 +149,7 @@ func (v *verifier) validate(chain []*x509.Certificate) error {
 		case !isAnchor && !validAt(c, now):
 			return refuseDates(c, "the certificate of an intermediate authority")
 		case !isAnchor && !isAuthority(c):
-			return refuseCertificate(c, "its certificate is signed by one that is no authority: that needs basicConstraints with CA:TRUE, and the key usage keyCertSign")
+			return refuseCertificate(c, "its certificate is signed by a certificate that is no authority: the signer needs basicConstraints with CA:TRUE, and the key usage keyCertSign")
 		case isAnchor && c.Version >= 3 && !isAuthority(c) && !v.allowNonCAAnchor:
 			return refuseCertificate(c, "its certificate is signed by a trusted one that is no authority; issue that one again with the same key, "+
 				"basicConstraints with CA:TRUE and the key usage keyCertSign, or set jdk.security.allowNonCaAnchor=true")

@@ -134,7 +134,7 @@ func (b *Balancer) work() {
 	defer disconnect()
 	w := &worker{Balancer: b, client: client, checked: map[int32]int64{}, lastFailure: map[policy.Action]string{}}
 	defer w.setBlocked(nil)
-	b.o.Logger.Info("automatic balancing is on; the active controller, or a broker for it, logs the decisions")
+	b.o.Logger.Info("automatic balancing is on; the active controller, or a broker on its behalf, logs the decisions")
 	for b.goesOn() {
 		w.step()
 		select {

@@ -111,7 +111,7 @@ func replaceableTopics(image *metadata.Image, dead int32) (movable []string, lef
 			case p.Leader == metadata.NoLeader:
 				obstacle = fmt.Errorf("partition %s-%d has no leader to copy from; start broker %d, or see gregor recover", topic.Name, index, dead)
 			case factor > running:
-				obstacle = fmt.Errorf("topic %s has the replication factor %d, which is more than the brokers that run; add a broker", topic.Name, factor)
+				obstacle = fmt.Errorf("topic %s has the replication factor %d, which is more than the number of running brokers; add a broker", topic.Name, factor)
 			}
 		}
 		if obstacle != nil && left == nil {

@@ -53,7 +53,7 @@ func (t Task) checked() (Task, error) {
 	case t.LogDir != "" && len(t.Nodes) > 1:
 		return t, refuse("A log directory belongs to one broker, but %s are named.", named("node", t.Nodes))
 	case t.LogDir != "" && t.AwaitStop:
-		return t, refuse("A broker stays in the cluster when one of its log directories leaves, so there is no stop to wait for.")
+		return t, refuse("A broker stays in the cluster when one of its log directories leaves, so there is no shutdown to wait for.")
 	}
 	return t, nil
 }

@@ -73,11 +73,11 @@ func (m *model) noteOnBrokers(sentence string, holds func(b *broker) bool) strin
 }
 
 func (m *model) noteOnMoving() string {
-	return m.noteOnPartitions("The plan leaves alone what is being moved already: %s.", func(p int32) bool { return m.given(p).Moving })
+	return m.noteOnPartitions("The plan skips partitions that are already being moved: %s.", func(p int32) bool { return m.given(p).Moving })
 }
 
 func (m *model) noteOnLeaderless() string {
-	return m.noteOnPartitions("What has no leader cannot be copied, and stays where it is: %s.", func(p int32) bool {
+	return m.noteOnPartitions("Partitions without a leader cannot be copied, and stay where they are: %s.", func(p int32) bool {
 		return m.partitions[p].frozen && !m.given(p).Moving
 	})
 }
@@ -207,7 +207,7 @@ func (m *model) noteOnLeaders(after []Load) string {
 	if least == nil || after[most.index].Leaders-after[least.index].Leaders <= 1 {
 		return ""
 	}
-	return fmt.Sprintf("Broker %d will lead %s and broker %d will lead %d, because a broker can only lead what it has in sync.",
+	return fmt.Sprintf("Broker %d will lead %s and broker %d will lead %d, because a broker can only lead partitions for which it is in sync.",
 		most.id, words.Count(after[most.index].Leaders, "partition"), least.id, after[least.index].Leaders)
 }
 

@@ -140,7 +140,7 @@ func (r *runner) settle(f *facts, now time.Time) (elections []partition, cancell
 			r.planner.disturbed = true
 		default:
 			r.say("The move of %s has not ended as planned: somebody else has moved it, or a directory has failed.", m.partition)
-			r.planner.fail(m, now, "it does not arrive where it is sent")
+			r.planner.fail(m, now, "it does not end up on the planned brokers or directories")
 		}
 	}
 	return elections, cancelled
@@ -171,7 +171,7 @@ func (r *runner) followAwaited(f *facts) {
 		m.total, m.copied = m.measure(f)
 	}
 	r.waiting = "the end of somebody else's move of " + someOf(partitionsOf(r.awaited))
-	r.sayOnce("Somebody else moves partitions that this run depends on. It waits for their end, and does not change them.")
+	r.sayOnce("Somebody else moves partitions that this run depends on. It waits for those moves to finish, and does not change them.")
 }
 
 // followCopies measures the moves under way, and takes back those that wait for too long.

@@ -116,7 +116,7 @@ var (
 	// ErrCancelled says that somebody else has cancelled or changed a move of the run.
 	ErrCancelled = errors.New("somebody else has cancelled the moves")
 	// ErrBusy says that another run is alive, or has taken over. That run looks after the moves and the throttles.
-	ErrBusy = errors.New("another run is moving replicas in this cluster; wait for its end, or stop it with --cancel")
+	ErrBusy = errors.New("another run is moving replicas in this cluster; wait for it to finish, or stop it with --cancel")
 	// ErrStalled says that moves came no nearer to their end, and were taken back.
 	ErrStalled = errors.New("the moves make no progress")
 )

@@ -74,7 +74,7 @@ func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 		whole = changed || p.disturbed
 	}
 	if whole && p.plans >= maxEvenPlans && asksForMoves(plan.Goal{Even: goal.Even, Relieve: goal.Relieve, Fill: goal.Fill}) {
-		p.notes = []string{"The cluster has changed again and again during the run, so it may not be even. Run the command again when it is calm."}
+		p.notes = []string{"The cluster has changed again and again during the run, so it may not be even. Run the command again when the cluster is stable."}
 		whole = false
 	}
 	if !whole {

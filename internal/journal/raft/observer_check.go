@@ -203,7 +203,7 @@ func (e *Observer) otherLog(to target, how string) error {
 
 func (e *Observer) warnOfOtherLog(how string) {
 	e.o.Logger.Warn("the metadata log of this node differs from that of the controllers; the node keeps it unchanged, and waits for a leader that has it",
-		"directory", e.dir, "cause", "the leader's log is older or another one: "+how, "action", e.waitAction())
+		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
 // warnOfSnapshot is for a leader that cannot be told from the wrong one. The right controllers often come back in the same epoch,

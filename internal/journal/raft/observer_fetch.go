@@ -202,14 +202,14 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 			err = errBadBatch
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: behind offset %d: %w", errAnswer, end, err)
+			return nil, fmt.Errorf("%w: after offset %d: %w", errAnswer, end, err)
 		}
 		rest = next
 		if b.NextOffset() <= end {
 			continue // Kafka returns the whole batch that contains the offset
 		}
 		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > maxEpoch {
-			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d behind offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
+			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d after offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
 		}
 		if _, _, err := votersOf(b, voterSet{}); err != nil {
 			return nil, fmt.Errorf("%w: at offset %d: %w", errAnswer, end, err)

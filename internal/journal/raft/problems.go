@@ -80,7 +80,7 @@ func (e *Observer) noteCheck() {
 	c := &e.check
 	switch {
 	case c.differs != "":
-		e.problems.Set(health.MetadataLogDiffers, "", "the leader's log is older or another one: "+c.differs)
+		e.problems.Set(health.MetadataLogDiffers, "", "the leader's log is older or different: "+c.differs)
 	case c.behind >= behindAnswers:
 		e.problems.Set(health.MetadataLogDiffers, "", "the leader lacks records that this node has")
 	default:

@@ -175,7 +175,7 @@ func checkEntries(m *pb.Message) error {
 	for _, entry := range m.GetEntries() {
 		index++
 		if entry.GetIndex() != index || entry.GetTerm() < term || entry.GetTerm() > m.GetTerm() {
-			return fmt.Errorf("%w: entry %d of epoch %d behind entry %d of epoch %d", errBadMessage, entry.GetIndex(), entry.GetTerm(), index-1, term)
+			return fmt.Errorf("%w: entry %d of epoch %d after entry %d of epoch %d", errBadMessage, entry.GetIndex(), entry.GetTerm(), index-1, term)
 		}
 		term = entry.GetTerm()
 		b, err := batchOf(entry)

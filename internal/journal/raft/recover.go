@@ -215,7 +215,7 @@ func (l *metaLog) scan(seg *segment, last bool, logger *slog.Logger) (end int64,
 
 // errOtherHistory: the newest snapshot does not belong to this log. It came from a leader, to replace a log that was never
 // committed, and power failed before that log was removed.
-var errOtherHistory = errors.New("the log is not that of the snapshot")
+var errOtherHistory = errors.New("the log does not match the snapshot")
 
 // otherHistory compares the batches at the end of the newest snapshot: one must end there, in the snapshot's epoch, and no
 // older epoch may follow.

@@ -305,7 +305,7 @@ func (c configChange) brokerRecords(image *metadata.Image, name string, store Co
 	if name == DefaultEntity {
 		name = ""
 	} else if id, err := strconv.ParseUint(name, 10, 31); err != nil || strconv.FormatUint(id, 10) != name {
-		return nil, errors.New("this is no broker id")
+		return nil, errors.New("this is not a broker id")
 	}
 	old, values := image.Config(metadata.BrokerConfig, name), map[string]string{}
 	if !c.complete {

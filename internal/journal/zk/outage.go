@@ -68,7 +68,7 @@ func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
 			return strconv.ParseInt(strings.TrimSpace(number), 16, 64)
 		}
 	}
-	return 0, errors.New("the server does not tell its last transaction")
+	return 0, errors.New("the server does not report its last transaction")
 }
 
 // reportOutage reports a session that has no connection.

@@ -122,7 +122,7 @@ func causeOf(answer minio.ErrorResponse, c *client) string {
 		return fmt.Sprintf("the bucket is in the region %s, not in %s; correct the region", answer.Region, c.region)
 	}
 	if !isFromS3(answer) && answer.StatusCode >= 300 && answer.StatusCode < 500 {
-		return "the answer is not one of S3; check the endpoint, its scheme and its port, and any proxy"
+		return "the answer is not an S3 response; check the endpoint, its scheme and its port, and any proxy"
 	}
 	switch answer.Code {
 	case "NoSuchBucket":

@@ -78,8 +78,8 @@ func TestErrorsNameTheirCauseAndOnlyPassingOnesAreTriedAgain(t *testing.T) {
 		{403, "AccessDenied", true, 1, "s3:ListBucket"},
 		{403, "RequestTimeTooSkewed", true, 1, "the clock"},
 		{403, "InvalidObjectState", true, 1, "archive"},
-		{404, "", true, 1, "not one of S3"},
-		{302, "", true, 1, "not one of S3"},
+		{404, "", true, 1, "not an S3 response"},
+		{302, "", true, 1, "not an S3 response"},
 		{503, "SlowDown", false, maxTries, "fewer requests"},
 		{429, "", false, maxTries, "429"},
 		{500, "InternalError", false, maxTries, "InternalError"},
@@ -111,7 +111,7 @@ func TestAServerThatAnswers200ToAnythingHasStoredNothing(t *testing.T) {
 			return true
 		}
 		wantError(t, put(t.Context(), s, "k", []byte("v")), true, "no ETag")
-		wantError(t, put(t.Context(), s, "k", make([]byte, 2*testPartBytes)), true, "not one of S3")
+		wantError(t, put(t.Context(), s, "k", make([]byte, 2*testPartBytes)), true, "not an S3 response")
 		wantError(t, s.Delete(t.Context(), "k", "l"), false, "deleting")
 	})
 }

@@ -97,7 +97,7 @@ func (o *Options) complete() error {
 		o.StorageClass = "" // some servers refuse the header
 	}
 	if err := s3utils.CheckValidBucketName(o.Bucket); err != nil {
-		return fmt.Errorf("%.80q is no name of a bucket: it needs 3 to 63 letters, digits, dots and hyphens", o.Bucket)
+		return fmt.Errorf("%.80q is not a valid bucket name: it needs 3 to 63 letters, digits, dots and hyphens", o.Bucket)
 	}
 	switch {
 	case o.PartBytes < MinPartBytes || o.PartBytes > MaxPartBytes:
@@ -105,7 +105,7 @@ func (o *Options) complete() error {
 	case o.CallTimeout < 0 || o.AttemptTimeout < 0 || o.StallTimeout < 0:
 		return fmt.Errorf("a timeout of the bucket %s is negative", o.Bucket)
 	case !storageClassPattern.MatchString(o.StorageClass):
-		return fmt.Errorf("%.80q is no storage class", o.StorageClass)
+		return fmt.Errorf("%.80q is not a storage class", o.StorageClass)
 	case o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE":
 		return fmt.Errorf("consumers could not read objects of the storage class %s, which must be restored first; "+
 			"choose one with instant access, such as STANDARD_IA or GLACIER_IR", o.StorageClass)
@@ -120,9 +120,9 @@ func parseEndpoint(text string) (*url.URL, error) {
 	case err != nil || endpoint.Hostname() == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https":
 		return nil, fmt.Errorf("the endpoint of S3 must be a URL such as https://s3.example.com:9000")
 	case endpoint.User != nil:
-		return nil, fmt.Errorf("the endpoint of S3 at %s has a user in its URL; set the keys by themselves", endpoint.Host)
+		return nil, fmt.Errorf("the endpoint of S3 at %s has a user in its URL; set the keys separately", endpoint.Host)
 	case strings.Trim(endpoint.Path, "/") != "" || endpoint.RawQuery != "" || endpoint.Fragment != "":
-		return nil, fmt.Errorf("the endpoint of S3 must end after %s://%s; set the bucket and the prefix by themselves",
+		return nil, fmt.Errorf("the endpoint of S3 must end after %s://%s; set the bucket and the prefix separately",
 			endpoint.Scheme, endpoint.Host)
 	}
 	return &url.URL{Scheme: endpoint.Scheme, Host: endpoint.Host}, nil
@@ -147,7 +147,7 @@ func (o *Options) lookup(endpoint *url.URL) minio.BucketLookupType {
 func (o *Options) firstRegion(endpoint *url.URL) (string, error) {
 	region := cmp.Or(o.Region, s3utils.GetRegionFromURL(*endpoint), o.env("AWS_REGION"), o.env("AWS_DEFAULT_REGION"), defaultRegion)
 	if !regionPattern.MatchString(region) {
-		return "", fmt.Errorf("%.80q is no region, such as eu-west-1", region)
+		return "", fmt.Errorf("%.80q is not a region, such as eu-west-1", region)
 	}
 	return region, nil
 }

@@ -139,14 +139,14 @@ func TestTheEnvironmentNamesTheEndpointUnlessItIsSet(t *testing.T) {
 
 func TestWrongOptionsAreRefusedWithoutTheirSecrets(t *testing.T) {
 	for want, o := range map[string]Options{
-		"no name of a bucket":  {Bucket: "a/b"},
+		"not a valid bucket name":  {Bucket: "a/b"},
 		"must be a URL":        {Endpoint: "localhost:9000"},
 		"has a user":           {Endpoint: "http://me:very-secret@localhost"},
 		"must end after":       {Endpoint: "http://localhost/bucket"},
-		"no region":            {Region: "eu west"},
+		"not a region":            {Region: "eu west"},
 		"a part of an upload":  {PartBytes: MinPartBytes - 1},
 		"is negative":          {CallTimeout: -1},
-		"no storage class":     {StorageClass: "A\nB"},
+		"not a storage class":     {StorageClass: "A\nB"},
 		"restored first":       {StorageClass: "GLACIER"},
 		"has no certificate":   {CAFile: "doc.go"},
 		"must be set together": {Credentials: credentials.Options{SecretKey: "very-secret"}},

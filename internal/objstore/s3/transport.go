@@ -39,7 +39,7 @@ func newTransports(o Options) (transports, error) {
 		}
 		roots = x509.NewCertPool()
 		if !roots.AppendCertsFromPEM(text) {
-			return transports{}, fmt.Errorf("%s should have the authorities for S3, but has no certificate in the form PEM", o.CAFile)
+			return transports{}, fmt.Errorf("%s should have the authorities for S3, but has no certificate in PEM format", o.CAFile)
 		}
 	}
 	direct := &proxy.Routes{}

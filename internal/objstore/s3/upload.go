@@ -29,7 +29,7 @@ const (
 )
 
 // errNoETag keeps a server that answers 200 to anything from passing for a store.
-var errNoETag = fmt.Errorf("%w: the answer has no ETag, so it is not one of S3; check the endpoint", objstore.ErrRefused)
+var errNoETag = fmt.Errorf("%w: the answer has no ETag, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
 
 // Put holds each part in memory while it is sent. So a try can be repeated, the store can check the part against its MD5, and nothing
 // is completed before the body has ended as it should.
@@ -127,7 +127,7 @@ func (s *store) putInParts(ctx context.Context, key string, first []byte, source
 	err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
 		id, err = c.NewMultipartUpload(ctx, s.o.Bucket, key, minio.PutObjectOptions{StorageClass: s.o.StorageClass})
 		if err == nil && id == "" {
-			return fmt.Errorf("%w: the answer names no upload, so it is not one of S3; check the endpoint", objstore.ErrRefused)
+			return fmt.Errorf("%w: the answer names no upload, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
 		}
 		return err
 	})

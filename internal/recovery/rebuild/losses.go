@@ -176,7 +176,7 @@ func (b *builder) missingSources() {
 	case len(b.Unseen) > 0:
 		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", words.Named("broker", b.Unseen), cost)
 	case b.Chosen == nil:
-		b.lose("WARNING: nothing tells which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", words.Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
+		b.lose("WARNING: no source shows which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", words.Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
 	}
 	given := map[metadata.UUID]bool{}
 	for _, d := range b.Directories {

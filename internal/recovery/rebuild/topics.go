@@ -85,7 +85,7 @@ func (b *builder) checkGaps(logs map[string]map[metadata.UUID][]located) error {
 		}
 		missing += max(0, int(last.Partition)+1-known)
 		if missing > MaxMissingPartitions {
-			return fmt.Errorf("with %s-%d in %s, more than %d partitions would be added that no directory has. If that is no partition, move it out of the log directory; "+
+			return fmt.Errorf("with %s-%d in %s, more than %d partitions would be added that no directory has. If that is not a partition, move it out of the log directory; "+
 				"otherwise add the other brokers with --from", name, last.Partition, last.dir.Path, MaxMissingPartitions)
 		}
 	}

@@ -107,7 +107,7 @@ func (c *Client) tryNodes(ctx context.Context, r request, answer any) (err error
 			return err
 		}
 		if !r.mayRepeat(err) {
-			return fmt.Errorf("%w; it may have made the deletion, so look before you repeat it", err)
+			return fmt.Errorf("%w; the deletion may have succeeded, so check before you repeat it", err)
 		}
 	}
 	if len(c.nodes) > 1 {

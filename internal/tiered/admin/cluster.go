@@ -29,7 +29,7 @@ const startPatience = 15 * time.Second
 
 // ErrNoTiering says that a cluster has no __remote_log_metadata.
 var ErrNoTiering = errors.New("the cluster has no topic " + tiered.MetadataTopic + ". Its brokers create that when they run with " +
-	"tiered storage, for example with remote.log.storage.url, and are enough for its replicas")
+	"tiered storage, for example with remote.log.storage.url, and when there are enough brokers for its replicas")
 
 // Cluster is what a broker says about its cluster.
 type Cluster struct {

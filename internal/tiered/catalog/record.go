@@ -261,7 +261,7 @@ func (r Record) check() error {
 	case r.Kind == UpdateSegment:
 		return nil
 	case s.First < 0 || s.Last < s.First:
-		problem = fmt.Sprintf("offsets %d to %d are no range", s.First, s.Last)
+		problem = fmt.Sprintf("offsets %d to %d are not a valid range", s.First, s.Last)
 	case len(s.Epochs) == 0:
 		problem = "it has no leader epoch"
 	case s.Size != int64(int32(s.Size)):

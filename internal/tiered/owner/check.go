@@ -109,7 +109,7 @@ func (g *Guard) expect(ctx context.Context, key string, content []byte) error {
 		return err
 	}
 	if !bytes.Equal(got, want) {
-		return errors.New("the store returns other bytes than were written")
+		return errors.New("the store returns different bytes than were written")
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	ends, err := r.client.Offsets(ctx, names, admin.Latest, admin.Patience)
 	if err != nil {
 		return fmt.Errorf("the brokers have not taken the remote segments: %w. They need the same store as this command, and the key pairs of "+
-			"encrypted segments; their logs have the reason. Run the command again when that is put right", err)
+			"encrypted segments; their logs have the reason. Run the command again when that is corrected", err)
 	}
 	for _, p := range partitions {
 		if ends[p.name] < p.End && p.Segments > 0 {

@@ -140,7 +140,7 @@ func (r *restorer) restoredEnd(ctx context.Context, p tiered.Partition, saved *h
 func (r *restorer) checkSchemasName(ctx context.Context, plan *Plan, name string) error {
 	settings, _, err := r.client.BrokerSettings(ctx)
 	if isRefusal(err) {
-		plan.note("Make sure that the brokers have %s=%s. They do not tell: %v.", schemasTopicKey, name, err)
+		plan.note("Make sure that the brokers have %s=%s. Their setting cannot be read: %v.", schemasTopicKey, name, err)
 		return nil
 	}
 	theirs := cmp.Or(settings[schemasTopicKey], backup.DefaultSchemasTopic)

@@ -73,7 +73,7 @@ func (r *restorer) noteTakeover(ctx context.Context, plan *Plan) error {
 	case err != nil:
 		return err
 	case o.Ours && r.ReadOnly:
-		plan.obstacle("This cluster owns the prefix, so it cannot only read it. Leave --read-only out.")
+		plan.obstacle("This cluster owns the prefix, so a read-only restore is not possible. Leave --read-only out.")
 	case r.ReadOnly:
 		plan.note("This cluster will only read the prefix. It copies no new records, and the owner's retention deletes what it serves.")
 	case !o.Ours:

@@ -17,7 +17,7 @@ import (
 const keptMessages = 50
 
 // ErrBusy says that the console has a run already.
-var ErrBusy = errors.New("this console is running a balancing or a decommission; wait for its end, or cancel it")
+var ErrBusy = errors.New("this console is running a balancing or a decommission; wait for it to finish, or cancel it")
 
 // Job is what a run does.
 type Job struct {

@@ -118,7 +118,7 @@ func plain(choice string, data []byte) Part {
 	case "UUID":
 		text, err = decodeUUID(data)
 	case "internal":
-		err = errors.New("this is none of Kafka's internal topics")
+		err = errors.New("this is not one of Kafka's internal topics")
 	default:
 		text, err = decodeNumber(choice, data)
 	}

@@ -38,7 +38,7 @@ func TestADecoderSaysWhatItUsedOrWhyItFailed(t *testing.T) {
 		{"short", "fffe", "short|-2|<nil>"},
 		{"long", "fffe", "needs 8 bytes, not 2"},
 		{"text", "6100", `text|a\x00|<nil>`},
-		{"internal", "00", "none of Kafka's internal topics"},
+		{"internal", "00", "not one of Kafka's internal topics"},
 	} {
 		data, _ := hex.DecodeString(c.hex)
 		_, p := newDecoder(t, nil, "t", c.choice).Decode(record.Record{Value: data})

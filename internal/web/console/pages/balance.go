@@ -76,7 +76,7 @@ func (r *Request) balanceGoal() (plan.Goal, error) {
 	case factor == 0:
 		return plan.Goal{}, invalid("the replication factor must be at least 1")
 	case len(topics) == 0:
-		return plan.Goal{}, invalid("name the topics that shall get the new replication factor")
+		return plan.Goal{}, invalid("name the topics that should get the new replication factor")
 	}
 	return plan.Goal{Topics: topics, ReplicationFactor: int(factor)}, nil
 }

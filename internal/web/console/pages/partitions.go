@@ -55,7 +55,7 @@ func selectPartitions(ctx context.Context, r *Request) (selection, error) {
 		"offline-replica":  func(p *cluster.Partition) bool { return slices.Contains(p.OfflineReplicas, broker) },
 	}
 	if state != "" && inState[state] == nil {
-		return s, invalid("%q is no state of a partition; choose one of %s", state, strings.Join(slices.Sorted(maps.Keys(inState)), ", "))
+		return s, invalid("%q is not a partition state; choose one of %s", state, strings.Join(slices.Sorted(maps.Keys(inState)), ", "))
 	}
 	s.narrow(topic, "of topic", func(p *cluster.Partition) bool { return p.Topic.Name == topic })
 	s.narrow(index, "with the number", func(p *cluster.Partition) bool { return fmt.Sprint(p.Partition) == index })

@@ -73,7 +73,7 @@ func setQuota(ctx context.Context, r *Request) (err error) {
 		}
 	}
 	if change.Entity == nil {
-		return invalid("the quota is for nobody; name a user, a client id or an address")
+		return invalid("the quota applies to nobody; name a user, a client id or an address")
 	}
 	resp, err := (&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{change}}).RequestWith(ctx, r.Kafka)
 	if err != nil {

@@ -93,7 +93,7 @@ func reassign(ctx context.Context, r *Request) error {
 		replicas = append(replicas, id)
 	}
 	if replicas == nil {
-		return invalid("name the brokers that shall have the partition, such as 1, 2, 3")
+		return invalid("name the brokers that should have the partition, such as 1, 2, 3")
 	}
 	if err := r.confirmed(r.field("topic")); err != nil {
 		return err

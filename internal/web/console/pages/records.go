@@ -59,7 +59,7 @@ func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, wh
 	case "time":
 		timestamp, err = timestampMs(r.Query.Get("at"))
 	default:
-		err = invalid("%q is no place in a partition; choose oldest, newest, offset or time", where)
+		err = invalid("%q is not a position in a partition; choose oldest, newest, offset or time", where)
 	}
 	if err != nil {
 		return nil, nil, err

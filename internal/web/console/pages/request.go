@@ -167,7 +167,7 @@ func Explain(err error) (int, string) {
 	case strings.HasSuffix(refusal.Message, "_AUTHORIZATION_FAILED"):
 		return http.StatusForbidden, "You may not do this (" + refusal.Message + "). Ask an administrator for an ACL."
 	case refusal == kerr.SaslAuthenticationFailed:
-		return http.StatusForbidden, "The brokers no longer accept your password. Log out, and in again."
+		return http.StatusForbidden, "The brokers no longer accept your password. Log out, and log in again."
 	}
 	return http.StatusBadRequest, err.Error()
 }
