@@ -127,8 +127,8 @@ func (e *Engine) tickJoining() error {
 		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
 		}
-		// No leader calls a node that only its own controller.quorum.voters makes a voter, while the log of the others names its
-		// former disk. They may not have known what is committed when they answered in the first stage.
+		// This node may be a voter only by its own controller.quorum.voters, while the log of the others names its former disk. Then no
+		// leader contacts it. They may not have known what is committed when they answered in the first stage.
 		if s.Lead == 0 && e.join.ticks%electionTicks == 0 {
 			e.askWhetherLeftOut()
 		}

@@ -387,7 +387,7 @@ func (e *Observer) addTask(it task) bool {
 	return true
 }
 
-// do runs f on the goroutine and waits for it. An error of f is the caller's alone.
+// do runs f on the goroutine and waits for it. An error of f is returned, and does not stop the observer.
 func (e *Observer) do(ctx context.Context, f func() error) error {
 	ran := make(chan error, 1)
 	if !e.enqueue(func() error { ran <- f(); return nil }) {

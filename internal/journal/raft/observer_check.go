@@ -17,8 +17,9 @@ import (
 // batch that it knows to be committed, and compares it with its own. Until a leader has passed, the observer stores nothing and
 // names no leader to the node. If a leader fails, the observer goes on to the other controllers: the right one may come back.
 //
-// The observer's own log may be the wrong one. It is if it lacks Options.Seen, and a leader that has Seen has other batches. So a
-// log that lacks Seen is withheld from the handler until a leader has confirmed it, and is set aside if the leader does not.
+// The observer's own log may be the wrong one. That is the case if it lacks Options.Seen, and a leader that has Seen has other
+// batches. So a log that lacks Seen is withheld from the handler until a leader has confirmed it, and is set aside if the leader does
+// not.
 type leaderCheck struct {
 	seen     journal.Mark // the newest batch with records that is known to be committed
 	withheld bool
@@ -43,7 +44,7 @@ type leaderCheck struct {
 const (
 	checkPatience = 2 * time.Second  // before the first warning that the observer waits
 	checkRepeat   = 30 * time.Second // between warnings
-	// behindAnswers is how often a leader must be behind before a warning says so. A leader that was just deposed is too.
+	// behindAnswers is how often a leader must be behind before a warning says so. A leader that was just deposed is also behind for a moment.
 	behindAnswers = 3
 )
 

@@ -217,7 +217,7 @@ func (e *Observer) redirect(epoch, leader int32) {
 	e.lost(from)
 }
 
-// logOnce logs a failure to get anywhere, once. It is the cause of a problem until a leader answers.
+// logOnce logs a failure to reach a leader, once. It is the cause of a problem until a leader answers.
 func (e *Observer) logOnce(what string, to target, err error) {
 	text, detail := what+to.addr, what
 	if err != nil {

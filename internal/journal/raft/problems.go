@@ -16,7 +16,7 @@ func (e *Engine) reportProblems(report health.Report) {
 	e.failures.Report(report)
 }
 
-// tickProblems brings the problems up to date that follow from the state of the engine.
+// tickProblems updates the problems that follow from the state of the engine.
 func (e *Engine) tickProblems() {
 	if e.o.Problems == nil {
 		return
@@ -75,7 +75,7 @@ func (e *Engine) otherHistory() string {
 	return ""
 }
 
-// noteCheck brings the problems up to date that follow from the check of the leader.
+// noteCheck updates the problems that follow from the check of the leader.
 func (e *Observer) noteCheck() {
 	c := &e.check
 	switch {

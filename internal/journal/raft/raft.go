@@ -55,7 +55,7 @@ type Options struct {
 	Seen journal.Mark
 	// Follow says that without Voters this node is not a quorum of its own: it must first fetch the log that names the voters.
 	Follow bool
-	// Removed is called, on any goroutine, when others report that this node is no longer a voter; nil: nothing is.
+	// Removed is called, on any goroutine, when others report that this node is no longer a voter; may be nil.
 	Removed func()
 
 	// Stepped says that there is no goroutine. The caller calls Step after every other method, Tick ten times per election

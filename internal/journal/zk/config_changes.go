@@ -141,7 +141,7 @@ func (m *Mirror) listChanges(f *fence, names []string) (waitingChanges, error) {
 	return w, nil
 }
 
-// overwritten reports whether somebody else than our tool has written the znode of an entity after an announcement: a controller, or
+// overwritten reports whether somebody other than our tool has written the znode of an entity after an announcement: a controller, or
 // Apache Kafka's tool, whose own announcement then stands for all that the entity has.
 func (w waitingChanges) overwritten(entity, announcement znode) bool {
 	return entity.stat != nil && entity.stat.Mzxid > announcement.stat.Czxid && !w.zxids[entity.stat.Mzxid]

@@ -100,7 +100,7 @@ func (s *session) whyAway() string {
 	return err.Error()
 }
 
-// noteResult keeps the problem of a task that is repeated until it succeeds. The end of a session or of the leadership is none.
+// noteResult keeps the problem of a task that is repeated until it succeeds. The end of a session or of the leadership is not a problem.
 func (c *Client) noteResult(task string, err error) {
 	if ended(err) || errors.Is(err, errLost) {
 		err = nil
