@@ -21,4 +21,13 @@
 //	partition.go                    the partition of a group or transactional id
 //	problems.go                     shards that fail, for package health
 //	errors.go                       Kafka's codes for the errors of this package
+//
+// # How a group request is handled
+//
+// broker/11_join_group.go calls coordinator/group, which finds the shard: one goroutine and one state machine for each partition
+// of __consumer_offsets. The shard handles all waiting requests, appends their records as one batch, and replies when the batch
+// is committed. Classic heartbeats and reads do not wait. If an append fails, the shard loads its state from the log again.
+//
+// Assigning many partitions and matching regular expressions are jobs (coordinator/jobs.go). They run outside the shard's
+// goroutine on immutable data, and come back as events (decision 29).
 package coordinator

@@ -10,4 +10,14 @@
 // one refuses it, for example because the topic already exists. Apache Kafka's brokers do the same.
 //
 // The caller must call Close.
+//
+// # How the metadata is changed
+//
+//  1. kafka-topics --create sends CreateTopics to a broker. forward gives it to the active controller, here or on another node,
+//     until one answers or the time is up.
+//  2. The controller's state machine decides, and its event loop appends the records to the journal as one batch.
+//  3. The journal commits the batch, and every node gets it. A node that does not vote fetches it from the active controller.
+//  4. Each node makes a new immutable image, and tells its parts in order: configuration, replicas, coordinators.
+//  5. Then the client is answered, so it finds its topic on the broker that it asked.
+//  6. Before it ends, the tool waits up to 5 s until every broker has that image (cli/client/changes.go).
 package forward

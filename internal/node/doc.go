@@ -21,4 +21,25 @@
 //	publishers.go    which parts follow the metadata, and in which order
 //	problems.go      which parts say what is wrong with them
 //	hooks.go, embedded.go  for a cluster inside a Go program
+//
+// # Goroutines
+//
+// Everything that starts a goroutine has a Close that waits for it. A long poll and a request with acks=all are entries in a
+// table, not goroutines. A node runs these:
+//
+//   - One for each busy client connection, and another while a late reply is written. On Linux, the idle connections of a server
+//     share one.
+//   - One for each shard of a coordinator, each share partition in use, and each ShareFetch.
+//   - A few for the jobs of a coordinator, while there are any. Long jobs get at most half of the processors.
+//   - One each for the controller, the loader of the metadata, and the journal.
+//   - num.replica.fetchers for each broker that this one fetches from, and two for each connection to another node.
+//   - One for each log directory, to flush rolled segments.
+//   - One for each destination of the audit log, for each listener that fetches the keys of an identity provider, and for the TLS
+//     stores between nodes.
+//   - One for automatic balancing while it is on, and one for a run that the console has started.
+//   - With tiered storage, a few for the tasks, the backup and the restore, one for each broker that leads partitions of
+//     __remote_log_metadata, and one for each running copy, deletion and download.
+//   - One for the store of the schemas from its first use, and one for each connection to the registry.
+//   - One each for retention, checkpoints, flush.ms, the verification of transaction indexes, the removal of deleted files, the
+//     scrub, and heartbeats.
 package node

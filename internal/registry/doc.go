@@ -15,11 +15,17 @@
 //	validate/     refuses records whose schema is not registered
 //	lru/          a cache with a limit on its size
 //	usage/        tells from the metadata whether the topic is in use
-//	lru/          a cache with a limit on its size
-//	usage/        tells from the metadata whether the topic is in use
 //	registrytest/ a registry in memory, and scenarios for any registry
 //	client/, serde/  for tools and the console: a client of any registry, and records through it
 //
 //	caller.go     who may do what
 //	errors.go     why the state cannot be read or written
+//
+// # How a schema is registered
+//
+//  1. registry/access logs the request in, and registry/rest finds its route.
+//  2. registry/store reads _schemas from its leader up to the end, into registry/subjects, and returns an immutable state.
+//  3. registry/decide has the schema parsed and compared, and returns records with the next id and version.
+//  4. registry/sequencer at the leader appends them only in that leader epoch and at that offset. Otherwise the broker decides
+//     again (decision 34).
 package registry

@@ -21,4 +21,15 @@
 //	remote.go      requests to share coordinators and partition leaders, here or on other brokers
 //	               list_offsets.go: the offsets of whole topics, for metrics and the changelogs of streams groups
 //	               missing_state.go: which partitions of a group have lost their state
+//
+// # How a record is delivered
+//
+//  1. The group coordinator has the share coordinator create the partition's state unless it has one, and then assigns the
+//     partition.
+//  2. broker/78_share_fetch.go calls share at the partition's leader, which loads that state. It reads the headers of the next
+//     batches, share/flight locks their records, and the batches are copied into the response.
+//  3. An acknowledgement changes the state in memory. The consumer is answered when the share coordinator has committed the
+//     change.
+//  4. A broker that resets or deletes the state tells the leader, which compares its own with the share coordinator's
+//     (share/notice.go).
 package share

@@ -83,7 +83,6 @@ var rules = []rule{
 		"it changes ZooKeeper and the files of stopped nodes, and starts none"},
 	{"internal/recovery/rebuild", []string{"internal/controller", "internal/journal", "internal/metadata"},
 		"what the metadata becomes is a function of the evidence, wherever that was read"},
-	{"internal/cli/configs", []string{"internal/cli", "internal/config"}, "a client of the cluster, which knows the forms of settings"},
 	{"internal/cli/storage", []string{"internal/auth/sasl", "internal/cli/tool", "internal/config", "internal/log", "internal/membership", "internal/metadata", "internal/format"},
 		"it formats and checks directories, and starts no node"},
 	{"internal/cli/client", []string{"internal/registry/client", "internal/auth", "internal/cli/java", "internal/javaregex", "internal/cli/tool", "internal/config", "internal/wire"},

@@ -39,4 +39,14 @@
 //	client.go    the way to the brokers, errors and retries
 //	requests.go  metadata, log directories, reassignments and elections
 //	settings.go  settings of topics and brokers
+//
+// # The steps of a balancing
+//
+//  1. balance/run asks the brokers for their partitions and disks, as any client could.
+//  2. balance/plan, a pure function, turns that and a goal into moves.
+//  3. run marks a few moves in the cluster's settings, throttles them, and starts them with Kafka's reassignments. A later
+//     process finds the marks, and goes on (decision 31).
+//  4. It elects the preferred leaders, removes throttles and marks, and looks again.
+//
+// The commands, the console, gregor migrate and balance/auto differ only in their goal and their way to the brokers.
 package run

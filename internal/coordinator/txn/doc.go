@@ -23,4 +23,14 @@
 //	sender.go                                                 sends markers to partition leaders
 //	figures.go, problems.go                                   what metrics read
 //	records.go                                                stored records
+//
+// # The steps of a transaction
+//
+//  1. The producer gets its id and epoch from coordinator/txn, which keeps them in __transaction_state.
+//  2. Before the first batch in a partition, its leader asks the coordinator whether the partition is in the transaction.
+//  3. The log knows where each open transaction began. Consumers with read_committed read up to the first of them, and get a list
+//     of the aborted transactions.
+//  4. EndTxn is appended and answered. Then the coordinator sends markers to the leaders of all partitions, until each has its
+//     own.
+//  5. The next transaction of that producer waits at the coordinator until they have (decision 17).
 package txn
