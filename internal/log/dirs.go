@@ -126,14 +126,14 @@ type placed struct {
 
 // brokenLog is a partition whose log could not be opened. Its files are not changed.
 type brokenLog struct {
-	path    string
-	dir     *logDir
-	err     error
-	offsets [checkpointKinds]int64 // for the checkpoints; -1: none
-	clean   bool                   // see Options.CleanShutdown
-	here    bool                   // this process has written to it
-	atStop  segmentList            // see Options.atStop
-	minEnd  int64                  // the log was in use with this high watermark, so it must reach it
+	path                 string
+	dir                  *logDir
+	err                  error
+	offsets              [checkpointKinds]int64 // for the checkpoints; -1: none
+	clean                bool                   // see Options.CleanShutdown
+	writtenByThisProcess bool                   // this process has written to it
+	atStop               segmentList            // see Options.atStop
+	minEnd               int64                  // the log was in use with this high watermark, so it must reach it
 }
 
 // errNotOpened is the error of a brokenLog that nobody has tried to open yet.
@@ -424,16 +424,16 @@ func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, 
 	return Options{
 		Dir: path, Topic: key.topic, Partition: key.partition, TopicID: id, Config: c,
 		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs, Tiered: d.o.Tiered,
-		Later:    d.background.later,
+		Later:    d.background.removeAfter,
 		inTurn:   d.background.inTurn,
 		files:    &d.files,
 		flushMs:  &d.background.flushMs,
 		repaired: &d.repairedRanges,
 		Flusher:  func(l *Log, offset int64) { d.background.flushSoon(dir, l, offset) },
 		Lowered:  func(*Log) error { return d.checkpointLowered(dir) },
-		Full:     func(_ *Log, err error) { d.full(dir, err) },
+		Full:     func(_ *Log, err error) { d.logDiskFull(dir, err) },
 		Damaged:  func(l *Log) { d.noteDamaged(l) },
-		Room:     d.room(dir, key.topic),
+		Room:     d.spaceCheck(dir, key.topic),
 		Failed: func(l *Log, err error) {
 			if d.failsDir(dir, err) {
 				d.fail(dir, err)

@@ -308,9 +308,9 @@ func (b *background) sweep(dir *logDir) {
 	}
 }
 
-// later runs a removal after a delay. When the directories are closed before that, the next start removes the files, which it
+// removeAfter runs a removal after a delay. When the directories are closed before that, the next start removes the files, which it
 // recognizes by their names.
-func (b *background) later(delay time.Duration, do func()) {
+func (b *background) removeAfter(delay time.Duration, do func()) {
 	b.mu.Lock()
 	b.removes = append(b.removes, removal{b.d.o.Clock().Add(delay), do})
 	b.mu.Unlock()
@@ -358,7 +358,7 @@ func (b *background) removeDue() time.Duration {
 	b.mu.Unlock()
 	for _, do := range due {
 		if b.ctx.Err() != nil {
-			break // the next start finds them: see later
+			break // the next start finds them: see removeAfter
 		}
 		do()
 	}

@@ -11,11 +11,11 @@ import (
 
 // failsDir reports whether an error with one log means that its whole directory has failed.
 func (d *Dirs) failsDir(dir *logDir, err error) bool {
-	return isDiskFailure(err) && (!mayConcernOneLog(err) || !d.works(dir))
+	return isDiskFailure(err) && (!mayConcernOneLog(err) || !d.isWritable(dir))
 }
 
-// works reports whether a log directory is still there, and takes new files.
-func (d *Dirs) works(dir *logDir) bool {
+// isWritable reports whether a log directory is still there, and takes new files.
+func (d *Dirs) isWritable(dir *logDir) bool {
 	_, err := d.fs.Stat(MetaPropertiesPath(dir.path))
 	if err == nil {
 		probe := filepath.Join(dir.path, probeFile)
@@ -43,8 +43,8 @@ func (d *Dirs) explain(dir *logDir, err error) error {
 // fullInterval is how often a full disk is logged.
 const fullInterval = time.Minute
 
-// full logs that a directory's disk is full, at most once per fullInterval.
-func (d *Dirs) full(dir *logDir, cause error) {
+// logDiskFull logs that a directory's disk is full, at most once per fullInterval.
+func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 	d.refusals.Note(health.DiskFull, dir.path, cause.Error())
 	now := d.o.Clock().UnixMilli()
 	if said := dir.fullLoggedMs.Load(); (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now) {

@@ -155,7 +155,7 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 		}
 	}
 	if _, _, _, ok := parseFutureName(filepath.Base(future.l.Dir())); !ok {
-		return nil, fmt.Errorf("%w: %s is no future log", errBroken, future.l.Dir())
+		return nil, fmt.Errorf("%w: %s is not a future log", errBroken, future.l.Dir())
 	}
 	if have, want := future.l.EndOffset(), current.l.EndOffset(); have != want {
 		return nil, fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.l.Dir(), have, want)
@@ -184,14 +184,14 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 		if !exists(d.fs, path) {
 			path = filepath.Join(future.dir.path, PartitionDirName(topic, partition))
 		}
-		d.broken[key] = brokenLog{path: path, dir: future.dir, err: err, offsets: noOffsets, here: true}
+		d.broken[key] = brokenLog{path: path, dir: future.dir, err: err, offsets: noOffsets, writtenByThisProcess: true}
 		d.mu.Unlock()
 		return nil, fmt.Errorf("moving a replica to %s: %w", future.dir.path, err)
 	}
 	l.takeOver(current.l)
 	d.logs[key] = placed{l, future.dir}
 	d.mu.Unlock()
-	d.background.later(time.Duration(config.FileDeleteDelayMs)*time.Millisecond, func() { d.removeDir(retired) })
+	d.background.removeAfter(time.Duration(config.FileDeleteDelayMs)*time.Millisecond, func() { d.removeDir(retired) })
 	for _, dir := range []*logDir{future.dir, current.dir} {
 		if err := d.checkpoint(dir, true); err != nil {
 			d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)

@@ -117,7 +117,7 @@ func (d *Dirs) listLogs(dir *logDir) (keys []partitionKey, futures map[partition
 		switch {
 		case !e.IsDir() || name == metadataTopicDir:
 		case strings.HasSuffix(name, deleteDirSuffix):
-			d.background.later(0, func() { d.removeDir(path) })
+			d.background.removeAfter(0, func() { d.removeDir(path) })
 		case strings.HasSuffix(name, strayDirSuffix):
 			if err := d.foundSetAside(dir, path); err != nil {
 				return nil, nil, err
@@ -139,10 +139,10 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o.RecoveryPoint = max(b.offsets[recoveryPointCheckpoint], 0)
 	o.LogStartOffset = max(b.offsets[logStartCheckpoint], 0)
 	o.startCheckpointed = b.offsets[logStartCheckpoint] >= 0
-	o.foreign = b.dir.noBoot && !b.here
+	o.foreign = b.dir.noBoot && !b.writtenByThisProcess
 	o.HighWatermark = max(b.offsets[highWatermarkCheckpoint], 0)
-	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.here
-	o.PagesLost = b.dir.pagesLost && !b.here
+	o.CleanShutdown, o.SameBoot = b.clean, b.dir.boot || b.writtenByThisProcess
+	o.PagesLost = b.dir.pagesLost && !b.writtenByThisProcess
 	o.unconfirmed = b.dir.unconfirmed
 	o.atStop = b.atStop
 	o.mustExist = true
@@ -170,7 +170,7 @@ func (d *Dirs) loadedFuture(dir *logDir, key partitionKey, path string, l *Log, 
 		return
 	}
 	d.slog.Warn("removing an unfinished copy of a log", "dir", path, "error", fmt.Sprint(err))
-	d.background.later(0, func() { d.removeDir(path) })
+	d.background.removeAfter(0, func() { d.removeDir(path) })
 }
 
 // loaded adds a log, or notes why it could not be opened.

@@ -29,7 +29,7 @@ func (d *Dirs) Delete(logs ...Name) error {
 	return d.delete(logs)
 }
 
-// removedLog is a log on its way out.
+// removedLog is a log that is being removed.
 type removedLog struct {
 	Name
 	dir     *logDir
@@ -95,7 +95,7 @@ func (d *Dirs) takeOut(name Name) {
 
 // retireLater renames the directory of a log later, unless it is the partition's log again by then.
 func (d *Dirs) retireLater(dir *logDir, l removedLog) {
-	d.background.later(time.Second, func() {
+	d.background.removeAfter(time.Second, func() {
 		d.moving.Lock()
 		defer d.moving.Unlock()
 		inUse := slices.ContainsFunc(d.filesOf(l.Name), func(now removedLog) bool { return now.path == l.path })
@@ -154,7 +154,7 @@ func (d *Dirs) retired(l removedLog) {
 		if l.log != nil {
 			delay = time.Duration(l.log.Config().FileDeleteDelayMs) * time.Millisecond
 		}
-		d.background.later(delay, func() { d.removeDir(l.retired) })
+		d.background.removeAfter(delay, func() { d.removeDir(l.retired) })
 	case l.note.ComesBack:
 		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "remove_with", RemoveSetAsideCommand)
 		if l.topicID != [16]byte{} {
@@ -201,7 +201,7 @@ func (d *Dirs) discardUnfinished(dir *logDir, key partitionKey, path string) {
 	}
 	retired := newRetiredPath(dir.path, Name{key.topic, key.partition}, deleteDirSuffix)
 	if d.fs.Rename(path, retired) == nil { // else clearLeftover finds it
-		d.background.later(time.Second, func() { d.removeDir(retired) })
+		d.background.removeAfter(time.Second, func() { d.removeDir(retired) })
 	}
 }
 
@@ -221,5 +221,5 @@ func (d *Dirs) removeUntilGone(path string, logged bool) {
 		d.slog.Warn("cannot remove the directory of a deleted partition", "dir", path, "error", err)
 		logged = true
 	}
-	d.background.later(time.Minute, func() { d.removeUntilGone(path, logged) })
+	d.background.removeAfter(time.Minute, func() { d.removeUntilGone(path, logged) })
 }

@@ -97,7 +97,7 @@ func (d *Dirs) closeFailed(key partitionKey) {
 		return
 	}
 	p.l.abandon()
-	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), offsets: p.l.offsets(), here: true, minEnd: p.l.HighWatermark()}
+	b := brokenLog{path: p.l.Dir(), dir: p.dir, err: p.l.Err(), offsets: p.l.offsets(), writtenByThisProcess: true, minEnd: p.l.HighWatermark()}
 	if g := p.l.gap.Load(); g != nil && b.minEnd <= g.to {
 		b.minEnd = min(b.minEnd, g.from)
 	}

@@ -100,9 +100,9 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	}
 }
 
-// room returns a function that says why a log's directory refuses so many bytes of clients; nil for internal topics. The
+// spaceCheck returns a function that says why a log's directory refuses so many bytes of clients; nil for internal topics. The
 // function checks the disk again after enough bytes were written.
-func (d *Dirs) room(dir *logDir, topic string) func(bytes int) error {
+func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int) error {
 	switch {
 	case strings.HasPrefix(topic, "__cluster_metadata"), topic == "__consumer_offsets", topic == "__transaction_state", topic == "__share_group_state":
 		return nil

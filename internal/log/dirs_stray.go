@@ -235,8 +235,8 @@ func (d *Dirs) bringBack(key partitionKey, s strayLog) error {
 	if err != nil {
 		return err
 	}
-	// With here, damage is not taken for a torn write, and is not cut.
-	b := brokenLog{path: s.dir.pathOf(key), dir: s.dir, err: errNotOpened, offsets: noOffsets, here: true}
+	// With writtenByThisProcess, damage is not taken for a torn write, and is not cut.
+	b := brokenLog{path: s.dir.pathOf(key), dir: s.dir, err: errNotOpened, offsets: noOffsets, writtenByThisProcess: true}
 	b.offsets[logStartCheckpoint] = note.LogStartOffset
 	b.offsets[recoveryPointCheckpoint] = note.RecoveryPoint
 	b.offsets[highWatermarkCheckpoint] = note.HighWatermark

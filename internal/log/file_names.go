@@ -45,7 +45,7 @@ const (
 	remoteNoteFile  = "gregor-remote-part"      // in the directory of a partition; see file_remote_note.go
 	txnChecksumFile = "gregor-txn-checksums"    // in the directory of a partition; see file_txn_checksums.go
 	scrubFile       = ".gregor_scrub"           // see file_scrub.go
-	probeFile       = ".gregor_probe"           // exists for a moment; see Dirs.works
+	probeFile       = ".gregor_probe"           // exists for a moment; see Dirs.isWritable
 	setAsideFile    = "gregor-set-aside.json"   // in a directory named -stray; see file_set_aside.go
 	topicNameFile   = "gregor-topic-name"       // in a directory named -future, if that name is shortened
 

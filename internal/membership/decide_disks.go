@@ -163,7 +163,7 @@ func swappedWithMetadataDir(s *situation) *Finding {
 		return nil
 	}
 	return because("%s has the metadata log and %s was a log directory, but the settings say the opposite", other.Path, s.own.Path).
-		advise("mount each disk in its place, or exchange the two in log.dirs and metadata.log.dir")
+		advise("mount each disk in its place, or swap the two in log.dirs and metadata.log.dir")
 }
 
 // A broker's metadata log is only a copy, which it fetches again. That of a controller has its votes.
@@ -254,7 +254,7 @@ func damagedMemory(s *situation) *Finding {
 	if d == nil {
 		return nil
 	}
-	return because("ignoring what a directory remembers of its cluster, so this start cannot notice older metadata by it: %v", d.MemoryErr)
+	return because("ignoring what a directory remembers of its cluster, so this start cannot use it to detect older metadata: %v", d.MemoryErr)
 }
 
 // All that was decided rests on what the directory held before, and its lock is on a file that is now hidden or gone.

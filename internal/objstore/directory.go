@@ -57,7 +57,7 @@ func (d *directory) pathOf(key string) (string, error) {
 	}
 	namesDriveOrStream := runtime.GOOS == "windows" && strings.Contains(key, ":")
 	if !fs.ValidPath(key) || strings.Contains(key, `\`) || namesDriveOrStream || isOwnFile(key) {
-		return "", fmt.Errorf("%w: the key %q is no name for a file below %s", ErrRefused, key, d.root)
+		return "", fmt.Errorf("%w: the key %q is not a valid file name below %s", ErrRefused, key, d.root)
 	}
 	return filepath.Join(d.root, filepath.FromSlash(key)), nil
 }

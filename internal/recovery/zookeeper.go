@@ -124,7 +124,7 @@ func (r *recovery) describeZooKeeper(where, dir string, old *rebuild.Copy) {
 	}
 	add(&p.Steps, "Write the new metadata and the cluster id %s to %s.", r.clusterID, where)
 	if old.ClusterID == "" {
-		add(&p.Losses, "%s has no cluster. If zookeeper.connect is only wrong, correct it instead of recovering, or there will be two clusters with one id.", where)
+		add(&p.Losses, "%s has no cluster. If zookeeper.connect is simply wrong, correct it instead of recovering, or there will be two clusters with one id.", where)
 	}
 	add(&p.Next, "Start all brokers, with their files and directories as they are. Do not run this recovery on any of them.")
 	r.addLastSteps()

@@ -30,7 +30,7 @@ func TestLoginFileHasSystemProperties(t *testing.T) {
 		listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN"}}},
 		env:       []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" + file},
 	}
-	s.refusal(t, "${admin.password} is no system property")
+	s.refusal(t, "${admin.password} is not a system property")
 	s.env[0] += " -Dadmin.password=real"
 	b := s.start(t)
 	getsIn(t, "admin with the password", b.enter("CLIENTS", nil, password("admin", "real")))

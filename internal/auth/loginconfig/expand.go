@@ -76,9 +76,9 @@ func expand(text string, system map[string]string) (string, error) {
 func unknownProperty(name string) error {
 	shown, _ := properties.Placeholder("${" + name + "}")
 	if strings.Contains(name, ":") {
-		return fmt.Errorf("%s is no system property; config.providers work only in the setting sasl.jaas.config, not in a file", shown)
+		return fmt.Errorf("%s is not a system property; config.providers work only in the setting sasl.jaas.config, not in a file", shown)
 	}
-	return fmt.Errorf("%s is no system property; define it with -DNAME=VALUE in KAFKA_OPTS", shown)
+	return fmt.Errorf("%s is not a system property; define it with -DNAME=VALUE in KAFKA_OPTS", shown)
 }
 
 // systemProperty returns a property of Java's options, or one of those that Java defines itself and that mean something without it.

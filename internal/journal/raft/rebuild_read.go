@@ -16,7 +16,7 @@ type Stored struct {
 	End         int64           // the highest offset that a file names, also behind damage
 	Epoch       int32           // the highest epoch that a file names
 	Voters      []journal.Voter // of the log; without any there, the ids in quorum-state
-	IsCommitted bool            // all of it is, because its node has written it as an observer
+	IsCommitted bool            // the whole log is committed, because its node has written it as an observer
 	IsJoining   bool            // its voter may have forgotten what it has acknowledged
 	Damage      []string        // what could not be read, or keeps a node from opening the log
 }

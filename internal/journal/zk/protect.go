@@ -15,7 +15,7 @@ import (
 )
 
 // protectingPath exists from the first step of protecting an open cluster to the last, so that the work continues after a crash. Its
-// data is ordersRemoved when the orders of the open time are gone.
+// data is ordersRemoved when the orders from before the protection are removed.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"
@@ -146,7 +146,7 @@ func (c *aclChange) closeOrders() error {
 	return err
 }
 
-// finish records that the cluster is protected, unless a znode has resisted.
+// finish records that the cluster is protected, unless the ACL of a znode could not be changed.
 func (c *aclChange) finish() error {
 	if len(c.Locked) > 0 {
 		return nil

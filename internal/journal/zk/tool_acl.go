@@ -8,7 +8,7 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// MissingPaths returns those of the znodes that every cluster has which do not exist.
+// MissingPaths returns the znodes that every cluster needs and that are missing.
 func (t *Tool) MissingPaths(ctx context.Context) (missing []string, err error) {
 	err = t.c.inSession(ctx, func(s *session) error {
 		missing = nil

@@ -79,7 +79,7 @@ type Copy struct {
 	// Marks are the batches that its log has, in order. From the offset MarksFrom on none is missing. A control batch has no time.
 	Marks       []journal.Mark  `json:"marks"`
 	MarksFrom   int64           `json:"marksFrom"`
-	IsCommitted bool            `json:"isCommitted"` // all of it is, because its node does not vote
+	IsCommitted bool            `json:"isCommitted"` // the whole log is committed, because its node does not vote
 	Deleted     []metadata.UUID `json:"deleted"`     // the topics that those batches delete
 
 	// The highest offset and epoch that its files name. They are above those of the image if the files are damaged.
