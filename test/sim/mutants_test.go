@@ -47,7 +47,7 @@ var mutations = []mutation{
 	{"take a change of an ISR that builds on an old one", "controller/alterpartition.go",
 		"case want.PartitionEpoch < p.PartitionEpoch:", "case false:", "-sim.nodes=3; -sim.faults=one way; -sim.late=0.05"},
 	{"promise before it is durable", "journal/raft/send.go",
-		"if promises(m.GetType()) != promising {", "if promising {",
+		"if needsSync(m.GetType()) != promising {", "if promising {",
 		"-sim.nodes=3; -sim.power=1; -sim.faults=fuse,reassign,one way; -sim.metafuse; -sim.every=300ms"},
 	{"do not sync the metadata log", "journal/raft/metalog.go",
 		"if err := seg.log.Sync(); err != nil {", "if err := error(nil); err != nil {", "-sim.power=1; -sim.faults=power,fuse,all down"},

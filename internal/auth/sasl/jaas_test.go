@@ -74,7 +74,7 @@ KafkaClient {};
 	}
 	for text, want := range map[string]string{
 		`KafkaServer`: "line 1, column 12: a { must follow",
-		`KafkaServer { Login required password=opensesame;`:     "column 50: the class of a login module",
+		`KafkaServer { Login required password=opensesame;`:     "column 50: expected the class of a login module",
 		"KafkaServer {\n Login required password=opensesame };": "line 2, column 37: an option such as",
 		"KafkaServer { Login required password=opensesame; }":   "column 52: a section must end",
 		"A {}; A {};":                   "a section is there twice",

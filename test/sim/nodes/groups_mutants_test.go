@@ -23,7 +23,7 @@ var groupMutations = []groupMutation{
 	{"a new leader epoch drops the locks", []string{"two holders", "a lock is lost"},
 		change("share/manager.go", "old.term != leadership.Term", "old.term != leadership.Term || old.leaderEpoch != leadership.Epoch")},
 	{"a refused heartbeat removes an empty classic group", []string{"a refused request changes its group"},
-		change("coordinator/group/epoch_heartbeat.go", "b.replaces = &conversion{classic: classic}", "m.dissolve(classic)")},
+		change("coordinator/group/epoch_heartbeat.go", "b.replaces = &conversion{classic: classic}", "m.endClassicGroup(classic)")},
 	{"a leader is not told of a reset", []string{"a reset is ignored", "a record is skipped", "a lock is lost", "two holders"},
 		change("share/notice.go", "p.servesAfter = p.requestComparison()", "_ = p")},
 	{"a finished record makes the others in its acknowledgement fail", []string{"a lock is lost"},
