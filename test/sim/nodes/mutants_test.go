@@ -96,7 +96,7 @@ var mutations = []mutation{
 	{"sessions follow the wall clock", "clock-step", "",
 		change("clock/clock.go", "return originMs + c.now().Sub(c.origin).Milliseconds()", "return c.WallMs()")},
 	{"a log that could not be created stays in the way", "few-descriptors", "", slices.Concat(
-		change("log/dirs.go", "d.clearLeftover(place, key, id); err", "error(nil); err"),
+		change("log/dirs.go", "err = d.clearLeftover(place, key, id)", "err = nil"),
 		change("log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
 
 	{"a reassignment ends before its new replicas are in sync", "balance,decommission", "",
