@@ -49,7 +49,7 @@ func placeholderIn(static map[string]string, name, text string) error {
 	if !found {
 		return nil
 	}
-	return fmt.Errorf("%s is not replaced: %s. If this very text is meant, add the setting's name to %s", shown, whyUnreplaced(static, shown), literalKeysKey)
+	return fmt.Errorf("%s is not replaced: %s. If the text is meant literally, add the setting's name to %s", shown, whyUnreplaced(static, shown), literalKeysKey)
 }
 
 func findPlaceholder(static map[string]string, k *Key, text string) (shown string, found bool) {
@@ -103,7 +103,7 @@ func CheckScramPassword(props map[string]string, mechanism, password string) err
 	if !found || slices.Contains(splitList(props[literalKeysKey]), mechanism) {
 		return nil
 	}
-	return fmt.Errorf("the password for %s has %s, which nothing has replaced; a shell does not do so between single quotes. If this very text is meant, add %[1]s to %[3]s in the properties file", mechanism, shown, literalKeysKey)
+	return fmt.Errorf("the password for %s has %s, which nothing has replaced; a shell does not do so between single quotes. If the text is meant literally, add %[1]s to %[3]s in the properties file", mechanism, shown, literalKeysKey)
 }
 
 // CheckTemplate refuses a security setting for another node if no provider could replace its ${...}, whichever that node has.

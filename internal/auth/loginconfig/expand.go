@@ -11,7 +11,7 @@ import (
 	"gregor/internal/properties"
 )
 
-const literalAdvice = "if this very text is meant, set policy.expandProperties=false"
+const literalAdvice = "if the text is meant literally, set policy.expandProperties=false"
 
 // expandOptions fills in the system properties of a file's modules. Kafka does not do so in the setting sasl.jaas.config.
 func expandOptions(modules []sasl.LoginModule, system map[string]string) error {
