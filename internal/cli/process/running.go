@@ -17,10 +17,13 @@ type Running struct {
 	Denied  bool   // on Windows: it is a server that this user may not look at, so only Pid is known
 }
 
-// Path makes a path that the process was given absolute.
+// Path makes a path that the process was given absolute. It returns "" if that needs a working directory that is not known.
 func (p *Running) Path(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return filepath.Clean(name)
+	}
+	if p.Dir == "" {
+		return ""
 	}
 	if os.IsPathSeparator(name[0]) { // on Windows, a path without its drive
 		return filepath.Clean(filepath.VolumeName(p.Dir) + name)

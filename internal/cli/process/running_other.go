@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// List lists the processes of this machine, as ps tells them: an argument with spaces is split.
+// List lists the processes of this machine, with ps. That splits an argument with spaces, which addDetails may correct.
 func List() ([]Running, error) {
 	text, err := exec.Command("ps", "ax", "-o", "pid=,command=").Output()
 	if err != nil {
@@ -23,7 +23,9 @@ func List() ([]Running, error) {
 			continue
 		}
 		if pid, err := strconv.Atoi(f[0]); err == nil {
-			all = append(all, Running{Pid: pid, Args: f[1:]})
+			p := Running{Pid: pid, Args: f[1:]}
+			p.addDetails()
+			all = append(all, p)
 		}
 	}
 	return all, nil

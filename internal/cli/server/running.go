@@ -31,7 +31,7 @@ func (s runningServer) String() string {
 	if s.file != "" {
 		return what + " (" + s.file + ")"
 	}
-	if len(s.data) > 0 {
+	if len(s.data) > 0 && s.data[0] != "" {
 		return what + " (data in " + s.data[0] + ")"
 	}
 	return what
@@ -59,6 +59,9 @@ func (c scope) has(s runningServer) bool {
 // keepsDataIn tells whether a server has its data in dir or below it.
 func keepsDataIn(s runningServer, dir string) bool {
 	return slices.ContainsFunc(s.data, func(data string) bool {
+		if data == "" { // its path is not known
+			return false
+		}
 		for ; ; data = filepath.Dir(data) {
 			if tool.SameFile(data, dir) {
 				return true

@@ -131,3 +131,29 @@ func TestStopOptions(t *testing.T) {
 		}
 	}
 }
+
+// The relative paths of a server whose working directory is unknown do not lead to the files of the user who stops it.
+func TestStopDoesNotGuessTheWorkingDirectory(t *testing.T) {
+	dir := tooltest.WriteFiles(t, map[string]string{"s.properties": "node.id=4\nlog.dirs=data\n", "data/meta.properties": ""})
+	t.Chdir(dir)
+	for _, s := range brokersAmong([]process.Running{
+		{Args: []string{"/other/gregor", "server-start", "s.properties"}},
+		{Args: []string{"/other/gregor", "up"}},
+	}) {
+		for _, c := range []scope{{config: filepath.Join(dir, "s.properties")}, {data: filepath.Join(dir, "data")}, {data: dir}} {
+			if c.has(s) || isNode(s, "4", "") {
+				t.Errorf("%v is stopped by %+v or as node 4", s.Args, c)
+			}
+		}
+	}
+}
+
+func TestStopSwitchesHonourTheirValue(t *testing.T) {
+	var s stopping
+	if err := s.parse([]string{"--all=false", "--wait=true"}); err != nil || s.scope.all || !s.wait {
+		t.Errorf("got all %v, wait %v and error %v, want only wait", s.scope.all, s.wait, err)
+	}
+	if err := s.parse([]string{"--wait=30"}); err == nil {
+		t.Error("--wait=30 is accepted, although it sets no time limit")
+	}
+}

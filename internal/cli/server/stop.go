@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -151,17 +152,18 @@ func (s *stopping) stop(ctx context.Context, servers []runningServer, signal os.
 
 // parse reads options, each as --name=value or --name value.
 func (s *stopping) parse(args []string) (err error) {
+	switches := map[string]*bool{"--wait": &s.wait, "--all": &s.scope.all}
 	for len(args) > 0 {
 		name, value, hasValue := strings.Cut(args[0], "=")
 		args = args[1:]
-		switch name {
-		case "--help", "-h":
+		if name == "--help" || name == "-h" {
 			return tool.ErrHelp
-		case "--wait":
-			s.wait = true
-			continue
-		case "--all":
-			s.scope.all = true
+		}
+		if on := switches[name]; on != nil {
+			*on, err = strconv.ParseBool(cmp.Or(value, "true"))
+			if err != nil {
+				return fmt.Errorf("%s=%s: give this option without a value", name, value)
+			}
 			continue
 		}
 		if !hasValue && len(args) > 0 {
