@@ -38,6 +38,9 @@ BOTH := internal/(log|journal/raft|record)$$
 
 GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
+# GNU make 3.81, which macOS has, refuses this option.
+OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
 .PHONY: all build install uninstall dist release pgo manifests packages platforms upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
@@ -161,7 +164,7 @@ FAULTS = faults-quorum faults-zookeeper faults-transactions faults-zookeeper-tra
 .PHONY: $(FAULTS)
 
 faults:
-	@$(MAKE) --no-print-directory -j6 --output-sync=target $(FAULTS)
+	@$(MAKE) --no-print-directory -j6 $(OUTPUT_SYNC) $(FAULTS)
 
 faults-quorum: play = -skip 'OnZooKeeper|UnderTransactions|WhenSecured|UnderGroups' $(if $(ROUNDS),-rounds $(ROUNDS))
 faults-zookeeper: play = -run 'OnZooKeeper$$' $(if $(ZKROUNDS),-zookeeper-rounds $(ZKROUNDS))
@@ -226,7 +229,7 @@ staticcheck:
 	$(GO) -C packaging run $(STATICCHECK) ./...
 
 imports:
-	$(GO) test -count=1 ./test/imports
+	$(GO) test -count=1 ./test/imports ./test/style
 
 shell:
 	@if command -v shellcheck >/dev/null; then echo shellcheck $(SCRIPTS); shellcheck $(SCRIPTS); else echo "shellcheck is not installed: scripts are not checked"; fi
@@ -322,7 +325,7 @@ bench-growth:
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
 interop: build
 	$(GO) run ./test/reference/kafka tool topics --version # downloads the jars once for both
-	@$(MAKE) --no-print-directory -j2 --output-sync=target interop-clients interop-answers
+	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) interop-clients interop-answers
 
 interop-clients: build
 	GREGOR_INTEROP=1 $(GO) test ./test/interop -vet=off -count=1 -parallel 4 -v -timeout 30m $(TESTFLAGS)
