@@ -4,7 +4,6 @@ import (
 	"flag"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +50,7 @@ func TestEveryPageIsRun(t *testing.T) {
 			for _, c := range commands {
 				t.Logf("%s:%d: %s", name, c.Line, c.Text)
 			}
-			if !strings.Contains(tests, `page.Open(t, "`+name+`"`) && !slices.Contains(pending, name) {
+			if !strings.Contains(tests, `page.Open(t, "`+name+`"`) {
 				t.Errorf("no test runs the commands of %s; write one with page.Open, or list them in %s", name, page.ExceptionsFile)
 			}
 		})

@@ -1,4 +1,5 @@
-// Package docs holds the tests that keep the documentation in step with the program: links, file names and messages.
+// Package docs holds the tests that keep the documentation in step with the program: links, file names, messages and
+// commands. Package page runs the commands, and the tests here prepare what each page assumes.
 package docs
 
 import (
@@ -47,6 +48,21 @@ func TestLinks(t *testing.T) {
 	})
 	if links < 50 {
 		t.Errorf("only %d links found: the test does not read the pages", links)
+	}
+}
+
+// TestSize: the manual stays short enough to be read. A new page makes room by shortening others.
+func TestSize(t *testing.T) {
+	for pattern, limitBytes := range map[string]int{"docs/*.md": 220_000, "docs/performance.md": 9_000} {
+		sizeBytes := 0
+		each(t, []string{".md"}, func(path, text string) {
+			if matches, _ := filepath.Match(filepath.Join(root, pattern), path); matches {
+				sizeBytes += len(text)
+			}
+		})
+		if sizeBytes == 0 || sizeBytes >= limitBytes {
+			t.Errorf("%s: got %d bytes, want more than 0 and fewer than %d", pattern, sizeBytes, limitBytes)
+		}
 	}
 }
 
