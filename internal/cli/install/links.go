@@ -13,6 +13,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
+// ErrCodePage is returned on Windows if a batch file cannot name the program.
+var ErrCodePage = errors.New("the path has characters that the code page of batch files lacks")
+
 // LinksCommand is `gregor links`. scripts returns the file names of Kafka's scripts.
 func LinksCommand(scripts func() []string) tool.Command {
 	return tool.Command{

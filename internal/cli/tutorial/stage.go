@@ -2,6 +2,7 @@ package tutorial
 
 import (
 	"embed"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -102,6 +103,9 @@ func (s *stage) addDataDir(name string) string {
 func (s *stage) addScripts(scripts []string) error {
 	if runtime.GOOS == "windows" {
 		_, err := install.Link(s.program, filepath.Join(s.dir, "bin", "windows"), scripts)
+		if errors.Is(err, install.ErrCodePage) { // the tutorial itself does not run the batch files
+			return nil
+		}
 		return err
 	}
 	links, dir := []string{"gregor"}, filepath.Dir(s.program)
