@@ -67,7 +67,7 @@ var (
 
 	// ErrBusy: the system lacks memory, or another temporary resource, for disk access. A later try may succeed
 	// (KAFKA_STORAGE_ERROR, retriable).
-	ErrBusy = errors.New("the system is out of memory for disk accesses")
+	ErrBusy = errors.New("a file is in use, or the system is out of memory for disk accesses")
 
 	// ErrClosed: the log was closed or deleted (NOT_LEADER_OR_FOLLOWER).
 	ErrClosed = errors.New("log closed")
@@ -160,7 +160,8 @@ func isNoSpace(err error) bool {
 
 // isBusy reports whether the system could not start the operation. That says nothing about the disk.
 func isBusy(err error) bool {
-	return (errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EINTR) || errors.Is(err, ErrBusy)) && !isSyncError(err)
+	busy := errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EINTR) || errors.Is(err, ErrBusy)
+	return (busy || vfs.IsInUse(err)) && !isSyncError(err)
 }
 
 // isTooManyFiles reports whether the process, or the machine, has no free descriptor. That says nothing about the disk.
@@ -187,7 +188,7 @@ func mayConcernOneLog(err error) bool {
 			return !isSyncError(err)
 		}
 	}
-	return (vfs.IsBadName(err) || vfs.IsInUse(err)) && !isSyncError(err)
+	return vfs.IsBadName(err) && !isSyncError(err)
 }
 
 // corrupt returns an ErrCorrupt about a place in a file.

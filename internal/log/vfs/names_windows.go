@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -34,9 +35,11 @@ func IsBadName(err error) bool {
 	return isOneOf(err, windows.ERROR_INVALID_NAME, windows.ERROR_BAD_PATHNAME, windows.ERROR_FILENAME_EXCED_RANGE, windows.ERROR_DIRECTORY)
 }
 
-// IsInUse reports whether an error says that another program, such as a virus scanner, has a file open.
+// IsInUse reports whether an error says that another program, such as a virus scanner, has a file open. A rename is denied while its
+// target or a file in the renamed directory is open, even if only a slow reader of this process has it.
 func IsInUse(err error) bool {
-	return isOneOf(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_DELETE_PENDING)
+	_, isRename := errors.AsType[*os.LinkError](err)
+	return isOneOf(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_DELETE_PENDING) || isRename && errors.Is(err, windows.ERROR_ACCESS_DENIED)
 }
 
 func isOneOf(err error, targets ...error) bool {

@@ -35,16 +35,23 @@ func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
 }
 
 // Rename implements FS. Windows refuses while a reader or a virus scanner has the target or a file in the directory open, so Rename
-// tries for about two seconds.
+// tries again for a while.
 func (OS) Rename(oldName, newName string) error {
 	for pause := time.Millisecond; ; pause *= 2 {
 		err := os.Rename(systemPath(oldName), systemPath(newName))
-		mayBeOpen := IsInUse(err) || errors.Is(err, windows.ERROR_ACCESS_DENIED)
-		if !mayBeOpen || pause > 2*time.Second {
+		if !IsInUse(err) || pause > renamePatience(oldName) {
 			return err
 		}
 		time.Sleep(pause)
 	}
+}
+
+// renamePatience is shorter for a directory: other partitions wait for its rename, and the log repeats that later.
+func renamePatience(name string) time.Duration {
+	if info, err := os.Stat(systemPath(name)); err == nil && info.IsDir() {
+		return time.Second / 2
+	}
+	return 2 * time.Second
 }
 
 // Remove implements FS.
