@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/config"
+	"gregor/internal/logging"
 	"gregor/internal/metadata"
 	"gregor/internal/registry/usage"
 
@@ -46,12 +47,23 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
 			case kerr.RequestTimedOut.Code, kerr.NotController.Code, kerr.ThrottlingQuotaExceeded.Code: // the client asks again
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
+			case kerr.InvalidReplicationFactor.Code:
+				failed[t.Topic] = t.ErrorCode
+				b.warnOfTooFewBrokers(t)
 			default:
 				failed[t.Topic] = t.ErrorCode
 			}
 		}
 		done(failed)
 	})
+}
+
+// warnOfTooFewBrokers logs the controller's reason, such as a cordon. The answer to the client has only room for an error code.
+func (b *Broker) warnOfTooFewBrokers(t kmsg.CreateTopicsResponseTopic) {
+	reason := *cmp.Or(t.ErrorMessage, &kerr.InvalidReplicationFactor.Description)
+	if times, ok := b.server.MayLog(logging.Source{}, "automatic topics", reason); ok {
+		b.log.Warn("cannot create a topic that a client uses", "topic", t.Topic, "error", reason, "times", times)
+	}
 }
 
 // onDemandTopic returns the request for a topic that is created on demand.

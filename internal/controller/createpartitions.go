@@ -82,7 +82,7 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 		var brokers []int32
 		if t.Assignment != nil {
 			brokers = t.Assignment[i].Replicas
-			if err := m.checkManual(brokers, replicas); err != nil {
+			if err := m.checkNewPartition(brokers, replicas); err != nil {
 				return nil, err
 			}
 		} else {

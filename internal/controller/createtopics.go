@@ -231,7 +231,7 @@ func (b *topicBatch) assignManually(t *kmsg.CreateTopicsRequestTopic) ([]*metada
 		if made[a.Partition] != nil {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
 		}
-		if err := b.checkManual(a.Replicas, replicas); err != nil {
+		if err := b.checkNewPartition(a.Replicas, replicas); err != nil {
 			return nil, err
 		}
 		replicas = len(a.Replicas)
@@ -253,6 +253,19 @@ func (b *topicBatch) assignManually(t *kmsg.CreateTopicsRequestTopic) ([]*metada
 
 func allFenced(partition int32) *apiError {
 	return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
+}
+
+// checkNewPartition is checkManual for a new partition, which must not be on a cordoned broker (KIP-1066).
+func (m *machine) checkNewPartition(brokers []int32, replicas int) *apiError {
+	if err := m.checkManual(brokers, replicas); err != nil {
+		return err
+	}
+	for _, id := range brokers {
+		if isCordoned(m.hard.image.Broker(id)) {
+			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
+		}
+	}
+	return nil
 }
 
 // checkManual checks replicas that a client chose. replicas is the required number, or -1.
@@ -295,7 +308,7 @@ func (m *machine) newPartition(replicas []int32) (*metadata.Partition, bool) {
 func (m *machine) placeable() []*metadata.Broker {
 	var brokers []*metadata.Broker
 	for b := range m.hard.image.Brokers() {
-		if !b.ShuttingDown && (len(b.Dirs) == 0 || len(uncordonedDirs(b)) > 0) {
+		if !b.ShuttingDown && !isCordoned(b) {
 			brokers = append(brokers, b)
 		}
 	}

@@ -143,6 +143,20 @@ func (m *machine) defaultDir(id int32) metadata.UUID {
 	return metadata.DirUnassigned
 }
 
+// isCordoned reports whether all log directories of a broker are cordoned.
+func isCordoned(b *metadata.Broker) bool { return len(b.Dirs) > 0 && len(uncordonedDirs(b)) == 0 }
+
+// cordonedBrokers returns the ids of the brokers for which isCordoned holds, in order.
+func (m *machine) cordonedBrokers() (ids []int32) {
+	for b := range m.hard.image.Brokers() {
+		if isCordoned(b) {
+			ids = append(ids, b.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
 // uncordonedDirs returns the log directories that can get new replicas (KIP-1066).
 func uncordonedDirs(b *metadata.Broker) []metadata.UUID {
 	if len(b.CordonedDirs) == 0 {

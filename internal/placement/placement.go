@@ -123,13 +123,16 @@ func (p *Placer) sort() {
 	p.isSorted = true
 }
 
+// ErrAllFenced means that no broker can lead a new partition. It has Kafka's text.
+var ErrAllFenced = errors.New("All brokers are currently fenced.")
+
 // Check returns an error with Kafka's text if this number of replicas cannot be placed.
 func (p *Placer) Check(replicas int) error {
 	switch {
 	case replicas <= 0:
 		return fmt.Errorf("Invalid replication factor %d: the replication factor must be positive.", replicas)
 	case p.live == 0:
-		return errors.New("All brokers are currently fenced.")
+		return ErrAllFenced
 	case replicas > p.total:
 		return fmt.Errorf("The target replication factor of %d cannot be reached because only %d broker(s) are registered or some brokers have all their log directories cordoned.", replicas, p.total)
 	}

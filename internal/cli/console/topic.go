@@ -10,6 +10,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,6 +45,8 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 		switch {
 		case err == nil:
 			return partitions, nil
+		case errors.Is(err, kerr.InvalidReplicationFactor):
+			return 0, whyNotCreated(ctx, cl, topic, err)
 		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closing && time.Since(closingSince) >= maxClosing:
 			return 0, err
 		}
@@ -57,6 +60,15 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
+}
+
+// whyNotCreated adds the controller's reason, such as a cordon, to the bare error code of a Metadata response. It creates nothing.
+func whyNotCreated(ctx context.Context, cl *kgo.Client, topic string, code error) error {
+	answers, _ := kadm.NewClient(cl).ValidateCreateTopics(ctx, -1, -1, nil, topic)
+	if answer := answers[topic]; errors.Is(answer.Err, code) && answer.ErrMessage != "" {
+		return fmt.Errorf("%w\nTopic %s cannot be created: %s", code, topic, answer.ErrMessage)
+	}
+	return code
 }
 
 // whyNotAvailable gives the reason for the wait. A connection that is broken off does not end the wait, because a proxy does that
