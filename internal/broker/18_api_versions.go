@@ -40,6 +40,9 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 		}
 	}
 	resp.ApiKeys = n.apiKeys
+	if n.keysFor != nil {
+		resp.ApiKeys = n.keysFor(req.ClientSoftwareName, r.ClientID)
+	}
 	if r.Version >= 3 {
 		n.addFeatures(resp, r.Version)
 	}

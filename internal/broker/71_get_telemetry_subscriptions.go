@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +18,28 @@ import (
 func (b *Broker) getTelemetrySubscriptions(_ context.Context, r *server.Request) {
 	id := cmp.Or(r.Body.(*kmsg.GetTelemetrySubscriptionsRequest).ClientInstanceID, metadata.NewUUID())
 	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id), b.config.Load().Int32("telemetry.max.bytes"), b.telemetry.Clock.MonotonicMs()))
+}
+
+// offeredKeys returns the APIs that ApiVersions lists for a client. Those of telemetry are served even if they are not listed, because
+// a client may remember an earlier list.
+func (b *Broker) offeredKeys(software, clientID string) []kmsg.ApiVersionsResponseApiKey {
+	if b.offersTelemetry(software, clientID) {
+		return b.apiKeys
+	}
+	return slices.DeleteFunc(slices.Clone(b.apiKeys), func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == kmsg.GetTelemetrySubscriptions.Int16() || k.ApiKey == kmsg.PushTelemetry.Int16()
+	})
+}
+
+// offersTelemetry reports whether a client is told of the APIs of telemetry. Kafka offers them only with a plugin that receives the
+// metrics, and librdkafka prints a line at its start if they are offered. There is no plugin here, so a subscription takes its place.
+//
+// Java's clients are offered them in any case. They print nothing, and would otherwise turn telemetry off until they restart, and so
+// miss a later subscription. That does not hold for the admin clients of Kafka's tools, which push nothing: kafka-broker-api-versions
+// must show the same list whether it is Apache's or ours.
+func (b *Broker) offersTelemetry(software, clientID string) bool {
+	isTool := strings.HasPrefix(clientID, "adminclient-") || clientID == "admin-1"
+	return software == "apache-kafka-java" && !isTool || b.telemetry.HasSubscriptions()
 }
 
 func telemetryClient(r *server.Request, instance metadata.UUID) telemetry.Client {

@@ -127,6 +127,7 @@ func New(o Options) *Broker {
 	}
 	b.table = b.tableOf(apis)
 	b.apiKeys = apiKeysOf(b.table)
+	b.keysFor = b.offeredKeys
 	b.server = server.New(server.Options{
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
 		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs

@@ -51,6 +51,7 @@ func TestCompatibilityPage(t *testing.T) {
 		}
 		fmt.Fprintf(&page, "| %d | %s | %s |\n", key, kmsg.NameForKey(key), ours)
 	}
+	page.WriteString("\nAPIs 71 and 72 are listed only while there is a subscription to [client metrics](monitoring.md), except to Java applications.\n")
 	names := func(apis []api) string {
 		var all []string
 		for _, a := range b.tableOf(apis).Public() {

@@ -72,7 +72,7 @@ func TestApiVersions(t *testing.T) {
 	c := tb.dial()
 	for v := int16(0); v <= 4; v++ {
 		r := kit.Do[*kmsg.ApiVersionsResponse](c.Conn, apiVersions(v))
-		if r.ErrorCode != 0 || len(r.ApiKeys) != len(tb.b.table.Public()) {
+		if r.ErrorCode != 0 || len(r.ApiKeys) != len(tb.b.table.Public())-2 { // without those of telemetry
 			t.Fatalf("version %d: error %d, %d APIs", v, r.ErrorCode, len(r.ApiKeys))
 		}
 		if v < 3 {

@@ -43,6 +43,8 @@ type node struct {
 
 	table   *server.Table
 	apiKeys []kmsg.ApiVersionsResponseApiKey // of table; all responses share them
+	// keysFor chooses among apiKeys for one client. nil: every client is offered all.
+	keysFor func(software, clientID string) []kmsg.ApiVersionsResponseApiKey
 	server  *server.Server
 
 	askNodes AskNodes

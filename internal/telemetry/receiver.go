@@ -63,6 +63,13 @@ func (r *Receiver) Subscribe(all []Subscription) {
 	r.version++
 }
 
+// HasSubscriptions reports whether there is any subscription, also one without metrics.
+func (r *Receiver) HasSubscriptions() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.subscriptions) > 0
+}
+
 // lockInstance takes the lock, and returns a client with its current order. Patterns are matched without the lock, and only once for
 // each client and change of the subscriptions.
 func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
