@@ -37,5 +37,6 @@
 //	table.go       the commands
 //	execute.go     the one binary: which command runs
 //	interrupt.go   how a tool ends after Ctrl-C
+//	connect.go     where Kafka Connect and MirrorMaker are
 //	completion.go  completion in a shell
 package cli

@@ -18,6 +18,12 @@ import (
 func Execute(ctx context.Context, argv []string, io tool.IO, commands []tool.Command) int {
 	if len(argv) > 0 {
 		if _, ok := tool.Lookup(commands, argv[0]); !ok {
+			for _, word := range argv[:min(2, len(argv))] {
+				if text := whereIs(word); text != "" {
+					fmt.Fprintln(io.Err, text)
+					return 1
+				}
+			}
 			argv = append([]string{"gregor"}, argv[1:]...) // the file may have any name
 		}
 		argv = runclass.Rewrite(argv)

@@ -18,10 +18,11 @@ import (
 )
 
 // Version is the release that this project follows, VersionZooKeeper the last one that runs on ZooKeeper: its jars hold
-// ZooKeeper 3.8.
+// ZooKeeper 3.8. VersionConnect is the last one whose file connectors Maven has.
 const (
 	Version          = "4.4.0"
 	VersionZooKeeper = "3.9.2"
+	VersionConnect   = "4.3.0"
 )
 
 // ErrMissing is wrapped with the name of a program that is needed and is not installed.
