@@ -2,6 +2,7 @@ package signals
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -38,7 +39,7 @@ func faultsOf(r row, late bool) map[string]fault {
 }
 
 // forEachFault runs a test for each row with each of its faults. They mostly wait, so more run at once than -parallel allows.
-func forEachFault(t *testing.T, late func(row) bool, test func(*testing.T, row, *peer)) {
+func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*testing.T, row, *peer)) {
 	broker := startBroker(t)
 	slots := make(chan struct{}, 120)
 	var all sync.WaitGroup
@@ -57,7 +58,7 @@ func forEachFault(t *testing.T, late func(row) bool, test func(*testing.T, row, 
 
 func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 	t.Parallel()
-	forEachFault(t, func(row) bool { return true }, func(t *testing.T, r row, p *peer) {
+	forEachFault(t, rows, func(row) bool { return true }, func(t *testing.T, r row, p *peer) {
 		tool := start(t, p, longTimeout, openInput(t, "\"a\"\n"), r.line)
 		// A silent server must see the tool, which proves that the row is valid. The other faults may never be noticed or reached,
 		// and an interruption must work at any time.
@@ -81,11 +82,13 @@ func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 
 func TestEveryToolKeepsItsTimeout(t *testing.T) {
 	t.Parallel()
-	forEachFault(t, func(r row) bool { return !r.outlastsOutages }, func(t *testing.T, r row, p *peer) {
+	withTimeout := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.hasNoTimeout })
+	forEachFault(t, withTimeout, func(r row) bool { return !r.outlastsOutages }, func(t *testing.T, r row, p *peer) {
 		tool := start(t, p, shortTimeout, strings.NewReader("\"a\"\n"), r.line+" "+r.timeout)
 		tool.wait(t, 2*endsWithin) // some tools have the timeout for each of a few steps
+		failed := tool.code != 0 || r.failure != "" && strings.Contains(tool.out.String(), r.failure)
 		// As in Kafka, the timeout of a consumer is its normal end.
-		if p.at == nil && r.timeout == "" && tool.code == 0 {
+		if p.at == nil && r.timeout == "" && !failed {
 			t.Errorf("%s succeeds without any answer:\n%s", r.line, &tool.out)
 		}
 	})

@@ -18,6 +18,8 @@ type row struct {
 	timeout string // the options that limit the wait to a second, if the settings in $DIR/client do not
 	// outlastsOutages is set for a tool that must go on when brokers restart, once it has had an answer.
 	outlastsOutages bool
+	hasNoTimeout    bool   // as in Kafka
+	failure         string // what the tool prints in place of a failing exit code, as in Kafka
 }
 
 const (
@@ -55,6 +57,7 @@ var rows = []row{
 	{line: "delegation-tokens --describe" + toBroker},
 	{line: "delete-records --offset-json-file $DIR/offsets" + toBroker},
 	{line: "doctor --interval-ms 1 --timeout-ms $TIMEOUT" + toBroker},
+	{line: "e2e-latency --topic $NAME --num-records 10 --producer-acks all --record-size 1" + toBroker},
 	{line: "features describe" + toBroker},
 	{line: "get-offsets --topic orders" + toBroker},
 	{line: "groups --list" + toBroker},
@@ -81,20 +84,24 @@ var rows = []row{
 	{line: "schemas mode" + toRegistry},
 	{line: "schemas register --subject s --file $DIR/schema.avsc" + toRegistry},
 	{line: "schemas show --subject s" + toRegistry},
+	{line: "share-consumer-perf-test --num-records 100" + consuming, timeout: "--timeout 1000"},
 	{line: "share-groups --list" + toBroker},
+	{line: "streams-application-reset --application-id $NAME --bootstrap-server $PEER --config-file $DIR/client"},
 	{line: "streams-groups --list" + toBroker},
 	{line: "tiered check" + toBroker, outlastsOutages: true},
 	{line: "tiered claim" + toBroker, outlastsOutages: true},
 	{line: "tiered restore" + toBroker, outlastsOutages: true},
 	{line: "topics --describe" + toBroker},
 	{line: "transactions list" + toBroker},
+	{line: "verifiable-consumer --topic orders --group-id $NAME" + toBroker, hasNoTimeout: true},
+	{line: "verifiable-producer --topic out --max-messages 1" + toBroker, failure: "producer_send_error"},
 	{line: "zookeeper-security-migration --zookeeper.acl unsecure --zookeeper.connect $PEER --zookeeper.connection.timeout $TIMEOUT" +
 		" --zk-tls-config-file $DIR/tls"},
 	{line: "zookeeper-shell $PEER -timeout $TIMEOUT ls /"},
 }
 
 // withoutServer are the tools that only work on files. TestBlockedToolEnds in internal/cli covers a file that blocks.
-var withoutServer = []string{"check", "dump-log", "links", "storage", "version"}
+var withoutServer = []string{"check", "dump-log", "links", "metadata-shell", "storage", "version"}
 
 // inputFiles are the files that the rows name.
 var inputFiles = map[string]string{

@@ -56,7 +56,7 @@ func scriptOfSystem(name string) string {
 
 func installedScript(name string) (string, bool) {
 	name = scriptOfSystem(name)
-	if file, ok := installed("bin/windows", name); ok {
+	if file, ok := installed(filepath.Join("bin", "windows"), name); ok {
 		return file, true
 	}
 	if file, ok := installed("bin", name); ok {
