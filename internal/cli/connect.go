@@ -23,6 +23,6 @@ func whereIs(word string) string {
 		return ""
 	}
 	return "Kafka Connect and MirrorMaker 2 are Java programs, and are not part of gregor.\n" +
-		"Download Apache Kafka from https://kafka.apache.org/downloads, and run its bin/" + name + ".sh.\n" +
-		"Name gregor's brokers in bootstrap.servers. The manual has examples in docs/connect.md."
+		"Download Apache Kafka from https://kafka.apache.org/downloads, and run its " + name + ".sh.\n" +
+		"Name gregor's brokers in bootstrap.servers. The manual has an example of each."
 }

@@ -9,9 +9,9 @@ import (
 
 func TestConnectScriptsSayWhereTheyAre(t *testing.T) {
 	for line, want := range map[string]string{
-		"gregor connect-standalone worker.properties":   "bin/connect-standalone.sh",
-		"/opt/kafka/bin/connect-distributed.sh -daemon": "bin/connect-distributed.sh",
-		"gregor kafka-mirror-maker.sh":                  "bin/connect-mirror-maker.sh",
+		"gregor connect-standalone worker.properties":   "its connect-standalone.sh",
+		"/opt/kafka/bin/connect-distributed.sh -daemon": "its connect-distributed.sh",
+		"gregor kafka-mirror-maker.sh":                  "its connect-mirror-maker.sh",
 		"gregor connect-nothing":                        "unknown command",
 	} {
 		var out strings.Builder

@@ -32,7 +32,7 @@ type options struct {
 }
 
 func build(flags *tool.Flags) tool.Action {
-	flags.About = "Does what no node may decide by itself. It prints what it has found, what it would do and what would be lost. It changes nothing without --execute.\n" +
+	flags.About = "Takes the recovery steps that need an operator's decision. It prints what it has found, what it would do and what would be lost. It changes nothing without --execute.\n" +
 		"With --config, on one stopped controller: builds the metadata anew, when most voters are lost, or the metadata is lost or too old. With ZooKeeper, on any broker while all are stopped. " +
 		"On a broker whose directory is an older copy: accepts that copy.\n" +
 		"With --bootstrap-server: elects leaders for partitions that wait for brokers or disks which will not come back."

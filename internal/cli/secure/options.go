@@ -174,7 +174,7 @@ func (c *Cluster) sayExpiry(nodes []Node, io tool.IO) error {
 	if len(nodes) == 1 {
 		which = fmt.Sprintf("The certificate of node %d expires", nodes[0].ID)
 	}
-	fmt.Fprintf(io.Out, "\n%s on %s, and the authority on %s. Before that, run: %s\nFrom 30 days before, the nodes and gregor doctor warn.\n",
+	fmt.Fprintf(io.Out, "\n%s on %s, and the authority on %s. Before that, run: %s\nThe nodes and gregor doctor warn 30 days ahead.\n",
 		which, node.NotAfter.Format(time.DateOnly), ca.NotAfter.Format(time.DateOnly), "gregor secure --renew --dir "+tool.FromHere(c.Dir))
 	return nil
 }

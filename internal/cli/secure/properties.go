@@ -59,7 +59,7 @@ func (c *Cluster) nodeProperties(n Node) []byte {
 	p.set("sasl.enabled.mechanisms", mechanism)
 	p.set("listener.name."+strings.ToLower(clientsListener)+"."+strings.ToLower(mechanism)+".sasl.jaas.config", scramModule+" required;")
 
-	p.WriteString(tool.Advice("\n# Who is not a super user may do only what ACLs allow: see kafka-acls.sh.\n"))
+	p.WriteString(tool.Advice("\n# Users other than super users may do only what ACLs allow: see kafka-acls.sh.\n"))
 	p.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
 	p.set("super.users", "User:"+adminUser+";User:CN="+nodeName)
 

@@ -123,7 +123,7 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 var advice = []struct{ severity, text string }{
 	{log.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, delete the partition's directory here, and it copies it from another one."},
 	{log.Cut.String(), "A crash can leave a torn tail; the next start cuts it off."},
-	{log.Remade.String(), "Files that are remade only repeat what the records say; the broker rebuilds them."},
+	{log.Remade.String(), "Files marked as remade are derived from the records; the broker rebuilds them."},
 }
 
 func printCheck(io tool.IO, findings []checkFinding, sum log.Checked, took time.Duration) error {

@@ -10,7 +10,7 @@ import (
 const forceHelp = "Take the prefix over even if its owner still runs. That cluster can then no longer copy or delete."
 
 func buildClaim(f *tool.Flags) tool.Action {
-	f.About = "Shows which cluster may write below the prefix, and makes this one that cluster with --execute. It restores nothing.\n" +
+	f.About = "Shows which cluster may write below the prefix, and gives that right to this cluster with --execute. It restores nothing.\n" +
 		"Brokers claim an unused prefix by themselves. This command is for one that another cluster has used, or whose objects are lost."
 	f.Examples = []string{
 		"gregor tiered claim --bootstrap-server localhost:9092",

@@ -20,7 +20,7 @@ type restoreFlags struct {
 }
 
 func buildRestore(f *tool.Flags) tool.Action {
-	f.About = "Makes the topics of a remote store again, in a new cluster whose brokers have that store. Each partition gets its records up to " +
+	f.About = "Recreates the topics of a remote store in a new cluster whose brokers have that store. Each partition gets its records up to " +
 		"the last copied segment, under their old offsets, and groups get their committed offsets. No record is copied, " +
 		"except those of the schema registry.\n" +
 		"Without --execute it says what would be restored and what is missing, and changes nothing. Start the clients afterwards."
@@ -34,7 +34,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 		topics: f.String("topic", "name,...", "Restore only these topics, even if they were deleted. An id chooses among topics of one name. "+
 			"May be given several times.").Repeatable(),
 		localTopics: f.Switch("local-topics", "Also create the topics that had no tiered storage, with their settings and without records."),
-		replicas:    f.Int("replication-factor", "replicas", "Give each partition so many replicas, instead of as many as it had."),
+		replicas:    f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
 		set:         f.String("set", "key=value", "Give each topic this setting. May be given several times.").Repeatable(),
 		withGaps:    f.Switch("with-gaps", "If segments are missing, restore all that are left. Consumers must be moved past each gap."),
 		afterGaps:   f.Switch("after-gaps", "If segments are missing, start each partition after its last gap, and give up the records before it."),

@@ -27,7 +27,7 @@ func Command() tool.Command {
 func commands() []tool.Command {
 	return []tool.Command{
 		{Name: "tiered check", Summary: "List missing and orphaned objects", Build: buildCheck},
-		{Name: "tiered restore", Summary: "Make the topics of the store again, in a new cluster", Build: buildRestore},
+		{Name: "tiered restore", Summary: "Recreate the topics of the store in a new cluster", Build: buildRestore},
 		{Name: "tiered claim", Summary: "Make a cluster the owner of its prefix, and restore nothing", Build: buildClaim},
 	}
 }
