@@ -15,7 +15,7 @@ import (
 
 	"gregor"
 	"gregor/internal/health"
-	"gregor/internal/peer"
+	"gregor/internal/neterr"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -118,7 +118,7 @@ func TestKillIsNoCleanStop(t *testing.T) {
 	if len(marks()) > 0 || n.Err() != nil {
 		t.Errorf("Kill left %v, error %v", marks(), n.Err())
 	}
-	if _, err := net.Dial("tcp", n.Addr()); !peer.IsRefused(err) {
+	if _, err := net.Dial("tcp", n.Addr()); !neterr.IsRefused(err) {
 		t.Errorf("a connection to a killed node: %v", err)
 	}
 	must(t, n.Start(kit.Context(t)))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 	"gregor/internal/server"
 )
@@ -121,11 +122,11 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 			return
 		}
 		switch err := w.dialBroker(addr); {
-		case peer.IsRefused(err):
+		case neterr.IsRefused(err):
 			w.log.Warn("broker process has ended, fencing the broker: its connection was lost and its address refuses connections", "broker", b.ID, "address", addr)
 			w.lost(b.ID, b.Epoch)
 			return
-		case peer.IsReset(err):
+		case neterr.IsReset(err):
 			// The host had accepted the connection, and then the listener was closed: the process is probably ending
 			// right now. That is no proof yet, but the next attempt is refused.
 		case err != nil:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/controller"
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 	"gregor/internal/wire"
 
@@ -128,7 +129,7 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 		f.wg.Go(func() { f.watch(conn) })
 	}
 	f.mu.Unlock()
-	if f.o.ProcessEnded != nil && peer.IsRefused(err) {
+	if f.o.ProcessEnded != nil && neterr.IsRefused(err) {
 		f.o.ProcessEnded(leader)
 	}
 	f.signal()

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 	"gregor/internal/wire"
 	"gregor/test/kit"
@@ -480,12 +481,12 @@ func TestIsRefused(t *testing.T) {
 	}
 	addr := l.Addr().String()
 	_ = l.Close()
-	if _, err := peer.Dial(t.Context(), peer.Options{Addr: addr}); !peer.IsRefused(err) {
+	if _, err := peer.Dial(t.Context(), peer.Options{Addr: addr}); !neterr.IsRefused(err) {
 		t.Errorf("nobody listens: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := peer.Dial(ctx, peer.Options{Addr: addr}); peer.IsRefused(err) {
+	if _, err := peer.Dial(ctx, peer.Options{Addr: addr}); neterr.IsRefused(err) {
 		t.Errorf("a dial that was given up: %v", err)
 	}
 }

@@ -15,5 +15,4 @@
 //	offers.go                       private requests that not every peer knows
 //	hello.go                        the private request Hello: who is the other process?
 //	socket*.go, direct_*.go         TCP options that detect a dead machine; writing without blocking
-//	errors_*.go                     errors of the operating system
 package peer

@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"gregor/internal/neterr"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -157,7 +158,7 @@ func (c *Conn) explain(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("%w: %s sent nothing for %s", ErrTimeout, c.o.Addr, c.o.Timeout)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, wire.ErrFrameTruncated), IsReset(err):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, wire.ErrFrameTruncated), neterr.IsReset(err):
 		return fmt.Errorf("%w: %s: %w", ErrPeerClosed, c.o.Addr, err)
 	case errors.Is(err, wire.ErrFrameSize):
 		return fmt.Errorf("%w: %s: %w", ErrProtocol, c.o.Addr, err)

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/listeners"
 	"gregor/internal/metadata"
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 	"gregor/internal/recovery/rebuild"
 
@@ -152,7 +153,7 @@ func isSilence(err error) bool {
 			return true
 		}
 	}
-	return peer.IsReset(err)
+	return neterr.IsReset(err)
 }
 
 // rootOf returns the innermost error, usually that of the operating system.

@@ -6,6 +6,8 @@ import (
 	"io"
 	"syscall"
 	"time"
+
+	"gregor/internal/neterr"
 )
 
 // Close stops accepting connections and reading requests. It answers the requests that were already read until ctx
@@ -71,7 +73,7 @@ func (s *Server) closeIdleLoop() {
 }
 
 func isReset(err error) bool {
-	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNABORTED)
+	return neterr.IsReset(err) || errors.Is(err, io.ErrClosedPipe)
 }
 
 // isTemporary reports whether Accept may succeed if it is called again.

@@ -58,7 +58,7 @@ func TestPlatformWindows(t *testing.T) {
 	host(t, m.root, `unzip -q "$1"; mv gregor-* "my gregor"`, artifact(t, dist(), "-windows-amd64.zip"))
 	m.write("/windows", read(t, "testdata/windows"))
 	m.sh("wineboot --init; wineserver --wait")
-	for _, name := range []string{"tutorial", "stop", "up", "topic_names", "open_directory", "links", "clone"} {
+	for _, name := range []string{"tutorial", "stop", "up", "topic_names", "open_directory", "reset", "links", "clone"} {
 		t.Run(name, func(t *testing.T) {
 			same := *m
 			same.t = t

@@ -9,10 +9,10 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"syscall"
 	"unicode"
 
 	"gregor/internal/auth/revocation"
+	"gregor/internal/neterr"
 )
 
 // maxDetail limits the text that a peer can put into an error through its certificate.
@@ -98,7 +98,7 @@ func explain(err error) string {
 		return err.Error()
 	case errors.As(err, &noTLS):
 		return "it does not speak TLS at this port; use security.protocol=PLAINTEXT or another port"
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, io.EOF), neterr.IsReset(err):
 		return "it closed the connection; probably this port does not use TLS: use security.protocol=PLAINTEXT (SASL_PLAINTEXT with a login) or another port"
 	case errors.As(err, &remote) && remote.Op == "remote error": // an alert
 		alert := strings.TrimPrefix(remote.Err.Error(), "tls: ")

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/journal"
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -154,7 +155,7 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 		return own, true, nil
 	}
 	who, err := e.identify(ctx, at.Addr())
-	if err != nil && !peer.IsRefused(err) && clock.Sleep(ctx, updatePause) {
+	if err != nil && !neterr.IsRefused(err) && clock.Sleep(ctx, updatePause) {
 		// A node closes its connections once during its start, and this one is starting.
 		who, err = e.identify(ctx, at.Addr())
 	}

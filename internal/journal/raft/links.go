@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/journal"
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -220,7 +221,7 @@ func (l *link) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		conn, err := l.find(ctx)
 		if err != nil {
-			if peer.IsRefused(err) && !gone {
+			if neterr.IsRefused(err) && !gone {
 				gone = true
 				e.PeerGone(l.id)
 			}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/neterr"
 	"gregor/internal/peer"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -229,7 +230,7 @@ func (c *Client) isDead(ctx context.Context, s *session, r *registration, old zn
 			_ = conn.Close()
 			return false, addr, nil
 		}
-		if peer.IsRefused(err) {
+		if neterr.IsRefused(err) {
 			refused++
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/peer"
+	"gregor/internal/neterr"
 	"gregor/test/kit"
 )
 
@@ -51,7 +51,7 @@ func TestPeerOfKilledProcessReadsItsLastWritesAndIsThenRefused(t *testing.T) {
 		if got, err := io.ReadAll(p.client); string(got) != "one two three" || err != nil {
 			t.Errorf("read %q and %v, want all three words in order, and the end of the stream", got, err)
 		}
-		if _, err := p.clientPort.dial(t.Context(), serverAddress); !peer.IsRefused(err) {
+		if _, err := p.clientPort.dial(t.Context(), serverAddress); !neterr.IsRefused(err) {
 			t.Errorf("a new dial got %v, want a refusal", err)
 		}
 	})

@@ -1,19 +1,17 @@
-package peer
+//go:build !windows
+
+package neterr
 
 import (
 	"errors"
 	"syscall"
-
-	"golang.org/x/sys/windows"
 )
 
 // IsRefused reports whether the host answered but no process listens at the port: the process there has ended. A
 // timeout or an unreachable host says nothing about the process.
-func IsRefused(err error) bool {
-	return errors.Is(err, windows.WSAECONNREFUSED) || errors.Is(err, syscall.ECONNREFUSED)
-}
+func IsRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
 // IsReset reports whether the other side has broken off a connection, which a process that ends does with all of them.
 func IsReset(err error) bool {
-	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.WSAECONNABORTED) || errors.Is(err, syscall.ECONNRESET)
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNABORTED)
 }
