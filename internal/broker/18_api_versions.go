@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"gregor/internal/controller"
 	"gregor/internal/health"
@@ -11,7 +12,6 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 	"gregor/internal/registry/sequencer"
-	"gregor/internal/registry/usage"
 	"gregor/internal/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -87,7 +87,7 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 		supported = self.Features
 	}
 	for _, name := range slices.Sorted(maps.Keys(supported)) {
-		if name == logreport.Feature || usage.IsAnnouncement(name) { // it is for controllers, and has no level to choose
+		if strings.HasPrefix(name, "gregor.") { // it is for controllers, and has no level to choose
 			continue
 		}
 		f := kmsg.NewApiVersionsResponseSupportedFeature()

@@ -116,7 +116,8 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	go func() { served <- tb.b.Serve("PLAINTEXT", l) }()
 	tb.registration = &metadata.RegisterBrokerRecord{BrokerID: node, BrokerEpoch: 5, EndPoints: []metadata.RecordEndpoint{
 		{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(l.Addr().(*net.TCPAddr).Port)},
-	}, Features: []metadata.RecordFeature{{Name: "metadata.version", MinSupportedVersion: 7, MaxSupportedVersion: 25}, {Name: "group.version", MaxSupportedVersion: 1}}}
+	}, Features: []metadata.RecordFeature{{Name: "metadata.version", MinSupportedVersion: 7, MaxSupportedVersion: 25}, {Name: "group.version", MaxSupportedVersion: 1},
+		{Name: "gregor.log.dirs.ignore.case", MaxSupportedVersion: 1}}} // clients do not see this one
 	if replication == nil {
 		tb.publish(tb.registration, &metadata.FeatureLevelRecord{Name: "metadata.version", FeatureLevel: 25})
 	}
