@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"syscall"
 	"time"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/neterr"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,13 +39,13 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 		_, closing := errors.AsType[*kgo.ErrFirstReadEOF](err)
 		if closing && closingSince.IsZero() {
 			closingSince = time.Now()
-		} else if errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &code) { // it was a restart
+		} else if neterr.IsRefused(err) || errors.As(err, &code) { // it was a restart
 			closingSince = time.Time{}
 		}
 		switch {
 		case err == nil:
 			return partitions, nil
-		case errors.Is(err, kerr.InvalidReplicationFactor):
+		case errors.Is(err, kerr.InvalidReplicationFactor), errors.Is(err, kerr.InvalidTopicException):
 			return 0, whyNotCreated(ctx, cl, topic, err)
 		case errors.As(err, &code) && !code.Retriable, client.IsFinal(err), closing && time.Since(closingSince) >= maxClosing:
 			return 0, err

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"net"
 	"strings"
-	"syscall"
+
+	"gregor/internal/neterr"
 )
 
 // BrokenOff is what a user reads about an error for which IsBrokenOff holds.
@@ -19,7 +20,7 @@ const BrokenOff = "The connection ended without an answer. The server has stoppe
 // given up on a silent server.
 func IsBrokenOff(err error) bool {
 	if _, onSocket := errors.AsType[*net.OpError](err); onSocket {
-		return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+		return neterr.IsReset(err)
 	}
 	return strings.Contains(err.Error(), "the broker connection has died")
 }

@@ -8,7 +8,8 @@ import (
 	"net"
 	"os"
 	"strings"
-	"syscall"
+
+	"gregor/internal/neterr"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -97,7 +98,7 @@ func Explain(err error) string {
 		return "Timed out: " + err.Error() + ". If the cluster is only slow, a longer default.api.timeout.ms in the --command-config file helps."
 	case errors.As(err, &dns):
 		return fmt.Sprintf("No address is known for host %q. Correct --bootstrap-server, or the broker's advertised.listeners if it names this host.", dns.Name)
-	case errors.As(err, &op) && errors.Is(err, syscall.ECONNREFUSED):
+	case errors.As(err, &op) && neterr.IsRefused(err):
 		return fmt.Sprintf("Nothing listens on %s. Start the broker, or correct --bootstrap-server (or the broker's advertised.listeners if it names this address).", op.Addr)
 	case errors.As(err, &op) && op.Op == "read" && op.Timeout():
 		return fmt.Sprintf(Advice("%s did not answer in time. If it waits for the controllers, kafka-metadata-quorum.sh --bootstrap-controller ... describe --status shows whether they have a leader."), op.Addr)

@@ -1,0 +1,23 @@
+package console
+
+import (
+	"strings"
+	"testing"
+
+	"gregor"
+	"gregor/internal/cli/tooltest"
+)
+
+// A collision of upper and lower case is reported in the same way, but needs a file system that ignores case.
+func TestProducerNamesTheTopicThatANewOneCollidesWith(t *testing.T) {
+	b, err := gregor.Start(t.Context(), gregor.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	tooltest.Run(t, ProducerCommand(), "a\n", "--bootstrap-server", b.Addr(), "--topic", "new.orders")
+	code, _, errs := tooltest.Run(t, ProducerCommand(), "a\n", "--bootstrap-server", b.Addr(), "--topic", "new_orders")
+	if want := "collides with existing topic: new.orders"; code != 1 || !strings.Contains(errs, want) {
+		t.Errorf("got exit code %d and %q, want 1 and %q", code, errs, want)
+	}
+}
