@@ -45,11 +45,6 @@ func Announce(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
 	}
 }
 
-// IsAnnouncement reports whether [Announce] has added a feature.
-func IsAnnouncement(feature string) bool {
-	return strings.HasPrefix(feature, servesPrefix) || strings.HasPrefix(feature, validatesPrefix)
-}
-
 // ServedTopic returns the topic of the registry that a registering broker serves, or "".
 func ServedTopic(req *kmsg.BrokerRegistrationRequest) string {
 	for _, f := range req.Features {
