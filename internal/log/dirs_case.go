@@ -18,7 +18,7 @@ import (
 var errCaseCollision = errors.New("the file system ignores upper and lower case")
 
 func caseCollision(dir *logDir, key partitionKey, other string) error {
-	return fmt.Errorf("%w, so %s would be the directory of the topic %s; delete the topic %s and choose another name, "+
+	return fmt.Errorf("%w, so %s would be the directory of the topic %s; if both topics still exist, delete %s and choose another name, "+
 		"or put log.dirs on a case-sensitive file system", errCaseCollision, dir.pathOf(key), other, key.topic)
 }
 
