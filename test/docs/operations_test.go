@@ -40,6 +40,7 @@ func TestOperationsPage(t *testing.T) {
 	p.Replace("DIRECTORY_ID", quorum.Again().Until("\n4 ").Find(`\n4\s+(\S+)`))
 	p.Run("add-controller", "Added controller 4")
 	p.Run("remove-controller", "Removed")
+	p.Run("kraft.version=1", "kraft.version was upgraded to 1")
 }
 
 // TestRollingRestartWaits: the page's loop ends only when the restarted broker is in sync. Its sleep is replaced by a function that

@@ -49,6 +49,16 @@ func TestAuditPage(t *testing.T) {
 	p.Await("jq", `"User:admin","CreateTopics","success","payments"]`)
 }
 
+// TestJavaPage: a broker refuses an option that it cannot honour, and starts once the page's command has listed it.
+func TestJavaPage(t *testing.T) {
+	t.Parallel()
+	p := page.Open(t, "docs/security/java.md")
+	p.Sh("gregor secure --dir " + secureDir)
+	securedNode(p, 1, "com.redhat.fips=true").Exits(1).Prints("com.redhat.fips", "not validated for FIPS 140")
+	p.Run("gregor.java.ignore")
+	p.Node(secureDir+"/node-1.properties", "com.redhat.fips=true").Serves()
+}
+
 func TestLoginsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/security/logins.md")
