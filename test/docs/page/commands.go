@@ -82,7 +82,8 @@ func (c code) isShell() bool {
 		return slices.Contains([]string{"sh", "bash", "shell", "console", "bat", "powershell"}, c.language)
 	}
 	return slices.ContainsFunc(c.lines, func(line string) bool {
-		return hasPrompt(line) || callsOurs.MatchString(line) || callsOther.MatchString(line) || callsUnknown.MatchString(line)
+		return hasPrompt(line) || setsVariable.MatchString(line) ||
+			callsOurs.MatchString(line) || callsOther.MatchString(line) || callsUnknown.MatchString(line)
 	})
 }
 

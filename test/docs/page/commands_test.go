@@ -16,6 +16,7 @@ func TestCommands(t *testing.T) {
 		"fenced":          {"Type\n```sh\nanything\n\nmore\n```", []string{"anything", "more"}},
 		"unknown program": {"    frobnicate --now", []string{"frobnicate --now"}},
 		"variable":        {"    A=1\n    B='x y' gregor up", []string{"A=1", "B='x y' gregor up"}},
+		"only a variable": {"    KAFKA_OPTS=-Da=b", []string{"KAFKA_OPTS=-Da=b"}},
 		"loop":            {"    for a in 1; do\n      ls\n    done\n    ls", []string{"for a in 1; do\n  ls\ndone", "ls"}},
 		"here document":   {"    cat >a <<'END'\n    a=1\n    END\n    ls", []string{"cat >a <<'END'\na=1\nEND", "ls"}},
 		"prompt":          {"    $ jq . a\n    {\n    }", []string{"jq . a"}},
