@@ -123,9 +123,13 @@ func IsFatal(err error) bool {
 		!errors.Is(err, kerr.IllegalGeneration) && !errors.Is(err, kerr.OffsetOutOfRange)
 }
 
+// FetchError adds to an error of a poll the topic and partition that it concerns, if any.
 func FetchError(topic string, partition int32, err error) error {
 	if topic == "" {
 		return err
+	}
+	if partition < 0 {
+		return fmt.Errorf("%s: %w", topic, err)
 	}
 	return fmt.Errorf("%s-%d: %w", topic, partition, err)
 }

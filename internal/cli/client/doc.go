@@ -4,6 +4,7 @@
 // Connection.DialCluster does so for a tool that may talk to the controllers (KIP-919). New makes a client for everything else.
 //
 //	client.go          the options, and a client's settings
+//	access.go          how a producer or consumer learns that its login is refused
 //	changes.go         the wait until all brokers know a change
 //	close.go           how a client ends in time when no broker answers
 //	controllers.go     --bootstrap-controller

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,7 @@ type Sender struct {
 
 	tool    context.Context // ends with Ctrl-C
 	sending context.Context // ends when the Sender gives up
+	giveUp  context.CancelCauseFunc
 	stop    func()
 	closed  chan struct{}
 
@@ -40,7 +42,7 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 	delivery, _ := cl.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
 	grace, stop := WithGrace(ctx, cl)
 	sending, giveUp := context.WithCancelCause(grace)
-	s := &Sender{client: cl, delivery: delivery, maxBlock: maxBlock, tool: ctx, sending: sending, stop: stop, closed: make(chan struct{})}
+	s := &Sender{client: cl, delivery: delivery, maxBlock: maxBlock, tool: ctx, sending: sending, giveUp: giveUp, stop: stop, closed: make(chan struct{})}
 	go func() {
 		defer close(s.closed)
 		giveUp(s.awaitTimeout())
@@ -75,6 +77,15 @@ func (s *Sender) awaitTimeout() error {
 			return fmt.Errorf("no broker answered within max.block.ms (%d)", s.maxBlock.Milliseconds())
 		}
 	}
+}
+
+// WatchAccess makes the Sender give up if CheckAccess fails. It is for a tool that sends without waiting for its topic.
+func (s *Sender) WatchAccess(warnings io.Writer) {
+	go func() {
+		if err := CheckAccess(s.sending, s.client, warnings); err != nil {
+			s.giveUp(err)
+		}
+	}()
 }
 
 // Ended reports whether the tool must send no more: it was interrupted, or the Sender has given up.

@@ -134,12 +134,17 @@ const maxPollRecords = 500
 
 const timeoutWarning = "WARNING: Exiting before consuming the expected number of records: timeout (%d ms) exceeded. You can use the --timeout option to increase the timeout.\n"
 
-func (c *consumerPerf) consume(ctx context.Context, client *kgo.Client) error {
+func (c *consumerPerf) consume(ctx context.Context, cl *kgo.Client) error {
 	last := time.Now()
 	c.reported.at = last
+	connecting, stop := context.WithTimeout(ctx, c.timeout)
+	defer stop()
+	if err := client.CheckAccess(connecting, cl, c.io.Err); err != nil {
+		return err
+	}
 	for c.records < c.want && time.Since(last) <= c.timeout && ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		fetches := client.PollRecords(limited, maxPollRecords)
+		fetches := cl.PollRecords(limited, maxPollRecords)
 		cancel()
 		if err := fatalFetchError(fetches); err != nil {
 			return err
@@ -156,7 +161,7 @@ func (c *consumerPerf) consume(ctx context.Context, client *kgo.Client) error {
 				c.report(now)
 			}
 		}
-		client.AllowRebalance()
+		cl.AllowRebalance()
 	}
 	if c.records < c.want && ctx.Err() == nil {
 		fmt.Fprintf(c.io.Out, timeoutWarning, c.timeout.Milliseconds())

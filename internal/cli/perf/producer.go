@@ -57,6 +57,7 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	defer sender.Close()
+	sender.WatchAccess(io.Err)
 	if f.warmup.Int64() > 0 {
 		fmt.Fprintf(io.Out, "Warmup first %d records. Steady state results will print after the complete test summary.\n", f.warmup.Int64())
 	}

@@ -109,7 +109,7 @@ func (p *sharePerf) consumeAll(ctx context.Context) error {
 	defer stop()
 	refused := make(chan error, 1)
 	go func() { // beside the polls, so that --timeout also holds while no broker answers
-		if err := client.CheckShareGroup(ctx, p.members[0].client, p.flags.group.Value()); err != nil {
+		if err := p.checkJoin(ctx); err != nil {
 			refused <- err
 			stop()
 		}
@@ -131,6 +131,15 @@ func (p *sharePerf) consumeAll(ctx context.Context) error {
 	default:
 		return cmp.Or(failures...)
 	}
+}
+
+// checkJoin finds the refusals that no poll reports.
+func (p *sharePerf) checkJoin(ctx context.Context) error {
+	cl := p.members[0].client
+	if err := client.CheckAccess(ctx, cl, p.io.Err); err != nil {
+		return err
+	}
+	return client.CheckShareGroup(ctx, cl, p.flags.group.Value())
 }
 
 func (p *sharePerf) hasEnough() bool { return p.records.Load() >= p.flags.records.Int64() }

@@ -95,6 +95,9 @@ func (c *consumer) configure(props map[string]string) (opts []kgo.Opt, err error
 
 // consume polls until ctx ends. Commits use grace, so that the records of the last poll are committed after Ctrl-C.
 func (c *consumer) consume(ctx, grace context.Context, cl *kgo.Client) error {
+	if err := client.CheckAccess(ctx, cl, c.io.Err); err != nil {
+		return err
+	}
 	interval := max(c.commitInterval, 10*time.Millisecond)
 	nextAutoCommit := time.Now().Add(interval)
 	for c.flags.wantsMore(c.consumed) && ctx.Err() == nil {
@@ -135,7 +138,7 @@ func fatalError(fetches kgo.Fetches) error {
 		case errors.Is(e.Err, kerr.FencedMemberEpoch), errors.Is(e.Err, kerr.RebalanceInProgress): // it joins again
 		case errors.Is(e.Err, kerr.OffsetOutOfRange), strings.Contains(e.Err.Error(), "no prior committed offset"):
 			return client.FetchError(e.Topic, e.Partition, errors.New("the group has no valid offset, and --reset-policy is none. Use earliest or latest."))
-		case isPermanent(e.Err):
+		case client.IsRefusal(e.Err):
 			return client.FetchError(e.Topic, e.Partition, e.Err)
 		}
 	}

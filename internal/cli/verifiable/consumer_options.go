@@ -11,7 +11,7 @@ import (
 func ConsumerCommand() tool.Command {
 	return tool.Command{
 		Name: "verifiable-consumer", Script: "kafka-verifiable-consumer", Summary: "Consume in a group, and print each event as JSON.",
-		Build: buildConsumer, NoArgs: true, Raw: true,
+		Build: buildConsumer, NoArgs: true,
 	}
 }
 

@@ -16,7 +16,6 @@ import (
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -70,7 +69,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	watching, stopWatching := context.WithCancel(ctx)
 	defer stopWatching()
 	p := &producer{
-		topicSettled: watchTopic(watching, cl, f.topic.Value()), maxBlock: maxBlock,
+		topicSettled: watchTopic(watching, cl, f.topic.Value(), io.Err), maxBlock: maxBlock,
 		flags: f, events: newPrinter(io.Out), sender: sender, hasOffsets: strings.TrimSpace(props["acks"]) != "0",
 		start: time.Now(), pending: map[int64]*kgo.Record{},
 	}
@@ -213,12 +212,6 @@ func exceptionClass(err error) string {
 	switch {
 	case errors.As(err, new(timeoutError)), errors.Is(err, kgo.ErrRecordTimeout):
 		return javaPackage + "TimeoutException"
-	case errors.Is(err, kerr.MessageTooLarge):
-		return javaPackage + "RecordTooLargeException"
-	case errors.Is(err, kerr.NotLeaderForPartition):
-		return javaPackage + "NotLeaderOrFollowerException"
-	case errors.Is(err, kerr.InvalidRecord):
-		return "org.apache.kafka.common.InvalidRecordException"
 	case tool.IsBrokerAnswer(err):
 		class, _, _ := strings.Cut(tool.JavaError(err, nil), ":")
 		return class

@@ -10,7 +10,7 @@ import (
 func ProducerCommand() tool.Command {
 	return tool.Command{
 		Name: "verifiable-producer", Script: "kafka-verifiable-producer", Summary: "Produce numbered records, and print the result of each as JSON.",
-		Build: buildProducer, NoArgs: true, Raw: true,
+		Build: buildProducer, NoArgs: true,
 	}
 }
 

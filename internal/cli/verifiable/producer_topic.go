@@ -2,11 +2,10 @@ package verifiable
 
 import (
 	"context"
-	"errors"
+	"io"
 	"time"
 
 	"gregor/internal/cli/client"
-	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,9 +16,10 @@ import (
 //
 // The client library counts a failed request for metadata as a try of the waiting records. With retries=0 the first records would
 // fail while the topic is created or the broker starts. Java's producer waits for max.block.ms instead.
-func watchTopic(ctx context.Context, cl *kgo.Client, topic string) <-chan struct{} {
+func watchTopic(ctx context.Context, cl *kgo.Client, topic string, warnings io.Writer) <-chan struct{} {
 	settled := make(chan struct{})
 	go func() {
+		_ = client.CheckAccess(ctx, cl, warnings) // a refusal becomes the result of each record
 		for !isTopicSettled(ctx, cl, topic) {
 			select {
 			case <-ctx.Done():
@@ -40,13 +40,5 @@ func isTopicSettled(ctx context.Context, cl *kgo.Client, topic string) bool {
 	if err == nil && len(resp.Topics) > 0 {
 		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 	}
-	return err == nil || isPermanent(err)
-}
-
-// isPermanent reports whether waiting does not help. Like Kafka's, both tools wait for brokers that are not running yet.
-func isPermanent(err error) bool {
-	if tool.IsBrokerAnswer(err) {
-		return client.IsFatal(err)
-	}
-	return client.IsFinal(err) && !errors.As(err, new(*client.UnreachableError))
+	return err == nil || client.IsRefusal(err)
 }

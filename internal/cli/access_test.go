@@ -1,0 +1,72 @@
+package cli_test
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/internal/cli"
+	"gregor/internal/cli/tool"
+	"gregor/internal/cli/tooltest"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// commandLine adds an address and a file with settings to the words of line.
+func commandLine(t *testing.T, line, addr, settings string) []string {
+	config := filepath.Join(tooltest.WriteFiles(t, map[string]string{"config": settings}), "config")
+	return append(strings.Fields(line), "--bootstrap-server", addr, "--command-config", config)
+}
+
+func TestProducersAndConsumersReportAWrongPassword(t *testing.T) {
+	t.Parallel()
+	const settings = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n" +
+		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="u" password="p";`
+	addr := tooltest.Broker(t, func(_ kmsg.Request, resp kmsg.Response) {
+		if r, ok := resp.(*kmsg.SASLAuthenticateResponse); ok {
+			r.ErrorCode = kerr.SaslAuthenticationFailed.Code
+		}
+	})
+	for _, c := range []struct {
+		line   string
+		code   int
+		prints string
+	}{
+		{"console-consumer --include t.*", 1, "sasl.jaas.config"},
+		{"consumer-perf-test --topic t --num-records 1 --timeout 600000", 1, "sasl.jaas.config"},
+		{"share-consumer-perf-test --topic t --num-records 1 --timeout 600000", 1, "sasl.jaas.config"},
+		{"producer-perf-test --topic t --num-records 1 --record-size 1 --throughput -1", 1, "sasl.jaas.config"},
+		{"verifiable-consumer --topic t --group-id g", 1, "sasl.jaas.config"},
+		{"verifiable-producer --topic t --max-messages 1", 0, "errors.SaslAuthenticationException"},
+	} {
+		t.Run(strings.Fields(c.line)[0], func(t *testing.T) {
+			t.Parallel()
+			var out kit.Buffer
+			code := cli.Execute(kit.Context(t), commandLine(t, c.line, addr, settings), tool.IO{Out: &out, Err: &out}, cli.Commands())
+			if code != c.code || !strings.Contains(out.String(), c.prints) {
+				t.Errorf("got exit code %d and\n%s\nwant %d and %q", code, out.String(), c.code, c.prints)
+			}
+		})
+	}
+}
+
+// A listener without TLS closes the connection during the handshake, but so does a broker that stops.
+func TestVerifiableToolsWarnAndWaitWhenConnectionsAreClosed(t *testing.T) {
+	t.Parallel()
+	addr := startBrokerWithGroups(t)
+	for _, line := range []string{"verifiable-consumer --topic t --group-id g", "verifiable-producer --topic t --max-messages 1"} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		argv := commandLine(t, line, addr, "security.protocol=SSL")
+		var out, errs kit.Buffer
+		ended := make(chan int, 1)
+		go func() { ended <- cli.Execute(ctx, argv, tool.IO{Out: &out, Err: &errs}, cli.Commands()) }()
+		kit.AwaitText(t, errs.String, "security.protocol")
+		interrupt()
+		if code := <-ended; code != tool.Interrupted {
+			t.Errorf("%s has ended with code %d, want it to wait", line, code)
+		}
+	}
+}
