@@ -2,6 +2,7 @@ package console
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,21 +140,33 @@ func (c *consoleConsumer) idleFrom(now time.Time) time.Time {
 	return now.Add(c.timeout)
 }
 
-// printAll prints what a poll brought and makes sure that it is seen at once.
+// printAll prints what a poll brought and makes sure that it is seen at once. The positions move only after the write,
+// so that the group gets the records again if the pipe is closed or the disk is full.
 func (c *consoleConsumer) printAll(fetches kgo.Fetches, out *bufio.Writer) error {
 	if err := c.checkErrors(fetches); err != nil {
 		return err
 	}
-	for r := range fetches.RecordsAll() {
+	done, failed := c.formatAll(out, fetches.Records())
+	if err := c.flush(out); err != nil {
+		return cmp.Or(failed, err)
+	}
+	for _, r := range done {
+		c.positions.printed(r)
+	}
+	return failed
+}
+
+// formatAll returns the records that it has formatted or skipped, and the error of the next one.
+func (c *consoleConsumer) formatAll(out *bufio.Writer, records []*kgo.Record) ([]*kgo.Record, error) {
+	for i, r := range records {
 		if err := c.format(out, r); err != nil {
 			if !c.skips(err) {
-				return err
+				return records[:i], err
 			}
 			fmt.Fprintf(c.io.Err, "ERROR Error processing message, skipping this message: %v\n", err)
 		}
-		c.positions.printed(r)
 	}
-	return c.flush(out)
+	return records, nil
 }
 
 func (c *consoleConsumer) skips(err error) bool {
@@ -197,7 +210,7 @@ func (c *consoleConsumer) flush(out *bufio.Writer) error {
 // awaitTopic waits until the topic is there. As a Java consumer does, it lets the brokers create it.
 func (c *consoleConsumer) awaitTopic(ctx context.Context) error {
 	if c.topic == "" {
-		return nil
+		return client.CheckAccess(ctx, c.client, c.io.Err)
 	}
 	partitions, err := awaitTopic(ctx, c.client, c.topic, c.createTopic, c.io)
 	if err == nil && c.shareGroup != "" {

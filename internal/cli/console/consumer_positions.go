@@ -8,6 +8,7 @@ import (
 	"gregor/internal/cli/client"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -147,13 +148,27 @@ func (p *positions) commit(ctx context.Context, client *kgo.Client) error {
 		return nil
 	})
 	var failed error
-	client.CommitOffsetsSync(ctx, moved, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitResponse, err error) {
+	client.CommitOffsetsSync(ctx, moved, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 		failed = err
+		if err == nil {
+			failed = firstRefusal(resp)
+		}
 	})
 	if failed == nil {
 		p.committed(moved)
 	}
 	return failed
+}
+
+func firstRefusal(resp *kmsg.OffsetCommitResponse) error {
+	for _, topic := range resp.Topics {
+		for _, partition := range topic.Partitions {
+			if err := kerr.ErrorForCode(partition.ErrorCode); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // adjust is called with the offsets that the group has committed for new partitions. Where there is none, it looks
