@@ -1,6 +1,10 @@
 package interop
 
 import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -35,9 +39,9 @@ func TestMetadataShellShowsKafkasTree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare := func(t *testing.T, stdin string, args ...string) {
-		ours := kit.Tool(kit.Context(t), t, stdin, "metadata-shell", args...)
-		theirs := apacheTool(t, k, stdin, "metadata-shell", args...)
+	compare := func(t *testing.T, dialogue string, args ...string) {
+		ours := kit.Tool(kit.Context(t), t, showProvenance+dialogue, "metadata-shell", args...)
+		theirs := apacheDialogue(t, k, ours.Stdout, dialogue, args)
 		new(pair).diff(t, step{args: args}, ours, theirs)
 		if !strings.Contains(ours.Stdout, "metadataVersion") {
 			t.Errorf("%v prints no tree\n%s", args, both(ours, theirs))
@@ -49,9 +53,51 @@ func TestMetadataShellShowsKafkasTree(t *testing.T) {
 		kit.SoakOnly(t)
 		apacheSegment, apacheSnapshot := writeMetadata(t, kit.Options{Apache: true})
 		for _, file := range []string{snapshot, apacheSegment, apacheSnapshot} {
-			compare(t, "", "-s", file, "tree", "/image")
+			compare(t, "tree /image\n", "-s", file)
 		}
+		args := []string{"-s", snapshot, "ls", "/image"}
+		ours := kit.Tool(kit.Context(t), t, "", "metadata-shell", args...)
+		new(pair).diff(t, step{args: args}, ours, apacheTool(t, k, "", "metadata-shell", args...))
 	})
+}
+
+const showProvenance = "cat /image/provenance\n"
+
+// apacheDialogue runs showProvenance and then a dialogue in Apache's shell. That shell takes commands while it still loads the file,
+// so showProvenance is repeated until its answer is the one in ours. The result has only this last answer.
+func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, args []string) reference.Result {
+	cmd, err := k.Tool(kit.Context(t), "metadata-shell", args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var stdout, stderr strings.Builder
+	cmd.Stderr = &stderr
+	in, inErr := cmd.StdinPipe()
+	pipe, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	out := bufio.NewReader(pipe)
+	kit.Eventually(t, func() error {
+		fmt.Fprint(in, showProvenance)
+		line, err := out.ReadString('\n')
+		for err == nil && !strings.Contains(line, "offset") { // the greeting
+			stdout.WriteString(line)
+			line, err = out.ReadString('\n')
+		}
+		if err == nil && !strings.Contains(ours, line) {
+			return fmt.Errorf("the provenance in Apache's shell is %q, but ours prints\n%s", line, ours)
+		}
+		stdout.WriteString(line)
+		return err
+	})
+	fmt.Fprint(in, dialogue)
+	in.Close()
+	_, err = io.Copy(&stdout, out)
+	if err := errors.Join(err, cmd.Wait()); err != nil {
+		t.Fatalf("%v\n%s", err, &stderr)
+	}
+	return reference.Result{Stdout: stdout.String(), Stderr: stderr.String()}
 }
 
 // writeMetadata runs a node until it has metadata of several kinds, and returns its first segment and its newest snapshot.
