@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"syscall"
+	"time"
 
 	"gregor/internal/cli"
 	"gregor/internal/cli/tool"
@@ -16,8 +17,8 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// A second signal ends the process at once.
-	context.AfterFunc(ctx, stop)
+	// A later signal ends the process at once. One that follows immediately does not, because the program timeout sends each twice.
+	context.AfterFunc(ctx, func() { time.AfterFunc(500*time.Millisecond, stop) })
 	var heap []byte
 	commands := append(cli.ServerCommands(func() { heap = tuneServer() }), cli.Commands()...)
 	code := cli.Execute(ctx, os.Args, tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, commands)
