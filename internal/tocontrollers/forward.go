@@ -133,6 +133,9 @@ func (s *survey) checkMetadataDir(n *node) error {
 	if isShared || meta != nil && (meta.ClusterID != s.stored.ClusterID || meta.NodeID != n.id) {
 		return fmt.Errorf("%s: metadata.log.dir=%s is a directory of another node; name an empty one, or remove the setting", n.file, dir)
 	}
+	if err := checkWritable(dir); err != nil {
+		return fmt.Errorf("%s: the metadata log cannot be written to %s: %w; create that directory for the broker's user, or change metadata.log.dir", n.file, dir, err)
+	}
 	return nil
 }
 

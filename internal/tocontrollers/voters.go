@@ -76,7 +76,7 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 			v.Port++
 		}
 		if !ok || v.Port > math.MaxUint16 {
-			return nil, fmt.Errorf("no address for a controller follows from listener %s of broker %d; give --voters ID@HOST:PORT,...", listener, id)
+			return nil, fmt.Errorf("no address for a controller follows from listener %s of broker %d; give each voter in --voters as ID@HOST:PORT", listener, id)
 		}
 		items[i] = v.String()
 	}

@@ -41,6 +41,7 @@ func TestRollbackChecksFirst(t *testing.T) {
 	_, nodes := onZooKeeper(t, 1)
 	n := nodes[0]
 	stop(n)
+	must(t, os.Mkdir(n.path("metadata"), 0o755))
 	n.set("metadata.log.dir=" + n.path("metadata"))
 	migrate(nodes, votersOption(n)+" --execute", 0)
 	bothDisks := logDirs(n.dataDir(), n.path("second"))
