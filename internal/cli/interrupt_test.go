@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/internal/cli/tool"
+	"gregor/test/kit"
 )
 
 // A tool ends although it ignores its context and nobody reads its output. A server gets the time that it needs.
@@ -20,7 +20,7 @@ func TestBlockedToolEnds(t *testing.T) {
 		"migrate":      {tool.Interrupted, 16 * time.Second},
 		"server-start": {0, time.Hour},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		kit.Bubble(t, func(t *testing.T) {
 			unread, pipe := io.Pipe()
 			defer unread.Close()
 			time.AfterFunc(time.Hour, func() { unread.Close() })

@@ -80,7 +80,7 @@ func TestImpossibleLettersAreGivenUp(t *testing.T) {
 	cases := map[string]func(f *fixture){
 		"create the topic dlq.g":     (*fixture).deleteQueue,
 		"raise its max.message.byte": func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "100") },
-		"does not accept a record":     func(f *fixture) { f.refuseLetters(kerr.MessageTooLarge) },
+		"does not accept a record":   func(f *fixture) { f.refuseLetters(kerr.MessageTooLarge) },
 		"type=LogAppendTime":         func(f *fixture) { f.refuseLetters(kerr.InvalidTimestamp) },
 		"INVALID_RECORD":             func(f *fixture) { f.refuseLetters(kerr.InvalidRecord) },
 		"CORRUPT_MESSAGE":            func(f *fixture) { f.refuseLetters(kerr.CorruptMessage) },

@@ -139,17 +139,17 @@ func TestTheEnvironmentNamesTheEndpointUnlessItIsSet(t *testing.T) {
 
 func TestWrongOptionsAreRefusedWithoutTheirSecrets(t *testing.T) {
 	for want, o := range map[string]Options{
-		"not a valid bucket name":  {Bucket: "a/b"},
-		"must be a URL":        {Endpoint: "localhost:9000"},
-		"has a user":           {Endpoint: "http://me:very-secret@localhost"},
-		"must end after":       {Endpoint: "http://localhost/bucket"},
+		"not a valid bucket name": {Bucket: "a/b"},
+		"must be a URL":           {Endpoint: "localhost:9000"},
+		"has a user":              {Endpoint: "http://me:very-secret@localhost"},
+		"must end after":          {Endpoint: "http://localhost/bucket"},
 		"not a region":            {Region: "eu west"},
-		"a part of an upload":  {PartBytes: MinPartBytes - 1},
-		"is negative":          {CallTimeout: -1},
+		"a part of an upload":     {PartBytes: MinPartBytes - 1},
+		"is negative":             {CallTimeout: -1},
 		"not a storage class":     {StorageClass: "A\nB"},
-		"restored first":       {StorageClass: "GLACIER"},
-		"has no certificate":   {CAFile: "doc.go"},
-		"must be set together": {Credentials: credentials.Options{SecretKey: "very-secret"}},
+		"restored first":          {StorageClass: "GLACIER"},
+		"has no certificate":      {CAFile: "doc.go"},
+		"must be set together":    {Credentials: credentials.Options{SecretKey: "very-secret"}},
 	} {
 		if o.Bucket == "" {
 			o.Bucket = "bucket"

@@ -71,10 +71,10 @@ func TestRecordsAreEncodedPrintedPlacedAndAppliedAsByKafka(t *testing.T) {
 
 func TestNothingIsEncodedThatWouldStopKafka(t *testing.T) {
 	for name, change := range map[string]func(*tiered.Segment){
-		"no epochs":       func(s *tiered.Segment) { s.Epochs = nil },
-		"negative offset": func(s *tiered.Segment) { s.First = -1 },
-		"not a valid range":        func(s *tiered.Segment) { s.Last = s.First - 1 },
-		"2 GiB":           func(s *tiered.Segment) { s.Size = 1 << 31 },
+		"no epochs":         func(s *tiered.Segment) { s.Epochs = nil },
+		"negative offset":   func(s *tiered.Segment) { s.First = -1 },
+		"not a valid range": func(s *tiered.Segment) { s.Last = s.First - 1 },
+		"2 GiB":             func(s *tiered.Segment) { s.Size = 1 << 31 },
 	} {
 		s := segment(1, 10, 19, 0, 10)
 		change(&s)
