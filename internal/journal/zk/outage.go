@@ -7,10 +7,10 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"gregor/internal/health"
+	"gregor/internal/neterr"
 )
 
 // A server that has lost its data, or was restored from a backup, refuses the session of a client that has seen a later transaction.
@@ -26,7 +26,7 @@ const (
 
 // refusesSession reports whether a connection was accepted, and closed before the first answer.
 func refusesSession(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	return errors.Is(err, io.EOF) || neterr.IsReset(err)
 }
 
 // examine says why ZooKeeper is older than what the session has seen. It returns "" if that is not known, or if one server is not.

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"syscall"
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
+	"gregor/internal/neterr"
 )
 
 // Dialer connects a client to ZooKeeper servers. The zero value connects without TLS and without a login.
@@ -53,7 +53,7 @@ func (d *Dialer) Connect(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		_ = raw.Close()
 		var noTLS cryptotls.RecordHeaderError
-		if errors.As(err, &noTLS) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		if errors.As(err, &noTLS) || errors.Is(err, io.EOF) || neterr.IsReset(err) {
 			err = fmt.Errorf("%w; if the server does not use TLS at this port, connect to its secureClientPort, or set zookeeper.ssl.client.enable=false", errors.Unwrap(err))
 		}
 		return nil, fmt.Errorf("TLS to ZooKeeper at %s: %w", addr, err)
