@@ -102,6 +102,9 @@ func tooManyTopics() (names []string) {
 // sendRefusedRequest sends one request to a group that is changing. The other checks show whether it did any harm.
 func (w *groupWorld) sendRefusedRequest(g *group) {
 	r := pick(w.world, refusals)
+	if r.name == withoutProtocols && g.kind == shareKind {
+		return // before the first member has joined, it would leave a classic group, which share consumers cannot take over
+	}
 	if w.impaired == nil { // otherwise the operator might wait long
 		_ = w.send(g, r)
 	}

@@ -130,6 +130,10 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 16539, withoutMoves)
 	// A returning follower never reached the local part of a tiered log, because its questions waited behind long polls.
 	checkSeed(t, 371987660750, Options{Tiered: true})
+	// A check wrote with a producer whose last record a power failure had taken.
+	checkSeed(t, 19582105115, Options{Tiered: true})
+	// The operator's malformed JoinGroup took the name of a share group before its first member came.
+	checkSeed(t, 769888689996, Options{Groups: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {

@@ -313,6 +313,7 @@ func (w *tierWorld) checkRepeatedRecord(name partitionName) {
 
 // checkNobodyWaits writes a record to each partition, and reads it back.
 func (w *tierWorld) checkNobodyWaits() {
+	w.producer.restart() // a power failure may have taken the only copy of its last record, and its sequence number with it
 	v := w.currentView()
 	for _, name := range w.ledger.partitions() {
 		began := time.Now()
