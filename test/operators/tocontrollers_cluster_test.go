@@ -31,7 +31,7 @@ func startTutorialCluster(t *testing.T) *tutorialCluster {
 		n.id, n.properties = i, strings.Split(string(sample), "\n")
 		n.set("listeners=PLAINTEXT://"+n.addr, logDirs(n.dataDir()), "zookeeper.connect="+c.zooKeeper.addr,
 			"offsets.topic.num.partitions=1", "controller.quorum.election.timeout.ms=300",
-			"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found=true")
+			"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
 	}
 	up(c.brokers...)
 	c.add("first")
