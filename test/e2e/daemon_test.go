@@ -35,7 +35,8 @@ func TestDaemon(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	if out, err := script("kafka-server-start.sh", "-daemon", "server.properties", "--log-format=json", "--log-file-max-bytes=1"); err != nil {
+	// Scripts that pass -name find the log under its usual name.
+	if out, err := script("kafka-server-start.sh", "-daemon", "-name", "other", "server.properties", "--log-format=json", "--log-file-max-bytes=1"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	stopped := false

@@ -9,14 +9,6 @@ type LogName struct {
 	Node    string // tells the servers of one program apart
 }
 
-// Renamed returns the name with the value of the option -name, unless that is empty.
-func (n LogName) Renamed(program string) LogName {
-	if program != "" {
-		n.Program = program
-	}
-	return n
-}
-
 func (n LogName) file() string { return n.Program + "-" + n.Node + ".out" }
 
 // Rotation limits the log of a server in the background.

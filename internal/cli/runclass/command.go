@@ -20,7 +20,7 @@ const runClassUsage = `USAGE: kafka-run-class [-daemon] [-name servicename] [-lo
 Runs a tool or a server by the name that its Java class has in Apache Kafka, or had in an earlier release. It runs no Java code.
 
   -daemon     Run in the background. The output goes to a file in $LOG_DIR, which is ./logs unless it is set.
-  -name NAME  With -daemon, that file is NAME.out.
+  -name NAME  With -daemon, a tool's file is NAME.out. A server's file has its usual name, such as kafkaServer-1.out.
   -loggc      No effect. Neither have Java's options for memory (-X...) and for logging (-Dlog4j...).
 
 Examples

@@ -44,7 +44,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 		return 1
 	}
 	if f.daemon {
-		return process.StartDaemon(ctx, "server-start", nodeLogName(values, f.file).Renamed(f.name), args, io)
+		return process.StartDaemon(ctx, "server-start", nodeLogName(values, f.file), args, io)
 	}
 	b := broker{command: "server-start", values: values, log: f.log, warnings: append(pathWarnings, warnings...), warning: leftBehind(f, values)}
 	return b.run(ctx, io, serve)

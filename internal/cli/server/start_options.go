@@ -26,7 +26,6 @@ type serverFlags struct {
 	overrides []string
 	log       logOptions
 	daemon    bool
-	name      string // of the log in the background
 }
 
 const serverStartUsage = `USAGE: kafka-server-start [-daemon] server.properties [--override property=value]* [--log-level LEVEL]
@@ -87,8 +86,7 @@ func parseServerStart(args []string) (serverFlags, error) {
 			return f, tool.ErrVersion
 		case word == "-loggc":
 		case word == "-name":
-			var err error
-			if f.name, err = take(); err != nil {
+			if _, err := take(); err != nil {
 				return f, err
 			}
 		case strings.HasPrefix(word, "-"):

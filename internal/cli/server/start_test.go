@@ -23,7 +23,7 @@ func TestServerStartFlags(t *testing.T) {
 		{"server.properties", serverFlags{file: "server.properties", log: defaultLogOptions()}, ""},
 		{"-daemon s.p --override a=b --override=c=d", serverFlags{file: "s.p", daemon: true, log: defaultLogOptions(), overrides: []string{"a=b", "c=d"}}, ""},
 		{"-name kafka -loggc s.p --log-level debug --log-format=JSON --log-file-max-bytes 0 --log-old-files 2",
-			serverFlags{file: "s.p", name: "kafka", log: logOptions{slog.LevelDebug, "json", process.Rotation{OldFiles: 2}}}, ""},
+			serverFlags{file: "s.p", log: logOptions{slog.LevelDebug, "json", process.Rotation{OldFiles: 2}}}, ""},
 		{"a --log-format xml", serverFlags{}, "must be text or json"},
 		{"a --log-file-max-bytes 1MB", serverFlags{}, "must be a number of bytes"},
 		{"a --log-old-files 0", serverFlags{}, "from 1 to 1000"},

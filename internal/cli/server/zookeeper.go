@@ -83,7 +83,6 @@ type zookeeperFlags struct {
 	file   string
 	log    logOptions
 	daemon bool
-	name   string // of the log in the background
 }
 
 // parseZookeeperStart reads the command line. Options of kafka-run-class that only concern a JVM are ignored.
@@ -109,9 +108,7 @@ func parseZookeeperStart(args []string) (zookeeperFlags, error) {
 			return f, tool.ErrHelp
 		case name == "--version":
 			return f, tool.ErrVersion
-		case name == "-name":
-			f.name = value
-		case name == "-loggc":
+		case name == "-loggc", name == "-name":
 		case strings.HasPrefix(name, "-"):
 			return f, fmt.Errorf("%s is not a recognized option", strings.TrimLeft(name, "-"))
 		case f.file == "":
@@ -155,7 +152,7 @@ func runZookeeperStart(ctx context.Context, args []string, io tool.IO, serve fun
 		return fail(zookeeperBadConfig, err)
 	}
 	if f.daemon {
-		return process.StartDaemon(ctx, "zookeeper-server-start", zookeeperLogName(c, f.file).Renamed(f.name), args, io)
+		return process.StartDaemon(ctx, "zookeeper-server-start", zookeeperLogName(c, f.file), args, io)
 	}
 	ctx, release := process.AcceptStop(ctx)
 	defer release()
