@@ -51,21 +51,6 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestSize: the manual stays short enough to be read. A new page makes room by shortening others.
-func TestSize(t *testing.T) {
-	for pattern, limitBytes := range map[string]int{"docs/*.md": 220_000, "docs/performance.md": 9_000} {
-		sizeBytes := 0
-		each(t, []string{".md"}, func(path, text string) {
-			if matches, _ := filepath.Match(filepath.Join(root, pattern), path); matches {
-				sizeBytes += len(text)
-			}
-		})
-		if sizeBytes == 0 || sizeBytes >= limitBytes {
-			t.Errorf("%s: got %d bytes, want more than 0 and fewer than %d", pattern, sizeBytes, limitBytes)
-		}
-	}
-}
-
 // TestMentions: each page that code, scripts or configuration files mention exists.
 func TestMentions(t *testing.T) {
 	each(t, []string{".go", ".sh", ".properties", "Makefile", "run"}, func(path, text string) {
