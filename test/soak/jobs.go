@@ -13,10 +13,10 @@ import (
 // job is one check of the soak.
 type job struct {
 	name    string
-	kind    string // all kinds get the same share of the time
+	kind    string // in the first soak all kinds get the same share of the time
 	command string // for the shell
 	narrow  string // added to the command, with a pattern for %s, it runs only those tests; empty if it cannot
-	once    bool   // another seed would change nothing, so it does not run again in later rounds
+	once    bool   // another seed would change nothing, so it runs at most once in a soak
 }
 
 const (

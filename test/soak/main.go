@@ -3,6 +3,7 @@
 //
 //	jobs.go      what there is to run
 //	schedule.go  in which order
+//	history.go   when each job ran last, and whether it passed
 //	run.go       runs the jobs until the time is up
 //	report.go    what has failed, and what has not had its turn
 package main
@@ -13,9 +14,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -47,9 +51,26 @@ func soak(duration time.Duration, only, logs string) error {
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return err
 	}
+	earlier, err := historyOfUser()
+	if err != nil {
+		return err
+	}
 	// Ctrl-C also reaches the job that runs, because it is in the same process group.
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	r := runner{out: os.Stdout, logs: logs, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
-	return report(os.Stdout, jobs, r.run(interrupted, jobs, duration))
+	r := runner{out: os.Stdout, logs: logs, history: earlier, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
+	return report(os.Stdout, jobs, earlier, r.run(interrupted, jobs, duration))
+}
+
+// historyOfUser reads the history from the user's cache, where it outlasts `make clean` and serves all clones.
+func historyOfUser() (*history, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return nil, err
+	}
+	commit, err := exec.Command("git", "describe", "--always", "--dirty", "--abbrev=8").Output()
+	if err != nil {
+		return nil, fmt.Errorf("git cannot name the commit; run the soak in a clone of the repository: %w", err)
+	}
+	return readHistory(filepath.Join(cache, "gregor", "soak.json"), strings.TrimSpace(string(commit)))
 }

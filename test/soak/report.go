@@ -15,13 +15,11 @@ var (
 	failingInput = regexp.MustCompile(`go test -run=\S+`) // Go's advice after it has written an input to testdata
 )
 
-// report prints each failure with the command that replays it, and the jobs that have not run. It returns an error unless
-// something has run, and all of that has passed.
-func report(out io.Writer, jobs []job, results []result) error {
-	ran := map[string]bool{}
+// report prints each failure with the command that replays it, and the jobs that have not run on this commit. It returns an error
+// unless something has run, all of that has passed, and no job has failed the last time that it ran.
+func report(out io.Writer, jobs []job, h *history, results []result) error {
 	failed := 0
 	for _, r := range results {
-		ran[r.job.name] = true
 		if r.err == nil {
 			continue
 		}
@@ -32,14 +30,10 @@ func report(out io.Writer, jobs []job, results []result) error {
 			fmt.Fprintf(out, "  replay: %s\n", command)
 		}
 	}
-	var left []string
-	for _, j := range jobs {
-		if !ran[j.name] {
-			left = append(left, j.name)
-		}
-	}
+	stillFailing, left := h.open(jobs)
+	fmt.Fprintf(out, "\n%d of %d jobs have passed on %s, in this soak or an earlier one.\n", len(jobs)-len(stillFailing)-len(left), len(jobs), h.commit)
 	if len(left) > 0 {
-		fmt.Fprintf(out, "\nThere was no time for: %s.\nGive SOAK more time, or choose jobs with ONLY=PATTERN.\n", strings.Join(left, ", "))
+		fmt.Fprintf(out, "There was no time for: %s.\nThe next soak begins with the jobs that ran longest ago.\n", strings.Join(left, ", "))
 	}
 	fmt.Fprintf(out, "\n%d passed, %d failed\n", len(results)-failed, failed)
 	if len(results) == 0 {
@@ -47,6 +41,9 @@ func report(out io.Writer, jobs []job, results []result) error {
 	}
 	if failed > 0 {
 		return errors.New("each failure is a bug: fix it, and put its seed or input into the gate (see CONTRIBUTING.md)")
+	}
+	if len(stillFailing) > 0 {
+		return fmt.Errorf("some jobs have failed in an earlier soak; run them again with ONLY='%s'", strings.Join(stillFailing, "|"))
 	}
 	return nil
 }

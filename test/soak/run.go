@@ -14,9 +14,10 @@ import (
 
 // runner runs one job at a time, because some of them compare times and need the machine for themselves.
 type runner struct {
-	out    io.Writer // gets a line for each job
-	logs   string    // the directory for the output of the jobs
-	random *rand.Rand
+	out     io.Writer // gets a line for each job
+	logs    string    // the directory for the output of the jobs
+	history *history
+	random  *rand.Rand
 }
 
 // result is one run of a job.
@@ -29,7 +30,7 @@ type result struct {
 
 // run starts jobs until the time is up. The last one runs to its end. A job that an interrupt has cut short does not count.
 func (r runner) run(interrupted context.Context, jobs []job, duration time.Duration) (results []result) {
-	s := newSchedule(jobs, r.random)
+	s := newSchedule(jobs, r.history)
 	for end := time.Now().Add(duration); time.Now().Before(end); {
 		j, ok := s.next()
 		if !ok {
@@ -48,7 +49,9 @@ func (r runner) run(interrupted context.Context, jobs []job, duration time.Durat
 			verdict = "FAILED"
 		}
 		fmt.Fprintf(r.out, "%-7s %4.0f s\n", verdict, took.Seconds())
-		s.finished(j, took)
+		if err := s.finished(done, took); err != nil {
+			fmt.Fprintln(r.out, "The next soak will not know this result:", err)
+		}
 		results = append(results, done)
 	}
 	return results

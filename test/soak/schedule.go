@@ -1,53 +1,39 @@
 package main
 
 import (
-	"math/rand/v2"
+	"cmp"
 	"slices"
 	"time"
 )
 
-// schedule chooses the next job. A round has each job once. Within it, the kind that has had the least time goes next, so that
-// a short soak has some of each kind. The order within a kind is random, so that several short soaks reach all jobs.
+// schedule chooses the job that ran longest ago, in this soak or an earlier one. Among the jobs that have never run, the kind that
+// has had the least time goes next, so that a first short soak has some of each kind.
 type schedule struct {
-	jobs   []job
-	random *rand.Rand
-
-	rounds  int                      // that have begun
-	waiting []job                    // the rest of this round
+	jobs    []job // that may still run
+	history *history
 	spent   map[string]time.Duration // by kind
 }
 
-func newSchedule(jobs []job, random *rand.Rand) *schedule {
-	return &schedule{jobs: jobs, random: random, spent: map[string]time.Duration{}}
+func newSchedule(jobs []job, h *history) *schedule {
+	return &schedule{jobs: slices.Clone(jobs), history: h, spent: map[string]time.Duration{}}
 }
 
 // next returns false if nothing is left that is worth repeating.
 func (s *schedule) next() (job, bool) {
-	if len(s.waiting) == 0 {
-		s.beginRound()
-	}
-	if len(s.waiting) == 0 {
+	if len(s.jobs) == 0 {
 		return job{}, false
 	}
-	best := 0
-	for i, j := range s.waiting {
-		if s.spent[j.kind] < s.spent[s.waiting[best].kind] {
-			best = i
-		}
-	}
-	chosen := s.waiting[best]
-	s.waiting = slices.Delete(s.waiting, best, best+1)
-	return chosen, true
+	return slices.MinFunc(s.jobs, func(a, b job) int {
+		byAge := s.history.last[a.name].Ended.Compare(s.history.last[b.name].Ended)
+		return cmp.Or(byAge, cmp.Compare(s.spent[a.kind], s.spent[b.kind]))
+	}), true
 }
 
-func (s *schedule) beginRound() {
-	for _, i := range s.random.Perm(len(s.jobs)) {
-		if s.rounds == 0 || !s.jobs[i].once {
-			s.waiting = append(s.waiting, s.jobs[i])
-		}
+// finished counts the time of a job, and stores its result.
+func (s *schedule) finished(r result, took time.Duration) error {
+	s.spent[r.job.kind] += took
+	if r.job.once {
+		s.jobs = slices.DeleteFunc(s.jobs, func(j job) bool { return j == r.job })
 	}
-	s.rounds++
+	return s.history.note(r)
 }
-
-// finished counts the time of a job.
-func (s *schedule) finished(j job, took time.Duration) { s.spent[j.kind] += took }

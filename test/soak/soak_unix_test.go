@@ -15,7 +15,15 @@ import (
 )
 
 func testRunner(t *testing.T) runner {
-	return runner{out: t.Output(), logs: t.TempDir(), random: rand.New(rand.NewPCG(1, 2))}
+	return runner{out: t.Output(), logs: t.TempDir(), history: historyIn(t, t.TempDir(), "abc"), random: rand.New(rand.NewPCG(1, 2))}
+}
+
+func historyIn(t *testing.T, dir, commit string) *history {
+	h, err := readHistory(filepath.Join(dir, "soak.json"), commit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
 }
 
 // The soak goes on after a failure, and prints for each one a command with the seed that the job had.
@@ -27,7 +35,8 @@ func TestFailuresAreListedWithTheirReplays(t *testing.T) {
 		{name: "good", kind: "d", once: true, command: `sh -c 'test "$GREGOR_SOAK" = 1 && test "$RAPID_SEED" -gt 0'`},
 	}
 	var out strings.Builder
-	err := report(&out, jobs, testRunner(t).run(t.Context(), jobs, time.Hour))
+	r := testRunner(t)
+	err := report(&out, jobs, r.history, r.run(t.Context(), jobs, time.Hour))
 	if err == nil {
 		t.Error("got no error, want one because jobs have failed")
 	}
@@ -47,12 +56,13 @@ func TestNothingRunIsNoPass(t *testing.T) {
 	jobs := []job{{name: "good", command: "true"}}
 	interrupted, interrupt := context.WithCancel(t.Context())
 	interrupt()
+	r := testRunner(t)
 	for name, results := range map[string][]result{
-		"no time":     testRunner(t).run(t.Context(), jobs, 0),
-		"interrupted": testRunner(t).run(interrupted, jobs, time.Hour),
+		"no time":     r.run(t.Context(), jobs, 0),
+		"interrupted": r.run(interrupted, jobs, time.Hour),
 	} {
 		var out strings.Builder
-		err := report(&out, jobs, results)
+		err := report(&out, jobs, r.history, results)
 		if err == nil || !strings.Contains(out.String(), "There was no time for: good.") {
 			t.Errorf("%s: got error %v and the report %q, want an error and the job's name", name, err, &out)
 		}
@@ -62,17 +72,47 @@ func TestNothingRunIsNoPass(t *testing.T) {
 // Quick jobs of one kind do not wait behind the slow jobs of another, each job runs before any runs again, and a job that no
 // seed changes is not repeated.
 func TestSchedule(t *testing.T) {
-	jobs := []job{{kind: "slow"}, {kind: "slow", once: true}, {kind: "quick"}, {kind: "quick"}, {kind: "quick"}}
-	s := newSchedule(jobs, rand.New(rand.NewPCG(1, 2)))
-	s.finished(jobs[2], time.Second)
-	var got []string
-	for range 13 {
-		j, _ := s.next()
-		s.finished(j, map[string]time.Duration{"slow": time.Hour, "quick": time.Second}[j.kind])
-		got = append(got, j.kind)
+	jobs := []job{{name: "S", kind: "slow"}, {name: "T", kind: "slow", once: true}, {name: "a", kind: "quick"}, {name: "b", kind: "quick"}}
+	if got, want := pass(t, jobs, historyIn(t, t.TempDir(), "abc"), 10), "SabTSabSab"; got != want {
+		t.Errorf("got the order %s, want %s", got, want)
 	}
-	if want := strings.Fields("slow quick quick quick slow  quick quick quick slow  quick quick quick slow"); !slices.Equal(got, want) {
-		t.Errorf("got the order %v, want %v", got, want)
+}
+
+// pass lets the next n jobs pass, and returns their names.
+func pass(t *testing.T, jobs []job, h *history, n int) (names string) {
+	s := newSchedule(jobs, h)
+	for range n {
+		j, _ := s.next()
+		if err := s.finished(result{job: j}, map[string]time.Duration{"slow": time.Hour, "quick": time.Second}[j.kind]); err != nil {
+			t.Fatal(err)
+		}
+		names += j.name
+	}
+	return names
+}
+
+// Each soak goes on where the last one has ended, also on another commit. A job counts as passed only for its commit.
+func TestShortSoaksCoverAllJobs(t *testing.T) {
+	jobs := []job{{name: "a"}, {name: "b", once: true}, {name: "c"}}
+	dir := t.TempDir()
+	for _, want := range []struct{ commit, order, untried string }{{"abc", "ab", "c"}, {"abc", "ca", ""}, {"def", "bc", "a"}} {
+		h := historyIn(t, dir, want.commit)
+		order := pass(t, jobs, h, 2)
+		_, untried := h.open(jobs)
+		if order != want.order || strings.Join(untried, "") != want.untried {
+			t.Errorf("got the order %s and the untried jobs %v, want %+v", order, untried, want)
+		}
+	}
+}
+
+// A soak does not pass by having no time for a job that has failed before.
+func TestEarlierFailureIsNoPass(t *testing.T) {
+	jobs := []job{{name: "bad", once: true, command: "false"}, {name: "good", once: true, command: "true"}}
+	r := testRunner(t)
+	r.run(t.Context(), jobs[:1], time.Hour)
+	err := report(t.Output(), jobs, r.history, r.run(t.Context(), jobs[1:], time.Hour))
+	if err == nil || !strings.Contains(err.Error(), "ONLY='bad'") {
+		t.Errorf("got error %v, want one that names the job", err)
 	}
 }
 

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// history is the last run of each job. It outlasts the soak, so that several short soaks cover all jobs.
+type history struct {
+	path   string
+	commit string             // of the code that this soak tests
+	last   map[string]lastRun // by the name of the job
+}
+
+type lastRun struct {
+	Ended  time.Time `json:"ended"`
+	Commit string    `json:"commit"`
+	Passed bool      `json:"passed"`
+}
+
+// readHistory returns an empty history if the file does not exist.
+func readHistory(path, commit string) (*history, error) {
+	h := &history{path: path, commit: commit, last: map[string]lastRun{}}
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return h, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &h.last)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the earlier results in %s; delete the file to begin anew: %w", path, err)
+	}
+	return h, nil
+}
+
+// note stores a result at once, because the soak may be killed during its next job.
+func (h *history) note(r result) error {
+	h.last[r.job.name] = lastRun{Ended: time.Now(), Commit: h.commit, Passed: r.err == nil}
+	text, err := json.MarshalIndent(h.last, "", "\t")
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(h.path), 0o755); err != nil {
+		return err
+	}
+	if err := os.WriteFile(h.path+".new", text, 0o644); err != nil {
+		return err
+	}
+	return os.Rename(h.path+".new", h.path)
+}
+
+// open returns the names of the jobs whose last run has failed, and of the others that have not run on this commit.
+func (h *history) open(jobs []job) (failed, untried []string) {
+	for _, j := range jobs {
+		last, ran := h.last[j.name]
+		switch {
+		case ran && !last.Passed:
+			failed = append(failed, j.name)
+		case last.Commit != h.commit:
+			untried = append(untried, j.name)
+		}
+	}
+	return failed, untried
+}
