@@ -83,6 +83,11 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 		wg.Go(func() { c.Nodes[i], errs[i] = start(t, options[i]) })
 	}
 	wg.Wait()
+	for i, s := range c.Nodes {
+		if s.Log != nil {
+			KeepIfFailed(t, fmt.Sprintf("node %d", i+1), func() string { return s.Log() })
+		}
+	}
 	t.Cleanup(func() {
 		for i, s := range c.Nodes {
 			if t.Failed() && s.Log != nil {

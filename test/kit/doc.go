@@ -3,6 +3,7 @@
 //	server.go, cluster.go   brokers and clusters as processes: ours, or Apache Kafka's with GREGOR_TARGET=apache
 //	program.go              the gregor program, and its tools
 //	process.go              any other process, with its output
+//	failed.go               the logs of a test that has failed
 //	usage.go                the memory and the processor time of a process
 //	ports.go                free ports
 //	client.go, records.go   a franz-go client: create topics, fill them, read them back, compare records

@@ -3,6 +3,7 @@ package kit
 import (
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -68,6 +69,7 @@ func StartProcess(t testing.TB, cmd *exec.Cmd) *Process {
 	if err != nil {
 		t.Fatal(err)
 	}
+	KeepIfFailed(t, filepath.Base(cmd.Path), p.Out.String)
 	t.Cleanup(p.Kill)
 	return p
 }

@@ -59,6 +59,7 @@ func Start(t testing.TB, o Options) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
+	KeepIfFailed(t, "broker", func() string { return s.Log() }) // a restart replaces s.Log
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("log of the broker:\n%s", tail(s.Log(), 60))
