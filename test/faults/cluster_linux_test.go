@@ -226,6 +226,9 @@ func (n *node) start(t testing.TB) {
 	t.Helper()
 	cmd := command(n.host, kit.Binary(t), n.command, n.config)
 	cmd.Stdout, cmd.Stderr = &n.log, &n.log
+	if n.process == nil {
+		kit.KeepIfFailed(t, fmt.Sprint("node ", n.id), n.log.String)
+	}
 	process := kit.StartProcess(t, cmd)
 	n.process = process
 	t.Cleanup(func() { // before the kit kills it

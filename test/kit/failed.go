@@ -13,7 +13,7 @@ var unsafeInFileName = regexp.MustCompile(`[^\w.-]+`)
 // and a rare failure may not come again.
 func KeepIfFailed(t testing.TB, name string, log func() string) {
 	t.Cleanup(func() {
-		if !t.Failed() {
+		if !t.Failed() || log() == "" {
 			return
 		}
 		path, err := keepLog(t.Name(), name, log())

@@ -55,6 +55,7 @@ func Start(t testing.TB, o Options) *Server {
 		o.Data = filepath.Join(o.Dir, "data")
 	}
 	s := &Server{Addr: fmt.Sprintf("localhost:%d", o.Port), Data: o.Data, options: o}
+	kit.KeepIfFailed(t, "ZooKeeper", func() string { return s.Log() })
 	t.Cleanup(func() {
 		s.Kill()
 		if t.Failed() {
