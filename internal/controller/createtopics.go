@@ -260,6 +260,11 @@ func (m *machine) checkNewPartition(brokers []int32, replicas int) *apiError {
 	if err := m.checkManual(brokers, replicas); err != nil {
 		return err
 	}
+	return m.checkNotCordoned(brokers)
+}
+
+// checkNotCordoned checks registered brokers that are to get a new replica.
+func (m *machine) checkNotCordoned(brokers []int32) *apiError {
 	for _, id := range brokers {
 		if isCordoned(m.hard.image.Broker(id)) {
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)

@@ -54,6 +54,10 @@ func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignme
 	if err := m.checkManual(want.Replicas, -1); err != nil {
 		return nil, err
 	}
+	// A cordoned broker may keep a replica that it has, or the other replicas could not move before it is emptied.
+	if err := m.checkNotCordoned(difference(want.Replicas, at.p.Replicas)); err != nil {
+		return nil, err
+	}
 	if n := len(difference(at.p.Replicas, at.p.Removing)); !anyFactor && len(want.Replicas) != n {
 		return nil, refuse(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", n, len(want.Replicas))
 	}
