@@ -8,6 +8,7 @@
 //	log.go       Log: the limit on rates, and the start and the stop
 //	event.go     an event, its bounds and its JSON
 //	queue.go     the events that wait for one destination, and who may have how many
+//	receipt.go   how the answer to a change waits until its events are stored
 //	output.go    the goroutine that writes a queue to its destination
 //	file.go      a file as destination, and its rotation
 //	settings.go  the settings audit.log.*

@@ -130,8 +130,9 @@ func (l *Log) Console(e Event) {
 // Change records a request that changes something, in as many events as its resources need. It keeps e.Resources.
 //
 // Only the queue limits changes that were made. frequent says that ordinary applications may send this request all the time; then it
-// has a limited rate, like the changes that were refused.
-func (l *Log) Change(e Event, frequent bool) {
+// has a limited rate, like the changes that were refused. The receipt is nil for both, so that they wait for no disk.
+func (l *Log) Change(e Event, frequent bool) *Receipt {
+	receipt := newReceipt(l.outputs[0])
 	e.Type = Change
 	parts := split(e.Resources)
 	omitted := e.Omitted
@@ -144,11 +145,15 @@ func (l *Log) Change(e Event, frequent bool) {
 			e.Part, e.Parts = i+1, len(parts)
 		}
 		e.Result = commonResult(part)
-		l.change(e, slices.ContainsFunc(part, func(r Resource) bool { return r.Result.Changed() }), frequent)
+		l.change(e, slices.ContainsFunc(part, func(r Resource) bool { return r.Result.Changed() }), frequent, receipt)
 	}
+	if len(receipt.events) == 0 {
+		return nil
+	}
+	return receipt
 }
 
-func (l *Log) change(e Event, made, frequent bool) {
+func (l *Log) change(e Event, made, frequent bool, receipt *Receipt) {
 	source := sourceOf(&e)
 	switch {
 	case !made:
@@ -157,6 +162,7 @@ func (l *Log) change(e Event, made, frequent bool) {
 		l.limited(e, holder{changes, source}, e.Request)
 	default:
 		l.add(entry{&e, holder{changes, source}, e.clip()})
+		receipt.include(&e)
 	}
 }
 

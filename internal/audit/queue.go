@@ -183,16 +183,42 @@ func (q *queue) reject(e entry) {
 func (q *queue) await(node int32, done <-chan struct{}) {
 	q.mu.Lock()
 	q.noteDropsLocked(node)
-	goal := q.removed + int64(len(q.entries))
-	for q.removed < goal {
+	q.mu.Unlock()
+	goal, _ := q.totals()
+	q.awaitRemoved(goal, done)
+}
+
+// awaitRemoved reports whether so many entries have left the queue before done was closed.
+func (q *queue) awaitRemoved(goal int64, done <-chan struct{}) bool {
+	for {
+		q.mu.Lock()
+		removed := q.removed
 		progress := q.progress
 		q.mu.Unlock()
+		if removed >= goal {
+			return true
+		}
 		select {
 		case <-progress:
 		case <-done:
-			return
+			return false
 		}
-		q.mu.Lock()
 	}
-	q.mu.Unlock()
+}
+
+// totals returns how many entries the queue has ever taken, and how many events it has dropped.
+func (q *queue) totals() (taken, dropped int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.removed + int64(len(q.entries)), q.dropped
+}
+
+// oldest returns when the first entry was recorded, or the present time if there is none.
+func (q *queue) oldest() time.Time {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.entries) == 0 {
+		return time.Now()
+	}
+	return q.entries[0].event.Time.Time
 }

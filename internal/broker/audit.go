@@ -64,8 +64,9 @@ func (n *node) auditChange(r *server.Request) {
 	}
 }
 
-// beginChange returns the function that records a request with its response, or nil if there is nothing to record.
-func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg.Response) {
+// beginChange returns the function that records a request with its response, or nil if there is nothing to record. That function
+// suits [server.Request.Observe]: the node that answers the client confirms a change only when its event is stored.
+func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg.Response) (wait func()) {
 	if n.audit == nil {
 		return nil
 	}
@@ -76,9 +77,12 @@ func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg
 		return nil
 	}
 	e := audit.Event{Client: n.auditClient(c), Request: kmsg.NameForKey(req.Key()), Automatic: automatic}
-	return func(resp kmsg.Response) {
+	return func(resp kmsg.Response) func() {
 		e.Resources, e.Omitted = record.End(resp)
-		n.audit.Change(e, kind.Frequent)
+		if receipt := n.audit.Change(e, kind.Frequent); receipt != nil {
+			return receipt.Wait
+		}
+		return nil
 	}
 }
 

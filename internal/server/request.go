@@ -29,8 +29,8 @@ type Request struct {
 	// Amend completes the response before Reply sends it; nil: nothing is missing.
 	Amend func(kmsg.Response)
 	// Observe is called once when the request ends, also if its client is gone: with the complete response, or with nil if there is
-	// none. It must not block, and may be nil.
-	Observe func(kmsg.Response)
+	// none. It must not block, and may be nil. If it returns a function, Reply sends the response after that has run on a worker.
+	Observe func(kmsg.Response) (wait func())
 	// MayBlock says that the goroutine that ends the request may block until the client has read the response.
 	MayBlock bool
 }
@@ -42,17 +42,29 @@ func (r *Request) Reply(resp kmsg.Response) {
 	if r.Amend != nil {
 		r.Amend(resp)
 	}
-	r.observe(resp)
+	wait := r.observe(resp)
 	r.throttle(resp)
 	resp.SetVersion(r.Version)
-	r.replyAs(resp)
+	if wait == nil {
+		r.replyAs(resp)
+		return
+	}
+	isStarted := r.Conn.server.Start(func() {
+		wait()
+		r.replyAs(resp)
+	})
+	if !isStarted { // the server is closed
+		r.Drop()
+	}
 }
 
-func (r *Request) observe(resp kmsg.Response) {
-	if observe := r.Observe; observe != nil {
-		r.Observe = nil
-		observe(resp)
+func (r *Request) observe(resp kmsg.Response) (wait func()) {
+	observe := r.Observe
+	if observe == nil {
+		return nil
 	}
+	r.Observe = nil
+	return observe(resp)
 }
 
 // replyAs sends the response in the version that resp already has.

@@ -137,3 +137,14 @@ func TestAuditTopicInACluster(t *testing.T) {
 		audit.await(t, "'forwarded_by':", "orders")
 	})
 }
+
+// A crash right after a confirmed change leaves its event, even if the audit log cannot be written.
+func TestCrashLosesNoConfirmedChange(t *testing.T) {
+	t.Parallel()
+	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{"audit.log.topic=audit", "offsets.topic.replication.factor=3"}})
+	kit.Do[kmsg.Response](kit.Dial(t, s.Addr), newTopic("orders"))
+	s.Kill()
+	if auditLog(s.Log).events("CreateTopics", "orders") == nil {
+		t.Error("the node's log lacks the event")
+	}
+}

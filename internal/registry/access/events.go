@@ -100,7 +100,7 @@ func (c *caller) Changed(change registry.Change) {
 	for name, value := range change.Details {
 		resource.Values[name] = audit.Clip(value)
 	}
-	log.Change(audit.Event{Client: c.auditClient(), Request: change.Action, Resources: []audit.Resource{resource}}, false)
+	log.Change(audit.Event{Client: c.auditClient(), Request: change.Action, Resources: []audit.Resource{resource}}, false).Wait()
 }
 
 func resultOf(err error) audit.Result {

@@ -1,0 +1,52 @@
+package audit
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+// A change is confirmed only when a slow destination has its event.
+func TestConfirmedChangeIsStored(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		l, out := openLog(t)
+		defer l.Close()
+		to := &memory{broken: true}
+		l.OpenTopic(to)
+		time.AfterFunc(storePatience/4, func() {
+			to.mu.Lock()
+			defer to.mu.Unlock()
+			to.broken = false
+		})
+		l.Change(deletion("ann", Success, "payments"), false).Wait()
+		if written, _ := tally(to.events(t), Change, "User:ann"); written != 1 || out.String() != "" {
+			t.Errorf("%d changes are stored, and the node's log has %q; want 1 and nothing", written, out)
+		}
+	})
+}
+
+// The node's log has the confirmed changes that the destination does not take, and only the first of them waits.
+func TestConfirmedChangeIsLoggedIfTheDestinationFails(t *testing.T) {
+	for name, to := range map[string]*memory{"broken": {broken: true}, "too small": {maxBytes: 100}} {
+		kit.Bubble(t, func(t *testing.T) {
+			l, out := openLog(t)
+			defer l.Close()
+			l.OpenTopic(to)
+			began := time.Now()
+			for _, topic := range []string{"payments", "orders", "stock"} {
+				l.Change(deletion("ann", Success, topic), false).Wait()
+				if !strings.Contains(out.String(), topic) {
+					t.Errorf("%s: the node's log lacks the deletion of %s:\n%s", name, topic, out)
+				}
+			}
+			if took := time.Since(began); took > storePatience {
+				t.Errorf("%s: three changes have waited %v, want at most %v", name, took, storePatience)
+			}
+			if l.Change(deletion("bob", Denied, "payments"), false) != nil {
+				t.Error("a refused change waits")
+			}
+		})
+	}
+}
