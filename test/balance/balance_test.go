@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // planFile is what --output json prints.
@@ -184,4 +186,24 @@ func TestPlansFactorsAndInterruptions(t *testing.T) {
 		c.awaitNothingLeft(t)
 		awaitReplicas(t, 6, 4)
 	})
+}
+
+// The brokers remove the throttles of a command that was killed, when its moves have ended.
+func TestThrottlesOfAKilledRunGoByThemselves(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{"balance.auto.interval.ms=100"}})
+	c.createTopic(t, "large", 1, 1, 6<<20)
+	c.addBroker(t)
+	c.awaitWhole(t, 2)
+	p := c.startTool(t, "balance", "--topic", "large", "--replication-factor", "2", "--execute", "--throttle", "1kB")
+	kit.Until(t, "a move runs", func() bool { return c.reassignments(t) > 0 })
+	p.Kill()
+	if len(c.throttles(t)) == 0 {
+		t.Fatal("the move has no throttle")
+	}
+	var cancel kadm.AlterPartitionAssignmentsReq
+	cancel.CancelAssign("large", 0)
+	_, err := c.admin.AlterPartitionAssignments(kit.Context(t), cancel)
+	must(t, err)
+	c.awaitNothingLeft(t)
 }

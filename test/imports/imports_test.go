@@ -119,7 +119,7 @@ var rules = []rule{
 	{"internal/share/flight", []string{"internal/coordinator/sharestate"}, "a state machine: it knows the state that it stores, and no log"},
 	{"internal/telemetry", []string{"internal/clock", "internal/config", "internal/metadata", "internal/pattern", "internal/record"}, "what clients push, whoever receives or shows it"},
 	{"internal/fault", []string{"internal/freeport", "internal/log/vfs", "internal/wire"}, "it wraps the sockets and files of a node from outside, and knows none of its parts"},
-	{"internal/balance/auto", []string{"internal/audit", "internal/balance/plan", "internal/balance/run", "internal/config", "internal/metadata"},
+	{"internal/balance/auto", []string{"internal/audit", "internal/balance/plan", "internal/balance/run", "internal/clock", "internal/config", "internal/metadata"},
 		"it follows the metadata and is a client of the brokers; the way to them comes to it"},
 	{"internal/balance/auto/policy", nil, "a leaf: what to do is a function of the brokers' past and the time"},
 	{"internal/health", nil, "a leaf: any part may say what is wrong with it, without knowing who asks"},

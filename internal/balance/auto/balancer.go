@@ -41,6 +41,9 @@ type Balancer struct {
 	tally   *tally         // nil while the mode is off
 	policy  *policy.Policy // likewise
 	running bool           // the worker's goroutine
+
+	marked   *metadata.Image // the newest image, while the mode is off and a run has marks in it
+	watching bool            // the goroutine of awaitAbandoned
 }
 
 // New returns a Balancer, which begins with the first image in which the mode is on.
@@ -67,8 +70,10 @@ func (b *Balancer) Publish(delta *metadata.Delta, image *metadata.Image) {
 		b.image = nil
 		b.tally = nil
 		b.policy = nil
+		b.watchMarks(image)
 		return
 	}
+	b.marked = nil
 	b.image = image
 	begins := b.policy == nil
 	if begins {

@@ -6,7 +6,8 @@
 // all brokers on the listener between them, so its requests are authorized and audited as any others.
 // For a moment two brokers may both consider themselves responsible. That is as safe as two operators who run gregor balance at once.
 //
-// While the mode is off a Balancer has no goroutine and no connection. The caller must Close it.
+// While the mode is off a Balancer only removes the throttles that an interrupted command has left. Otherwise it then has no goroutine and
+// no connection. The caller must Close it.
 //
 //	balancer.go  start, stop and the loop
 //	settings.go  the settings balance.auto.*
@@ -15,5 +16,6 @@
 //	store.go     what is kept in dynamic settings, so that it outlasts a process
 //	goal.go      what the planner is asked for, and the topics that must not move
 //	act.go       one action from its plan to its end
+//	abandoned.go the throttles of an interrupted command
 //	policy/      the decisions
 package auto
