@@ -27,6 +27,13 @@ func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 		r.Reply(b.metadataOfAll(r))
 		return
 	}
+	if b.mayLackNewTopic(req) {
+		b.answerOnWorker(r, func() kmsg.Response {
+			b.awaitNewTopics(ctx, req)
+			return b.metadataOf(r, req, b.deniedTopics(r, req), nil)
+		})
+		return
+	}
 	denied := b.deniedTopics(r, req)
 	missing := slices.DeleteFunc(b.missingTopics(r, req), func(name string) bool { return denied[name] })
 	if len(missing) == 0 || !b.config.Load().Bool("auto.create.topics.enable") || r.Version >= 4 && !req.AllowAutoTopicCreation {
@@ -136,7 +143,8 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 			t = image.TopicByID(metadata.UUID(requested.TopicID))
 			if t == nil {
 				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
-			} else if denied[t.Name] { // an id is no secret, a name is
+			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) { // the topic may be newer than denied
+				// An id is no secret, but a name is.
 				t, bad.Name, bad.ErrorCode = nil, nil, noTopic
 			}
 		case requested.Topic == nil:

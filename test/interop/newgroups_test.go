@@ -36,12 +36,9 @@ func TestJavaGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := kit.StartCluster(t, kit.ClusterOptions{Extra: briskGroups()})
-	single := kit.Start(t, kit.Options{Extra: briskGroups()}) // for the members with a regular expression
-	for _, brokers := range []string{strings.Join(c.Addrs(), ","), single.Addr} {
-		out, err := k.Java(t.Context(), classes, "NewGroups", brokers).CombinedOutput()
-		if err != nil || !strings.Contains(string(out), "all groups work") {
-			t.Errorf("on %s: %v\n%s", brokers, err, out)
-		}
+	out, err := k.Java(t.Context(), classes, "NewGroups", strings.Join(c.Addrs(), ",")).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "all groups work") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 

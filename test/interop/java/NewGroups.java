@@ -31,18 +31,13 @@ public final class NewGroups {
         configure(ConfigResource.Type.CLIENT_METRICS, "all", "metrics=*", "interval.ms=500");
         producer = new KafkaProducer<>(settings(), new StringSerializer(), new StringSerializer());
         replicas = (short) brokers.split(",").length;
-        // A member with a regular expression asks any broker for its topics by their ids. If that broker does not know a new one yet,
-        // the client throws on the answer, which is the same as Apache Kafka's, and sends no more heartbeats. One broker cannot lag.
-        boolean oneBroker = replicas == 1;
-        rebalance("uniform", oneBroker);
-        rebalance("range", oneBroker);
-        if (!oneBroker) {
-            staticMember();
-            migration("RangeAssignor");
-            migration("CooperativeStickyAssignor");
-            share("implicit");
-            share("explicit");
-        }
+        rebalance("uniform", true);
+        rebalance("range", false);
+        staticMember();
+        migration("RangeAssignor");
+        migration("CooperativeStickyAssignor");
+        share("implicit");
+        share("explicit");
         check(producer.clientInstanceId(Duration.ofSeconds(30)) != null, "the producer has no instance id");
         System.out.println("all groups work");
         Runtime.getRuntime().halt(0);

@@ -1,0 +1,29 @@
+package broker
+
+import (
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A client that asks for a topic by its id a moment before the broker learns of it gets the topic. An id that never comes gets the error.
+func TestMetadataWaitsForANewTopicID(t *testing.T) {
+	t.Parallel()
+	tb := worldOf(t)
+	handled := tb.connections(kmsg.Metadata)
+	c := tb.dial()
+	req := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{TopicID: topicID("new")}}}
+	if got := kit.Do[*kmsg.MetadataResponse](c.Conn, req).Topics[0]; got.ErrorCode != kerr.UnknownTopicID.Code {
+		t.Errorf("got %+v, want UNKNOWN_TOPIC_ID", got)
+	}
+	<-handled
+	c.Send(req)
+	<-handled
+	tb.createTopic("new", 1)
+	if got := c.Receive(req, c.Corr).(*kmsg.MetadataResponse).Topics[0]; got.ErrorCode != 0 || deref(got.Topic) != "new" {
+		t.Errorf("got %+v, want the topic new", got)
+	}
+}
