@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
+	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/health"
@@ -44,7 +45,8 @@ func (b *Broker) inParallel(n int, f func(ctx context.Context, i int)) {
 // returns the first failure.
 //
 // The changes of one group take turns. Otherwise a deletion could overtake an initialization or a reset that waits for a share
-// coordinator, and the next group of that name would start at the position which that leaves behind.
+// coordinator, and the next group of that name would start at the position which that leaves behind. If the group moves to
+// another broker, the share coordinators refuse the rest of this work, because it has the old epoch.
 func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	if len(w.Check) > 0 {
 		b.checkShareState(w)
@@ -52,6 +54,10 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	}
 	if w.IsEmpty() {
 		return failed
+	}
+	epoch, isCoordinator := b.coordinatorEpoch(w.Group)
+	if !isCoordinator {
+		return sharestate.Result{Err: kerr.NotCoordinator, Text: kerr.NotCoordinator.Description}
 	}
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
@@ -61,10 +67,28 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: lateText}
 	}
 	defer unlock()
-	return b.carryOutShareWork(w)
+	failed = b.carryOutShareWork(w, epoch)
+	if failed.Err == kerr.FencedLeaderEpoch {
+		failed.Err = kerr.NotCoordinator // the client looks for the coordinator, and tries again
+	}
+	return failed
 }
 
-func (b *Broker) carryOutShareWork(w group.Work) (failed sharestate.Result) {
+// coordinatorEpoch returns the epoch in which this broker leads a group's partition of __consumer_offsets.
+func (b *Broker) coordinatorEpoch(groupID string) (epoch int32, leads bool) {
+	topic := b.image().Topic(group.Topic)
+	if topic == nil {
+		return 0, false
+	}
+	p, err := b.replicas.Partition(group.Topic, coordinator.PartitionOf(groupID, int32(len(topic.Partitions))))
+	if err != nil {
+		return 0, false
+	}
+	leadership := p.Leadership()
+	return leadership.Epoch, leadership.Leads
+}
+
+func (b *Broker) carryOutShareWork(w group.Work, epoch int32) (failed sharestate.Result) {
 	succeeded := func(all []group.SharePartition, results []sharestate.Result) (done []group.SharePartition) {
 		for i, r := range results {
 			w.FoundEpoch = max(w.FoundEpoch, r.StateEpoch)
@@ -85,8 +109,8 @@ func (b *Broker) carryOutShareWork(w group.Work) (failed sharestate.Result) {
 	if w.Reset {
 		replaced = slices.Concat(replaced, w.Initialize)
 	}
-	w.Delete = succeeded(w.Delete, b.askShareCoordinators(&w, sharestate.Delete, w.Delete, b.shares.State))
-	w.Initialize = succeeded(w.Initialize, b.askShareCoordinators(&w, sharestate.Initialize, w.Initialize, initialize))
+	w.Delete = succeeded(w.Delete, b.askShareCoordinators(&w, epoch, sharestate.Delete, w.Delete, b.shares.State))
+	w.Initialize = succeeded(w.Initialize, b.askShareCoordinators(&w, epoch, sharestate.Initialize, w.Initialize, initialize))
 	b.shares.StateChanged(b.server.Context(), w.Group, topicPartitionsOf(replaced))
 	if err := b.finish(w); err != nil {
 		failed = sharestate.Result{Err: err, Text: err.Description}
@@ -101,7 +125,7 @@ func topicPartitionsOf(list []group.SharePartition) []share.TopicPartition {
 }
 
 // askShareCoordinators calls ask with an event for each partition, and returns the results in their order.
-func (b *Broker) askShareCoordinators(w *group.Work, op sharestate.Op, partitions []group.SharePartition,
+func (b *Broker) askShareCoordinators(w *group.Work, epoch int32, op sharestate.Op, partitions []group.SharePartition,
 	ask func(context.Context, sharestate.Event) sharestate.Result) []sharestate.Result {
 	results := make([]sharestate.Result, len(partitions))
 	b.inParallel(len(partitions), func(ctx context.Context, i int) {
@@ -110,6 +134,8 @@ func (b *Broker) askShareCoordinators(w *group.Work, op sharestate.Op, partition
 			Op:    op,
 			Key:   sharestate.Key{Group: w.Group, TopicID: p.TopicID, Partition: p.Partition},
 			State: sharestate.State{StateEpoch: w.StateEpoch, StartOffset: p.StartOffset},
+
+			CoordinatorEpoch: &epoch,
 		})
 	})
 	return results

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/internal/config"
+	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
@@ -69,6 +70,7 @@ func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sh
 			PruneInterval:      v.Millis("share.coordinator.state.topic.prune.interval.ms"),
 			MaxBatchBytes:      v.Int("message.max.bytes"),
 			Exists:             func(id [16]byte, partition int32) bool { return share.Exists(image(), id, partition) },
+			CoordinatorEpoch:   func(id string) int32 { return coordinatorEpoch(image(), id) },
 		}
 	})
 	return func() sharestate.Config {
@@ -86,4 +88,13 @@ func ownBatchBytes(image *metadata.Image, topic string) int {
 	}
 	bytes, _ := strconv.Atoi(strings.TrimSpace(own)) // the controller has checked it
 	return bytes
+}
+
+// coordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets, or -1.
+func coordinatorEpoch(image *metadata.Image, groupID string) int32 {
+	topic := image.Topic(group.Topic)
+	if topic == nil {
+		return -1
+	}
+	return topic.Partitions[coordinator.PartitionOf(groupID, int32(len(topic.Partitions)))].LeaderEpoch
 }

@@ -43,6 +43,8 @@ type Event struct {
 
 	// KeepPosition makes Initialize leave a partition alone that has a start offset. So it may be repeated, or arrive late.
 	KeepPosition bool
+	// CoordinatorEpoch is the leader epoch in which the group's coordinator has sent an Initialize or a Delete. nil: it has not said.
+	CoordinatorEpoch *int32
 
 	only []Key // for snapshotAll: the share partitions of one step; nil: all
 }
@@ -71,6 +73,8 @@ type Config struct {
 
 	// Exists reports whether the cluster has a partition.
 	Exists func(topicID [16]byte, partition int32) bool
+	// CoordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets in this broker's metadata.
+	CoordinatorEpoch func(group string) int32
 }
 
 // Machine is the coordinator of one partition of __share_group_state. It has no soft state and no timers.
@@ -189,6 +193,13 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 		return refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
 	case ev.StateEpoch < 0:
 		return refuse(kerr.InvalidRequest, "The state epoch cannot be a negative number.")
+	// A reset from a former coordinator of the group must not follow a deletion by the present one: the next group of that name would
+	// adopt the position. The deletion waits until this broker's metadata has its epoch, so from then on the reset is known to be stale.
+	// A later leader of this partition has at least the same metadata.
+	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch > m.config().CoordinatorEpoch(ev.Group):
+		return refuse(kerr.CoordinatorLoadInProgress, "The share coordinator does not know the new coordinator of the group yet.")
+	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch < m.config().CoordinatorEpoch(ev.Group):
+		return refuse(kerr.FencedLeaderEpoch, "The coordinator of the group has changed. Try again.")
 	case e == nil && ev.Op == Read:
 		return refuse(kerr.InvalidRequest, "Read operation on uninitialized share partition not allowed.")
 	case e == nil && ev.Op == Write:

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
 	"gregor/internal/clock"
@@ -64,4 +65,35 @@ func TestWritesAgainstAList(t *testing.T) {
 			},
 		})
 	})
+}
+
+// A reset from a former coordinator of the group leaves no position behind after the present one has deleted the group.
+func TestLateResetOfAFormerCoordinatorIsRefused(t *testing.T) {
+	known := int32(4)
+	m := NewMachine(func() Config {
+		return Config{MaxBatchBytes: 1 << 20, Exists: func([16]byte, int32) bool { return true }, CoordinatorEpoch: func(string) int32 { return known }}
+	}, slog.Default())
+	send := func(op Op, epoch int32, want *kerr.Error) {
+		t.Helper()
+		sent := Event{Op: op, State: State{StateEpoch: 2, StartOffset: 70}, CoordinatorEpoch: &epoch}
+		got := ResultOf(Answer(sent.Request(), func(e Event) Result {
+			var out effects
+			m.Decide(1, e, clock.Time{}, &out)
+			for _, r := range out.Records {
+				m.Apply(0, r)
+			}
+			return out.Replies[0].Body
+		}))
+		if got.Err != want {
+			t.Errorf("%v in epoch %d: got the error %v, want %v", op, epoch, got.Err, want)
+		}
+	}
+	send(Initialize, 4, nil)
+	send(Delete, 5, kerr.CoordinatorLoadInProgress)
+	known = 5
+	send(Delete, 5, nil)
+	send(Initialize, 4, kerr.FencedLeaderEpoch)
+	if len(m.entries) > 0 {
+		t.Error("the deleted group has a position")
+	}
 }

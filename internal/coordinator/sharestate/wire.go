@@ -2,25 +2,45 @@ package sharestate
 
 import (
 	"cmp"
+	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// keepPositionTag is a tagged field without a value, in a partition of InitializeShareGroupState. It stands for Event.KeepPosition.
-// Apache Kafka and earlier versions ignore it, like any tag that they do not know. The number is far from those that Kafka gives out.
-const keepPositionTag = 10_000
+// These tagged fields of a partition in InitializeShareGroupState and DeleteShareGroupState stand for fields of Event. Apache Kafka and
+// earlier versions ignore them, like any tag that they do not know. The numbers are far from those that Kafka gives out.
+const (
+	keepPositionTag     = 10_000 // without a value
+	coordinatorEpochTag = 10_001 // an int32
+)
+
+func (e *Event) tags() (tags kmsg.Tags) {
+	if e.KeepPosition {
+		tags.Set(keepPositionTag, nil)
+	}
+	if e.CoordinatorEpoch != nil {
+		tags.Set(coordinatorEpochTag, binary.BigEndian.AppendUint32(nil, uint32(*e.CoordinatorEpoch)))
+	}
+	return tags
+}
+
+func (e *Event) readTag(tag uint32, value []byte) {
+	switch {
+	case tag == keepPositionTag:
+		e.KeepPosition = true
+	case tag == coordinatorEpochTag && len(value) == 4:
+		e.CoordinatorEpoch = new(int32(binary.BigEndian.Uint32(value)))
+	}
+}
 
 // Request returns an event as a request to a coordinator on another broker.
 func (e *Event) Request() kmsg.Request {
 	switch e.Op {
 	case Initialize:
 		p := []kmsg.InitializeShareGroupStateRequestTopicPartition{{
-			Partition: e.Partition, StateEpoch: e.StateEpoch, StartOffset: e.StartOffset,
+			Partition: e.Partition, StateEpoch: e.StateEpoch, StartOffset: e.StartOffset, UnknownTags: e.tags(),
 		}}
-		if e.KeepPosition {
-			p[0].UnknownTags.Set(keepPositionTag, nil)
-		}
 		return &kmsg.InitializeShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
 	case Read:
 		p := []kmsg.ReadShareGroupStateRequestTopicPartition{{
@@ -34,7 +54,7 @@ func (e *Event) Request() kmsg.Request {
 		return &kmsg.WriteShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.WriteShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
 	case Delete:
 		p := []kmsg.DeleteShareGroupStateRequestTopicPartition{{
-			Partition: e.Partition,
+			Partition: e.Partition, UnknownTags: e.tags(),
 		}}
 		return &kmsg.DeleteShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
 	case Summarize:
@@ -101,9 +121,7 @@ func answerInitialize(req *kmsg.InitializeShareGroupStateRequest, do func(Event)
 		rt := kmsg.InitializeShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			e := Event{Op: Initialize, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}}
-			p.UnknownTags.Each(func(tag uint32, _ []byte) {
-				e.KeepPosition = e.KeepPosition || tag == keepPositionTag
-			})
+			p.UnknownTags.Each(e.readTag)
 			r := do(e)
 			rp := kmsg.InitializeShareGroupStateResponseTopicPartition{Partition: p.Partition}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
@@ -149,7 +167,9 @@ func answerDelete(req *kmsg.DeleteShareGroupStateRequest, do func(Event) Result)
 	for _, t := range req.Topics {
 		rt := kmsg.DeleteShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Op: Delete, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{}})
+			e := Event{Op: Delete, Key: Key{req.GroupID, t.TopicID, p.Partition}}
+			p.UnknownTags.Each(e.readTag)
+			r := do(e)
 			rp := kmsg.DeleteShareGroupStateResponseTopicPartition{Partition: p.Partition}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
