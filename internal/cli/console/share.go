@@ -4,12 +4,14 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -82,7 +84,15 @@ func (s *shareConsumer) printAndAcknowledge(fetches kgo.Fetches, out *bufio.Writ
 func (s *shareConsumer) warnOfRefusals(_ *kgo.Client, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {
-			fmt.Fprintf(s.io.Err, "WARN Records of %s-%d could not be acknowledged, and may be delivered again: %s\n", r.Topic, r.Partition, tool.KafkaMessage(r.Err, nil))
+			fmt.Fprintf(s.io.Err, "WARN Records of %s-%d could not be acknowledged, and may be delivered again: %s\n", r.Topic, r.Partition, whyNotAcknowledged(r.Err))
 		}
 	}
+}
+
+// whyNotAcknowledged explains an error that the client library makes up by itself, for records of a session that it has given up.
+func whyNotAcknowledged(err error) string {
+	if errors.Is(err, kerr.InvalidShareSessionEpoch) {
+		return "the session with their broker has ended, for example because the broker did not answer in time."
+	}
+	return tool.KafkaMessage(err, nil)
 }
