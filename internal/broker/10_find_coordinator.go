@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
@@ -12,6 +13,7 @@ import (
 	"gregor/internal/logging"
 	"gregor/internal/metadata"
 	"gregor/internal/server"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -88,17 +90,38 @@ func (b *Broker) coordinator(r *server.Request, kind int8, key string) kmsg.Find
 	image := b.image()
 	topic := image.Topic(topicName)
 	if topic == nil {
-		return fail(kerr.CoordinatorNotAvailable, topicName+" does not exist yet")
+		return fail(kerr.CoordinatorNotAvailable, b.whyMissing(image, topicName))
 	}
-	leader := topic.Partitions[coordinator.PartitionOf(key, int32(len(topic.Partitions)))].Leader
-	broker := image.Broker(leader)
-	if leader == metadata.NoLeader || broker == nil || broker.Fenced {
-		return fail(kerr.CoordinatorNotAvailable, "the partition of "+topicName+" has no leader")
+	index := coordinator.PartitionOf(key, int32(len(topic.Partitions)))
+	leader := topic.Partitions[index].Leader
+	isRunning := func(id int32) bool { return image.Broker(id) != nil && !image.Broker(id).Fenced }
+	if !isRunning(leader) {
+		return fail(kerr.CoordinatorNotAvailable, words.NoLeader(topicName, index, topic.Partitions[index].Replicas, isRunning))
 	}
-	e, ok := broker.Endpoint(r.Conn.Listener())
+	e, ok := image.Broker(leader).Endpoint(r.Conn.Listener())
 	if !ok {
 		return fail(kerr.CoordinatorNotAvailable, "the coordinator has no listener "+r.Conn.Listener())
 	}
 	c.NodeID, c.Host, c.Port = leader, e.Host, int32(e.Port)
 	return c
+}
+
+// whyMissing says why the topic of a coordinator could not be created. Too few brokers are the usual cause.
+func (b *Broker) whyMissing(image *metadata.Image, topic string) string {
+	v := b.config.Load()
+	setting := v.InternalTopics()[topic].ReplicasKey
+	running := 0
+	for broker := range image.Brokers() {
+		if !broker.Fenced {
+			running++
+		}
+	}
+	if running >= v.Int(setting) {
+		return fmt.Sprintf("The topic %s does not exist yet. If that lasts, run gregor doctor, or see the log of broker %d.", topic, b.nodeID)
+	}
+	count := fmt.Sprintf("%d brokers run", running)
+	if running == 1 {
+		count = "1 broker runs"
+	}
+	return fmt.Sprintf("%s, and the topic %s needs %d. Start more brokers, or lower %s.", count, topic, v.Int(setting), setting)
 }

@@ -183,7 +183,7 @@ func newFor(io tool.IO, option, bootstrap string, props map[string]string, opts 
 		return nil, err
 	}
 	dial := &dialer{warnings: io.Err, option: option, seeds: seeds, tls: tls, patience: patience, setup: setup}
-	connect := dial.DialContext
+	connect := observed(dial.DialContext, newWaits(io.Err).observe)
 	if io.DryRun {
 		connect = readOnly(connect)
 	}

@@ -8,7 +8,9 @@
 //	changes.go         the wait until all brokers know a change
 //	close.go           how a client ends in time when no broker answers
 //	controllers.go     --bootstrap-controller
+//	coordinator.go     the wait for a coordinator
 //	dialer.go          connecting, and what is said when no broker answers
+//	waits.go           what is said when there is no coordinator or leader; waits_conn.go: how the answers are seen
 //	dryrun.go          the requests that a dry run may send
 //	security.go        TLS and SASL; login.go: a JAAS file
 //	javaoptions.go     Java's options in the environment

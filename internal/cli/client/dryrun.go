@@ -39,7 +39,6 @@ type readOnlyConn struct{ net.Conn }
 
 // Write expects one whole request, as the client writes them. It refuses anything else.
 func (c readOnlyConn) Write(frame []byte) (int, error) {
-	const sizeBytes = 4
 	if len(frame) < sizeBytes || int(binary.BigEndian.Uint32(frame)) != len(frame)-sizeBytes {
 		return 0, &DryRunError{Request: "of an unknown kind"}
 	}
@@ -76,13 +75,19 @@ func onlyReads(key kmsg.Key, version int16, body []byte) bool {
 	return false
 }
 
-// decodes reads a request from what follows the client id.
-func decodes(req kmsg.Request, body []byte) bool {
-	if req.IsFlexible() {
+// message is a request or a response.
+type message interface {
+	IsFlexible() bool
+	ReadFrom([]byte) error
+}
+
+// decodes reads a request from what follows the client id, or a response from what follows the correlation id.
+func decodes(m message, body []byte) bool {
+	if m.IsFlexible() {
 		var err error
 		if body, err = wire.SkipTags(body); err != nil {
 			return false
 		}
 	}
-	return req.ReadFrom(body) == nil
+	return m.ReadFrom(body) == nil
 }

@@ -4,36 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
+	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const coordinatorBackoff = 100 * time.Millisecond
-
-// awaitCoordinator calls ask again while a coordinator is created, loads or moves. The client library does not wait for the
-// first coordinator of a new cluster.
-func awaitCoordinator(ctx context.Context, ask func() error) error {
-	for {
-		err := ask()
-		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the group has no coordinator (%v): %w", err, ctx.Err())
-		case <-time.After(coordinatorBackoff):
-		}
-	}
-}
-
 // askCoordinator sends a request about one group to its coordinator; the client library cannot route all of them. check
 // finds the group's error in a response.
 func askCoordinator[R kmsg.Response](ctx context.Context, c *groupsClient, group string, req kmsg.Request, check func(R) error) (resp R, at groupCoordinator, err error) {
-	err = awaitCoordinator(ctx, func() error {
+	err = client.AwaitCoordinator(ctx, "group", func() error {
 		answer, from, err := c.askOnce(ctx, group, req)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,7 +19,7 @@ import (
 func (c *groupsClient) describeGroups(ctx context.Context, names []string) ([]groupDescription, error) {
 	var found map[string]groupDescription
 	var missing map[string]string
-	err := awaitCoordinator(ctx, func() (err error) {
+	err := client.AwaitCoordinator(ctx, "group", func() (err error) {
 		found, missing, err = c.describeConsumerGroups(ctx, names)
 		return err
 	})

@@ -127,7 +127,11 @@ type describedTransaction struct {
 }
 
 func (f *options) describe(ctx context.Context) error {
-	d, err := f.describeID(ctx, f.id.Value())
+	var d describedTransaction
+	err := client.AwaitCoordinator(ctx, "transactional id", func() (err error) {
+		d, err = f.describeID(ctx, f.id.Value())
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("Failed to describe transaction state of transactional-id `%s`: %w", f.id.Value(), err) //nolint:staticcheck // Kafka's words
 	}
@@ -202,10 +206,13 @@ func (f *options) forceTerminate(ctx context.Context) error {
 		req.TransactionalID = kmsg.StringPtr(id)
 		req.TransactionTimeoutMillis = 30_000
 		req.ProducerID, req.ProducerEpoch = -1, -1
-		resp, err := req.RequestWith(ctx, f.client)
-		if err == nil {
-			err = kerr.ErrorForCode(resp.ErrorCode)
-		}
+		err := client.AwaitCoordinator(ctx, "transactional id", func() error {
+			resp, err := req.RequestWith(ctx, f.client)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(resp.ErrorCode)
+		})
 		switch {
 		case errors.Is(err, kerr.ConcurrentTransactions): // it is being aborted
 			select {

@@ -1,0 +1,28 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const coordinatorBackoff = 100 * time.Millisecond
+
+// AwaitCoordinator calls ask again while a coordinator is created, loads or moves. The client library does not wait for the
+// first coordinator of a new cluster. subject is "group" or "transactional id".
+func AwaitCoordinator(ctx context.Context, subject string, ask func() error) error {
+	for {
+		err := ask()
+		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the %s has no coordinator (%v): %w", subject, err, ctx.Err())
+		case <-time.After(coordinatorBackoff):
+		}
+	}
+}

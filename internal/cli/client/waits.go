@@ -1,0 +1,109 @@
+package client
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// quietWait is how long a coordinator or a leader may be missing without a warning. An election takes less.
+	quietWait = time.Second
+	// quietWaitWithoutCause is the same for a broker that gives no cause. Apache Kafka needs seconds for its first coordinator.
+	quietWaitWithoutCause = 15 * time.Second
+	// maxCauses limits the warnings of a tool that uses many topics.
+	maxCauses = 5
+)
+
+const noCauseGiven = "The broker gives no cause. Check that as many brokers run as offsets.topic.replication.factor or " +
+	"transaction.state.log.replication.factor asks for."
+
+// waits tells the user why a tool gets no coordinator or no leader. The client library asks again and again, and passes on at most the
+// error code, so the causes are taken from the answers that it gets.
+type waits struct {
+	warnings io.Writer
+
+	mu    sync.Mutex
+	since map[awaited]time.Time
+	said  []string
+}
+
+// awaited is the coordinator of a key, or the leaders of a topic.
+type awaited struct {
+	api  kmsg.Key
+	name string
+}
+
+func newWaits(warnings io.Writer) *waits {
+	return &waits{warnings: warnings, since: map[awaited]time.Time{}}
+}
+
+func (w *waits) observe(resp kmsg.Response) {
+	switch resp := resp.(type) {
+	case *kmsg.FindCoordinatorResponse:
+		w.observeCoordinator("", resp.ErrorCode, resp.ErrorMessage) // before version 4
+		for _, c := range resp.Coordinators {
+			w.observeCoordinator(c.Key, c.ErrorCode, c.ErrorMessage)
+		}
+	case *kmsg.MetadataResponse:
+		for _, t := range resp.Topics {
+			if t.Topic != nil {
+				w.note(awaited{kmsg.Metadata, *t.Topic}, whyNoLeader(t, resp.Brokers), quietWait)
+			}
+		}
+	}
+}
+
+func (w *waits) observeCoordinator(key string, code int16, message *string) {
+	const fact = "Waiting for a coordinator. "
+	what := awaited{kmsg.FindCoordinator, key}
+	switch {
+	case code != kerr.CoordinatorNotAvailable.Code:
+		w.note(what, "", 0)
+	case message == nil || strings.HasPrefix(kerr.CoordinatorNotAvailable.Description, *message):
+		w.note(what, fact+noCauseGiven, quietWaitWithoutCause)
+	default:
+		w.note(what, fact+*message, quietWait)
+	}
+}
+
+// whyNoLeader explains the first partition of a topic that has no leader, or returns "".
+func whyNoLeader(t kmsg.MetadataResponseTopic, running []kmsg.MetadataResponseBroker) string {
+	isRunning := func(id int32) bool {
+		return slices.ContainsFunc(running, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id })
+	}
+	for _, p := range t.Partitions {
+		if p.ErrorCode == kerr.LeaderNotAvailable.Code {
+			return words.NoLeader(*t.Topic, p.Partition, p.Replicas, isRunning)
+		}
+	}
+	return ""
+}
+
+// note prints a cause once, when the wait has lasted for some time. An empty cause ends the wait.
+func (w *waits) note(what awaited, cause string, quiet time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	since, isWaiting := w.since[what]
+	switch {
+	case cause == "":
+		delete(w.since, what)
+		if isWaiting && len(w.since) == 0 {
+			w.said = nil
+		}
+	case !isWaiting:
+		w.since[what] = time.Now()
+	case time.Since(since) >= quiet && len(w.said) < maxCauses && !slices.Contains(w.said, cause):
+		w.said = append(w.said, cause)
+		fmt.Fprintf(w.warnings, "WARN %s\n", tool.Cell(cause))
+	}
+}

@@ -1,0 +1,100 @@
+package client
+
+import (
+	"context"
+	"encoding/binary"
+	"net"
+	"sync"
+
+	"gregor/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	sizeBytes         = 4             // before each request and response
+	responseHeadBytes = sizeBytes + 4 // with the correlation id
+	// maxObservedBytes keeps the metadata of a very large cluster from being decoded twice.
+	maxObservedBytes = 1 << 20
+)
+
+// observed returns a dial function whose connections show the responses to FindCoordinator and Metadata to a function. The hooks of
+// the client library do not get responses.
+func observed(dial dialFunc, observe func(kmsg.Response)) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &observedConn{Conn: conn, observe: observe}, nil
+	}
+}
+
+// observedConn changes no bytes, and ignores what it does not understand.
+type observedConn struct {
+	net.Conn
+	observe  func(kmsg.Response)
+	expected sync.Map // from a correlation id to an empty response of the request's version
+
+	// The response that is being read.
+	head []byte
+	left int           // bytes after the head
+	resp kmsg.Response // nil: it is skipped
+	body []byte
+}
+
+// Write expects one whole request, as the client writes them.
+func (c *observedConn) Write(frame []byte) (int, error) {
+	header, _, err := wire.ReadRequestHeader(frame[min(sizeBytes, len(frame)):])
+	key := kmsg.Key(header.Key)
+	if err == nil && (key == kmsg.FindCoordinator || key == kmsg.Metadata) {
+		resp := key.Response()
+		resp.SetVersion(header.Version)
+		c.expected.Store(header.CorrelationID, resp)
+	}
+	return c.Conn.Write(frame)
+}
+
+func (c *observedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	for rest := b[:n]; len(rest) > 0; {
+		if len(c.head) < responseHeadBytes {
+			rest = c.takeHead(rest)
+		} else {
+			rest = c.takeBody(rest)
+		}
+	}
+	return n, err
+}
+
+func (c *observedConn) takeHead(b []byte) (rest []byte) {
+	n := min(len(b), responseHeadBytes-len(c.head))
+	c.head = append(c.head, b[:n]...)
+	if len(c.head) < responseHeadBytes {
+		return nil
+	}
+	c.left = max(0, sizeBytes+int(binary.BigEndian.Uint32(c.head))-responseHeadBytes)
+	resp, isExpected := c.expected.LoadAndDelete(int32(binary.BigEndian.Uint32(c.head[sizeBytes:])))
+	if isExpected && c.left <= maxObservedBytes {
+		c.resp = resp.(kmsg.Response)
+	}
+	return b[n:]
+}
+
+func (c *observedConn) takeBody(b []byte) (rest []byte) {
+	n := min(len(b), c.left)
+	c.left -= n
+	if c.resp != nil {
+		c.body = append(c.body, b[:n]...)
+	}
+	if c.left > 0 {
+		return nil
+	}
+	if c.resp != nil && decodes(c.resp, c.body) {
+		c.observe(c.resp)
+	}
+	c.head = c.head[:0]
+	c.resp = nil
+	c.body = nil
+	return b[n:]
+}
