@@ -19,6 +19,13 @@ type flushSpan struct {
 	sealed bool // its indexes, too
 }
 
+func (sp flushSpan) sync() error {
+	if err := sp.s.sync(sp.sealed); err != errGone {
+		return err
+	}
+	return nil
+}
+
 // flushRound collects the segments with records below an offset. It skips the active segment if only older ones are needed,
 // because appends would wait for the disk.
 func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
@@ -45,10 +52,8 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 // records are on disk, contain their epochs, and are read after a crash. After a temporary error the next round repeats
 // everything.
 func (r *flushRound) sync(l *Log) (saved bool, err error) {
-	for _, sp := range r.spans {
-		if err := sp.s.sync(sp.sealed); err != nil && err != errGone {
-			return false, err
-		}
+	if err := syncEach(r.spans, flushSpan.sync); err != nil {
+		return false, err
 	}
 	if err := l.keepSnapshots(r.snapshots); err != nil {
 		return false, err

@@ -56,7 +56,7 @@ func (l *Log) keepSnapshots(offsets []int64) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	for _, offset := range offsets {
+	return syncEach(offsets, func(offset int64) error {
 		path := segmentPath(l.dir, offset, snapshotSuffix)
 		err := syncFileIfThere(l.fs, path+vfs.TmpSuffix)
 		if err == nil {
@@ -66,8 +66,8 @@ func (l *Log) keepSnapshots(offsets []int64) error {
 			return err
 		}
 		l.flush.dirty.Store(true)
-	}
-	return nil
+		return nil
+	})
 }
 
 // snapshotsAt returns a copy of the list of snapshots, and whether the one at an offset waits for a flush. mu is held.
