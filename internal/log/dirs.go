@@ -152,6 +152,8 @@ type logDir struct {
 
 	dirHistory
 
+	aside asideReview
+
 	pagesLost bool        // see Options.PagesLost
 	notSynced atomic.Bool // a log could not be synced after the recovery
 	noted     atomic.Bool // the lock file has the current boot id

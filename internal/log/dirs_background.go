@@ -75,6 +75,7 @@ func (b *background) begin() {
 	}
 	for _, dir := range b.d.dirs {
 		b.every(o.FlushCheckInterval, func() { b.flushDue(dir) })
+		b.every(o.RetentionCheckInterval, func() { b.d.reviewSoon(dir) })
 		if !o.Stepped {
 			b.run(func() { b.flusher(dir) })
 		}

@@ -99,27 +99,33 @@ func describeSetAside(fsys vfs.FS, path string) (SetAside, error) {
 // RemoveSetAside removes a directory that ListSetAside has named. It works beside a running node. Error: ErrNotFound if there
 // is no such directory, for example because the log has come back.
 func RemoveSetAside(fsys vfs.FS, dir, name string) error {
-	path := filepath.Join(dir, name)
-	if _, _, _, ok := parseRetiredName(name, strayDirSuffix); !ok || filepath.Base(path) != name {
-		return fmt.Errorf("%w: %s was not set aside", ErrNotFound, path)
-	}
-	// The rename decides between this and a node that takes the log back, and no half of a log is left to come back.
-	topic, partition, _, _ := parseRetiredName(name, strayDirSuffix)
-	doomed := newRetiredPath(dir, Name{topic, partition}, deleteDirSuffix)
-	err := fsys.Rename(path, doomed)
-	if isNotExist(err) {
-		return fmt.Errorf("%w: %s", ErrNotFound, path)
-	}
+	doomed, err := retireSetAside(fsys, dir, name)
 	if err != nil {
-		return err
-	}
-	if err := fsys.SyncDir(dir); err != nil {
 		return err
 	}
 	if err := fsys.RemoveAll(doomed); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)
+}
+
+// retireSetAside gives a directory the name of a deleted one, and returns its new path. The rename decides between the removal and a
+// node that takes the log back, and no half of a log is left to come back.
+func retireSetAside(fsys vfs.FS, dir, name string) (string, error) {
+	path := filepath.Join(dir, name)
+	topic, partition, _, ok := parseRetiredName(name, strayDirSuffix)
+	if !ok || filepath.Base(path) != name {
+		return "", fmt.Errorf("%w: %s was not set aside", ErrNotFound, path)
+	}
+	doomed := newRetiredPath(dir, Name{topic, partition}, deleteDirSuffix)
+	err := fsys.Rename(path, doomed)
+	if isNotExist(err) {
+		return "", fmt.Errorf("%w: %s", ErrNotFound, path)
+	}
+	if err != nil {
+		return "", err
+	}
+	return doomed, fsys.SyncDir(dir)
 }
 
 // WriteSetAsideReason stores why a directory is set aside, for ListSetAside. It is for the metadata log. dir is that directory,

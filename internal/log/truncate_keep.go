@@ -15,7 +15,7 @@ import (
 //
 // The records below the high watermark are committed. After a stop that was not clean, the high watermark comes from a
 // checkpoint that may be seconds old, so all records that the start found may be committed: they are unconfirmed, until the
-// high watermark passes them.
+// high watermark passes them. A follower that can prove from the metadata that they were never committed uses TruncateTo instead.
 
 // TruncateAndKeep is TruncateTo, but sets aside what it removes if any of that may be committed. reason is for the operator.
 // If the disk has no space for that, the error is ErrNoSpace, and the log stays as it is.

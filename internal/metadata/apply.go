@@ -16,7 +16,7 @@ func (d *Delta) Apply(record Record) error {
 	case *PartitionChangeRecord:
 		return d.changePartition(r)
 	case *RemoveTopicRecord:
-		return d.removeTopic(r)
+		return d.deleteTopic(r)
 	case *ClearElrRecord:
 		return d.clearELR(r)
 	case *RegisterBrokerRecord:
@@ -60,7 +60,9 @@ func (d *Delta) Apply(record Record) error {
 	case *RemoveDelegationTokenRecord:
 		d.tokens = true
 		d.next.tokens.delete(d.owner, r.TokenID)
-	case *NoOpRecord, *ZkMigrationStateRecord:
+	case *NoOpRecord:
+		d.loadDeleted(r.DeletedTopics)
+	case *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:
 		// The reader of the log handles transactions, see controller.loader.
 	default:
@@ -73,6 +75,7 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 	if d.next.Topic(r.Name) != nil || d.next.TopicByID(r.TopicID) != nil {
 		return fmt.Errorf("%w: topic %s (%s) already exists", ErrInconsistent, r.Name, r.TopicID)
 	}
+	d.forgetDeleted(r.TopicID)
 	t := &Topic{Name: r.Name, ID: r.TopicID}
 	d.topics[t.ID] = &TopicDelta{New: t}
 	d.storeTopic(t)

@@ -13,6 +13,7 @@ func DeltaBetween(base, target *Image) *Delta {
 	d := NewDelta(base)
 	d.snapshot = true
 	d.topicsTo(target)
+	d.deletedTo(target)
 	d.brokersTo(target)
 	d.configsTo(target)
 	for name, level := range target.features {
@@ -42,7 +43,7 @@ func (i *Image) DeltaFromEmpty() (*Delta, error) {
 	return d, nil
 }
 
-// FromSnapshot reports whether DeltaBetween has made the delta. Then no record says that what it removes was deleted.
+// FromSnapshot reports whether DeltaBetween has made the delta. Then only [Image.WasDeleted] says that a topic was deleted.
 func (d *Delta) FromSnapshot() bool { return d.snapshot }
 
 func (d *Delta) topicsTo(target *Image) {

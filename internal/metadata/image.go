@@ -21,6 +21,7 @@ type Image struct {
 
 	features       map[string]int16
 	nextProducerID int64
+	deleted        deletedTopics
 
 	// These follow from the others, see indexes.go.
 	partitions partitionCounts

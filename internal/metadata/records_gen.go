@@ -298,6 +298,8 @@ type PartitionRecord struct {
 	Directories            []UUID  // since version 1
 	EligibleLeaderReplicas []int32 // since version 2, nil means null
 	LastKnownELR           []int32 // since version 2, nil means null
+	CleanEpochs            int32
+	RemovalEpoch           int32
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -339,6 +341,12 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if version >= 2 && r.LastKnownELR != nil {
 		tags = append(tags, codec.Tag(2, func(e *codec.Encoder) { codec.NullArray(e, r.LastKnownELR, (*codec.Encoder).Int32) }))
 	}
+	if r.CleanEpochs != 0 {
+		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Int32(r.CleanEpochs) }))
+	}
+	if r.RemovalEpoch != 0 {
+		tags = append(tags, codec.Tag(26501, func(e *codec.Encoder) { e.Int32(r.RemovalEpoch) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -367,6 +375,10 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.EligibleLeaderReplicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 2 && version >= 2:
 			r.LastKnownELR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
+		case tag == 26500:
+			r.CleanEpochs = d.Int32()
+		case tag == 26501:
+			r.RemovalEpoch = d.Int32()
 		default:
 			return false
 		}
@@ -485,6 +497,7 @@ type PartitionChangeRecord struct {
 	Directories            []UUID  // since version 1, nil means null
 	EligibleLeaderReplicas []int32 // since version 2, nil means null
 	LastKnownELR           []int32 // since version 2, nil means null
+	LeaderComplete         bool
 }
 
 // NewPartitionChangeRecord returns a record with default values in all fields.
@@ -534,6 +547,9 @@ func (r *PartitionChangeRecord) AppendTo(b []byte, version int16) []byte {
 	if version >= 1 && r.Directories != nil {
 		tags = append(tags, codec.Tag(8, func(e *codec.Encoder) { codec.NullArray(e, r.Directories, codec.UUID[UUID]) }))
 	}
+	if r.LeaderComplete {
+		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Bool(r.LeaderComplete) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -564,6 +580,8 @@ func (r *PartitionChangeRecord) ReadFrom(b []byte, version int16) error {
 			r.LastKnownELR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 8 && version >= 1:
 			r.Directories = codec.ReadNullArray(d, codec.ReadUUID[UUID])
+		case tag == 26500:
+			r.LeaderComplete = d.Bool()
 		default:
 			return false
 		}
@@ -1274,6 +1292,7 @@ func (r *RemoveAccessControlEntryRecord) appendJSON(w *jsonWriter, version int16
 
 // NoOpRecord is type 20 of the metadata log, versions 0 to 0.
 type NoOpRecord struct {
+	DeletedTopics []UUID
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -1293,7 +1312,11 @@ func (*NoOpRecord) MaxVersion() int16 { return 0 }
 // AppendTo appends the body of the record.
 func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
-	e.Tags()
+	var tags []codec.Tagged
+	if len(r.DeletedTopics) > 0 {
+		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { codec.Array(e, r.DeletedTopics, codec.UUID[UUID]) }))
+	}
+	e.Tags(tags...)
 	return e.B
 }
 
@@ -1301,7 +1324,15 @@ func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 	*r = NoOpRecord{}
 	d := &codec.Decoder{B: b}
-	d.Tags(codec.NoTags)
+	d.Tags(func(tag int, d *codec.Decoder) bool {
+		switch {
+		case tag == 26500:
+			r.DeletedTopics = codec.ReadArray(d, codec.ReadUUID[UUID])
+		default:
+			return false
+		}
+		return true
+	})
 	return d.End()
 }
 

@@ -19,6 +19,7 @@ func (i *Image) eachRecord(yield func(Record) bool) bool {
 		all(i.Brokers(), yield, func(b *Broker) Record { return b.Record() }) &&
 		all(i.Controllers(), yield, func(c *Controller) Record { return c.Record() }) &&
 		i.topicRecords(yield) &&
+		i.deletedRecords(yield) &&
 		i.configRecords(yield) &&
 		i.quotaRecords(yield) &&
 		(i.nextProducerID == 0 || yield(&ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.nextProducerID})) &&
@@ -57,7 +58,7 @@ func (i *Image) topicRecords(yield func(Record) bool) bool {
 			return false
 		}
 		for id, p := range t.Partitions {
-			if !yield(p.Record(t.ID, int32(id))) {
+			if !yield(p.snapshotRecord(t.ID, int32(id))) {
 				return false
 			}
 		}

@@ -35,6 +35,8 @@ type Partition struct {
 	LeaderEpoch    int32
 	PartitionEpoch int32
 	RecoveryState  LeaderRecoveryState
+
+	history history
 }
 
 // Dir returns the log directory of a broker's replica, or DirUnassigned.
@@ -78,6 +80,7 @@ func partitionOf(r *PartitionRecord) *Partition {
 		Adding: r.AddingReplicas, Removing: r.RemovingReplicas, Dirs: r.Directories,
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
+		history:       history{r.CleanEpochs, r.RemovalEpoch},
 	}
 }
 
@@ -123,6 +126,7 @@ func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	if r.LastKnownELR != nil {
 		next.LastKnownELR = r.LastKnownELR
 	}
+	next.history = p.historyAfter(r, &next)
 	return &next
 }
 

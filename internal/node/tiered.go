@@ -186,6 +186,8 @@ func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options
 	o.Guard = p.guard
 	o.Replicas = func() []tasks.Replica { return taskReplicas(n.broker.replicas.Tiered()) }
 	o.TopicExists = func(id metadata.UUID) bool { return t.image.Load().TopicByID(id) != nil }
+	o.TopicDeleted = func(id metadata.UUID) bool { return t.image.Load().WasDeleted(id) }
+	o.OwnerSince = p.guard.OwnerSince
 	o.FindManifest = func(ctx context.Context, s tiered.Segment) error {
 		_, err := t.bucket.Manifest(ctx, s)
 		return err

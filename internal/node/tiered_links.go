@@ -79,8 +79,8 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.publishForBackup(delta, image)
 }
 
-// deletedTopics returns the topics whose remote segments a change of the metadata gives up. It takes the record of a deletion, as
-// the replicas do for their logs. A snapshot only lacks a topic: it may have been restored, or rebuilt from an older copy.
+// deletedTopics returns the topics whose remote segments a change of the metadata gives up. It takes the record of a deletion.
+// The tasks themselves find the deletions that a snapshot remembers, which may be from before this cluster owned the prefix.
 func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
 	if delta.FromSnapshot() {
 		return nil

@@ -17,6 +17,8 @@ type follower struct {
 	leader int32
 	epoch  int32
 
+	cleanSince int32 // see [metadata.Partition.CleanSince]
+
 	log *log.Log      // for which dir was looked up
 	dir metadata.UUID // its directory
 
@@ -199,6 +201,9 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 	if to < end {
 		level("truncating the log where it differs from the leader's", "topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
+	}
+	if f.neverCommitted(l, to) {
+		return l.TruncateTo(to)
 	}
 	return l.TruncateAndKeep(to, fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch))
 }

@@ -67,6 +67,9 @@ func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, e
 	}
 	if metadata.UUID(l.TopicID()) != p.id && !metadata.UUID(l.TopicID()).IsZero() {
 		// The topic was deleted and created again while this broker was down.
+		if others, err := m.deleteIfDeleted(p.name()); len(others) == 0 {
+			return nil, err
+		}
 		m.logger.Warn("marking a log as stray: it belongs to a deleted topic of the same name", "dir", l.Dir(), "topic_id", metadata.UUID(l.TopicID()).String(), "want", p.id.String())
 		if err := m.o.Dirs.MarkStray(p.topic, p.index); err != nil {
 			return nil, fmt.Errorf("marking %s as stray: %w", l.Dir(), err)
@@ -126,8 +129,8 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 
 // deleteRemoved deletes the logs of all partitions that a change of the metadata has removed, together.
 //
-// A snapshot only lacks a partition, and does not say that it was deleted: it may have been restored, or rebuilt from an older
-// copy. Then the logs become stray logs, as at a start.
+// A snapshot may lack a partition that nobody has deleted: it may have been restored, or rebuilt from an older copy. So the logs are
+// treated as at a start.
 func (m *Manager) deleteRemoved(delta *metadata.Delta) {
 	gone := m.removed
 	m.removed = nil
@@ -155,7 +158,13 @@ func (m *Manager) markStrays(image *metadata.Image) {
 	}))
 }
 
+// markAsStray makes stray logs of logs, unless their topics are known to be deleted.
 func (m *Manager) markAsStray(names []log.Name) {
+	defer m.reviewSetAside()
+	names, err := m.deleteIfDeleted(names...)
+	if err != nil {
+		m.logger.Error("cannot delete logs", "error", err.Error())
+	}
 	for _, name := range names {
 		if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil {
 			l.SetConfig(l.Config().Provisional())

@@ -41,6 +41,7 @@ type Logs interface {
 	MarkStrays(names ...log.Name) error
 	PrepareReplacing(names ...log.Name)
 	SetAside(name log.Name, reason string) error
+	ReviewSetAside(rules log.AsideRules)
 	Select(p log.Placement) error
 	Restore(name log.Name, topicID [16]byte) error
 	Missing(name log.Name, topicID [16]byte) bool
@@ -269,6 +270,9 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.configure(delta, image)
 	if first {
 		m.markStrays(image)
+	}
+	if delta.HasDeletions() {
+		m.reviewSetAside()
 	}
 	m.reviewLosses()
 	if returned(delta) {

@@ -14,8 +14,8 @@ const (
 )
 
 // awaitObservers gives running observers the time to fetch the log up to the end of a coming snapshot. Afterwards they could get only
-// the whole snapshot, even if they lack a single batch. And a snapshot does not say that a topic was deleted, so a broker would keep the
-// topic's logs as strays, and its objects in the remote store.
+// the whole snapshot, even if they lack a single batch. And a broker of an older release does not learn from a snapshot that a topic
+// was deleted, so it would keep the topic's logs as strays.
 //
 // It polls, because await would need a notify for each fetch, which wakes the long polls of all other observers.
 func (e *Engine) awaitObservers(ctx context.Context, end int64) {

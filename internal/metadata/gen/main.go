@@ -26,6 +26,7 @@ type field struct {
 	since     int
 	tag       int // -1: not tagged
 	null      bool
+	private   bool   // not in the JSON
 	key       bool   // belongs to the key of a coordinator's record
 	def       string // Go expression; "": zero value
 }
@@ -121,6 +122,8 @@ func parseField(words []string) (field, error) {
 			f.tag, err = strconv.Atoi(value)
 		case "key":
 			f.key = true
+		case "private":
+			f.private = true
 		case "null":
 			f.null = true
 		case "default":

@@ -164,6 +164,9 @@ func (k *kind) writeJSON(p printer) {
 	}
 	p("\tw.open('{')\n")
 	for _, f := range k.fields {
+		if f.private {
+			continue
+		}
 		cond := ""
 		if f.tag >= 0 {
 			cond = f.isSet()
@@ -214,6 +217,8 @@ func (f *field) isSet() string {
 		return "len(" + name + ") > 0"
 	case f.def != "":
 		return name + " != " + f.def
+	case f.typ == "bool":
+		return name
 	default:
 		return name + " != 0"
 	}

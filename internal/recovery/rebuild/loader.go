@@ -2,6 +2,7 @@ package rebuild
 
 import (
 	"fmt"
+	"slices"
 
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
@@ -124,6 +125,7 @@ func (l *Loader) apply(r metadata.Record) error {
 func (l *Loader) Copy(highestOffset int64, highestEpoch int32, damage []string) *Copy {
 	c := l.copy
 	c.Image = l.delta.Image(l.next-1, l.epoch)
+	c.Deleted = slices.AppendSeq(slices.Clone(c.Deleted), c.Image.DeletedTopics()) // also those from before the snapshot
 	c.HighestOffset, c.HighestEpoch = max(highestOffset, l.next), max(highestEpoch, l.epoch)
 	c.Damage = append(damage, c.Damage...)
 	return &c

@@ -52,6 +52,7 @@ type Guard struct {
 // verdict is the result of one reading of the claim.
 type verdict struct {
 	cluster Cluster
+	since   time.Time // of the claim
 	expires time.Time
 	err     error
 }
@@ -102,6 +103,15 @@ func (g *Guard) Allow(ctx context.Context) error {
 	return next.err
 }
 
+// OwnerSince is Allow, and also returns the time of this cluster's claim.
+func (g *Guard) OwnerSince(ctx context.Context) (time.Time, error) {
+	if err := g.Allow(ctx); err != nil {
+		return time.Time{}, err
+	}
+	last := g.last.Load()
+	return last.since, last.err
+}
+
 func (v *verdict) answers(cluster Cluster, asked time.Time) bool {
 	return v != nil && v.cluster == cluster && !asked.After(v.expires)
 }
@@ -121,7 +131,7 @@ func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 	if err == nil && claim.Cluster != cluster {
 		err = NotOwnedError(g.Store, g.Prefix, claim)
 	}
-	v := &verdict{cluster: cluster, err: err}
+	v := &verdict{cluster: cluster, since: claim.Since, err: err}
 	if err == nil {
 		g.owned = cluster
 		v.expires = began.Add(min(g.Lease, claim.Lease))

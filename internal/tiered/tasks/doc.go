@@ -16,6 +16,7 @@
 //	copy.go          copies one segment
 //	delete.go        raises the log start, and deletes segments
 //	sweep.go         work without a replica: deleted topics, forgotten deletions, unfinished uploads
+//	missed.go        deletions of topics that only the metadata remembers
 //	trust.go         whether this broker has the same store as those that copied
 //	earlier.go       whether the store still has the copies from before the start of this process
 //	pool.go          queues of jobs, with their limits and retries

@@ -74,6 +74,10 @@ type Options struct {
 	Replicas func() []Replica
 	// TopicExists reports whether the metadata of this broker has a topic.
 	TopicExists func(metadata.UUID) bool
+	// TopicDeleted reports whether the metadata remembers the deletion of a topic. It may be nil.
+	TopicDeleted func(metadata.UUID) bool
+	// OwnerSince returns since when this cluster owns the prefix, or why it does not. TopicDeleted needs it.
+	OwnerSince func(context.Context) (time.Time, error)
 	// FindManifest reads the manifest of a segment from the store. Error: objstore.ErrNotFound.
 	FindManifest func(context.Context, tiered.Segment) error
 	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a

@@ -116,7 +116,7 @@ func (s *sweeper) unknownTopics() map[string]time.Time {
 	return s.unknown
 }
 
-// isDeleted reports whether all segments of a partition must go. That takes a deletion which this broker or another one has seen.
+// isDeleted reports whether all segments of a partition must go. That takes a deletion which a broker has seen, or the metadata remembers.
 // Even then, a topic that exists again under its id, after a restore of the metadata, keeps what is left.
 func (t *Tasks) isDeleted(id tiered.Partition, view catalog.View) bool {
 	return (view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o.TopicExists(id.TopicID)
@@ -149,6 +149,7 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 		}
 	}
 	views, marked := t.readCatalog()
+	t.noteMissedDeletions(ctx, views, marked)
 	deleting := map[tiered.Partition]progress{}
 	unknown := map[string]bool{}
 	for _, view := range views {

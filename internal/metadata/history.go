@@ -1,0 +1,59 @@
+package metadata
+
+import "slices"
+
+// history is what the changes of a partition prove about its logs. The zero value proves nothing.
+//
+// Each node derives it from the PartitionChangeRecords. Only the PartitionRecords of a snapshot carry it, in tagged fields. Any other
+// PartitionRecord begins a new history: that of a recovery, that of a controller which has found a log that is newer than the metadata,
+// and that in a snapshot of Apache Kafka or of an older release.
+type history struct {
+	cleanEpochs  int32 // how many of the latest leader epochs have begun without the risk of losing a committed record
+	removalEpoch int32 // the leader epoch after the latest removal of a replica
+}
+
+// CleanSince returns the leader epoch since which all elections are known to be clean. The present leader has every record that was
+// committed in the log of the leader of that epoch, or of a later one.
+func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanEpochs }
+
+// RemovalEpoch returns the leader epoch that began with the latest removal of a replica; 0 if none is known.
+func (p *Partition) RemovalEpoch() int32 { return p.history.removalEpoch }
+
+// historyAfter returns the history of next, which a record has made of p.
+func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) history {
+	h := p.history
+	switch {
+	case r.Leader == NoLeaderChange:
+	case p.isCleanElection(r, next):
+		h.cleanEpochs++
+	default:
+		h.cleanEpochs = 0
+	}
+	if r.Replicas != nil && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !next.IsReplica(id) }) {
+		h.removalEpoch = next.LeaderEpoch
+	}
+	return h
+}
+
+// isCleanElection reports whether a new leader epoch begins with all committed records.
+//
+// While a partition has a leader, every controller takes a replica that may have lost records out of the ISR. So a successor from the
+// ISR is complete. That does not hold for a partition without a leader: Apache Kafka keeps the last member of the ISR through a power
+// failure, and an eligible leader replica through the loss of its disk. There it takes the word of a controller that checks both.
+func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) bool {
+	switch {
+	case next.Leader == NoLeader:
+		return true // no log changes in this epoch
+	case next.RecoveryState == LeaderRecovering:
+		return false
+	}
+	return r.LeaderComplete || p.Leader != NoLeader && p.InISR(next.Leader)
+}
+
+// snapshotRecord is Record with the history.
+func (p *Partition) snapshotRecord(topic UUID, id int32) *PartitionRecord {
+	r := p.Record(topic, id)
+	r.CleanEpochs = p.history.cleanEpochs
+	r.RemovalEpoch = p.history.removalEpoch
+	return r
+}

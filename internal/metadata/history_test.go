@@ -1,0 +1,71 @@
+package metadata
+
+import (
+	"encoding/binary"
+	"testing"
+)
+
+// throughSnapshot returns the image of a node that loads the encoded snapshot of an image.
+func throughSnapshot(t *testing.T, image *Image) *Image {
+	var records []Record
+	for r := range image.Records() {
+		parsed, err := Parse(r.Append(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		records = append(records, parsed.Record)
+	}
+	return DeltaBetween(NewImage("c"), imageAfter(t, NewImage("c"), records...)).Image(0, 0)
+}
+
+func TestOnlyProvenElectionsCountAsClean(t *testing.T) {
+	id := UUID{1}
+	leads := func(leader int32, state LeaderRecoveryState, complete bool) Record {
+		return &PartitionChangeRecord{TopicID: id, Leader: leader, LeaderRecoveryState: int8(state), LeaderComplete: complete}
+	}
+	second := leads(2, LeaderRecovered, false)
+	nobody := leads(NoLeader, LeaderRecovered, false)
+	base := imageAfter(t, NewImage("c"), &TopicRecord{"t", id}, &PartitionRecord{TopicID: id, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1})
+	for name, c := range map[string]struct {
+		records []Record
+		want    int32
+	}{
+		"from the ISR":                 {[]Record{second, leads(1, LeaderRecovered, false)}, 0},
+		"from outside the ISR":         {[]Record{second, leads(3, LeaderRecovered, false)}, 2},
+		"by reports, and then cleanly": {[]Record{leads(1, LeaderRecovering, false), second}, 1},
+		"by a foreign controller":      {[]Record{nobody, second}, 2},
+		"with the controller's word":   {[]Record{nobody, leads(2, LeaderRecovered, true)}, 0},
+		"before a recovery":            {[]Record{second, imageAfter(t, base, second).Partition("t", 0).Record(id, 0)}, 1},
+	} {
+		image := imageAfter(t, base, c.records...)
+		for _, one := range []*Image{image, throughSnapshot(t, image)} {
+			if got := one.Partition("t", 0).CleanSince(); got != c.want {
+				t.Errorf("%s: clean since epoch %d, want %d", name, got, c.want)
+			}
+		}
+	}
+}
+
+func TestTheLatestDeletionsAreRemembered(t *testing.T) {
+	idOf := func(n int) (id UUID) {
+		binary.LittleEndian.PutUint32(id[:], uint32(n+1))
+		return id
+	}
+	image := NewImage("c")
+	for n := range MaxDeletedTopics + 2 {
+		image = imageAfter(t, image, &TopicRecord{"t", idOf(n)}, &RemoveTopicRecord{idOf(n)})
+		if n == MaxDeletedTopics {
+			image = throughSnapshot(t, image)
+		}
+	}
+	image = imageAfter(t, image, &TopicRecord{"back", idOf(5)},
+		&TopicRecord{"t", idOf(6)}, &ConfigRecord{int8(TopicConfig), "t", RestoreKey, new("x")}, &RemoveTopicRecord{idOf(6)})
+	for n, want := range map[int]bool{0: false, 1: false, 2: true, 5: false, 6: false, MaxDeletedTopics + 1: true} {
+		if got := image.WasDeleted(idOf(n)); got != want {
+			t.Errorf("topic %d counts as deleted: %v, want %v", n, got, want)
+		}
+	}
+	if DeltaBetween(image, NewImage("c")).Image(0, 0).WasDeleted(idOf(5)) {
+		t.Error("a topic that a snapshot merely lacks counts as deleted")
+	}
+}

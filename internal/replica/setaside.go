@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
+
+// This file decides by the metadata which records need not be set aside, and which need not stay so.
+
+// deleteIfDeleted deletes the logs of topics that are known to be deleted, and returns the other names. A log that is not open becomes
+// a stray log first, and the review removes it.
+func (m *Manager) deleteIfDeleted(names ...log.Name) (others []log.Name, err error) {
+	image := m.current.Load()
+	var deleted []log.Name
+	for _, name := range names {
+		if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil && image.WasDeleted(l.TopicID()) {
+			deleted = append(deleted, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	if len(deleted) == 0 {
+		return others, nil
+	}
+	return others, m.o.Dirs.Delete(deleted...)
+}
+
+// reviewSetAside has the log directories remove what the metadata gives up. It does not wait.
+func (m *Manager) reviewSetAside() { m.o.Dirs.ReviewSetAside(m.asideRule) }
+
+// asideRule implements [log.AsideRules].
+func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRule) {
+	image := m.current.Load()
+	t := image.TopicByID(topicID)
+	if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
+		return log.AsideRule{Deleted: image.WasDeleted(topicID)}
+	}
+	// A log is a prefix of the log of the leader that wrote its last record. If all elections since then were clean, the present leader
+	// has what was committed of it. A replica must also have been removed since: restored metadata only lacks this broker.
+	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {
+		rule.MovedFrom = max(mp.CleanSince(), 0)
+		rule.MovedTo = mp.RemovalEpoch()
+	}
+	rule.RetentionMs, rule.Expires = m.retentionOf(t, image)
+	return rule
+}
+
+// retentionOf returns the time after which a topic deletes its records; false if it does not, or if this broker cannot tell. This
+// broker's default is the topic's retention only if the topic has replicas here. Other brokers may have another one.
+func (m *Manager) retentionOf(t *metadata.Topic, image *metadata.Image) (retentionMs int64, expires bool) {
+	overrides := image.Config(metadata.TopicConfig, t.Name)
+	isHere := func(p *metadata.Partition) bool { return p.IsReplica(m.o.NodeID) }
+	if overrides["retention.ms"] == "" && !slices.ContainsFunc(t.Partitions, isHere) {
+		return 0, false
+	}
+	c, err := m.o.TopicConfig(t.Name, overrides)
+	if err != nil || c.Restoring || c.Log.IsProvisional() {
+		return 0, false
+	}
+	return c.Log.RetentionMs, c.Log.CleanupDelete && c.Log.RetentionMs >= 0
+}
+
+// neverCommitted reports whether the records from an offset on, which the leader lacks, are proven never to have been committed.
+//
+// A record is committed in its own leader epoch or in a later one, and each clean election after that passes it on. So if all elections
+// since the epoch of the first record were clean, the leader would have every committed one. The log overrules the metadata: a leader
+// that lacks records below the high watermark, or records of its own epoch, has lost them in a way that no controller has seen.
+func (f *follower) neverCommitted(l *log.Log, offset int64) bool {
+	epoch := l.EpochForOffset(offset)
+	return offset >= l.HighWatermark() && epoch >= max(f.cleanSince, 0) && l.LatestEpoch() < f.epoch
+}

@@ -1,0 +1,119 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/metadata"
+)
+
+func (b *testBroker) wantSetAside(directories int) {
+	b.w.t.Helper()
+	if aside := b.setAside(); len(aside) != directories {
+		b.w.t.Fatalf("set aside: %+v, want %d directories", aside, directories)
+	}
+}
+
+// loadSnapshot gives a running broker an image without the records that led to it.
+func (b *testBroker) loadSnapshot(image *metadata.Image) {
+	delta := metadata.DeltaBetween(b.image, image)
+	b.image = delta.Image(b.image.Offset()+1, 1)
+	b.manager.Publish(delta, b.image)
+}
+
+// passYears lets more time pass than any retention of these tests, and has the broker check it.
+func (b *testBroker) passYears() {
+	b.w.clock = b.w.clock.Add(100 * 365 * 24 * time.Hour)
+	b.dirs.Step()
+}
+
+func TestMissedDeletionFreesTheSpace(t *testing.T) {
+	deletion := &metadata.RemoveTopicRecord{TopicID: id("t")}
+	for name, miss := range map[string]func(w *world, b *testBroker){
+		"stopped": func(w *world, b *testBroker) {
+			w.stop(1)
+			w.change(deletion)
+			b.start()
+		},
+		"stopped, and the name is used again": func(w *world, b *testBroker) {
+			w.stop(1)
+			w.change(deletion, &metadata.TopicRecord{Name: "t", TopicID: id("u")},
+				&metadata.PartitionRecord{TopicID: id("u"), Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+			b.start()
+			w.produce(1, "t", AcksLeader, nil, "new")
+		},
+		"behind": func(w *world, b *testBroker) {
+			w.change(deletion)
+			b.loadSnapshot(w.truth)
+		},
+		"the log is stray already": func(w *world, b *testBroker) {
+			b.loadSnapshot(metadata.NewImage(w.cluster))
+			b.passYears()
+			b.wantSetAside(1)
+			w.change(deletion)
+			b.loadSnapshot(w.truth)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := worldWithDirs(t, 1)
+			b := w.brokers[1]
+			miss(w, b)
+			b.wantSetAside(0)
+			if l := b.dirs.Get("t", 0); l != nil && l.TopicID() == id("t") {
+				t.Errorf("the log of the deleted topic is still in %s", l.Dir())
+			}
+		})
+	}
+}
+
+func TestReplicaThatWasMovedAwayGoesUnlessAnElectionWasUnclean(t *testing.T) {
+	for want, election := range []metadata.Record{elect("t", 2, 2), electUncleanly("t", 2)} {
+		w := worldWithDirs(t, 1, 2)
+		b := w.stop(1)
+		move := elect("t", 2, 2)
+		move.Replicas = []int32{2}
+		w.publish(election, move)
+		b.start()
+		b.wantSetAside(want)
+		b.passYears() // this broker's default says nothing about the topic
+		b.wantSetAside(want)
+	}
+}
+
+// crashWithLoneRecord has the leader crash with a record that only it has, and return after an election.
+func crashWithLoneRecord(t *testing.T, election metadata.Record) *testBroker {
+	w := worldWithDirs(t, 1, 2)
+	w.produce(1, "t", AcksLeader, nil, "c")
+	b := w.brokers[1]
+	b.kill()
+	w.publish(election)
+	w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 2, LeaderRecoveryState: int8(metadata.LeaderRecovered)})
+	b.start()
+	w.settle()
+	w.same("t", []string{"a@0", "b@0"}, 1, 2)
+	return b
+}
+
+func TestRecordsThatACleanLeaderLacksAreNotSetAside(t *testing.T) {
+	crashWithLoneRecord(t, elect("t", 2, 2)).wantSetAside(0)
+}
+
+func TestSetAsideRecordsExpireOnlyWithTheirTopicsRetention(t *testing.T) {
+	b := crashWithLoneRecord(t, electUncleanly("t", 2))
+	defaults := b.manager.o.TopicConfig
+	for _, step := range []struct {
+		retentionMs int64
+		deletes     bool
+		want        int
+	}{{1 << 50, true, 1}, {-1, true, 1}, {1000, false, 1}, {1000, true, 0}} {
+		b.manager.o.TopicConfig = func(topic string, overrides map[string]string) (TopicConfig, error) {
+			c, err := defaults(topic, overrides)
+			c.Log.RetentionMs = step.retentionMs
+			c.Log.RetentionBytes = 1
+			c.Log.CleanupDelete = step.deletes
+			return c, err
+		}
+		b.passYears()
+		b.wantSetAside(step.want)
+	}
+}
