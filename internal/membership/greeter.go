@@ -34,7 +34,7 @@ const (
 // doctor what the node waits for.
 type greeter struct {
 	who       func() peer.Identity
-	called    func(Caller) // gets what each request shows about its sender
+	called    func(principal string, c Caller) // gets what each request shows about its sender
 	shapes    func() *wire.Shapes
 	logins    *greeterLogins
 	diagnosis diagnosis
@@ -55,7 +55,7 @@ type greetedConn struct {
 	forLater bool // it gets no answer here, but from the broker's server; greeter.mu guards it
 }
 
-func greet(ports []*listeners.Bound, who func() peer.Identity, called func(Caller), logins *greeterLogins, d diagnosis) *greeter {
+func greet(ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *greeterLogins, d diagnosis) *greeter {
 	g := &greeter{who: who, called: called, logins: logins, diagnosis: d, shapes: sync.OnceValue(wire.NewShapes)}
 	for _, b := range ports {
 		g.listeners = append(g.listeners, b.Socket)
@@ -197,9 +197,9 @@ func (g *greeter) answer(frame []byte, from *unauthenticatedConn) []byte {
 			return nil
 		}
 		if req.From.HasPast {
-			g.called(Caller{NodeID: req.From.NodeID, ClusterID: req.From.ClusterID, HasPast: true})
+			g.called(from.principal(), Caller{NodeID: req.From.NodeID, ClusterID: req.From.ClusterID, HasPast: true})
 		} else {
-			g.called(Caller{NodeID: req.From.NodeID, New: true})
+			g.called(from.principal(), Caller{NodeID: req.From.NodeID, New: true})
 		}
 		who := g.who()
 		if g.diagnosis.allows(from) {
@@ -249,7 +249,7 @@ func (g *greeter) noteCaller(h wire.RequestHeader, body []byte, from *unauthenti
 	if message := (raft.MessageRequest{Version: h.Version}); h.Key == raft.MessageKey && message.ReadFrom(body) == nil {
 		caller.ClusterID, caller.Voter = message.ClusterID, true
 	}
-	g.called(caller)
+	g.called(from.principal(), caller)
 }
 
 // softwareOf returns the client's software name in an ApiVersions request, or "".

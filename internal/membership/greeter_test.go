@@ -22,7 +22,7 @@ func greeted(t *testing.T, who func() peer.Identity) (*greeter, int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := greet([]*listeners.Bound{{Socket: l}}, who, func(Caller) {}, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+	g := greet([]*listeners.Bound{{Socket: l}}, who, func(string, Caller) {}, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	t.Cleanup(func() { g.stop(); l.Close() })
 	return g, l.Addr().(*net.TCPAddr).Port
 }
@@ -114,7 +114,7 @@ func TestGreeterNotesCallers(t *testing.T) {
 		{"raft-client-3", &raft.MessageRequest{ClusterID: "c"}, Caller{NodeID: 3, ClusterID: "c", Voter: true}},
 	} {
 		var got Caller
-		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(c Caller) { got = c }, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+		g := greet(nil, func() peer.Identity { return peer.Identity{} }, func(_ string, c Caller) { got = c }, newGreeterLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 		frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, c.req, 1)
 		g.answer(frame[4:], new(unauthenticatedConn))
 		if got != c.want {

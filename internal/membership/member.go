@@ -141,7 +141,7 @@ func (m *Member) reportDisks() {
 // Greet answers Hello on the controller listeners until StopGreeting. The listeners must be open.
 func (m *Member) Greet() {
 	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
-	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.peers.called, newGreeterLogins(m.o.Audit, m.o.Logger), m.diagnosis())
+	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.greeted, newGreeterLogins(m.o.Audit, m.o.Logger), m.diagnosis())
 }
 
 // StopGreeting leaves the controller listeners to the controller's own server.
