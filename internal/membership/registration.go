@@ -66,7 +66,7 @@ const (
 // is unfenced. It retries errors that may pass, until ctx ends.
 func (g *Registration) Register(ctx context.Context) error {
 	began, warned := time.Now(), time.Time{}
-	duplicateUntil := g.live.Load().Millis("initial.broker.registration.timeout.ms")
+	patience := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
 	g.onAttempt(req.IncarnationID)
 	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
@@ -93,9 +93,15 @@ func (g *Registration) Register(ctx context.Context) error {
 			if err := g.inUse(ctx); err != nil {
 				return err
 			}
-			if waited := time.Since(began); waited > duplicateUntil {
+			if waited := time.Since(began); waited > patience {
 				return fmt.Errorf("%w: the controller has received heartbeats of another process with node.id=%d for %v; stop that process, or give this one its own node.id",
 					ErrNodeInUse, g.id, waited.Round(time.Second))
+			}
+		case errors.Is(err, kerr.ClusterAuthorizationFailed):
+			// A controller of an earlier release also says this until it has loaded the ACLs.
+			err = fmt.Errorf("broker %d lacks the permission ClusterAction; add its principal to super.users on all nodes: %w", g.id, err)
+			if time.Since(began) > patience {
+				return err
 			}
 		case !kerr.IsRetriable(err) && resp != nil:
 			return fmt.Errorf("the controller refused to register broker %d: %w", g.id, err)

@@ -33,11 +33,24 @@ func CheckedByHandler(kmsg.ACLOperation, kmsg.ACLResourceType) Rule { return Eve
 // OnCluster needs an operation on the cluster.
 func OnCluster(op kmsg.ACLOperation) Rule {
 	return func(c *Caller, req kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+		if c.mustAskAgain(req) {
+			return refusal(req, kerr.NotController), nil
+		}
 		if c.MayCluster(op) {
 			return nil, nil
 		}
 		return clusterRefusal(req, op), nil
 	}
+}
+
+// mustAskAgain reports whether a broker's request has come to a controller that cannot tell yet whether to allow it. The first
+// controller of a cluster is known before it has applied any metadata. A denial would be final for the broker.
+func (c Caller) mustAskAgain(req kmsg.Request) bool {
+	switch kmsg.Key(req.Key()) {
+	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope:
+		return c.Authorizer != nil && c.Authorizer.Index() == nil && !c.SeesCluster(toAct)
+	}
+	return false
 }
 
 // OnGroup needs an operation on the group that the request names.

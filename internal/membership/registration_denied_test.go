@@ -1,0 +1,46 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/controller"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// denyingController denies registrations until a time.
+type denyingController struct{ until time.Time }
+
+func (c denyingController) Do(_ context.Context, _ controller.Caller, _ kmsg.Request, done func(kmsg.Response)) {
+	resp := &kmsg.BrokerRegistrationResponse{}
+	if time.Now().Before(c.until) {
+		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+	}
+	done(resp)
+}
+
+// A denied broker tries again until initial.broker.registration.timeout.ms, and then says which setting to change.
+func TestDeniedRegistrationIsRepeated(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		register := func(denied time.Duration) error {
+			g := &Registration{
+				to: denyingController{time.Now().Add(denied)}, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler),
+				request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
+			}
+			return g.Register(t.Context())
+		}
+		if err := register(10 * time.Second); err != nil {
+			t.Errorf("got %v after a short denial, want a registration", err)
+		}
+		if err := register(time.Hour); err == nil || !strings.Contains(err.Error(), "super.users") {
+			t.Errorf("got %v after a lasting denial, want an error that names super.users", err)
+		}
+	})
+}
