@@ -9,7 +9,6 @@ import (
 var asking = map[string]string{
 	"alter.config.policy.class.name":       "com.example.Policy",
 	"client.quota.callback.class":          "com.example.Quotas",
-	"controller.quorum.auto.join.enable":   "true",
 	"create.topic.policy.class.name":       "com.example.Policy",
 	"delegation.token.master.key":          "opensesame",
 	"password.encoder.secret":              "opensesame",

@@ -112,6 +112,7 @@ func (c *Controller) changeVoters(ctx context.Context, q journal.Quorum, req kms
 			v.Endpoints = append(v.Endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port})
 		}
 		change.Add = v
+		change.AckWhenWritten = r.Version >= 1 && !r.AckWhenCommitted
 	case *kmsg.RemoveRaftVoterRequest:
 		change.Remove = &journal.VoterKey{ID: r.VoterID, DirectoryID: r.VoterDirectoryID}
 	case *kmsg.UpdateRaftVoterRequest:

@@ -72,13 +72,16 @@ func (v Voter) Addr(listener string) string {
 	return e.Addr()
 }
 
-// VoterChange is one change of the voters. Exactly one field must be set.
+// VoterChange is one change of the voters. Exactly one of Add, Remove, Update and Upgrade must be set.
 type VoterChange struct {
 	Add    *Voter
 	Remove *VoterKey
 	Update *Voter // new endpoints of the voter with the same id and directory id
 	// Upgrade stores the configured voters in the log from now on (kraft.version 1). Add and Remove include that.
 	Upgrade bool
+	// AckWhenWritten says that the voter of Add does not fetch until it has the answer, as a controller of Apache Kafka that adds itself
+	// (KIP-1186). So the leader waits neither for its next fetch nor for the commit, which may need that voter.
+	AckWhenWritten bool
 }
 
 // VoterKey identifies a voter.

@@ -171,7 +171,11 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	n.watchStorage()
 	n.sayWhoBalances()
-	return n.monitoring.Start(ctx, n.monitoredParts())
+	if err := n.monitoring.Start(ctx, n.monitoredParts()); err != nil {
+		return err
+	}
+	n.member.AutoJoin()
+	return nil
 }
 
 // startBroker starts the parts that serve clients. The broker registers before it follows the metadata, as in Kafka:

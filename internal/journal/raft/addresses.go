@@ -91,7 +91,7 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 	l.mu.Lock()
 	at := l.at
 	l.mu.Unlock()
-	first, err := e.dial(ctx, at.stored)
+	first, err := e.o.dial(ctx, at.stored)
 	if err == nil && (at.voter.DirectoryID == journal.DirectoryID{} || first.IsApacheController() || e.confirms(ctx, first, at.voter)) {
 		return voterConn{Conn: first, stored: at.stored}, nil
 	}
@@ -120,7 +120,7 @@ func (l *link) tryAlternative(ctx context.Context) *peer.Conn {
 		return nil
 	}
 	addr := list[turn%len(list)]
-	conn, err := l.s.e.dial(ctx, addr)
+	conn, err := l.s.e.o.dial(ctx, addr)
 	if err != nil {
 		return nil
 	}
@@ -153,7 +153,7 @@ func (s *links) isConnected(addr string) bool {
 // confirms reports whether the process at the other end is a voter. It sends a request without messages, which only the
 // addressee accepts. The request also tells that voter where this one is.
 func (e *Engine) confirms(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
-	ctx, cancel := context.WithTimeout(ctx, e.connectTimeout())
+	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
 	defer cancel()
 	resp, err := conn.Do(ctx, e.emptyRequest(v))
 	return err == nil && resp.(*MessageResponse).ErrorCode == 0

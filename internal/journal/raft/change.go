@@ -17,7 +17,7 @@ import (
 // change, and to lead again afterwards.
 func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) error {
 	if change.Add != nil {
-		if err := e.awaitCaughtUp(ctx, *change.Add); err != nil {
+		if err := e.awaitCaughtUp(ctx, *change.Add, change.AckWhenWritten); err != nil {
 			return err
 		}
 	}
@@ -34,6 +34,9 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 	})
 	if err = errors.Join(err, refused); err != nil || index == 0 || e.o.Stepped {
 		return err
+	}
+	if change.AckWhenWritten {
+		return e.do(ctx, e.drain)
 	}
 	for {
 		s := e.Status() // first, so that no change is missed before the wait
@@ -66,9 +69,12 @@ func (e *Engine) outcome(index uint64, epoch int32) (done, lost bool) {
 	return index <= e.applied, false
 }
 
+// recentlyMs is how long a node that has paused its fetches still counts as caught up.
+const recentlyMs = 5000
+
 // awaitCaughtUp waits until a new voter has caught up with the log. Otherwise the quorum could commit less, or nothing, until
-// it has.
-func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter) error {
+// it has. paused says that the voter does not fetch meanwhile.
+func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool) error {
 	if s := e.Status(); s.Leader != e.o.NodeID {
 		return fmt.Errorf("%w: %d leads", journal.ErrNotLeader, s.Leader)
 	}
@@ -82,6 +88,9 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter) error {
 	began := e.Status()
 	caughtUp := func() bool {
 		o := e.observers[key]
+		if o != nil && paused && o.lastCaughtUpMs >= e.o.Now().UnixMilli()-recentlyMs {
+			return true
+		}
 		return o != nil && o.offset >= began.Committed || e.status.Leader != e.o.NodeID
 	}
 	if e.o.Stepped {

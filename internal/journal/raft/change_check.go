@@ -48,8 +48,8 @@ func (e *Engine) checkMajority(ctx context.Context, voters []journal.Voter, adde
 		}
 		asking.Go(func() {
 			addr, _ := e.Address(v.ID)
-			who, err := e.identify(ctx, addr)
-			answers[i] = err == nil && e.isVoter(who, v)
+			who, err := e.o.identify(ctx, addr)
+			answers[i] = err == nil && e.o.isVoter(who, v)
 		})
 	}
 	asking.Wait()
@@ -79,8 +79,8 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 	if conn := e.links.conn(before.ID); conn != nil && conn.Addr() != old {
 		return nil // the link has looked for it at the old address, which may take a timeout
 	}
-	who, err := e.identify(ctx, old)
-	if err == nil && !who.apache && e.isVoter(who, before) && who.Process != mover.Process {
+	who, err := e.o.identify(ctx, old)
+	if err == nil && !who.apache && e.o.isVoter(who, before) && who.Process != mover.Process {
 		return fmt.Errorf("%w: controller %d runs at %s, so the process at %s has a copy of its directory; stop that process",
 			journal.ErrInvalidVoter, before.ID, old, after.Addr(e.o.Listener))
 	}
@@ -91,11 +91,11 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 func (e *Engine) reach(ctx context.Context, v journal.Voter) (identity, error) {
 	const advice = "correct the controller listener in advertised.listeners of that controller"
 	addr := v.Addr(e.o.Listener)
-	who, err := e.identify(ctx, addr)
+	who, err := e.o.identify(ctx, addr)
 	if err != nil {
 		return who, fmt.Errorf("%w: the active controller cannot connect to controller %d at %s (%v); %s", journal.ErrInvalidVoter, v.ID, addr, err, advice)
 	}
-	if !e.isVoter(who, v) {
+	if !e.o.isVoter(who, v) {
 		return who, fmt.Errorf("%w: the process at %s is not controller %d with directory id %s, but node %d of cluster %s with directory id %s; %s",
 			journal.ErrInvalidVoter, addr, v.ID, directoryText(v.DirectoryID), who.NodeID, who.ClusterID, directoryText(who.DirectoryID), advice)
 	}
@@ -109,10 +109,10 @@ type identity struct {
 }
 
 // identify asks who is at an address.
-func (e *Engine) identify(ctx context.Context, addr string) (identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*e.connectTimeout())
+func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*o.connectTimeout())
 	defer cancel()
-	conn, err := peer.Dial(ctx, e.peerOptions(addr))
+	conn, err := peer.Dial(ctx, o.peerOptions(addr))
 	if err != nil {
 		return identity{}, err
 	}
@@ -120,7 +120,7 @@ func (e *Engine) identify(ctx context.Context, addr string) (identity, error) {
 	if conn.IsApacheController() {
 		return identity{apache: true}, nil
 	}
-	resp, err := conn.Do(ctx, &peer.HelloRequest{From: e.o.Self.Identity()})
+	resp, err := conn.Do(ctx, &peer.HelloRequest{From: o.Self.Identity()})
 	if err != nil {
 		return identity{}, err
 	}
@@ -129,8 +129,8 @@ func (e *Engine) identify(ctx context.Context, addr string) (identity, error) {
 
 // isVoter reports whether a process may be a voter of this cluster. A process of an earlier release does not tell its directory id
 // in the run in which it has formatted the directory.
-func (e *Engine) isVoter(who identity, v journal.Voter) bool {
+func (o *Options) isVoter(who identity, v journal.Voter) bool {
 	none := journal.DirectoryID{}
 	sameDirectory := who.DirectoryID == v.DirectoryID || who.DirectoryID == none || v.DirectoryID == none
-	return who.apache || who.ClusterID == e.o.ClusterID && who.NodeID == v.ID && sameDirectory
+	return who.apache || who.ClusterID == o.ClusterID && who.NodeID == v.ID && sameDirectory
 }

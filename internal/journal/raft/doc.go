@@ -16,6 +16,7 @@
 //	elect.go, join.go, leaderless.go                              elections; a voter whose disk was replaced; why nobody leads
 //	voters.go, change.go                                          who votes, and changes of that
 //	change_check.go, removal.go                                   changes that a leader refuses; a voter that is being removed
+//	autojoin.go                                                   a controller that adds itself to the voters
 //	addresses.go, endpoints.go                                    where the other controllers are; this voter's own endpoints
 //	takeback.go, takeback_file.go                                 the voters that a recovery has left out
 //	links.go, message.go, send.go, receive.go                     messages between voters

@@ -154,10 +154,10 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 	if !ok || at.Addr() == own[0].Addr() {
 		return own, true, nil
 	}
-	who, err := e.identify(ctx, at.Addr())
+	who, err := e.o.identify(ctx, at.Addr())
 	if err != nil && !neterr.IsRefused(err) && clock.Sleep(ctx, updatePause) {
 		// A node closes its connections once during its start, and this one is starting.
-		who, err = e.identify(ctx, at.Addr())
+		who, err = e.o.identify(ctx, at.Addr())
 	}
 	switch {
 	case err != nil:
@@ -167,7 +167,7 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 		if !e.o.Self.Given && !isOtherListener {
 			own[0].Host, own[0].Port = at.Host, at.Port
 		}
-	case !who.apache && e.isVoter(who, stored):
+	case !who.apache && e.o.isVoter(who, stored):
 		return nil, false, fmt.Errorf("%w: another process answers at %s as controller %d with directory id %s, so %s is a copy of its directory. "+
 			"To move the controller, stop it first and copy its directory afterwards. To add a controller, give this node another node.id and empty directories",
 			ErrVoterRuns, at.Addr(), stored.ID, directoryText(stored.DirectoryID), e.o.Dir)
@@ -201,7 +201,7 @@ func (s *links) request(ctx context.Context, to int32, req kmsg.Request) (kmsg.R
 	if open == nil {
 		return nil, fmt.Errorf("no connection to controller %d", to)
 	}
-	conn, err := s.e.dial(ctx, open.Addr())
+	conn, err := s.e.o.dial(ctx, open.Addr())
 	if err != nil {
 		return nil, err
 	}

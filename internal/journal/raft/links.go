@@ -249,21 +249,21 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-func (e *Engine) dial(ctx context.Context, addr string) (*peer.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, e.connectTimeout())
+func (o *Options) dial(ctx context.Context, addr string) (*peer.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.connectTimeout())
 	defer cancel()
-	return peer.Dial(ctx, e.peerOptions(addr))
+	return peer.Dial(ctx, o.peerOptions(addr))
 }
 
 // connectTimeout is how long a node that runs may need to accept a connection, or to say who it is.
-func (e *Engine) connectTimeout() time.Duration { return max(e.o.ElectionTimeout, time.Second) }
+func (o *Options) connectTimeout() time.Duration { return max(o.ElectionTimeout, time.Second) }
 
-func (e *Engine) peerOptions(addr string) peer.Options {
+func (o *Options) peerOptions(addr string) peer.Options {
 	return peer.Options{
-		Addr: addr, ClientID: e.o.ClientID, Dial: e.o.Dial, Logger: e.o.Logger,
+		Addr: addr, ClientID: o.ClientID, Dial: o.Dial, Logger: o.Logger,
 		// If a node accepts requests but does not answer for so long, Raft does not hear from it either. A new connection may
 		// work.
-		Timeout: max(5*e.o.ElectionTimeout, 5*time.Second),
+		Timeout: max(5*o.ElectionTimeout, 5*time.Second),
 	}
 }
 
@@ -378,7 +378,7 @@ func (s *links) stopFetch() {
 
 func (l *link) fetch(ctx context.Context, f *fetching) error {
 	addr, _ := l.address() // a node that does not lead refuses the request
-	conn, err := l.s.e.dial(ctx, addr)
+	conn, err := l.s.e.o.dial(ctx, addr)
 	if err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func checkAddressee(o *Options, r *MessageRequest) error {
 		return fmt.Errorf("%w: a message for node %d came to node %d: controller.quorum.voters of node %d has the wrong address",
 			kerr.InconsistentVoterSet, r.To, o.NodeID, r.From)
 	case r.ToDirectory != (journal.DirectoryID{}) && r.ToDirectory != o.DirectoryID:
-		return fmt.Errorf("%w: node %d looks for the voter %d with directory id %s, this one has %s: its disk was replaced, so remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)",
+		return fmt.Errorf("%w: node %d looks for the voter %d with directory id %s, this one has %s: its disk was replaced, so unless it has controller.quorum.auto.join.enable=true, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)",
 			kerr.InconsistentVoterSet, r.From, r.To, directoryText(r.ToDirectory), directoryText(o.DirectoryID))
 	case r.From == o.NodeID || r.From < 0:
 		return fmt.Errorf("%w: a message for node %d says that it comes from node %d", kerr.InconsistentVoterSet, r.To, r.From)

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"slices"
 
 	etcd "go.etcd.io/raft/v3"
@@ -54,7 +55,8 @@ func (e *Engine) sendOne(m *pb.Message) error {
 		e.mu.Lock()
 		r.ToDirectory = e.directory[r.To]
 		e.mu.Unlock()
-	} else if v := e.voters.find(r.To); v != nil {
+	} else if v := cmp.Or(e.voters.find(r.To), e.config.find(r.To)); v != nil {
+		// The first message to a new voter leaves before the change is in this log. The receiver would reject it without the directory id.
 		r.ToDirectory = v.DirectoryID
 	}
 	e.addReturnAddress(r, e.voters)

@@ -75,19 +75,12 @@ func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Vote
 	if err != nil {
 		return err
 	}
-	timeout := 3 * e.connectTimeout()
 	if leader == e.o.NodeID {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
+		ctx, cancel := context.WithTimeout(ctx, e.o.changeTimeout())
 		defer cancel()
 		return e.ChangeVoters(ctx, journal.VoterChange{Add: &v})
 	}
-	req := kmsg.NewPtrAddRaftVoterRequest()
-	req.ClusterID, req.TimeoutMillis = new(e.o.ClusterID), int32(timeout.Milliseconds())
-	req.VoterID, req.VoterDirectoryID = v.ID, v.DirectoryID
-	for _, at := range v.Endpoints {
-		req.Listeners = append(req.Listeners, kmsg.AddRaftVoterRequestListener{Name: at.Name, Host: at.Host, Port: at.Port})
-	}
-	resp, err := s.request(ctx, leader, req)
+	resp, err := s.request(ctx, leader, e.o.addVoterRequest(v))
 	if err != nil {
 		return err
 	}
@@ -110,8 +103,8 @@ func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (jou
 	}
 	var problem error // at the last address that is meant for this voter
 	for i, v := range places {
-		who, err := e.identify(ctx, v.Addr(e.o.Listener))
-		if err == nil && who.Controller && e.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
+		who, err := e.o.identify(ctx, v.Addr(e.o.Listener))
+		if err == nil && who.Controller && e.o.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
 			v.DirectoryID = who.DirectoryID
 			return v, nil
 		}
