@@ -144,9 +144,10 @@ func (p *cleanerPool) measure(l *Log, config CleanerConfig, now time.Time) (dirt
 	if f := state.failure.Load(); f != nil && !f.mayRetry(conditions, now.UnixMilli()) {
 		return dirtiness{}, false
 	}
+	seen := l.revision()
 	dirt, err := l.dirtiness(cfg, now)
 	if err != nil {
-		if !errors.Is(err, errGone) {
+		if !errors.Is(err, errGone) && !l.rewrittenSince(seen) {
 			p.failed(l, conditions, err)
 		}
 		return dirtiness{}, false

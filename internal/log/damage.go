@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/record"
@@ -159,19 +158,19 @@ func (n *inspection) follows(b record.Batch) error {
 	return nil
 }
 
-// topOf returns an offset above all offsets of a segment, and the number of truncations so far.
-func (l *Log) topOf(s *segment) (top int64, truncations int, err error) {
+// topOf returns an offset above all offsets of a segment.
+func (l *Log) topOf(s *segment) (int64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := *l.segments.Load()
 	i := floor(list, s.base)
 	switch {
 	case i < 0 || list[i] != s:
-		return 0, 0, errGone
+		return 0, errGone
 	case i+1 < len(list):
-		return list[i+1].base, l.truncations, nil
+		return list[i+1].base, nil
 	}
-	return l.next, l.truncations, nil
+	return l.next, nil
 }
 
 // inspect prepares a check of a segment's batches. next is the lowest offset that the first one may have.
@@ -179,20 +178,23 @@ func (l *Log) inspect(s *segment, f vfs.File, size, top, next int64) *inspection
 	return &inspection{w: record.NewScanner(f, scanChunk), s: s, base: s.base, size: size, top: top, epochs: l.epochs, next: next}
 }
 
-// findDamage checks the batches from lo to to, and notes the first damage. lo must be the start of a batch whose offset is at
-// least first. If the records are intact, the indexes are wrong, and it rebuilds them. Error: errReadAgain, or an error of
-// reading.
-func (l *Log) findDamage(s *segment, f vfs.File, size, lo, first, to int64) error {
-	top, truncations, err := l.topOf(s)
+// findDamage checks the batches from lo to size, and notes the first damage. lo must be the start of a batch whose offset is at
+// least first. If the records are intact, the indexes are wrong, and it rebuilds them. The caller has taken seen before the other
+// arguments. Error: errReadAgain, or an error of reading.
+func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first int64) error {
+	top, err := l.topOf(s)
 	if err != nil {
 		return err
 	}
 	for {
 		n := l.inspect(s, f, size, top, first)
-		reached, offset, bad, err := n.run(lo, to, nil)
+		reached, offset, bad, err := n.run(lo, size, nil)
 		n.w.Close()
 		if err != nil {
 			return err
+		}
+		if l.rewrittenSince(seen) {
+			return errReadAgain
 		}
 		s.checked(lo, reached)
 		if bad == nil {
@@ -202,36 +204,22 @@ func (l *Log) findDamage(s *segment, f vfs.File, size, lo, first, to int64) erro
 		known := s.trust.at(reached)
 		s.mu.Unlock()
 		if known == nil {
-			return l.damagedAt(s, f, size, top, truncations, reached, offset, bad)
+			return l.damagedAt(s, f, seen, size, top, reached, offset, bad)
 		}
 		lo, first = known.End, known.EndOffset
 	}
 }
 
-// damagedAt notes new damage. pos is the position of the first bad batch.
-func (l *Log) damagedAt(s *segment, f vfs.File, size, top int64, truncations int, pos, offset int64, cause error) error {
+// damagedAt notes new damage. pos is the position of the first bad batch. Error: as for findDamage.
+func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, offset int64, cause error) error {
 	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logSuffix), Position: pos, Offset: offset, Cause: cause, segment: s.base, top: top}
 	var err error
 	if d.End, d.EndOffset, err = nextIntact(f, pos, size, offset, s.base, top); err != nil {
 		return err
 	}
-	_, now, err := l.topOf(s)
-	if err != nil {
+	if err := l.addDamage(s, d, seen); err != nil {
 		return err
 	}
-	if now != truncations {
-		return errReadAgain // the log was truncated: the bytes may belong to no batch
-	}
-	s.mu.Lock()
-	if s.gone || s.trust.at(pos) != nil {
-		s.mu.Unlock()
-		return errReadAgain
-	}
-	s.trust.damaged = append(s.trust.damaged, d)
-	slices.SortFunc(s.trust.damaged, func(a, b *Damage) int { return int(min(max(a.Position-b.Position, -1), 1)) })
-	l.damage.found.Store(true)
-	s.trust.publish()
-	s.mu.Unlock()
 	l.rememberDamage()
 	l.slog.Error("damaged records found; they are not served until they are repaired from another replica", "file", d.File,
 		"position", d.Position, "bytes", d.End-d.Position, "offset", d.Offset, "end_offset", d.EndOffset, "cause", d.Cause)

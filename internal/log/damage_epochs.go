@@ -82,11 +82,12 @@ func (l *Log) startAfter(checkpointed, base int64) int64 {
 // compareEpochs compares the start of each epoch with the batches around it, once, and rebuilds the epochs if they do not
 // match. It ignores damaged batches, which the scrub finds.
 func (l *Log) compareEpochs() error {
+	seen := l.revision()
 	list, known, end := *l.segments.Load(), l.epochs.entries(), l.end.Load()
 	fit := true
 	for i, e := range known {
 		before, at, err := epochsAround(list, e.start, end)
-		if record.IsBadBatch(err) {
+		if record.IsBadBatch(err) || err != nil && l.rewrittenSince(seen) {
 			return nil
 		}
 		if err != nil {
@@ -101,7 +102,7 @@ func (l *Log) compareEpochs() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.usable(); err != nil || l.revision() != seen { // after a truncation the next call compares again
 		return err
 	}
 	found, err := l.epochsOf(*l.segments.Load(), l.next)

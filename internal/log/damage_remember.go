@@ -24,6 +24,7 @@ type damageState struct {
 	found    atomic.Bool             // this process has found damage, which may be gone by now
 	suspects atomic.Pointer[[]int64] // segments that an earlier process found damaged, and this one has not read; nil: none
 	repairs  atomic.Int64            // ranges
+	rewrites atomic.Int64            // finished truncations and repairs; see damage_verify.go
 	written  []int64                 // what the file says; Log.mu guards it
 }
 

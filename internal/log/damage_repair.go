@@ -40,7 +40,7 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 	if known == nil || known.Offset != d.Offset {
 		return false, nil
 	}
-	top, _, err := l.topOf(s)
+	top, err := l.topOf(s)
 	if err != nil {
 		return false, err
 	}
@@ -60,7 +60,6 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 		return false, l.writeFailed(err)
 	}
 	l.repaired(s, d.Position, d.Position+fill)
-	l.damage.repairs.Add(1)
 	if l.o.repaired != nil {
 		l.o.repaired.Add(1)
 	}
@@ -116,6 +115,8 @@ func writeRange(f vfs.File, b []byte, pos int64) error {
 func (l *Log) repaired(s *segment, from, to int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	l.damage.rewrites.Add(1)
+	l.damage.repairs.Add(1)
 	s.trust.damaged = slices.DeleteFunc(s.trust.damaged, func(d *Damage) bool { return d.Position >= from && d.Position < to })
 	s.trust.publish()
 	if s.trust.holes && len(s.trust.damaged) == 0 && s.loaded {

@@ -28,9 +28,14 @@ func (l *Log) scrubSegment(s *segment, pay func(int) error) error {
 		return err
 	}
 	defer f.release()
-	lo, first, size := int64(0), s.base, s.size.Load()
-	for lo < size {
-		top, truncations, err := l.topOf(s)
+	lo, first, cuts := int64(0), s.base, f.cuts.Load()
+	for {
+		seen := l.revision()
+		if now := f.cuts.Load(); now != cuts { // after a truncation lo may be inside a batch
+			lo, first, cuts = 0, s.base, now
+		}
+		size := s.size.Load()
+		top, err := l.topOf(s)
 		if err != nil {
 			return err
 		}
@@ -44,23 +49,17 @@ func (l *Log) scrubSegment(s *segment, pay func(int) error) error {
 		if bad == nil {
 			return nil
 		}
-		s.mu.Lock()
-		known := s.trust.at(reached)
-		s.mu.Unlock()
-		if known == nil {
-			if err := l.damagedAt(s, f, size, top, truncations, reached, offset, bad); !errors.Is(err, errReadAgain) {
+		if s.trust.around(reached) == nil {
+			if err := l.damagedAt(s, f, seen, size, top, reached, offset, bad); !errors.Is(err, errReadAgain) {
 				return err
 			}
-			s.mu.Lock()
-			known = s.trust.at(reached)
-			s.mu.Unlock()
-			if known == nil {
-				return nil // truncated meanwhile: the next pass reads it
-			}
 		}
-		lo, first = known.End, known.EndOffset
+		if known := s.trust.around(reached); known != nil {
+			lo, first = known.End, known.EndOffset
+		} else if n.before >= 0 { // the log has changed, so the batch is read again, with the one before it
+			lo, first = n.before, n.beforeEnd
+		}
 	}
-	return nil
 }
 
 func (d *Dirs) noteDamaged(l *Log) {

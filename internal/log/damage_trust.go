@@ -86,10 +86,16 @@ func (s *segment) forgetChecked() {
 	s.trust.from.Store(s.size.Load())
 }
 
-// cut updates the ranges after the segment was truncated at a position. mu is held.
-func (t *verifiedRanges) cut(position int64) {
+// cut updates the ranges after the segment was truncated at a position, where the log now ends at an offset. mu is held.
+func (t *verifiedRanges) cut(position, offset int64) {
 	t.from.Store(min(t.from.Load(), position))
 	t.damaged = slices.DeleteFunc(t.damaged, func(d *Damage) bool { return d.Position >= position })
+	for i, d := range t.damaged { // the next records must not fall into a damaged range
+		shorter := *d
+		shorter.End = min(d.End, position)
+		shorter.EndOffset = min(d.EndOffset, offset)
+		t.damaged[i] = &shorter
+	}
 	t.publish()
 	t.spans = slices.DeleteFunc(t.spans, func(p span) bool { return p.from >= position })
 	for i := range t.spans {
@@ -118,6 +124,18 @@ func (t *verifiedRanges) at(position int64) *Damage {
 	for _, d := range t.damaged {
 		if d.Position == position {
 			return d
+		}
+	}
+	return nil
+}
+
+// around returns the damage that includes a position, or nil. It needs no lock.
+func (t *verifiedRanges) around(position int64) *Damage {
+	if list := t.published.Load(); list != nil {
+		for _, d := range *list {
+			if d.Position <= position && position < d.End {
+				return d
+			}
 		}
 	}
 	return nil

@@ -145,7 +145,7 @@ func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots 
 // not hide a marker. mu is not held.
 func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	size := s.size.Load()
-	top, _, err := l.topOf(s)
+	top, err := l.topOf(s)
 	if err != nil {
 		return err
 	}

@@ -209,6 +209,7 @@ func (d *Dirs) scrubLog(l *Log, pay func(int) error) error {
 		s.done.Add(int64(n))
 		return pay(n)
 	}
+	l.VerifyDamage()
 	list := *l.segments.Load()
 	first := 0
 	if l.Dir() == s.position.Log {

@@ -30,6 +30,7 @@ func (l *Log) ReadCommitted(offset, limit int64, maxBytes int, atLeastOne bool) 
 func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool) (Slice, []AbortedTxn, error) {
 	looks := 0
 	for {
+		seen := l.revision()
 		published := l.segments.Load()
 		list := *published
 		tail := list[len(list)-1].size.Load()
@@ -72,6 +73,8 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 			if err := l.gone(); err != nil {
 				return Slice{}, nil, err
 			}
+		case l.rewrittenSince(seen):
+			// The failure may come from a truncation or a repair during the read.
 		default:
 			return Slice{}, nil, l.writeFailed(err)
 		}
@@ -109,6 +112,7 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 
 // readSegment reads from one segment. below says that all of it lies below limit.
 func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes int, atLeastOne bool) (Slice, error) {
+	seen := l.revision()
 	s.mu.Lock()
 	err := s.load()
 	if err != nil && !record.IsBadBatch(err) { // without indexes the search begins at the start
@@ -169,7 +173,7 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	r.check.close()
 	w.Close()
 	if record.IsBadBatch(err) {
-		err = l.findDamage(s, f, hi, lo, first, hi)
+		err = l.findDamage(s, f, seen, hi, lo, first)
 	}
 	if err != nil || slice.n == 0 {
 		f.release()

@@ -55,7 +55,7 @@ func (c *readCheck) upTo(to int64) error {
 // begin starts the inspection. It starts where the search did, and not at the first unchecked batch: no checksum covers the
 // offset and the epoch of that batch, so they must be compared with those of the batches before it.
 func (c *readCheck) begin(trustedTo int64) error {
-	top, _, err := c.l.topOf(c.s)
+	top, err := c.l.topOf(c.s)
 	if err != nil {
 		return err
 	}

@@ -86,9 +86,10 @@ func (l *Log) latestIn(list []*segment) (timestampOffset, error) {
 	return notFound, nil
 }
 
-// search runs a search over the segments, and repeats it if retention deletes one of them meanwhile.
+// search runs a search over the segments, and repeats it if one of them is deleted, truncated or repaired meanwhile.
 func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (timestampOffset, error) {
 	for looks := 0; ; looks++ {
+		seen := l.revision()
 		found, err := do(l.totalsOf(l.segments.Load()))
 		switch {
 		case errors.Is(err, errReadAgain) && looks < maxReadAgain:
@@ -98,6 +99,7 @@ func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (ti
 			if err := l.gone(); err != nil {
 				return notFound, err
 			}
+		case l.rewrittenSince(seen):
 		default:
 			return notFound, l.writeFailed(err)
 		}
@@ -106,6 +108,7 @@ func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (ti
 
 // firstAtOrAfter returns the first record of a segment with an offset in [from, end) and a timestamp at or after ts.
 func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, error) {
+	seen := l.revision()
 	s.mu.Lock()
 	if err := s.load(); err != nil {
 		s.mu.Unlock()
@@ -127,7 +130,7 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 	w := record.NewScanner(f, lookChunk)
 	defer w.Close()
 	if entry.timestampMs >= 0 && !s.hasTimestamp(w, from0, size, entry) {
-		return notFound, l.findDamage(s, f, size, 0, s.base, size)
+		return notFound, l.findDamage(s, f, seen, size, 0, s.base)
 	}
 	for position < size {
 		s.mu.Lock()
@@ -141,7 +144,7 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 			b, _, err = w.Check(position, size)
 		}
 		if record.IsBadBatch(err) {
-			return notFound, l.findDamage(s, f, size, 0, s.base, size)
+			return notFound, l.findDamage(s, f, seen, size, 0, s.base)
 		}
 		if err != nil {
 			return notFound, corruptBatch(s, err)

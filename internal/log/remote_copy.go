@@ -47,7 +47,7 @@ func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 	timestampMs, err := l.ageTimestamp(s)
 	if isNotExist(err) {
 		// A file that retention has just renamed is no failure of the disk.
-		if _, _, gone := l.topOf(s); gone != nil {
+		if _, gone := l.topOf(s); gone != nil {
 			err = gone
 		}
 	}
@@ -68,8 +68,8 @@ func (l *Log) damageBehind(s *segment, cause error) error {
 		return err
 	}
 	defer f.release()
-	size := s.size.Load()
-	if err := l.findDamage(s, f, size, 0, s.base, size); !errors.Is(err, errReadAgain) {
+	seen := l.revision()
+	if err := l.findDamage(s, f, seen, s.size.Load(), 0, s.base); !errors.Is(err, errReadAgain) {
 		return err
 	}
 	if damaged := s.trust.published.Load(); damaged != nil {
@@ -92,8 +92,9 @@ func (l *Log) SizeFrom(from int64) (bytes int64, sealed int, sealedBytes int64) 
 // OpenSegment opens the sealed segment with a base offset for copying. Errors: ErrOffsetOutOfRange if there is no such segment, or
 // if it is not below the high watermark; ErrCorrupt; ErrDirOffline; ErrClosed.
 func (l *Log) OpenSegment(base int64) (*SegmentCopy, error) {
+	seen := l.revision()
 	c, err := l.openSegment(base)
-	if errors.Is(err, errGone) {
+	if errors.Is(err, errGone) || err != nil && l.rewrittenSince(seen) {
 		return nil, l.segmentGone(base)
 	}
 	return c, l.writeFailed(err)
@@ -120,7 +121,7 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	list := *l.segments.Load()
 	epochs := l.epochs.entries()
 	snapshots := slices.Clone(l.snapshots)
-	truncations := l.truncations
+	seen := l.revision()
 	l.mu.Unlock()
 
 	i := floor(list, base)
@@ -148,7 +149,7 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err := l.verifyTxns(context.Background(), list, i); err != nil {
 		return nil, err
 	}
-	records := &checkedRecords{l: l, s: s, sealed: sealed, epochs: epochs, truncations: truncations, next: base, maxTimestampMs: -1}
+	records := &checkedRecords{l: l, s: s, sealed: sealed, epochs: epochs, seen: seen, next: base, maxTimestampMs: -1}
 	if err := records.open(&c.Indexes); err != nil {
 		return nil, err
 	}
@@ -192,11 +193,11 @@ const checkAheadBytes = 256 << 10
 // checkedRecords reads a sealed segment, and checks its batches and their index entries before it yields them. The local copy is
 // deleted once the remote one exists, so damage must be found now, while another replica may still be intact.
 type checkedRecords struct {
-	l           *Log
-	s           *segment
-	sealed      SealedSegment
-	epochs      []epochEntry
-	truncations int // of the log when the segment was opened
+	l      *Log
+	s      *segment
+	sealed SealedSegment
+	epochs []epochEntry
+	seen   revision // of the log when the segment was opened
 
 	file     Slice // all of the segment
 	position int64 // the bytes below it were yielded
@@ -248,7 +249,7 @@ func (r *checkedRecords) Read(p []byte) (int, error) {
 	}
 	n, err := r.read(p)
 	// After a truncation the bytes may belong to other records, so a mismatch is not damage.
-	if _, truncations, gone := r.l.topOf(r.s); gone != nil || truncations != r.truncations {
+	if _, gone := r.l.topOf(r.s); gone != nil || r.l.rewrittenSince(r.seen) {
 		err = errGone
 	}
 	switch {
@@ -336,7 +337,7 @@ func (r *checkedRecords) compare(b record.Batch, position, end int64) error {
 
 // damaged notes the damage that begins at a position, and returns it.
 func (r *checkedRecords) damaged(position, offset int64, cause error) error {
-	err := r.l.damagedAt(r.s, r.file.file, r.sealed.Size, r.sealed.End, r.truncations, position, offset, cause)
+	err := r.l.damagedAt(r.s, r.file.file, r.seen, r.sealed.Size, r.sealed.End, position, offset, cause)
 	if !errors.Is(err, errReadAgain) {
 		return err
 	}

@@ -39,8 +39,9 @@ func (l *Log) Epochs() []EpochStart { return epochStarts(l.epochs.entries()) }
 // LocalAborted returns the aborted transactions that have records from from to below end, and whose markers are in local segments.
 func (l *Log) LocalAborted(from, end int64) ([]AbortedTxn, error) {
 	for {
+		seen := l.revision()
 		txns, err := l.abortedIn(*l.segments.Load(), from, end, true)
-		if !errors.Is(err, errGone) {
+		if err == nil || !errors.Is(err, errGone) && !l.rewrittenSince(seen) {
 			return txns, l.writeFailed(err)
 		}
 		if err := l.gone(); err != nil {

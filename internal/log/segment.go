@@ -353,7 +353,7 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 		return err
 	}
 	s.written, s.zeroedTo, s.flushed, s.recent = position, 0, false, nil
-	s.trust.cut(position)
+	s.trust.cut(position, offset)
 	s.idx.truncateTo(offset - s.base)
 	s.tidx.truncateTo(offset - s.base)
 	if err := s.txn.truncateTo(s.fs, s.path(txnIndexSuffix), s.base, offset); err != nil {

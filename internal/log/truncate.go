@@ -78,6 +78,7 @@ func (l *Log) truncationNotBegun(err error) error {
 
 // truncateSegments truncates the i-th segment at a position, and removes the segments after it. The log then ends at end.
 func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
+	defer l.damage.rewrites.Add(1)
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])

@@ -131,6 +131,7 @@ func (m *Manager) repairPartition(ctx context.Context, p *Partition, l *log.Log)
 		m.copyAgain(p, l)
 		return
 	}
+	l.VerifyDamage()
 	for _, d := range l.Damages() {
 		err := m.repairDamage(ctx, p, d, func(records []byte) (bool, error) { return l.Repair(d, records) })
 		if err != nil && m.o.Tier != nil && d.Offset < l.Copied() {
