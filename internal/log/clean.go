@@ -74,7 +74,7 @@ func (l *Log) dirtiness(cfg *Config, now time.Time) (d dirtiness, err error) {
 			d.cleanable += s.size.Load()
 		}
 	}
-	if d.to <= d.from {
+	if d.to <= d.from || l.hole.Load() != nil {
 		d.cleanable = 0
 	}
 	if lag := cfg.MaxCompactionLagMs; d.cleanable > 0 && lag > 0 && lag <= now.UnixMilli() {

@@ -88,6 +88,7 @@ func (l *Log) pending() bool {
 }
 
 func (l *Log) retireAll() {
+	l.discardPatch()
 	for _, s := range *l.segments.Load() {
 		s.retire()
 	}

@@ -29,6 +29,8 @@ type dirHistory struct {
 	atStop      map[string]segmentList  // by the names of the partitions' directories; nil after the start
 	identities  map[partitionKey]string // of the logs before they were loaded; nil after the start
 	run         runFile
+
+	epochsShowStart bool // see leaveEmptyList
 }
 
 // PreviousBrokerEpoch is the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all
@@ -87,6 +89,7 @@ func (d *Dirs) judgeLastRun(unclean bool) {
 		if dir.offline() == nil {
 			dir.run.begin(d.fs, dir.path, runRecord{dirs: dirs, since: since, logs: d.logIdentities(dir)})
 		}
+		d.leaveEmptyList(dir)
 		dir.lastRun, dir.atStop, dir.identities = nil, nil, nil
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A list of segments is a text file. A log directory has one from a clean stop to the next start, and the directory of a
-// partition has one while segments are missing. See recover_removed.go.
+// A list of segments is a text file. A log directory has one from a clean stop to the next start, and else an empty one. The
+// directory of a partition has one while segments are missing. See recover_removed.go.
 //
 //	epoch EPOCH             the broker epoch of the stop; -1 in the directory of a partition
 //	log NAME START BASE...  a partition's directory, its log start offset, and the base offsets of its segments

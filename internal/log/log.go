@@ -67,6 +67,7 @@ type Log struct {
 	retention  retentionState
 	damage     damageState
 	remote     remotePart
+	refill     refill
 
 	recompressor record.Recompressor
 }

@@ -82,7 +82,8 @@ type Options struct {
 	startCheckpointed bool // the checkpoint has a line for LogStartOffset, even if that is 0
 	foreign           bool // this program has never used the log directory
 
-	atStop segmentList // the segments at the last stop, if they are known
+	atStop          segmentList // the segments at the last stop, if they are known
+	epochsShowStart bool        // also after a crash, see recover_removed.go
 
 	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
 

@@ -2,6 +2,7 @@ package log
 
 import (
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 
@@ -13,7 +14,10 @@ import (
 //
 // Offsets cannot show the difference: a compacted log has gaps, also on a follower that has never compacted. So a clean stop lists
 // the segments, and the next start compares. The list counts only beside the marker of the same stop, so not if Apache Kafka or
-// an older version has run in between. After a crash there is no evidence.
+// an older version has run in between.
+//
+// After a crash the leader epochs show that the oldest segments are missing: they begin at the log start, and retention stores them before
+// it deletes a segment. Older versions do not, so this counts only beside an empty list, which a start leaves and which they remove.
 //
 // The log then keeps its own part of the list, until the segments are back or the replica has dealt with the loss.
 
@@ -31,16 +35,42 @@ func (l *Log) Hole() (Hole, bool) {
 
 // ForgetHole makes the log count as whole.
 func (l *Log) ForgetHole() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
+	l.structure.Lock()
+	defer l.structure.Unlock()
+	if err := l.gone(); err != nil {
 		return err
 	}
-	err := l.removeHoleFile()
-	if err == nil {
+	return l.missNothingBelow(math.MaxInt64)
+}
+
+// setMissing replaces the missing ranges in memory. structure is held, or the log is being opened.
+func (l *Log) setMissing(ranges []Hole) {
+	l.refill.ranges = ranges
+	if len(ranges) == 0 {
 		l.hole.Store(nil)
+		return
 	}
-	return l.writeFailed(err)
+	l.hole.Store(&Hole{ranges[0].From, ranges[len(ranges)-1].To})
+}
+
+// saveMissing stores the missing ranges for the next start. structure is held.
+func (l *Log) saveMissing(ranges []Hole) error {
+	if len(ranges) == 0 {
+		if err := l.epochs.save(); err != nil && retriable(err) == nil { // they would show the hole again after a crash
+			return err
+		}
+		return l.removeHoleFile()
+	}
+	had := segmentList{start: min(ranges[0].From, l.LocalStartOffset())}
+	for _, r := range ranges {
+		had.bases = append(had.bases, r.From)
+	}
+	return l.writeHoleFile(had)
+}
+
+func (l *Log) writeHoleFile(had segmentList) error {
+	lists := map[string]segmentList{PartitionDirName(l.o.Topic, l.o.Partition): had}
+	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, holeFile), encodeSegmentLists(-1, lists), true)
 }
 
 func (l *Log) removeHoleFile() error {
@@ -50,22 +80,21 @@ func (l *Log) removeHoleFile() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// holeIn returns what is missing from a log with these segments. Missing last segments are no hole: the log is only shorter.
-func (had segmentList) holeIn(list []*segment) (h Hole, found bool) {
+// missingIn returns the ranges that a log with these segments lacks. Missing last segments are no hole: the log is only shorter.
+func (had segmentList) missingIn(list []*segment) (ranges []Hole) {
 	if had.start < list[0].base {
-		h, found = Hole{had.start, list[0].base}, true
+		ranges = append(ranges, Hole{had.start, list[0].base})
 	}
 	for _, base := range had.bases {
 		i := floor(list, base)
 		if i < 0 || i == len(list)-1 || list[i].base == base || list[i+1].base <= had.start {
 			continue
 		}
-		if !found {
-			h.From, found = max(base, had.start), true
+		if n := len(ranges); n == 0 || ranges[n-1].To != list[i+1].base {
+			ranges = append(ranges, Hole{max(base, had.start), list[i+1].base})
 		}
-		h.To = list[i+1].base
 	}
-	return h, found
+	return ranges
 }
 
 // findHole compares the segments with those that the log has had. names are the files in its directory.
@@ -87,8 +116,11 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
 			l.restoreStart(earlier.start, list[0].base)
 		}
 	}
-	h, found := had.holeIn(list)
-	if !known || !found {
+	if known {
+		l.setMissing(had.missingIn(list))
+	}
+	h, found := l.Hole()
+	if !found {
 		if noted {
 			return l.removeHoleFile()
 		}
@@ -97,14 +129,13 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
 	l.slog.Warn("segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
 		"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
 		"dir", l.dir, "from", h.From, "to", h.To)
-	l.hole.Store(&h)
 	l.cut = true
 	// Only the missing ones: retention and compaction may remove others.
 	had.bases = slices.DeleteFunc(slices.Compact(slices.Clone(had.bases)), func(base int64) bool {
 		i := floor(list, base)
 		return base >= h.To || i >= 0 && list[i].base == base
 	})
-	err := vfs.ReplaceFile(l.fs, path, encodeSegmentLists(-1, map[string]segmentList{name: had}), true)
+	err := l.writeHoleFile(had)
 	if isNoSpace(err) { // only this process knows then
 		return nil
 	}
@@ -135,7 +166,7 @@ func (l *Log) segmentsAtStop(list []*segment) (segmentList, bool) {
 	// A clean stop of any version, and of Apache Kafka, stores epochs that begin at the log start. That says nothing about the local
 	// start of a log with tiered storage.
 	epochs := l.epochs.entries()
-	if !l.o.CleanShutdown || len(epochs) == 0 || l.remote.confirmed.Load() {
+	if !l.o.CleanShutdown && !l.o.epochsShowStart || len(epochs) == 0 || l.remote.confirmed.Load() {
 		return segmentList{}, false
 	}
 	return segmentList{start: max(epochs[0].start, l.o.LogStartOffset)}, true
@@ -174,8 +205,25 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	if err != nil {
 		return err
 	}
+	if len(b) == 0 {
+		dir.epochsShowStart = true
+		return nil
+	}
 	if dir.clean {
 		dir.atStop = decodeSegmentLists(b, dir.stopEpoch)
 	}
 	return removeFile(d.fs, path)
+}
+
+// leaveEmptyList tells the next start that the leader epochs of all logs show where they start. After an error that start only knows less.
+func (d *Dirs) leaveEmptyList(dir *logDir) {
+	if dir.epochsShowStart || dir.offline() != nil {
+		return
+	}
+	for _, p := range d.list(dir) {
+		if !dir.clean && p.l.StartOffset() > 0 && p.l.epochs.save() != nil {
+			return
+		}
+	}
+	_ = vfs.WriteFile(d.fs, filepath.Join(dir.path, segmentListFile), nil, false)
 }

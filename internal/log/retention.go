@@ -125,11 +125,9 @@ func (l *Log) DeleteOldSegments() (n int, err error) {
 	if len(old) == 0 || err != nil {
 		return 0, err
 	}
-	// If the epochs began below the first segment after a crash, the start would suspect a remote part.
-	if l.o.Tiered {
-		if err := l.epochs.save(); err != nil && retriable(err) == nil {
-			return 0, l.writeFailed(err)
-		}
+	// If the epochs began below the first segment after a crash, the start would suspect a remote part or removed segments.
+	if err := l.epochs.save(); err != nil && retriable(err) == nil {
+		return 0, l.writeFailed(err)
 	}
 	// Appends do not wait for these file operations. After a crash before their end, the next start finds the old segments
 	// again.
@@ -194,6 +192,9 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	list := *l.segments.Load()
 	hw, start, nowMs := l.highWatermark.Load(), l.start.Load(), l.now().UnixMilli()
+	if h, found := l.Hole(); found { // see hole_fill.go
+		hw = min(hw, h.From)
+	}
 	over := int64(-1)
 	if limits.bytes >= 0 {
 		over = l.Size() - limits.bytes

@@ -177,7 +177,7 @@ func (m *fetcher) appended(d *followedPartition, p *kmsg.FetchResponseTopicParti
 	m.forgetFailures(d)
 	d.leaderHW = p.HighWatermark
 	d.f.countFetched(len(p.RecordBatches))
-	if len(p.RecordBatches) > 0 || p.LogStartOffset > d.start {
+	if len(p.RecordBatches) > 0 || p.LogStartOffset > d.start || d.inHole {
 		m.locate(d, now)
 	}
 }

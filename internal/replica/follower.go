@@ -59,6 +59,7 @@ type position struct {
 	lastEpoch int32         // leader epoch of the last record
 	start     int64         // where the log starts
 	dir       metadata.UUID // the log directory that it lies in
+	inHole    bool          // offset is not the log's end, but its next missing record
 }
 
 // position returns the position of the log. A log without epochs, from before Kafka 0.11, cannot be compared with the leader's:
@@ -77,10 +78,10 @@ func (f *follower) position() (position, error) {
 	if f.log != l {
 		f.log, f.dir = l, f.p.manager.o.Dirs.DirOf(l)
 	}
-	if h, found := l.Hole(); found {
-		return f.positionAtHole(l, h), nil
+	if next, lastEpoch, found := l.NextMissing(); found {
+		return position{offset: next, lastEpoch: lastEpoch, start: min(next, l.StartOffset()), dir: f.dir, inHole: true}, nil
 	}
-	return position{l.EndOffset(), l.LatestEpoch(), l.StartOffset(), f.dir}, nil
+	return position{offset: l.EndOffset(), lastEpoch: l.LatestEpoch(), start: l.StartOffset(), dir: f.dir}, nil
 }
 
 // appendFetched appends the records that the leader sent for the follower's position, if any, and takes over the leader's high
@@ -92,10 +93,10 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 		return err
 	}
 	defer release()
-	if err := f.truncateAtHole(l); err != nil {
-		return err
-	}
 	records = wholeBatches(records)
+	if _, found := l.Hole(); found {
+		return f.fillHole(l, records, highWatermark, leaderStart)
+	}
 	if len(records) > 0 {
 		_, err := l.AppendFetched(records, f.epoch)
 		if errors.Is(err, log.ErrUnexpectedOffset) {
@@ -215,7 +216,7 @@ func (f *follower) truncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 		return false, err
 	}
 	defer release()
-	if h, found := l.Hole(); leaderEnd >= l.EndOffset() || found && leaderEnd >= h.From {
+	if next, _, found := l.NextMissing(); leaderEnd >= l.EndOffset() || found && leaderEnd >= next {
 		return false, nil
 	}
 	if err := f.truncateAtHole(l); err != nil {
@@ -233,7 +234,7 @@ func (f *follower) restartAtLeaderStart(leaderStart int64) error {
 		return err
 	}
 	defer release()
-	if err := f.skipHole(l, leaderStart); err != nil {
+	if err := l.SkipMissing(leaderStart); err != nil {
 		return err
 	}
 	if leaderStart <= l.EndOffset() {

@@ -1,28 +1,48 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 
 	"gregor/internal/log"
 )
 
-// A log has a hole if the operator has removed segments. As a follower it asks for the first missing record, so the leader does not
-// take it into the ISR. It gives up the records after the hole only when the leader has answered. The metadata is not enough: after
-// the stop of a cluster it may name a leader that never comes back, and the operator may have removed the same segments everywhere.
+// A log has a hole if the operator has removed segments. As a follower it asks for the missing records, so the leader does not take it
+// into the ISR before it has them all. The records after the hole stay where they are.
+//
+// Only if the leader's records do not fit in, those after the hole are set aside and fetched again. That takes an answer of the leader.
+// The metadata is not enough: after the stop of a cluster it may name a leader that never comes back, and the operator may have
+// removed the same segments everywhere.
 
-// positionAtHole returns the position that the log will have after truncateAtHole.
-func (f *follower) positionAtHole(l *log.Log, h log.Hole) position {
-	end := endAtHole(l, h)
-	return position{end, l.EpochForOffset(end - 1), min(end, l.StartOffset()), f.dir}
+// fillHole is appendFetched for a log with a hole.
+func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64) error {
+	err := l.FillHole(records, f.epoch)
+	if err == nil {
+		err = l.SkipMissing(leaderStart)
+	}
+	// A fetch at the high watermark would take the replica into the ISR with its hole.
+	if next, _, found := l.NextMissing(); err == nil && found && next >= highWatermark {
+		err = fmt.Errorf("%w: the leader has committed only the records below offset %d", log.ErrNoFit, highWatermark)
+	}
+	if !errors.Is(err, log.ErrNoFit) {
+		return err
+	}
+	f.p.manager.logger.Info("cannot copy only the removed segments; copying the later ones too", "topic", f.p.topic, "partition", f.p.index, "cause", err.Error())
+	return f.truncateAtHole(l)
 }
 
-// endAtHole returns where the log will end after truncateAtHole. Without its first local segment a log with a remote part ends at its
-// start. If it asked for the first missing record, it would append that after a gap, and take its remote records for local ones.
-func endAtHole(l *log.Log, h log.Hole) int64 {
-	if h.From < l.LocalStartOffset() {
-		return min(h.From, l.StartOffset())
+// leaveHoleToTier is called when the leader has the next missing record only in the remote tier. done is false if the log must be
+// replaced all the same.
+func (f *follower) leaveHoleToTier(at tierStart, state log.RemoteState) (done bool, err error) {
+	l, release, err := f.hold()
+	if err != nil {
+		return false, err
 	}
-	return h.From
+	defer release()
+	if !l.Config().Tiering.Enabled || state.LacksBelow > state.Start {
+		return false, nil
+	}
+	return l.LeaveMissingToTier(at.offset)
 }
 
 // truncateAtHole sets the records after a hole aside, if the log has one.
@@ -33,21 +53,6 @@ func (f *follower) truncateAtHole(l *log.Log) error {
 	}
 	reason := fmt.Sprintf("segments before these records were removed, so the replica was copied again from broker %d", f.leader)
 	if err := l.TruncateAndKeep(h.From, reason); err != nil {
-		return err
-	}
-	return l.ForgetHole()
-}
-
-// skipHole is called when the leader no longer has the first record of a hole. If it has none of them, nothing needs to be copied.
-func (f *follower) skipHole(l *log.Log, leaderStart int64) error {
-	h, found := l.Hole()
-	if !found || leaderStart <= endAtHole(l, h) {
-		return nil
-	}
-	if leaderStart < h.To {
-		return f.truncateAtHole(l)
-	}
-	if err := l.SetStartOffset(leaderStart); err != nil {
 		return err
 	}
 	return l.ForgetHole()

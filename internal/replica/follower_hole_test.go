@@ -38,8 +38,8 @@ func (w *world) wantHole(id int32, want bool) {
 	}
 }
 
-func TestFollowerWithAHoleIsCopiedAgain(t *testing.T) {
-	for _, removed := range [][]int64{{0}, {2}, {0, 4}} {
+func TestFollowerWithAHoleFetchesOnlyWhatIsMissing(t *testing.T) {
+	for _, removed := range [][]int64{{0}, {2}, {0, 4}, {0, 2, 4}} {
 		t.Run(fmt.Sprint(removed), func(t *testing.T) {
 			w, all := worldWithHole(t, []int32{1, 2}, removed...)
 			w.publish(elect("t", 2, 2))
@@ -48,16 +48,14 @@ func TestFollowerWithAHoleIsCopiedAgain(t *testing.T) {
 			w.same("t", all, 1, 2)
 			w.isr("t", 1, 2)
 			w.wantHole(1, false)
-			if aside := w.brokers[1].setAside(); len(aside) != 1 || aside[0].EndOffset != 8 {
-				t.Errorf("set aside: %+v, want the records after the hole", aside)
-			}
+			w.brokers[1].wantSetAside(0)
 		})
 	}
 }
 
 // Only what the leader still has is copied.
 func TestHoleThatTheLeaderHasDeleted(t *testing.T) {
-	for leaderStart, wantAside := range map[int64]int{4: 1, 6: 0} {
+	for _, leaderStart := range []int64{4, 6} {
 		w, all := worldWithHole(t, []int32{1, 2}, 2, 4)
 		w.publish(elect("t", 2, 2))
 		_, err := w.partition(2, "t").Log().DeleteRecordsBefore(leaderStart)
@@ -67,8 +65,25 @@ func TestHoleThatTheLeaderHasDeleted(t *testing.T) {
 		w.same("t", all[leaderStart:], 1, 2)
 		w.isr("t", 1, 2)
 		w.wantHole(1, false)
-		if aside := w.brokers[1].setAside(); len(aside) != wantAside {
-			t.Errorf("the leader starts at %d: set aside %+v, want %d directories", leaderStart, aside, wantAside)
+		w.brokers[1].wantSetAside(0)
+	}
+}
+
+func TestRecordsAfterAHoleAreSetAsideIfTheLeaderHasOthers(t *testing.T) {
+	for _, removed := range [][]int64{{0, 2}, {2, 4}} {
+		for batches := range 4 {
+			w, _ := worldWithHole(t, []int32{1, 2}, removed...)
+			w.must(w.partition(2, "t").Log().TruncateTo(2))
+			w.publish(elect("t", 2, 2))
+			for range batches {
+				w.produce(2, "t", AcksLeader, nil, "p", "q")
+			}
+			w.brokers[1].start()
+			w.settle()
+			w.same("t", w.brokers[2].values("t"), 1)
+			w.isr("t", 1, 2)
+			w.wantHole(1, false)
+			w.brokers[1].wantSetAside(1)
 		}
 	}
 }

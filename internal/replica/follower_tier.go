@@ -94,6 +94,9 @@ func (f *follower) continueAfter(ctx context.Context, at tierStart) error {
 	if err != nil {
 		return err
 	}
+	if done, err := f.leaveHoleToTier(at, state); done || err != nil {
+		return err
+	}
 	if err := f.replaceLog(state); err != nil {
 		return err
 	}

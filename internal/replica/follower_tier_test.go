@@ -239,7 +239,7 @@ func TestStoreThatHangsDelaysNoOtherPartitionAndNoStop(t *testing.T) {
 	}
 }
 
-func TestRecordsAfterAHoleAreSetAsideBeforeTheFollowerContinues(t *testing.T) {
+func TestHoleThatTheRemoteTierCoversIsNotFetched(t *testing.T) {
 	w := tieredWorld(t)
 	w.addBroker(2, "/d")
 	w.fillTo(1, 9)
@@ -251,11 +251,10 @@ func TestRecordsAfterAHoleAreSetAsideBeforeTheFollowerContinues(t *testing.T) {
 	b.start()
 	w.wantHole(2, true)
 	w.settle()
-	w.wantOffsets(2, 0, 6, 9)
+	w.wantOffsets(2, 0, 4, 9)
+	w.wantRecords(2, 0, 9)
 	w.wantHole(2, false)
-	if aside := b.setAside(); len(aside) != 1 {
-		t.Errorf("set aside: %+v, want the records after the hole", aside)
-	}
+	b.wantSetAside(0)
 }
 
 // Without its first local segment the log cannot end where that began, and it must not go on after a gap.

@@ -1,0 +1,158 @@
+package log
+
+import (
+	"fmt"
+	"slices"
+)
+
+// installPatch moves the segments of a complete patch into the log. structure is held.
+//
+// After a crash at any step the next start finds a hole from the same offset on, or a whole log. The list of missing segments names only
+// the first segment of the patch, and that one gets its name last. Each segment's indexes and leader epochs are on disk before it.
+func (l *Log) installPatch(missing Hole) error {
+	patch := l.refill.patch
+	if err := l.compareOpenTxns(patch, missing.To); err != nil {
+		return err
+	}
+	if err := patch.Close(); err != nil {
+		return err
+	}
+	if err := l.dropReplaced(missing.To); err != nil {
+		return err
+	}
+	segments := *patch.segments.Load()
+	ranges := slices.Clone(l.refill.ranges)
+	ranges[0].From = segments[0].base
+	if err := l.saveMissing(ranges); err != nil {
+		return l.writeFailed(err)
+	}
+	if err := l.prepareForPatch(patch, missing.From); err != nil {
+		return l.writeFailed(err)
+	}
+	for _, s := range slices.Backward(segments) {
+		if err := l.moveIn(s); err != nil {
+			return l.patchFailed(err)
+		}
+	}
+	l.publishPatch(patch, missing.From)
+	l.slog.Info("removed segments were copied from the leader", "from", missing.From, "to", missing.To)
+	if err := l.missNothingBelow(missing.To); err != nil {
+		return err
+	}
+	return l.writeFailed(l.trySaveRemoteNote())
+}
+
+// compareOpenTxns checks that the segments after a patch know of the transactions that are open at its end. They do not if a start has
+// rebuilt their indexes without the missing records, and then consumers would get aborted records.
+func (l *Log) compareOpenTxns(patch *Log, end int64) error {
+	entries, err := l.readSnapshot(end)
+	if retriable(err) != nil {
+		return l.writeFailed(err)
+	}
+	for _, txn := range patch.producers.ongoing {
+		isKnown := func(e snapshotEntry) bool {
+			return e.producerID == txn.producerID && e.txnFirstOffset >= 0 && e.txnFirstOffset <= txn.firstOffset
+		}
+		if !slices.ContainsFunc(entries, isKnown) {
+			return fmt.Errorf("%w: the later segments do not know of the transaction at offset %d", ErrNoFit, txn.firstOffset)
+		}
+	}
+	return nil
+}
+
+// dropReplaced adds the segments that follow the first missing range, and end at or below an offset, to that range. See rangeToFetch.
+func (l *Log) dropReplaced(end int64) error {
+	first := l.refill.ranges[0]
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	list := *l.segments.Load()
+	from, to := floor(list, first.To), floor(list, end)
+	if to <= from {
+		return nil
+	}
+	first.To = list[to].base
+	later := slices.DeleteFunc(slices.Clone(l.refill.ranges), func(r Hole) bool { return r.To <= first.To })
+	l.setMissing(slices.Insert(later, 0, first))
+	if from == 0 && !l.remote.possible.Load() {
+		l.moveStart(first.To)
+	}
+	l.setSegments(slices.Concat(list[:from], list[to:]))
+	err := l.removeSnapshots(func(at int64) bool { return first.From < at && at < first.To })
+	for i := from; i < to && err == nil; i++ { // in order, so that a power failure leaves one range
+		err = l.dropSegments(list[i : i+1])
+		if err == nil {
+			err = l.fs.SyncDir(l.dir)
+		}
+	}
+	return l.patchFailed(err)
+}
+
+// prepareForPatch stores the leader epochs of a patch, and that its records have not been compacted with the others.
+func (l *Log) prepareForPatch(patch *Log, from int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.compaction.upTo.Load() > from {
+		l.compaction.upTo.Store(from)
+	}
+	if err := l.o.Lowered(l); err != nil {
+		return err
+	}
+	merged := patch.epochs.entries()
+	for _, e := range l.epochs.entries() {
+		merged = withEpoch(merged, e.epoch, e.start)
+	}
+	return l.epochs.store(epochsFrom(merged, min(from, l.start.Load())))
+}
+
+// moveIn moves the files of a segment of the patch into the log's directory, durably.
+func (l *Log) moveIn(s *segment) error {
+	for _, suffix := range [...]string{indexSuffix, timeIndexSuffix, txnIndexSuffix, snapshotSuffix} {
+		if err := l.fs.Rename(s.path(suffix), segmentPath(l.dir, s.base, suffix)); err != nil && !isNotExist(err) {
+			return err
+		}
+	}
+	if err := l.fs.SyncDir(l.dir); err != nil {
+		return err
+	}
+	if err := l.fs.Rename(s.path(logSuffix), segmentPath(l.dir, s.base, logSuffix)); err != nil {
+		return err
+	}
+	if err := l.fs.SyncDir(l.dir); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(s.dir) // the removal of the patch must not find the file under its old name
+}
+
+// publishPatch lets readers see the segments that have moved in. They are verified before their first use, as after a start.
+func (l *Log) publishPatch(patch *Log, from int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var added []*segment
+	for _, moved := range *patch.segments.Load() {
+		s := newSegment(l.fs, l.o.files, l.dir, moved.base, l.Config())
+		s.written = moved.written
+		s.size.Store(moved.written)
+		s.trust.from.Store(moved.written)
+		s.flushed = true
+		added = append(added, s)
+		if slices.Contains(patch.snapshots, s.base) {
+			l.addSnapshot(s.base)
+		}
+	}
+	list := *l.segments.Load()
+	at := floor(list, from) + 1
+	l.setSegments(slices.Concat(list[:at], added, list[at:]))
+	if at == 0 {
+		l.start.Store(min(l.start.Load(), from))
+		l.publishTxns()
+	}
+}
+
+// patchFailed takes the log offline after an error, because its state in memory and on disk may differ.
+func (l *Log) patchFailed(err error) error {
+	if err == nil {
+		return nil
+	}
+	l.Fail(fmt.Errorf("replacing removed segments: %w", err))
+	return l.Err()
+}
