@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/internal/metadata"
 	"gregor/internal/peer"
 	"gregor/internal/server"
 
@@ -13,12 +14,14 @@ import (
 // ControlPlane contains what a broker whose metadata is in ZooKeeper needs to act as the active controller. Every such
 // broker may become it, and none has controller listeners. So BrokerRegistration, BrokerHeartbeat, AlterPartition,
 // Envelope and similar requests use the inter-broker listener, or the one of control.plane.listener.name. All fields
-// but Dial are required.
+// but Dial and Committed are required.
 type ControlPlane struct {
 	Listener   string // name of that listener
 	Controller LocalController
 	Leader     func() int32 // returns the active controller, -1 if there is none
 	Dial       peer.Dialer  // connects to brokers to check whether they are alive; nil: TCP
+	// Committed returns the controller's image, which may be ahead of the broker's; nil: that of the broker.
+	Committed func() *metadata.Image
 }
 
 // zooKeeperControl is the control plane of a broker whose metadata is in ZooKeeper.
@@ -29,7 +32,11 @@ type zooKeeperControl struct {
 }
 
 func newZooKeeperControl(b *Broker, o ControlPlane) *zooKeeperControl {
-	c := &zooKeeperControl{controlPlane: newControlPlane(b.node, o.Controller, o.Dial), listener: o.Listener, leader: o.Leader}
+	n := b.node
+	if o.Committed != nil {
+		n.image = o.Committed
+	}
+	c := &zooKeeperControl{controlPlane: newControlPlane(n, o.Controller, o.Dial), listener: o.Listener, leader: o.Leader}
 	c.enveloped = c.tableOf(append(c.node.apis(), c.node.quorumAPIs()...))
 	return c
 }

@@ -29,7 +29,7 @@ func TestSnapshotMidRun(t *testing.T) {
 			}
 		}
 		p := &publications{c: c}
-		if err := c.AddPublisher(t.Context(), p); err != nil {
+		if err := c.AddControllerPublisher(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 		p.topics = nil
@@ -78,7 +78,7 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		p := &publications{c: c}
-		if err := c.AddPublisher(t.Context(), p); err != nil {
+		if err := c.AddControllerPublisher(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 		j.depose()

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/timing"
 )
 
-// commitTimer measures the time from an append until it is committed and published, for one append at a time.
+// commitTimer measures the time from an append until it is committed and applied, for one append at a time.
 type commitTimer struct {
 	times  timing.Histogram
 	offset int64
@@ -20,8 +20,8 @@ func (t *commitTimer) begin(offset int64, epoch int32, now time.Time) {
 	}
 }
 
-func (t *commitTimer) end(published int64, epoch int32, now time.Time) {
-	if !t.began.IsZero() && t.epoch == epoch && published >= t.offset {
+func (t *commitTimer) end(committed int64, epoch int32, now time.Time) {
+	if !t.began.IsZero() && t.epoch == epoch && committed >= t.offset {
 		t.times.Add(now.Sub(t.began))
 		t.began = time.Time{}
 	}

@@ -69,7 +69,8 @@ type Controller struct {
 	active chan struct{} // closed when this node first becomes the active controller
 	leader atomic.Int32
 
-	requests sync.WaitGroup // requests that run in their own goroutines
+	publishing *publishing
+	requests   sync.WaitGroup // requests that run in their own goroutines
 
 	mu     sync.Mutex // guards queue, closed and failed; not held while the machine decides
 	queue  []event
@@ -84,8 +85,8 @@ type Controller struct {
 	epoch     int32
 	waiting   []pendingReply // replies that wait for their records, ordered by offset
 	postponed []postponed
-	published int64 // last offset that the publishers have
-	tickAfter int64 // the machine gets no tick until they have this offset
+	committed int64 // last offset that the loader has applied
+	tickAfter int64 // the machine gets no tick until the loader has this offset
 	commits   commitTimer
 }
 
@@ -121,11 +122,15 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 	if o.Bootstrap == nil {
 		o.Bootstrap = func() ([]metadata.Versioned, error) { return BootstrapRecords(), nil }
 	}
-	c := &Controller{o: o, clock: clock.New(o.Now, o.WallClock), wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), published: -1, tickAfter: -1}
+	c := &Controller{o: o, clock: clock.New(o.Now, o.WallClock), wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), committed: -1, tickAfter: -1}
 	c.leader.Store(-1)
 	c.loader = newLoader(o.ClusterID, o.Logger)
 	c.loader.stepped = o.Stepped
-	c.loader.onImage = func(image *metadata.Image) { c.enqueue(event{do: func() { c.notePublished(image) }}) }
+	c.publishing = newPublishing(o, c.Committed())
+	c.loader.onImage = func(delta *metadata.Delta, image *metadata.Image) {
+		c.publishing.enqueue(publication{delta: delta, image: image})
+		c.enqueue(event{do: func() { c.noteCommitted(image) }})
+	}
 	c.loader.onLead = func(epoch int32, next int64, image *metadata.Image, inTxn bool) {
 		c.enqueue(event{do: func() { c.lead(epoch, next, image, inTxn) }})
 	}
@@ -139,6 +144,7 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 	}
 	if !o.Stepped {
 		go c.loader.run()
+		go c.publishing.run()
 		go c.run()
 	}
 	o.Journal.Campaign() // a single voter leads at once; several that start together do not wait for the election timeout
@@ -167,7 +173,7 @@ func (c *Controller) whyEnded() error {
 }
 
 // Do sends a request to the active controller. done is called exactly once, in any goroutine, when the change is
-// committed and the publishers of this node have it. done must not block. If this node is not the active controller,
+// committed; see also AfterPublished. done must not block. If this node is not the active controller,
 // the answer is NOT_CONTROLLER. The caller must not change req until done was called.
 func (c *Controller) Do(ctx context.Context, from Caller, req kmsg.Request, done func(kmsg.Response)) {
 	if c.quorum(ctx, req, done) {
@@ -197,7 +203,7 @@ func (c *Controller) submit(e event) {
 	}
 }
 
-// Write appends the records that decide returns for the newest metadata, and waits until the publishers of this node have them. It
+// Write appends the records that decide returns for the newest metadata, and waits until they are committed. It
 // is for changes that no request can express. decide runs in the event loop, and must not block or keep the image. The records
 // must be valid. The error is journal.ErrNotLeader if this node is not the active controller, or no longer.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
@@ -241,13 +247,13 @@ func (c *Controller) Lost(broker int32, epoch int64) {
 // knowing yet.
 func (c *Controller) Active() bool { return c.leader.Load() == c.o.NodeID }
 
-// Image returns the newest image that all publishers have received.
-func (c *Controller) Image() *metadata.Image { return c.loader.image.Load() }
+// Committed returns the newest committed image that this node knows. Its broker may not have that image yet.
+func (c *Controller) Committed() *metadata.Image { return c.loader.image.Load() }
 
-// AddPublisher subscribes p to the metadata. Before AddPublisher returns, p gets one delta from the empty image to
-// the newest one; after that, every change. A publisher must not wait for a reply of Do.
-func (c *Controller) AddPublisher(ctx context.Context, p metadata.Publisher) error {
-	return c.loader.do(ctx, func() error { return c.loader.addPublisher(p) })
+// AddControllerPublisher is AddPublisher for a part that must be current while the broker hangs, such as the authorizer. p gets each
+// image before the controller does. So p must never wait for a disk or for another goroutine, and must not keep the delta.
+func (c *Controller) AddControllerPublisher(ctx context.Context, p metadata.Publisher) error {
+	return c.loader.do(ctx, func() error { return subscribe(&c.loader.publishers, p, c.Committed()) })
 }
 
 // Leader returns the id of the active controller, or -1 if there is none.
@@ -270,6 +276,7 @@ func (c *Controller) Close() error {
 	err := c.o.Journal.Close()
 	c.requests.Wait()
 	c.loader.close()
+	c.publishing.close()
 	return err
 }
 

@@ -11,8 +11,8 @@
 // leaves or joins the ISR, the replicas, and which replicas may lead. See docs/decisions/0008.
 //
 // The event loop (controller.go, loop.go) is one goroutine. It appends the records, and sends the reply when they are
-// committed and the parts of this node have them. So a client that has created a topic finds it on this broker. The
-// loader (loader.go) turns committed records into images for the parts of this process; saver.go writes snapshots.
+// committed. The loader (loader.go) turns committed records into images; saver.go writes snapshots. None of them waits for the
+// broker of this node, which gets the images in a goroutine of its own (publishing.go).
 //
 // The caller must give the controller a journal that is not started, must not block in callbacks, and must call
 // Close.

@@ -11,13 +11,13 @@ import (
 	"gregor/internal/metadata"
 )
 
-// loader turns committed batches into images and passes them to the publishers, in one goroutine. If it falls behind,
+// loader turns committed batches into images, in one goroutine that touches no disk. If it falls behind,
 // it applies all waiting batches in one step. It is the journal's handler. It passes changes of leadership to the
 // controller, but only after the images up to that point.
 type loader struct {
 	log       *slog.Logger
 	clusterID string
-	onImage   func(*metadata.Image) // called after the publishers
+	onImage   func(*metadata.Delta, *metadata.Image) // called after the publishers; it takes over the delta
 	onLead    func(epoch int32, nextOffset int64, image *metadata.Image, inTxn bool)
 	onFollow  func(epoch, leader int32)
 	onFail    func(error)
@@ -30,8 +30,8 @@ type loader struct {
 	wake   chan struct{} // has room for one signal
 	done   chan struct{}
 
-	image      atomic.Pointer[metadata.Image] // the newest one that all publishers have
-	publishers []metadata.Publisher           // used only by the loader's goroutine
+	image      atomic.Pointer[metadata.Image] // the newest committed one
+	publishers []metadata.Publisher           // see AddControllerPublisher; used only by the loader's goroutine
 	delta      *metadata.Delta                // changes since image; nil if there are none
 	inTxn      bool                           // between BeginTransaction and EndTransaction; nothing is published then (KIP-868)
 	ended      bool
@@ -222,13 +222,9 @@ func (l *loader) publish() {
 }
 
 func (l *loader) notify(delta *metadata.Delta, image *metadata.Image) {
-	if !delta.IsEmpty() {
-		for _, p := range l.publishers {
-			p.Publish(delta, image)
-		}
-	}
+	publishTo(l.publishers, delta, image)
 	l.image.Store(image)
-	l.onImage(image)
+	l.onImage(delta, image)
 }
 
 // replace continues from a snapshot: at the start, or if this node lacks a part of the log. Changes in the current
@@ -237,17 +233,5 @@ func (l *loader) replace(image *metadata.Image) error {
 	l.delta, l.inTxn = nil, false
 	delta := metadata.DeltaBetween(l.image.Load(), image)
 	l.notify(delta, delta.Image(image.Offset(), image.Epoch()))
-	return nil
-}
-
-// addPublisher passes the current image to a publisher, and all later ones.
-func (l *loader) addPublisher(p metadata.Publisher) error {
-	image := l.image.Load()
-	delta, err := image.DeltaFromEmpty()
-	if err != nil {
-		return err
-	}
-	p.Publish(delta, image)
-	l.publishers = append(l.publishers, p)
 	return nil
 }

@@ -86,8 +86,9 @@ const (
 // tick lets the machine handle timeouts, and returns the time until the next tick.
 func (c *Controller) tick() time.Duration {
 	c.retryPostponed()
+	c.renewSessions(c.waiting)
 	for c.machine != nil {
-		if c.published < c.tickAfter {
+		if c.committed < c.tickAfter {
 			return catchUpPause
 		}
 		d, nextMs := c.machine.tick(c.env())
@@ -154,7 +155,7 @@ func (c *Controller) decide(e event, d decision) {
 		c.upgradeQuorum(e, d.reply)
 		return
 	}
-	if offset := c.machine.hard.image.Offset(); offset > c.published {
+	if offset := c.machine.hard.image.Offset(); offset > c.committed {
 		c.waiting = append(c.waiting, pendingReply{offset, e, d.reply})
 	} else {
 		e.done(d.reply)
@@ -182,8 +183,8 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 // recordOverhead is an upper limit for what a batch adds to the value of a record.
 const recordOverhead = 32
 
-// notePublished is called when the publishers have an image.
-func (c *Controller) notePublished(image *metadata.Image) {
+// noteCommitted is called when the loader has made an image.
+func (c *Controller) noteCommitted(image *metadata.Image) {
 	if c.machine != nil {
 		c.machine.shareTopics(image)
 	}
@@ -192,15 +193,31 @@ func (c *Controller) notePublished(image *metadata.Image) {
 
 // releaseReplies sends the replies that wait for offsets up to this one.
 func (c *Controller) releaseReplies(offset int64) {
-	c.published = offset
+	c.committed = offset
 	c.commits.end(offset, c.epoch, c.o.Now())
 	n := 0
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
+		c.renewSessions(c.waiting[n : n+1])
 		c.waiting[n].done(c.waiting[n].reply)
 		c.waiting[n] = pendingReply{}
 		n++
 	}
 	c.waiting = c.waiting[n:]
+}
+
+// renewSessions renews the sessions of the brokers whose accepted heartbeats are among some unsent replies. A broker need not send
+// the next heartbeat before it has the answer, so the time that a commit takes says nothing about that broker. A broker that has
+// died sends no further heartbeat, so it is fenced at most one commit later than otherwise.
+func (c *Controller) renewSessions(replies []pendingReply) {
+	for _, w := range replies {
+		resp, ok := w.reply.(*kmsg.BrokerHeartbeatResponse)
+		if !ok || resp.ErrorCode != 0 {
+			continue
+		}
+		if s := c.machine.soft.sessions[w.req.(*kmsg.BrokerHeartbeatRequest).BrokerID]; s != nil {
+			s.renewedMs = c.clock.MonotonicMs()
+		}
+	}
 }
 
 // lead creates the machine when this node becomes the active controller. The image has everything before nextOffset,
@@ -232,7 +249,7 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 	c.decide(event{}, decision{records: records})
 	if c.machine != nil {
 		c.waiting = append(c.waiting, pendingReply{offset: c.machine.hard.image.Offset(), event: event{done: func(kmsg.Response) { c.becameActive() }}})
-		c.releaseReplies(c.published)
+		c.releaseReplies(c.committed)
 	}
 }
 
@@ -247,7 +264,7 @@ func (c *Controller) becameActive() {
 		close(c.active)
 	}
 	if c.o.OnActive != nil {
-		c.o.OnActive(c.Image())
+		c.o.OnActive(c.Committed())
 	}
 }
 

@@ -159,7 +159,7 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 	// the length of the pause.
 	if gap := e.nowMs - m.soft.lastTickMs; gap > 2*period {
 		for _, it := range m.soft.sessions {
-			it.renewedMs += gap
+			it.renewedMs = min(it.renewedMs+gap, e.nowMs)
 		}
 	}
 	m.soft.lastTickMs = e.nowMs

@@ -181,14 +181,14 @@ func (p *publications) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.images = append(p.images, image)
 }
 
-// A reply is sent when its records are committed and the publishers have them, and not before. The same applies to a
+// A reply is sent when its records are committed and the controller's publishers have them, and not before. The same applies to a
 // reply that only depends on them.
 func TestReplyWaitsForCommit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
 		registerOne(t, c)
 		p := &publications{c: c}
-		if err := c.AddPublisher(t.Context(), p); err != nil {
+		if err := c.AddControllerPublisher(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 		j.hold()

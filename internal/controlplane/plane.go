@@ -147,7 +147,7 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 		return nil
 	}
 	p.authorizer = acl.New(v.SuperUsers(), v.Bool("allow.everyone.if.no.acl.found"))
-	return p.controller.AddPublisher(ctx, p.authorizer)
+	return p.controller.AddControllerPublisher(ctx, p.authorizer)
 }
 
 // openForwarder opens the way to the active controller. o says where it is.
@@ -155,6 +155,7 @@ func (p *parts) openForwarder(o forward.Options) {
 	o.NodeID = p.o.Member.ID().NodeID
 	o.Leader = func() int32 { return p.journal.Status().Leader }
 	o.Applied = func() int64 { return p.controller.Image().Offset() }
+	o.AfterPublished = p.controller.AfterPublished
 	o.Dial = p.o.Listeners.DialControllers
 	o.Logger = p.o.Logs.Part("forward")
 	p.forwarder = forward.New(o)
@@ -164,7 +165,7 @@ func (p *parts) openForwarder(o forward.Options) {
 func (p *parts) probeBrokersWith(prober brokerProber) {
 	p.prober.Store(&prober)
 	if p.controller.Active() {
-		prober.ProbeBrokers(p.controller.Image())
+		prober.ProbeBrokers(p.controller.Committed())
 	}
 }
 
@@ -188,7 +189,9 @@ func (p *parts) helloAPI() broker.PrivateAPI {
 }
 
 // askNodes collects the problems of this node and of others, for gregor doctor.
-func (p *parts) askNodes(done func([]health.Node)) { p.o.Member.AskNodes(p.controller.Image(), done) }
+func (p *parts) askNodes(done func([]health.Node)) {
+	p.o.Member.AskNodes(p.controller.Committed(), done)
+}
 
 // resign hands the leadership of the metadata log to another node, so that the cluster need not wait for an election.
 func (p *parts) resign(ctx context.Context) {

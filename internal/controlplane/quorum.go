@@ -42,7 +42,7 @@ func (q *quorum) Open(ctx context.Context) error {
 		}
 	}
 	if q.server != nil {
-		if err := q.addPublishers(ctx, broker.QuotaPublisher{Server: q.server}); err != nil {
+		if err := q.controller.AddControllerPublisher(ctx, broker.QuotaPublisher{Server: q.server}); err != nil {
 			return err
 		}
 	}
@@ -152,7 +152,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		NodeID:     q.o.Member.ID().NodeID,
 		ClusterID:  q.o.Member.ID().ClusterID,
 		Config:     q.o.Live,
-		Image:      q.controller.Image,
+		Image:      q.controller.Committed,
 		Controller: q.controller,
 		Quorum:     member,
 		Logins:     q.o.Listeners.Logins,

@@ -96,14 +96,14 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	z.mirror.RunOrders(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return forward.Ask[kmsg.Response](ctx, z.controller, req)
 	})
-	return z.addPublishers(ctx, z.mirror)
+	return z.controller.AddControllerPublisher(ctx, z.mirror)
 }
 
 // LogsOpened lets the broker take part in elections, and keep a copy of the metadata.
 func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *log.Dirs) error {
 	z.directory = lockedDirectory(dirs)
 	z.engine.Activate(z.directory)
-	return z.addPublishers(ctx, z.o.Member.KeepMetadataCopy())
+	return z.controller.AddControllerPublisher(ctx, z.o.Member.KeepMetadataCopy())
 }
 
 // BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual ones without
@@ -133,6 +133,7 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 	o.Private = append(o.Private, z.helloAPI())
 	o.ControlPlane = &broker.ControlPlane{
 		Listener: z.o.Listeners.Configured.ControlPlane, Controller: z.zkController(), Leader: z.controller.Leader, Dial: z.o.Dial,
+		Committed: z.controller.Committed,
 	}
 	o.AskNodes = z.askNodes
 	z.broker = broker.New(o)
@@ -152,6 +153,7 @@ func (z *zooKeeper) BrokerReady(ctx context.Context) {
 	z.broker.PrepareProducerIDs(context.WithoutCancel(ctx))
 	z.mirror.ProtectZnodes(ctx)
 	z.mirror.AwaitConfigChanges(ctx)
+	_ = z.controller.AwaitPublished(ctx) // like the waits before, it ends early only if the start is given up
 }
 
 // BrokerStopping has the next controller elected while this one can still be reached.
@@ -164,7 +166,7 @@ func (z *zooKeeper) BrokerStopping(ctx context.Context) {
 // hasSuccessor reports whether another broker is running that can lead the metadata log next. If all brokers stop at
 // the same time there is none, and nothing to wait for.
 func (z *zooKeeper) hasSuccessor() bool {
-	for b := range z.controller.Image().Brokers() {
+	for b := range z.controller.Committed().Brokers() {
 		if b.ID != z.o.Member.ID().NodeID && !b.Fenced && !b.ShuttingDown {
 			return true
 		}

@@ -18,6 +18,7 @@
 //  2. The controller's state machine decides, and its event loop appends the records to the journal as one batch.
 //  3. The journal commits the batch, and every node gets it. A node that does not vote fetches it from the active controller.
 //  4. Each node makes a new immutable image, and tells its parts in order: configuration, replicas, coordinators.
-//  5. Then the client is answered, so it finds its topic on the broker that it asked.
+//  5. Then the client is answered, so it finds its topic on the broker that it asked. That wait is limited, and holds up no other
+//     request. The answers to a broker's own requests, such as heartbeats, do not wait.
 //  6. Before it ends, the tool waits up to 5 s until every broker has that image (cli/client/changes.go).
 package forward

@@ -40,6 +40,8 @@ type Options struct {
 	// Applied returns up to which offset this node has applied the metadata log. After a change, the client gets its
 	// answer when this broker has the change, or a little later. nil: the client gets its answer at once.
 	Applied func() int64
+	// AfterPublished does the same for the answers of Local, see [controller.Controller.AfterPublished]. It may be nil.
+	AfterPublished func(limit time.Duration, then func())
 	// ProcessEnded is called when nothing listens at the address of the active controller any more: its process has
 	// ended or has not started yet. It is for a metadata log whose members do not talk to each other. After a
 	// connection to the controller breaks, this is checked at once, even if no request waits. ProcessEnded must not
@@ -115,9 +117,8 @@ func (f *Forwarder) Do(ctx context.Context, from controller.Caller, req kmsg.Req
 	f.mu.Unlock()
 	if local {
 		f.ask(c)
-		return
 	}
-	f.signal()
+	f.signal() // a local call has a deadline too
 }
 
 // Close answers all waiting requests with NOT_CONTROLLER and waits for the goroutines.
@@ -156,7 +157,12 @@ func (f *Forwarder) ask(c *call) {
 			f.retry(c)
 			return
 		}
-		f.finish(c, resp)
+		if own(c.req) || f.o.AfterPublished == nil {
+			f.finish(c, resp)
+			return
+		}
+		// The change is made, so the client must get this answer, and not a timeout.
+		f.o.AfterPublished(time.Until(c.deadline)/2, func() { f.finish(c, resp) })
 	})
 }
 

@@ -340,21 +340,16 @@ func (g *Registration) heartbeats() {
 
 // waitForNext waits until the next heartbeat is due. It returns false if ctx ended first.
 func (g *Registration) waitForNext(ctx context.Context) bool {
-	t := time.NewTimer(g.live.Load().Millis("broker.heartbeat.interval.ms"))
-	defer t.Stop()
+	due, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
+	defer cancel()
 	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
+	case <-due.Done():
 	case <-g.soon:
 	}
-	for g.image().Offset() < g.awaited.Load() { // the publishers are still working
-		if !clock.Sleep(ctx, time.Millisecond) {
-			return false
-		}
+	for due.Err() == nil && g.image().Offset() < g.awaited.Load() { // the publishers are still working
+		clock.Sleep(due, time.Millisecond)
 	}
-	return true
+	return ctx.Err() == nil
 }
 
 // signal leaves a signal in a channel that has room for one.

@@ -158,10 +158,13 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.plane.Open(ctx); err != nil {
 		return err
 	}
-	if err := n.member.AwaitMetadata(ctx, n.Image); err != nil {
+	if err := n.member.AwaitMetadata(ctx, n.plane.Controller().Committed); err != nil {
 		return err
 	}
-	if err := n.plane.Controller().AddPublisher(ctx, n.member.RememberTopics()); err != nil {
+	if err := n.plane.Controller().AwaitPublished(ctx); err != nil { // the settings of that metadata are in force
+		return err
+	}
+	if err := n.plane.Controller().AddControllerPublisher(ctx, n.member.RememberTopics()); err != nil {
 		return err
 	}
 	if n.live.Load().Roles().Broker {
@@ -219,6 +222,9 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID())
 	}
 	if err := n.broker.registration.Start(ctx, report); err != nil {
+		return err
+	}
+	if err := n.plane.Controller().AwaitPublished(ctx); err != nil { // the first client of an only node finds it unfenced
 		return err
 	}
 	n.openAuditTopic()

@@ -1,0 +1,49 @@
+package metadata
+
+import (
+	"maps"
+	"sync"
+)
+
+// Extend adds the changes of the next delta to a finished one, as if the records of both had been applied to it. The cost is that of
+// the later delta. Nobody else may use d meanwhile. Extend changes nothing and returns false if one of the two comes from a snapshot,
+// because a snapshot says less about what it removes than a record does.
+func (d *Delta) Extend(later *Delta) bool {
+	if d.snapshot || later.snapshot || d.allTopicsNew || later.allTopicsNew {
+		return false
+	}
+	for id, change := range later.topics {
+		d.extendTopic(id, change)
+	}
+	for id, change := range later.brokers {
+		d.brokers[id] = &BrokerDelta{Old: d.base.Broker(id), New: change.New}
+	}
+	maps.Copy(d.configs, later.configs)
+	maps.Copy(d.features, later.features)
+	maps.Copy(d.acls, later.acls)
+	d.deletions = d.deletions || later.deletions
+	d.quotas = d.quotas || later.quotas
+	d.scram = d.scram || later.scram
+	d.tokens = d.tokens || later.tokens
+	d.next = later.next
+	d.sortedTopics = sync.OnceValue(d.sortTopics)
+	return true
+}
+
+func (d *Delta) extendTopic(id UUID, later *TopicDelta) {
+	earlier := d.topics[id]
+	switch {
+	case earlier == nil || later.Created():
+		d.topics[id] = later
+	case earlier.Created() && later.Deleted():
+		delete(d.topics, id)
+	default:
+		both := &TopicDelta{Old: earlier.Old, New: later.New, replaced: earlier.replaced}
+		for _, partition := range later.replaced {
+			if earlier.OldPartition(partition) == later.OldPartition(partition) {
+				both.replaced = append(both.replaced, partition)
+			}
+		}
+		d.topics[id] = both
+	}
+}
