@@ -57,6 +57,9 @@ type servedFetch struct {
 // Listener implements [fetch.Request].
 func (f *servedFetch) Listener() string { return f.Conn.Listener() }
 
+// Connection implements [fetch.Request].
+func (f *servedFetch) Connection() uint64 { return f.Conn.Number() }
+
 // Resume implements [fetch.Request].
 func (f *servedFetch) Resume(t fetch.Task) bool { return f.b.server.Do(t) }
 

@@ -104,6 +104,7 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 			if i+1 < len(list) {
 				slice.bound = min(slice.bound, list[i+1].base)
 			}
+			slice.old = below
 			return slice, err
 		}
 	}
@@ -332,7 +333,7 @@ func (r *rangeSearch) readAheadTo(pos int64) error {
 	return nil
 }
 
-// BytesFrom estimates the bytes between two offsets without reading a file, for the min.bytes of a waiting fetch. It is at
+// BytesFrom estimates the bytes between two offsets without reading a file, over any number of segments. It is at
 // least 1 if there are records.
 func (l *Log) BytesFrom(offset, limit int64) int64 {
 	limit = min(limit, l.end.Load())
@@ -366,6 +367,9 @@ func (s *segment) bytesBetween(offset, limit, next int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	position := func(offset int64) int64 {
+		if exact, ok := s.recent.positionOf(offset - s.base); ok {
+			return exact
+		}
 		if s.loaded {
 			return s.idx.lookup(offset - s.base)
 		}

@@ -16,6 +16,7 @@ type Slice struct {
 	start    int64
 	bound    int64 // all offsets of the slice are lower
 	full     bool  // there is data, but maxBytes allows none of it
+	old      bool  // see InOldSegment
 }
 
 // Len is the number of bytes.
@@ -23,6 +24,9 @@ func (s Slice) Len() int { return s.n }
 
 // StartOffset is the base offset of the first batch, which may lie below the offset that was asked for.
 func (s Slice) StartOffset() int64 { return s.start }
+
+// InOldSegment reports whether the slice has records of a segment that lies wholly below the limit. A later read would not be larger.
+func (s Slice) InOldSegment() bool { return s.old && s.n > 0 }
 
 // Close releases the file. It must be called once for a slice that is not empty; Bytes and WriteTo fail after it.
 func (s *Slice) Close() {

@@ -1,6 +1,10 @@
 package log
 
-import "gregor/internal/record"
+import (
+	"math"
+
+	"gregor/internal/record"
+)
 
 // recent holds the positions of the last appended batches of a segment, so that consumers and followers at the log's end need
 // not search the file. It is nil in a segment without appends since it was opened.
@@ -57,4 +61,13 @@ func (r *recent) before(stop, limit int64) (place, bool) {
 		}
 	}
 	return place{}, false
+}
+
+// positionOf returns where the batches below a relative offset end.
+func (r *recent) positionOf(offset int64) (int64, bool) {
+	if p, ok := r.before(math.MaxInt64, offset); ok {
+		return p.end(), true
+	}
+	p, ok := r.at(offset, math.MaxInt64)
+	return int64(p.position), ok
 }

@@ -35,6 +35,7 @@ type ReplicaRead struct {
 	BrokerEpoch    int64         // -1: unknown (Fetch before version 15)
 	LogStartOffset int64         // where the follower's log starts; -1: unknown
 	Dir            metadata.UUID // the log directory of the follower's log; zero: unknown
+	Connection     uint64        // of the request; connections that were opened later have higher numbers
 	Again          bool          // the position is known: this read ends a long poll
 }
 
@@ -173,6 +174,18 @@ func (p *Partition) Available(o *ReadOptions) int64 {
 		return math.MaxInt32
 	}
 	return l.BytesFrom(o.Offset, limit)
+}
+
+// Measure is [log.Gauge.Measure] for a Read. A follower that is throttled can read nothing.
+func (p *Partition) Measure(g *log.Gauge, o *ReadOptions, mayBlock bool) (bytes int64, ok bool) {
+	if ld := p.role.Load().leader; o.Replica != nil && ld != nil && ld.throttlesRead(o.Replica.ID) {
+		return 0, true
+	}
+	l, limit := p.readable(o)
+	if l == nil {
+		return 0, true
+	}
+	return g.Measure(l, o.Offset, limit, mayBlock)
 }
 
 // IsReadable reports whether a Read would return records. It is cheaper than Available.

@@ -28,6 +28,7 @@ type remoteReplica struct {
 	startOffset int64         // -1 until it is known
 	brokerEpoch int64         // of the process that fetches; noBrokerEpoch until it has fetched
 	dir         metadata.UUID // log directory of the follower's log; zero if unknown
+	connection  uint64        // the latest one on which it has sent a position
 	lost        bool          // the metadata says that the copy is lost
 
 	lastFetch    time.Time // when it fetched last
@@ -110,6 +111,14 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 	return err
 }
 
+// ErrOldConnection refuses a fetch that would raise a follower's position, although the follower has sent a position on a later
+// connection. Such a fetch is usually late, and the follower may have truncated its log since. A correction afterwards would not
+// do: the high watermark rises at once, over records that the follower lacks.
+//
+// The caller closes the connection. If the follower still uses it, because the partition has moved to another of its fetchers, it
+// then opens a new one, whose positions count.
+var ErrOldConnection = fmt.Errorf("%w: the follower fetches on a newer connection", ErrNotLeader)
+
 // fetched updates the position of a follower, which has all records below offset. It raises the high watermark, answers
 // requests and extends the ISR before it returns.
 func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (movedBack bool, err error) {
@@ -124,6 +133,11 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 		ld.mu.Unlock()
 		return false, err
 	}
+	if f.Connection < r.connection && offset > r.endOffset {
+		ld.mu.Unlock()
+		return false, ld.p.errorf(ErrOldConnection)
+	}
+	r.connection = max(r.connection, f.Connection)
 	movedBack = offset < r.endOffset
 	wasBehind := r.endOffset < ld.log.HighWatermark()
 	r.fetched(offset, end, now)

@@ -26,6 +26,7 @@ type Conn struct {
 	State any
 
 	server    *Server
+	number    uint64
 	net       net.Conn
 	received  []byte // see wire.EarlyConn
 	host      string // client address in Kafka's form: "/127.0.0.1"
@@ -72,6 +73,9 @@ type Conn struct {
 
 // ClientHost returns the client's address as Kafka writes it: a slash and the host.
 func (c *Conn) ClientHost() string { return c.host }
+
+// Number is higher for a connection that was accepted later.
+func (c *Conn) Number() uint64 { return c.number }
 
 // Listener returns the name of the listener that accepted the connection.
 func (c *Conn) Listener() string { return c.listener }

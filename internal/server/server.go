@@ -59,6 +59,7 @@ type Server struct {
 	copies      copyBuffers
 	shapes      *wire.Shapes
 	limits      atomic.Pointer[limits]
+	lastNumber  atomic.Uint64 // of a connection
 	budget      *budget
 	loginBudget loginBudget
 	poller      poller
@@ -214,6 +215,7 @@ func (s *Server) accept(name string, nc net.Conn) {
 		}
 	}
 	c := &Conn{server: s, net: nc, received: received, host: clientHost(nc.RemoteAddr()), listener: name, principal: Anonymous}
+	c.number = s.lastNumber.Add(1)
 	if s.newState != nil {
 		c.State = s.newState()
 	}

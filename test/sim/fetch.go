@@ -104,6 +104,10 @@ func (r *fetchRequest) Release()                            {}
 func (r *fetchRequest) AllowBlocking()                      {}
 func (r *fetchRequest) OnEnd(closed, _ func())              { r.onClose = closed }
 
+// Connection is the same for all requests, so the leader takes even the positions that come late.
+func (r *fetchRequest) Connection() uint64     { return 0 }
+func (r *fetchRequest) DropConn(reason string) { r.fail(reason) }
+
 func (r *fetchRequest) Resume(t fetch.Task) bool {
 	r.task = t
 	r.s.resumed = append(r.s.resumed, r)

@@ -39,7 +39,8 @@ type Call struct {
 
 	session        *session // nil: the request has no session, or creates one
 	createsSession bool
-	requestNo      int // the number of the request in its session
+	superseded     bool // see [replica.ErrOldConnection]
+	requestNo      int  // the number of the request in its session
 	parts          []part
 	skipped        int          // partitions of the session that are not in parts
 	pooled         *partsMemory // of parts; may be nil
@@ -115,6 +116,7 @@ func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 	c.minBytes = min(int64(body.MinBytes), int64(c.maxBytes))
 	c.maxWait = time.Duration(max(body.MaxWaitMillis, 0)) * time.Millisecond
 	if c.follower != nil {
+		c.follower.Connection = r.Connection()
 		c.idleWait = replica.IdleWait(body)
 	}
 	if c.follower == nil && c.version >= versionFromFollowers {

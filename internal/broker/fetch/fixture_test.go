@@ -140,10 +140,11 @@ func (f *fixture) sendOn(r *testRequest, body *kmsg.FetchRequest) *testRequest {
 
 // testRequest is a request of a sender who may do everything, unless it is denied. To end it twice is a panic.
 type testRequest struct {
-	t         *testing.T
-	sent      time.Time
-	overQuota bool
-	denied    bool
+	t          *testing.T
+	sent       time.Time
+	connection uint64
+	overQuota  bool
+	denied     bool
 	// beforeWait is called between a read and its long poll.
 	beforeWait func()
 	// onRegister is called when a long poll has registered closed and draining.
@@ -159,6 +160,8 @@ type testRequest struct {
 }
 
 func (r *testRequest) Listener() string                    { return "PLAINTEXT" }
+func (r *testRequest) Connection() uint64                  { return r.connection }
+func (r *testRequest) DropConn(string)                     { r.end("disconnected") }
 func (r *testRequest) MayReplicate() bool                  { return true }
 func (r *testRequest) MayRead(bool, string, [16]byte) bool { return !r.denied }
 func (r *testRequest) Access() Access                      { return Access{ACLs: r.denied} }

@@ -1,5 +1,7 @@
 package fetch
 
+import "gregor/internal/wire"
+
 // followerPartition is the additional state of a partition in a follower's session.
 type followerPartition struct {
 	newPosition bool // the leader does not know the follower's latest position yet
@@ -14,7 +16,7 @@ func (s *session) isFollower() bool { return s.followerID != noFollower }
 // A request on a connection that the follower has given up may arrive after those of its next connection, and replace a newer position
 // with an old one. The follower sends no position for a partition in which it gets no records, so the leader would keep the old one: the
 // follower would leave the ISR, and with too few replicas in sync no record would ever come. Kafka reports all positions of a session
-// with each request. Here it is enough to do so when one was lowered.
+// with each request. Here it is enough to do so when one was lowered. A late request raises none: see replica.ErrOldConnection.
 func (c *Call) reportAgainElsewhere(keys []partitionKey) {
 	for _, s := range c.service.sessions.ofFollower(c.follower.ID) {
 		if s == c.session {
@@ -33,4 +35,14 @@ func (c *Call) reportAgainElsewhere(keys []partitionKey) {
 			parked.end(woken)
 		}
 	}
+}
+
+// dropSuperseded ends a request, with its session and its connection, because the follower has gone on to a newer connection.
+func (c *Call) dropSuperseded(answers []wire.FetchPartition) {
+	closeRecords(answers)
+	c.releaseParts()
+	if c.session != nil {
+		c.service.sessions.drop(c.session.id)
+	}
+	c.request.DropConn("the follower fetches on a newer connection")
 }

@@ -84,3 +84,37 @@ func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
 		}
 	})
 }
+
+// The follower has had two records, has removed one, and has said so on a new connection.
+func TestLateRequestDoesNotRaiseAPosition(t *testing.T) {
+	for _, late := range []string{"in the old session", "that names no partition", "for a new session", "without a session"} {
+		kit.Bubble(t, func(t *testing.T) {
+			const otherFollower = 3
+			f := newFixture(t, 1, []int32{1, testFollower, otherFollower}, replica.Options{})
+			f.produce(0)
+			f.produce(0)
+			old := f.send(followerBody(0, initialEpoch, 0, 2)).session
+			f.sendOn(&testRequest{connection: 1}, followerBody(0, initialEpoch, 0, 1))
+			other := followerBody(0, finalEpoch, 0, 2)
+			other.ReplicaState.ID = otherFollower
+			f.send(other)
+			body := followerBody(0, finalEpoch, 0, 2)
+			switch late {
+			case "in the old session":
+				body = followerBody(old, 1, 0, 2)
+			case "that names no partition":
+				body = followerBody(old, 1, 0)
+			case "for a new session":
+				body = followerBody(0, initialEpoch, 0, 2)
+			}
+			f.send(body).expect("disconnected", 0)
+			if got := f.replica(0).Log().HighWatermark(); got != 1 {
+				t.Errorf("after a late request %s the high watermark is %d, although the follower has one record", late, got)
+			}
+			f.sendOn(&testRequest{connection: 2}, followerBody(0, initialEpoch, 0, 2))
+			if got := f.replica(0).Log().HighWatermark(); got != 2 {
+				t.Errorf("after a request on the next connection the high watermark is %d, want 2", got)
+			}
+		})
+	}
+}

@@ -140,6 +140,7 @@ func (c *Call) add(key partitionKey, at position, inSession *sessionPartition) *
 		p.options.Replica = &replica.ReplicaRead{
 			ID:             c.follower.ID,
 			BrokerEpoch:    c.follower.BrokerEpoch,
+			Connection:     c.follower.Connection,
 			LogStartOffset: at.logStart,
 			Dir:            at.dir,
 		}

@@ -20,9 +20,9 @@ func roleOf(partition *replica.Partition) role {
 // watch is what a long poll knows about one of its partitions.
 type watch struct {
 	replica.Watch
-	counted    atomic.Int64 // its share of poll.available
-	role       role         // before the last read
-	awaitsTier bool         // the log has the records, but they cannot be read yet
+	tally      atomic.Pointer[tally] // nil until a poll for more than one byte finds records
+	role       role                  // before the last read
+	awaitsTier bool                  // the log has the records, but they cannot be read yet
 }
 
 // start has a partition report its changes, unless it does so already.
@@ -46,29 +46,18 @@ func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBy
 	if w.awaitsTier {
 		return false
 	}
-	available := p.estimate(partition, offset, maxBytes)
-	for { // of two wakes that race, the one that has seen more counts
-		counted := w.counted.Load()
-		if available <= counted {
-			return false
-		}
-		if w.counted.CompareAndSwap(counted, available) {
-			return p.available.Add(available-counted) >= p.minBytes
-		}
-	}
-}
-
-// estimate returns how many bytes a read would return. If one byte ends the poll, it returns 0 or 1, which is cheaper.
-func (p *poll) estimate(partition *replica.Partition, offset int64, maxBytes int32) int64 {
 	c := p.call
-	options := replica.ReadOptions{Offset: offset, Committed: c.committed, Client: c.client, Replica: c.follower}
+	options := replica.ReadOptions{Offset: offset, MaxBytes: int(maxBytes), Committed: c.committed, Client: c.client, Replica: c.follower}
 	switch {
 	case !partition.IsReadable(&options):
-		return 0
+		return false
 	case p.minBytes <= 1:
-		return 1
+		return true
 	}
-	return max(min(partition.Available(&options), int64(maxBytes)), 1)
+	if old := w.tally.Load(); old == nil || old.poll != p {
+		w.tally.CompareAndSwap(old, &tally{poll: p, partition: partition, options: options})
+	}
+	return w.tally.Load().update()
 }
 
 // partWaiter waits on one partition of a request without a session. A Wake may still come when the request has ended, so it has its own

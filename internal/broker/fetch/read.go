@@ -77,7 +77,7 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult)
 			found.pending = append(found.pending, result.Pending)
 		}
 		remoteRecords := result.Remote && result.Slice.Len() > 0
-		if result.Diverging != nil || result.Preferred != nil || remoteRecords {
+		if result.Diverging != nil || result.Preferred != nil || remoteRecords || result.Slice.InOldSegment() {
 			found.ready = true
 		}
 	case errors.Is(err, replica.ErrTierUnavailable):
@@ -90,6 +90,7 @@ func (c *Call) readPart(p *part, answer *wire.FetchPartition, found *readResult)
 		answer.LogStartOffset = result.LogStartOffset // a follower of Apache Kafka takes its own log start from it
 		found.ready = true
 	default:
+		c.superseded = c.superseded || errors.Is(err, replica.ErrOldConnection)
 		c.fail(p, answer, err)
 		found.ready = true
 	}

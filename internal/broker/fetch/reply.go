@@ -11,6 +11,10 @@ import (
 
 // reply sends the response. Within a session it omits partitions without changes.
 func (c *Call) reply(answers []wire.FetchPartition) {
+	if c.superseded {
+		c.dropSuperseded(answers)
+		return
+	}
 	defer c.releaseParts()
 	throttleMs, send := c.request.Throttle(c.follower != nil, sizeOfRecords(answers))
 	resp := c.emptyResponse()

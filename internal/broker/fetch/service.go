@@ -12,10 +12,12 @@ import (
 	"gregor/internal/wire"
 )
 
-// Request is a Fetch request on its connection. The service ends it exactly once, with ReplyFetch or Drop.
+// Request is a Fetch request on its connection. The service ends it exactly once, with ReplyFetch, Drop or DropConn.
 type Request interface {
 	// Listener returns the name of the connection's listener.
 	Listener() string
+	// Connection returns the number of the connection. Connections that were opened later have higher numbers.
+	Connection() uint64
 	// MayReplicate reports whether the sender may fetch as a follower.
 	MayReplicate() bool
 	// MayRead reports whether a client may read a topic, which the request names by id or by name. It is true for an id that does
@@ -47,6 +49,8 @@ type Request interface {
 	ReplyFetch(*wire.FetchResponse)
 	// Drop ends the request without a response.
 	Drop()
+	// DropConn is Drop, and closes the connection.
+	DropConn(reason string)
 }
 
 // Access stands for the permissions of a client: requests with equal values may read the same topics. Every partition that is read is

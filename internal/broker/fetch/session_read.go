@@ -49,7 +49,7 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	c.reserveParts(len(s.changed))
 	for _, p := range s.changed {
 		p.isChanged = false
-		p.watch.counted.Store(0)
+		p.watch.tally.Store(nil)
 		if !p.removed && !p.recordsSent {
 			c.addFromSession(p)
 		}

@@ -1,0 +1,61 @@
+package fetch
+
+import (
+	"sync/atomic"
+
+	"gregor/internal/log"
+	"gregor/internal/replica"
+)
+
+// tally counts the bytes of one partition for the min.bytes of one long poll, by Kafka's rules:
+//
+//   - The bytes from the fetch offset to the end of what the sender may read count, but no more than the partition's maximum.
+//   - If that end is in a later segment, the poll ends: a response has records of only one segment, so waiting brings no more.
+//   - A partition whose follower is throttled does not count.
+type tally struct {
+	poll      *poll
+	partition *replica.Partition
+	options   replica.ReadOptions
+	gauge     log.Gauge
+	counted   atomic.Int64 // its share of poll.available
+	searches  atomic.Int64 // updates that wait for the goroutine of search
+}
+
+// update counts again, and reports whether the poll must end. The caller may be a producer, and may hold the mutex of a session with
+// partitions on other disks. So a goroutine takes over if the file must be read.
+func (t *tally) update() (ends bool) {
+	bytes, ok := t.partition.Measure(&t.gauge, &t.options, false)
+	if ok {
+		return t.raise(bytes)
+	}
+	if t.searches.Add(1) == 1 {
+		go t.search()
+	}
+	return false
+}
+
+func (t *tally) search() {
+	for waiting := t.searches.Load(); waiting > 0; waiting = t.searches.Add(-waiting) {
+		bytes, _ := t.partition.Measure(&t.gauge, &t.options, true)
+		if t.raise(bytes) {
+			t.poll.end(woken)
+		}
+	}
+}
+
+// raise takes a measurement, and reports whether the poll must end. Of two that race, the larger one counts.
+func (t *tally) raise(bytes int64) (ends bool) {
+	if bytes == log.Plenty {
+		return true
+	}
+	bytes = min(bytes, int64(t.options.MaxBytes))
+	for {
+		counted := t.counted.Load()
+		if bytes <= counted {
+			return false
+		}
+		if t.counted.CompareAndSwap(counted, bytes) {
+			return t.poll.available.Add(bytes-counted) >= t.poll.minBytes
+		}
+	}
+}
