@@ -312,6 +312,7 @@ func (l *Log) readyForAborted(s *segment) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.useSavedChecksum()
 	return s.txn.ready(l.fs, s.path(txnIndexSuffix), s.base)
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"math"
 	"slices"
 
@@ -51,7 +53,7 @@ func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
 }
 
 // verifyTxns compares the index of the i-th segment with the batches, and rebuilds it if they differ. While a part of the
-// segment is damaged, the file is used as it is, if it can be read.
+// segment is damaged, that is the error: the file may be lost or stale, and a missing entry would make aborted records visible.
 func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	s := list[i]
 	s.verifying.Lock() // one goroutine does it, the others wait
@@ -75,11 +77,6 @@ func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 			return nil
 		}
 		err = nil
-	}
-	if record.IsBadBatch(err) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.loadTxns()
 	}
 	if err != nil {
 		return err
@@ -119,7 +116,6 @@ func compareMarker(txn AbortedTxn, offset int64) int { return cmp.Compare(txn.La
 // it returns what the local batches say.
 func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
 	s := list[len(list)-1]
-	snapshots = slices.DeleteFunc(snapshots, func(at int64) bool { return at > list[0].base && l.mayBePlaceholder(at) })
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
@@ -142,7 +138,7 @@ func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots 
 }
 
 // walkChecked is walkBatches up to the end of a segment, but also checks the offsets, which no checksum covers. A damaged one must
-// not hide a marker. mu is not held.
+// not hide a marker. It notes the damage that it meets, and returns it. mu is not held.
 func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	size := s.size.Load()
 	top, err := l.topOf(s)
@@ -156,13 +152,22 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 	defer f.release()
 	w := record.NewScanner(f, scanChunk)
 	defer w.Close()
-	for pos, next := s.positionNear(from), s.base; pos < size; {
-		b, bytes, err := w.Check(pos, size)
-		if err != nil {
-			return corruptBatch(s, err)
+	s.mu.Lock()
+	lo, _, next, _ := s.trust.window(s.base, from, size)
+	s.mu.Unlock()
+	for pos := max(s.positionNear(from), lo); pos < size; {
+		if d := s.trust.around(pos); d != nil {
+			return d
 		}
-		if b.BaseOffset() < next || b.LastOffset() >= top {
-			return corrupt(s.path(logSuffix), "position %d: offset %d, expected from %d to below %d", pos, b.BaseOffset(), next, top)
+		b, bytes, err := w.Check(pos, size)
+		if err == nil && (b.BaseOffset() < next || b.LastOffset() >= top) {
+			err = fmt.Errorf("%w: position %d: offset %d, expected from %d to below %d", ErrCorrupt, pos, b.BaseOffset(), next, top)
+		}
+		if record.IsBadBatch(err) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return l.damageFrom(s, lo, corrupt(s.path(logSuffix), "%v", err))
+		}
+		if err != nil {
+			return err
 		}
 		next = b.NextOffset()
 		if next > from {
@@ -175,6 +180,20 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 	return nil
 }
 
+// damageFrom checks a segment in which a walk has met a bad batch, so that it is repaired. It returns the first damage at or after a
+// position. Without any, the walk began at a wrong index entry, or the log has changed, and it returns cause.
+func (l *Log) damageFrom(s *segment, position int64, cause error) error {
+	if err := l.scrubSegment(s, nil); err != nil {
+		return err
+	}
+	for _, d := range l.Damages() {
+		if d.segment == s.base && d.End > position {
+			return &d
+		}
+	}
+	return cause
+}
+
 // errRemoteProducersLost: only a snapshot knows the transactions that began in the remote part. An index that is rebuilt without it
 // would lack their aborts, and consumers would get their records.
 var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
@@ -184,7 +203,7 @@ var errRemoteProducersLost = errors.New("no producer snapshot has the state afte
 func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producers, int64, error) {
 	ps := new(producers)
 	for _, at := range slices.Backward(snapshots) {
-		if at > offset {
+		if at > offset || at > first && l.mayBePlaceholder(at) {
 			continue
 		}
 		entries, err := l.readSnapshot(at)

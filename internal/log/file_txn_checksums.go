@@ -2,6 +2,7 @@ package log
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -13,7 +14,10 @@ import (
 // were known to be right. A segment gets an entry when it is rolled, compacted or verified, and when the log is closed. Its last
 // entry counts. Entries are 20 bytes:
 //
-//	int64 base offset, int64 size of the segment, uint32 crc32c of the index (0 without one)
+//	int64 base offset, int64 size of the segment, uint32 crc32c of the index (0 without one) xor that of the last batch's header
+//
+// The size alone does not identify a segment, which may have been truncated and filled again. The header of the last batch does: it has
+// the offset, the leader epoch and the checksum. Older versions leave that part out, so their entries and these do not match each other.
 //
 // The file only saves work. An entry is believed only if both the segment and the index match it. If it is lost or damaged, or
 // stale because Apache Kafka or an older version has run, the batches decide. So the file is never synced, and its errors are ignored.
@@ -51,9 +55,41 @@ func (l *Log) loadTxnChecksums(list []*segment, names []fs.DirEntry) {
 		if s.savedTxns.segmentBytes != s.written {
 			s.savedTxns = txnChecksum{}
 		}
-		// An empty segment needs no entry.
-		s.txn = txnIndex{verified: s.savedTxns.segmentBytes == s.written, sum: s.savedTxns.sum}
+		s.txn = txnIndex{verified: s.written == 0, saved: s.savedTxns} // an empty segment needs no entry
 	}
+}
+
+// useSavedChecksum takes the checksum of the index from the entry that the start has found. It comes before the first use of the
+// index, so that a start need not read all segments. mu is held.
+func (s *segment) useSavedChecksum() {
+	saved := s.txn.saved
+	s.txn.saved = txnChecksum{}
+	if saved.segmentBytes > 0 && !s.txn.loaded {
+		last, ok := s.lastBatchSum(saved.segmentBytes)
+		s.txn.verified = ok
+		s.txn.sum = saved.sum ^ last
+	}
+}
+
+// headerSum is the crc32c of the header of the batch that ends at a position.
+type headerSum struct {
+	end int64
+	sum uint32
+}
+
+// lastBatchSum returns the headerSum at a position; false if the batch cannot be read. mu is held.
+func (s *segment) lastBatchSum(end int64) (uint32, bool) {
+	if end == 0 {
+		return 0, true
+	}
+	if s.lastBatch.end != end {
+		header, err := s.lastHeader(end)
+		if err != nil {
+			return 0, false
+		}
+		s.lastBatch = headerSum{end, crc32.Checksum(header, castagnoli)}
+	}
+	return s.lastBatch.sum, true
 }
 
 // saveTxnChecksums adds the entries of some segments that the file lacks. When most entries are stale, it writes the file anew. mu
@@ -103,5 +139,13 @@ func (s *segment) txnChecksum() (_ txnChecksum, ok bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return txnChecksum{s.base, s.written, s.txn.checksum()}, s.txn.verified
+	if s.txn.saved.segmentBytes == s.written && !s.txn.loaded { // nothing has changed since the start
+		return s.savedTxns, true
+	}
+	s.useSavedChecksum()
+	if !s.txn.verified {
+		return txnChecksum{}, false
+	}
+	last, ok := s.lastBatchSum(s.written)
+	return txnChecksum{s.base, s.written, s.txn.checksum() ^ last}, ok
 }

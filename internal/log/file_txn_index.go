@@ -75,6 +75,7 @@ type txnIndex struct {
 	dirty    bool // changed since the last sync
 	verified bool // the list matches the batches; while it is not loaded: a file with the checksum sum does
 	sum      uint32
+	saved    txnChecksum // until useSavedChecksum
 }
 
 // checksum returns the crc32c of the file that has the list.
@@ -87,7 +88,7 @@ func (x *txnIndex) checksum() uint32 {
 
 // unload releases the memory of a list that is on disk.
 func (x *txnIndex) unload() {
-	if !x.dirty {
+	if x.loaded && !x.dirty {
 		*x = txnIndex{verified: x.verified, sum: x.checksum()}
 	}
 }
@@ -211,6 +212,7 @@ func (s *segment) loadTxns() error {
 	case s.txn.loaded:
 		return nil
 	}
+	s.useSavedChecksum()
 	return s.txn.load(s.fs, s.path(txnIndexSuffix), s.base)
 }
 

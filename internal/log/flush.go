@@ -22,6 +22,8 @@ type flusher struct {
 	running      bool
 	err          error // why the log can no longer be flushed
 
+	removal atomic.Pointer[chan struct{}] // see flush_removal.go
+
 	onFlushed atomic.Pointer[func()] // see OnFlushed
 	pending   int64                  // log end after the appends that are Pending; guarded by mu
 	flushing  bool                   // a goroutine flushes up to pending

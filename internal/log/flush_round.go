@@ -55,6 +55,7 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	if err := syncEach(r.spans, flushSpan.sync); err != nil {
 		return false, err
 	}
+	l.flush.awaitRemoval()
 	if err := l.keepSnapshots(r.snapshots); err != nil {
 		return false, err
 	}

@@ -260,7 +260,7 @@ func TestHistories(t *testing.T) {
 	if kit.Race {
 		histories = 50 // the gate plays all of them without the detector
 	}
-	for seed := range kit.Seeds(histories) {
+	for seed := range kit.Seeds(histories, 852770808037) {
 		h := newHistory(t, seed)
 		h.note("seed %d, gaps %v, segments of %d, flush.messages=%d, preallocate %v", seed, h.gaps, h.cfg.SegmentBytes, h.cfg.FlushMessages, h.cfg.Preallocate)
 		h.start(false)

@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"gregor/internal/log/vfs"
+	"gregor/internal/record"
 )
 
 // A producer snapshot is written when a segment is rolled, at the base offset of the new segment. It is named
@@ -105,6 +106,40 @@ func (l *Log) mayBePlaceholder(offset int64) bool {
 	return len(entries) == 0
 }
 
+// mayHideTransactions reports whether the producers must not be restored from the snapshot at an offset. From a placeholder a recovery
+// would not know the transactions that later markers abort, and would rewrite the indexes without them.
+//
+// A log without producers has empty snapshots too, and should not read its older segments for nothing. So this looks for a sign of
+// transactions first, in the batches that the caller is about to read anyway.
+func (l *Log) mayHideTransactions(offset int64) bool {
+	list := *l.segments.Load()
+	i := floor(list, offset)
+	if i <= 0 || list[i].base != offset || !l.mayBePlaceholder(offset) {
+		return false
+	}
+	known := func(s *segment) bool { return s.trust.transactional.Load() || s.savedTxns.segmentBytes > 0 }
+	return slices.ContainsFunc(list, known) || slices.ContainsFunc(list[i:], (*segment).hasTransactionalBatch)
+}
+
+// hasTransactionalBatch reads the headers up to the first bad one. It returns true if the file cannot be read.
+func (s *segment) hasTransactionalBatch() bool {
+	f, err := s.acquire()
+	if err != nil {
+		return true
+	}
+	defer f.release()
+	w := record.NewScanner(f, lookChunk)
+	defer w.Close()
+	for pos, size := int64(0), s.size.Load(); pos < size; {
+		b, bytes, err := w.Header(pos, size)
+		if err != nil || b.IsTransactional() {
+			return !record.IsBadBatch(err)
+		}
+		pos += bytes
+	}
+	return false
+}
+
 // removeSnapshots deletes the snapshots that which selects. mu is held.
 func (l *Log) removeSnapshots(which func(offset int64) bool) error {
 	return l.removeSnapshotFiles(l.forgetSnapshots(which))
@@ -144,6 +179,9 @@ func (l *Log) restoreSnapshot(end int64) (int64, error) {
 	expired := l.now().UnixMilli() - l.o.ProducerExpirationMs
 	for {
 		i := sort.Search(len(l.snapshots), func(i int) bool { return l.snapshots[i] > end }) - 1
+		for i >= 0 && l.mayHideTransactions(l.snapshots[i]) {
+			i--
+		}
 		if i < 0 {
 			from := max(l.start.Load(), (*l.segments.Load())[0].base)
 			l.producers.reset(min(from, end))

@@ -61,6 +61,10 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 			if txns, err = l.abortedForRead(list, max(offset, slice.start), min(limit, slice.bound)); err != nil {
 				slice.Close()
 			}
+			if e, ok := errors.AsType[*undecidedError](err); ok && e.from > max(offset, slice.start) {
+				limit = e.from
+				continue
+			}
 		}
 		switch {
 		case err == nil && slice.n == 0 && !slice.full &&

@@ -3,6 +3,7 @@ package log
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sort"
 
@@ -10,7 +11,7 @@ import (
 )
 
 // abortedForRead lists the aborted transactions for the batches of one segment in [from, to). Where an index is not verified, it
-// looks for the markers instead. It waits for the verification only if they are far away.
+// looks for the markers instead. It waits for the verification only if they are far away. Error: *undecidedError.
 func (l *Log) abortedForRead(list []*segment, from, to int64) ([]AbortedTxn, error) {
 	transactional := list[max(floor(list, from), 0)].trust.transactional.Load()
 	var unverified *segment
@@ -21,14 +22,33 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]AbortedTxn, err
 	if unverified == nil {
 		return txns, err
 	}
-	search := markerSearch{from: from, to: to}
+	search := markerSearch{from: from, to: to, maxBytesBeyond: maxMarkerSearchBytes}
 	err = search.run(l, list)
-	if errors.Is(err, errMarkersFar) || record.IsBadBatch(err) {
-		return l.abortedIn(list, from, to, transactional)
+	if errors.Is(err, errMarkersFar) || record.IsBadBatch(err) && !errors.Is(err, ErrDamaged) {
+		txns, err = l.abortedIn(list, from, to, transactional)
+		if !errors.Is(err, ErrDamaged) {
+			return txns, err
+		}
+		// The damage may lie before the range, or after its markers.
+		search = markerSearch{from: from, to: to, maxBytesBeyond: math.MaxInt64}
+		err = search.run(l, list)
+	}
+	if d, ok := errors.AsType[*Damage](err); ok {
+		return search.endAt(d)
 	}
 	l.verifyTxnsIfWorthwhile(unverified, search.bytes)
 	return search.aborted, err
 }
+
+// undecidedError says that only the records below an offset are known to be committed or aborted. The marker of a later one may be
+// damaged, and no verified index replaces it.
+type undecidedError struct {
+	damage *Damage
+	from   int64
+}
+
+func (e *undecidedError) Error() string { return e.damage.Error() }
+func (e *undecidedError) Unwrap() error { return e.damage }
 
 // abortedIn lists the aborted transactions that a reader of [from, to) needs to know, and verifies the indexes that it uses.
 // transactional says that the range may have transactional records. Without such records an empty index needs no verification.
@@ -110,7 +130,7 @@ func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known b
 	return open.firstOffsets[:n], open.known
 }
 
-// maxMarkerSearchBytes is how far a markerSearch reads beyond its range.
+// maxMarkerSearchBytes is how far a markerSearch reads beyond its range before the index is verified instead.
 const maxMarkerSearchBytes = 12 << 20
 
 var (
@@ -121,11 +141,12 @@ var (
 // markerSearch finds the aborted transactions of [from, to) without an index: the next marker of its producer decides each
 // transactional batch. A transaction that began earlier seems to begin with its first batch in the range, which is the same to a reader.
 type markerSearch struct {
-	from, to    int64
-	producers   producers
-	aborted     []AbortedTxn
-	bytes       int64 // that were read
-	bytesBeyond int64 // those of them after the range
+	from, to       int64
+	maxBytesBeyond int64
+	producers      producers
+	aborted        []AbortedTxn
+	bytes          int64 // that were read
+	bytesBeyond    int64 // those of them after the range
 }
 
 // run searches. Errors: errMarkersFar, and those of reading.
@@ -149,6 +170,18 @@ func (m *markerSearch) run(l *Log, list []*segment) error {
 	return nil
 }
 
+// endAt returns the result of a search that damage has stopped.
+func (m *markerSearch) endAt(d *Damage) ([]AbortedTxn, error) {
+	undecided := d.Offset
+	if open := m.producers.ongoing; len(open) > 0 {
+		undecided = min(undecided, open[0].firstOffset)
+	}
+	if undecided < m.to {
+		return nil, &undecidedError{damage: d, from: undecided}
+	}
+	return m.aborted, nil
+}
+
 // goOnWith counts a batch, and returns an error if the search ends before it.
 func (m *markerSearch) goOnWith(offset, bytes int64) error {
 	m.bytes += bytes
@@ -159,7 +192,7 @@ func (m *markerSearch) goOnWith(offset, bytes int64) error {
 		return errMarkersFound
 	}
 	m.bytesBeyond += bytes
-	if m.bytesBeyond > maxMarkerSearchBytes {
+	if m.bytesBeyond > m.maxBytesBeyond {
 		return errMarkersFar
 	}
 	return nil

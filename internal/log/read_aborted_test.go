@@ -294,9 +294,10 @@ func TestDamagedOffsetOfAMarkerHidesNoAbort(t *testing.T) {
 			x.restart(true, txnChecksumFile)
 			path := segmentPath(x.opts.Dir, 1, logSuffix)
 			flip(t, x.fs, path, 0, bit)
-			x.expectAborted(0, 100)
-			_, err := x.l.LocalAborted(0, 4) // verifies the indexes
-			x.check(err)
+			_, _, err := x.l.ReadCommitted(0, 4, 1, true)
+			expectError(t, err, ErrDamaged)
+			_, err = x.l.LocalAborted(0, 4) // verifies the indexes
+			expectError(t, err, ErrDamaged)
 
 			flip(t, x.fs, path, 0, bit) // as a repair does
 			x.restart(true)

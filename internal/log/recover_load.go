@@ -23,6 +23,9 @@ func (l *Log) load() error {
 		return err
 	}
 	l.flush.neverFlushed.Store(l.o.RecoveryPoint == 0)
+	if err := l.syncInterruptedTruncation(names); err != nil {
+		return err
+	}
 	if slices.ContainsFunc(names, isUnfinished) {
 		if err := l.finishSwap(names); err != nil {
 			return err
@@ -45,6 +48,10 @@ func (l *Log) load() error {
 		return err
 	}
 	list, err := l.listSegments(names)
+	if err != nil {
+		return err
+	}
+	list, err = l.setAsideReplaced(list)
 	if err != nil {
 		return err
 	}

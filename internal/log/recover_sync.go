@@ -104,7 +104,7 @@ const writebackTime = 5 * time.Minute
 // After a power failure, or if that cannot be excluded, this is everything after the recovery point: the next recovery must
 // reach the same result. If only the process ended, its records are as safe as before, see FlushRecovered. But it may have
 // ended during a truncation, which lowers the recovery point first and syncs the file last. Without a sync, old records could
-// reappear after new ones.
+// reappear after new ones. This version marks its truncations (truncate_interrupted.go), but older ones do not.
 func (l *Log) needsSync() bool {
 	s := l.active()
 	if l.next > l.o.RecoveryPoint || s.tooLong {

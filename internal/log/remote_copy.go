@@ -178,7 +178,7 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 	}
 	if from < end {
 		for _, s := range list[max(floor(list, from), 0):] {
-			err := l.replayInto(ps, s, s.size.Load(), from, end, func(completedTxn, int64) error { return nil })
+			err := l.walkChecked(s, from, replayer(ps, s, func(completedTxn, int64) error { return nil }))
 			if err != nil {
 				return nil, err
 			}

@@ -135,6 +135,7 @@ func (l *Log) takeTiered(cfg *Config, n int) (snapshots []int64, taken bool) {
 	if !cfg.Tiering.copies() {
 		l.moveStart(base)
 	}
+	l.flush.beginRemoval(list[:n]) // on a full disk the flush before may have failed
 	l.setSegments(list[n:])
 	return l.forgetSnapshots(func(offset int64) bool { return offset < base }), true
 }

@@ -118,6 +118,7 @@ func (l *Log) DeleteOldSegments() (n int, err error) {
 	defer l.announceStart(l.StartOffset())
 	l.structure.Lock()
 	defer l.structure.Unlock()
+	defer l.flush.endRemoval()
 	if l.remote.possible.Load() {
 		return l.deleteTiered()
 	}
@@ -170,6 +171,7 @@ func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
 	}
 	base := list[n].base
 	l.moveStart(base)
+	l.flush.beginRemoval(list[:n])
 	l.setSegments(list[n:])
 	return list[:n], l.forgetSnapshots(func(offset int64) bool { return offset < base }), nil
 }

@@ -57,6 +57,7 @@ type segment struct {
 	idx        offsetIndex
 	tidx       timeIndex
 	txn        txnIndex
+	lastBatch  headerSum // see lastBatchSum
 	recent     *recent
 	indexProgress
 
@@ -342,6 +343,8 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 	if err := s.load(); err != nil {
 		return err
 	}
+	s.useSavedChecksum()
+	s.lastBatch = headerSum{}
 	s.size.Store(min(s.size.Load(), position))
 	f.cut(position)
 	err = f.Truncate(position)

@@ -62,6 +62,9 @@ func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segmen
 		l.noteGap(last, end)
 		err = l.lowerPoint(end)
 	}
+	if err == nil {
+		err = l.markTruncation()
+	}
 	if err != nil {
 		return l.truncationNotBegun(err)
 	}
@@ -107,6 +110,7 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 	if err := list[i].truncate(position, end, l.now()); err != nil {
 		return err
 	}
+	l.unmarkTruncation()
 	if err := l.epochs.truncateFromEnd(end); err != nil {
 		return err
 	}
