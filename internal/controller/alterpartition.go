@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,6 +54,7 @@ func (m *machine) alterISR(e env, req *kmsg.AlterPartitionRequest, topic *metada
 	}
 	c := m.changeOf(e, at)
 	c.isr, c.recovery = isr, metadata.LeaderRecoveryState(want.LeaderRecoveryState)
+	c.news.progress = logreport.ProgressOf(want)
 	r := c.record()
 	var record metadata.Record
 	if r != nil {
@@ -96,6 +98,9 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 		return nil, standardError(kerr.InvalidRequest)
 	case recovering && (len(isr) > 1 || p.RecoveryState == metadata.LeaderRecovered):
 		return nil, standardError(kerr.InvalidRequest)
+	}
+	if slices.Equal(isr, p.ISR) && logreport.ProgressOf(want) != nil {
+		return isr, nil // nobody joins, and the leader may commit nothing until it has the answer
 	}
 	for _, member := range members {
 		b := m.hard.image.Broker(member.BrokerID)

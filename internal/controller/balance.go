@@ -33,7 +33,7 @@ func (m *machine) balance(e env) decision {
 // because the partition is unavailable until then. Apache Kafka waits for the next regular round.
 func (m *machine) uncleanElectionsNow(e env, changes []metadata.Record) {
 	for _, r := range changes {
-		if c, ok := r.(*metadata.ConfigRecord); ok && c.Name == keyUnclean && c.Value != nil && *c.Value == "true" {
+		if c, ok := r.(*metadata.ConfigRecord); ok && c.Name == keyUnclean && c.Value != nil && isTrue(*c.Value) {
 			m.soft.unclean.dueMs = e.nowMs
 		}
 	}

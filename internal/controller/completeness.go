@@ -8,7 +8,8 @@ import (
 )
 
 // A replica is known to be complete while it is in the ISR or an eligible leader replica. When none is, the partition is in recovery:
-// it has no leader until the replicas have reported their logs, and then the most complete one leads (KIP-966).
+// it has no leader until the replicas that may have more have reported their logs, and then the most complete one leads (KIP-966).
+// departures.go says which replicas those are.
 //
 // Kafka's records have no field for this. A partition in recovery has no leader, and one of these forms:
 //
@@ -38,8 +39,7 @@ type replicaLog struct {
 	lastEpoch int32 // leader epoch of the last record, or -1
 	endOffset int64
 	holeEnd   int64 // records below it are missing, because the operator has removed segments; 0 if none are
-	graceOver bool  // it was reported at least broker.session.timeout.ms ago
-	live      bool  // its broker may lead
+	graceOver bool  // see reports.graceLeftMs
 	filling   bool  // it is a new copy that may never have caught up: it replaces a lost log, or a reassignment adds it
 
 	epochs [logreport.MaxEpochs]logreport.EpochStart // the latest ones that have records
@@ -110,6 +110,7 @@ func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	r.ISR = []int32{}
 	r.EligibleLeaderReplicas = nil
 	r.LastKnownELR = nil
+	r.Departures = nil
 	if len(r.Replicas) != 1 {
 		return
 	}
@@ -130,55 +131,100 @@ func (c *partitionChange) trustedLastLeader() int32 {
 	return last
 }
 
-// isOverruled reports whether a log ends with records that the log of the last leader proves to be uncommitted.
+// isOverruled reports whether a log ends with records that the log of another candidate proves to be uncommitted.
 //
-// The last leader had all committed records. Where it has a record, another one at that offset was never committed, and neither was
-// anything after it, however late its epoch is. A log that only continues the last leader's is not overruled. Nor is one with records
-// that were not written before the last leader's epoch: then the metadata is older than the logs, and is wrong about who led last.
-func (c *partitionChange) isOverruled(l, lastLog replicaLog) bool {
+// A replica that is not behind had all committed records. Where it has a record, another one at that offset was never committed, and
+// neither was anything after it, however late its epoch is. A log that only continues the other one is not overruled. Nor is one with
+// records that were not written before the last leader's epoch: then the metadata is older than the logs.
+//
+// A log that is not known to be intact may be an old copy, with an uncommitted tail of its own. So it overrules only a replica that is
+// behind, and only in epochs after the last one in which that replica has helped to commit records. That is enough: records of an
+// earlier epoch are committed against a later one only while the replica with the later one is outside the ISR.
+func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(broker int32) bool) bool {
 	lastLedEpoch := c.old.LeaderEpoch - 1 // at most: the loss of the leader began a new epoch
-	return lastLog.state == logPresent && l.lastEpoch < lastLedEpoch && l.contradicts(lastLog)
+	if l.lastEpoch >= lastLedEpoch {
+		return false
+	}
+	d := c.departureOf(id)
+	return slices.ContainsFunc(c.replicas, func(other int32) bool {
+		otherLog := c.logOf(other)
+		switch {
+		case otherLog.state != logPresent || !candidate(other) || !l.contradicts(otherLog):
+			return false
+		case other == c.trustedLastLeader() || c.isProvenComplete(other):
+			return true
+		}
+		return d.Behind && !c.departureOf(other).Behind && (!d.HasEnd() || otherLog.lastEpoch >= d.LastEpoch)
+	})
 }
 
-// electByReports returns the leader of a partition in recovery, or none if it must wait.
+// electByReports returns the leader of a partition whose ISR and ELR have no replica that can lead, or none if it must wait.
 func (c *partitionChange) electByReports() int32 {
-	last := c.trustedLastLeader()
-	var lastLog replicaLog
-	if last != none {
-		lastLog = c.logOf(last)
-		// Kafka's rule: the last leader has at least what consumers were able to read. It is all that is known if its broker
-		// sends no reports, and there is no choice if it is the only replica.
-		if (lastLog.state == logNeverReported || len(c.replicas) == 1) && c.canLead(last) {
-			return last
+	for _, id := range c.replicas {
+		if c.canLead(id) && c.logOf(id).graceOver && c.isProvenComplete(id) {
+			return c.mostComplete(func(id int32) bool { return c.canLead(id) && c.logOf(id).holeEnd == 0 })
 		}
 	}
-	if lastLog.state == logPresent && lastLog.graceOver && c.canLead(last) {
-		// The last leader has lost nothing (see markPossiblyIncomplete), so whoever has as much has all committed records.
-		return c.mostComplete(c.canLead)
+	if len(c.registered(c.isr))+len(c.registered(c.elr)) > 0 {
+		return none
 	}
+	if last := c.trustedLastLeader(); last != none && c.canLead(last) {
+		lastLog := c.logOf(last)
+		// Kafka's rule: the last leader has at least what consumers were able to read. It is all that is known if its broker
+		// sends no reports, and there is no choice if it is the only replica.
+		if lastLog.state == logNeverReported || len(c.replicas) == 1 {
+			return last
+		}
+		if lastLog.state == logPresent && lastLog.graceOver {
+			// The last leader has lost nothing (see markPossiblyIncomplete), so whoever has as much has all committed records.
+			return c.mostComplete(c.canLead)
+		}
+	}
+	return c.electMostComplete()
+}
+
+// registered returns the brokers that the operator has not unregistered.
+func (c *partitionChange) registered(brokers []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return isUnregistered(c.image, c.old, id) })
+}
+
+// mayHaveAll reports whether a replica has a log without which no record was committed, or one that is as good.
+func (c *partitionChange) mayHaveAll(id int32) bool {
+	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
+}
+
+// electMostComplete compares the logs when none is known to be complete. It returns none while a missing log may have more.
+func (c *partitionChange) electMostComplete() int32 {
+	if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {
+		return none // the latest records are only on disks that are missing, and may only be unmounted
+	}
+	best := c.mostComplete(anyReplica)
+	bestLog := c.logOf(best)
 	anyLost := false
 	for _, id := range c.replicas {
 		switch c.logOf(id).state {
 		case logLost:
 			anyLost = true
 		case logNotReported, logUnreadable:
-			return none
+			if !bestLog.graceOver || !bestLog.reaches(c.departureOf(id)) {
+				return none
+			}
 		case logNeverReported:
-			if lastLog.state != logPresent { // otherwise the choice is at least as good as Kafka's
+			// With the last leader's log the choice is at least as good as Kafka's.
+			if c.logOf(c.trustedLastLeader()).state != logPresent && !bestLog.reaches(c.departureOf(id)) {
 				return none
 			}
 		}
 	}
-	best := c.mostComplete(func(int32) bool { return true })
-	if best != none && anyLost && c.logOf(best).filling {
+	if anyLost && bestLog.filling {
 		// The original of a copy that is still being made may be on the missing disk. Only a finished copy stands in for it.
 		finished := c.mostComplete(func(id int32) bool { return !c.logOf(id).filling })
-		if finished == none || c.logOf(best).hasMoreThan(c.logOf(finished)) {
+		if finished == none || bestLog.hasMoreThan(c.logOf(finished)) {
 			return none
 		}
 		best = finished
 	}
-	if best == none || !c.canLead(best) || c.recordsAreSplit() {
+	if !c.canLead(best) || c.recordsAreSplit() {
 		return none
 	}
 	return best
@@ -187,7 +233,7 @@ func (c *partitionChange) electByReports() int32 {
 // recordsAreSplit reports whether only a log with a hole has the latest records, and another one may have those of the hole. Each
 // choice loses some, so the operator must make it.
 func (c *partitionChange) recordsAreSplit() bool {
-	best := c.mostComplete(func(int32) bool { return true })
+	best := c.mostComplete(anyReplica)
 	if best == none {
 		return false
 	}
@@ -195,19 +241,16 @@ func (c *partitionChange) recordsAreSplit() bool {
 	return slices.ContainsFunc(c.replicas, func(id int32) bool { return bestLog.lacksRecordsOf(c.logOf(id)) })
 }
 
+func anyReplica(int32) bool { return true }
+
 // mostComplete returns the candidate that has reported the most complete log, or none. Among equal logs it takes the first one
 // that can lead.
 func (c *partitionChange) mostComplete(candidate func(broker int32) bool) int32 {
-	var lastLog replicaLog
-	last := c.trustedLastLeader()
-	if last != none && candidate(last) {
-		lastLog = c.logOf(last)
-	}
 	best := none
 	var bestLog replicaLog
 	for _, id := range c.replicas {
 		l := c.logOf(id)
-		if l.state != logPresent || !candidate(id) || c.isOverruled(l, lastLog) {
+		if l.state != logPresent || !candidate(id) || c.isOverruled(id, l, candidate) {
 			continue
 		}
 		if best == none || l.hasMoreThan(bestLog) || !bestLog.hasMoreThan(l) && !c.canLead(best) && c.canLead(id) {
@@ -238,12 +281,13 @@ func (c *partitionChange) electLive() int32 {
 			return id
 		}
 	}
-	if best != none || !forced {
+	if best != none {
 		return best
 	}
-	// The operator gives the records up. The broker creates an empty log when it sees that it leads.
+	// The records are given up. The broker creates an empty log when it sees that it leads.
+	allLost := !slices.ContainsFunc(c.replicas, func(id int32) bool { return c.logOf(id).state != logLost })
 	for _, id := range c.replicas {
-		if l := c.logOf(id); l.state == logLost && l.live {
+		if l := c.logOf(id); l.state == logLost && c.isLive(id) && (forced || allLost || l.graceOver) {
 			return id
 		}
 	}

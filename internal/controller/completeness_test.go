@@ -339,12 +339,14 @@ func TestIntactLastLeaderEndsTheWait(t *testing.T) {
 	})
 }
 
-// A log that may have lost records at one start is not intact at the next one. And an intact replica that did not lead last proves
+// A log that may have lost records at one start is not intact at the next one. And an intact replica that is behind proves
 // nothing.
 func TestSecondRestartDoesNotMakeALogIntact(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
-		w.kill(1, 2, 3)
+		w.kill(1)
+		w.tellProgress(0, 30)
+		w.kill(2, 3)
 		w.start(3, restart{intact: true}, logWith(0, 100))
 		w.kill(3)
 		w.start(3, restart{}, logWith(0, 40))
@@ -388,9 +390,8 @@ func TestSoleReplica(t *testing.T) {
 		w.unfence(1)
 		w.wantLeader(none, "without its log")
 		w.report(1, logIn(logreport.Lost))
-		w.configure(keyUnclean, "true")
 		w.pass(400_000)
-		w.wantLeader(none, "with unclean.leader.election.enable")
+		w.wantLeader(none, "however long it waits")
 		w.wantWarning("have lost their logs", "gregor recover --bootstrap-server", "brokers [1]")
 
 		w.kill(1)

@@ -299,6 +299,8 @@ func (m *machine) newPartition(replicas []int32) (*metadata.Partition, bool) {
 	for _, id := range replicas {
 		if m.hard.isActive(id) {
 			p.ISR = append(p.ISR, id)
+		} else {
+			p.Departures = append(p.Departures, neverInSync(id))
 		}
 		p.Dirs = append(p.Dirs, m.defaultDir(id))
 	}

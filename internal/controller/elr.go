@@ -84,6 +84,7 @@ func (m *machine) keepELR(records []metadata.Record, topic *metadata.Topic) []me
 		}
 		r := metadata.NewPartitionChangeRecord()
 		r.TopicID, r.PartitionID = topic.ID, id
+		r.Departures = p.Departures
 		if len(p.ELR) > 0 {
 			r.EligibleLeaderReplicas = p.ELR
 		}

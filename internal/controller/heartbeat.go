@@ -45,7 +45,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 			records = m.fence(e, b)
 		case stateMayStop:
 			if now != stateFenced {
-				records = m.fence(e, b)
+				records = append(m.withoutBroker(e, b.ID, departureNews{planned: true}), fenceRecord(b))
 			}
 		case stateActive:
 			records = m.unfence(e, b)
@@ -119,17 +119,21 @@ func (m *machine) leads(id int32) bool { return m.hard.leading[id] > 0 }
 
 // fence removes a broker from all ISRs and leaderships.
 func (m *machine) fence(e env, b *metadata.Broker) []metadata.Record {
-	records := m.withoutBroker(e, b.ID)
-	return append(records, &metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: 1})
+	return append(m.withoutBroker(e, b.ID, departureNews{}), fenceRecord(b))
+}
+
+func fenceRecord(b *metadata.Broker) metadata.Record {
+	return &metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: 1}
 }
 
 // unfence allows a broker to lead again. It becomes leader of partitions that have none, if it is eligible.
 func (m *machine) unfence(e env, b *metadata.Broker) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: -1}}
-	canLead := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
+	m.soft.reports.noteUnfenced(b.ID, e.nowMs)
+	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
 		c := m.changeOf(e, at)
-		c.canLead = m.withDir(at.p, canLead)
+		c.isLive, c.canLead = isLive, m.withDir(at.p, isLive)
 		records = c.appendTo(records)
 	}
 	return records
@@ -137,15 +141,17 @@ func (m *machine) unfence(e env, b *metadata.Broker) []metadata.Record {
 
 func (m *machine) shutDown(e env, b *metadata.Broker) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, InControlledShutdown: 1}}
-	return append(records, m.withoutBroker(e, b.ID)...)
+	return append(records, m.withoutBroker(e, b.ID, departureNews{planned: true})...)
 }
 
 // withoutBroker removes a broker from all its ISRs, and elects new leaders where it led.
-func (m *machine) withoutBroker(e env, broker int32) []metadata.Record {
+func (m *machine) withoutBroker(e env, broker int32, news departureNews) []metadata.Record {
 	var records []metadata.Record
 	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
 		if at.p.InISR(broker) {
-			records = m.withoutReplica(e, at, broker).appendTo(records)
+			c := m.withoutReplica(e, at, broker)
+			c.news = news
+			records = c.appendTo(records)
 		}
 	}
 	return records
@@ -158,10 +164,12 @@ func (m *machine) withoutPrevious(e env, start brokerStart) []metadata.Record {
 	var records []metadata.Record
 	id := start.broker
 	for at := range m.partitions(e, m.hard.replicasOn[id]) {
-		if !at.p.InISR(id) && !slices.Contains(at.p.ELR, id) && lastLeader(at.p) != id {
+		d, _ := at.p.Departure(id)
+		if !at.p.InISR(id) && !slices.Contains(at.p.ELR, id) && lastLeader(at.p) != id && d.Incarnation.IsZero() {
 			continue
 		}
 		c := m.withoutReplica(e, at, id)
+		c.noteRestart(start)
 		if !start.clean || !start.hasDir(at.p.Dir(id)) {
 			m.markPossiblyIncomplete(c, start)
 		}
@@ -173,7 +181,8 @@ func (m *machine) withoutPrevious(e env, start brokerStart) []metadata.Record {
 // withoutReplica returns the change that removes a broker from the ISR of one partition.
 func (m *machine) withoutReplica(e env, at partitionAt, broker int32) *partitionChange {
 	c := m.changeOf(e, at)
-	c.isr, c.canLead = without(at.p.ISR, broker), m.withDir(at.p, m.otherThan(broker))
+	c.isLive = m.otherThan(broker)
+	c.isr, c.canLead = without(at.p.ISR, broker), m.withDir(at.p, c.isLive)
 	return c
 }
 

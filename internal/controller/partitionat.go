@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/internal/metadata"
 )
@@ -63,7 +64,7 @@ const (
 func (m *machine) rules(e env, topic *metadata.Topic) rules {
 	r := rules{unclean: e.config.Bool(keyUnclean), minISR: e.config.Int(keyMinISR)}
 	if v, ok := m.setting(e, topic.Name, keyUnclean); ok {
-		r.unclean = v == "true"
+		r.unclean = isTrue(v)
 	}
 	if v, ok := m.setting(e, topic.Name, keyMinISR); ok {
 		if n, err := strconv.Atoi(v); err == nil {
@@ -86,3 +87,6 @@ func (m *machine) setting(e env, topic, key string) (string, bool) {
 	v, ok := image.Config(metadata.BrokerConfig, "")[key]
 	return v, ok
 }
+
+// isTrue reads the value of a boolean setting as Kafka does.
+func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }

@@ -16,7 +16,7 @@ const (
 	electPreferred
 	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose records.
 	electUnclean
-	// electForced is electUnclean on the operator's request. If no live replica has a log, it elects one that has lost it.
+	// electForced is electUnclean on the operator's request. It waits for nobody.
 	electForced
 )
 
@@ -40,9 +40,12 @@ type partitionChange struct {
 	notLast                    int32                            // a broker that must not count as the last leader, or none
 	// staysInISR says that the unclean broker stays as the last member of an ISR that cannot become empty, as in Kafka.
 	staysInISR bool
+	news       departureNews
 
+	image      *metadata.Image
 	election   election
-	canLead    func(broker int32) bool
+	isLive     func(broker int32) bool // the broker may lead
+	canLead    func(broker int32) bool // and the directory of its replica is online
 	logOf      func(broker int32) replicaLog
 	defaultDir func(broker int32) metadata.UUID
 	minISR     int
@@ -57,10 +60,10 @@ type partitionChange struct {
 func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	image := m.hard.image
 	c := &partitionChange{
-		topic: at.topic.ID, id: at.id, old: at.p,
+		topic: at.topic.ID, id: at.id, old: at.p, image: image,
 		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing, isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none,
-		logOf:   func(broker int32) replicaLog { return m.logOf(e, at, broker) },
-		canLead: m.withDir(at.p, m.hard.isActive), defaultDir: m.defaultDir, minISR: at.minISR,
+		logOf:  func(broker int32) replicaLog { return m.logOf(e, at, broker) },
+		isLive: m.hard.isActive, canLead: m.withDir(at.p, m.hard.isActive), defaultDir: m.defaultDir, minISR: at.minISR,
 		hasELR: image.HasELR(), hasDirs: image.HasDirectories(), bumpEpoch: image.HasISRShrinkEpoch(),
 	}
 	if at.rules.unclean {
@@ -125,7 +128,10 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	if c.recovery != c.old.RecoveryState {
 		r.LeaderRecoveryState = int8(c.recovery)
 	}
-	if isNoChange(r) {
+	// A cancelled reassignment may make a replica the leader that was never in sync.
+	unclean = unclean || leader != metadata.NoLeader && c.recovery == metadata.LeaderRecovering && !isKnownComplete(c.old, leader)
+	departuresChanged := c.setDepartures(r, leader, unclean)
+	if isNoChange(r) && !departuresChanged {
 		return nil
 	}
 	return r
@@ -215,10 +221,8 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 			return id, false
 		}
 	}
-	if len(c.isr)+len(c.elr) == 0 {
-		if id := c.electByReports(); id != none {
-			return id, true
-		}
+	if id := c.electByReports(); id != none {
+		return id, true
 	}
 	if c.election == electUnclean || c.election == electForced {
 		if id := c.electLive(); id != none {

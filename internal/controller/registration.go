@@ -40,17 +40,18 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 
 // brokerStart is what a registration says about the logs of its broker.
 type brokerStart struct {
-	broker  int32
-	clean   bool // the registered process has shut down cleanly
-	intact  bool // the logs have all that the registered process has written, although it may have been killed
-	reports bool // the broker sends ReportLogs
+	broker      int32
+	incarnation metadata.UUID
+	clean       bool // the registered process has shut down cleanly
+	intact      bool // the logs have all that the registered process has written, although it may have been killed
+	reports     bool // the broker sends ReportLogs
 	// hasDir reports whether the broker has a directory. For one that is not known, it must have all that it had.
 	hasDir func(metadata.UUID) bool
 }
 
 // startOf compares a registration with the one before it, which may be nil.
 func (m *machine) startOf(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) brokerStart {
-	s := brokerStart{broker: req.BrokerID}
+	s := brokerStart{broker: req.BrokerID, incarnation: req.IncarnationID}
 	s.clean = old != nil && old.Epoch == req.PreviousBrokerEpoch
 	since := logreport.IntactSince(req)
 	s.intact = s.clean || old != nil && since >= 0 && since <= old.Epoch
@@ -160,7 +161,8 @@ func (m *machine) registrationFeatures(req *kmsg.BrokerRegistrationRequest) ([]m
 	return features, nil
 }
 
-// unregisterBroker handles UnregisterBroker (KIP-631). The broker is removed, but its replicas stay assigned to it.
+// unregisterBroker handles UnregisterBroker (KIP-631). The broker is removed, but its replicas stay assigned to it. Elections
+// count their logs as lost.
 func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) decision {
 	resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 	b := m.hard.image.Broker(req.BrokerID)
@@ -169,7 +171,12 @@ func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) dec
 		return decision{reply: resp}
 	}
 	delete(m.soft.sessions, b.ID)
-	records := m.withoutBroker(e, b.ID)
+	var records []metadata.Record
+	for at := range m.partitions(e, m.hard.replicasOn[b.ID]) {
+		c := m.withoutReplica(e, at, b.ID)
+		c.editDeparture(b.ID, func(d *metadata.Departure) { d.Unregistered = true })
+		records = c.appendTo(records)
+	}
 	records = append(records, &metadata.UnregisterBrokerRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch})
 	return decision{records: records, splittable: true, reply: resp}
 }

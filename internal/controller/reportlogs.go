@@ -28,6 +28,7 @@ const (
 type reports struct {
 	partitions partitionSet // the keys of logs, to visit them in order
 	logs       map[partitionID]map[int32]report
+	unfencedMs map[int32]int64 // when this controller has last unfenced each broker
 }
 
 type partitionID struct {
@@ -51,6 +52,24 @@ func (r *reports) add(broker int32, next report) {
 		return // a repetition does not begin the grace again
 	}
 	r.logs[key][broker] = next
+}
+
+func (r *reports) noteUnfenced(broker int32, nowMs int64) {
+	if r.unfencedMs == nil {
+		r.unfencedMs = map[int32]int64{}
+	}
+	r.unfencedMs[broker] = nowMs
+}
+
+// graceLeftMs returns how much longer a reported replica waits for brokers that the election does not need. These may have records that
+// were not committed, or that the others have lost unnoticed. Brokers often start together, so they get one session timeout from the
+// moment at which this one was unfenced. If another controller has done that, the time counts from the report.
+func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
+	sinceMs, ok := r.unfencedMs[broker]
+	if !ok {
+		sinceMs = reported.sinceMs
+	}
+	return sinceMs + e.config.Int64("broker.session.timeout.ms") - e.nowMs
 }
 
 // forget removes the reports of a broker about its replicas. Those about former replicas end with its broker epoch.
@@ -90,18 +109,20 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 	if neverReports(m.hard.image.Broker(broker)) {
 		return replicaLog{state: logNeverReported}
 	}
+	if isUnregistered(m.hard.image, at.p, broker) {
+		return replicaLog{state: logLost}
+	}
 	r, ok := m.validReport(at, broker)
 	if !ok {
 		return replicaLog{state: logNotReported}
 	}
-	l := replicaLog{state: logUnreadable, live: m.hard.isActive(broker)}
+	l := replicaLog{state: logUnreadable, graceOver: m.soft.reports.graceLeftMs(e, broker, r) <= 0}
 	switch {
 	case r.State == logreport.Present, r.State == logreport.Filling:
 		l.filling = r.State == logreport.Filling || slices.Contains(at.p.Adding, broker)
 		l.state, l.lastEpoch, l.endOffset = logPresent, r.LastEpoch, r.EndOffset
 		l.holeEnd = r.HoleEnd
 		l.epochs = r.Epochs
-		l.graceOver = e.nowMs-r.sinceMs >= e.config.Int64("broker.session.timeout.ms")
 	case r.State == logreport.Lost, at.p.Dir(broker).IsLostDir():
 		// A broker declares a damaged replica lost only while another one has all records, so nobody waits for it.
 		l.state = logLost
@@ -137,7 +158,7 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 			older.partitions.add(at)
 		case l.LeaderEpoch == at.p.LeaderEpoch && at.p.Leader == metadata.NoLeader:
 			m.soft.reports.add(b.ID, report{l, b.Epoch, e.nowMs})
-			d.records = m.afterReport(e, at, b.ID, l.State).appendTo(d.records)
+			d.records = m.afterReport(e, at, b, l).appendTo(d.records)
 		}
 	}
 	next := m.hard.image.NextProducerID()
@@ -165,12 +186,22 @@ func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (parti
 
 // afterReport returns the change that a report leads to. That a log is lost goes into the records, because the next controller may
 // unfence the broker before it has the report.
-func (m *machine) afterReport(e env, at partitionAt, broker int32, state logreport.State) *partitionChange {
-	if state != logreport.Lost {
-		return m.changeOf(e, at)
+//
+// So does the end of a complete log whose broker is stopping. If its disk never returns, that shows whether another replica has as much.
+func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logreport.Log) *partitionChange {
+	if l.State == logreport.Lost {
+		c := m.withoutReplica(e, at, b.ID)
+		c.unclean, c.notLast = b.ID, b.ID
+		return c
 	}
-	c := m.withoutReplica(e, at, broker)
-	c.unclean, c.notLast = broker, broker
+	c := m.changeOf(e, at)
+	if b.ShuttingDown && l.State == logreport.Present && isKnownComplete(at.p, b.ID) {
+		c.editDeparture(b.ID, func(d *metadata.Departure) {
+			if !d.HasEnd() {
+				d.EndOffset, d.LastEpoch, d.LeaderEpoch = l.EndOffset, l.LastEpoch, l.LeaderEpoch
+			}
+		})
+	}
 	return c
 }
 
@@ -189,12 +220,12 @@ func (m *machine) aboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRec
 func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64) {
 	m.soft.reports.prune(m.hard.image)
 	nextMs = math.MaxInt64
-	graceMs := e.config.Int64("broker.session.timeout.ms")
 	for at := range m.partitions(e, m.soft.reports.partitions) {
 		records = m.changeOf(e, at).appendTo(records)
-		r, ok := m.validReport(at, lastLeader(at.p))
-		if left := r.sinceMs + graceMs - e.nowMs; ok && left > 0 {
-			nextMs = min(nextMs, left)
+		for broker, r := range m.soft.reports.logs[partitionID{at.topic.ID, at.id}] {
+			if left := m.soft.reports.graceLeftMs(e, broker, r); left > 0 {
+				nextMs = min(nextMs, left)
+			}
 		}
 	}
 	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))

@@ -116,20 +116,22 @@ func (m *machine) hasWaited(e env, at partitionAt) bool {
 
 // awaitedBrokers returns the brokers for which a partition without a leader waits. There are none if all logs are lost.
 func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
-	if !inRecovery(at.p) {
-		return slices.Concat(at.p.ISR, at.p.ELR)
+	c := m.changeOf(e, at)
+	if complete := c.registered(slices.Concat(at.p.ISR, at.p.ELR)); len(complete) > 0 && !inRecovery(at.p) {
+		return complete
 	}
-	canLead := m.withDir(at.p, m.hard.isActive)
+	bestLog := c.logOf(c.mostComplete(anyReplica))
 	var ids, lost []int32
 	for _, id := range at.p.Replicas {
-		switch state := m.logOf(e, at, id).state; {
+		switch state := c.logOf(id).state; {
 		case state == logLost:
 			lost = append(lost, id)
-		case state != logPresent || !canLead(id):
+		case state != logPresent && bestLog.graceOver && bestLog.reaches(c.departureOf(id)):
+		case state != logPresent || !c.canLead(id):
 			ids = append(ids, id)
 		}
 	}
-	if len(ids) == 0 && len(lost) < len(at.p.Replicas) { // the others are unfinished copies
+	if len(ids) == 0 && len(lost) < len(at.p.Replicas) { // the others are behind, or unfinished copies
 		return lost
 	}
 	return ids

@@ -82,8 +82,27 @@ func TestAnnounce(t *testing.T) {
 		if since := IntactSince(got); since != epoch {
 			t.Errorf("intact since %d, want %d", since, epoch)
 		}
-		if f := got.Features[0]; f.Name != Feature || f.MinSupportedVersion != 0 || f.MaxSupportedVersion != 1 {
-			t.Errorf("feature %+v, want %s from 0 to 1", f, Feature)
+		if f := got.Features[0]; f.Name != Feature || f.MinSupportedVersion != 0 || f.MaxSupportedVersion != 2 {
+			t.Errorf("feature %+v, want %s from 0 to 2", f, Feature)
+		}
+	}
+}
+
+// The progress of a leader survives the encoding of AlterPartition. A tag that is missing or too short is no progress.
+func TestProgress(t *testing.T) {
+	want := Progress{EndOffset: 1 << 40, LastEpoch: -1, Commits: true}
+	changes := make([]kmsg.AlterPartitionRequestTopicPartition, 3)
+	want.AddTo(&changes[0])
+	changes[1].UnknownTags.Set(progressTag, make([]byte, progressBytes-1))
+	sent := kmsg.AlterPartitionRequest{Version: 3, Topics: []kmsg.AlterPartitionRequestTopic{{Partitions: changes}}}
+	read := kmsg.AlterPartitionRequest{Version: 3}
+	if err := read.ReadFrom(sent.AppendTo(nil)); err != nil {
+		t.Fatal(err)
+	}
+	for i := range changes {
+		got := ProgressOf(&read.Topics[0].Partitions[i])
+		if (got != nil) != (i == 0) || got != nil && *got != want {
+			t.Errorf("partition %d has the progress %+v, want %+v in the first only", i, got, want)
 		}
 	}
 }

@@ -10,6 +10,10 @@ import (
 // includes level 0, so every controller accepts it and stores it with the registration, also one of Apache Kafka.
 const Feature = "gregor.log.reports"
 
+// ProgressLevel is the level of Feature from which on a leader sends [Progress], and commits nothing without a replica that the
+// metadata has not marked as behind.
+const ProgressLevel = 2
+
 // intactTag is the tagged field of BrokerRegistration that has the value of [IntactSince].
 const intactTag = 26490
 
@@ -18,7 +22,7 @@ const intactTag = 26490
 func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	feature := kmsg.NewBrokerRegistrationRequestFeature()
 	feature.Name = Feature
-	feature.MaxSupportedVersion = 1
+	feature.MaxSupportedVersion = ProgressLevel
 	req.Features = append(req.Features, feature)
 	if intactSince >= 0 {
 		req.UnknownTags.Set(intactTag, binary.BigEndian.AppendUint64(nil, uint64(intactSince)))

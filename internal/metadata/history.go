@@ -45,7 +45,7 @@ func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) b
 	case next.Leader == NoLeader:
 		return true // no log changes in this epoch
 	case next.RecoveryState == LeaderRecovering:
-		return false
+		return r.LeaderComplete
 	}
 	return r.LeaderComplete || p.Leader != NoLeader && p.InISR(next.Leader)
 }

@@ -298,6 +298,7 @@ type PartitionRecord struct {
 	Directories            []UUID  // since version 1
 	EligibleLeaderReplicas []int32 // since version 2, nil means null
 	LastKnownELR           []int32 // since version 2, nil means null
+	Departures             []Departure
 	CleanEpochs            int32
 	RemovalEpoch           int32
 }
@@ -341,6 +342,9 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if version >= 2 && r.LastKnownELR != nil {
 		tags = append(tags, codec.Tag(2, func(e *codec.Encoder) { codec.NullArray(e, r.LastKnownELR, (*codec.Encoder).Int32) }))
 	}
+	if len(r.Departures) > 0 {
+		tags = append(tags, codec.Tag(26490, func(e *codec.Encoder) { codec.Array(e, r.Departures, writeDeparture) }))
+	}
 	if r.CleanEpochs != 0 {
 		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Int32(r.CleanEpochs) }))
 	}
@@ -375,6 +379,8 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.EligibleLeaderReplicas = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 2 && version >= 2:
 			r.LastKnownELR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
+		case tag == 26490:
+			r.Departures = codec.ReadArray(d, readDeparture)
 		case tag == 26500:
 			r.CleanEpochs = d.Int32()
 		case tag == 26501:
@@ -497,6 +503,7 @@ type PartitionChangeRecord struct {
 	Directories            []UUID  // since version 1, nil means null
 	EligibleLeaderReplicas []int32 // since version 2, nil means null
 	LastKnownELR           []int32 // since version 2, nil means null
+	Departures             []Departure
 	LeaderComplete         bool
 }
 
@@ -547,6 +554,9 @@ func (r *PartitionChangeRecord) AppendTo(b []byte, version int16) []byte {
 	if version >= 1 && r.Directories != nil {
 		tags = append(tags, codec.Tag(8, func(e *codec.Encoder) { codec.NullArray(e, r.Directories, codec.UUID[UUID]) }))
 	}
+	if len(r.Departures) > 0 {
+		tags = append(tags, codec.Tag(26490, func(e *codec.Encoder) { codec.Array(e, r.Departures, writeDeparture) }))
+	}
 	if r.LeaderComplete {
 		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Bool(r.LeaderComplete) }))
 	}
@@ -580,6 +590,8 @@ func (r *PartitionChangeRecord) ReadFrom(b []byte, version int16) error {
 			r.LastKnownELR = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 8 && version >= 1:
 			r.Directories = codec.ReadNullArray(d, codec.ReadUUID[UUID])
+		case tag == 26490:
+			r.Departures = codec.ReadArray(d, readDeparture)
 		case tag == 26500:
 			r.LeaderComplete = d.Bool()
 		default:
@@ -1843,6 +1855,40 @@ func (w *jsonWriter) recordFeature(r RecordFeature) {
 	w.key("maxSupportedVersion")
 	w.int(int64(r.MaxSupportedVersion))
 	w.close('}')
+}
+
+// Departure is a structure in records.
+type Departure struct {
+	BrokerID     int32
+	Behind       bool
+	Unregistered bool
+	Incarnation  UUID
+	EndOffset    int64
+	LastEpoch    int32
+	LeaderEpoch  int32
+}
+
+func writeDeparture(e *codec.Encoder, r Departure) {
+	e.Int32(r.BrokerID)
+	e.Bool(r.Behind)
+	e.Bool(r.Unregistered)
+	e.UUID(r.Incarnation)
+	e.Int64(r.EndOffset)
+	e.Int32(r.LastEpoch)
+	e.Int32(r.LeaderEpoch)
+	e.Tags()
+}
+
+func readDeparture(d *codec.Decoder) (r Departure) {
+	r.BrokerID = d.Int32()
+	r.Behind = d.Bool()
+	r.Unregistered = d.Bool()
+	r.Incarnation = d.UUID()
+	r.EndOffset = d.Int64()
+	r.LastEpoch = d.Int32()
+	r.LeaderEpoch = d.Int32()
+	d.Tags(codec.NoTags)
+	return r
 }
 
 // QuotaEntity is a structure in records.

@@ -31,6 +31,8 @@ type Partition struct {
 	Removing     []int32 // replicas removed by a reassignment
 	Dirs         []UUID  // log directory of each replica, in the order of Replicas; nil if unknown (KIP-858)
 
+	Departures []Departure // see departure.go
+
 	Leader         int32 // NoLeader if offline
 	LeaderEpoch    int32
 	PartitionEpoch int32
@@ -70,14 +72,14 @@ func (p *Partition) Record(topic UUID, id int32) *PartitionRecord {
 		Replicas: p.Replicas, ISR: p.ISR, RemovingReplicas: p.Removing, AddingReplicas: p.Adding,
 		Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		LeaderRecoveryState: int8(p.RecoveryState), Directories: p.Dirs,
-		EligibleLeaderReplicas: p.ELR, LastKnownELR: p.LastKnownELR,
+		EligibleLeaderReplicas: p.ELR, LastKnownELR: p.LastKnownELR, Departures: p.Departures,
 	}
 }
 
 func partitionOf(r *PartitionRecord) *Partition {
 	return &Partition{
 		Replicas: r.Replicas, ISR: r.ISR, ELR: r.EligibleLeaderReplicas, LastKnownELR: r.LastKnownELR,
-		Adding: r.AddingReplicas, Removing: r.RemovingReplicas, Dirs: r.Directories,
+		Adding: r.AddingReplicas, Removing: r.RemovingReplicas, Dirs: r.Directories, Departures: r.Departures,
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
 		history:       history{r.CleanEpochs, r.RemovalEpoch},
@@ -95,6 +97,7 @@ const noRecoveryChange int8 = -1
 func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	next := *p
 	next.PartitionEpoch++
+	next.Departures = r.Departures
 	if r.ISR != nil {
 		next.ISR = r.ISR
 	}

@@ -34,7 +34,7 @@ var (
 const lastLevelOfFormat1 = 30
 
 // IsLostDir reports whether a replica must not lead or join the ISR until its broker has named its directory. For Kafka's UNASSIGNED
-// that takes a moment after the replica is created.
+// that takes a moment after the replica is created. For the replica of another broker, see [Broker.HasLost].
 func (u UUID) IsLostDir() bool { return u == DirLost || u == dirLostInFormat1 }
 
 // LostDir returns the id that a broker reports for a lost replica, so that all of gregor's nodes understand it.

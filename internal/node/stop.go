@@ -58,6 +58,7 @@ func (n *Node) closeBroker(ctx context.Context) error {
 	alone := n.member.Alone()
 	if !alone {
 		b.registration.Close(ctx)
+		b.replicas.AwaitLastReports(ctx)
 	}
 	n.plane.BrokerStopping(ctx)
 	err := b.server.Close(ctx)

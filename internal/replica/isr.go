@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 )
 
@@ -15,6 +16,7 @@ type proposal struct {
 	epochs         []int64 // the broker epoch of each, -1 if not known (KIP-903)
 	partitionEpoch int32   // that the change is based on
 	grows          bool
+	progress       logreport.Progress
 }
 
 // expand proposes an ISR with the followers that have caught up: they have all committed records, and all records from before
@@ -61,7 +63,7 @@ func (ld *leader) propose(isr []int32, grows bool) *proposal {
 	if ld.p.manager.o.Alter == nil {
 		return nil
 	}
-	pr := &proposal{ld: ld, isr: isr, partitionEpoch: ld.partitionEpoch, grows: grows}
+	pr := &proposal{ld: ld, isr: isr, partitionEpoch: ld.partitionEpoch, grows: grows, progress: ld.progress(isr)}
 	for _, id := range isr {
 		epoch := unknownBrokerEpoch
 		if id == ld.p.nodeID {
@@ -82,8 +84,9 @@ func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoc
 	if ld.proposed == pr && !ld.resigned && leaderEpoch == ld.epoch && partitionEpoch >= ld.partitionEpoch {
 		ld.proposed = nil
 		ld.partitionEpoch = partitionEpoch
-		ld.setISR(isr)
 		now := ld.now()
+		ld.progressAccepted(pr, partitionEpoch, now)
+		ld.setISR(isr)
 		ld.settle(now, &todo)
 		ld.expand(now, &todo)
 	}
@@ -103,6 +106,7 @@ func (ld *leader) refused(pr *proposal) {
 	if ld.proposed == pr {
 		ld.proposed = nil
 		now := ld.p.manager.now()
+		ld.departures.askAt = now.Add(refusedPause)
 		for _, id := range pr.isr {
 			if r := ld.remote[id]; r != nil && !slices.Contains(ld.isr, id) {
 				r.refusedUntil = now.Add(refusedPause)
@@ -121,11 +125,12 @@ func (pr *proposal) isStillWanted() bool {
 	return pr.ld.proposed == pr && !pr.ld.resigned
 }
 
-// review checks whether followers must leave the ISR or can return. It reports whether some are missing that are not fenced.
+// review checks whether followers must leave the ISR or can return. It reports whether some are missing that are not fenced,
+// or the controller has yet to hear of them.
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
-	missing = !ld.resigned && slices.ContainsFunc(ld.replicas, ld.mayReturn) // first, so that settle sees every fence that this has seen
+	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress()) // first, so that settle sees every fence that this has seen
 	ld.settle(now, &todo)
 	if shrink {
 		ld.shrink(now, &todo)

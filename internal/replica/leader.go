@@ -27,6 +27,7 @@ type leader struct {
 	isr            []int32   // as the controller knows it; always contains this broker
 	proposed       *proposal // a change of the ISR without a known result; nil: none
 	remote         map[int32]*remoteReplica
+	departures     departures
 	acks           ackQueue
 	deletions      ackQueue // DeleteRecords that wait for the followers' log starts
 	flushes        ackQueue // acks=1 that wait for the disk (flush.messages=1)
@@ -85,6 +86,7 @@ func (ld *leader) update(m *metadata.Partition) {
 	}
 	ld.partitionEpoch = m.PartitionEpoch
 	ld.replicas = m.Replicas
+	ld.departures = departuresOf(m)
 	ld.setISR(m.ISR)
 	ld.assign(m)
 	ld.mu.Unlock()
@@ -166,6 +168,7 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 		return
 	}
 	ld.lagFrom(now)
+	ld.tellProgress(now, todo)
 	if hw := ld.nextHighWatermark(now); hw >= 0 && ld.log.SetHighWatermark(hw) {
 		todo.moved = true
 	}
@@ -185,7 +188,7 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 // controller may elect next: the ISR, the proposed ISR, and followers that could join at any moment. Below min.insync.replicas
 // nothing is committed (KIP-966), because an eligible leader replica must have all committed records. ld.mu is held.
 func (ld *leader) nextHighWatermark(now time.Time) int64 {
-	if len(ld.isr) < ld.minISR() {
+	if len(ld.isr) < ld.minISR() || ld.departures.holdCommits() {
 		return -1
 	}
 	end := ld.log.EndOffset()

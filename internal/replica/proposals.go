@@ -102,6 +102,7 @@ func (ps *proposals) send() {
 		}
 		rp := kmsg.NewAlterPartitionRequestTopicPartition()
 		rp.Partition, rp.LeaderEpoch, rp.PartitionEpoch = p.index, pr.ld.epoch, pr.partitionEpoch
+		pr.progress.AddTo(&rp)
 		for j, id := range pr.isr {
 			member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
 			member.BrokerID, member.BrokerEpoch = id, pr.epochs[j]

@@ -1,6 +1,12 @@
 package operators
 
-import "testing"
+import (
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // A last leader whose process was killed has lost nothing, so it leads again while the other replica is down.
 func TestKilledLastLeaderLeadsWithoutTheOthers(t *testing.T) {
@@ -11,4 +17,35 @@ func TestKilledLastLeaderLeadsWithoutTheOthers(t *testing.T) {
 	c.set("broker.session.timeout.ms=4000")
 	up(c, brokers[1])
 	orders.expectWorking(brokers[1])
+}
+
+// All brokers end at once. Two return with all their bytes, and serve, although the machine of the third never answers again.
+func TestTwoKilledBrokersServeWhileTheThirdIsSilent(t *testing.T) {
+	t.Parallel()
+	for name, cluster := range map[string]func(*testing.T) []*node{
+		"controllers": func(t *testing.T) []*node { return threeVoters(t, shortSessions...) },
+		"ZooKeeper": func(t *testing.T) []*node {
+			_, nodes := onZooKeeper(t, 3, append([]string{"zookeeper.session.timeout.ms=4000"}, shortSessions...)...)
+			return nodes
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := cluster(t)
+			orders := createTopic(t, nodes[0], "orders", "1:2:3,2:3:1,3:1:2", "min.insync.replicas=2")
+			clicks := createTopic(t, nodes[0], "clicks", "1:2:3,2:3:1,3:1:2")
+			for _, n := range nodes {
+				must(t, n.process.Cmd.Process.Signal(syscall.SIGSTOP))
+			}
+			crash(nodes[:2]...)
+			up(nodes[:2]...)
+			for _, topic := range []*topic{orders, clicks} {
+				topic.awaitState(nodes[0], "on the two brokers", func(p kmsg.MetadataResponseTopicPartition) bool {
+					return len(p.ISR) == 2 && !slices.Contains(p.ISR, 3)
+				})
+				topic.expectWorking(nodes[0])
+			}
+			crash(nodes[2])
+		})
+	}
 }

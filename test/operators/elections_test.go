@@ -2,6 +2,7 @@ package operators
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"gregor/test/kit"
@@ -20,23 +21,27 @@ func outliveFollower(t *testing.T, brokers []*node) *topic {
 	return orders
 }
 
-// A last leader whose directory was restored may have lost records. Its partition waits for the other replica, also under a new
+// A last leader whose directory was restored lacks records that the other replica has. Its partition waits, also under a new
 // controller, until the operator decides.
 func TestRestoredLastLeaderWaitsForTheOperator(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
-	orders := outliveFollower(t, brokers)
 	last := brokers[1]
-	putInPlace(t, last.dataDir(), backUp(t, last.dataDir()))
+	orders, older := fillAfterBackup(t, last, "3:2")
+	stop(brokers[0])
+	orders.write(last)
+	crash(last)
+	putInPlace(t, last.dataDir(), older)
 	up(last)
 	stop(c)
 	up(c)
 	c.await(`wait for replicas that may have more records.*gregor recover --bootstrap-server.*orders-0.*\[2\]`)
 	orders.awaitOffline(last)
-	if got := localEnd(t, last); got.ErrorCode != 0 || got.Offset != 40 {
-		t.Fatalf("the replica says %+v of its end, want offset 40", got)
+	if got := localEnd(t, last); got.ErrorCode != 0 || got.Offset != 20 {
+		t.Fatalf("the replica says %+v of its end, want offset 20", got)
 	}
 	electUncleanly(t, last)
+	orders.records[0] = orders.records[0][:20]
 	orders.expectWorking(last)
 }
 
@@ -75,6 +80,83 @@ func TestUncleanElectionGivesUpALostPartition(t *testing.T) {
 	electUncleanly(t, only)
 	orders.records[0] = nil
 	orders.expectWorking(only)
+}
+
+// shortSessions also shorten the time for which an election waits for brokers that it does not need.
+var shortSessions = []string{"broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500"}
+
+// A leader that may have lost records does not wait for a replica that had fewer when it left.
+func TestLeaderDoesNotWaitForAStaleReplica(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"down", "unregistered"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := newNodes(t, 2)
+			last := nodes[0]
+			last.configure(combined, append([]string{voters(last)}, shortSessions...)...)
+			nodes[1].configure(broker, append([]string{voters(last)}, shortSessions...)...)
+			up(nodes...)
+			orders := createTopic(t, last, "orders", "1:2,2:1")
+			crash(nodes[1])
+			orders.write(last)
+			if name == "unregistered" {
+				kit.MustTool(t, "cluster", "unregister", "--bootstrap-server", last.addr, "--id", "2")
+			}
+			crash(last)
+			putInPlace(t, last.dataDir(), backUp(t, last.dataDir()))
+			up(last)
+			orders.expectWorking(last)
+		})
+	}
+}
+
+// The only broker with the latest records starts once without its disk. The other replica does not go on without them.
+func TestOneStartWithoutTheDiskHidesNoRecords(t *testing.T) {
+	t.Parallel()
+	c, brokers := controllerAndBrokers(t, 2)
+	orders := outliveFollower(t, brokers)
+	last := brokers[1]
+	mount := unmount(t, last.dataDir())
+	up(brokers...)
+	c.await(`start these brokers with their disks.*orders-0.*\[3\]`)
+	stop(last)
+	mount()
+	up(last)
+	orders.expectWorking(last)
+}
+
+// With unclean.leader.election.enable a partition whose only log was deleted begins again, wherever and whenever that is set.
+func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
+	t.Parallel()
+	const setting = "unclean.leader.election.enable=true"
+	for name, c := range map[string]struct {
+		deleted string   // in the log directory
+		entity  []string // that gets the setting after the start; nil: the properties file has it
+	}{
+		"in the file":              {"", nil},
+		"one partition is deleted": {"orders-0", nil},
+		"later for all brokers":    {"", []string{"--entity-type", "brokers", "--entity-default"}},
+		"later for the topic":      {"", []string{"--topic", "orders"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, brokers := onZooKeeper(t, 1)
+			only := brokers[0]
+			orders := createTopic(t, only, "orders", "1")
+			stop(only)
+			must(t, os.RemoveAll(filepath.Join(only.dataDir(), c.deleted)))
+			if c.entity == nil {
+				only.set(setting)
+			}
+			up(only)
+			if c.entity != nil {
+				orders.awaitOffline(only)
+				kit.MustTool(t, "configs", append([]string{"--bootstrap-server", only.addr, "--alter", "--add-config", setting}, c.entity...)...)
+			}
+			orders.records[0] = nil
+			orders.expectWorking(only)
+		})
+	}
 }
 
 func electUncleanly(t *testing.T, via *node) {

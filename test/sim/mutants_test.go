@@ -64,7 +64,7 @@ var mutations = []mutation{
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
 		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524872"},
 	{"found: a later epoch wins against the intact last leader", "controller/completeness.go",
-		" || c.isOverruled(l, lastLog) {", " || false && c.isOverruled(l, lastLog) {", "-sim.power=1; -sim.faults=fuse,demote; -sim.seed=1037902524930"},
+		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-sim.power=1; -sim.faults=fuse,demote; -sim.seed=1037902524930"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }

@@ -15,6 +15,7 @@ import (
 // kind is a record or a structure that records contain.
 type kind struct {
 	name       string
+	private    bool // a structure that only private fields have
 	isStruct   bool
 	typeID     int
 	maxVersion int
@@ -92,6 +93,8 @@ func parseKind(words []string) (kind, error) {
 		switch key {
 		case "struct":
 			k.isStruct = true
+		case "private":
+			k.private = true
 		case "type":
 			k.typeID, err = strconv.Atoi(value)
 		case "versions":

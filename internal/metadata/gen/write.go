@@ -27,7 +27,9 @@ func generate(kinds []kind) []byte {
 		k.writeType(p)
 		k.writeEncode(p)
 		k.writeDecode(p)
-		k.writeJSON(p)
+		if !k.private {
+			k.writeJSON(p)
+		}
 	}
 	return b.Bytes()
 }

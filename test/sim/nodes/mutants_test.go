@@ -34,7 +34,7 @@ func withoutCases(functions ...string) (changes []mutants.Change) {
 }
 
 var (
-	electLostReplica = change("controller/completeness.go", "anyLost = true", "if anyLost = true; c.logOf(id).live { return id }")
+	electLostReplica = change("controller/completeness.go", "anyLost = true", "if anyLost = true; c.isLive(id) { return id }")
 
 	eraseLogOfFormerVoter = change("journal/raft/observer_takeover.go",
 		"e.takeover = &takeover{proven: e.log.provenEnd(e.o.Seen)}", "_, _ = e.log.truncate(e.log.snapshot.end), e.markObserver()")

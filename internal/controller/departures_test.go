@@ -1,0 +1,284 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"gregor/internal/logreport"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// tellProgress does what a live leader does when replicas have left its ISR. Without isr the ISR stays as it is.
+func (w *logsWorld) tellProgress(lastEpoch int32, end int64, isr ...int32) {
+	w.t.Helper()
+	topic, p := w.m.hard.image.Topic("t"), w.partition()
+	if isr == nil {
+		isr = p.ISR
+	}
+	change := kmsg.AlterPartitionRequestTopicPartition{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, NewISR: isr}
+	logreport.Progress{EndOffset: end, LastEpoch: lastEpoch, Commits: len(isr) >= w.m.rules(w.e, topic).minISR}.AddTo(&change)
+	resp := w.ask(&kmsg.AlterPartitionRequest{Version: 2, BrokerID: p.Leader, BrokerEpoch: w.epoch(p.Leader), Topics: []kmsg.AlterPartitionRequestTopic{{
+		TopicID: topic.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{change},
+	}}})
+	if code := resp.(*kmsg.AlterPartitionResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
+		w.t.Fatalf("the leader's progress got error %d", code)
+	}
+}
+
+// shutDown stops a broker in a controlled shutdown.
+func (w *logsWorld) shutDown(id int32) {
+	w.ask(&kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), WantShutdown: true})
+	w.kill(id)
+}
+
+func (w *logsWorld) unregister(id int32) { w.ask(&kmsg.UnregisterBrokerRequest{BrokerID: id}) }
+
+// permutations returns all orders of some steps.
+func permutations(steps []string) (all [][]string) {
+	if len(steps) == 0 {
+		return [][]string{nil}
+	}
+	for i, step := range steps {
+		for _, rest := range permutations(slices.Concat(steps[:i], steps[i+1:])) {
+			all = append(all, append(rest, step))
+		}
+	}
+	return all
+}
+
+// All brokers are killed, and broker 3 never returns. The others serve, in whatever order the controllers learn of all that.
+func TestIntactReplicasServeWithoutTheSilentOne(t *testing.T) {
+	for i, order := range permutations([]string{"start 1", "start 2", "fence 3", "failover"}) {
+		for _, minISR := range []string{"1", "2"} {
+			t.Run(fmt.Sprint(order, " min ", minISR), func(t *testing.T) {
+				inEachCluster(t, func(w *logsWorld) {
+					w.create([][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}[i%3]...)
+					w.configure(keyMinISR, minISR)
+					restartIntact := func(id int32) {
+						if i%2 == 0 || !w.m.hard.image.HasDirectories() {
+							w.kill(id)
+						}
+						w.register(id, restart{intact: true})
+						w.unfence(id)
+					}
+					steps := map[string]func(){
+						"start 1":  func() { restartIntact(1) },
+						"start 2":  func() { restartIntact(2) },
+						"fence 3":  func() { w.kill(3) },
+						"failover": w.failover,
+					}
+					for _, step := range order {
+						steps[step]()
+					}
+					w.report(1, logWith(0, 100))
+					w.report(2, logWith(0, 101))
+					w.wantLeader(none, "during the grace")
+					w.pass(sessionMs)
+					w.wantLeader(2, "after the grace")
+				})
+			})
+		}
+	}
+}
+
+// Broker 1 returns, and broker 2, which has led last, does not. Broker 1 leads only if it provably has all committed records.
+func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
+	intact := restart{intact: true}
+	for name, c := range map[string]struct {
+		minISR  string
+		between func(*logsWorld) // while broker 2 leads alone
+		how     restart
+		log     logreport.Log
+		want    int32
+	}{
+		"the leader was dead already":  {"1", func(*logsWorld) {}, intact, logWith(0, 50), 1},
+		"after a power failure":        {"1", func(*logsWorld) {}, restart{}, logWith(0, 50), none},
+		"with a hole":                  {"1", func(*logsWorld) {}, intact, logWithHole(50, 10), none},
+		"killed after a power failure": {"1", func(w *logsWorld) { w.register(1, restart{}) }, intact, logWith(0, 50), none},
+		"killed twice":                 {"1", func(w *logsWorld) { w.register(1, intact) }, intact, logWith(0, 50), 1},
+		"the leader went on":           {"1", func(w *logsWorld) { w.tellProgress(0, 50) }, intact, logWith(0, 50), none},
+		"the leader could not go on":   {"2", func(w *logsWorld) { w.tellProgress(0, 50) }, restart{}, logWith(0, 50), 1},
+		"committed records are gone":   {"2", func(w *logsWorld) { w.tellProgress(0, 50) }, restart{}, logWith(0, 49), none},
+		"min.insync.replicas was lowered": {"2", func(w *logsWorld) {
+			w.tellProgress(0, 50)
+			w.configure(keyMinISR, "1")
+		}, intact, logWith(0, 50), none},
+		"an older controller changed the partition": {"1", func(w *logsWorld) {
+			r := metadata.NewPartitionChangeRecord()
+			r.TopicID, r.PartitionID = w.m.hard.image.Topic("t").ID, 0
+			w.apply(decision{records: []metadata.Record{r}})
+		}, intact, logWith(0, 50), none},
+		"an older controller registered it": {"1", func(w *logsWorld) {
+			r := w.m.hard.image.Broker(1).Record()
+			r.IncarnationID = metadata.UUID{7}
+			w.apply(decision{records: []metadata.Record{r}})
+		}, intact, logWith(0, 50), none},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachCluster(t, func(w *logsWorld) {
+				w.create(1, 2)
+				w.configure(keyMinISR, c.minISR)
+				w.kill(1)
+				c.between(w)
+				w.kill(2)
+				w.start(1, c.how, c.log)
+				w.pass(sessionMs)
+				w.wantLeader(c.want, "after the grace")
+			})
+		})
+	}
+}
+
+// A leader commits without asking after a controlled shutdown of its follower, and always if it is one of Apache Kafka.
+func TestReplicaIsBehindIfTheLeaderNeedNotAsk(t *testing.T) {
+	for _, apache := range []bool{false, true} {
+		inEachCluster(t, func(w *logsWorld) {
+			end := w.shutDown
+			if apache {
+				w.silent = []int32{2}
+				end = func(id int32) { w.kill(id) }
+			}
+			w.create(2, 1)
+			end(1)
+			w.kill(2)
+			w.start(1, restart{clean: true}, logWith(0, 50))
+			w.pass(sessionMs)
+			w.wantLeader(none, "while broker 2 is down")
+		})
+	}
+}
+
+// Broker 2 has left at offset 50, and the leader has lost power. The election waits for broker 2 only if that may have more.
+func TestReplicaThatLeftLongAgoBlocksNothing(t *testing.T) {
+	for _, minISR := range []string{"1", "2"} {
+		for end, want := range map[int64]int32{49: none, 50: 1, 100: 1} {
+			t.Run(fmt.Sprint("min ", minISR, " end ", end), func(t *testing.T) {
+				inEachCluster(t, func(w *logsWorld) {
+					w.create(1, 2)
+					w.configure(keyMinISR, minISR)
+					w.kill(2)
+					w.tellProgress(0, 50)
+					w.kill(1)
+					w.failover()
+					w.start(1, restart{}, logWith(0, end))
+					w.pass(sessionMs)
+					w.wantLeader(want, "after the grace")
+					w.unregister(2)
+					w.pass(1)
+					w.wantLeader(1, "after broker 2 was unregistered")
+				})
+			})
+		}
+	}
+}
+
+// Until a leader knows that its follower is out, the follower helps to commit records. So the request that removes it proves no end.
+func TestRemovalFromTheISRNamesNoEnd(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2)
+		w.tellProgress(0, 50, 1)
+		w.kill(2, 1)
+		w.start(1, restart{}, logWith(0, 50))
+		w.pass(sessionMs)
+		w.wantLeader(none, "while broker 2 is down")
+	})
+}
+
+// A replica that is behind does not lead in place of the only one with the latest records, whose disk may only be unmounted.
+func TestOnlyCopyOfCommittedRecordsIsAwaited(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.create(1, 2)
+		w.kill(2)
+		w.tellProgress(0, 50)
+		w.kill(1)
+		w.start(2, restart{intact: true}, logWith(0, 50))
+		w.start(1, restart{newDisk: true}, logIn(logreport.Lost))
+		w.pass(10 * sessionMs)
+		w.wantLeader(none, "without the disk")
+		w.wantWarning("start these brokers with their disks", "brokers [1]")
+		w.kill(1)
+		w.unregister(1)
+		w.pass(sessionMs)
+		w.wantLeader(none, "after broker 1 was unregistered")
+		w.start(1, restart{}, logWith(0, 100))
+		w.wantLeader(1, "with the disk back")
+	})
+}
+
+// The last leader says at its stop where its log ends. A replica that has as much leads if that log is lost.
+func TestReplicaWithAllOfALostLogLeads(t *testing.T) {
+	for end, want := range map[int64]int32{50: 2, 51: none} {
+		inEachCluster(t, func(w *logsWorld) {
+			w.create(1, 2)
+			w.shutDown(2)
+			w.shutDown(1)
+			w.report(1, logWith(0, end))
+			w.start(2, restart{clean: true}, logWith(0, 50))
+			w.start(1, restart{newDisk: true}, logIn(logreport.Lost))
+			w.wantLeader(want, fmt.Sprint("after a stop at offset ", end))
+		})
+	}
+}
+
+// Broker 2 leads in epoch 1, and fails with uncommitted records. Broker 3 commits those of epoch 0 at the same offsets. Then all lose power.
+func TestLaterEpochDoesNotBeatCommittedRecords(t *testing.T) {
+	for name, c := range map[string]struct {
+		leaderHad int32 // the last epoch of broker 3 when broker 2 left
+		third     logreport.Log
+		want      int32
+	}{
+		"the last leader has its log":   {0, logWith(0, 13), 3},
+		"the last leader has lost it":   {0, logIn(logreport.Lost), 4},
+		"the later epoch was committed": {1, logWith(0, 13), 2}, // and the others are restored copies
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachCluster(t, func(w *logsWorld) {
+				w.create(1, 2, 3, 4)
+				w.kill(1, 2)
+				w.tellProgress(c.leaderHad, 13)
+				w.kill(4, 3)
+				w.start(2, restart{}, logOfEpochs(20, logreport.EpochStart{Epoch: 1, Offset: 10}))
+				w.start(3, restart{}, c.third)
+				w.start(4, restart{}, logWith(0, 13))
+				w.start(1, restart{}, logWith(0, 10))
+				w.wantLeader(c.want, "after all reports")
+			})
+		})
+	}
+}
+
+// With unclean.leader.election.enable a partition whose logs are all lost begins again, wherever and whenever that is set.
+func TestUncleanSettingGivesUpLostLogs(t *testing.T) {
+	value := "True"
+	for name, set := range map[string]func(*logsWorld){
+		"topic": func(w *logsWorld) { w.configure(keyUnclean, value) },
+		"cluster": func(w *logsWorld) {
+			w.apply(decision{records: []metadata.Record{&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: keyUnclean, Value: &value}}})
+		},
+	} {
+		t.Run(name+" before", func(t *testing.T) {
+			inEachCluster(t, func(w *logsWorld) {
+				w.create(1)
+				set(w)
+				w.kill(1)
+				w.start(1, restart{newDisk: true}, logIn(logreport.Lost))
+				w.wantLeader(1, "as soon as it is unfenced")
+			})
+		})
+		t.Run(name+" later, with a broker that stays down", func(t *testing.T) {
+			inEachCluster(t, func(w *logsWorld) {
+				w.create(1, 2)
+				w.kill(1, 2)
+				w.start(1, restart{newDisk: true}, logIn(logreport.Lost))
+				set(w)
+				w.pass(sessionMs - 1)
+				w.wantLeader(none, "while broker 2 may be starting with its log")
+				w.pass(1)
+				w.wantLeader(1, "after the grace")
+			})
+		})
+	}
+}

@@ -1,0 +1,71 @@
+package replica
+
+import (
+	"time"
+
+	"gregor/internal/logreport"
+	"gregor/internal/metadata"
+)
+
+// The controller takes a dead follower out of the ISR without knowing whether the leader is still alive. If the leader is dead too, that
+// follower has all committed records, and may lead when it returns. For the controller to be sure of that, a leader commits nothing
+// while a metadata.Departure is not marked as behind. It first proposes its unchanged ISR, and the controller's record sets the mark.
+//
+// Each proposal also says how far records may be committed. So the controller knows which records a replica had when it left.
+
+// departures is what a leader has yet to tell the controller about the replicas outside the ISR. The leader's mutex guards it.
+type departures struct {
+	unmarked bool      // one of them is not marked as behind
+	lacksEnd bool      // one of them has no end offset
+	answered bool      // a controller has been told that the leader commits, but has written no record
+	askAt    time.Time // no proposal for their sake before this time
+}
+
+// unrecordedPause is how often a leader repeats itself to a controller that keeps no departures. The next controller may keep them.
+const unrecordedPause = 2 * time.Second
+
+func departuresOf(mp *metadata.Partition) departures {
+	var ds departures
+	for _, d := range mp.Departures {
+		ds.unmarked = ds.unmarked || !d.Behind
+		ds.lacksEnd = ds.lacksEnd || !d.HasEnd()
+	}
+	return ds
+}
+
+// holdCommits reports whether the high watermark must not move.
+func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
+
+// owesProgress reports whether the controller needs a proposal, even if the ISR does not change. ld.mu is held.
+func (ld *leader) owesProgress() bool {
+	return ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
+}
+
+// tellProgress proposes the unchanged ISR if that is due. ld.mu is held.
+func (ld *leader) tellProgress(now time.Time, todo *effects) {
+	if ld.owesProgress() && ld.proposed == nil && !now.Before(ld.departures.askAt) {
+		todo.proposal = ld.propose(ld.isr, false)
+	}
+}
+
+// progress returns what goes with the proposal of an ISR. The high watermark of a new leader may be too low, but all that earlier leaders
+// have committed is below the start of its epoch. ld.mu is held.
+func (ld *leader) progress(isr []int32) logreport.Progress {
+	end := max(ld.log.HighWatermark(), ld.start)
+	return logreport.Progress{EndOffset: end, LastEpoch: ld.log.load().EpochForOffset(end - 1), Commits: len(isr) >= ld.minISR()}
+}
+
+// progressAccepted is called when the controller has accepted a proposal, before the leader takes the new ISR. ld.mu is held.
+func (ld *leader) progressAccepted(pr *proposal, partitionEpoch int32, now time.Time) {
+	ds := &ld.departures
+	ds.lacksEnd = false // for a replica that leaves only now, the metadata sets it again
+	if partitionEpoch == pr.partitionEpoch {
+		ds.answered = ds.answered || pr.progress.Commits
+		if ds.answered {
+			ds.askAt = now.Add(unrecordedPause)
+		}
+		return
+	}
+	shrinks := len(pr.isr) < len(ld.isr)
+	*ds = departures{unmarked: !pr.progress.Commits && (ds.unmarked || shrinks)}
+}
